@@ -391,8 +391,7 @@ func (d *desk) inspect(ctx context.Context, id digest.Digest) error {
 		if returned, err := d.checkForm(id, sub); err != nil || returned {
 			return err
 		}
-		_, sizeBytes := sub.Totals()
-		limit := d.inspectionTime + time.Duration(sizeBytes/inspectionSecondSize)*time.Second
+		limit := d.timeFor(sub)
 		inTime, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		report, err := d.report(inTime, id, sub)
@@ -613,4 +612,10 @@ func (r recordJSON) encode() ([]byte, error) {
 		return nil, fmt.Errorf("record.json: %w", err)
 	}
 	return append(b, '\n'), nil
+}
+
+// timeFor returns how long a look at a submission may take.
+func (d *desk) timeFor(sub *intake.Submission) time.Duration {
+	_, sizeBytes := sub.Totals()
+	return d.inspectionTime + time.Duration(sizeBytes/inspectionSecondSize)*time.Second
 }

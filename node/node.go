@@ -381,6 +381,7 @@ func (n *Node) assemble(onClose func(func() error)) (err error) {
 		return fmt.Errorf("%w: preservation: %w", config.ErrInvalid, err)
 	}
 	n.desk = newDesk(n.cfg, n.quarantine, n.keeper, n.ledger, n.keys, n.docs, n.losses, n.log)
+	n.quarantine.Guard((&gate{state: n.fsm.State, time: n.desk.timeFor, places: make(chan struct{}, maxAtGate)}).Check)
 	n.journal = newJournal(n.cfg.Path("events"), n.cfg.Centre, n.ledger, n.sealHidden, n.log)
 	n.desk.converted = n.noteConversion
 	n.signatory = &signatory{centre: n.cfg.Centre, ledger: n.ledger, keeper: n.keeper, keys: n.keys, alarm: n.alarm, log: n.log, copies: n.cfg.CertificateCopies}

@@ -33,6 +33,7 @@ func TestBadInput(t *testing.T) {
 		{"Folder", badFolders},
 		{"Names", oddNames},
 		{"Packages", packages},
+		{"Gate", atTheGate},
 		{"Returned", returned},
 		{"Twice", handedInTwice},
 		{"Announcement", badAnnouncements},

@@ -35,6 +35,17 @@ func (f *Fault) Text(lang string) string {
 	return strings.NewReplacer(pairs...).Replace(texts()[lang][f.Code])
 }
 
+// Bars reports a fault for which a package is not even received: it says that it is classified, or would harm whoever opens it with other
+// programs.
+func (f *Fault) Bars() bool {
+	switch f.Code {
+	case "item_classified", "container_path", "container_link", "container_bomb", "container_many", "bag_path_unsafe", "xml_dtd":
+		return f.Fail
+	default:
+		return false
+	}
+}
+
 //go:embed locale/*.json
 var localeFiles embed.FS
 

@@ -43,6 +43,8 @@ const (
 	RuleCount      Rule = "2-1"
 	RuleBytes      Rule = "2-2"
 	RuleContent    Rule = "2-7"
+	RuleReadable   Rule = "3-1"
+	RuleOpens      Rule = "3-7"
 )
 
 // Name returns what the rule is about, in English; "" for a rule this package does not know.
@@ -66,6 +68,10 @@ func (r Rule) Name() string {
 		return "byte count"
 	case RuleContent:
 		return "content intact"
+	case RuleReadable:
+		return "metadata readable"
+	case RuleOpens:
+		return "package opens"
 	default:
 		return ""
 	}

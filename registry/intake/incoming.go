@@ -616,6 +616,9 @@ func (in *Incoming) confirm(ctx context.Context) error {
 	if err := in.readBack(ctx); err != nil {
 		return err
 	}
+	if err := in.pass(ctx); err != nil {
+		return err
+	}
 	if in.continues {
 		return in.complete()
 	}

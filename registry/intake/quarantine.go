@@ -54,6 +54,7 @@ type Quarantine struct {
 	dir    string
 	root   *os.Root
 	lock   *os.File
+	gate   Gate           // nil: there is none
 	slots  chan struct{}  // one per file being synced or read back
 	settle int64          // bytes, see settleBytes
 	parent turnstile      // syncs of the quarantine's own folder
