@@ -63,7 +63,7 @@ Exit status 0: passed, perhaps with warnings; 1: an item failed, or one that blo
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&o.with.Scheme, "scheme", fournature.Archiving, "`SCHEME`: GD (归档), YJ (移交与接收), BC (长期保存), or a YAML file")
+	f.StringVar(&o.with.Scheme, "scheme", fournature.Transfer, "`SCHEME`: YJ (移交与接收, as at a centre), GD (归档), BC (长期保存), or a YAML file")
 	f.StringVar(&o.with.MetadataScheme, "metadata-scheme", "", "YAML `FILE` that says what metadata have to be like")
 	f.StringVar(&o.with.Clamd, "clamd", "", "`ADDRESS` of a clamav-daemon on this machine: the path of its socket, or 127.0.0.1:3310")
 	f.StringVar(&o.with.SignatureRoots, "signature-roots", "", "`FILE` with the root certificates (PEM) to believe in signatures and seals")
