@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"context"
-	"encoding/hex"
 	"fmt"
 	"slices"
 	"strconv"
@@ -83,19 +82,15 @@ func (b *bag) absent(fetch int) (map[string]*intake.File, error) {
 // describeAbsent tells set what a manifest says of files that are not there.
 func (b *bag) describeAbsent(manifest int, absent map[string]*intake.File, set func(*intake.File, []byte) error) error {
 	return b.lines(manifest, func(_ int, line string) error {
-		parts := manifestLine.FindStringSubmatch(line)
-		if parts == nil {
+		sum, listed, ok := cutManifestLine(line)
+		if !ok {
 			return nil
 		}
-		f := absent[escapes.Replace(parts[2])]
+		f := absent[escapes.Replace(listed)]
 		if f == nil {
 			return nil
 		}
-		sum, err := hex.DecodeString(parts[1])
-		if err == nil {
-			err = set(f, sum)
-		}
-		if err != nil {
+		if err := set(f, sum); err != nil {
 			return holeError(f.Path, "has no good digest in "+b.name(manifest))
 		}
 		return nil

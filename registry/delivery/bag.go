@@ -34,9 +34,7 @@ const maxDeclarationBytes = 4 << 10
 const maxRemembered = 20_000
 
 var (
-	manifestName = regexp.MustCompile(`^(tag)?manifest-([a-z0-9]+)\.txt$`)
-	// What follows the digest may be the asterisk by which md5sum and its like mark binary mode.
-	manifestLine   = regexp.MustCompile(`^([0-9A-Fa-f]+)[ \t]+(.+)$`)
+	manifestName   = regexp.MustCompile(`^(tag)?manifest-([a-z0-9]+)\.txt$`)
 	declaredBag    = regexp.MustCompile(`^BagIt-Version: ([0-9]+\.[0-9]+)$`)
 	declaredText   = regexp.MustCompile(`^Tag-File-Character-Encoding: ([!-~]+)$`)
 	octetstreamSum = regexp.MustCompile(`^([0-9]{1,18})\.([0-9]{1,18})$`)
@@ -218,16 +216,12 @@ func (b *bag) manifest(i int, m *manifest) error {
 		if strings.TrimSpace(line) == "" && !b.strict {
 			return nil
 		}
-		parts := manifestLine.FindStringSubmatch(line)
-		if parts == nil || len(parts[1]) != 2*size {
+		sum, listed, ok := cutManifestLine(line)
+		if !ok || len(sum) != size {
 			b.fail("bag_line", path, "line", strconv.Itoa(n), "text", strconv.Quote(clip(line)))
 			return nil
 		}
-		sum, err := hex.DecodeString(parts[1])
-		if err != nil {
-			return err // the pattern allows hex digits only
-		}
-		file, ok := b.locate(m, n, parts[2])
+		file, ok := b.locate(m, n, listed)
 		if !ok {
 			return nil
 		}
@@ -239,6 +233,18 @@ func (b *bag) manifest(i int, m *manifest) error {
 		b.claims = append(b.claims, claim{file: file, algorithm: m.algorithm, sum: string(sum), code: "bag_file_differs", source: m.name})
 		return nil
 	})
+}
+
+// cutManifestLine returns digest and path of a line (RFC 8493, 2.1.3). The path may begin with the asterisk by which md5sum and its like mark
+// binary mode.
+func cutManifestLine(line string) (sum []byte, path string, ok bool) {
+	at := strings.IndexAny(line, " \t")
+	if at <= 0 {
+		return nil, "", false
+	}
+	sum, err := hex.DecodeString(line[:at])
+	path = strings.TrimLeft(line[at:], " \t")
+	return sum, path, err == nil && path != ""
 }
 
 // escapes are what a path in a manifest may have in place of characters that would end the line.

@@ -1,6 +1,7 @@
 package fournature
 
 import (
+	"iter"
 	"regexp"
 	"strings"
 	"time"
@@ -33,7 +34,27 @@ func markWord(s string) string {
 	return ""
 }
 
-var longNumber = regexp.MustCompile(`[0-9]{15,}[Xx]?`)
+// longNumbers gives each run of 15 digits or more, with an X that follows it.
+func longNumbers(s string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for at := 0; at < len(s); at++ {
+			from := at
+			for at < len(s) && '0' <= s[at] && s[at] <= '9' {
+				at++
+			}
+			if at-from < 15 {
+				continue
+			}
+			to := at
+			if to < len(s) && (s[to] == 'X' || s[to] == 'x') {
+				to++
+			}
+			if !yield(s[from:to]) {
+				return
+			}
+		}
+	}
+}
 
 // Kinds of numbers that point to a person, as reports call them.
 const (
@@ -43,7 +64,7 @@ const (
 
 // personal names the kind of the first number in s that points to a person, or is empty. The number itself is nobody's business.
 func personal(s string) string {
-	for _, n := range longNumber.FindAllString(s, -1) {
+	for n := range longNumbers(s) {
 		switch {
 		case isIdentity(strings.ToUpper(n)):
 			return identityNumber

@@ -45,7 +45,10 @@ func (f *shownFile) EofSlice(off int64, length int) ([]byte, error) {
 // fromStart is a shownFile that is read from its beginning.
 type fromStart struct{ *shownFile }
 
-func (fromStart) Seek(int64, int) (int64, error) { return 0, nil }
+func (f fromStart) Seek(offset int64, _ int) (int64, error) {
+	f.read = int(offset)
+	return offset, nil
+}
 
 // expected looks for sequences the slow way. Behind the offset at which it was asked, only wanted places count, and may begin anywhere.
 func expected(text []byte, seqs []dwac.Seq, asked int, wanted []dwac.SeqIndex) (all []dwac.Result) {

@@ -2,6 +2,7 @@ package structure
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"sync"
@@ -162,6 +163,7 @@ func (w *jpegWalk) scan(b []byte) bool {
 		if id != w.parts[i].id || dc > 1 || ac > 1 || !w.codes[0][dc].defined || !w.codes[1][ac].defined {
 			return false
 		}
+		w.codes[1][ac].sumUp()
 		for range w.parts[i].across * w.parts[i].upward {
 			w.blocks = append(w.blocks, jpegTables{&w.codes[0][dc], &w.codes[1][ac]})
 		}
@@ -209,42 +211,50 @@ func (w *jpegWalk) unpack() bool {
 
 // piece reads the blocks of so many units, which must take all that was unpacked.
 func (w *jpegWalk) piece(units int) bool {
-	var (
-		bits uint64 // the next ones, from the highest on
-		have int    // how many of them count
-		at   int    // of the byte after them
-		end  = len(w.data) - jpegRoom
-	)
+	at, end := uint(0), uint(len(w.data)-jpegRoom)
 	for range units {
 		for _, t := range w.blocks {
-			codes := t.dc
-			for done := 0; done < jpegBlock; codes = t.ac {
-				if have < 32 { // more than a code and its value take
-					bits |= binary.BigEndian.Uint64(w.data[at:]) >> uint(have)
-					at += (63 - have) >> 3
-					have |= 56
-				}
-				c := codes.short[bits>>(64-jpegShort)]
-				if c == 0 {
-					c = codes.long(bits)
-				}
-				bits <<= c & jpegBits
-				have -= int(c & jpegBits)
-				step := int(c >> jpegSteps)
-				if step == 0 {
-					break
-				}
-				if done += step; done > jpegBlock {
-					return false
-				}
-			}
-			if 8*at-have > 8*end {
+			var ok bool
+			if at, ok = t.block(w.data, at); !ok || at > 8*end {
 				return false
 			}
 		}
 	}
-	return (8*at-have+7)/8 == end
+	return (at+7)/8 == end
 }
+
+// block reads the block that begins at a bit of data, and returns the bit behind it.
+func (t jpegTables) block(data []byte, at uint) (next uint, ok bool) {
+	c := t.dc.one(bitsAt(data, at))
+	at += uint(c & jpegBits)
+	done := uint(c >> jpegSteps)
+	for done < jpegBlock {
+		bits := bitsAt(data, at)
+		for range 2 { // so many runs are among these bits
+			run := t.ac.runs[bits>>(64-jpegRunBits)]
+			if done+uint(run&^jpegLast>>jpegSteps) >= jpegBlock { // the block may end in the middle of it
+				c := t.ac.one(bitsAt(data, at))
+				if at += uint(c & jpegBits); c>>jpegSteps == 0 {
+					return at, true
+				}
+				done += uint(c >> jpegSteps)
+				break
+			}
+			if at += uint(run & jpegBits); run&jpegLast != 0 {
+				return at, true
+			}
+			bits <<= run & jpegBits
+			done += uint(run >> jpegSteps)
+		}
+	}
+	return at, done == jpegBlock
+}
+
+// bitsAt returns at least 57 bits of data from one on, which is the highest.
+func bitsAt(data []byte, at uint) uint64 { return binary.BigEndian.Uint64(data[at/8:]) << (at % 8) }
+
+// jpegRunBits is how many bits are looked up at once for all the codes of AC coefficients among them.
+const jpegRunBits = 12
 
 // jpegShort is up to how many bits codes are looked up at once.
 const jpegShort = 10
@@ -257,6 +267,9 @@ type jpegCodes struct {
 	first   [17]int                  // by length, the first code
 	count   [17]int
 	index   [17]int // by length, where in all its codes begin
+
+	runs   [1 << jpegRunBits]jpegCode // by the next bits, the sum of their short codes; jpegUnknown if there is none
+	runsOf [1 << jpegShort]jpegCode   // what short was then: most files have the same
 }
 
 // jpegCode is what follows from a code: how many bits it takes together with the value behind it, and from jpegSteps on how many coefficients it stands for,
@@ -264,8 +277,9 @@ type jpegCodes struct {
 type jpegCode uint16
 
 const (
-	jpegSteps = 5
-	jpegBits  = 1<<jpegSteps - 1
+	jpegSteps          = 5
+	jpegBits           = 1<<jpegSteps - 1
+	jpegLast  jpegCode = 1 << 15 // marks a run that ends its block
 	// jpegUnknown is for what is no code, or none that programs write. It leads out of the block.
 	jpegUnknown jpegCode = (jpegBlock+1)<<jpegSteps | 1
 )
@@ -327,6 +341,38 @@ func meaning(symbol byte, length int, dc bool) jpegCode {
 		return jpegCode(length)
 	}
 	return (run+1)<<jpegSteps | jpegCode(length) + size
+}
+
+// sumUp brings runs up to date.
+func (t *jpegCodes) sumUp() {
+	if t.runs[0] != 0 && t.runsOf == t.short {
+		return
+	}
+	t.runsOf = t.short
+	for i := range t.runs {
+		var run jpegCode
+		for run&jpegBits < jpegRunBits && run&jpegLast == 0 {
+			known := uint64(i) << (64 - jpegRunBits)
+			from, to := known<<(run&jpegBits)>>(64-jpegShort), (known|(1<<(64-jpegRunBits)-1))<<(run&jpegBits)>>(64-jpegShort)
+			c := t.short[from]
+			differs := func(o jpegCode) bool { return o != c } // with the bits that follow
+			if c == 0 || c == jpegUnknown || run&jpegBits+c&jpegBits > jpegBits || slices.ContainsFunc(t.short[from:to+1], differs) {
+				break
+			}
+			if run += c; c>>jpegSteps == 0 {
+				run |= jpegLast
+			}
+		}
+		t.runs[i] = cmp.Or(run, jpegUnknown)
+	}
+}
+
+// one finds the code with which bits begin.
+func (t *jpegCodes) one(bits uint64) jpegCode {
+	if c := t.short[bits>>(64-jpegShort)]; c != 0 {
+		return c
+	}
+	return t.long(bits)
 }
 
 // long finds a code that is longer than jpegShort.

@@ -5,7 +5,7 @@ type automaton struct {
 	nodes   []node            // the beginnings; the first is the empty one
 	targets []target          // of all nodes
 	single  [256]uint32       // nodes of one byte, by that; 0: there is none
-	double  map[uint16]uint32 // of two
+	double  [256]*[256]uint32 // of two, for each of these
 	// first and second have a bit in common if a sequence begins with two bytes, or consists of the second. Seldom they have one otherwise.
 	first, second [256]uint64
 }
@@ -29,10 +29,18 @@ type target struct {
 
 // idle returns how many bytes of b change nothing in a state of one byte or none but that byte.
 func (a *automaton) idle(b []byte, before byte) int {
-	first := a.first[before]
-	for i, c := range b {
+	first, at := a.first[before], 0
+	for ; at+8 <= len(b); at += 8 { // one decision for eight bytes
+		c := (*[8]byte)(b[at:])
+		if first&a.second[c[0]]|a.first[c[0]]&a.second[c[1]]|a.first[c[1]]&a.second[c[2]]|a.first[c[2]]&a.second[c[3]]|
+			a.first[c[3]]&a.second[c[4]]|a.first[c[4]]&a.second[c[5]]|a.first[c[5]]&a.second[c[6]]|a.first[c[6]]&a.second[c[7]] != 0 {
+			break
+		}
+		first = a.first[c[7]]
+	}
+	for i, c := range b[at:] {
 		if first&a.second[c] != 0 {
-			return i
+			return at + i
 		}
 		first = a.first[c]
 	}
@@ -54,7 +62,7 @@ func (a *automaton) next(state uint32, c byte) uint32 {
 func (a *automaton) child(state uint32, c byte) uint32 {
 	parent := &a.nodes[state]
 	if parent.depth == 1 { // these have more children than others
-		return a.double[uint16(parent.last)<<8|uint16(c)]
+		return a.double[parent.last][c]
 	}
 	n := parent.child
 	for n != 0 && a.nodes[n].last != c {
@@ -70,12 +78,13 @@ func (a *automaton) found(state uint32) []target {
 
 // builder makes an automaton.
 type builder struct {
-	a   *automaton
-	own [][]target // by node, without those of shorter ones
+	a     *automaton
+	own   [][]target // by node, without those of shorter ones
+	pairs int        // nodes of two bytes
 }
 
 func newBuilder() *builder {
-	return &builder{a: &automaton{nodes: make([]node, 1), double: map[uint16]uint32{}}, own: make([][]target, 1)}
+	return &builder{a: &automaton{nodes: make([]node, 1)}, own: make([][]target, 1)}
 }
 
 // alone is the bit of sequences of one byte, in automaton.first and automaton.second.
@@ -118,12 +127,13 @@ func (b *builder) grow(state uint32, c byte) uint32 {
 	b.own = append(b.own, nil)
 	switch parent.depth {
 	case 0:
-		a.single[c] = n
+		a.single[c], a.double[c] = n, new([256]uint32)
 	case 1:
-		bit := uint64(1) << (len(a.double) % 63)
+		bit := uint64(1) << (b.pairs % 63)
+		b.pairs++
 		a.first[parent.last] |= bit
 		a.second[c] |= bit
-		a.double[uint16(parent.last)<<8|uint16(c)] = n
+		a.double[parent.last][c] = n
 	}
 	return n
 }

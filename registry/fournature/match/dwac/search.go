@@ -1,6 +1,9 @@
 package dwac
 
-import "io"
+import (
+	"encoding/binary"
+	"io"
+)
 
 // search goes through one file.
 type search struct {
@@ -19,7 +22,7 @@ type shown interface {
 }
 
 // partBytes is how much of a file is looked at together.
-const partBytes = 32 << 10
+const partBytes = 8 << 10
 
 // part returns what follows in the order in which it is read.
 func (s *search) part() ([]byte, error) {
@@ -38,8 +41,11 @@ func (s *search) part() ([]byte, error) {
 	}
 	b, err := file.EofSlice(s.at, partBytes)
 	turned := s.marks.part[:len(b)]
+	for ; len(b) >= 8; b = b[8:] {
+		binary.BigEndian.PutUint64(turned[len(b)-8:], binary.LittleEndian.Uint64(b))
+	}
 	for i, c := range b {
-		turned[len(turned)-1-i] = c
+		turned[len(b)-1-i] = c
 	}
 	return turned, err
 }
@@ -95,6 +101,11 @@ func (s *search) counts(t *target) bool {
 
 // report reports a target that ends here, unless r ends before: siegfried limits some readers.
 func (s *search) report(t *target) bool {
+	if file, ok := s.r.(io.Seeker); ok && s.read < s.at-1 { // if it gives the last byte, it gives those before
+		if at, err := file.Seek(s.at-1, io.SeekStart); err == nil && at == s.at-1 {
+			s.read = at
+		}
+	}
 	for ; s.read < s.at; s.read++ {
 		if _, err := s.r.ReadByte(); err != nil {
 			return false
