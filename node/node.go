@@ -95,6 +95,7 @@ type Node struct {
 	titles     titles
 	standing   standing
 	suspects   chan suspect
+	fetching   sync.Map // by copyOf, a *fetching
 
 	recoverMu sync.Mutex // held by a recovery
 	rotateMu  sync.Mutex // held while this centre gets new keys
@@ -458,7 +459,7 @@ func (n *Node) replicate(ctx context.Context) {
 
 func (n *Node) rpcServer() (*grpc.Server, error) {
 	transfer, err := replication.NewServer(replication.ServerConfig{
-		Allow: n.holdings.Allow, Open: n.holdings.OpenContent, Document: n.holdings.OpenDocument,
+		Allow: n.holdings.Allow, Open: n.lend, Document: n.holdings.OpenDocument,
 		Caller:  func(ctx context.Context) string { return rpc.CallerOf(ctx).Subject.Code },
 		Damaged: n.suspect, Flow: n.serveFlow,
 	})

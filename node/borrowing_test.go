@@ -1,0 +1,41 @@
+package node
+
+import (
+	"testing"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/registry"
+)
+
+func TestWhoBorrows(t *testing.T) {
+	o := newOwner(t)
+	h := o.holder(t, "330100")
+	_, serial, err := registry.ParseServerID(h.id)
+	if err != nil {
+		t.Fatal(err)
+	}
+	backup := func(text string) string {
+		name := o.backup(t, []byte(text))[0].Name
+		if _, err := o.docs.PutBytes(owned, o.chain[len(o.chain)-1]); err != nil {
+			t.Fatal(err)
+		}
+		return name
+	}
+	asks := func(what string, serial uint64, name string, want bool) {
+		t.Helper()
+		if got, err := o.borrows(copyOf{"330100", owned}, serial, name); got != want || err != nil {
+			t.Errorf("%s: borrows = %t, %v; want %t", what, got, err, want)
+		}
+	}
+	first := backup("config")
+	asks("before its first receipt", serial, first, false)
+	o.receipt(t, h)
+	second, third := backup("two"), backup("three")
+	asks("what was added since", serial, third, false)
+	asks("and before that", serial, second, false)
+	asks("what this replica does not know yet", serial, "data/"+digest.Of([]byte("four")).Hex(), false)
+	asks("after it was enrolled again", serial+1, first, false)
+	o.receipt(t, h)
+	asks("what it has confirmed meanwhile", serial, second, true)
+	asks("when it has just been named", serial, first, false)
+}
