@@ -10,11 +10,13 @@ import (
 	"sync"
 	"time"
 
+	"dengbei/node/assignment"
 	"dengbei/node/links"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/replication"
+	"dengbei/replication/placement"
 )
 
 const (
@@ -157,7 +159,8 @@ func (s transportService) Copies(ctx context.Context, _ *nodepb.CopiesRequest) (
 	return &nodepb.CopiesReply{Copies: copies}, nil
 }
 
-// copiesAskedFor lists the copies of this centre's repositories that agreements in force ask for.
+// copiesAskedFor lists the copies of this centre's repositories that are to get what is new: those under an agreement in force that the
+// class needs.
 func (n *Node) copiesAskedFor() ([]*nodepb.OffsiteCopy, error) {
 	state := n.ledger.state()
 	repositories, err := state.Repositories(n.cfg.Centre)
@@ -165,6 +168,10 @@ func (n *Node) copiesAskedFor() ([]*nodepb.OffsiteCopy, error) {
 		return nil, err
 	}
 	agreements, err := state.Agreements(n.cfg.Centre, "")
+	if err != nil {
+		return nil, err
+	}
+	facts, err := assignment.Read(&state.Reader)
 	if err != nil {
 		return nil, err
 	}
@@ -181,9 +188,13 @@ func (n *Node) copiesAskedFor() ([]*nodepb.OffsiteCopy, error) {
 		if err != nil {
 			return nil, err
 		}
+		plan, err := facts.Plan(r)
+		if err != nil {
+			return nil, err
+		}
 		held := map[string]*nodepb.OffsiteCopy{}
 		for _, a := range agreements {
-			if registry.Covers(a, r.GetClass()) && registry.InForce(a, state.NowMillis()) {
+			if registry.Covers(a, r.GetClass()) && registry.InForce(a, state.NowMillis()) && plan.Of(a.GetHolder()) != placement.Spare {
 				held[a.GetHolder()] = &nodepb.OffsiteCopy{Repository: r.GetId(), Centre: a.GetHolder(), Newest: head.GetSequence()}
 			}
 		}

@@ -43,6 +43,17 @@ func TestCopiesSayWhatTheyLack(t *testing.T) {
 	}
 }
 
+func TestWhoIsNotNeededDoesNotLag(t *testing.T) {
+	o := newOwner(t)
+	o.backup(t, []byte("config"), []byte("one"))
+	for _, code := range []string{"330100", "330200", "330300"} {
+		o.holder(t, code)
+	}
+	if copies, err := o.copiesAskedFor(); err != nil || len(copies) != 2 {
+		t.Errorf("copies = %v, %v; want the two that the class needs", copies, err)
+	}
+}
+
 // TestHolderSaysWhyItWaits: a holder has no room for an owner, then its line is paused. Only the owner learns of either.
 func TestHolderSaysWhyItWaits(t *testing.T) {
 	o := newOwner(t)
