@@ -187,7 +187,13 @@ func (n *Node) selectedBy(ctx context.Context, s *nodepb.Selection, unit string,
 				return nil, err
 			}
 			for _, row := range rows {
-				out[row.Seq] = payload{row.Files, row.Bytes}
+				rec, err := n.ledger.state().RecordBySeq(row.Seq)
+				if err != nil {
+					return nil, err
+				}
+				if thereIs(rec) == nil { // what was destroyed by order is not missing
+					out[row.Seq] = payload{row.Files, row.Bytes}
+				}
 				f.BeforeSeq = row.Seq
 			}
 			if len(rows) < mostListed || f.BeforeSeq == 0 {

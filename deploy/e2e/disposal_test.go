@@ -125,6 +125,7 @@ func TestDisposal(t *testing.T) {
 		!strings.Contains(err.Error(), "destroyed by order") {
 		t.Errorf("restore of the destroyed record: %v; want it refused, with the reason", err)
 	}
+	run(nil, "restore", "--all", "--target", n.Path("all"), "--config", owner.File) // and nothing is missing
 	run(nil, "certificate", "get", gone, "-o", certificate, "--config", holder.File)
 	network.Until(t, time.Minute, "the other centre proves what became of it", func(ctx context.Context) error {
 		err := n.CLI(ctx, nil, "certificate", "status", gone, "-o", status, "--config", holder.File)
