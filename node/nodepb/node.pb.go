@@ -7070,8 +7070,11 @@ type RecoveryReport struct {
 	Damaged         []*Healed              `protobuf:"bytes,8,rep,name=damaged,proto3" json:"damaged,omitempty"` // files that a holder delivered damaged, and who
 	RepositoryFiles uint64                 `protobuf:"varint,9,opt,name=repository_files,json=repositoryFiles,proto3" json:"repository_files,omitempty"`
 	RepositoryBytes uint64                 `protobuf:"varint,10,opt,name=repository_bytes,json=repositoryBytes,proto3" json:"repository_bytes,omitempty"`
-	Split           uint64                 `protobuf:"varint,11,opt,name=split,proto3" json:"split,omitempty"`   // number of the escrow split that the secret belongs to; 0 = none
-	Splits          uint64                 `protobuf:"varint,12,opt,name=splits,proto3" json:"splits,omitempty"` // how many there are
+	Split           uint64                 `protobuf:"varint,11,opt,name=split,proto3" json:"split,omitempty"`                                           // number of the escrow split that the secret belongs to; 0 = none
+	Splits          uint64                 `protobuf:"varint,12,opt,name=splits,proto3" json:"splits,omitempty"`                                         // how many there are
+	MissedAtMillis  int64                  `protobuf:"varint,13,opt,name=missed_at_millis,json=missedAtMillis,proto3" json:"missed_at_millis,omitempty"` // when the network noted that the centre was gone; 0 = never, and the next two are not measured
+	RtoSeconds      float64                `protobuf:"fixed64,14,opt,name=rto_seconds,json=rtoSeconds,proto3" json:"rto_seconds,omitempty"`              // from then to the end of this recovery
+	RpoSeconds      float64                `protobuf:"fixed64,15,opt,name=rpo_seconds,json=rpoSeconds,proto3" json:"rpo_seconds,omitempty"`              // from the registration of the oldest record that is lost to then; 0 = none is
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -7186,6 +7189,27 @@ func (x *RecoveryReport) GetSplit() uint64 {
 func (x *RecoveryReport) GetSplits() uint64 {
 	if x != nil {
 		return x.Splits
+	}
+	return 0
+}
+
+func (x *RecoveryReport) GetMissedAtMillis() int64 {
+	if x != nil {
+		return x.MissedAtMillis
+	}
+	return 0
+}
+
+func (x *RecoveryReport) GetRtoSeconds() float64 {
+	if x != nil {
+		return x.RtoSeconds
+	}
+	return 0
+}
+
+func (x *RecoveryReport) GetRpoSeconds() float64 {
+	if x != nil {
+		return x.RpoSeconds
 	}
 	return 0
 }
@@ -10312,7 +10336,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\x04R\x04done\x12\x14\n" +
 	"\x05total\x18\x03 \x01(\x04R\x05total\x127\n" +
-	"\x06report\x18\x04 \x01(\v2\x1f.dengbei.node.v1.RecoveryReportR\x06report\"\x9f\x03\n" +
+	"\x06report\x18\x04 \x01(\v2\x1f.dengbei.node.v1.RecoveryReportR\x06report\"\x8b\x04\n" +
 	"\x0eRecoveryReport\x12\x14\n" +
 	"\x05files\x18\x01 \x01(\x04R\x05files\x12\x1d\n" +
 	"\n" +
@@ -10329,7 +10353,12 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x10repository_bytes\x18\n" +
 	" \x01(\x04R\x0frepositoryBytes\x12\x14\n" +
 	"\x05split\x18\v \x01(\x04R\x05split\x12\x16\n" +
-	"\x06splits\x18\f \x01(\x04R\x06splits\"b\n" +
+	"\x06splits\x18\f \x01(\x04R\x06splits\x12(\n" +
+	"\x10missed_at_millis\x18\r \x01(\x03R\x0emissedAtMillis\x12\x1f\n" +
+	"\vrto_seconds\x18\x0e \x01(\x01R\n" +
+	"rtoSeconds\x12\x1f\n" +
+	"\vrpo_seconds\x18\x0f \x01(\x01R\n" +
+	"rpoSeconds\"b\n" +
 	"\x0eRecoverySource\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\tR\bserverId\x12\x14\n" +
 	"\x05files\x18\x02 \x01(\x04R\x05files\x12\x1d\n" +
