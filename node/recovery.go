@@ -165,6 +165,8 @@ type recovery struct {
 	lostFrom map[string]uint64
 	// noKey are the repositories whose passwords are not to be had, and why: nobody can open a copy.
 	noKey map[string]string
+
+	oldestLost int64 // when the first of the lost records was registered, in milliseconds since 1970
 }
 
 // Recover runs a recovery. It may be repeated at any time: what is back is not fetched again. It gives [rpc.ErrAway]
@@ -218,7 +220,7 @@ func (n *Node) Recover(ctx context.Context, secret *identity.Secret, without []s
 	}
 	r.report.Seconds = time.Since(start).Seconds()
 	n.desk.poke()
-	return r.report, nil
+	return r.report, r.measure(time.Now())
 }
 
 // byUrgency puts those repositories first that hold the most urgent records.
@@ -382,13 +384,13 @@ func (r *recovery) verifyUnits(ctx context.Context, scopes turns, priority int, 
 				continue
 			}
 			if id := rec.GetRepository(); r.noKey[id] != "" {
-				r.report.Lost = append(r.report.Lost, fmt.Sprintf("%s: the password of repository %s %s; ask %s for the originals",
+				r.lose(rec, fmt.Sprintf("%s: the password of repository %s %s; ask %s for the originals",
 					rec.GetNumber(), id, r.noKey[id], rec.GetRegistrant()))
 				n.noteLoss(rec, true)
 				continue
 			}
 			if from := r.lostFrom[rec.GetRepository()]; from > 0 && rec.GetManifestSequence() >= from {
-				r.report.Lost = append(r.report.Lost, rec.GetNumber()+": registered, but no centre has its copy; ask "+rec.GetRegistrant()+" for the originals")
+				r.lose(rec, rec.GetNumber()+": registered, but no centre has its copy; ask "+rec.GetRegistrant()+" for the originals")
 				n.noteLoss(rec, true)
 				continue
 			}
@@ -437,7 +439,7 @@ func (r *recovery) verifyRecord(ctx context.Context, rec *registrypb.Record) (ho
 			r.report.Mismatches = append(r.report.Mismatches, rec.GetNumber()+": "+line)
 		}
 		if known && (errors.Is(err, repository.ErrDamaged) || errors.Is(err, repository.ErrNoBlob) || errors.Is(err, rpc.ErrLost)) {
-			r.report.Lost = append(r.report.Lost, rec.GetNumber())
+			r.lose(rec, rec.GetNumber())
 		}
 	}
 	return err == nil, known

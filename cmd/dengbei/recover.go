@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -103,19 +105,42 @@ func recoverCentre(ctx context.Context, c *rpc.Client, req *nodepb.RecoverReques
 }
 
 type recoveryView struct {
-	OK              bool         `json:"ok"`
-	Records         uint64       `json:"records"`
-	Files           uint64       `json:"files"`
-	Bytes           uint64       `json:"bytes"`
-	RepositoryFiles uint64       `json:"repository_files"`
-	RepositoryBytes uint64       `json:"repository_bytes"`
-	Mismatches      []string     `json:"mismatches"`
-	Seconds         float64      `json:"seconds"`
-	Sources         []sourceView `json:"sources"`
-	Damaged         []healedView `json:"damaged"`
-	Lost            []string     `json:"lost"`
-	Split           uint64       `json:"escrow_split"`  // to which the shares belong; 0 = none
-	Splits          uint64       `json:"escrow_splits"` // how many there are
+	OK              bool          `json:"ok"`
+	Records         uint64        `json:"records"`
+	Files           uint64        `json:"files"`
+	Bytes           uint64        `json:"bytes"`
+	RepositoryFiles uint64        `json:"repository_files"`
+	RepositoryBytes uint64        `json:"repository_bytes"`
+	Mismatches      []string      `json:"mismatches"`
+	Seconds         float64       `json:"seconds"`
+	Sources         []sourceView  `json:"sources"`
+	Damaged         []healedView  `json:"damaged"`
+	Lost            []string      `json:"lost"`
+	Split           uint64        `json:"escrow_split"`  // to which the shares belong; 0 = none
+	Splits          uint64        `json:"escrow_splits"` // how many there are
+	Achieved        *achievedView `json:"achieved"`      // null if the centre was never missed
+}
+
+// achievedView is what a recovery has achieved, in the terms of GB/T 20988.
+type achievedView struct {
+	MissedAt time.Time `json:"missed_at"`
+	RTO      float64   `json:"rto_seconds"`
+	RPO      float64   `json:"rpo_seconds"`
+}
+
+func (v *achievedView) text(w io.Writer) {
+	if v == nil {
+		fmt.Fprintln(w, "RTO, RPO\tnot measured: this centre was never enrolled again")
+		return
+	}
+	length := func(seconds float64) time.Duration { return time.Duration(math.Ceil(seconds)) * time.Second }
+	fmt.Fprintf(w, "RTO\t%s since the network missed this centre, at %s\n", length(v.RTO), v.MissedAt.Format(time.RFC3339))
+	if v.RPO == 0 {
+		fmt.Fprintln(w, "RPO\t0s for what was registered")
+	} else {
+		fmt.Fprintf(w, "RPO\t%s: so long before that the oldest lost record was registered\n", length(v.RPO))
+	}
+	fmt.Fprintln(w, "not known\twhat had a receipt and no number yet lay on the lost disk alone: ask the units to hand that in again")
 }
 
 type sourceView struct {
@@ -132,6 +157,9 @@ func recoveryOf(r *nodepb.RecoveryReport) recoveryView {
 	}
 	for _, s := range r.GetSources() {
 		v.Sources = append(v.Sources, sourceView{s.GetServerId(), s.GetFiles(), s.GetSizeBytes()})
+	}
+	if at := r.GetMissedAtMillis(); at != 0 {
+		v.Achieved = &achievedView{time.UnixMilli(at).In(term.ArchiveTime), r.GetRtoSeconds(), r.GetRpoSeconds()}
 	}
 	v.OK = v.wrong() == nil
 	return v
@@ -163,6 +191,7 @@ func (v recoveryView) text(w io.Writer) {
 	if len(v.Lost) == 0 {
 		fmt.Fprintln(w, "nothing is known to be lost")
 	}
+	v.Achieved.text(w)
 	fmt.Fprintln(w, "next\tsplit the keys with `dengbei escrow split`, if that was not done since this centre was enrolled again: it has new ones")
 }
 
