@@ -71,22 +71,8 @@ func TestBitFlips(t *testing.T) {
 	c.Destroy(t)
 	began := time.Now()
 	c.Replace(t, n.Centres[0])
-	var report struct {
-		OK         bool         `json:"ok"`
-		Records    int          `json:"records"`
-		Mismatches []string     `json:"mismatches"`
-		Lost       []string     `json:"lost"`
-		Damaged    []healedFile `json:"damaged"`
-		Sources    []struct {
-			ServerID string `json:"server_id"`
-			Files    int    `json:"files"`
-		} `json:"sources"`
-	}
-	args := []string{"recover", "--config", c.File}
-	for _, i := range []int{0, 2} {
-		args = append(args, "--share", escrow.shares[i], "--identity", escrow.officers[i])
-	}
-	if err := n.CLI(t.Context(), &report, args...); err != nil {
+	report, err := escrow.recover(t.Context(), n, c)
+	if err != nil {
 		t.Fatal(err)
 	}
 	t.Logf("recovered after %.1f s from %+v; damaged: %+v", time.Since(began).Seconds(), report.Sources, report.Damaged)
@@ -254,6 +240,37 @@ func awaitOffsite(t *testing.T, all []*delivery, copies uint32) {
 
 // escrowFiles are the officers' keys and shares, in the same order.
 type escrowFiles struct{ officers, shares []string }
+
+// recovered is the report of a recovery.
+type recovered struct {
+	OK         bool         `json:"ok"`
+	Records    int          `json:"records"`
+	Files      int          `json:"files"`
+	Bytes      int64        `json:"bytes"`
+	Seconds    float64      `json:"seconds"`
+	Mismatches []string     `json:"mismatches"`
+	Lost       []string     `json:"lost"`
+	Damaged    []healedFile `json:"damaged"`
+	Sources    []struct {
+		ServerID string `json:"server_id"`
+		Files    int    `json:"files"`
+		Bytes    int64  `json:"bytes"`
+	} `json:"sources"`
+	Achieved struct {
+		RTO float64 `json:"rto_seconds"`
+		RPO float64 `json:"rpo_seconds"`
+	} `json:"achieved"`
+}
+
+// recover has two of the officers recover a centre that was enrolled again.
+func (e escrowFiles) recover(ctx context.Context, n *network.Network, c *network.Centre) (report recovered, err error) {
+	args := []string{"recover", "--config", c.File}
+	for _, i := range []int{0, 2} {
+		args = append(args, "--share", e.shares[i], "--identity", e.officers[i])
+	}
+	err = n.CLI(ctx, &report, args...)
+	return report, err
+}
 
 // splitEscrow puts a centre's keys into the hands of three officers, any two of whom suffice.
 func splitEscrow(t *testing.T, n *network.Network, c *network.Centre) escrowFiles {

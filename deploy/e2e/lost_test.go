@@ -25,7 +25,7 @@ func TestLostRecordHandedInAgain(t *testing.T) {
 	})
 	c := n.Centre("330282")
 	all := []*delivery{deliver(t, c, "没有副本的案卷")}
-	d := all[0]
+	d, began := all[0], time.Now()
 	handIn(t.Context(), all, 1).wait(t)
 	registered(t, n, time.Minute)
 	checkLog(t, n, all)
@@ -36,15 +36,17 @@ func TestLostRecordHandedInAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	certified := time.Now()
 	escrow := splitEscrow(t, n, c)
 	c.Destroy(t)
+	lost := time.Now()
 	c.Replace(t, n.Centres[0])
-	args := []string{"recover", "--config", c.File}
-	for _, i := range []int{0, 2} {
-		args = append(args, "--share", escrow.shares[i], "--identity", escrow.officers[i])
-	}
-	if err := n.CLI(t.Context(), nil, args...); err == nil || !strings.Contains(err.Error(), number) || !strings.Contains(err.Error(), c.Registrant.ID) {
+	report, err := escrow.recover(t.Context(), n, c)
+	if err == nil || !strings.Contains(err.Error(), number) || !strings.Contains(err.Error(), c.Registrant.ID) {
 		t.Fatalf("recover = %v; want it to name %s and whom to ask", err, number)
+	}
+	if rpo := report.Achieved.RPO; rpo < lost.Sub(certified).Seconds() || rpo > time.Since(began).Seconds() {
+		t.Errorf("RPO = %.1f s; want the time from the registration to the loss, at least %v", rpo, lost.Sub(certified))
 	}
 	status, err := c.Status(t.Context())
 	if err != nil || !slices.ContainsFunc(status.GetAlarms(), func(a string) bool { return strings.Contains(a, number) }) {

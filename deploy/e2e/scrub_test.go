@@ -2,12 +2,10 @@ package e2e
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -45,11 +43,7 @@ func TestDisksRot(t *testing.T) {
 	network.Until(t, time.Minute, "both packs are as they were", func(context.Context) error {
 		var errs []error
 		for _, p := range spoilt {
-			b, err := os.ReadFile(p.path)
-			if err == nil && fmt.Sprintf("%x", sha256.Sum256(b)) != p.name() {
-				err = fmt.Errorf("%s is damaged", p.path)
-			}
-			errs = append(errs, err)
+			errs = append(errs, p.sound())
 		}
 		return errors.Join(errs...)
 	})
@@ -83,13 +77,7 @@ func TestDisksRot(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	network.Until(t, time.Minute, "330100 is named", func(ctx context.Context) error { // its copy may be whole again a moment later
-		s, err := owner.Status(ctx)
-		if err == nil && !slices.ContainsFunc(s.GetAlarms(), func(a string) bool { return strings.Contains(a, "cannot show") && strings.Contains(a, "330100") }) {
-			err = fmt.Errorf("%q", s.GetAlarms())
-		}
-		return err
-	})
+	alarmed(t, owner, "cannot show", "330100") // its copy may be whole again a moment later
 	network.Until(t, time.Minute, "330100 has its copy again", func(ctx context.Context) error {
 		for _, p := range lost {
 			if _, err := os.Stat(p.path); err != nil {

@@ -2,6 +2,7 @@ package network
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,14 +17,14 @@ import (
 const cliTimeout = 5 * time.Minute
 
 // CLI runs one dengbei command with --json in a process of its own and decodes what it prints into into, unless that is
-// nil. Any exit status but 0 is an error that carries what the command said.
+// nil. Any exit status but 0 is an error that carries what the command said; what it printed is decoded all the same.
 func (n *Network) CLI(ctx context.Context, into any, args ...string) error {
 	out, status, err := n.run(ctx, n.Programs.Dengbei, append(args, "--json")...)
 	if err == nil && status != 0 {
 		err = fmt.Errorf("exit status %d", status)
 	}
-	if err == nil && into != nil {
-		err = json.NewDecoder(bytes.NewReader(out.stdout)).Decode(into)
+	if into != nil {
+		err = cmp.Or(err, json.NewDecoder(bytes.NewReader(out.stdout)).Decode(into))
 	}
 	if err != nil {
 		return fmt.Errorf("dengbei %s: %w: %s", strings.Join(args, " "), err, out.stderr)

@@ -26,6 +26,9 @@ type Link struct {
 	conns map[net.Conn]bool
 	done  bool
 
+	rate int          // bytes a second in each direction; 0: any
+	free [2]time.Time // by direction, when all that was taken has passed
+
 	running sync.WaitGroup
 }
 
@@ -64,14 +67,48 @@ func (l *Link) Mend() {
 	}
 }
 
+// Slow lets all connections together move so many bytes a second in each direction; 0 ends that.
+func (l *Link) Slow(bytesPerSecond int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.rate = bytesPerSecond
+}
+
+// Break ends every connection, as a router does that starts again. New ones can be made at once.
+func (l *Link) Break() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for c := range l.conns {
+		c.Close()
+	}
+}
+
+// direction is where bytes go.
+type direction int
+
+const (
+	inward direction = iota // to the centre
+	outward
+)
+
+// carry returns when n more bytes have passed.
+func (l *Link) carry(d direction, n int) {
+	l.mu.Lock()
+	var wait time.Duration
+	if l.rate > 0 {
+		wait = max(0, time.Until(l.free[d])) + time.Duration(n)*time.Second/time.Duration(l.rate)
+		l.free[d] = time.Now().Add(wait)
+	}
+	l.mu.Unlock()
+	time.Sleep(wait)
+}
+
 func (l *Link) close() error {
 	l.Mend()
 	l.mu.Lock()
 	l.done = true
-	for c := range l.conns {
-		c.Close()
-	}
 	l.mu.Unlock()
+	l.Break()
 	err := errors.Join(l.forward.Close(), l.proxy.Close())
 	l.running.Wait()
 	return err
@@ -138,7 +175,7 @@ func (l *Link) toCentre(c net.Conn) {
 		return // the peer sees its connection end
 	}
 	defer l.drop(to)
-	l.join(c, c, to)
+	l.join(c, c, to, inward)
 }
 
 func (l *Link) fromCentre(c net.Conn) {
@@ -157,14 +194,14 @@ func (l *Link) fromCentre(c net.Conn) {
 	if _, err := io.WriteString(c, "HTTP/1.1 200 OK\r\n\r\n"); err != nil {
 		return
 	}
-	l.join(c, r, to)
+	l.join(c, r, to, outward)
 }
 
-// join copies both ways until either side ends. read is what a says.
-func (l *Link) join(a net.Conn, read io.Reader, b net.Conn) {
+// join copies both ways until either side ends. read is what a says, and d where that goes.
+func (l *Link) join(a net.Conn, read io.Reader, b net.Conn, d direction) {
 	done := make(chan struct{}, 2)
-	l.running.Go(func() { l.pump(b, read); done <- struct{}{} })
-	l.running.Go(func() { l.pump(a, b); done <- struct{}{} })
+	l.running.Go(func() { l.pump(b, read, d); done <- struct{}{} })
+	l.running.Go(func() { l.pump(a, b, outward-d); done <- struct{}{} })
 	<-done
 	l.drop(a)
 	l.drop(b)
@@ -172,10 +209,11 @@ func (l *Link) join(a net.Conn, read io.Reader, b net.Conn) {
 }
 
 // pump copies while the link is whole; what was read when it was cut is delivered when it is mended.
-func (l *Link) pump(to io.Writer, from io.Reader) {
-	buf := make([]byte, 64<<10)
+func (l *Link) pump(to io.Writer, from io.Reader, d direction) {
+	buf := make([]byte, 8<<10)
 	for {
 		n, err := from.Read(buf)
+		l.carry(d, n)
 		l.wait()
 		if n > 0 {
 			if _, err := to.Write(buf[:n]); err != nil {

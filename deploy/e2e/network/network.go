@@ -1,6 +1,7 @@
 package network
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,12 +32,15 @@ type Spec struct {
 	Longitude float64
 	Latitude  float64
 	Holders   []string // codes of the centres that keep its backups
+	Class     string   // of its agreements, and of what its unit hands in; empty = standard
 	Cuttable  bool     // behind a [Link]
 	Timing    string   // as in the configuration; empty = lan, which loses a leader sooner
 	Registry  string   // exported registry that the centre begins with, if it joins a running network
 	More      string   // further lines of the configuration
 	Bare      bool     // takes no records: it has no auto-approval policy and no registrant
 }
+
+func (s *Spec) class() string { return cmp.Or(s.Class, "standard") }
 
 // Five is a province, two cities and two counties: three voters, two others. The first one founds the network.
 func Five() []Spec {
@@ -236,7 +240,8 @@ func (n *Network) furnish(ctx context.Context) error {
 		for _, holder := range c.Holders {
 			g.Go(func() error {
 				id := "e2e-" + c.Code + "-" + holder
-				if err := n.CLI(gctx, nil, "agreement", "propose", id, "--config", c.File, "--owner", c.Code, "--holder", holder); err != nil {
+				err := n.CLI(gctx, nil, "agreement", "propose", id, "--config", c.File, "--owner", c.Code, "--holder", holder, "--class", c.class())
+				if err != nil {
 					return err
 				}
 				return n.CLI(gctx, nil, "agreement", "approve", id, "--config", n.Centre(holder).File)

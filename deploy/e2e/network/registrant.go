@@ -84,7 +84,7 @@ type Parcel struct {
 
 // Pack describes and signs a delivery; more may add to the description. The same title and files give the same ID.
 func (r *Registrant) Pack(title string, files map[string][]byte, more ...func(*intake.Record)) (*Parcel, error) {
-	s := &intake.Submission{Registrant: r.ID, Authority: r.centre.Code, Class: "standard"}
+	s := &intake.Submission{Registrant: r.ID, Authority: r.centre.Code, Class: r.centre.class()}
 	rec := intake.Record{Title: title, Opening: intake.OpeningOpen}
 	p := &Parcel{Title: title, Files: files}
 	for path := range files {

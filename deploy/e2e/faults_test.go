@@ -1,0 +1,275 @@
+package e2e
+
+import (
+	"context"
+	"crypto/sha256"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dengbei/deploy/e2e/network"
+	"dengbei/node/identity"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/replication/replicationpb"
+)
+
+var (
+	killRounds = flag.Int("kills", 6, "how often owner, holder or both are killed in TestFaults")
+	faultLasts = flag.Duration("lasting", 6*time.Second, "how long a line is cut, or slow, in TestFaults")
+)
+
+// TestFaults has a county hand records in while something goes wrong between it and a holder. After every row all that was acknowledged is
+// registered once, comes back byte for byte, and has the copies of its class, each of them sound.
+func TestFaults(t *testing.T) {
+	t.Parallel()
+	f := startFaults(t)
+	for _, row := range []struct {
+		name string
+		run  func(*testing.T)
+	}{
+		{"kills", f.kills}, {"partition", f.partition}, {"slow line", f.slowLine}, {"full disk", f.fullDisk},
+		{"lying holder", f.lyingHolder}, {"bit flips", f.bitFlips}, {"lost key", f.lostKey},
+	} {
+		ok := t.Run(row.name, func(t *testing.T) {
+			before := len(f.all)
+			row.run(t)
+			f.whole(t, f.all[before:])
+		})
+		if !ok {
+			return
+		}
+	}
+	checkWithRestic(t, f.Network, f.owner)
+}
+
+// faults is the network of that test. The other holder, the province, votes alone with a city: the registry goes on whatever is done.
+type faults struct {
+	*network.Network
+	owner, holder, other *network.Centre
+	volume               error // why the holder's copies have no volume of their own
+	all                  []*delivery
+}
+
+func startFaults(t *testing.T) *faults {
+	t.Helper()
+	if os.Getenv(network.EnvRun) != "1" {
+		t.Skipf("starts four processes and kills them: set %s=1 to run it", network.EnvRun)
+	}
+	n := network.Start(t, programs, []network.Spec{
+		{Code: "330000", Name: "浙江省", Voter: true, Longitude: 120.153, Latitude: 30.267, Bare: true},
+		{Code: "330100", Name: "杭州市", Voter: true, Longitude: 120.209, Latitude: 30.246, Bare: true},
+		{Code: "330300", Name: "温州市", Longitude: 120.672, Latitude: 28.001, Bare: true, Cuttable: true, More: "scrub_every: 5s\n"},
+		{Code: "330282", Name: "慈溪市", Longitude: 121.266, Latitude: 30.170, Holders: []string{"330000", "330300"}},
+	})
+	f := &faults{Network: n, other: n.Centres[0], holder: n.Centres[2], owner: n.Centres[3]}
+	f.volume = mountVolume(t, f.holder.Config.Path("held"))
+	if err := n.CLI(t.Context(), nil, "policy", "get", "--config", f.owner.File, "-o", n.Path("policy.txt")); err != nil {
+		t.Fatal(err)
+	}
+	return f
+}
+
+// handIn begins to hand in a record of a size that does not compress.
+func (f *faults) handIn(t *testing.T, sizeBytes int) *load {
+	t.Helper()
+	title := fmt.Sprintf("案卷 第%d卷", len(f.all)+1)
+	p, err := f.owner.Registrant.Pack(title, map[string][]byte{"扫描件.bin": content(title, sizeBytes)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.all = append(f.all, &delivery{Parcel: p, centre: f.owner})
+	return handIn(t.Context(), f.newest(), 1)
+}
+
+func (f *faults) newest() []*delivery { return f.all[len(f.all)-1:] }
+
+// whole is what has to hold after every row.
+func (f *faults) whole(t *testing.T, fresh []*delivery) {
+	t.Helper()
+	registered(t, f.Network, 2*time.Minute)
+	awaitOffsite(t, fresh, 2)
+	atClass(t, f.owner, time.Minute)
+	checkLog(t, f.Network, f.all)
+	for _, d := range fresh {
+		restoreAndCompare(t, f.Network, d, f.Path("policy.txt"), "restored")
+	}
+	for _, c := range []*network.Centre{f.holder, f.other} {
+		if err := f.CLI(t.Context(), nil, "backup", "check", "--read-data", "--config", c.File); err != nil {
+			t.Errorf("the copy at %s: %v", c.Code, err)
+		}
+	}
+}
+
+// alarmed waits until one alarm of a centre says all of some texts.
+func alarmed(t *testing.T, c *network.Centre, texts ...string) {
+	t.Helper()
+	network.Until(t, time.Minute, fmt.Sprintf("%s has an alarm with %q", c.Code, texts), func(ctx context.Context) error {
+		s, err := c.Status(ctx)
+		for _, alarm := range s.GetAlarms() {
+			if !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(alarm, text) }) {
+				return nil
+			}
+		}
+		return fmt.Errorf("%q, %v", s.GetAlarms(), err)
+	})
+}
+
+// lags waits until the owner sees that the holder lacks the newest record, and in which state the holder says that it is; "" is no answer.
+func (f *faults) lags(t *testing.T, state string) {
+	t.Helper()
+	network.Until(t, time.Minute, fmt.Sprintf("the owner sees a copy in state %q", state), func(ctx context.Context) error {
+		r, err := f.owner.Operator.Transport.Copies(ctx, &nodepb.CopiesRequest{})
+		for _, c := range r.GetCopies() {
+			if c.GetCentre() == f.holder.Code && c.GetBehindRecords() == 1 && c.GetProgress().GetState() == state {
+				return nil
+			}
+		}
+		return fmt.Errorf("%v, %v", r, err)
+	})
+}
+
+// kills strike at any moment between the first byte of a delivery and the holder's receipt.
+func (f *faults) kills(t *testing.T) {
+	const sizeBytes = 256 << 10
+	f.holder.Link.Slow(4 * sizeBytes)
+	defer f.holder.Link.Slow(0)
+	began := time.Now()
+	f.handIn(t, sizeBytes).wait(t)
+	awaitOffsite(t, f.all, 2)
+	way := min(time.Since(began), 2*time.Second)
+	both := []*network.Centre{f.owner, f.holder}
+	for round := range *killRounds {
+		delivering := f.handIn(t, sizeBytes)
+		time.Sleep(rand.N(way))
+		victims := [][]*network.Centre{both[:1], both[1:], both}[round%3]
+		for _, c := range victims {
+			c.Kill(t)
+		}
+		for _, c := range victims {
+			c.Start(t)
+		}
+		delivering.wait(t)
+	}
+	t.Logf("%d rounds, each within %v of a delivery's beginning", *killRounds, way)
+	if s, err := f.other.Status(t.Context()); err != nil || strings.Contains(strings.Join(s.GetAlarms(), "\n"), f.holder.Code) {
+		t.Errorf("alarms %q, %v; want nobody accused for having been killed", s.GetAlarms(), err)
+	}
+}
+
+func (f *faults) partition(t *testing.T) {
+	f.holder.Link.Cut()
+	defer f.holder.Link.Mend()
+	over := time.After(*faultLasts)
+	f.handIn(t, 100<<10).wait(t)
+	awaitOffsite(t, f.newest(), 1)
+	alarmed(t, f.holder, "no quorum")
+	f.lags(t, "")
+	<-over
+}
+
+// slowLine has 1 Mbit/s, and breaks sooner than a record has passed.
+func (f *faults) slowLine(t *testing.T) {
+	const rate = 125_000
+	f.holder.Link.Slow(rate)
+	defer f.holder.Link.Slow(0)
+	breaks := time.NewTicker(min(10*time.Second, *faultLasts*2/3))
+	defer breaks.Stop()
+	go func() {
+		for {
+			select {
+			case <-breaks.C:
+				f.holder.Link.Break()
+			case <-t.Context().Done():
+				return
+			}
+		}
+	}()
+	began := time.Now()
+	f.handIn(t, int(rate*faultLasts.Seconds())).wait(t)
+	f.lags(t, "fetching")
+	atClass(t, f.owner, time.Minute+2**faultLasts)
+	t.Logf("what the line carries in %v was confirmed after %.1f s", *faultLasts, time.Since(began).Seconds())
+}
+
+func (f *faults) fullDisk(t *testing.T) {
+	if f.volume != nil {
+		t.Skip(f.volume)
+	}
+	resize(t, f.holder.Config.Path("held"), 100<<10)
+	defer resize(t, f.holder.Config.Path("held"), volumeBytes)
+	f.handIn(t, 1<<20).wait(t)
+	f.lags(t, "full")
+}
+
+// lyingHolder is a program with the holder's credential that keeps nothing, and passes the question of an audit on to the other holder.
+func (f *faults) lyingHolder(t *testing.T) {
+	f.handIn(t, 100<<10).wait(t)
+	awaitOffsite(t, f.newest(), 2)
+	agreed(t, f.Network)
+	cred, err := identity.Load(f.holder.Config.Path("credentials"), "node")
+	if err != nil {
+		t.Fatal(err)
+	}
+	peers := rpc.NewPeers(identity.NewCurrent(cred), identity.NewTrust(cred.Subject.Network, cred.CA), "", func(string) (string, error) {
+		return f.other.Config.Peer.Listen, nil
+	})
+	defer peers.Close()
+	conn, err := peers.Conn(f.other.ServerID())
+	if err == nil {
+		_, err = replicationpb.NewTransferClient(conn).Prove(t.Context(), &replicationpb.ProveRequest{
+			Repository: atClass(t, f.owner, time.Minute).GetRepository(), Name: "data/" + packs(t, f.Network, f.holder, f.owner.Code)[0].name(),
+		})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	alarmed(t, f.other, f.holder.Code, "answers audits with the bytes of others")
+}
+
+// bitFlips spoil one in a hundred of the holder's packs.
+func (f *faults) bitFlips(t *testing.T) {
+	f.handIn(t, 100<<10).wait(t)
+	awaitOffsite(t, f.newest(), 2)
+	all := packs(t, f.Network, f.holder, f.owner.Code)
+	spoilt := all[:(len(all)+99)/100] // their names are random
+	for _, p := range spoilt {
+		flip(t, p.path)
+	}
+	for _, p := range spoilt {
+		alarmed(t, f.holder, "disk has spoilt", p.name())
+		network.Until(t, time.Minute, "the pack is as it was", func(context.Context) error { return p.sound() })
+	}
+	t.Logf("%d of %d packs were spoilt and mended", len(spoilt), len(all))
+}
+
+// lostKey takes the password of its repository from the owner, and nothing else. Two officers bring it back.
+func (f *faults) lostKey(t *testing.T) {
+	f.handIn(t, 100<<10).wait(t)
+	awaitOffsite(t, f.newest(), 2)
+	escrow, own := splitEscrow(t, f.Network, f.owner), repositories(t, f.Network, f.owner, f.owner.Code)
+	f.owner.Kill(t)
+	if err := os.Remove(own[0].Password); err != nil {
+		t.Fatal(err)
+	}
+	f.owner.Start(t)
+	alarmed(t, f.owner, "dengbei recover")
+	if report, err := escrow.recover(t.Context(), f.Network, f.owner); err != nil || report.Records != len(f.all) || len(report.Sources) > 0 {
+		t.Fatalf("recover = %+v, %v; want all %d records, and nothing fetched", report, err, len(f.all))
+	}
+	f.handIn(t, 100<<10).wait(t)
+}
+
+// sound returns an error unless the pack has what its name says.
+func (p packFile) sound() error {
+	b, err := os.ReadFile(p.path)
+	if err == nil && fmt.Sprintf("%x", sha256.Sum256(b)) != p.name() {
+		err = fmt.Errorf("%s is damaged", p.path)
+	}
+	return err
+}
