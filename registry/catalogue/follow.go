@@ -161,6 +161,11 @@ func (c *Catalogue) add(ctx context.Context, from, next uint64, records, ended [
 		return err
 	}
 	defer unlisted.Close()
+	looked, err := tx.PrepareContext(ctx, putLook)
+	if err != nil {
+		return err
+	}
+	defer looked.Close()
 	counted := counts{map[tallyKey]Tally{}, map[string]firstRecord{}, map[formedKey]int64{}}
 	for _, r := range records {
 		if r.GetSeq() < from {
@@ -186,7 +191,7 @@ func (c *Catalogue) add(ctx context.Context, from, next uint64, records, ended [
 		}
 		if c.opts.Looked != nil {
 			if look, ok := c.opts.Looked(r); ok {
-				if err := putLook(ctx, tx, look); err != nil {
+				if _, err := looked.ExecContext(ctx, int64(look.Seq), look.At, look.Failed); err != nil {
 					return err
 				}
 			}

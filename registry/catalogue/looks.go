@@ -2,7 +2,6 @@ package catalogue
 
 import (
 	"context"
-	"database/sql"
 	"fmt"
 )
 
@@ -13,19 +12,11 @@ type Look struct {
 	Failed bool
 }
 
-// execer is a connection or a transaction.
-type execer interface {
-	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
-}
-
-func putLook(ctx context.Context, db execer, l Look) error {
-	_, err := db.ExecContext(ctx, "INSERT OR REPLACE INTO look VALUES (?, ?, ?)", int64(l.Seq), l.At, l.Failed)
-	return err
-}
+const putLook = "INSERT OR REPLACE INTO look VALUES (?, ?, ?)"
 
 // PutLook notes an inspection in the place of the record's last one.
 func (c *Catalogue) PutLook(ctx context.Context, l Look) error {
-	if err := putLook(ctx, c.write, l); err != nil {
+	if _, err := c.write.ExecContext(ctx, putLook, int64(l.Seq), l.At, l.Failed); err != nil {
 		return fmt.Errorf("note the inspection of record %d: %w", l.Seq, err)
 	}
 	return nil
