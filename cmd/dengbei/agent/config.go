@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 
 	"go.yaml.in/yaml/v3"
@@ -157,7 +158,8 @@ func (f *findings) add(text string, place ...any) {
 	f.all = append(f.all, fmt.Errorf("line %d: %s", line, text))
 }
 
-var jobName = regexp.MustCompile(`^[\pL\pN][\pL\pN_-]{0,63}$`)
+// jobName takes milliseconds to compile, which no other command should wait for.
+var jobName = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\pL\pN][\pL\pN_-]{0,63}$`) })
 
 func (c *Config) check(f *findings) {
 	if _, _, err := net.SplitHostPort(c.Node); err != nil {
@@ -186,7 +188,7 @@ func (c *Config) check(f *findings) {
 }
 
 func (j *Job) check(add func(text string, place ...any)) {
-	if !jobName.MatchString(j.Name) {
+	if !jobName().MatchString(j.Name) {
 		add(fmt.Sprintf("name %q: want letters, digits, - and _, at most 64", j.Name), "name")
 	}
 	sources := 0
