@@ -10,12 +10,15 @@ import (
 // packPieceBytes is how much of a pack is written at once.
 const packPieceBytes = 1 << 20
 
+// packPiecesAhead is how many pieces may wait for the disk, which takes none while another pack is synced.
+const packPiecesAhead = 4
+
 // directAlign is what the memory of a direct write must be a multiple of: a page, and a sector of every disk.
 const directAlign = 4 << 10
 
 // packWriter writes a pack past the system's cache where the file system lets it. Nobody reads a pack that was just
-// written, while copying it there and having the system write it back later costs more than the writing itself. A piece
-// is on its way to the disk while the next one is filled. One goroutine at a time may use it.
+// written, while copying it there and having the system write it back later costs more than the writing itself. Pieces
+// are on their way to the disk while the next one is filled. One goroutine at a time may use it.
 type packWriter struct {
 	file   DiskFile
 	pieces *sync.Pool // of *[]byte, aligned, of packPieceBytes
@@ -23,7 +26,13 @@ type packWriter struct {
 	filled int
 
 	direct  bool
-	writing chan error // of the piece on its way; nil if there is none
+	writing []*pieceWrite // oldest first
+}
+
+// pieceWrite is a piece on its way.
+type pieceWrite struct {
+	done chan struct{}
+	err  error // its own or that of one before it; valid once done is closed
 }
 
 func newPieces() *sync.Pool {
@@ -51,15 +60,33 @@ func (w *packWriter) Write(b []byte) (n int, err error) {
 		n += c
 		b = b[c:]
 		if w.filled == packPieceBytes {
-			if err := w.wait(); err != nil {
+			if err := w.wait(packPiecesAhead - 1); err != nil {
 				return n, err
 			}
-			piece := w.piece
-			w.piece, w.writing = nil, make(chan error, 1)
-			go func(done chan<- error) { done <- w.put(piece, packPieceBytes) }(w.writing)
+			w.send()
 		}
 	}
 	return n, nil
+}
+
+// send has the full piece written after those before it, unless one of them fails.
+func (w *packWriter) send() {
+	var before *pieceWrite
+	if n := len(w.writing); n > 0 {
+		before = w.writing[n-1]
+	}
+	piece, own := w.piece, &pieceWrite{done: make(chan struct{})}
+	w.piece, w.writing = nil, append(w.writing, own)
+	go func() {
+		defer close(own.done)
+		if before != nil {
+			if <-before.done; before.err != nil {
+				own.err = before.err
+				return
+			}
+		}
+		own.err = w.put(piece, packPieceBytes)
+	}()
 }
 
 // put writes the beginning of a piece and gives the piece back.
@@ -75,19 +102,18 @@ func (w *packWriter) put(piece *[]byte, n int) error {
 	return err
 }
 
-// wait waits for the piece that is on its way.
-func (w *packWriter) wait() error {
-	if w.writing == nil {
-		return nil
+// wait waits until at most so many pieces are on their way.
+func (w *packWriter) wait(most int) (err error) {
+	for ; len(w.writing) > most; w.writing = w.writing[1:] {
+		<-w.writing[0].done
+		err = w.writing[0].err
 	}
-	err := <-w.writing
-	w.writing = nil
 	return err
 }
 
 // flush writes what is left. The file is complete then, and not yet synced.
 func (w *packWriter) flush() error {
-	err := w.wait()
+	err := w.wait(0)
 	if err != nil || w.piece == nil {
 		return err
 	}
@@ -104,7 +130,7 @@ func (w *packWriter) flush() error {
 
 // drop ends the writing of a pack that is given up.
 func (w *packWriter) drop() {
-	_ = w.wait() // the file goes away
+	_ = w.wait(0) // the file goes away
 	if w.piece != nil {
 		w.pieces.Put(w.piece)
 		w.piece = nil

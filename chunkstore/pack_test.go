@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 
 	"dengbei/chunkstore/chunktest/ramdisk"
 	"dengbei/chunkstore/digest"
@@ -22,7 +23,7 @@ func TestPacksAroundAPiece(t *testing.T) {
 	for _, root := range []string{t.TempDir(), ramdisk.TempDir(t)} { // file systems of two kinds
 		f, err := Create(filepath.Join(root, "repo"))
 		must(t, err)
-		for _, n := range []int{1, directAlign, packPieceBytes - 1, packPieceBytes, packPieceBytes + 1, 3*packPieceBytes + directAlign, 4*packPieceBytes + 5} {
+		for _, n := range []int{1, directAlign, packPieceBytes - 1, packPieceBytes, packPieceBytes + 1, 3*packPieceBytes + directAlign, (packPiecesAhead+2)*packPieceBytes + 5} {
 			content := make([]byte, n)
 			_, _ = src.Read(content) // gives always all
 			s, err := f.Stage(Pack)
@@ -63,7 +64,7 @@ func (b *brokenFile) Write(p []byte) (int, error) {
 
 // A piece that could not be written is told, at the latest when the pack is finished.
 func TestPackWriterTellsOfEveryPiece(t *testing.T) {
-	const pieces = 4
+	const pieces = packPiecesAhead + 2
 	for broken := range pieces + 1 {
 		t.Run(fmt.Sprint(broken), func(t *testing.T) {
 			file, err := os.Create(filepath.Join(t.TempDir(), "pack"))
@@ -80,6 +81,42 @@ func TestPackWriterTellsOfEveryPiece(t *testing.T) {
 			}
 		})
 	}
+}
+
+// busyFile takes nothing until it is free.
+type busyFile struct {
+	DiskFile
+	free chan struct{}
+}
+
+func (b busyFile) Write(p []byte) (int, error) {
+	<-b.free
+	return b.DiskFile.Write(p)
+}
+
+func TestPackWriterGoesSoFarAheadOfABusyDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		file, err := os.Create(filepath.Join(t.TempDir(), "pack"))
+		must(t, err)
+		defer file.Close()
+		busy := busyFile{file, make(chan struct{})}
+		w, taken := newPackWriter(busy, newPieces()), make(chan error, 2*packPiecesAhead)
+		go func() {
+			defer close(taken)
+			for range cap(taken) {
+				_, err := w.Write(make([]byte, packPieceBytes))
+				taken <- err
+			}
+		}()
+		if synctest.Wait(); len(taken) != packPiecesAhead {
+			t.Errorf("%d pieces were taken; want %d", len(taken), packPiecesAhead)
+		}
+		close(busy.free)
+		for err := range taken {
+			must(t, err)
+		}
+		must(t, w.flush())
+	})
 }
 
 // hiccup is a disk of which one write fails, and none after it.
@@ -113,7 +150,7 @@ func TestNothingIsStoredAfterAFailedWrite(t *testing.T) {
 		s, err := f.Stage(kind)
 		must(t, err)
 		failed := false
-		for range 6 {
+		for range packPiecesAhead + 4 {
 			_, err := s.Write(make([]byte, packPieceBytes))
 			failed = failed || err != nil
 		}

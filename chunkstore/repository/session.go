@@ -27,7 +27,7 @@ const (
 	// An interrupted session loses at most what was written since the last index file; see also [Session.Adopt].
 	indexEvery = 5 * time.Minute
 
-	maxFinishing = 2 // packs being synced beside the ones being filled
+	maxFinishing = openDataPacks // packs being synced beside the ones being filled, which are full at about the same time
 
 	// Small blobs are gathered before they are written.
 	packBufferBytes = 256 << 10
