@@ -101,7 +101,16 @@ func of(ctx context.Context, ordinal int, r *intake.Record, open func(int, strin
 			continue
 		}
 		out.Faults = append(out.Faults, fournature.Fault{Item: f.Rule, Finding: fournature.Finding{Code: f.Code, Result: result, Record: ordinal, Path: f.Path,
-			Params: f.Params, Message: fournature.Message{Zh: f.Text(delivery.LangZh), En: f.Text(delivery.LangEn)}}})
+			Params: f.Params, Message: message(f)}})
 	}
 	return out, nil
+}
+
+// message says what is wrong, what to do, and where the rule stands.
+func message(f *delivery.Fault) fournature.Message {
+	m := fournature.Message{Zh: f.Text(delivery.LangZh), En: f.Text(delivery.LangEn)}
+	if f.Clause != "" {
+		m.Zh, m.En = m.Zh+"（"+f.Clause+"）", m.En+" ("+f.Clause+")"
+	}
+	return m
 }

@@ -37,6 +37,9 @@ func TestFaultsOfManyRecords(t *testing.T) {
 	if err := Add(t.Context(), &p); err != nil {
 		t.Fatal(err)
 	}
+	if m := p.Readings[0].Faults[0].Finding.Message; !strings.HasSuffix(m.En, "(RFC 8493 2.1.3)") || !strings.HasSuffix(m.Zh, "（RFC 8493 2.1.3）") {
+		t.Errorf("the first fault says %+v; want the clause that is broken", m)
+	}
 	kept, omitted := 0, 0
 	for _, r := range p.Readings {
 		for _, f := range r.Faults {
