@@ -57,7 +57,7 @@ func (n *Node) borrows(c copyOf, serial uint64, name string) (bool, error) {
 	if i < 0 {
 		return false, err
 	}
-	known, _ := n.fetching.LoadOrStore(c, &fetching{})
+	known, _ := n.fetching.LoadOrStore(c, &fetching{later: map[string]bool{}})
 	f := known.(*fetching)
 	f.mu.Lock()
 	defer f.mu.Unlock()
