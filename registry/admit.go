@@ -133,6 +133,10 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return admitCode(k.PutDeletion.GetHolder())
 	case *registrypb.Command_PutDrill:
 		return admitDrill(k.PutDrill)
+	case *registrypb.Command_RotateCa:
+		return admitCA(k.RotateCa)
+	case *registrypb.Command_RotateCredential, *registrypb.Command_RotateGossipKey:
+		return nil // Apply checks all of it
 	case *registrypb.Command_PutPlan:
 		return admitPlan(k.PutPlan)
 	case *registrypb.Command_PutLogbookHead:

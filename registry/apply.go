@@ -162,6 +162,12 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.putDeletion(k.PutDeletion)
 	case *registrypb.Command_PutDrill:
 		return t.putDrill(k.PutDrill)
+	case *registrypb.Command_RotateCa:
+		return t.rotateCA(k.RotateCa)
+	case *registrypb.Command_RotateCredential:
+		return t.rotateCredential(k.RotateCredential)
+	case *registrypb.Command_RotateGossipKey:
+		return t.rotateGossipKey(k.RotateGossipKey)
 	case *registrypb.Command_PutPlan:
 		return t.putPlan(k.PutPlan)
 	case *registrypb.Command_PutLogbookHead:

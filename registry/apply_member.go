@@ -47,7 +47,7 @@ func (t *tx) addMember(m *registrypb.Member, voter bool) string {
 	m = proto.CloneOf(m)
 	m.Serial, m.Voter, m.EnrolledAtMillis, m.RevokedAtMillis, m.RevokedReason = t.meta.serial, voter, t.meta.now, 0, ""
 	m.VoteChangedAtMillis, m.DrainingSinceMillis, m.Removal, m.RemovedBy = nil, 0, nil, ""
-	m.LogVkey, m.FormerReceiptKeys = "", nil
+	m.LogVkey, m.FormerReceiptKeys, m.CredentialGeneration, m.NextCredentialSha256 = "", nil, 0, nil
 	t.store(memberKey(m.GetCode(), m.GetSerial()), m)
 	t.setValue(key(keyPlace, m.GetCode()), placeValue(m.GetSerial(), true))
 	return MemberID(m)

@@ -148,6 +148,12 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return unknownIn(k.PutDeletion)
 	case *registrypb.Command_PutDrill:
 		return unknownIn(k.PutDrill)
+	case *registrypb.Command_RotateCa:
+		return unknownIn(k.RotateCa)
+	case *registrypb.Command_RotateCredential:
+		return unknownIn(k.RotateCredential)
+	case *registrypb.Command_RotateGossipKey:
+		return unknownIn(k.RotateGossipKey)
 	case *registrypb.Command_PutPlan:
 		return unknownIn(k.PutPlan)
 	case *registrypb.Command_PutLogbookHead:

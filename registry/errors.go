@@ -75,7 +75,7 @@ var (
 	// ErrOrderExpired is returned for the decision on a removal that comes too late.
 	ErrOrderExpired = errors.New("the prepared removal has expired: prepare it again with `dengbei network remove`")
 	// ErrOneOfficer is returned when who prepared a removal decides on it.
-	ErrOneOfficer = errors.New("who prepared a removal does not decide on it: another registrar must; make one with `dengbei officer add`")
+	ErrOneOfficer = errors.New("who prepared a removal does not decide on it: another registrar must; make one with `dengbei account add`")
 	// ErrSignature is returned for a signature that does not verify with the registered key.
 	ErrSignature = errors.New("signature does not verify with the registered key")
 	// ErrTimeline is returned for a time-stamp over something else than the timeline has come to be.
@@ -102,7 +102,7 @@ var (
 	ErrProtectionNotPrepared = errors.New("two officers change what the classes ask for, and this is not what is prepared now, or it has expired: " +
 		"see `dengbei protection show`, and prepare it with `dengbei protection change`")
 	// ErrProtectionOneOfficer is returned when who prepared other rules decides on them.
-	ErrProtectionOneOfficer = errors.New("who prepared the rules does not decide on them: another registrar must; make one with `dengbei officer add`")
+	ErrProtectionOneOfficer = errors.New("who prepared the rules does not decide on them: another registrar must; make one with `dengbei account add`")
 	// ErrUnknownUse is returned for a request for use (利用申请) that nobody made at this centre.
 	ErrUnknownUse = errors.New("no such request for use: see `dengbei use list`")
 	// ErrUseDecided is returned for a second decision on a request for use, unless it withdraws an approval.

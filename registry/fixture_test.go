@@ -141,6 +141,12 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_PutDrill{PutDrill: k}
 	case *registrypb.Plan:
 		c.Kind = &registrypb.Command_PutPlan{PutPlan: k}
+	case *registrypb.RotateCA:
+		c.Kind = &registrypb.Command_RotateCa{RotateCa: k}
+	case *registrypb.RotateCredential:
+		c.Kind = &registrypb.Command_RotateCredential{RotateCredential: k}
+	case *registrypb.RotateGossipKey:
+		c.Kind = &registrypb.Command_RotateGossipKey{RotateGossipKey: k}
 	case *registrypb.LogbookHead:
 		c.Kind = &registrypb.Command_PutLogbookHead{PutLogbookHead: k}
 	case *registrypb.Use:

@@ -27,6 +27,7 @@ func levelOf(c *registrypb.Command) uint32 {
 		*registrypb.Command_RewriteBackup, *registrypb.Command_ReleaseRecords, *registrypb.Command_PutDeletion,
 		*registrypb.Command_PutDrill, *registrypb.Command_PutPlan,
 		*registrypb.Command_PutLogbookHead,
+		*registrypb.Command_RotateCa, *registrypb.Command_RotateCredential, *registrypb.Command_RotateGossipKey,
 		*registrypb.Command_RequestUse, *registrypb.Command_DecideUse, *registrypb.Command_PutRestore:
 		return 2
 	}

@@ -196,7 +196,7 @@ func TestAdmitOrdersAboutMembers(t *testing.T) {
 			l.done(cmd(at, testRemovalOrder(l.member(shangcheng), "a")), cmd(at, testSubmission("s2", 1, 2)))
 		}, func(l *log) proto.Message { return testRemoval(l.member(shangcheng), "a", "b") }, ErrLastCopy, []string{repository}},
 		{"decision by the same officer", func(l *log) { l.done(cmd(at, testRemovalOrder(l.member(shangcheng), "a"))) },
-			func(l *log) proto.Message { return testRemoval(l.member(shangcheng), "a", "a") }, ErrOneOfficer, []string{"330102-2", "officer add"}},
+			func(l *log) proto.Message { return testRemoval(l.member(shangcheng), "a", "a") }, ErrOneOfficer, []string{"330102-2", "account add"}},
 		{"decision without a preparation", nil, func(l *log) proto.Message { return testRemoval(l.member(shangcheng), "a", "b") },
 			ErrNotOrdered, []string{"330102-2", "network remove"}},
 		{"preparation that waits for a year", nil, func(l *log) proto.Message {

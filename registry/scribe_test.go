@@ -74,6 +74,8 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 		cmd(started+1, testRemovalOrder(leaves, "a")), cmd(started+1, testRemoval(leaves, "a", "a")), cmd(started+1, testRemoval(leaves, "a", "b"))))
 	add(entry(cmd(started+1, &registrypb.RecoverNetwork{Survivor: ServerID(hangzhou, 1), Lost: []string{"330109-4"}, Reason: "fire", Quorum: 1})))
 	add(entry(testUses()...))
+	add(entry(cmd(started, testSuccession(g.t)), cmd(started, testCredential(shangcheng, false)), cmd(started, testCredential(shangcheng, true)),
+		cmd(started, &registrypb.RotateGossipKey{Generation: 1})))
 	plain := g.submission() // of an authority that signs with SM2 too
 	for plain.Authority != wenzhou || strings.Contains(plain.Records[0].DecisionSignature, " ") {
 		plain = g.submission()

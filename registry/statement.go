@@ -161,7 +161,7 @@ func RecoveryStatement(origin string, c *registrypb.RecoverNetwork) []byte {
 //	dengbei/member/v1
 //	network <name of the log>
 //	member <server ID>
-//	order <promote, demote, prepare or remove>
+//	order <promote, demote, prepare, remove or credential>
 //
 // and what belongs to the order.
 func memberStatement(origin, serverID, order string) []byte {

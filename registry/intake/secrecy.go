@@ -1,6 +1,7 @@
 package intake
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -69,3 +70,25 @@ func secrecyError(ordinal int, level string) *RuleError {
 		What: fmt.Sprintf("secrecy %s is above XZ, the highest this network takes", level),
 		Way:  "do not send it here: hand it in under the rules for state secrets, and report the attempt to your secrecy office"}
 }
+
+// TradeSecret (商业秘密) is a label of its own, and no level of secrecy.
+const TradeSecret = "trade-secret"
+
+// Label returns how a record that has passed the gate is to be handled: as [TradeSecret], [SecrecyRestricted] or [SecrecyPublic]. The strictest
+// counts of what its code and its 密级 elements say; an element that is not known to mean public does not.
+func (r *Record) Label() string {
+	label := cmp.Or(r.Secrecy, SecrecyPublic)
+	for _, e := range r.Metadata {
+		switch v := strings.ToUpper(withoutBlanks(e.Value)); {
+		case !slices.Contains(secrecyElements(), strings.ToLower(withoutBlanks(e.Name))):
+		case strings.Contains(v, "商业秘密"), strings.Contains(v, "商业机密"), strings.Contains(v, "商密"):
+			return TradeSecret
+		case !slices.Contains([]string{"", SecrecyPublic, "公开", "公开级", "无", "非密", "非涉密"}, v):
+			label = SecrecyRestricted
+		}
+	}
+	return label
+}
+
+// Open reports whether every centre may know a record's title: its opening opinion says so, and no label speaks against that.
+func (r *Record) Open() bool { return r.Opening == OpeningOpen && r.Label() == SecrecyPublic }

@@ -122,6 +122,9 @@ type Command struct {
 	//	*Command_RequestUse
 	//	*Command_DecideUse
 	//	*Command_PutRestore
+	//	*Command_RotateCa
+	//	*Command_RotateCredential
+	//	*Command_RotateGossipKey
 	Kind          isCommand_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -594,6 +597,33 @@ func (x *Command) GetPutRestore() *Restore {
 	return nil
 }
 
+func (x *Command) GetRotateCa() *RotateCA {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_RotateCa); ok {
+			return x.RotateCa
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRotateCredential() *RotateCredential {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_RotateCredential); ok {
+			return x.RotateCredential
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRotateGossipKey() *RotateGossipKey {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_RotateGossipKey); ok {
+			return x.RotateGossipKey
+		}
+	}
+	return nil
+}
+
 type isCommand_Kind interface {
 	isCommand_Kind()
 }
@@ -786,6 +816,18 @@ type Command_PutRestore struct {
 	PutRestore *Restore `protobuf:"bytes,106,opt,name=put_restore,json=putRestore,proto3,oneof"`
 }
 
+type Command_RotateCa struct {
+	RotateCa *RotateCA `protobuf:"bytes,128,opt,name=rotate_ca,json=rotateCa,proto3,oneof"`
+}
+
+type Command_RotateCredential struct {
+	RotateCredential *RotateCredential `protobuf:"bytes,129,opt,name=rotate_credential,json=rotateCredential,proto3,oneof"`
+}
+
+type Command_RotateGossipKey struct {
+	RotateGossipKey *RotateGossipKey `protobuf:"bytes,130,opt,name=rotate_gossip_key,json=rotateGossipKey,proto3,oneof"`
+}
+
 func (*Command_FoundNetwork) isCommand_Kind() {}
 
 func (*Command_InviteMember) isCommand_Kind() {}
@@ -880,6 +922,12 @@ func (*Command_DecideUse) isCommand_Kind() {}
 
 func (*Command_PutRestore) isCommand_Kind() {}
 
+func (*Command_RotateCa) isCommand_Kind() {}
+
+func (*Command_RotateCredential) isCommand_Kind() {}
+
+func (*Command_RotateGossipKey) isCommand_Kind() {}
+
 // FoundNetwork is the first command of a log.
 type FoundNetwork struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -967,34 +1015,36 @@ func (x *FoundNetwork) GetFounder() *Member {
 
 // Member is one centre's place in the network. A centre that is enrolled again is a new member with the next serial.
 type Member struct {
-	state               protoimpl.MessageState `protogen:"open.v1"`
-	Code                string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`      // GB/T 2260
-	Serial              uint64                 `protobuf:"varint,2,opt,name=serial,proto3" json:"serial,omitempty"` // enrolment serial, unique in the network, from 1
-	Voter               bool                   `protobuf:"varint,3,opt,name=voter,proto3" json:"voter,omitempty"`
-	PeerAddress         string                 `protobuf:"bytes,4,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"` // host:port
-	GossipAddress       string                 `protobuf:"bytes,5,opt,name=gossip_address,json=gossipAddress,proto3" json:"gossip_address,omitempty"`
-	WebAddress          string                 `protobuf:"bytes,6,opt,name=web_address,json=webAddress,proto3" json:"web_address,omitempty"`
-	CredentialSha256    []byte                 `protobuf:"bytes,7,opt,name=credential_sha256,json=credentialSha256,proto3" json:"credential_sha256,omitempty"`  // of the node key in SubjectPublicKeyInfo form
-	CosignerVkey        string                 `protobuf:"bytes,8,opt,name=cosigner_vkey,json=cosignerVkey,proto3" json:"cosigner_vkey,omitempty"`              // cosignature/v1 verifier key
-	AuthorityVkey       string                 `protobuf:"bytes,9,opt,name=authority_vkey,json=authorityVkey,proto3" json:"authority_vkey,omitempty"`           // Ed25519 signed-note verifier key of the authority (档案主管部门)
-	ReceiptKey          []byte                 `protobuf:"bytes,10,opt,name=receipt_key,json=receiptKey,proto3" json:"receipt_key,omitempty"`                   // Ed25519 public key that signs receipts of this centre
-	SealingRecipient    string                 `protobuf:"bytes,11,opt,name=sealing_recipient,json=sealingRecipient,proto3" json:"sealing_recipient,omitempty"` // age X25519 recipient
-	LongitudeE6         int32                  `protobuf:"zigzag32,12,opt,name=longitude_e6,json=longitudeE6,proto3" json:"longitude_e6,omitempty"`             // micro-degrees
-	LatitudeE6          int32                  `protobuf:"zigzag32,13,opt,name=latitude_e6,json=latitudeE6,proto3" json:"latitude_e6,omitempty"`
-	Domain              *FailureDomain         `protobuf:"bytes,14,opt,name=domain,proto3" json:"domain,omitempty"`
-	SealedLogKey        []byte                 `protobuf:"bytes,15,opt,name=sealed_log_key,json=sealedLogKey,proto3" json:"sealed_log_key,omitempty"` // secret keys of the log, one a line, sealed to this member: to voters, and to former ones until there is another key
-	EnrolledAtMillis    int64                  `protobuf:"varint,16,opt,name=enrolled_at_millis,json=enrolledAtMillis,proto3" json:"enrolled_at_millis,omitempty"`
-	RevokedAtMillis     int64                  `protobuf:"varint,17,opt,name=revoked_at_millis,json=revokedAtMillis,proto3" json:"revoked_at_millis,omitempty"` // 0 = active
-	RevokedReason       string                 `protobuf:"bytes,18,opt,name=revoked_reason,json=revokedReason,proto3" json:"revoked_reason,omitempty"`
-	Level               uint32                 `protobuf:"varint,50,opt,name=level,proto3" json:"level,omitempty"`                                                                   // of the build that it runs, by its own word; 0 = the first
-	VoteChangedAtMillis []int64                `protobuf:"varint,51,rep,packed,name=vote_changed_at_millis,json=voteChangedAtMillis,proto3" json:"vote_changed_at_millis,omitempty"` // each change gave it the vote or took it; assigned by Apply
-	DrainingSinceMillis int64                  `protobuf:"varint,52,opt,name=draining_since_millis,json=drainingSinceMillis,proto3" json:"draining_since_millis,omitempty"`          // it takes nothing new on; 0 = it does. Assigned by Apply
-	Removal             *PrepareRemoval        `protobuf:"bytes,53,opt,name=removal,proto3" json:"removal,omitempty"`                                                                // the newest that was prepared; assigned by Apply
-	RemovedBy           string                 `protobuf:"bytes,54,opt,name=removed_by,json=removedBy,proto3" json:"removed_by,omitempty"`                                           // the officer who decided on it; assigned by Apply
-	LogVkey             string                 `protobuf:"bytes,40,opt,name=log_vkey,json=logVkey,proto3" json:"log_vkey,omitempty"`                                                 // the newest key of the log that this voter can sign with, by its own word; assigned by Apply
-	FormerReceiptKeys   [][]byte               `protobuf:"bytes,41,rep,name=former_receipt_keys,json=formerReceiptKeys,proto3" json:"former_receipt_keys,omitempty"`                 // oldest first; what they signed stays good. Assigned by Apply
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	state                protoimpl.MessageState `protogen:"open.v1"`
+	Code                 string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`      // GB/T 2260
+	Serial               uint64                 `protobuf:"varint,2,opt,name=serial,proto3" json:"serial,omitempty"` // enrolment serial, unique in the network, from 1
+	Voter                bool                   `protobuf:"varint,3,opt,name=voter,proto3" json:"voter,omitempty"`
+	PeerAddress          string                 `protobuf:"bytes,4,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"` // host:port
+	GossipAddress        string                 `protobuf:"bytes,5,opt,name=gossip_address,json=gossipAddress,proto3" json:"gossip_address,omitempty"`
+	WebAddress           string                 `protobuf:"bytes,6,opt,name=web_address,json=webAddress,proto3" json:"web_address,omitempty"`
+	CredentialSha256     []byte                 `protobuf:"bytes,7,opt,name=credential_sha256,json=credentialSha256,proto3" json:"credential_sha256,omitempty"`  // of the node key in SubjectPublicKeyInfo form
+	CosignerVkey         string                 `protobuf:"bytes,8,opt,name=cosigner_vkey,json=cosignerVkey,proto3" json:"cosigner_vkey,omitempty"`              // cosignature/v1 verifier key
+	AuthorityVkey        string                 `protobuf:"bytes,9,opt,name=authority_vkey,json=authorityVkey,proto3" json:"authority_vkey,omitempty"`           // Ed25519 signed-note verifier key of the authority (档案主管部门)
+	ReceiptKey           []byte                 `protobuf:"bytes,10,opt,name=receipt_key,json=receiptKey,proto3" json:"receipt_key,omitempty"`                   // Ed25519 public key that signs receipts of this centre
+	SealingRecipient     string                 `protobuf:"bytes,11,opt,name=sealing_recipient,json=sealingRecipient,proto3" json:"sealing_recipient,omitempty"` // age X25519 recipient
+	LongitudeE6          int32                  `protobuf:"zigzag32,12,opt,name=longitude_e6,json=longitudeE6,proto3" json:"longitude_e6,omitempty"`             // micro-degrees
+	LatitudeE6           int32                  `protobuf:"zigzag32,13,opt,name=latitude_e6,json=latitudeE6,proto3" json:"latitude_e6,omitempty"`
+	Domain               *FailureDomain         `protobuf:"bytes,14,opt,name=domain,proto3" json:"domain,omitempty"`
+	SealedLogKey         []byte                 `protobuf:"bytes,15,opt,name=sealed_log_key,json=sealedLogKey,proto3" json:"sealed_log_key,omitempty"` // secret keys of the log, one a line, sealed to this member: to voters, and to former ones until there is another key
+	EnrolledAtMillis     int64                  `protobuf:"varint,16,opt,name=enrolled_at_millis,json=enrolledAtMillis,proto3" json:"enrolled_at_millis,omitempty"`
+	RevokedAtMillis      int64                  `protobuf:"varint,17,opt,name=revoked_at_millis,json=revokedAtMillis,proto3" json:"revoked_at_millis,omitempty"` // 0 = active
+	RevokedReason        string                 `protobuf:"bytes,18,opt,name=revoked_reason,json=revokedReason,proto3" json:"revoked_reason,omitempty"`
+	Level                uint32                 `protobuf:"varint,50,opt,name=level,proto3" json:"level,omitempty"`                                                                   // of the build that it runs, by its own word; 0 = the first
+	VoteChangedAtMillis  []int64                `protobuf:"varint,51,rep,packed,name=vote_changed_at_millis,json=voteChangedAtMillis,proto3" json:"vote_changed_at_millis,omitempty"` // each change gave it the vote or took it; assigned by Apply
+	DrainingSinceMillis  int64                  `protobuf:"varint,52,opt,name=draining_since_millis,json=drainingSinceMillis,proto3" json:"draining_since_millis,omitempty"`          // it takes nothing new on; 0 = it does. Assigned by Apply
+	Removal              *PrepareRemoval        `protobuf:"bytes,53,opt,name=removal,proto3" json:"removal,omitempty"`                                                                // the newest that was prepared; assigned by Apply
+	RemovedBy            string                 `protobuf:"bytes,54,opt,name=removed_by,json=removedBy,proto3" json:"removed_by,omitempty"`                                           // the officer who decided on it; assigned by Apply
+	LogVkey              string                 `protobuf:"bytes,40,opt,name=log_vkey,json=logVkey,proto3" json:"log_vkey,omitempty"`                                                 // the newest key of the log that this voter can sign with, by its own word; assigned by Apply
+	FormerReceiptKeys    [][]byte               `protobuf:"bytes,41,rep,name=former_receipt_keys,json=formerReceiptKeys,proto3" json:"former_receipt_keys,omitempty"`                 // oldest first; what they signed stays good. Assigned by Apply
+	CredentialGeneration uint64                 `protobuf:"varint,70,opt,name=credential_generation,json=credentialGeneration,proto3" json:"credential_generation,omitempty"`         // how many keys its credential had before the present one; assigned by Apply
+	NextCredentialSha256 []byte                 `protobuf:"bytes,71,opt,name=next_credential_sha256,json=nextCredentialSha256,proto3" json:"next_credential_sha256,omitempty"`        // of a key that is about to take the place of that; assigned by Apply
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *Member) Reset() {
@@ -1198,6 +1248,20 @@ func (x *Member) GetLogVkey() string {
 func (x *Member) GetFormerReceiptKeys() [][]byte {
 	if x != nil {
 		return x.FormerReceiptKeys
+	}
+	return nil
+}
+
+func (x *Member) GetCredentialGeneration() uint64 {
+	if x != nil {
+		return x.CredentialGeneration
+	}
+	return 0
+}
+
+func (x *Member) GetNextCredentialSha256() []byte {
+	if x != nil {
+		return x.NextCredentialSha256
 	}
 	return nil
 }
@@ -4533,25 +4597,27 @@ func (x *Timestamp) GetRegisteredAtMillis() int64 {
 
 // Network is the state's own description.
 type Network struct {
-	state             protoimpl.MessageState `protogen:"open.v1"`
-	Name              string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Origin            string                 `protobuf:"bytes,2,opt,name=origin,proto3" json:"origin,omitempty"`
-	CaCertificate     []byte                 `protobuf:"bytes,3,opt,name=ca_certificate,json=caCertificate,proto3" json:"ca_certificate,omitempty"`
-	LogVkey           string                 `protobuf:"bytes,4,opt,name=log_vkey,json=logVkey,proto3" json:"log_vkey,omitempty"`
-	Quorum            uint32                 `protobuf:"varint,5,opt,name=quorum,proto3" json:"quorum,omitempty"`
-	FoundedAtMillis   int64                  `protobuf:"varint,6,opt,name=founded_at_millis,json=foundedAtMillis,proto3" json:"founded_at_millis,omitempty"`
-	CaHolder          string                 `protobuf:"bytes,7,opt,name=ca_holder,json=caHolder,proto3" json:"ca_holder,omitempty"`                                // server ID of the member that has the CA
-	CaMoves           uint64                 `protobuf:"varint,8,opt,name=ca_moves,json=caMoves,proto3" json:"ca_moves,omitempty"`                                  // how often the CA has gone to another one
-	CaMovedAtMillis   int64                  `protobuf:"varint,9,opt,name=ca_moved_at_millis,json=caMovedAtMillis,proto3" json:"ca_moved_at_millis,omitempty"`      // last time; 0 = never
-	Level             uint32                 `protobuf:"varint,50,opt,name=level,proto3" json:"level,omitempty"`                                                    // of the log: builds below it cannot read it; 0 = the first
-	Policy            uint64                 `protobuf:"varint,40,opt,name=policy,proto3" json:"policy,omitempty"`                                                  // position of the policy in force, plus one; 0 = none yet
-	NewestPolicy      uint64                 `protobuf:"varint,41,opt,name=newest_policy,json=newestPolicy,proto3" json:"newest_policy,omitempty"`                  // the same of the newest one; it is in force from the next checkpoint on
-	AuthorityKeys     uint64                 `protobuf:"varint,42,opt,name=authority_keys,json=authorityKeys,proto3" json:"authority_keys,omitempty"`               // how many there are
-	NextLogVkey       string                 `protobuf:"bytes,43,opt,name=next_log_vkey,json=nextLogVkey,proto3" json:"next_log_vkey,omitempty"`                    // takes the place of log_vkey once every voter has it
-	LogKeyAtMillis    int64                  `protobuf:"varint,44,opt,name=log_key_at_millis,json=logKeyAtMillis,proto3" json:"log_key_at_millis,omitempty"`        // when the newest key of the log was made; 0 = at the founding
-	RecoveredAtMillis int64                  `protobuf:"varint,60,opt,name=recovered_at_millis,json=recoveredAtMillis,proto3" json:"recovered_at_millis,omitempty"` // last time that most voters were lost and the network went on; 0 = never
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	state                protoimpl.MessageState `protogen:"open.v1"`
+	Name                 string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Origin               string                 `protobuf:"bytes,2,opt,name=origin,proto3" json:"origin,omitempty"`
+	CaCertificate        []byte                 `protobuf:"bytes,3,opt,name=ca_certificate,json=caCertificate,proto3" json:"ca_certificate,omitempty"`
+	LogVkey              string                 `protobuf:"bytes,4,opt,name=log_vkey,json=logVkey,proto3" json:"log_vkey,omitempty"`
+	Quorum               uint32                 `protobuf:"varint,5,opt,name=quorum,proto3" json:"quorum,omitempty"`
+	FoundedAtMillis      int64                  `protobuf:"varint,6,opt,name=founded_at_millis,json=foundedAtMillis,proto3" json:"founded_at_millis,omitempty"`
+	CaHolder             string                 `protobuf:"bytes,7,opt,name=ca_holder,json=caHolder,proto3" json:"ca_holder,omitempty"`                                        // server ID of the member that has the CA
+	CaMoves              uint64                 `protobuf:"varint,8,opt,name=ca_moves,json=caMoves,proto3" json:"ca_moves,omitempty"`                                          // how often the CA has gone to another one
+	CaMovedAtMillis      int64                  `protobuf:"varint,9,opt,name=ca_moved_at_millis,json=caMovedAtMillis,proto3" json:"ca_moved_at_millis,omitempty"`              // last time; 0 = never
+	Level                uint32                 `protobuf:"varint,50,opt,name=level,proto3" json:"level,omitempty"`                                                            // of the log: builds below it cannot read it; 0 = the first
+	Policy               uint64                 `protobuf:"varint,40,opt,name=policy,proto3" json:"policy,omitempty"`                                                          // position of the policy in force, plus one; 0 = none yet
+	NewestPolicy         uint64                 `protobuf:"varint,41,opt,name=newest_policy,json=newestPolicy,proto3" json:"newest_policy,omitempty"`                          // the same of the newest one; it is in force from the next checkpoint on
+	AuthorityKeys        uint64                 `protobuf:"varint,42,opt,name=authority_keys,json=authorityKeys,proto3" json:"authority_keys,omitempty"`                       // how many there are
+	NextLogVkey          string                 `protobuf:"bytes,43,opt,name=next_log_vkey,json=nextLogVkey,proto3" json:"next_log_vkey,omitempty"`                            // takes the place of log_vkey once every voter has it
+	LogKeyAtMillis       int64                  `protobuf:"varint,44,opt,name=log_key_at_millis,json=logKeyAtMillis,proto3" json:"log_key_at_millis,omitempty"`                // when the newest key of the log was made; 0 = at the founding
+	RecoveredAtMillis    int64                  `protobuf:"varint,60,opt,name=recovered_at_millis,json=recoveredAtMillis,proto3" json:"recovered_at_millis,omitempty"`         // last time that most voters were lost and the network went on; 0 = never
+	FormerCaCertificates [][]byte               `protobuf:"bytes,70,rep,name=former_ca_certificates,json=formerCaCertificates,proto3" json:"former_ca_certificates,omitempty"` // the newest first
+	GossipGeneration     uint64                 `protobuf:"varint,71,opt,name=gossip_generation,json=gossipGeneration,proto3" json:"gossip_generation,omitempty"`              // how many gossip keys there were before the present one
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *Network) Reset() {
@@ -4692,6 +4758,20 @@ func (x *Network) GetLogKeyAtMillis() int64 {
 func (x *Network) GetRecoveredAtMillis() int64 {
 	if x != nil {
 		return x.RecoveredAtMillis
+	}
+	return 0
+}
+
+func (x *Network) GetFormerCaCertificates() [][]byte {
+	if x != nil {
+		return x.FormerCaCertificates
+	}
+	return nil
+}
+
+func (x *Network) GetGossipGeneration() uint64 {
+	if x != nil {
+		return x.GossipGeneration
 	}
 	return 0
 }
@@ -5382,9 +5462,9 @@ var File_registry_registrypb_command_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
-	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a\x1fregistry/registrypb/drill.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
+	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\x1fregistry/registrypb/drill.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x9d\x1b\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x88\x1d\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -5441,7 +5521,10 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"decide_use\x18i \x01(\v2\x1e.dengbei.registry.v1.DecideUseH\x00R\tdecideUse\x12?\n" +
 	"\vput_restore\x18j \x01(\v2\x1c.dengbei.registry.v1.RestoreH\x00R\n" +
-	"putRestoreB\x06\n" +
+	"putRestore\x12=\n" +
+	"\trotate_ca\x18\x80\x01 \x01(\v2\x1d.dengbei.registry.v1.RotateCAH\x00R\brotateCa\x12U\n" +
+	"\x11rotate_credential\x18\x81\x01 \x01(\v2%.dengbei.registry.v1.RotateCredentialH\x00R\x10rotateCredential\x12S\n" +
+	"\x11rotate_gossip_key\x18\x82\x01 \x01(\v2$.dengbei.registry.v1.RotateGossipKeyH\x00R\x0frotateGossipKeyB\x06\n" +
 	"\x04kindJ\x04\b\x13\x10\x14\"\xcb\x01\n" +
 	"\fFoundNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -5449,7 +5532,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x0eca_certificate\x18\x03 \x01(\fR\rcaCertificate\x12\x19\n" +
 	"\blog_vkey\x18\x04 \x01(\tR\alogVkey\x12\x16\n" +
 	"\x06quorum\x18\x05 \x01(\rR\x06quorum\x125\n" +
-	"\afounder\x18\x06 \x01(\v2\x1b.dengbei.registry.v1.MemberR\afounder\"\xcb\a\n" +
+	"\afounder\x18\x06 \x01(\v2\x1b.dengbei.registry.v1.MemberR\afounder\"\xb6\b\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x14\n" +
@@ -5480,7 +5563,9 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"removed_by\x186 \x01(\tR\tremovedBy\x12\x19\n" +
 	"\blog_vkey\x18( \x01(\tR\alogVkey\x12.\n" +
-	"\x13former_receipt_keys\x18) \x03(\fR\x11formerReceiptKeys\"u\n" +
+	"\x13former_receipt_keys\x18) \x03(\fR\x11formerReceiptKeys\x123\n" +
+	"\x15credential_generation\x18F \x01(\x04R\x14credentialGeneration\x124\n" +
+	"\x16next_credential_sha256\x18G \x01(\fR\x14nextCredentialSha256\"u\n" +
 	"\rFailureDomain\x12\x12\n" +
 	"\x04site\x18\x01 \x01(\tR\x04site\x12\x14\n" +
 	"\x05power\x18\x02 \x01(\tR\x05power\x12\x14\n" +
@@ -5803,7 +5888,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x0frenew_at_millis\x18\b \x01(\x03R\rrenewAtMillis\x12\x1c\n" +
 	"\tsignature\x18\t \x01(\tR\tsignature\x120\n" +
 	"\x14registered_at_millis\x18\n" +
-	" \x01(\x03R\x12registeredAtMillis\"\x9f\x04\n" +
+	" \x01(\x03R\x12registeredAtMillis\"\x82\x05\n" +
 	"\aNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12%\n" +
@@ -5820,7 +5905,9 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x0eauthority_keys\x18* \x01(\x04R\rauthorityKeys\x12\"\n" +
 	"\rnext_log_vkey\x18+ \x01(\tR\vnextLogVkey\x12)\n" +
 	"\x11log_key_at_millis\x18, \x01(\x03R\x0elogKeyAtMillis\x12.\n" +
-	"\x13recovered_at_millis\x18< \x01(\x03R\x11recoveredAtMillisJ\x04\b3\x104\"\xbf\x01\n" +
+	"\x13recovered_at_millis\x18< \x01(\x03R\x11recoveredAtMillis\x124\n" +
+	"\x16former_ca_certificates\x18F \x03(\fR\x14formerCaCertificates\x12+\n" +
+	"\x11gossip_generation\x18G \x01(\x04R\x10gossipGenerationJ\x04\b3\x104\"\xbf\x01\n" +
 	"\n" +
 	"PolicyNote\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x12\n" +
@@ -5965,8 +6052,11 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*Use)(nil),                 // 67: dengbei.registry.v1.Use
 	(*DecideUse)(nil),           // 68: dengbei.registry.v1.DecideUse
 	(*Restore)(nil),             // 69: dengbei.registry.v1.Restore
-	(*ReleasedRecord)(nil),      // 70: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 71: dengbei.registry.v1.MovedSnapshot
+	(*RotateCA)(nil),            // 70: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 71: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 72: dengbei.registry.v1.RotateGossipKey
+	(*ReleasedRecord)(nil),      // 73: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 74: dengbei.registry.v1.MovedSnapshot
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,  // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -6017,36 +6107,39 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	67, // 45: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
 	68, // 46: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
 	69, // 47: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	3,  // 48: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	4,  // 49: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	10, // 50: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,  // 51: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	12, // 52: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	14, // 53: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	17, // 54: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	16, // 55: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	22, // 56: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	19, // 57: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	19, // 58: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	23, // 59: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	22, // 60: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	24, // 61: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	25, // 62: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	61, // 63: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	30, // 64: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	35, // 65: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,  // 66: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	48, // 67: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	5,  // 68: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	19, // 69: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	70, // 70: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	19, // 71: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	71, // 72: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	73, // [73:73] is the sub-list for method output_type
-	73, // [73:73] is the sub-list for method input_type
-	73, // [73:73] is the sub-list for extension type_name
-	73, // [73:73] is the sub-list for extension extendee
-	0,  // [0:73] is the sub-list for field type_name
+	70, // 48: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	71, // 49: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	72, // 50: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	3,  // 51: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	4,  // 52: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	10, // 53: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,  // 54: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	12, // 55: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	14, // 56: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	17, // 57: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	16, // 58: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	22, // 59: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	19, // 60: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	19, // 61: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	23, // 62: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	22, // 63: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	24, // 64: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	25, // 65: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	61, // 66: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	30, // 67: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	35, // 68: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,  // 69: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	48, // 70: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	5,  // 71: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	19, // 72: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	73, // 73: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	19, // 74: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	74, // 75: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	76, // [76:76] is the sub-list for method output_type
+	76, // [76:76] is the sub-list for method input_type
+	76, // [76:76] is the sub-list for extension type_name
+	76, // [76:76] is the sub-list for extension extendee
+	0,  // [0:76] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -6056,6 +6149,7 @@ func file_registry_registrypb_command_proto_init() {
 	}
 	file_registry_registrypb_placement_proto_init()
 	file_registry_registrypb_disposal_proto_init()
+	file_registry_registrypb_credential_proto_init()
 	file_registry_registrypb_drill_proto_init()
 	file_registry_registrypb_logbook_proto_init()
 	file_registry_registrypb_unit_proto_init()
@@ -6108,6 +6202,9 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_RequestUse)(nil),
 		(*Command_DecideUse)(nil),
 		(*Command_PutRestore)(nil),
+		(*Command_RotateCa)(nil),
+		(*Command_RotateCredential)(nil),
+		(*Command_RotateGossipKey)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
