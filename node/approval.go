@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"time"
 
 	"dengbei/node/config"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry/intake"
 	"dengbei/registry/tlog"
 )
@@ -53,30 +56,30 @@ func (a AutoApproval) covers(s *intake.Submission, result string, now time.Time)
 
 func approvalPath(cfg config.Config) string { return cfg.Path("policies", "auto-approval.json") }
 
-// SignAutoApproval signs a policy with the authority's key in the data directory and puts it in force; a running node
-// takes it up with the next submission.
-func SignAutoApproval(cfg config.Config, a AutoApproval) error {
-	network, err := loadNetwork(cfg)
-	if err != nil {
-		return err
+// AutoApprove signs a policy with the authority's key and puts it in force from the next submission on.
+func (s networkService) AutoApprove(ctx context.Context, req *nodepb.AutoApproveRequest) (*nodepb.AutoApproveReply, error) {
+	if err := s.n.own(ctx); err != nil {
+		return nil, err
 	}
-	k, err := loadKeys(cfg, network.GetOrigin())
-	if err != nil {
-		return err
+	a := AutoApproval{
+		Name: req.GetName(), Registrant: req.GetRegistrant(), Results: req.GetResults(), ExceptBatch: req.GetExceptBatch(),
+		ValidUntil: time.Now().Add(seconds(req.GetValidSeconds())).Truncate(time.Second),
 	}
-	a.Authority = cfg.Centre
-	k.registered = network.GetMember().GetAuthorityVkey
-	now, err := k.Signing()
+	return &nodepb.AutoApproveReply{Authority: s.n.cfg.Centre, UntilMillis: a.ValidUntil.UnixMilli()}, s.n.signApproval(a)
+}
+
+func (n *Node) signApproval(a AutoApproval) error {
+	if a.Name == "" || slices.ContainsFunc(a.Results, func(r string) bool { return r != "PASS" && r != "WARN" }) {
+		return fmt.Errorf("an auto-approval policy has a name, and accepts no other results than PASS and WARN: %w", rpc.ErrInvalid)
+	}
+	n.rotateMu.Lock() // which signs the policy before anew
+	defer n.rotateMu.Unlock()
+	now, err := n.keys.Signing()
 	if err != nil {
 		return fmt.Errorf("auto-approval policy: %w", err)
 	}
-	a.ValidUntil = a.ValidUntil.UTC()
-	for _, r := range a.Results {
-		if r != "PASS" && r != "WARN" {
-			return fmt.Errorf("auto-approval policy: result %q cannot be accepted without an officer: want PASS or WARN", r)
-		}
-	}
-	return putApproval(cfg, now, a)
+	a.Authority, a.ValidUntil = n.cfg.Centre, a.ValidUntil.UTC()
+	return putApproval(n.cfg, now, a)
 }
 
 // putApproval signs a policy and puts it in force.

@@ -7,19 +7,13 @@ import (
 	"time"
 
 	"dengbei/node/config"
-	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
-	"dengbei/registry/registrypb"
 )
 
-func approvalConfig(t *testing.T) (config.Config, string) {
+func approvingNode(t *testing.T) (*Node, string) {
 	t.Helper()
 	cfg := config.Default()
 	cfg.DataDir, cfg.Centre = t.TempDir(), "330102"
-	err := saveNetwork(cfg, &nodepb.EnrolReply{Network: "test", Origin: testOrigin, Member: &registrypb.Member{Code: "330102", Serial: 4}})
-	if err != nil {
-		t.Fatal(err)
-	}
 	k, err := loadKeys(cfg, testOrigin)
 	if err != nil {
 		t.Fatal(err)
@@ -28,13 +22,14 @@ func approvalConfig(t *testing.T) (config.Config, string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return cfg, now.VKey
+	return &Node{cfg: cfg, keys: k}, now.VKey
 }
 
 func TestAutoApprovalCoversItsScopeOnly(t *testing.T) {
-	cfg, vkey := approvalConfig(t)
+	n, vkey := approvingNode(t)
+	cfg := n.cfg
 	until := time.Now().Add(time.Hour)
-	err := SignAutoApproval(cfg, AutoApproval{Name: "daily", Registrant: "330102/unit", Results: []string{"PASS"}, ExceptBatch: "manual", ValidUntil: until})
+	err := n.signApproval(AutoApproval{Name: "daily", Registrant: "330102/unit", Results: []string{"PASS"}, ExceptBatch: "manual", ValidUntil: until})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,8 +67,9 @@ func TestAutoApprovalCoversItsScopeOnly(t *testing.T) {
 }
 
 func TestAutoApprovalDecidesNothingOnceChanged(t *testing.T) {
-	cfg, vkey := approvalConfig(t)
-	err := SignAutoApproval(cfg, AutoApproval{Name: "daily", Registrant: "330102/unit", Results: []string{"PASS"}, ValidUntil: time.Now().Add(time.Hour)})
+	n, vkey := approvingNode(t)
+	cfg := n.cfg
+	err := n.signApproval(AutoApproval{Name: "daily", Registrant: "330102/unit", Results: []string{"PASS"}, ValidUntil: time.Now().Add(time.Hour)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -88,7 +84,7 @@ func TestAutoApprovalDecidesNothingOnceChanged(t *testing.T) {
 	if a, err := loadApproval(cfg, vkey); err == nil {
 		t.Errorf("loadApproval of a widened policy = %+v; want an error", a)
 	}
-	if err := SignAutoApproval(cfg, AutoApproval{Name: "x", Registrant: "*", Results: []string{"FAIL"}}); err == nil {
-		t.Error("SignAutoApproval accepts what failed its inspection; want an error")
+	if err := n.signApproval(AutoApproval{Name: "x", Registrant: "*", Results: []string{"FAIL"}}); err == nil {
+		t.Error("signApproval accepts what failed its inspection; want an error")
 	}
 }

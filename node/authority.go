@@ -3,9 +3,11 @@ package node
 import (
 	"bytes"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"dengbei/node/config"
@@ -22,7 +24,7 @@ func (n *Node) authority(ctx context.Context) (*identity.CA, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	holder := n.caHolder()
-	for n.ca != nil && holder != "" && holder != n.serverID && ctx.Err() == nil {
+	for n.hasCA && holder != "" && holder != n.serverID && ctx.Err() == nil {
 		changed := n.ledger.state().Changed()
 		_, err := os.Stat(takingPath(n.cfg))
 		if holder = n.caHolder(); err != nil {
@@ -33,11 +35,11 @@ func (n *Node) authority(ctx context.Context) (*identity.CA, error) {
 		case <-ctx.Done():
 		}
 	}
-	if n.ca == nil || holder != "" && holder != n.serverID {
+	if !n.hasCA || holder != "" && holder != n.serverID {
 		return nil, fmt.Errorf("the network's CA is at centre %s; if that machine is lost, take a copy of the CA to another voter "+
 			"with `dengbei network take-ca`: %w", holder, rpc.ErrElsewhere)
 	}
-	return n.ca, nil
+	return n.heldCA()
 }
 
 // caHolder returns the server ID of the member that has the CA, empty while this replica knows of no network.
@@ -59,14 +61,14 @@ func TakeCA(cfg config.Config, dir string) error {
 	if err != nil {
 		return err
 	}
-	own, err := identity.Load(credentialsDir(cfg), "node")
+	own, err := identity.Load(credentialsDir(cfg), nodeCredential)
 	if err != nil {
 		return err
 	}
 	if !own.Subject.Has(identity.Voter) { // whatever it was when it enrolled
 		return fmt.Errorf("centre %s is no voter, and who has the CA gives new voters the key of the log: take it to a voter: %w", cfg.Centre, rpc.ErrState)
 	}
-	_, err = bringCA(cfg, dir, network.GetNetwork(), network.GetCaCertificate())
+	_, err = bringCA(cfg, dir, network.GetNetwork(), own.CA.Raw)
 	return err
 }
 
@@ -76,10 +78,10 @@ func bringCA(cfg config.Config, dir, network string, certificate []byte) (*ident
 	if err != nil {
 		return nil, err
 	}
-	if !bytes.Equal(ca.Cert.Raw, certificate) {
-		return nil, fmt.Errorf("%s holds another CA than that of network %s: %w", dir, network, rpc.ErrInvalid)
+	if !slices.ContainsFunc(ca.Chain, func(c *x509.Certificate) bool { return bytes.Equal(c.Raw, certificate) }) { // it may be a successor
+		return nil, fmt.Errorf("%s holds another CA than that of network %s, or one that was replaced since: %w", dir, network, rpc.ErrInvalid)
 	}
-	if err := errors.Join(ca.Save(cfg.Path("ca")), bringOfficers(dir, cfg.Path("ca"))); err != nil {
+	if err := ca.Save(cfg.Path("ca")); err != nil {
 		return nil, err
 	}
 	return ca, writeDurable(takingPath(cfg), nil)
@@ -88,7 +90,7 @@ func bringCA(cfg config.Config, dir, network string, certificate []byte) (*ident
 // takeCA tells the network that its CA is here, if somebody has brought it.
 func (n *Node) takeCA(ctx context.Context) {
 	brought, err := os.Stat(takingPath(n.cfg))
-	if err != nil || n.ca == nil {
+	if err != nil || !n.hasCA {
 		return
 	}
 	const slowest = 10 * time.Second
@@ -130,7 +132,11 @@ func (n *Node) announceCA(ctx context.Context, brought time.Time) error {
 	if err != nil {
 		return err
 	}
-	signature, err := n.ca.Sign(registry.CAStatement(network.GetOrigin(), n.serverID, network.GetCaMoves()+1))
+	ca, err := n.heldCA()
+	if err != nil {
+		return err
+	}
+	signature, err := ca.Sign(registry.CAStatement(network.GetOrigin(), n.serverID, network.GetCaMoves()+1))
 	if err != nil {
 		return err
 	}

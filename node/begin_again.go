@@ -59,6 +59,9 @@ func BeginAgain(ctx context.Context, cfg config.Config, dir string, o BeginOptio
 	if err != nil {
 		return nil, err
 	}
+	if ca, err := identity.LoadCA(o.CA); err == nil && len(ca.Chain) > len(registry.CAs(network)) {
+		return nil, fmt.Errorf("the CA in %s came after this snapshot: take a newer snapshot, or the copy of the CA before: %w", o.CA, rpc.ErrInvalid)
+	}
 	ca, err := bringCA(cfg, o.CA, network.GetName(), network.GetCaCertificate())
 	if err != nil {
 		return nil, err
@@ -80,8 +83,8 @@ func BeginAgain(ctx context.Context, cfg config.Config, dir string, o BeginOptio
 	if err := issueOwn(cfg, ca, member.GetSerial()); err != nil {
 		return nil, err
 	}
-	if _, err := os.Stat(cfg.Path("keys", "gossip.key")); errors.Is(err, fs.ErrNotExist) {
-		if err := writeDurable(cfg.Path("keys", "gossip.key"), newGossipKey()); err != nil {
+	if _, err := os.Stat(gossipKeyPath(cfg)); errors.Is(err, fs.ErrNotExist) {
+		if err := writeDurable(gossipKeyPath(cfg), newGossipKey()); err != nil {
 			return nil, err
 		}
 	}

@@ -76,6 +76,8 @@ func competent(caller identity.Subject, caHolder func() string, c *registrypb.Co
 		code = k.MoveCa.GetCode()
 	case *registrypb.Command_RotateKeys:
 		code = k.RotateKeys.GetCode()
+	case *registrypb.Command_RotateCredential:
+		code = k.RotateCredential.GetCode()
 	case *registrypb.Command_ConfirmLogKey:
 		code = k.ConfirmLogKey.GetCode()
 	case *registrypb.Command_RotateLogKey:
@@ -96,7 +98,8 @@ func competent(caller identity.Subject, caHolder func() string, c *registrypb.Co
 	case *registrypb.Command_PutDeclaration:
 		code = k.PutDeclaration.GetCode()
 	case *registrypb.Command_InviteMember, *registrypb.Command_EnrolMember, *registrypb.Command_ChangeVote, *registrypb.Command_PrepareRemoval,
-		*registrypb.Command_RemoveMember, *registrypb.Command_PrepareProtection, *registrypb.Command_DecideProtection:
+		*registrypb.Command_RemoveMember, *registrypb.Command_PrepareProtection, *registrypb.Command_DecideProtection,
+		*registrypb.Command_RotateCa, *registrypb.Command_RotateGossipKey:
 		if caller.ServerID() != caHolder() {
 			return fmt.Errorf("%s may not change the membership or the rules of the network: %w", caller, rpc.ErrDenied)
 		}

@@ -340,7 +340,7 @@ func TestPolicyOverrulesNoOfficer(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
 	policy := AutoApproval{Name: "daily", Registrant: "*", Results: []string{"PASS"}, ValidUntil: time.Now().Add(time.Hour)}
-	if err := SignAutoApproval(c.cfg, policy); err != nil {
+	if err := c.signApproval(policy); err != nil {
 		t.Fatal(err)
 	}
 	decide := func(id digest.Digest, s intake.State) {

@@ -32,7 +32,7 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 	terms := func(now, horizon time.Time) ([]*nodepb.DueItem, error) { return n.dueTerms(ctx, now, horizon) }
 	inspections := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return n.dueInspections(ctx) }
 	for _, more := range []func(now, horizon time.Time) ([]*nodepb.DueItem, error){
-		n.dueVerifications, n.dueUses, n.dueAgreements, n.dueCopies, n.duePauses, n.dueCarriers, n.dueKeys, n.duePolicy, n.dueRemovals,
+		n.dueReviews, n.dueVerifications, n.dueUses, n.dueAgreements, n.dueCopies, n.duePauses, n.dueCarriers, n.dueKeys, n.duePolicy, n.dueRemovals,
 		n.dueProtection, n.dueDisposals, n.dueUnits, deliveries, n.dueCases, terms, n.dueTimestamps, inspections,
 	} {
 		found, err := more(now, horizon)

@@ -82,7 +82,7 @@ func TestDue(t *testing.T) {
 	agree("second", 300*24*time.Hour, "330000")
 	want(0, "")
 
-	err := SignAutoApproval(c.cfg, AutoApproval{Name: "summer", Authority: "330000", Registrant: "*", Results: []string{"PASS"}, ValidUntil: time.Now().Add(time.Hour)})
+	err := c.signApproval(AutoApproval{Name: "summer", Authority: "330000", Registrant: "*", Results: []string{"PASS"}, ValidUntil: time.Now().Add(time.Hour)})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
@@ -71,7 +72,7 @@ func Found(cfg config.Config, o FoundOptions) (*Founded, error) {
 		return nil, fmt.Errorf("found network %s: %w", o.Name, err)
 	}
 	gossipKey := newGossipKey()
-	if err := writeDurable(cfg.Path("keys", "gossip.key"), gossipKey); err != nil {
+	if err := writeDurable(gossipKeyPath(cfg), gossipKey); err != nil {
 		return nil, fmt.Errorf("found network %s: %w", o.Name, err)
 	}
 	member, err := describe(cfg, k)
@@ -126,26 +127,19 @@ func officer(network, code string, serial uint64, role identity.Role) identity.S
 // issueOwn makes the credentials of a voter and its first officers, where the CA is.
 func issueOwn(cfg config.Config, ca *identity.CA, serial uint64) error {
 	network := ca.Network()
-	for name, subject := range map[string]identity.Subject{
-		"node":      {Network: network, Code: cfg.Centre, Serial: serial, Roles: []identity.Role{identity.Centre, identity.Voter}},
-		"operator":  officer(network, cfg.Centre, serial, identity.Operator),
-		"registrar": officer(network, cfg.Centre, serial, identity.Registrar),
-	} {
-		if err := issueLocally(cfg, ca, name, subject); err != nil {
+	for _, role := range account.First() {
+		if err := issueLocally(cfg, ca, string(role), officer(network, cfg.Centre, serial, role)); err != nil {
 			return err
 		}
 	}
-	return nil
+	own := identity.Subject{Network: network, Code: cfg.Centre, Serial: serial, Roles: []identity.Role{identity.Centre, identity.Voter}}
+	return issueLocally(cfg, ca, nodeCredential, own)
 }
 
 func credentialsDir(cfg config.Config) string { return cfg.Path("credentials") }
 
 func issueLocally(cfg config.Config, ca *identity.CA, name string, s identity.Subject) error {
-	key, err := credentialKey(cfg, name)
-	if err != nil {
-		return err
-	}
-	csr, err := identity.CSR(key)
+	csr, err := requestFor(cfg, name)
 	if err != nil {
 		return err
 	}
@@ -153,11 +147,33 @@ func issueLocally(cfg config.Config, ca *identity.CA, name string, s identity.Su
 	if err != nil {
 		return err
 	}
-	cred, err := identity.NewCredential(key, der, ca.Cert)
+	_, err = saveCredential(cfg, name, der, ca.DER(), ca.Cert)
+	return err
+}
+
+// requestFor returns the certificate request for a key in the data directory, which is made if there is none.
+func requestFor(cfg config.Config, name string) ([]byte, error) {
+	key, err := credentialKey(cfg, name)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return cred.Save(credentialsDir(cfg), name)
+	return identity.CSR(key)
+}
+
+// saveCredential puts a certificate beside its key, if it is of the trusted CA or of a successor.
+func saveCredential(cfg config.Config, name string, der, cas []byte, trusted *x509.Certificate) (*identity.Credential, error) {
+	key, err := credentialKey(cfg, name)
+	if err != nil {
+		return nil, err
+	}
+	cred, err := identity.ParseCredential(key, der, cas)
+	if err != nil {
+		return nil, err
+	}
+	if !cred.Under(trusted) {
+		return nil, fmt.Errorf("credential %s is not of the network's present CA: %w", name, identity.ErrUntrusted)
+	}
+	return cred, cred.Save(credentialsDir(cfg), name)
 }
 
 func credentialKey(cfg config.Config, name string) (crypto.Signer, error) {
@@ -172,7 +188,7 @@ func buildLevel(cfg config.Config) uint32 { return cmp.Or(cfg.Level, registry.Bu
 
 // describe returns what this node says of itself when it joins; code and place come from its configuration.
 func describe(cfg config.Config, k *keys) (*registrypb.Member, error) {
-	node, err := credentialKey(cfg, "node")
+	node, err := credentialKey(cfg, nodeCredential)
 	if err != nil {
 		return nil, err
 	}
@@ -260,14 +276,12 @@ func enrolAt(ctx context.Context, cfg config.Config, t identity.Token, address s
 	if err != nil {
 		return nil, err
 	}
-	req := &nodepb.EnrolRequest{Secret: t.Secret[:], Member: member}
-	names := []string{"node", "operator", "registrar"}
-	for i, csr := range []*[]byte{&req.NodeCsr, &req.OperatorCsr, &req.RegistrarCsr} {
-		key, err := credentialKey(cfg, names[i])
-		if err != nil {
-			return nil, err
-		}
-		if *csr, err = identity.CSR(key); err != nil {
+	req := &nodepb.EnrolRequest{Secret: t.Secret[:], Member: member, OfficerCsrs: map[string][]byte{}}
+	if req.NodeCsr, err = requestFor(cfg, nodeCredential); err != nil {
+		return nil, err
+	}
+	for _, role := range account.First() {
+		if req.OfficerCsrs[string(role)], err = requestFor(cfg, string(role)); err != nil {
 			return nil, err
 		}
 	}
@@ -275,20 +289,15 @@ func enrolAt(ctx context.Context, cfg config.Config, t identity.Token, address s
 	if err != nil {
 		return nil, err
 	}
-	for i, der := range [][]byte{reply.GetNodeCertificate(), reply.GetOperatorCertificate(), reply.GetRegistrarCertificate()} {
-		key, err := credentialKey(cfg, names[i])
-		if err != nil {
-			return nil, err
-		}
-		cred, err := identity.NewCredential(key, der, ca)
-		if err != nil {
-			return nil, err
-		}
-		if err := cred.Save(credentialsDir(cfg), names[i]); err != nil {
+	if _, err := saveCredential(cfg, nodeCredential, reply.GetNodeCertificate(), reply.GetCaCertificate(), ca); err != nil {
+		return nil, err
+	}
+	for name := range req.GetOfficerCsrs() {
+		if _, err := saveCredential(cfg, name, reply.GetOfficerCertificates()[name], reply.GetCaCertificate(), ca); err != nil {
 			return nil, err
 		}
 	}
-	if err := writeDurable(cfg.Path("keys", "gossip.key"), reply.GetGossipKey()); err != nil {
+	if err := writeDurable(gossipKeyPath(cfg), reply.GetGossipKey()); err != nil {
 		return nil, err
 	}
 	if sealed := reply.GetMember().GetSealedLogKey(); len(sealed) > 0 {
@@ -301,16 +310,10 @@ func enrolAt(ctx context.Context, cfg config.Config, t identity.Token, address s
 		}
 	}
 	reply.GossipKey = nil
-	reply.CaCertificate = ca.Raw
 	if err := saveNetwork(cfg, reply); err != nil {
 		return nil, err
 	}
 	return &Enrolled{ServerID: registry.MemberID(reply.GetMember()), Members: len(reply.GetMembers())}, nil
-}
-
-// OperatorTarget says how the node's own operator reaches it.
-func OperatorTarget(cfg config.Config) rpc.Target {
-	return rpc.Target{Address: cfg.Peer.Advertise, CredentialDir: credentialsDir(cfg), Name: "operator", Proxy: cfg.ProxyURL()}
 }
 
 func repositoriesDir(cfg config.Config) string { return cfg.Path("repositories") }

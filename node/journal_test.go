@@ -29,7 +29,7 @@ func TestEventsAreKeptForEver(t *testing.T) {
 	c.register(t)
 	c.certify(t)
 	number, other := c.records(t, one)[0].GetNumber(), c.records(t, two)[0].GetNumber()
-	ctx := c.caller(t, "wang", identity.Operator)
+	ctx := c.caller(t, "wang", identity.Custodian)
 
 	c.restored(t, ctx, &nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{number}}, Reason: "火灾"})
 	// The quorum is away: the event waits on the disk.

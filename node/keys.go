@@ -2,7 +2,6 @@ package node
 
 import (
 	"crypto/ed25519"
-	"crypto/rand"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -359,19 +358,4 @@ func (k *keys) StoreLogKeys(text string) error {
 		}
 	}
 	return writeDurable(k.logKeyPath(), all)
-}
-
-// loadGossipKey returns the network's gossip key.
-func loadGossipKey(cfg config.Config) ([]byte, error) {
-	b, err := identity.ReadPrivate(cfg.Path("keys", "gossip.key"))
-	if err != nil {
-		return nil, fmt.Errorf("gossip key: %w", err)
-	}
-	return b, nil
-}
-
-func newGossipKey() []byte {
-	b := make([]byte, 32)
-	rand.Read(b) // never fails since Go 1.24
-	return b
 }

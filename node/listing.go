@@ -88,7 +88,7 @@ func (s recordsService) List(ctx context.Context, req *nodepb.ListRecordsRequest
 	if err != nil {
 		return nil, err
 	}
-	rows, watermark, err := n.catalogue.List(ctx, filter)
+	rows, watermark, err := n.listWithin(ctx, filter)
 	if err != nil {
 		return nil, err
 	}
@@ -100,6 +100,32 @@ func (s recordsService) List(ctx context.Context, req *nodepb.ListRecordsRequest
 		reply.NextBeforeSeq = rows[n-1].Seq
 	}
 	return reply, nil
+}
+
+// listWithin lists what is within the caller's limits. It goes on until the page is full: where a shorter one ends would tell what was left out.
+func (n *Node) listWithin(ctx context.Context, f catalogue.Filter) (rows []catalogue.Row, _ uint64, _ error) {
+	if rpc.CallerOf(ctx).Limits.None() {
+		return n.catalogue.List(ctx, f)
+	}
+	want := f.Limit
+	for f.Limit = mostListed; ; {
+		more, watermark, err := n.catalogue.List(ctx, f)
+		if err != nil {
+			return nil, 0, err
+		}
+		for _, row := range more {
+			rec, err := n.ledger.state().RecordBySeq(row.Seq)
+			if err != nil {
+				return nil, 0, err
+			}
+			if f.BeforeSeq = row.Seq; len(rows) < want && n.recordWithin(ctx, rec) {
+				rows = append(rows, row)
+			}
+		}
+		if len(rows) == want || len(more) < f.Limit || f.BeforeSeq == 0 {
+			return rows, watermark, nil
+		}
+	}
 }
 
 // page returns what is known of the first rows, as many as have about so many bytes.

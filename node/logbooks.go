@@ -87,6 +87,14 @@ func (n *Node) digestOf(kind, id string) string {
 		m, err = state.RecordByNumber(id)
 	case oversight.Submission:
 		return n.digestOfSubmission(id)
+	case oversight.Account:
+		return digestOfValue(n.accounts.Get(id))
+	case oversight.Review:
+		r, err := n.reviews.Get(id, time.Now())
+		return digestOfValue(r, err == nil)
+	case oversight.Policy:
+		b, err := os.ReadFile(approvalPath(n.cfg))
+		return digestOfValue(json.RawMessage(b), err == nil)
 	default:
 		return ""
 	}
@@ -107,11 +115,12 @@ func (n *Node) digestOfSubmission(id string) string {
 		return ""
 	}
 	s, err := n.quarantine.Load(sub)
-	if err != nil {
-		return ""
-	}
-	b, err := json.Marshal(s)
-	if err != nil {
+	return digestOfValue(s, err == nil)
+}
+
+func digestOfValue(v any, there bool) string {
+	b, err := json.Marshal(v)
+	if err != nil || !there {
 		return ""
 	}
 	sum := sha256.Sum256(b)

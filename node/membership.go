@@ -68,7 +68,7 @@ func (m *membership) Resolve(serverID string) (string, error) {
 
 // Current reports whether a credential is the one that the registry knows: a centre's of its active member, an officer's of
 // the same enrolment, a registrant's of the unit as it was registered last, whatever has become of its centre. A centre's
-// credential of a later enrolment than any this replica knows is believed, for the CA has issued it: a replica that was away
+// credential of a later enrolment, or with a later key, than any this replica knows is believed, for the CA has issued it: a replica that was away
 // learns of it through that very member.
 //
 // It is asked with every call, so what it finds is remembered until a member or registrant changes.
@@ -133,8 +133,25 @@ func (m *membership) check(p identity.Peer) error {
 	if !registry.Active(x) {
 		return fmt.Errorf("%s was revoked: %w", s.ServerID(), registry.ErrNotMember)
 	}
-	if s.Account == "" && string(x.GetCredentialSha256()) != string(p.Key[:]) {
-		return fmt.Errorf("%s was enrolled with another key: %w", s.ServerID(), registry.ErrNotMember)
+	if s.Account == "" && !registry.HasCredential(x, p.Key) && s.Generation <= x.GetCredentialGeneration() {
+		return fmt.Errorf("%s goes by another key: %w", s.ServerID(), registry.ErrNotMember)
+	}
+	return nil
+}
+
+// Vet is for [identity.Trust]. The keys of people are looked up with every call. A centre is refused a key that it has replaced, and on the word
+// of a former CA it is believed nothing that the registry does not know.
+func (m *membership) Vet(p identity.Peer, superseded bool) error {
+	s := p.Subject
+	if s.Account != "" {
+		return nil
+	}
+	x, _ := m.member(s.ServerID()) // one that is not known has no key
+	if s.Generation < x.GetCredentialGeneration() {
+		return fmt.Errorf("%s has replaced this key", s)
+	}
+	if superseded && (!registry.Active(x) || !registry.HasCredential(x, p.Key) || s.Mandate > uint64(len(x.GetVoteChangedAtMillis()))) {
+		return fmt.Errorf("a former CA has issued it, and the registry knows nothing like it of %s", s)
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/oversight"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -24,6 +25,9 @@ type RecoverOptions struct {
 	Reason string   // stands in the registry with each of them
 	From   string   // code of a centre without a vote whose longer log may be taken over
 	Act    bool     // otherwise everything is found out and nothing is changed
+
+	// Operator and Security both answer for an Act.
+	Operator, Security Presence
 
 	// Certificates are the newest that people could find: they prove how far the public log once went.
 	Certificates [][]byte
@@ -71,6 +75,12 @@ func RecoverNetwork(ctx context.Context, cfg config.Config, o RecoverOptions) (_
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, s.close()) }()
+	if o.Act {
+		err := errors.Join(s.attest(oversight.ActionRecovery, identity.Operator, o.Operator), s.attest(oversight.ActionRecovery, identity.Security, o.Security))
+		if err != nil {
+			return nil, err
+		}
+	}
 	return (&rescue{stopped: s, options: o, survey: &Survey{}}).run(ctx)
 }
 
@@ -245,12 +255,16 @@ func (r *rescue) plan(state *registry.State) error {
 	if s.Quorum = network.GetQuorum(); int(s.Quorum) > len(s.Voters) {
 		s.Quorum = 0
 	}
-	if r.ca == nil {
+	ca, err := r.heldCA()
+	if err != nil {
+		return err
+	}
+	if ca == nil {
 		r.block("the network's CA is not here, and it signs who is given up: bring the copy that was kept off-line with `dengbei network take-ca`, and run this again")
 		return nil
 	}
 	command := &registrypb.RecoverNetwork{Survivor: r.serverID, Lost: s.Revoked, Reason: r.options.Reason, Quorum: s.Quorum}
-	r.command, _, err = tryRecovery(state, r.ca, command)
+	r.command, _, err = tryRecovery(state, ca, command)
 	return err
 }
 

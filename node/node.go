@@ -9,7 +9,6 @@ package node
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -18,6 +17,7 @@ import (
 	"net/http"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/netutil"
@@ -25,6 +25,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/chunkstore"
+	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/gossip"
@@ -33,6 +34,7 @@ import (
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/oversight"
+	"dengbei/node/review"
 	"dengbei/node/rpc"
 	"dengbei/node/vouch"
 	"dengbei/node/witness"
@@ -47,18 +49,23 @@ import (
 
 // Node is a running centre. See [Run].
 type Node struct {
-	cfg       config.Config
-	log       *slog.Logger
-	network   *nodepb.EnrolReply
-	serverID  string
-	gossipKey []byte
-	ca        *identity.CA // nil where the CA never was; see authority
+	cfg      config.Config
+	log      *slog.Logger
+	network  *nodepb.EnrolReply
+	serverID string
+	hasCA    bool // it lies on this machine; see authority
+
+	caMu sync.Mutex   // guards ca, held while its successor takes its place
+	ca   *identity.CA // see heldCA
 
 	keys       *keys
 	cred       *identity.Current
 	trust      *identity.Trust
 	inside     *rpc.Inside // for people at the console
 	members    *membership
+	accounts   *account.Store
+	reviews    *review.Store
+	split      atomic.Pointer[split]
 	orders     sync.Mutex // held while the centre with the CA decides about a member
 	mux        *identity.Mux
 	fsm        *registry.FSM
@@ -99,7 +106,7 @@ type Node struct {
 
 	recoverMu sync.Mutex // held by a recovery
 	rotateMu  sync.Mutex // held while this centre gets new keys
-	officers  sync.Mutex // held while an account is certified
+	renewing  sync.Mutex // held while this node's credential changes
 	reporting sync.Mutex // held while a carrier is registered
 	loads     carrierLoads
 	disposing sync.Mutex // held while the content of records is taken out of this centre's repositories
@@ -124,6 +131,9 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Ad
 	}()
 	onClose := func(f func() error) { closers = append(closers, f) }
 	if err := n.open(onClose); err != nil {
+		return err
+	}
+	if err := n.firstAccounts(); err != nil {
 		return err
 	}
 	peerListener, err := net.Listen("tcp", cfg.Peer.Listen)
@@ -160,9 +170,9 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Ad
 		n.ledger.run, n.clock.run, n.desk.run, n.signatory.run, n.stamper.run, n.holdings.watch, n.watchRevocations, n.followCatalogue, n.files.run, n.found,
 		(&reconciler{ledger: n.ledger, standing: &n.standing, log: log}).run,
 		n.publisher().run, n.witnesses.run, n.recheck, n.consult, n.tendKeys,
-		n.replicate, n.journal.run, n.takeCA, n.renewCredentials, n.followVote, n.reportLevel, n.watchStanding, n.watchUnfinished, n.scrub,
+		n.replicate, n.journal.run, n.takeCA, n.tendCredentials, n.followVote, n.reportLevel, n.watchStanding, n.watchUnfinished, n.scrub,
 		n.watchSuspects, n.audit, n.drill, n.patrol, n.declare, n.watchSilence, n.followOrders, n.oversight.Run, n.voucher.Register,
-		n.voucher.Copy,
+		n.voucher.Copy, n.dropUntrusted, n.followGossipKey, n.keepSessions,
 	}
 	for _, loop := range loops {
 		running.Go(func() { loop(work) })
@@ -229,21 +239,16 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	if n.keys, err = loadKeys(n.cfg, n.network.GetOrigin()); err != nil {
 		return err
 	}
-	if n.gossipKey, err = loadGossipKey(n.cfg); err != nil {
-		return err
-	}
-	cred, err := identity.Load(credentialsDir(n.cfg), "node")
+	cred, err := identity.Load(credentialsDir(n.cfg), nodeCredential)
 	if err != nil {
 		return fmt.Errorf("node credential: %w", err)
 	}
-	ca, err := x509.ParseCertificate(n.network.GetCaCertificate())
-	if err != nil {
-		return fmt.Errorf("CA certificate: %w", err)
-	}
-	n.cred, n.trust = identity.NewCurrent(cred), identity.NewTrust(n.network.GetNetwork(), ca)
+	n.cred, n.trust = identity.NewCurrent(cred), identity.NewTrust(n.network.GetNetwork(), cred.CA)
+	n.trust.Follow(cred.CA, cred.Former)
 	if n.ca, err = identity.LoadCA(n.cfg.Path("ca")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	n.hasCA = n.ca != nil
 	if n.docs, err = openDocuments(n.cfg.Path("documents")); err != nil {
 		return err
 	}
@@ -258,6 +263,9 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 		return err
 	}
 	onClose(n.logbook.Close)
+	if err := n.openAccounts(); err != nil {
+		return err
+	}
 	n.reception = newReception(n.cfg.ReserveBytes, func() (int64, error) { return freeBytes(n.cfg.Path("quarantine")) })
 	n.reception.waits = n.quarantine.WaitingBytes
 	n.fsm, err = registry.NewFSM(n.cfg.Path("state"), registry.Options{
@@ -273,6 +281,10 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	onClose(n.fsm.Close)
 	known := append([]*registrypb.Member{n.network.GetMember()}, n.network.GetMembers()...) // the first counts, which has this centre's present keys
 	n.members = &membership{initial: known, state: n.fsm.State}
+	n.trust.Vet = n.members.Vet
+	if err := n.followCA(); err != nil {
+		return err
+	}
 	n.peers = rpc.NewPeers(n.cred, n.trust, n.cfg.ProxyURL(), n.members.Resolve)
 	onClose(func() error { n.peers.Close(); return nil })
 	n.keys.registered = func() string {
@@ -466,7 +478,7 @@ func (n *Node) rpcServer() (*grpc.Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := rpc.NewServer(rpc.ServerConfig{Current: n.members.Current, Oversee: n.oversight.Call, Logger: n.log})
+	s := rpc.NewServer(rpc.ServerConfig{Current: n.members.Current, Admit: n.admit, Review: n.review, Oversee: n.oversight.Call, Logger: n.log})
 	nodepb.RegisterEnrolmentServer(s, enrolmentService{n: n})
 	nodepb.RegisterNetworkServer(s, networkService{n: n})
 	nodepb.RegisterSubmissionsServer(s, submissionsService{n: n})
@@ -483,6 +495,8 @@ func (n *Node) rpcServer() (*grpc.Server, error) {
 	nodepb.RegisterDrillsServer(s, drillsService{n: n})
 	nodepb.RegisterRecoveryServer(s, recoveryService{n: n})
 	nodepb.RegisterLogbooksServer(s, logbooksService{n: n})
+	nodepb.RegisterAccountsServer(s, accountsService{n: n})
+	nodepb.RegisterReviewsServer(s, reviewsService{n: n})
 	replicationpb.RegisterTransferServer(s, transfer)
 	return s, nil
 }
@@ -490,7 +504,7 @@ func (n *Node) rpcServer() (*grpc.Server, error) {
 func (n *Node) webServer() (*http.Server, net.Listener, error) {
 	conf := identity.WebTLS(n.cred, n.trust)
 	if n.cfg.WebCertificate != "" {
-		own, err := tls.LoadX509KeyPair(n.cfg.WebCertificate, n.cfg.WebKey)
+		own, err := webCertificate(n.cfg)
 		if err != nil {
 			return nil, nil, fmt.Errorf("web_certificate: %w", err)
 		}
@@ -508,8 +522,9 @@ func (n *Node) webServer() (*http.Server, net.Listener, error) {
 		IdleTimeout:       30 * time.Second,
 		MaxHeaderBytes:    16 << 10,
 		ErrorLog:          slog.NewLogLogger(n.log.Handler(), slog.LevelDebug),
+		HTTP2:             &http.HTTP2Config{MaxConcurrentStreams: maxWebStreams},
 		TLSConfig:         conf,
-	}, netutil.LimitListener(l, maxWebConns), nil
+	}, netutil.LimitListener(identity.LimitHosts(l, maxWebConnsEach), maxWebConns), nil
 }
 
 func (n *Node) startGossip(onClose func(func() error)) (err error) {
@@ -517,8 +532,12 @@ func (n *Node) startGossip(onClose func(func() error)) (err error) {
 	if n.cfg.Timing == "lan" {
 		timing = gossip.Loopback()
 	}
+	key, err := loadGossipKey(n.cfg)
+	if err != nil {
+		return err
+	}
 	n.gossip, err = gossip.Start(gossip.Config{
-		Name: n.serverID, Bind: n.cfg.Gossip.Listen, Advertise: n.cfg.Gossip.Advertise, Key: n.gossipKey,
+		Name: n.serverID, Bind: n.cfg.Gossip.Listen, Advertise: n.cfg.Gossip.Advertise, Key: key,
 		Label: n.network.GetNetwork(), Known: n.members.Gossip, Timing: timing, Logger: n.log,
 	})
 	if err != nil {

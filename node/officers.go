@@ -1,101 +1,126 @@
 package node
 
 import (
-	"cmp"
+	"context"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
+	"strings"
+	"time"
 
+	"dengbei/node/account"
+	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/logbook"
+	"dengbei/node/oversight"
+	"dengbei/node/review"
 	"dengbei/node/rpc"
-	"dengbei/registry"
 )
 
-// officersFile lies beside the CA and goes where it goes. It says as what officers' accounts and keys were certified: who reads the
-// logbook may not be one of those that it is about.
-const officersFile = "officers.json"
-
-// officersOf maps "<account>@<server ID>" and keys (hex of [identity.KeySHA256]) to roles.
-func officersOf(dir string) (map[string]identity.Role, error) {
-	all := map[string]identity.Role{}
-	b, err := os.ReadFile(filepath.Join(dir, officersFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return all, nil
+// openAccounts reads who this centre's officers are, and what they have prepared.
+func (n *Node) openAccounts() (err error) {
+	if n.accounts, err = account.Open(n.cfg.Path("accounts.json"), account.Policy(n.cfg.Accounts)); err != nil {
+		return err
 	}
-	if err == nil {
-		err = json.Unmarshal(b, &all)
+	if n.reviews, err = review.Open(n.cfg.Path("reviews"), n.cfg.CancellationValid); err != nil {
+		return err
 	}
-	if err != nil {
-		return nil, fmt.Errorf("officers: %w", err)
+	for _, file := range n.reviews.Damaged() {
+		n.alarm("a review cannot be read", fmt.Errorf("%s: put it aside; the logbook says what became of it", file))
 	}
-	return all, nil
+	return nil
 }
 
-// certify has the CA, which must be here, certify a key for an account. It refuses an auditor who has another role, and the other way round.
-func (n *Node) certify(ca *identity.CA, csr []byte, s identity.Subject) ([]byte, error) {
-	der, err := ca.Issue(csr, s)
-	if err != nil {
-		return nil, fmt.Errorf("account %q: %w: %w", s.Account, rpc.ErrInvalid, err)
-	}
-	sum, err := identity.RequestKeySHA256(csr)
-	if err != nil {
-		return nil, err
-	}
-	n.officers.Lock()
-	defer n.officers.Unlock()
-	all, err := officersOf(n.cfg.Path("ca"))
-	if err != nil {
-		return nil, err
-	}
-	role, key := s.Roles[0], hex.EncodeToString(sum[:])
-	if role == identity.Auditor {
-		for _, first := range []identity.Role{identity.Operator, identity.Registrar} { // of every centre
-			all[identity.Subject{Code: s.Code, Serial: s.Serial, Account: string(first)}.String()] = first
-		}
-		_, err := n.ledger.state().Registrant(registrantOf(s))
-		if err == nil {
-			all[s.String()] = identity.Registrant
-		} else if !errors.Is(err, registry.ErrNotFound) {
-			return nil, err
+// firstAccounts makes the accounts with which a centre begins, as far as they are not there.
+func (n *Node) firstAccounts() error {
+	for _, role := range account.First() {
+		if a, _ := n.accounts.Get(string(role)); a.PasswordSince.IsZero() && !a.Closed {
+			if err := n.equip(string(role), role, "FIRST_START"); err != nil {
+				return err
+			}
 		}
 	}
-	for _, name := range []string{s.String(), key} {
-		if had := cmp.Or(all[name], role); (had == identity.Auditor) != (role == identity.Auditor) {
-			return nil, fmt.Errorf("%s is %s already, and an auditor has no other role: give the %s an account and a key of his own: %w",
-				s, had, role, rpc.ErrDenied)
+	return nil
+}
+
+// equip puts both factors of an account into the data directory. A key that is new gets its certificate from [Node.renewDue].
+func (n *Node) equip(name string, role identity.Role, why string) error {
+	if err := n.oversight.Note(logbook.Entry{Action: oversight.ActionEquip, Outcome: logbook.Done, Reason: why, Object: name}); err != nil {
+		return err
+	}
+	dir := credentialsDir(n.cfg)
+	if !identity.HasKey(dir, name) {
+		if err := os.Remove(filepath.Join(dir, name+".crt")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
 		}
 	}
-	if role == identity.Registrant || all[s.String()] == role && all[key] == role {
-		return der, nil // there are many of them, and they are in the registry
-	}
-	all[s.String()], all[key] = role, role
-	b, err := json.MarshalIndent(all, "", " ")
+	key, err := credentialKey(n.cfg, name)
 	if err != nil {
-		return nil, fmt.Errorf("officers: %w", err)
+		return err
 	}
-	return der, writeDurable(n.cfg.Path("ca", officersFile), b)
-}
-
-// bringOfficers copies what goes with a CA.
-func bringOfficers(from, to string) error {
-	b, err := os.ReadFile(filepath.Join(from, officersFile))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+	sum, err := identity.KeySHA256(key.Public())
 	if err != nil {
-		return fmt.Errorf("officers: %w", err)
+		return err
 	}
-	return writeDurable(filepath.Join(to, officersFile), b)
+	if _, err := n.accounts.Assign(account.Assignment{Name: name, Role: role, Key: hex.EncodeToString(sum[:]), Replace: true}, time.Now()); err != nil {
+		return err
+	}
+	password := account.NewOneTimePassword()
+	if err := writeDurable(account.OneTimeFile(dir, name), []byte(password+"\n")); err != nil { // first: else it might count, and be nowhere
+		return err
+	}
+	return n.accounts.Reset(name, password, time.Now())
 }
 
-// officerRoles are those for which a centre's operator makes credentials.
-func officerRoles() []identity.Role {
-	return []identity.Role{identity.Registrar, identity.Custodian, identity.Auditor}
+// besideNode reports whether the credential of an account can lie beside the node's own.
+func besideNode(name string) bool {
+	return name != nodeCredential && !strings.HasSuffix(name, identity.Next(""))
 }
 
-func isOfficer(r identity.Role) bool { return slices.Contains(officerRoles(), r) }
+// RescueAccount lets an officer in again whom nobody else can help: the security administrator himself, or the only operator. It works on the
+// stopped node, stands in the logbook, and returns the file with the one-time password, beside which the credential lies once the node runs.
+func RescueAccount(cfg config.Config, name string) (file string, err error) {
+	s, err := openStopped(cfg)
+	if err != nil {
+		return "", err
+	}
+	defer func() { err = errors.Join(err, s.close()) }()
+	a, _ := s.accounts.Get(name)
+	if a.Closed || a.Role != identity.Security && a.Role != identity.Operator || !besideNode(name) {
+		return "", fmt.Errorf("%.64q is no account of an operator or a security administrator, who help all others: %w", name, rpc.ErrDenied)
+	}
+	if err := s.equip(name, a.Role, "RESCUE"); err != nil {
+		return "", err
+	}
+	return account.OneTimeFile(credentialsDir(cfg), name), s.accounts.Unlock(name)
+}
+
+// Presence is an officer who stands at the machine of a stopped node.
+type Presence struct{ Account, Password string }
+
+// attest has somebody of a role answer for an action in the logbook, or refuses him.
+func (s *stopped) attest(action string, role identity.Role, p Presence) error {
+	a, err := s.accounts.Present(p.Account, p.Password, time.Now())
+	if err == nil && a.Role != role {
+		err = fmt.Errorf("that is a %s: %w", a.Role, rpc.ErrDenied)
+	}
+	e := logbook.Entry{Action: action, Outcome: logbook.Done, Actor: p.Account + "@" + s.serverID, Roles: []string{string(role)}}
+	if err != nil {
+		e = logbook.Entry{Action: action, Outcome: logbook.Refused, Reason: rpc.ReasonOf(err), Object: p.Account}
+		err = fmt.Errorf("%s %.64q: %w", role, p.Account, err)
+	}
+	return errors.Join(err, s.oversight.Note(e))
+}
+
+// keepSessions lets sessions outlive a restart.
+func (n *Node) keepSessions(ctx context.Context) {
+	for ctx.Err() == nil {
+		sleep(ctx, time.Minute)
+		if err := n.accounts.Flush(); err != nil {
+			n.log.Warn("sessions may end with the next restart", "err", err)
+		}
+	}
+}

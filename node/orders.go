@@ -73,7 +73,7 @@ const aliveTimeout = 3 * time.Second
 // missedWithin is how long the leader may take to miss a centre that has just been lost.
 const missedWithin = 20 * time.Second
 
-// gone refuses to replace a centre that lives: one officer may do so after a disaster only.
+// gone refuses to replace a centre that lives: that is for after a disaster.
 func (n *Node) gone(ctx context.Context, m *registrypb.Member) error {
 	id := registry.MemberID(m)
 	if id == n.serverID {

@@ -13,6 +13,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -408,7 +409,8 @@ func ImportSnapshot(ctx context.Context, cfg config.Config, dir, digest string) 
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, state.Close()) }()
-	if n, err := state.Network(); err != nil || !bytes.Equal(n.GetCaCertificate(), network.GetCaCertificate()) {
+	ours := func(ca []byte) bool { return len(ca) > 0 && bytes.Contains(network.GetCaCertificate(), ca) } // either may be a successor
+	if n, err := state.Network(); err != nil || !slices.ContainsFunc(registry.CAs(n), ours) {
 		return nil, errors.Join(fmt.Errorf("%s has another CA than this centre's network %s: %w", dir, network.GetNetwork(), ErrSnapshot), err)
 	}
 	return d, seedFrom(cfg, d, state)

@@ -26,7 +26,7 @@ func (c *testCentre) serve(t *testing.T) string {
 	}
 	c.mux = identity.NewMux(listener, identity.ServerTLS(c.cred, c.trust, identity.ProtoGRPC), nil)
 	server, err := c.rpcServer()
-	if err != nil {
+	if err := errors.Join(err, c.firstAccounts()); err != nil {
 		t.Fatal(err)
 	}
 	done := make(chan error, 1)
@@ -63,7 +63,6 @@ func (c *testCentre) enrolled(t *testing.T, code, address string) *Node {
 		"node":      {Network: "test", Code: code, Serial: serial, Roles: []identity.Role{identity.Centre}},
 		"operator":  officer("test", code, serial, identity.Operator),
 		"registrar": officer("test", code, serial, identity.Registrar),
-		"deputy":    {Network: "test", Code: code, Serial: serial, Account: "deputy", Roles: []identity.Role{identity.Registrar}},
 	} {
 		if err := issueLocally(cfg, c.ca, name, s); err != nil {
 			t.Fatal(err)
@@ -80,8 +79,15 @@ func (c *testCentre) enrolled(t *testing.T, code, address string) *Node {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { nothing.Close() })
-	return &Node{cfg: cfg, log: slog.New(slog.DiscardHandler), serverID: id, ledger: c.ledger, cred: identity.NewCurrent(nil),
+	own, err := identity.Load(credentialsDir(cfg), nodeCredential)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := &Node{cfg: cfg, log: slog.New(slog.DiscardHandler), serverID: id, ledger: c.ledger, cred: identity.NewCurrent(own), trust: c.trust, accounts: c.accounts,
 		members: &membership{initial: []*registrypb.Member{founder}, state: func() *registry.State { return nothing }}}
+	n.peers = rpc.NewPeers(n.cred, n.trust, "", n.members.Resolve)
+	t.Cleanup(n.peers.Close)
+	return n
 }
 
 // Nothing of a network works once its credentials have ended.
@@ -103,7 +109,7 @@ func TestCredentialsAreRenewed(t *testing.T) {
 				}
 				return cred
 			}
-			for _, name := range credentialNames() {
+			for _, name := range tt.node.credentialNames() {
 				before[name] = load(name)
 			}
 			for _, at := range []struct {
@@ -126,24 +132,18 @@ func TestCredentialsAreRenewed(t *testing.T) {
 			if got := tt.node.endingCredentials(now); len(got) > 0 {
 				t.Errorf("alarms %q", got)
 			}
-			if got := tt.node.endingCredentials(now.Add(1050 * 24 * time.Hour)); len(got) != 3 || !strings.Contains(got[0], "330000-1") {
+			if got := tt.node.endingCredentials(now.Add(1050 * 24 * time.Hour)); len(got) < 3 || !strings.Contains(got[0], "330000-1") {
 				t.Errorf("alarms before the end: %q; want each credential, and whom to look after", got)
 			}
 		})
 	}
 
-	// Whoever stole a credential must not get another key with it, and an officer who left ends with his credential.
-	for _, tt := range []struct{ as, key string }{{"node", "operator"}, {"deputy", "deputy"}} {
-		key, err := credentialKey(other.cfg, tt.key)
-		if err != nil {
-			t.Fatal(err)
-		}
-		csr, err := identity.CSR(key)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := other.askForRenewal(t.Context(), tt.as, csr); !errors.Is(err, rpc.ErrDenied) {
-			t.Errorf("%s asks for the key of %s: %v; want ErrDenied", tt.as, tt.key, err)
-		}
+	// Whoever stole a credential must not get another key with it.
+	csr, err := requestFor(other.cfg, "thief")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := other.askForRenewal(t.Context(), csr); !errors.Is(err, rpc.ErrDenied) {
+		t.Errorf("a node asks for another key: %v; want ErrDenied", err)
 	}
 }

@@ -43,13 +43,16 @@ const restorePiece = 512 << 10
 
 // grant is what somebody may have restored.
 type grant struct {
-	use        *asked // nil: an operator does without a request
+	use        *asked // nil: two officers do without a request
 	selections []*nodepb.Selection
 	unit       string // whose records alone; empty for any
 	by, note   string
 }
 
-// grant finds out what a caller may have restored. Without an approved request only an operator may, as after a disaster, and that is said.
+var errNoUse = fmt.Errorf("records are restored under a request for use that the archive has approved: make one with `dengbei use request`, "+
+	"and name it with --use: %w", rpc.ErrDenied)
+
+// grant finds out what a caller may have restored. Without an approved request only a custodian may, after a review, and that is said.
 func (s usesService) grant(ctx context.Context, req *nodepb.RestoreRequest) (g grant, err error) {
 	caller := rpc.CallerOf(ctx).Subject
 	if err := s.n.own(ctx); err != nil {
@@ -64,8 +67,8 @@ func (s usesService) grant(ctx context.Context, req *nodepb.RestoreRequest) (g g
 		g.selections = append(g.selections, narrower)
 	}
 	if req.GetUse() == "" {
-		if !caller.Has(identity.Operator) {
-			return g, fmt.Errorf("records are restored under a request for use that the archive has approved: make one with `dengbei use request`, and name it with --use: %w", rpc.ErrDenied)
+		if !caller.Has(identity.Custodian) {
+			return g, errNoUse
 		}
 		g.unit, g.note = narrower.GetUnit(), use.Words(narrower)
 		if !req.GetDrill() {
@@ -119,8 +122,17 @@ func (n *Node) selected(ctx context.Context, g grant, before uint64) (*selection
 		}
 		in = found
 	}
+	if !rpc.CallerOf(ctx).Limits.None() {
+		for seq := range in {
+			if rec, err := n.ledger.state().RecordBySeq(seq); err != nil {
+				return nil, err
+			} else if !n.recordWithin(ctx, rec) {
+				delete(in, seq)
+			}
+		}
+	}
 	if asked := g.selections[0].GetNumbers(); len(in) < len(asked) {
-		return nil, fmt.Errorf("only %d of these %d records are among what was approved, leave the others out: %w", len(in), len(asked),
+		return nil, fmt.Errorf("only %d of these %d records are among what was approved and this account may see, leave the others out: %w", len(in), len(asked),
 			rpc.ErrDenied)
 	}
 	out := &selection{records: slices.Sorted(maps.Keys(in))}
@@ -268,11 +280,17 @@ func (s usesService) underway(ctx context.Context, text string) (*registrypb.Res
 	return r, order.Fields, err
 }
 
+// reviewedRestore is how long a restore without a request for use can be taken up again under the review with which it began.
+const reviewedRestore = 14 * 24 * time.Hour
+
 // goOn returns a restore that has begun, if it is the one that is asked for, and what it gives out.
 func (s usesService) goOn(ctx context.Context, req *nodepb.RestoreRequest, g *grant) (*registrypb.Restore, *selection, error) {
 	r, order, err := s.underway(ctx, req.GetRestore())
 	if err != nil {
 		return nil, nil, err
+	}
+	if g.use == nil && time.Since(time.UnixMilli(r.GetBeganAtMillis())) > reviewedRestore {
+		return nil, nil, fmt.Errorf("restore %s was approved too long ago, begin another: %w", req.GetRestore(), rpc.ErrState)
 	}
 	size, err := strconv.ParseUint(order[sealedLogSize], 10, 64)
 	if err != nil {
@@ -488,6 +506,9 @@ func (n *Node) outgoing(ctx context.Context, records []uint64, g *grant, payload
 func (n *Node) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *grant, payload bool) iter.Seq2[*dispatch.File, error] {
 	return func(yield func(*dispatch.File, error) bool) {
 		bag, sums, err := n.certified(ctx, rec)
+		if err == nil && bag.hidden.Fields[sealedLabel] == intake.TradeSecret && g.by != rec.GetRegistrant() {
+			err = fmt.Errorf("it is a trade secret (商业秘密), which is given out to %s alone: %w", rec.GetRegistrant(), rpc.ErrDenied)
+		}
 		if err != nil {
 			yield(nil, fmt.Errorf("record %s: %w", rec.GetNumber(), err))
 			return

@@ -1,11 +1,9 @@
 package node
 
 import (
-	"crypto/x509"
 	"errors"
 	"testing"
 
-	"dengbei/node/access"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
@@ -67,45 +65,6 @@ func TestOpenerAndSearchGoByTheCallersCentre(t *testing.T) {
 	}
 	if title, files, size := titleOf(nil, &registrypb.Record{Content: &registrypb.NewRecord{Title: "open", Sealed: []byte("sealed")}}); title != "open" || files != 0 || size != 0 {
 		t.Errorf("titleOf without keys = %q, %d, %d; want the open title alone", title, files, size)
-	}
-}
-
-// A second officer comes from the centre's operator, never from a node's credential.
-func TestAddOfficer(t *testing.T) {
-	t.Parallel()
-	c := newTestCentre(t)
-	key, err := identity.LoadOrCreateKey(t.TempDir(), "client")
-	if err != nil {
-		t.Fatal(err)
-	}
-	csr, err := identity.CSR(key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx := c.caller(t, "operator", identity.Operator)
-	for _, tt := range []struct {
-		account, role string
-		want          error
-	}{
-		{"deputy", "registrar", nil}, {"archivist", "custodian", nil}, {"archivist", "operator", rpc.ErrInvalid}, {"archivist", "centre", rpc.ErrInvalid}, {"登记员", "registrar", rpc.ErrInvalid},
-	} {
-		r, err := networkService{n: c.Node}.AddOfficer(ctx, &nodepb.AddOfficerRequest{Account: tt.account, Role: tt.role, Csr: csr})
-		if !errors.Is(err, tt.want) {
-			t.Errorf("AddOfficer(%s, %s) = %v; want %v", tt.account, tt.role, err, tt.want)
-		}
-		if tt.want != nil || err != nil {
-			continue
-		}
-		cert, err := x509.ParseCertificate(r.GetCertificate())
-		if err != nil {
-			t.Fatal(err)
-		}
-		if s, err := identity.SubjectOf(cert); err != nil || s.String() != tt.account+"@330000-1" || !s.Has(identity.Role(tt.role)) || len(s.Roles) != 1 {
-			t.Errorf("credential of %v, %v; want %s as %s", s, err, tt.account, tt.role)
-		}
-	}
-	if access.Allowed("/dengbei.node.v1.Network/AddOfficer", []identity.Role{identity.Centre, identity.Voter, identity.Registrar}) {
-		t.Error("a node or a registrar may add officers")
 	}
 }
 

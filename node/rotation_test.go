@@ -215,7 +215,7 @@ func TestOldDiskDoesNotSign(t *testing.T) {
 func TestAutoApprovalOutlivesNewKeys(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	if err := SignAutoApproval(c.cfg, AutoApproval{Name: "daily", Registrant: "*", Results: []string{"PASS"}, ValidUntil: time.Now().Add(time.Hour)}); err != nil {
+	if err := c.signApproval(AutoApproval{Name: "daily", Registrant: "*", Results: []string{"PASS"}, ValidUntil: time.Now().Add(time.Hour)}); err != nil {
 		t.Fatal(err)
 	}
 	c.rotate(t)
@@ -226,7 +226,7 @@ func TestAutoApprovalOutlivesNewKeys(t *testing.T) {
 	if a, err := loadApproval(c.cfg, now.VKey); err != nil || a == nil || a.Name != "daily" {
 		t.Errorf("loadApproval = %v, %v; want the policy, signed with the new key", a, err)
 	}
-	if err := SignAutoApproval(c.cfg, AutoApproval{Name: "weekly", Registrant: "*", Results: []string{"PASS"}, ValidUntil: time.Now().Add(time.Hour)}); err != nil {
+	if err := c.signApproval(AutoApproval{Name: "weekly", Registrant: "*", Results: []string{"PASS"}, ValidUntil: time.Now().Add(time.Hour)}); err != nil {
 		t.Fatal(err)
 	}
 	if a, err := loadApproval(c.cfg, now.VKey); err != nil || a.Name != "weekly" {

@@ -200,7 +200,7 @@ func (d *desk) prepare(ctx context.Context, own *ownRepository, a *accepted) ([]
 			return nil, fmt.Errorf("record %d: %w", i, err)
 		}
 		n.Report, n.ReportBytes, n.SealedReport = a.state.Report.Bytes(), uint64(len(sealed)), document.Bytes()
-		if rec.Opening == intake.OpeningOpen {
+		if rec.Open() {
 			n.Title = rec.Title
 		}
 		command.Records = append(command.Records, n)
@@ -355,7 +355,7 @@ func fitting(sub *intake.Submission, registrantName string, recipients []age.Rec
 			return 0, err
 		}
 		n.Sealed, n.Path, n.Title = make([]byte, len(header)+len(plain)), bagPath(digest.Of(nil), i)[1:], ""
-		if rec.Opening == intake.OpeningOpen {
+		if rec.Open() {
 			n.Title = rec.Title
 		}
 		n.Amendment = nil

@@ -143,24 +143,6 @@ func copyContent(ctx context.Context, repo *repository.Repository, node *reposit
 	return total, nil
 }
 
-// Escrow registers this centre's keys, encrypted under the caller's secret.
-func (s backupsService) Escrow(ctx context.Context, req *nodepb.EscrowRequest) (*nodepb.EscrowReply, error) {
-	secret, err := secretOf(req.GetSecret())
-	if err != nil {
-		return nil, err
-	}
-	if req.GetThreshold() < 2 || req.GetShares() < req.GetThreshold() {
-		return nil, fmt.Errorf("%d of %d shares: want at least 2, and no more than there are: %w", req.GetThreshold(), req.GetShares(), rpc.ErrInvalid)
-	}
-	if err := s.n.own(ctx); err != nil {
-		return nil, err
-	}
-	if err := s.n.Escrow(ctx, secret, req.GetThreshold(), req.GetShares()); err != nil {
-		return nil, err
-	}
-	return &nodepb.EscrowReply{Network: s.n.network.GetNetwork(), Code: s.n.cfg.Centre}, nil
-}
-
 func secretOf(b []byte) (identity.Secret, error) {
 	var secret identity.Secret
 	if len(b) != len(secret) {

@@ -692,6 +692,21 @@ func mayRead(caller identity.Subject, v *nodepb.Submission) error {
 	return nil
 }
 
+// shown returns a submission that the caller may know of.
+func (s submissionsService) shown(ctx context.Context, id digest.Digest) (*nodepb.Submission, error) {
+	v, err := s.view(id)
+	if err == nil {
+		err = mayRead(rpc.CallerOf(ctx).Subject, v)
+	}
+	if err == nil && !s.n.submissionWithin(ctx, id, v.GetRegistrant()) {
+		err = fmt.Errorf("submission %s is outside the limits of this account: %w", id.Hex(), rpc.ErrDenied)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return v, nil
+}
+
 func parseID(s string) (digest.Digest, error) {
 	d, err := digest.Parse(s)
 	if err != nil {
@@ -731,6 +746,9 @@ func (s submissionsService) List(ctx context.Context, req *nodepb.ListSubmission
 	slices.SortFunc(all, func(a, b intake.Summary) int { return place(&a).Compare(place(&b)) })
 	reply := &nodepb.ListSubmissionsReply{}
 	for i, room := 0, mostListBytes; i < len(all); i++ {
+		if !s.n.submissionWithin(ctx, all[i].ID, all[i].Registrant) {
+			continue
+		}
 		v, err := s.view(all[i].ID)
 		if err != nil {
 			return nil, err
@@ -775,11 +793,8 @@ func (s submissionsService) Show(ctx context.Context, req *nodepb.ShowSubmission
 	if err != nil {
 		return nil, err
 	}
-	v, err := s.view(id)
+	v, err := s.shown(ctx, id)
 	if err != nil {
-		return nil, err
-	}
-	if err := mayRead(rpc.CallerOf(ctx).Subject, v); err != nil {
 		return nil, err
 	}
 	if v.GetOutstanding() != nil {
@@ -865,6 +880,9 @@ func (s submissionsService) Decide(ctx context.Context, req *nodepb.DecideReques
 	if err != nil {
 		return nil, err
 	}
+	if _, err := s.shown(ctx, id); err != nil {
+		return nil, err
+	}
 	if err := s.n.desk.Decide(id, req.GetVerdict(), caller, req.GetReasons()); err != nil {
 		return nil, err
 	}
@@ -879,6 +897,9 @@ func (s submissionsService) Confirm(ctx context.Context, req *nodepb.ConfirmRequ
 	}
 	id, err := parseID(req.GetId())
 	if err != nil {
+		return nil, err
+	}
+	if _, err := s.shown(ctx, id); err != nil {
 		return nil, err
 	}
 	if err := s.n.desk.Confirm(id, req.GetItem(), req.GetResult(), caller, req.GetReason()); err != nil {
@@ -900,11 +921,8 @@ func (s submissionsService) Watch(req *nodepb.WatchSubmissionRequest, stream nod
 	var last *nodepb.Submission
 	for {
 		moved, applied := s.n.desk.Changed(), s.n.ledger.state().Changed()
-		v, err := s.view(id)
+		v, err := s.shown(stream.Context(), id)
 		if err != nil {
-			return err
-		}
-		if err := mayRead(rpc.CallerOf(stream.Context()).Subject, v); err != nil {
 			return err
 		}
 		if last == nil || !proto.Equal(last, v) {
@@ -991,6 +1009,9 @@ func (s recordsService) find(ctx context.Context, req *nodepb.ShowRecordRequest)
 	}
 	if caller := rpc.CallerOf(ctx).Subject; caller.Has(identity.Registrant) && rec.GetRegistrant() != registrantOf(caller) {
 		return nil, fmt.Errorf("record %s: %w", req.GetNumber(), rpc.ErrNotFound)
+	}
+	if !s.n.recordWithin(ctx, rec) {
+		return nil, fmt.Errorf("record %s is outside the limits of this account: %w", req.GetNumber(), rpc.ErrDenied)
 	}
 	return rec, nil
 }

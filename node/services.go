@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/x509"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/node/account"
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
@@ -170,25 +172,24 @@ func (s enrolmentService) Enrol(ctx context.Context, req *nodepb.EnrolRequest) (
 		return nil, err
 	}
 	reply := &nodepb.EnrolReply{
-		Network: network.GetName(), Origin: network.GetOrigin(), Member: enrolled, CaCertificate: network.GetCaCertificate(), GossipKey: n.gossipKey,
+		Network: network.GetName(), Origin: network.GetOrigin(), Member: enrolled, CaCertificate: ca.DER(), OfficerCertificates: map[string][]byte{},
+	}
+	if reply.GossipKey, err = loadGossipKey(n.cfg); err != nil {
+		return nil, err
 	}
 	roles := []identity.Role{identity.Centre}
 	if enrolled.GetVoter() {
 		roles = append(roles, identity.Voter)
 	}
 	code, serial := enrolled.GetCode(), enrolled.GetSerial()
-	for _, x := range []struct {
-		csr     []byte
-		der     *[]byte
-		subject identity.Subject
-	}{
-		{req.GetNodeCsr(), &reply.NodeCertificate, identity.Subject{Network: network.GetName(), Code: code, Serial: serial, Roles: roles}},
-		{req.GetOperatorCsr(), &reply.OperatorCertificate, officer(network.GetName(), code, serial, identity.Operator)},
-		{req.GetRegistrarCsr(), &reply.RegistrarCertificate, officer(network.GetName(), code, serial, identity.Registrar)},
-	} {
-		if *x.der, err = ca.Issue(x.csr, x.subject); err != nil {
-			return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
+	reply.NodeCertificate, err = ca.Issue(req.GetNodeCsr(), identity.Subject{Network: network.GetName(), Code: code, Serial: serial, Roles: roles})
+	for _, role := range account.First() {
+		if err == nil {
+			reply.OfficerCertificates[string(role)], err = ca.Issue(req.GetOfficerCsrs()[string(role)], officer(network.GetName(), code, serial, role))
 		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
 	}
 	if reply.Members, err = n.ledger.state().Members(); err != nil {
 		return nil, err
@@ -420,7 +421,7 @@ func (s networkService) Status(ctx context.Context, _ *nodepb.StatusRequest) (*n
 		return nil, err
 	}
 	reply.Alarms = append(reply.Alarms, waiting...)
-	if holder := n.caHolder(); n.ca != nil && holder != "" && holder != n.serverID {
+	if holder := n.caHolder(); n.hasCA && holder != "" && holder != n.serverID {
 		reply.Alarms = append(reply.Alarms, fmt.Sprintf("centre %s has the network's CA, and a copy of it lies on this machine too: remove %s, and restart this node", holder, n.cfg.Path("ca")))
 	}
 	for _, what := range exposed {
@@ -508,7 +509,7 @@ func (s networkService) AddRegistrant(ctx context.Context, req *nodepb.AddRegist
 	if err := n.own(ctx); err != nil {
 		return nil, err
 	}
-	code, account, ok := strings.Cut(req.GetId(), "/")
+	code, short, ok := strings.Cut(req.GetId(), "/")
 	if !ok || code != n.cfg.Centre {
 		return nil, fmt.Errorf("registrant %q: want %s/<short name>, the registrants of another centre are added there: %w", req.GetId(), n.cfg.Centre, rpc.ErrInvalid)
 	}
@@ -519,6 +520,9 @@ func (s networkService) AddRegistrant(ctx context.Context, req *nodepb.AddRegist
 	if err != nil {
 		return nil, fmt.Errorf("registrant %s: %w: %w", req.GetId(), rpc.ErrInvalid, err)
 	}
+	if slices.ContainsFunc(n.accounts.List(), func(a account.Account) bool { return a.Name == short || a.Key == hex.EncodeToString(key[:]) }) {
+		return nil, fmt.Errorf("registrant %s has the name or the key of an officer, and who decides hands nothing in: %w", req.GetId(), account.ErrConflict)
+	}
 	unit, err := registrantsService{n: n}.enter(ctx, req)
 	if err != nil {
 		return nil, err
@@ -527,11 +531,11 @@ func (s networkService) AddRegistrant(ctx context.Context, req *nodepb.AddRegist
 	if err != nil {
 		return nil, err
 	}
-	der, err := n.issue(ctx, req.GetCsr(), account, identity.Registrant)
+	issued, err := n.issue(ctx, req.GetCsr(), short, identity.Registrant)
 	if err != nil {
 		return nil, err
 	}
-	certificate, err := x509.ParseCertificate(der) // its end can be registered: the unit's entry has needed the same level of the log
+	certificate, err := x509.ParseCertificate(issued.GetCertificate()) // its end can be registered: the unit's entry has needed the same level of the log
 	if err != nil {
 		return nil, fmt.Errorf("credential of %s: %w", req.GetId(), err)
 	}
@@ -545,23 +549,7 @@ func (s networkService) AddRegistrant(ctx context.Context, req *nodepb.AddRegist
 	if err != nil {
 		return nil, err
 	}
-	return &nodepb.AddRegistrantReply{Certificate: der, CaCertificate: n.cred.Load().CA.Raw}, nil
-}
-
-// issue has the CA certify a key for an account of this centre.
-func (n *Node) issue(ctx context.Context, csr []byte, account string, role identity.Role) ([]byte, error) {
-	if ca, err := n.authority(ctx); err == nil {
-		return n.certify(ca, csr, n.accountSubject(n.serverID, account, role))
-	}
-	client, err := n.peers.Network(n.caHolder())
-	if err != nil {
-		return nil, err
-	}
-	reply, err := client.Issue(ctx, &nodepb.IssueRequest{Csr: csr, Code: n.cfg.Centre, Account: account, Roles: []string{string(role)}})
-	if err != nil {
-		return nil, err
-	}
-	return reply.GetCertificate(), nil
+	return &nodepb.AddRegistrantReply{Certificate: issued.GetCertificate(), CaCertificate: issued.GetCaCertificate()}, nil
 }
 
 func (n *Node) accountSubject(serverID, account string, role identity.Role) identity.Subject {
@@ -570,67 +558,6 @@ func (n *Node) accountSubject(serverID, account string, role identity.Role) iden
 		return identity.Subject{}
 	}
 	return identity.Subject{Network: n.network.GetNetwork(), Code: code, Serial: serial, Account: account, Roles: []identity.Role{role}}
-}
-
-// AddOfficer certifies a key for another officer. A node's credential is not enough: whoever stole one could decide as its
-// authority.
-func (s networkService) AddOfficer(ctx context.Context, req *nodepb.AddOfficerRequest) (*nodepb.AddOfficerReply, error) {
-	ca, err := s.n.authority(ctx)
-	if err != nil {
-		return nil, err
-	}
-	role := identity.Role(req.GetRole())
-	if !isOfficer(role) {
-		return nil, fmt.Errorf("officer %q with role %q: want one of %v: %w", req.GetAccount(), req.GetRole(), officerRoles(), rpc.ErrInvalid)
-	}
-	der, err := s.n.certify(ca, req.GetCsr(), s.n.accountSubject(rpc.CallerOf(ctx).Subject.ServerID(), req.GetAccount(), role))
-	if err != nil {
-		return nil, err
-	}
-	return &nodepb.AddOfficerReply{Certificate: der, CaCertificate: s.n.cred.Load().CA.Raw}, nil
-}
-
-// Issue certifies a key for an account of the calling centre: a node asks for its own people only.
-func (s networkService) Issue(ctx context.Context, req *nodepb.IssueRequest) (*nodepb.IssueReply, error) {
-	ca, err := s.n.authority(ctx)
-	if err != nil {
-		return nil, err
-	}
-	caller := rpc.CallerOf(ctx).Subject
-	if req.GetCode() != caller.Code || len(req.GetRoles()) != 1 || req.GetRoles()[0] != string(identity.Registrant) {
-		return nil, fmt.Errorf("centre %s may ask for credentials of its own registrants only: %w", caller.Code, rpc.ErrDenied)
-	}
-	der, err := s.n.certify(ca, req.GetCsr(), s.n.accountSubject(caller.ServerID(), req.GetAccount(), identity.Registrant))
-	if err != nil {
-		return nil, err
-	}
-	return &nodepb.IssueReply{Certificate: der}, nil
-}
-
-// Renew gives a node, and the two officers that its centre was enrolled with, another term for the key that they have. Others are
-// for their centre to go on with or not: it makes them a new credential.
-func (s networkService) Renew(ctx context.Context, req *nodepb.RenewRequest) (*nodepb.RenewReply, error) {
-	ca, err := s.n.authority(ctx)
-	if err != nil {
-		return nil, err
-	}
-	caller := rpc.CallerOf(ctx)
-	if account := caller.Subject.Account; account != "" && !caller.Subject.Has(identity.Role(account)) {
-		return nil, fmt.Errorf("the credential of %s is not renewed, its centre's operator makes a new one with `dengbei officer add`: %w",
-			caller.Subject, rpc.ErrDenied)
-	}
-	if key, err := identity.RequestKeySHA256(req.GetCsr()); err != nil || key != caller.Key {
-		return nil, fmt.Errorf("%s asks for another key than that of its credential: %w", caller.Subject, errors.Join(rpc.ErrDenied, err))
-	}
-	subject, err := s.n.present(caller.Subject)
-	if err != nil {
-		return nil, err
-	}
-	der, err := ca.Issue(req.GetCsr(), subject)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
-	}
-	return &nodepb.RenewReply{Certificate: der}, nil
 }
 
 // Policy returns the policy file that certificates of this network are checked with: the present one, or the one of the

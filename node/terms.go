@@ -32,6 +32,7 @@ const (
 
 // sealTerms adds what the catalogue computes deadlines from to what is sealed with a record.
 func (h hiddenValues) sealTerms(rec *intake.Record) {
+	h.Fields[sealedLabel] = rec.Label()
 	t := rec.Terms()
 	if t.Formed != 0 {
 		h.Fields[sealedFormed] = strconv.Itoa(t.Formed)

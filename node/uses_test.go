@@ -104,8 +104,8 @@ func TestUseOfAUnitsOwnRecords(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
 	s := usesService{n: c.Node}
-	unit, archive, operator := c.caller(t, "unit", identity.Registrant), c.caller(t, "wang", identity.Custodian), c.caller(t, "operator",
-		identity.Operator)
+	unit, archive, keeper := c.caller(t, "unit", identity.Registrant), c.caller(t, "wang", identity.Custodian), c.caller(t, "keeper",
+		identity.Custodian)
 	foreign := c.records(t, c.handIn(t, "330000/other", "secret", "", ""))[0].GetNumber()
 	c.newUnitKey(t)
 	id := c.accepted(t, "deed", "plan")
@@ -208,9 +208,9 @@ func TestUseOfAUnitsOwnRecords(t *testing.T) {
 		!strings.Contains(history.GetEvents()[0].GetNote(), "原件受潮") {
 		t.Errorf("the record's history = %v, %v; want who has it, and why", history.GetEvents(), err)
 	}
-	if r := c.restored(t, operator, &nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{plan}, Files: []string{sha("plan")}},
+	if r := c.restored(t, keeper, &nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{plan}, Files: []string{sha("plan")}},
 		Payload: true}); r.payload() != "正文.txt=plan" || len(r.files) != 1 {
-		t.Errorf("one file for an operator: %s", r.payload())
+		t.Errorf("one file for an keeper: %s", r.payload())
 	}
 	if _, err := c.journal.some(t.Context()); err != nil {
 		t.Fatal(err)
@@ -218,7 +218,7 @@ func TestUseOfAUnitsOwnRecords(t *testing.T) {
 	list, err := s.Restores(archive, &nodepb.ListRestoresRequest{})
 	if err != nil || len(list.GetRestores()) != 3 || list.GetRestores()[2].GetUse() != "" || !strings.Contains(list.GetRestores()[2].GetWhat(),
 		"without a request") {
-		t.Errorf("Restores = %v, %v; want the operator's to be seen", list, err)
+		t.Errorf("Restores = %v, %v; want the keeper's to be seen", list, err)
 	}
 	if err := c.ledger.state().Uses("330000", nil, false, func(u *registrypb.Use) bool {
 		if bytes.Contains(u.GetRequest(), []byte("unit")) || bytes.Contains(u.GetDecision().GetSealed(), []byte("wang")) {
@@ -333,7 +333,7 @@ func TestWhoMayRestore(t *testing.T) {
 	ofOfficer := approved(wang, &nodepb.UseRequest{Id: c.asks("", nil).GetId(), Selection: &nodepb.Selection{Numbers: []string{foreign}},
 		Purpose: "x", Recipient: "x", Basis: "x"})
 	elsewhere := rpc.WithCaller(t.Context(), identity.Peer{Verified: true, Subject: identity.Subject{Network: "test", Code: "330100", Serial: 2,
-		Account: "operator", Roles: []identity.Role{identity.Operator}}})
+		Account: "keeper", Roles: []identity.Role{identity.Custodian}}})
 	for _, tt := range []struct {
 		name   string
 		who    context.Context
@@ -347,10 +347,10 @@ func TestWhoMayRestore(t *testing.T) {
 		{"the unit, others' records under its request", unit, ofUnit, foreign, rpc.ErrNotFound},
 		{"the unit, under a request that is not its own", unit, ofOfficer, foreign, registry.ErrUnknownUse},
 		{"another unit, under the unit's", c.caller(t, "other", identity.Registrant), ofUnit, own, registry.ErrUnknownUse},
-		{"the archive, without a request", wang, "", own, rpc.ErrDenied},
+		{"the archive, without a request, behind its review", wang, "", own, nil},
 		{"the archive, under the unit's, to hand it over", wang, ofUnit, own, nil},
 		{"the archive, what was not approved", wang, ofOfficer, own, rpc.ErrDenied},
-		{"who runs the node, without a request", c.caller(t, "operator", identity.Operator), "", own, nil},
+		{"who runs the node, without a request", c.caller(t, "operator", identity.Operator), "", own, rpc.ErrDenied},
 		{"who runs another centre's node", elsewhere, "", own, rpc.ErrDenied},
 		{"who runs another centre's node, under a request", elsewhere, ofUnit, own, rpc.ErrDenied},
 	} {
@@ -370,7 +370,7 @@ func TestRestoreOfPart(t *testing.T) {
 	t.Parallel()
 	media := t.TempDir()
 	c := newTestCentre(t, func(cfg *config.Config) { cfg.Carriers.Loaded = []string{media} })
-	s, operator := usesService{n: c.Node}, c.caller(t, "operator", identity.Operator)
+	s, keeper := usesService{n: c.Node}, c.caller(t, "keeper", identity.Custodian)
 	var numbers []string
 	var packs []chunkstore.Name
 	var own *ownRepository
@@ -389,7 +389,7 @@ func TestRestoreOfPart(t *testing.T) {
 		known[at[0].Pack] = true
 		packs = append(packs, at[0].Pack)
 	}
-	l := &loadStream{ctx: operator, dir: media + "/usb/K-1", number: "K-1"}
+	l := &loadStream{ctx: keeper, dir: media + "/usb/K-1", number: "K-1"}
 	if err := os.MkdirAll(l.dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -400,14 +400,14 @@ func TestRestoreOfPart(t *testing.T) {
 		t.Fatal(err)
 	}
 	all := &nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: numbers}, Payload: true}
-	p, err := s.Plan(operator, all)
+	p, err := s.Plan(keeper, all)
 	if err != nil || p.GetElsewhereBytes() == 0 || len(p.GetCarriers()) != 1 || p.GetFiles() != 3 {
 		t.Errorf("Plan = %v, %v; want that some comes from the carrier", p, err)
 	}
 	if err := own.files.Remove(t.Context(), packs[1]); err != nil { // which the plan has brought back
 		t.Fatal(err)
 	}
-	r := c.restored(t, operator, all)
+	r := c.restored(t, keeper, all)
 	if got := r.payload(); got != "正文.txt=record 0 正文.txt=record 1x 正文.txt=record 2xx" || len(r.end.GetHealed()) != 1 ||
 		r.end.GetHealed()[0].GetSource() != "carrier K-1" {
 		t.Errorf("restored is %s, healed %v; want everything, with one pack from the carrier", got, r.end.GetHealed())
@@ -419,7 +419,7 @@ func TestRestoreOfPart(t *testing.T) {
 	if err := own.files.Remove(t.Context(), packs[2]); err != nil {
 		t.Fatal(err)
 	}
-	lost := &received{ctx: operator}
+	lost := &received{ctx: keeper}
 	// If the lists of the record lie in the same pack, all of it is missing; else only its file.
 	rest := []string{"正文.txt=record 0 正文.txt=record 1x no  LOST", "正文.txt=record 0 正文.txt=record 1x no data/正文.txt LOST"}
 	if err := s.Restore(all, lost); err != nil || !slices.Contains(rest, lost.payload()) {
@@ -430,7 +430,7 @@ func TestRestoreOfPart(t *testing.T) {
 		t.Errorf("to be asked are %q; want the registrant, and the record noted as lost", ask)
 	}
 	if err := s.Restore(&nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: numbers[:1], Files: []string{"x"}}},
-		&received{ctx: operator}); !errors.Is(err, rpc.ErrNotFound) {
+		&received{ctx: keeper}); !errors.Is(err, rpc.ErrNotFound) {
 		t.Errorf("a file that no record has: %v; want ErrNotFound", err)
 	}
 }

@@ -101,7 +101,7 @@ func checkQuestion(caller identity.Subject, q *nodepb.Question, proof []byte) er
 
 // waits reports whether an officer of the authority has to answer: for somebody else, or about records that are not the asker's.
 func (n *Node) waits(caller identity.Subject, q *nodepb.Question) bool {
-	return !caller.Has(identity.Registrar) && (!n.cfg.AutomaticVerification || q.GetOthers() || q.GetAsker() != "")
+	return !caller.Has(identity.Registrar) && (!n.cfg.AutomaticVerification || caller.Has(identity.Verifier) || q.GetOthers() || q.GetAsker() != "")
 }
 
 // Ask registers a question, with its answer if that needs no officer. The report leaves the node once it is registered.
@@ -277,12 +277,12 @@ func (n *Node) verificationView(v *registrypb.Verification) *nodepb.Verification
 	return out
 }
 
-// shown returns what a caller may see of a question, nil if that is nothing. A registrant sees what it has asked itself; of records it
+// shown returns what a caller may see of a question, nil if that is nothing. A registrant or verifier sees what it has asked itself; of records it
 // is told by the report only, for the registry also notes which ones it was not told of.
 func (n *Node) shown(caller identity.Subject, v *registrypb.Verification) *nodepb.Verification {
 	view := n.verificationView(v)
-	if caller.Has(identity.Registrant) {
-		if view.Numbers = nil; view.GetBy() != registrantOf(caller) {
+	if caller.Has(identity.Registrant) || caller.Has(identity.Verifier) {
+		if view.Numbers = nil; view.GetBy() != askerOf(caller) {
 			return nil
 		}
 	}

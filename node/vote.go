@@ -61,11 +61,7 @@ func (n *Node) adoptVote(ctx context.Context) error {
 			return err
 		}
 	}
-	cred, err := identity.Load(credentialsDir(n.cfg), "node")
-	if err != nil {
-		return err
-	}
-	if err := n.renew(ctx, "node", cred); err != nil {
+	if err := n.renewOwn(ctx); err != nil {
 		return err
 	}
 	if n.cred.Load().Subject.Mandate != uint64(len(m.GetVoteChangedAtMillis())) {

@@ -1,21 +1,25 @@
 package node
 
 import (
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"net/http"
+	"os"
 	"strings"
+	"time"
 
 	xtlog "golang.org/x/mod/sumdb/tlog"
 
+	"dengbei/node/config"
 	"dengbei/node/console"
 	"dengbei/node/identity"
-	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry"
 )
 
 // webHandler serves what anybody may see: whether the node is well, and the public log (C2SP tlog-tiles). A leaf says
-// nothing about content. Whoever has a certificate can have it verified. The console is for people with a credential.
+// nothing about content. Whoever has a certificate can have it verified. The console is for people who sign in.
 func (n *Node) webHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", n.serveHealth)
@@ -28,29 +32,55 @@ func (n *Node) webHandler() http.Handler {
 	}
 	mux.HandleFunc("GET /verify", n.serveVerifyPage)
 	mux.HandleFunc("POST /verify", n.serveVerification)
-	mux.Handle("/console/", http.StripPrefix("/console", http.HandlerFunc(n.serveConsole)))
+	mux.Handle("/console/", http.StripPrefix("/console", console.Door(n.dialInside, "/console/")))
 	mux.Handle("GET /{$}", http.RedirectHandler("/console/", http.StatusSeeOther))
-	return mux
+	return guarded(mux)
 }
 
-// serveConsole shows the pages of this centre to whoever has a credential of the network in the browser, with the rights that it gives anywhere.
-func (n *Node) serveConsole(w http.ResponseWriter, r *http.Request) {
+// guarded gives every answer the headers that keep a browser from being turned against its user. Pages widen the policy by what they need.
+func guarded(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h := w.Header()
+		h.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
+		h.Set("Strict-Transport-Security", "max-age=31536000")
+		h.Set("X-Content-Type-Options", "nosniff")
+		h.Set("X-Frame-Options", "DENY")
+		h.Set("Referrer-Policy", "same-origin")
+		if r.Header.Get("Content-Encoding") != "" {
+			http.Error(w, "send it uncompressed", http.StatusUnsupportedMediaType)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// dialInside returns a client of this node for whoever has sent a request to the web port.
+func (n *Node) dialInside(r *http.Request, secret string) (*rpc.Client, error) {
 	caller, err := identity.PeerOf(*r.TLS)
-	if err != nil || !caller.Verified || caller.Subject.Account == "" { // a centre is nobody who looks at pages
-		console.Stranger(w, r)
-		return
-	}
-	conn, err := n.inside.Dial(caller)
 	if err != nil {
-		n.log.Error("console", "err", err)
-		http.Error(w, "internal error", http.StatusInternalServerError)
-		return
+		return nil, err
 	}
-	defer conn.Close()
-	console.New(console.Services{
-		Network: nodepb.NewNetworkClient(conn), Submissions: nodepb.NewSubmissionsClient(conn), Records: nodepb.NewRecordsClient(conn),
-		Backups: nodepb.NewBackupsClient(conn), Subject: caller.Subject,
-	}, "/console/").ServeHTTP(w, r)
+	if caller.Subject.Account == "" || time.Now().After(r.TLS.PeerCertificates[0].NotAfter) { // a centre has the peer port
+		caller = identity.Peer{}
+	}
+	c, err := n.inside.Dial(caller, r.RemoteAddr, secret)
+	if err == nil {
+		c.Subject = caller.Subject
+	}
+	return c, err
+}
+
+// webCertificate reads the certificate that browsers know.
+func webCertificate(cfg config.Config) (tls.Certificate, error) {
+	key, err := identity.ReadPrivate(cfg.WebKey)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	chain, err := os.ReadFile(cfg.WebCertificate)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(chain, key)
 }
 
 func (n *Node) serveHealth(w http.ResponseWriter, r *http.Request) {
@@ -141,4 +171,8 @@ func parseTilePath(path string) (xtlog.Tile, error) {
 
 // maxWebConns bounds the connections of the web port, which anybody may open: what they take must not be missing where
 // Raft and peers need it.
-const maxWebConns = 512
+const (
+	maxWebConns     = 512
+	maxWebConnsEach = 64 // of one host, which may be the gateway of an office
+	maxWebStreams   = 16 // of one connection
+)

@@ -18,7 +18,7 @@ import (
 
 // The web port, which anybody may connect to, accepts so many connections and no more.
 func TestWebPortBoundsConnections(t *testing.T) {
-	n := &Node{cfg: config.Config{Web: config.Endpoint{Listen: "127.0.0.1:0"}}, log: slog.New(slog.DiscardHandler), trust: identity.NewTrust("test")}
+	n := &Node{cfg: config.Config{Web: config.Endpoint{Listen: "127.0.0.1:0"}}, log: slog.New(slog.DiscardHandler), trust: identity.NewTrust("test", testCA().Cert)}
 	_, l, err := n.webServer()
 	if err != nil {
 		t.Fatal(err)
@@ -36,8 +36,9 @@ func TestWebPortBoundsConnections(t *testing.T) {
 		}
 	}()
 	var open []net.Conn
-	for range maxWebConns + 1 {
-		c, err := net.Dial("tcp", l.Addr().String())
+	for i := range maxWebConns + 1 {
+		from := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(1+i/maxWebConnsEach))}}
+		c, err := from.Dial("tcp", l.Addr().String())
 		if err != nil {
 			t.Fatal(err)
 		}

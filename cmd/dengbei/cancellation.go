@@ -69,7 +69,7 @@ func (a *app) recordApproveCancellationCommand() *cobra.Command {
 		Use:   "approve-cancellation NUMBER",
 		Short: "decide on a prepared cancellation: the record ends, and its certificate is revoked",
 		Long: `Decide on the cancellation that another officer has prepared; "record show" tells the reason. This is final. Who prepared it
-cannot decide: make a credential for a second registrar with "officer add".`,
+cannot decide: add a second registrar with "account add".`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.withNode(cmd.Context(), asRegistrar, func(c *rpc.Client) error {
@@ -109,7 +109,7 @@ dengbei-verify CERTIFICATE --status FILE. While the record is in force there is 
 Exit status 0: the node has answered, whatever the answer is.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withNode(cmd.Context(), asOperator, func(c *rpc.Client) error {
+			return a.withNode(cmd.Context(), asRegistrar, func(c *rpc.Client) error {
 				r, err := c.Records.Status(cmd.Context(), &nodepb.ShowRecordRequest{Number: args[0], Level: nodepb.ReadLevel_LINEARIZABLE})
 				if err != nil {
 					return fmt.Errorf("status of %s: %w", args[0], err)

@@ -39,7 +39,7 @@ was registered; that the record counts no longer is said beside it, and proven b
 time-stamped, that comes up to an hour later: the certificate is then the same with the time-stamp at its end.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.withNode(cmd.Context(), asOperator, func(c *rpc.Client) error {
+			return a.withNode(cmd.Context(), asRegistrar, func(c *rpc.Client) error {
 				r, err := c.Records.Certificate(cmd.Context(), &nodepb.ShowRecordRequest{Number: args[0]})
 				if err != nil {
 					return fmt.Errorf("certificate %s: %w", args[0], err)

@@ -22,29 +22,32 @@ func (a *app) consoleCommand() *cobra.Command {
 	cmd := a.targeted(&cobra.Command{
 		Use:   "console",
 		Short: "show a centre in a browser: what needs you, submissions, records, copies, network (控制台)",
-		Long: `Show the pages of a centre in a browser on this machine, until the command is ended with Ctrl+C. They show and do what your credential
+		Long: `Show the pages of a centre in a browser on this machine, until the command is ended with Ctrl+C. They show and do what your account
 allows: an operator's shows the copies too, a registrar's decides on submissions. Nobody but you gets in: the address is for this machine alone.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withNode(cmd.Context(), asOperator, func(c *rpc.Client) error {
-				s, err := loopback.Listen()
-				if err != nil {
-					return err
-				}
-				pages := console.New(console.Services{Network: c.Network, Submissions: c.Submissions, Records: c.Records, Backups: c.Backups, Subject: c.Subject}, s.Prefix())
-				err = a.Print(struct {
-					URL string `json:"url"`
-				}{s.URL()}, func(w io.Writer) {
-					fmt.Fprintf(w, "请在浏览器中打开 open in a browser on this machine:\n%s\n", s.URL())
-				})
-				if err == nil && browser {
-					done, err := loopback.OpenBrowser(s.URL())
-					defer done()
-					if err != nil {
-						a.Note("no browser could be opened (%v): copy the address", err)
-					}
-				}
-				return errors.Join(err, s.Serve(cmd.Context(), pages))
+			c, err := a.dial(cmd.Context(), asOperator) // pages that nobody looks at keep no session from ending
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			s, err := loopback.Listen()
+			if err != nil {
+				return err
+			}
+			pages := console.New(c, s.Prefix())
+			err = a.Print(struct {
+				URL string `json:"url"`
+			}{s.URL()}, func(w io.Writer) {
+				fmt.Fprintf(w, "请在浏览器中打开 open in a browser on this machine:\n%s\n", s.URL())
 			})
+			if err == nil && browser {
+				done, err := loopback.OpenBrowser(s.URL())
+				defer done()
+				if err != nil {
+					a.Note("no browser could be opened (%v): copy the address", err)
+				}
+			}
+			return errors.Join(err, s.Serve(cmd.Context(), pages))
 		},
 	})
 	cmd.Flags().BoolVar(&browser, "browser", true, "open the browser too")
@@ -59,13 +62,13 @@ func (a *app) consoleCredentialCommand() *cobra.Command {
 		Short: "put a credential into a file for browsers, which then reach the console at the centre's web port",
 		Long: `Write the credential in --credential, or that of an officer on the node's own machine (--config, --as), into a PKCS #12 file, and print its
 passphrase. Import the file into the browser of whom the credential is for, then open https://CENTRE:7443/ there. Who has file and passphrase
-can act as that person: hand them over separately, and delete the file afterwards.`,
+can act as that unit, or has an officer's second factor: hand them over separately, and delete the file afterwards.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if out == "" {
 				return term.Usagef("give -o FILE.p12")
 			}
-			from := rpc.Target{CredentialDir: a.target.credential, Name: credentialName(a.target.credential, a.target.as)}
+			from := rpc.Target{CredentialDir: a.target.credential, Name: credentialName(a.target.credential, a.target.as, asRegistrar)}
 			if from.CredentialDir == "" {
 				var err error
 				if from, err = a.target.resolve(a.Env, asRegistrar); err != nil {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
+	"net/http/cookiejar"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -147,8 +148,10 @@ func TestOfficerAtTheConsole(t *testing.T) {
 		t.Errorf("the copies answer a registrar %d\n%s", code, text)
 	}
 
+	o.run(t, 0, "key", "rotate-gossip", "--config", o.config)
 	operator := o.console(t, "operator")
-	for address, want := range map[string]string{operator: "档案是否安全", operator + "copies": "没有其他中心存放", operator + "network": "表决成员（主持）", operator + "submissions/" + strings.Repeat("0", 64): "请核对"} {
+	for address, want := range map[string]string{operator: "档案是否安全", operator + "people": "安全保密管理员", operator + "records": "没有这项权限",
+		operator + "reviews?all": "更换成员探测密钥", operator + "copies": "没有其他中心存放", operator + "network": "表决成员（主持）", registrar + "submissions/" + strings.Repeat("0", 64): "请核对"} {
 		if _, text := look(t, address, nil, nil); !strings.Contains(text, want) {
 			t.Errorf("%s does not say %q\n%s", address, want, text)
 		}
@@ -182,7 +185,18 @@ func (o *office) browser(t *testing.T, name string, args []string, want string) 
 	open := func(certificates ...tls.Certificate) (int, string) {
 		transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true, Certificates: certificates}} // the credential names no host
 		defer transport.CloseIdleConnections()
-		resp, err := (&http.Client{Transport: transport}).Get("https://" + o.web + "/")
+		jar, err := cookiejar.New(nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		client := &http.Client{Transport: transport, Jar: jar}
+		resp, err := client.Get("https://" + o.web + "/")
+		if err == nil && name == "officer" { // the password alone is not enough either
+			if resp.Body.Close(); resp.StatusCode != http.StatusForbidden {
+				t.Errorf("before signing in the web port answers %d", resp.StatusCode)
+			}
+			resp, err = client.PostForm("https://"+o.web+"/console/sign-in", url.Values{"account": {"registrar"}, "password": {o.password}})
+		}
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -20,6 +20,7 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/launch"
 	"dengbei/node/nodepb"
+	"dengbei/node/staff"
 )
 
 // demoOptions are the flags of demo.
@@ -360,8 +361,18 @@ const (
 
 // cli runs one command line of this very program, as a person would, and decodes what it prints. What could not be found out is tried again.
 func (d *demo) cli(ctx context.Context, into any, args ...string) error {
+	return d.typed(ctx, "", into, args...)
+}
+
+// byTwo is [demo.cli] at a centre for what a second officer has to approve, who does.
+func (d *demo) byTwo(ctx context.Context, at *demoCentre, into any, args ...string) error {
+	return staff.ByTwo(ctx, at.config, func() error { return d.cli(ctx, into, append(args, "--config", at.file)...) })
+}
+
+// typed is [demo.cli] with something on standard input.
+func (d *demo) typed(ctx context.Context, input string, into any, args ...string) error {
 	for deadline := time.Now().Add(patience); ; {
-		code, err := d.once(ctx, into, args)
+		code, err := d.once(ctx, input, into, args)
 		if code != exitUnknown || time.Now().After(deadline) {
 			return err
 		}
@@ -375,10 +386,10 @@ func (d *demo) cli(ctx context.Context, into any, args ...string) error {
 }
 
 // once runs a command line once and returns its exit code; an error says what it printed.
-func (d *demo) once(ctx context.Context, into any, args []string) (int, error) {
+func (d *demo) once(ctx context.Context, input string, into any, args []string) (int, error) {
 	var out, errs bytes.Buffer
 	noEnv := func(string) string { return "" }
-	code := run(ctx, append(args[:len(args):len(args)], "--json"), &term.Console{In: strings.NewReader(""), Out: &out, Err: &errs, Env: noEnv})
+	code := run(ctx, append(args[:len(args):len(args)], "--json"), &term.Console{In: strings.NewReader(input), Out: &out, Err: &errs, Env: noEnv})
 	if code != exitDone {
 		text := strings.TrimSpace(strings.ReplaceAll(errs.String(), "dengbei: ", ""))
 		return code, fmt.Errorf("dengbei %s: exit status %d: %s", strings.Join(args[:min(4, len(args))], " "), code, text)

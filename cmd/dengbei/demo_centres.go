@@ -13,6 +13,7 @@ import (
 	"dengbei/node/launch"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/staff"
 )
 
 // The network of the demonstration.
@@ -145,7 +146,7 @@ reserve_bytes: 0
 
 // enrol invites c at by and enrols it into its data directory.
 func (d *demo) enrol(ctx context.Context, by, c *demoCentre, replace bool) error {
-	args := []string{"network", "invite", c.code, "--config", by.file, "--valid", "10m"}
+	args := []string{"network", "invite", c.code, "--valid", "10m"}
 	if c.voter {
 		args = append(args, "--voter")
 	}
@@ -156,17 +157,17 @@ func (d *demo) enrol(ctx context.Context, by, c *demoCentre, replace bool) error
 		Token   string `json:"token"`
 		Revoked string `json:"revoked_server_id"`
 	}
-	if err := d.cli(ctx, &invited, args...); err != nil {
+	if err := d.byTwo(ctx, by, &invited, args...); err != nil {
 		return err
 	}
 	var enrolled struct {
 		ServerID string `json:"server_id"`
 	}
-	if err := d.cli(ctx, &enrolled, "node", "enrol", "--config", c.file, "--token", invited.Token); err != nil {
+	if err := d.typed(ctx, invited.Token, &enrolled, "node", "enrol", "--config", c.file, "--token", "-"); err != nil {
 		return err
 	}
 	if replace {
-		d.say("%s was invited again: identity %s is revoked, the new one is %s", c.code, invited.Revoked, enrolled.ServerID)
+		d.say("%s was invited again by two officers: identity %s is revoked, the new one is %s", c.code, invited.Revoked, enrolled.ServerID)
 	}
 	return nil
 }
@@ -179,6 +180,9 @@ func (d *demo) start(ctx context.Context, c *demoCentre) error {
 		return err
 	}
 	c.proc = p
+	if err := staff.SignIn(ctx, c.config, staff.NewPassword()); err != nil {
+		return err
+	}
 	if c.operator, err = rpc.Dial(ctx, targetOf(c.config, asOperator)); err != nil {
 		return err
 	}
@@ -222,16 +226,16 @@ func (d *demo) agree(ctx context.Context) error {
 	for _, owner := range d.centres {
 		for _, holder := range owner.holders {
 			id := "demo-" + owner.code + "-" + holder
-			err := d.cli(ctx, nil, "agreement", "propose", id, "--config", owner.file, "--owner", owner.code, "--holder", holder)
+			err := d.byTwo(ctx, owner, nil, "agreement", "propose", id, "--owner", owner.code, "--holder", holder)
 			if err == nil {
-				err = d.cli(ctx, nil, "agreement", "approve", id, "--config", d.centre(holder).file)
+				err = d.byTwo(ctx, d.centre(holder), nil, "agreement", "approve", id)
 			}
 			if err != nil {
 				return err
 			}
 		}
 	}
-	d.say("agreements (登记备份协议): every centre's backups are held by two others")
+	d.say("agreements (登记备份协议): every centre's backups are held by two others; on each side two officers said so")
 	for _, c := range d.centres {
 		if err := d.signPolicy(ctx, c); err != nil {
 			return err
@@ -256,7 +260,7 @@ func (d *demo) agree(ctx context.Context) error {
 
 // signPolicy has a centre's authority sign what it accepts without an officer.
 func (d *demo) signPolicy(ctx context.Context, c *demoCentre) error {
-	return d.cli(ctx, nil, "policy", "auto-approve", "--config", c.file, "--name", "demo-"+c.code, "--except-batch", manualBatch, "--accept", "PASS,WARN", "--valid", "24h")
+	return d.byTwo(ctx, c, nil, "policy", "auto-approve", "--name", "demo-"+c.code, "--except-batch", manualBatch, "--accept", "PASS,WARN", "--valid", "24h")
 }
 
 // stop ends every process, gracefully if there is time, and waits until all are gone.

@@ -35,7 +35,7 @@ func (d *demo) copies(ctx context.Context) error {
 	rows := map[row]int{}
 	for _, s := range d.deliveries {
 		for _, number := range s.last.GetNumbers() {
-			r, err := s.registrant.centre.operator.Records.Show(ctx, &nodepb.ShowRecordRequest{Number: number})
+			r, err := s.registrant.centre.officer.Records.Show(ctx, &nodepb.ShowRecordRequest{Number: number})
 			if err != nil {
 				return fmt.Errorf("copies of %s: %w", number, err)
 			}
@@ -74,7 +74,7 @@ func (d *demo) safe(ctx context.Context, list []*demoDelivery) error {
 	for _, s := range list {
 		g.Go(func() error {
 			id := s.parcel.id.Hex()
-			last, err := watch(gctx, s.registrant.centre.operator, id, stage{name: stageOffsite, copies: wantCopies}, func(*nodepb.Submission) {})
+			last, err := watch(gctx, s.registrant.centre.officer, id, stage{name: stageOffsite, copies: wantCopies}, func(*nodepb.Submission) {})
 			if err != nil {
 				return err
 			}

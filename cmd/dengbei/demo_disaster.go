@@ -37,7 +37,7 @@ func (d *demo) escrow(ctx context.Context) error {
 	if err := os.MkdirAll(filepath.Dir(d.officerKey(1)), 0o700); err != nil {
 		return err
 	}
-	args := []string{"escrow", "split", "--config", d.centre(lostCentre).file, "--threshold", fmt.Sprint(escrowThreshold), "--shares", fmt.Sprint(escrowShares), "--out", filepath.Dir(d.share(1))}
+	args := []string{"escrow", "split", "--threshold", fmt.Sprint(escrowThreshold), "--shares", fmt.Sprint(escrowShares), "--out", filepath.Dir(d.share(1))}
 	for i := range escrowShares {
 		var key struct {
 			Recipient string `json:"recipient"`
@@ -47,7 +47,7 @@ func (d *demo) escrow(ctx context.Context) error {
 		}
 		args = append(args, "--officer", key.Recipient)
 	}
-	if err := d.cli(ctx, nil, args...); err != nil {
+	if err := d.byTwo(ctx, d.centre(lostCentre), nil, args...); err != nil {
 		return err
 	}
 	d.say("%s: its keys are in escrow, %d shares with three officers, any %d of them recover it", lostCentre, escrowShares, escrowThreshold)
@@ -167,7 +167,7 @@ func (d *demo) compare(ctx context.Context) error {
 		for i, number := range s.last.GetNumbers() {
 			g.Go(func() error {
 				target := filepath.Join(dir, fileName(number))
-				if err := d.cli(gctx, nil, "restore", number, "--config", c.file, "--target", target); err != nil {
+				if err := d.byTwo(gctx, c, nil, "restore", number, "--target", target); err != nil {
 					return err
 				}
 				found, err := d.verifyFiles(gctx, number, target)

@@ -41,6 +41,7 @@ func (a *app) escrowSplitCommand() *cobra.Command {
 		Long: `Put the passwords of this centre's repositories and its sealing key into a bundle in the registry, encrypted under a secret that
 exists only as shares: K of N give it back. Each share is written to DIR as share-N.age, encrypted to one officer's age key.
 Keep them outside this centre's machine and in different hands: with the machine and the shares in one fire, nothing helps.
+The security administrator approves who gets them; the secret itself never leaves the node.
 
 Split again after a recovery and after an agreement about another class: keys that were made since are in no share. The shares of
 earlier splits stay good for what they opened, so they are to be kept until the new ones are in the officers' hands.`,
@@ -80,18 +81,15 @@ earlier splits stay good for what they opened, so they are to be kept until the 
 
 // splitEscrow has the node escrow its keys and writes the shares. Recipients and directory are checked before anything is split.
 func splitEscrow(ctx context.Context, c *rpc.Client, s escrowSpec) ([]string, error) {
-	var recipients []age.Recipient
 	seen := map[string]bool{}
 	for _, text := range s.officers {
-		r, err := identity.ParseRecipient(text)
-		if err != nil {
+		if _, err := identity.ParseRecipient(text); err != nil {
 			return nil, term.Usagef("--officer %q: %v", text, err)
 		}
 		if seen[text] {
 			return nil, term.Usagef("--officer %s is given twice: one officer with two shares is one officer less", text)
 		}
 		seen[text] = true
-		recipients = append(recipients, r)
 	}
 	if err := os.MkdirAll(s.out, 0o700); err != nil {
 		return nil, fmt.Errorf("escrow: %w", err)
@@ -101,24 +99,27 @@ func splitEscrow(ctx context.Context, c *rpc.Client, s escrowSpec) ([]string, er
 		return nil, fmt.Errorf("escrow: %w", err)
 	}
 	var files []string
-	for i := range recipients {
+	for i := range s.officers {
 		path := filepath.Join(s.out, fmt.Sprintf("share-%d.age", i+1))
 		if exists(path) {
 			return nil, fmt.Errorf("escrow: %s exists: shares of two splits must not be mixed, name an empty directory", path)
 		}
 		files = append(files, path)
 	}
-	secret, shares, err := identity.Split(c.Subject.Network, c.Subject.Code, int(s.shares), int(s.threshold))
+	split, err := c.Backups.Split(ctx, &nodepb.SplitRequest{Threshold: s.threshold, Officers: s.officers})
+	if err == nil && len(split.GetShares()) != len(files) {
+		err = fmt.Errorf("the node has made %d shares of %d", len(split.GetShares()), len(files))
+	}
 	if err != nil {
 		return nil, fmt.Errorf("escrow: %w", err)
 	}
 	// Shares first: a bundle that nobody could open would be worse than shares of no bundle.
-	for i, share := range shares {
-		if err := identity.WriteShare(files[i], share, recipients[i]); err != nil {
+	for i, share := range split.GetShares() {
+		if err := writeFileDurable(files[i], share, 0o600, false); err != nil {
 			return nil, fmt.Errorf("escrow: %w", err)
 		}
 	}
-	_, err = c.Backups.Escrow(ctx, &nodepb.EscrowRequest{Secret: secret[:], Threshold: s.threshold, Shares: s.shares})
+	_, err = c.Backups.Escrow(ctx, &nodepb.EscrowRequest{Split: split.GetSplit()})
 	switch {
 	case err == nil:
 		return files, nil
@@ -136,7 +137,7 @@ func splitEscrow(ctx context.Context, c *rpc.Client, s escrowSpec) ([]string, er
 // refusedToEscrow reports whether a node refused before it had anything registered. Any other failure may have come after
 // that, and then the new shares count.
 func refusedToEscrow(err error) bool {
-	return errors.Is(err, rpc.ErrDenied) || errors.Is(err, rpc.ErrInvalid) || errors.Is(err, rpc.ErrRecovering)
+	return rpc.Refused(err) || errors.Is(err, rpc.ErrInvalid) || errors.Is(err, rpc.ErrRecovering)
 }
 
 func (a *app) escrowOfficerKeyCommand() *cobra.Command {

@@ -23,6 +23,10 @@ type escrowNode struct {
 	err error
 }
 
+func (escrowNode) Split(_ context.Context, req *nodepb.SplitRequest, _ ...grpc.CallOption) (*nodepb.SplitReply, error) {
+	return &nodepb.SplitReply{Shares: make([][]byte, len(req.GetOfficers()))}, nil
+}
+
 func (n escrowNode) Escrow(context.Context, *nodepb.EscrowRequest, ...grpc.CallOption) (*nodepb.EscrowReply, error) {
 	return &nodepb.EscrowReply{}, n.err
 }

@@ -45,7 +45,7 @@ proves when the record existed, according to who time-stamped the log.`,
 	})
 	cmd.Flags().StringVar(&target, "target", "", "`DIR` to make (required)")
 	cmd.Flags().StringVar(&permission, "use", "",
-		"`ID` of the approved request for use under which the record is restored; an operator can do without")
+		"`ID` of the approved request for use under which the record is restored; a custodian can do without if a second officer approves")
 	cmd.Flags().StringArrayVar(&policies, "policy", nil, "policy `FILE` with the keys to check with (required); may be repeated")
 	rootsFlag(cmd, &roots)
 	return cmd
@@ -82,10 +82,10 @@ func (a *app) evidence(ctx context.Context, number, permission, target, rootsFil
 	}
 	err = newDirectory(target, func(dir string) error {
 		b.dir = dir
-		if err := a.withNode(ctx, asOperator, func(c *rpc.Client) error { return b.proofs(ctx, c) }); err != nil {
+		if err := a.withNode(ctx, asCustodian, func(c *rpc.Client) error { return b.proofs(ctx, c) }); err != nil {
 			return err
 		}
-		if err := a.withNode(ctx, asRegistrar, func(c *rpc.Client) error { return b.report(ctx, c) }); err != nil {
+		if err := a.withNode(ctx, asCustodian, func(c *rpc.Client) error { return b.report(ctx, c) }); err != nil {
 			return err
 		}
 		return b.explain()

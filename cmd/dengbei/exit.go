@@ -10,6 +10,7 @@ import (
 
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node"
+	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -54,7 +55,8 @@ func exitCode(ctx context.Context, err error) int {
 // isRefusedThere reports whether the node was reached, looked, and refused.
 func isRefusedThere(err error) bool {
 	switch status.Code(err) {
-	case codes.InvalidArgument, codes.NotFound, codes.AlreadyExists, codes.FailedPrecondition, codes.PermissionDenied, codes.DataLoss, codes.OutOfRange:
+	case codes.InvalidArgument, codes.NotFound, codes.AlreadyExists, codes.FailedPrecondition, codes.PermissionDenied, codes.Unauthenticated,
+		codes.DataLoss, codes.OutOfRange:
 		return rpc.Reason(err) != ""
 	}
 	return false
@@ -63,7 +65,8 @@ func isRefusedThere(err error) bool {
 // isRefusedHere reports whether this program itself found out what a node would have refused for: the exit status does not
 // tell who looked.
 func isRefusedHere(err error) bool {
-	for _, refusal := range []error{registry.ErrInvitation, registry.ErrUnknownCode, identity.ErrToken, node.ErrEnrolled, node.ErrRunning, node.ErrSnapshot} {
+	for _, refusal := range []error{registry.ErrInvitation, registry.ErrUnknownCode, identity.ErrToken, node.ErrEnrolled, node.ErrRunning, node.ErrSnapshot,
+		rpc.ErrDenied, account.ErrSignIn, account.ErrNewPassword} {
 		if errors.Is(err, refusal) {
 			return true
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -21,13 +22,17 @@ import (
 	"dengbei/chunkstore/chunktest"
 	"dengbei/cmd/dengbei/agent"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/config"
 	"dengbei/node/launch"
+	"dengbei/node/staff"
 )
 
 // office is a unit beside the only centre of a network, each a process of its own.
 type office struct {
 	dir, config, address, web, credential string
 	launcher                              *launch.Launcher
+	settings                              config.Config
+	password                              string // of all officers
 
 	mu   sync.Mutex // guards node
 	node *launch.Process
@@ -36,7 +41,7 @@ type office struct {
 // openOffice founds the network. What passes inspection is registered at once.
 func openOffice(t *testing.T) *office {
 	t.Helper()
-	o := &office{dir: t.TempDir(), launcher: launch.New()}
+	o := &office{dir: t.TempDir(), launcher: launch.New(), password: staff.NewPassword()}
 	t.Cleanup(o.launcher.Close)
 	var ports []any
 	for range 3 {
@@ -49,6 +54,10 @@ func openOffice(t *testing.T) *office {
 	}
 	o.config, o.address, o.web, o.credential = filepath.Join(o.dir, "node.yaml"), ports[0].(string), ports[2].(string), filepath.Join(o.dir, "unit")
 	write(t, o.config, fmt.Appendf(nil, "data_dir: data\ncentre: \"330102\"\ntiming: lan\nreserve_bytes: 0\npeer: {listen: \"%s\"}\ngossip: {listen: \"%s\"}\nweb: {listen: \"%s\"}\n", ports...))
+	var err error
+	if o.settings, err = config.Load(o.config); err != nil {
+		t.Fatal(err)
+	}
 	o.run(t, 0, "network", "init", "--config", o.config, "--name", "test", "--origin", "test.example/log", "--quorum", "1")
 	t.Cleanup(func() { o.kill() })
 	return o
@@ -64,6 +73,9 @@ func (o *office) start(t *testing.T) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.node = p
+	if err := staff.SignIn(t.Context(), o.settings, o.password); err != nil {
+		t.Fatal(err)
+	}
 }
 
 func (o *office) kill() error {
@@ -86,7 +98,12 @@ func (o *office) furnish(t *testing.T) {
 func (o *office) run(t *testing.T, want int, args ...string) string {
 	t.Helper()
 	var out, said bytes.Buffer
-	if got := run(t.Context(), args, &term.Console{In: strings.NewReader(""), Out: &out, Err: &said, Env: func(string) string { return "" }}); got != want {
+	var got int
+	_ = staff.ByTwo(t.Context(), o.settings, func() error { // got says how it ended
+		got = run(t.Context(), args, &term.Console{In: strings.NewReader(""), Out: &out, Err: &said, Env: func(string) string { return "" }})
+		return errors.New(said.String())
+	})
+	if got != want {
 		t.Fatalf("dengbei %s ends with %d; want %d\n%s%s", strings.Join(args, " "), got, want, out.String(), said.String())
 	}
 	return out.String()

@@ -1,19 +1,52 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
 
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
 
 func (a *app) keyCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "key", Short: "new keys for what this centre and the network's log sign with"}
-	cmd.AddCommand(a.keyRotateCommand(), a.keyRotateLogCommand())
+	cmd := &cobra.Command{Use: "key", Short: "new keys for this centre and the network; the security administrator approves each"}
+	cmd.AddCommand(a.keyRotateCommand(), a.keyRotateLogCommand(),
+		a.keySuccessorCommand("rotate-credential", "key of this node's credential", nodepb.NetworkClient.RotateCredential,
+			`Give this node's credential another key, while it runs. The other centres refuse the old key as soon as the command has ended. The node with
+the CA has to be reachable. If it fails, give it again: until then both keys may count. The programs of officers and units do not learn that
+the old key has ended: if it was stolen, see "key rotate-ca" too.`),
+		a.keySuccessorCommand("rotate-ca", "CA of the network", nodepb.NetworkClient.RotateCA,
+			`Give the network another CA, at the centre that has it, while everything runs. Nodes renew their credentials by themselves, also after they
+were away. Those of officers and units stay good, for their keys are known; what else the old CA certifies counts for nothing.
+
+At once afterwards copy the directory "ca" off-line again, and print the recovery kits anew: the old copy opens nothing. If the old key was stolen, have
+officers run "account renew" and give units new credentials: until then their programs would take the thief for a centre.`),
+		a.keySuccessorCommand("rotate-gossip", "gossip key of the network", nodepb.NetworkClient.RotateGossipKey,
+			`Give the network another gossip key, at the centre that has the CA. Members fetch it there, and take the old one for less than a minute more.
+Do so after a centre was removed or replaced.`))
 	return cmd
+}
+
+type rotation func(nodepb.NetworkClient, context.Context, *nodepb.RotateRequest, ...grpc.CallOption) (*nodepb.RotateReply, error)
+
+func (a *app) keySuccessorCommand(use, what string, rotate rotation, long string) *cobra.Command {
+	return a.calling(asOperator, &cobra.Command{Use: use, Short: "replace the " + what, Long: long}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		r, err := rotate(c.Network, ctx, &nodepb.RotateRequest{})
+		if err != nil {
+			return fmt.Errorf("new %s: %w", what, err)
+		}
+		v := struct {
+			Generation  uint64 `json:"generation"`
+			Fingerprint string `json:"fingerprint,omitempty"`
+		}{r.GetGeneration(), r.GetFingerprint()}
+		return a.Print(v, func(w io.Writer) {
+			fmt.Fprintf(w, "the %s is new: generation %d %s\n", what, v.Generation, v.Fingerprint)
+		})
+	})
 }
 
 func (a *app) keyRotateCommand() *cobra.Command {

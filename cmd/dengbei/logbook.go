@@ -24,10 +24,10 @@ import (
 
 func (a *app) logbookCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "logbook",
-		Short: "who did what at a centre's node, and who was refused (审计日志)",
-		Long: `Read a centre's logbook, and see whether it is as it was written. Only the centre's auditor can: "officer add --role auditor" makes his
-credential, which he uses with --node and --credential. That he looked stands in the logbook too.`,
+		Use:     "logbook",
+		Aliases: []string{"audit"},
+		Short:   "who did what at a centre's node, and who was refused (审计日志)",
+		Long:    `Read a centre's logbook, and see whether it is as it was written. Only the centre's auditor can. That he looked stands in the logbook too.`,
 	}
 	cmd.AddCommand(a.logbookListCommand(), a.logbookExportCommand(), a.logbookVerifyCommand())
 	return cmd
@@ -179,7 +179,7 @@ has an entry of its own; without one the node died meanwhile. An entry with a nu
 			if s.from.IsZero() {
 				s.from = time.Now().Add(-7 * 24 * time.Hour)
 			}
-			return a.withNode(cmd.Context(), asOperator, func(c *rpc.Client) error {
+			return a.withNode(cmd.Context(), asAuditor, func(c *rpc.Client) error {
 				v := struct {
 					Entries []logbook.Entry `json:"entries"`
 				}{[]logbook.Entry{}}
@@ -239,7 +239,7 @@ as a file later. In the CSV, text that a spreadsheet would take for a formula be
 			if err := s.check(); err != nil {
 				return err
 			}
-			return a.withNode(cmd.Context(), asOperator, func(c *rpc.Client) error {
+			return a.withNode(cmd.Context(), asAuditor, func(c *rpc.Client) error {
 				v := struct {
 					File    string `json:"file"`
 					Entries int    `json:"entries"`
@@ -324,7 +324,7 @@ func (a *app) logbookVerifyCommand() *cobra.Command {
 held against its own chain, the heads in the registry, and the copies at other centres, which are asked for what they know of the registry
 too: a machine that was broken into may lie about both.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.withNode(cmd.Context(), asOperator, func(c *rpc.Client) error {
+			return a.withNode(cmd.Context(), asAuditor, func(c *rpc.Client) error {
 				v, err := a.verifyLogbook(cmd.Context(), c, id, file, copies)
 				if err != nil {
 					return err
@@ -360,7 +360,7 @@ func (a *app) verifyLogbook(ctx context.Context, c *rpc.Client, id, file string,
 	}
 	var beside []copied
 	for _, address := range copies { // before the logbook is read: it may only have more than they
-		target, err := a.target.resolve(a.Env, asOperator)
+		target, err := a.target.resolve(a.Env, asAuditor)
 		if err != nil {
 			return nil, err
 		}

@@ -59,7 +59,7 @@ func (a *app) rootCommand() *cobra.Command {
 
 ` + exitHelp + `
 A command finds its node by --config FILE (on the node's own machine) or by --node HOST:PORT and --credential DIR;
-DENGBEI_CONFIG, DENGBEI_NODE and DENGBEI_CREDENTIAL stand in for the flags.`,
+DENGBEI_CONFIG, DENGBEI_NODE and DENGBEI_CREDENTIAL stand in for the flags. Officers sign in first: "dengbei account sign-in".`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          usageArgs(cobra.NoArgs),
@@ -72,7 +72,7 @@ DENGBEI_CONFIG, DENGBEI_NODE and DENGBEI_CREDENTIAL stand in for the flags.`,
 		return term.Usagef("%s: %v", cmd.CommandPath(), err)
 	})
 	root.AddCommand(
-		a.nodeCommand(), a.networkCommand(), a.agreementCommand(), a.registrantCommand(), a.reportCommand(), a.officerCommand(),
+		a.nodeCommand(), a.networkCommand(), a.agreementCommand(), a.registrantCommand(), a.reportCommand(), a.accountCommand(), a.reviewCommand(),
 		a.logbookCommand(), a.keyCommand(), a.policyCommand(), a.consoleCommand(), a.dueCommand(), a.inspectCommand(), a.submitCommand(),
 		a.submissionCommand(), a.recordCommand(), a.certificateCommand(), a.verificationCommand(), a.backupCommand(), a.protectionCommand(),
 		a.carrierCommand(), a.disposalCommand(), a.useCommand(), a.restoreCommand(), a.escrowCommand(), a.recoverCommand(), a.drillCommand(),

@@ -151,7 +151,7 @@ func (a *app) networkApproveRemovalCommand() *cobra.Command {
 		Short: "decide on a prepared removal: the centre is a member no more",
 		Long: `Decide on the removal that another officer has prepared; "network remove CODE" tells the reason and what depends on the centre, whose
 credentials end at once.
-Who prepared it cannot decide: make a credential for a second registrar with "officer add". Should the centre come back, invite it as a
+Who prepared it cannot decide: add a second registrar with "account add". Should the centre come back, invite it as a
 new one; with its officers' shares it recovers what it had.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -50,6 +50,7 @@ life of a network, usually at the province. The CA's key stays in this node's da
 			}{f.ServerID, f.Origin, f.CAFingerprint}
 			return a.Print(v, func(w io.Writer) {
 				fmt.Fprintf(w, "network\t%s\nlog\t%s\nfirst voter\t%s\nCA fingerprint\t%s\n", opt.Name, v.Origin, v.ServerID, v.Fingerprint)
+				fmt.Fprintln(w, firstSignIn)
 			})
 		},
 	}

@@ -29,7 +29,8 @@ The network's CA signs who is given up. If it was lost too, put the copy that wa
 
 With --yes it revokes the lost voters and makes this one go on, as soon as the node is started. Name each voter that is gone for good
 with --lost: a voter that is only switched off or cut off must be brought back instead, for it may know more. A lost voter must never run
-again with its old disk. Two of three that come back together are a majority of their own.
+again with its old disk. Two of three that come back together are a majority of their own. The operator and the security administrator
+are both at the machine for this, and each gives his password.
 
 Registrants may have certificates of records that only the lost voters had. Bring the newest ones (--certificate): if one proves that this
 centre's registry is not the newest, the command refuses.
@@ -45,6 +46,14 @@ The command may be interrupted and repeated at any time.`,
 			}
 			if o.Certificates, err = readFiles(certificates); err != nil {
 				return err
+			}
+			for _, p := range []*node.Presence{&o.Operator, &o.Security} {
+				if !o.Act {
+					break
+				}
+				if p.Password, err = a.Secret("password of " + p.Account); err != nil {
+					return err
+				}
 			}
 			s, err := node.RecoverNetwork(cmd.Context(), c, o)
 			if err != nil {
@@ -66,6 +75,8 @@ The command may be interrupted and repeated at any time.`,
 	f.StringArrayVar(&certificates, "certificate", nil, "`FILE` with one of the newest certificates; once per certificate")
 	f.StringVar(&o.From, "log-from", "", "`CODE` of a centre without a vote that has the end of the log, if you trust it")
 	f.StringVar(&o.Reason, "reason", "", "what happened, `TEXT` for the registry")
+	f.StringVar(&o.Operator.Account, "operator", string(asOperator), "`ACCOUNT` of the operator who answers for it")
+	f.StringVar(&o.Security.Account, "security", string(asSecurity), "`ACCOUNT` of the security administrator who does")
 	f.BoolVar(&o.Act, "yes", false, "do it")
 	return cmd
 }

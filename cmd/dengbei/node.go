@@ -60,6 +60,9 @@ func (a *app) runNode(ctx context.Context, c config.Config) error {
 	headroom := make([]byte, gcHeadroom)
 	defer runtime.KeepAlive(headroom)
 	log := slog.New(slog.NewJSONHandler(a.Err, &slog.HandlerOptions{Level: logLevel(c.LogLevel)}))
+	if err := node.KeepOutOfCores(); err != nil {
+		log.Warn("a core dump of this node would hold its keys", "err", err)
+	}
 	var printed error
 	err := node.Run(ctx, c, log, func(addr node.Addresses) {
 		s := serving{Centre: c.Centre, Peer: addr.Peer, Gossip: addr.Gossip, Web: addr.Web}
@@ -97,27 +100,23 @@ func loadConfig(file string) (config.Config, error) {
 func (a *app) nodeEnrolCommand() *cobra.Command {
 	var file, token string
 	cmd := &cobra.Command{
-		Use:   "enrol --config FILE --token TOKEN",
+		Use:   "enrol --config FILE --token -",
 		Short: "make this machine the node of an invited centre",
 		Long: `Use up an invitation: make keys, have them certified by the network's CA, and write credentials and members into the
-data directory. The token is what "network invite" printed; "-" reads it from standard input, which keeps it out of the
+data directory. The token is what "network invite" printed. It is read from standard input, which keeps it out of the
 list of processes. A second try after a crash goes on where the first stopped; a token that was used is refused.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if token == "" {
-				return term.Usagef("give --token TOKEN, or --token - to read it from standard input")
+			if token != "-" {
+				return term.Usagef("give --token - and the token on standard input: others can read a command line")
 			}
 			c, err := loadConfig(file)
 			if err != nil {
 				return err
 			}
-			if token == "-" {
-				b, err := io.ReadAll(io.LimitReader(a.In, 64<<10))
-				if err != nil {
-					return fmt.Errorf("read token: %w", err)
-				}
-				token = strings.TrimSpace(string(b))
+			if token, err = a.Secret("enrolment token"); err != nil {
+				return err
 			}
-			e, err := node.Enrol(cmd.Context(), c, token)
+			e, err := node.Enrol(cmd.Context(), c, strings.TrimSpace(token))
 			if err != nil {
 				return fmt.Errorf("enrol %s: %w", c.Centre, err)
 			}
@@ -127,11 +126,12 @@ list of processes. A second try after a crash goes on where the first stopped; a
 			}{e.ServerID, e.Members}
 			return a.Print(v, func(w io.Writer) {
 				fmt.Fprintf(w, "enrolled as %s in a network of %d members; start it with: dengbei node run --config %s\n", v.ServerID, v.Members, file)
+				fmt.Fprintln(w, firstSignIn)
 			})
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", "configuration `FILE` (required)")
-	cmd.Flags().StringVar(&token, "token", "", "enrolment `TOKEN`, or - for standard input (required)")
+	cmd.Flags().StringVar(&token, "token", "", "`-`: the enrolment token is read from standard input (required)")
 	return cmd
 }
 

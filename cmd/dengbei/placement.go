@@ -352,7 +352,7 @@ func (a *app) protectionApproveCommand() *cobra.Command {
 		Use:   "approve",
 		Short: "decide on the rules that another officer has prepared",
 		Long: `Decide on the rules that another officer has prepared, which "protection show" tells. They hold in the whole network from then on. Who
-prepared them cannot decide: make a credential for a second registrar with "officer add".`,
+prepared them cannot decide: add a second registrar with "account add".`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withProtection(cmd, asRegistrar, func(ctx context.Context, c nodepb.PlacementClient) (*nodepb.ProtectionReply, error) {
 				now, err := c.Protection(ctx, &nodepb.ProtectionRequest{})

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/tlog"
@@ -122,13 +121,12 @@ func readHistory(ctx context.Context, c *rpc.Client) ([]byte, error) {
 }
 
 func (a *app) policyAutoApproveCommand() *cobra.Command {
-	var file string
-	var p node.AutoApproval
+	var p nodepb.AutoApproveRequest
 	var valid time.Duration
 	cmd := &cobra.Command{
-		Use:   "auto-approve --config FILE --name NAME",
+		Use:   "auto-approve --name NAME",
 		Short: "sign what this authority accepts without an officer's look",
-		Long: `Sign an auto-approval policy with the authority's key on this machine and put it in force. Submissions inside its scope whose
+		Long: `Have the authority sign an auto-approval policy and put it in force, once a second officer has approved. Submissions inside its scope whose
 inspection ended with an accepted result are decided by it, under its name; everything else waits for an officer. The running
 node takes it up with the next submission. A new policy replaces the one before; --valid 0s ends it.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -138,12 +136,13 @@ node takes it up with the next submission. A new policy replaces the one before;
 			if valid < 0 {
 				return term.Usagef("--valid %v is negative", valid)
 			}
-			c, err := loadConfig(file)
-			if err != nil {
+			p.ValidSeconds = int64(valid / time.Second)
+			var r *nodepb.AutoApproveReply
+			err := a.withNode(cmd.Context(), asRegistrar, func(c *rpc.Client) (err error) {
+				r, err = c.Network.AutoApprove(cmd.Context(), &p)
 				return err
-			}
-			p.ValidUntil = time.Now().Add(valid).UTC().Truncate(time.Second)
-			if err := node.SignAutoApproval(c, p); err != nil {
+			})
+			if err != nil {
 				return fmt.Errorf("policy %s: %w", p.Name, err)
 			}
 			v := struct {
@@ -153,14 +152,14 @@ node takes it up with the next submission. A new policy replaces the one before;
 				Accept     []string `json:"accept"`
 				Except     string   `json:"except_batch,omitempty"`
 				Until      string   `json:"valid_until"`
-			}{p.Name, c.Centre, p.Registrant, p.Results, p.ExceptBatch, p.ValidUntil.In(term.ArchiveTime).Format(time.RFC3339)}
+			}{p.Name, r.GetAuthority(), p.Registrant, p.Results, p.ExceptBatch, term.Instant(r.GetUntilMillis())}
 			return a.Print(v, func(w io.Writer) {
 				fmt.Fprintf(w, "policy %s of authority %s is in force until %s\n", v.Name, v.Authority, v.Until)
 			})
 		},
 	}
 	f := cmd.Flags()
-	f.StringVar(&file, "config", "", "configuration `FILE` of the authority's node (required)")
+	a.targetFlagsOf(cmd)
 	f.StringVar(&p.Name, "name", "", "`NAME` of the policy (required)")
 	f.StringVar(&p.Registrant, "registrant", "*", "only this registrant's `ID`; * = all of this authority")
 	f.StringSliceVar(&p.Results, "accept", []string{"PASS"}, "inspection results that are accepted: PASS, WARN")

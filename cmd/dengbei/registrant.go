@@ -4,8 +4,6 @@ import (
 	"context"
 	"crypto"
 	"crypto/ed25519"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
@@ -64,7 +62,7 @@ For the credential, make a unit's keys here, have the authority register the pub
 credential, the key that signs its submissions, and the CA. The private keys never leave this machine; hand the directory
 over on a medium and delete it here. Run again after a crash, the command goes on with the keys that are there.
 
-A unit whose credential was lost or stolen gets a new one with --replace; the old one is refused from then on.`,
+A unit whose credential was lost or stolen gets a new one with --replace, once a second officer has approved; the old one is refused from then on.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			s.id = args[0]
@@ -153,17 +151,12 @@ func checkCredentialDir(dir, holder string) error {
 
 // saveClient writes a person's TLS credential and the network's CA into dir.
 func saveClient(dir string, key crypto.Signer, certificate, caCertificate []byte) error {
-	ca, err := x509.ParseCertificate(caCertificate)
-	if err != nil {
-		return fmt.Errorf("CA in the answer: %w", err)
-	}
-	cred, err := identity.NewCredential(key, certificate, ca)
+	cred, err := identity.ParseCredential(key, certificate, caCertificate)
 	if err != nil {
 		return err
 	}
 	if err := cred.Save(dir, clientName); err != nil {
 		return err
 	}
-	caPEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Raw})
-	return writeFileDurable(filepath.Join(dir, caFile), caPEM, 0o644, true)
+	return identity.WriteChain(filepath.Join(dir, caFile), cred.CA)
 }

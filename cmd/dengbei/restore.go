@@ -63,7 +63,7 @@ before it is sent, in SHA-256 and SM3. What is damaged or missing at the centre 
 at once, and is named. What cannot be had is named too, with whom to ask; the rest is written, and the exit status is 1.
 
 A request for use (利用申请) that the archive has approved says what may be restored: see "dengbei use". --use names it; numbers and the other flags take
-less than all of it. The centre's operator can do without, as after a disaster, and that is registered: say why with --reason.
+less than all of it. A custodian can do without, as after a disaster, once a second officer has approved ("dengbei review"): say why with --reason.
 
 DIR appears once it is complete and on disk. If the line breaks, the restore goes on where it was, for a quarter of an hour by itself; after that,
 and after a kill, run the same command again. --dry-run says how much there is, from where it comes, and how long it takes. With --policy each record is
@@ -94,7 +94,7 @@ also compared with its certificate here. With --drill (演练) all of this is do
 				return term.Usagef("--policy compares whole records in a directory: leave --layout and -o out")
 			}
 			r.req.Payload = r.layout != string(recipient.Records)
-			return a.withNode(cmd.Context(), asOperator, func(c *rpc.Client) error {
+			return a.withNode(cmd.Context(), asCustodian, func(c *rpc.Client) error {
 				if dry {
 					return a.planRestore(cmd.Context(), c, &r.req)
 				}

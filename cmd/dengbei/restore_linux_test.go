@@ -64,7 +64,7 @@ func TestRestoreOverABadLine(t *testing.T) {
 	const size, lasts = 12 << 20, 5 << 20
 	scan := make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(scan)
-	folder, archivist, back := filepath.Join(o.dir, "案卷"), filepath.Join(o.dir, "archivist"), filepath.Join(o.dir, "back")
+	folder, back := filepath.Join(o.dir, "案卷"), filepath.Join(o.dir, "back")
 	write(t, filepath.Join(folder, "扫描件.bin"), scan)
 	unit := []string{"--node", o.address, "--credential", o.credential, "--json"}
 	var handed struct{ Submissions []submitted }
@@ -79,8 +79,7 @@ func TestRestoreOverABadLine(t *testing.T) {
 	number := handed.Submissions[0].Submission.Numbers[0]
 	o.run(t, 1, append([]string{"restore", number, "--target", back}, unit...)...)
 	decode(o.run(t, 0, append([]string{"use", "request", number, "--purpose", "原件受潮"}, unit...)...), &asked)
-	o.run(t, 0, "officer", "add", "archivist", "--role", "custodian", "--out", archivist, "--config", o.config)
-	o.run(t, 0, "use", "approve", asked.ID, "--restores", "2", "--node", o.address, "--credential", archivist)
+	o.run(t, 0, "use", "approve", asked.ID, "--restores", "2", "--config", o.config)
 
 	for _, args := range [][]string{{"--target", back}, {"-o", "-"}} {
 		line, carried := shortLine(t, o.address, lasts)

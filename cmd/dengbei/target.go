@@ -1,15 +1,21 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/access"
+	"dengbei/node/account"
 	"dengbei/node/config"
+	"dengbei/node/identity"
+	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
 
@@ -18,7 +24,7 @@ type targetFlags struct {
 	config     string // the node's own configuration: its address, and the officers' credentials in its data directory
 	node       string // host:port, with credential
 	credential string // directory
-	as         string // operator or registrar; with config
+	as         string // name of the credential in its directory
 }
 
 // credentials is the directory of a node's credentials inside its data directory.
@@ -28,8 +34,8 @@ func (a *app) targetFlagsOf(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&a.target.config, "config", "", "configuration `FILE` of the node on this machine")
 	f.StringVar(&a.target.node, "node", "", "peer port of a node, `HOST:PORT`")
-	f.StringVar(&a.target.credential, "credential", "", "`DIR` with the credential to use with --node")
-	f.StringVar(&a.target.as, "as", "", "with --config: `ROLE` to act in, operator or registrar (default: what the command needs)")
+	f.StringVar(&a.target.credential, "credential", "", "`DIR` with the credential or API token to use (default with --config: the node's own)")
+	f.StringVar(&a.target.as, "as", "", "`ACCOUNT` to act as, of those whose credentials lie together (default: the role that the command needs)")
 }
 
 // A role names one of the officers' credentials on a node.
@@ -37,7 +43,10 @@ type role string
 
 const (
 	asOperator  role = "operator"
+	asSecurity  role = "security"
+	asAuditor   role = "auditor"
 	asRegistrar role = "registrar"
+	asCustodian role = "custodian"
 )
 
 // resolve turns flags and environment into a target. def is the role a command needs on the node's own machine.
@@ -48,16 +57,13 @@ func (t targetFlags) resolve(env func(string) string, def role) (rpc.Target, err
 			t.config = ""
 		}
 	}
-	if t.credential == "" {
+	if t.credential == "" && t.config == "" {
 		t.credential = env("DENGBEI_CREDENTIAL")
 	}
-	switch t.as {
-	case "":
-	case string(asOperator), string(asRegistrar):
-		def = role(t.as)
-	default:
-		return rpc.Target{}, term.Usagef("--as %q: want operator or registrar", t.as)
+	if t.as != "" && !identity.ValidAccount(t.as) {
+		return rpc.Target{}, term.Usagef("--as %q: want the name of an account, such as operator or registrar", t.as)
 	}
+	def = cmp.Or(role(t.as), def)
 	switch {
 	case t.config != "" && t.node != "":
 		return rpc.Target{}, term.Usagef("give --config or --node (DENGBEI_CONFIG, DENGBEI_NODE), not both")
@@ -66,25 +72,29 @@ func (t targetFlags) resolve(env func(string) string, def role) (rpc.Target, err
 		if err != nil {
 			return rpc.Target{}, err
 		}
-		return targetOf(c, def), nil
+		target := targetOf(c, def)
+		if t.credential != "" {
+			target.CredentialDir, target.Name = t.credential, credentialName(t.credential, t.as, def)
+		}
+		return target, nil
 	case t.node != "" && t.credential == "":
 		return rpc.Target{}, term.Usagef("--node needs --credential DIR (DENGBEI_CREDENTIAL)")
 	case t.node != "":
 		if _, _, err := net.SplitHostPort(t.node); err != nil {
 			return rpc.Target{}, term.Usagef("--node %q: want HOST:PORT", t.node)
 		}
-		return rpc.Target{Address: t.node, CredentialDir: t.credential, Name: credentialName(t.credential, t.as)}, nil
+		return rpc.Target{Address: t.node, CredentialDir: t.credential, Name: credentialName(t.credential, t.as, def)}, nil
 	default:
 		return rpc.Target{}, term.Usagef("which node? give --config FILE, or --node HOST:PORT and --credential DIR")
 	}
 }
 
 // credentialName is how the credential in dir is called: a client's, or an officer's in a node's own directory.
-func credentialName(dir, as string) string {
+func credentialName(dir, as string, def role) string {
 	if as != "" {
 		return as
 	}
-	for _, name := range []string{clientName, string(asOperator)} {
+	for _, name := range append([]string{clientName, string(def)}, access.Names(account.First())...) {
 		if exists(filepath.Join(dir, name+".crt")) {
 			return name
 		}
@@ -123,5 +133,30 @@ func (a *app) withNode(ctx context.Context, def role, do func(*rpc.Client) error
 		return err
 	}
 	defer c.Close()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	go stayActive(ctx, c)
 	return do(c)
+}
+
+// stayActive keeps a session from ending while a command works for long without its node, as when it reads a disc back.
+func stayActive(ctx context.Context, c *rpc.Client) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(2 * time.Minute):
+		}
+		if _, err := c.Accounts.Me(ctx, &nodepb.MeRequest{}); rpc.Refused(err) { // the command's next call says so
+			return
+		}
+	}
+}
+
+// calling makes cmd a command that does all its work with one client.
+func (a *app) calling(def role, cmd *cobra.Command, do func(ctx context.Context, c *rpc.Client, args []string) error) *cobra.Command {
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return a.withNode(cmd.Context(), def, func(c *rpc.Client) error { return do(cmd.Context(), c, args) })
+	}
+	return a.targeted(cmd)
 }

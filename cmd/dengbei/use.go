@@ -170,7 +170,7 @@ func (a *app) signUse(c *rpc.Client, r *nodepb.UseRequest) error {
 }
 
 func (a *app) decideUse(ctx context.Context, req *nodepb.DecideUseRequest) error {
-	return a.withNode(ctx, asRegistrar, func(c *rpc.Client) error {
+	return a.withNode(ctx, asCustodian, func(c *rpc.Client) error {
 		u, err := c.Uses.Decide(ctx, req)
 		if err != nil {
 			return fmt.Errorf("request %s: %w", req.GetId(), err)
@@ -184,7 +184,7 @@ func (a *app) useApproveCommand() *cobra.Command {
 	cmd := a.targeted(&cobra.Command{
 		Use:   "approve ID",
 		Short: "approve a request for use",
-		Long: `Approve a request of somebody else, as a custodian of the archive ("dengbei officer add --role custodian"). The approval is good for one restore within
+		Long: `Approve a request of somebody else, as a custodian of the archive. The approval is good for one restore within
 30 days, unless you say otherwise: a unit that gets its records back regularly can have one for a year and many restores.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -34,7 +34,7 @@ func TestKilledBeforeTheAnswer(t *testing.T) {
 		time.Sleep(time.Duration(look%10) * time.Millisecond) // other moments, not a wait for anything
 		c.Freeze(t)
 		for _, id := range snapshotted(t, c) {
-			r, err := other.Operator.Records.Show(t.Context(), &nodepb.ShowRecordRequest{Number: id})
+			r, err := other.Registrar.Records.Show(t.Context(), &nodepb.ShowRecordRequest{Number: id})
 			if err == nil {
 				unaware[id] = r.GetRecord().GetNumber()
 			} else if !errors.Is(err, registry.ErrNotFound) {

@@ -174,7 +174,7 @@ func badTokens(t *testing.T, b *badNetwork) {
 	}
 	enrol := func(t *testing.T, c centreFile, token string) ran {
 		t.Helper()
-		return b.dengbei(t, "node", "enrol", "--config", c.File, "--token", token)
+		return typed(t, token, b.Programs.Dengbei, nil, "node", "enrol", "--config", c.File, "--token", "-")
 	}
 	// nothing fails the test if a directory became that of a member.
 	nothing := func(t *testing.T, c centreFile) {
@@ -292,7 +292,7 @@ func badFinder(t *testing.T, b *badNetwork, token string, centre centreFile) {
 	}
 	defer node.Close()
 	reply, err := node.Enrolment.Enrol(t.Context(), &nodepb.EnrolRequest{
-		Secret: secret.Secret[:], Member: &registrypb.Member{Code: secret.Code, CredentialSha256: announced[:]}, NodeCsr: csr, OperatorCsr: csr, RegistrarCsr: csr,
+		Secret: secret.Secret[:], Member: &registrypb.Member{Code: secret.Code, CredentialSha256: announced[:]}, NodeCsr: csr,
 	})
 	if rpc.Reason(err) != "INVALID" {
 		t.Errorf("whoever finds a used token gets %v, %v; want INVALID", reply, err)

@@ -93,7 +93,7 @@ func (b *badNetwork) fullRepository(t *testing.T) {
 	resize(t, volume, free)
 	s := b.handIn(t, dir, "received")
 	network.Until(t, time.Minute, "the submission waits for room", func(ctx context.Context) error {
-		v, err := b.county.Operator.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: s.ID})
+		v, err := b.county.Registrar.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: s.ID})
 		if err == nil && (v.GetState() != "accepted" || !strings.Contains(v.GetLastError(), "no space left in the repository's file system")) {
 			err = fmt.Errorf("it is %s, %q", v.GetState(), v.GetLastError())
 		}
@@ -128,7 +128,7 @@ func (b *badNetwork) noRoomForRepository(t *testing.T) {
 	}
 	id := v.Submissions[0].ID
 	network.Until(t, time.Minute, "the submission waits for room", func(ctx context.Context) error {
-		s, err := b.county.Operator.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: id})
+		s, err := b.county.Registrar.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: id})
 		if err == nil && (s.GetState() != "accepted" || !strings.Contains(s.GetLastError(), "no space left") || !strings.Contains(s.GetLastError(), "free space there")) {
 			err = fmt.Errorf("it is %s, %q", s.GetState(), s.GetLastError())
 		}
@@ -136,7 +136,7 @@ func (b *badNetwork) noRoomForRepository(t *testing.T) {
 	})
 	resize(t, volume, volumeBytes)
 	b.settled(t) // nobody holds this class
-	s, err := b.county.Operator.Submissions.Show(t.Context(), &nodepb.ShowSubmissionRequest{Id: id})
+	s, err := b.county.Registrar.Submissions.Show(t.Context(), &nodepb.ShowSubmissionRequest{Id: id})
 	if err != nil || s.GetState() != "registered" || s.GetLastError() != "" {
 		t.Errorf("with room again it is %s, %q, %v; want registered", s.GetState(), s.GetLastError(), err)
 	}
@@ -162,7 +162,7 @@ func (b *badNetwork) fullHolder(t *testing.T) {
 		return fmt.Errorf("it holds %v", r.GetHoldings())
 	})
 	b.dengbei(t, "network", "status", "--config", b.city.File).want(t, 1, "no space left in the local store", "lacks")
-	v, err := b.county.Operator.Submissions.Show(t.Context(), &nodepb.ShowSubmissionRequest{Id: s.ID})
+	v, err := b.county.Registrar.Submissions.Show(t.Context(), &nodepb.ShowSubmissionRequest{Id: s.ID})
 	if err == nil && v.GetOffsiteCopies() != 1 {
 		err = errors.New("the full holder's copy counts")
 	}

@@ -125,17 +125,28 @@ func (r ran) want(t *testing.T, status int, texts ...string) {
 // dengbei runs the program with the command line args.
 func (b *badNetwork) dengbei(t *testing.T, args ...string) ran {
 	t.Helper()
-	return b.execute(t, b.Programs.Dengbei, nil, args...)
+	var r ran
+	_ = b.ByTwo(t.Context(), args, func() error { // r says how it ended
+		r = b.execute(t, b.Programs.Dengbei, nil, args...)
+		return errors.New(r.stderr)
+	})
+	return r
 }
 
 func (b *badNetwork) execute(t *testing.T, program string, attr *syscall.SysProcAttr, args ...string) ran {
+	t.Helper()
+	return typed(t, "", program, attr, args...)
+}
+
+// typed runs a program with something on its standard input.
+func typed(t *testing.T, input, program string, attr *syscall.SysProcAttr, args ...string) ran {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, args...)
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = &stdout, &stderr, attr
-	cmd.Dir = "/"
+	cmd.Dir, cmd.Stdin = "/", strings.NewReader(input)
 	err := cmd.Run()
 	var exit *exec.ExitError
 	if err != nil && (!errors.As(err, &exit) || !exit.Exited()) {
@@ -208,7 +219,7 @@ func (b *badNetwork) remains(t *testing.T) remains {
 	for _, e := range entries {
 		r.entries = append(r.entries, e.Name())
 	}
-	list, err := b.county.Operator.Submissions.List(t.Context(), &nodepb.ListSubmissionsRequest{Limit: 1000})
+	list, err := b.county.Registrar.Submissions.List(t.Context(), &nodepb.ListSubmissionsRequest{Limit: 1000})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -278,7 +289,7 @@ func (b *badNetwork) serves(t *testing.T, group string) {
 func (b *badNetwork) offsite(t *testing.T, id string, copies uint32, limit time.Duration) {
 	t.Helper()
 	network.Until(t, limit, fmt.Sprintf("%d off-site copies", copies), func(ctx context.Context) error {
-		s, err := b.county.Operator.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: id})
+		s, err := b.county.Registrar.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: id})
 		if err == nil && s.GetOffsiteCopies() < copies {
 			err = fmt.Errorf("%d so far, state %s, %s", s.GetOffsiteCopies(), s.GetState(), s.GetLastError())
 		}

@@ -193,7 +193,7 @@ type healedFile struct {
 func restoreAndCompare(t *testing.T, n *network.Network, d *delivery, policy, dir string) []healedFile {
 	t.Helper()
 	if d.number == "" {
-		r, err := d.centre.Operator.Records.Show(t.Context(), &nodepb.ShowRecordRequest{Number: d.ID})
+		r, err := d.centre.Registrar.Records.Show(t.Context(), &nodepb.ShowRecordRequest{Number: d.ID})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -226,7 +226,7 @@ func awaitOffsite(t *testing.T, all []*delivery, copies uint32) {
 	t.Helper()
 	network.Until(t, 2*time.Minute, fmt.Sprintf("%d off-site copies of each record", copies), func(ctx context.Context) error {
 		for _, d := range all {
-			s, err := d.centre.Operator.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: d.ID})
+			s, err := d.centre.Registrar.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: d.ID})
 			if err != nil {
 				return err
 			}

@@ -117,7 +117,7 @@ func checkFound(t *testing.T, above *network.Centre, d *delivery, reachable bool
 		file = digest.OfSM3(content)
 	}
 	network.Until(t, 30*time.Second, above.Code+" answers for "+d.centre.Code, func(ctx context.Context) error {
-		r, err := above.Operator.Records.Find(ctx, &nodepb.FindRecordsRequest{Digest: file.String()})
+		r, err := above.Registrar.Records.Find(ctx, &nodepb.FindRecordsRequest{Digest: file.String()})
 		if err != nil {
 			return err
 		}
@@ -134,7 +134,7 @@ func checkFound(t *testing.T, above *network.Centre, d *delivery, reachable bool
 func awaitDecided(t *testing.T, c *network.Centre, count int) {
 	t.Helper()
 	network.Until(t, time.Minute, "the county has decided by itself", func(ctx context.Context) error {
-		r, err := c.Operator.Submissions.List(ctx, &nodepb.ListSubmissionsRequest{Limit: 1000})
+		r, err := c.Registrar.Submissions.List(ctx, &nodepb.ListSubmissionsRequest{Limit: 1000})
 		if err != nil {
 			return err
 		}

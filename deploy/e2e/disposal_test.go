@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/node/identity"
 	"dengbei/registry/intake"
 )
 
@@ -81,7 +82,7 @@ func TestDisposal(t *testing.T) {
 	var d disposal
 	run(&d, "disposal", "appraise", list, "--archive", "鉴定员甲/区档案馆", "--unit", "鉴定员乙/某局", "--opinion", "保管期限已满", "--config", owner.File)
 	deputy := n.Path("deputy")
-	run(nil, "officer", "add", "deputy", "--config", owner.File, "--out", deputy)
+	owner.AddOfficer(t, "deputy", identity.Registrar, deputy)
 	run(nil, "disposal", "approve", d.ID[:12], "--node", owner.Config.Peer.Listen, "--credential", deputy)
 	network.Until(t, time.Minute, "the holder has what the other record needs, and the order is given", func(ctx context.Context) error {
 		return n.CLI(ctx, nil, "disposal", "release", d.ID, "--witness", "监销员甲", "--witness", "监销员乙", "--config", owner.File)

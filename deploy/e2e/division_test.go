@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/node/identity"
 )
 
 // TestDivisionIsReplaced has 绍兴县 register under 330621. The next release knows that it became 柯桥区, 330603, which joins, while the old
@@ -57,8 +58,8 @@ func TestDivisionIsReplaced(t *testing.T) {
 		t.Errorf("%s cancels while %s is a member: %v", now, old, err)
 	}
 	deputy := n.Path("deputy")
+	province.AddOfficer(t, "deputy", identity.Registrar, deputy)
 	for _, args := range [][]string{
-		{"officer", "add", "deputy", "--out", deputy, "--config", province.File},
 		{"network", "remove", old, "--reason", "撤县设区", "--config", province.File},
 		{"network", "approve-removal", old, "--node", province.Config.Peer.Listen, "--credential", deputy},
 	} {

@@ -254,7 +254,7 @@ func checkLog(t *testing.T, n *network.Network, all []*delivery) {
 	g.SetLimit(8)
 	for _, d := range all {
 		g.Go(func() error {
-			r, err := d.centre.Operator.Records.Show(ctx, &nodepb.ShowRecordRequest{Number: d.ID})
+			r, err := d.centre.Registrar.Records.Show(ctx, &nodepb.ShowRecordRequest{Number: d.ID})
 			if err != nil {
 				return fmt.Errorf("acknowledged submission %s of %s: %w", d.ID, d.centre.Code, err)
 			}
@@ -361,7 +361,7 @@ func checkCertificates(t *testing.T, n *network.Network, all []*delivery) {
 func awaitCertificate(ctx context.Context, d *delivery) ([]byte, error) {
 	deadline := time.Now().Add(time.Minute)
 	for {
-		r, err := d.centre.Operator.Records.Certificate(ctx, &nodepb.ShowRecordRequest{Number: d.number})
+		r, err := d.centre.Registrar.Records.Certificate(ctx, &nodepb.ShowRecordRequest{Number: d.number})
 		if err == nil {
 			return r.GetCertificate(), nil
 		}

@@ -51,7 +51,7 @@ func TestFounderBurns(t *testing.T) {
 	for _, args := range [][]string{
 		{"network", "invite", "330102", "--config", city.File},
 		{"registrant", "add", "330000/other", "--name", "某单位", "--fonds", "J002", "--out", n.Path("other"), "--config", founder.File},
-		{"officer", "add", "deputy", "--out", n.Path("deputy"), "--config", founder.File},
+		{"account", "add", "deputy", "--role", "registrar", "--out", n.Path("deputy"), "--config", founder.File},
 	} {
 		if err := n.CLI(t.Context(), nil, args...); err != nil {
 			t.Error(err)

@@ -31,7 +31,7 @@ func TestFrozenLeaderSaysNothingOld(t *testing.T) {
 	handIn(t.Context(), []*delivery{d}, 1).wait(t)
 	ask := &nodepb.ShowRecordRequest{Number: d.ID, Level: nodepb.ReadLevel_LINEARIZABLE}
 	network.Until(t, time.Minute, "it is registered", func(ctx context.Context) error {
-		_, err := other.Operator.Records.Show(ctx, ask)
+		_, err := other.Registrar.Records.Show(ctx, ask)
 		return err
 	})
 	const readers = 20
@@ -40,7 +40,7 @@ func TestFrozenLeaderSaysNothingOld(t *testing.T) {
 		go func() {
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()
-			_, err := leader.Operator.Records.Show(ctx, ask)
+			_, err := leader.Registrar.Records.Show(ctx, ask)
 			answers <- err
 		}()
 	}

@@ -96,7 +96,7 @@ func TestKeysChange(t *testing.T) {
 		}
 		file := n.Path(d.ID)
 		network.Until(t, time.Minute, "a certificate of "+d.Title, func(ctx context.Context) error {
-			r, err := d.centre.Operator.Records.Certificate(ctx, &nodepb.ShowRecordRequest{Number: d.ID})
+			r, err := d.centre.Registrar.Records.Certificate(ctx, &nodepb.ShowRecordRequest{Number: d.ID})
 			if err != nil {
 				return err
 			}

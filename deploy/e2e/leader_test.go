@@ -117,7 +117,7 @@ func reachedSize(t *testing.T, c *network.Centre, size uint64) {
 func countUnaware(t *testing.T, dead, other *network.Centre) (count int) {
 	t.Helper()
 	for _, id := range snapshotted(t, dead) {
-		_, err := other.Operator.Records.Show(t.Context(), &nodepb.ShowRecordRequest{Number: id})
+		_, err := other.Registrar.Records.Show(t.Context(), &nodepb.ShowRecordRequest{Number: id})
 		switch {
 		case err == nil:
 			count++

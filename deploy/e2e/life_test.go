@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/node/identity"
 	"dengbei/registry/timestamp/timestamptest"
 )
 
@@ -130,7 +131,7 @@ func TestLifeOfARecord(t *testing.T) {
 	})
 
 	officer := n.Path("deputy")
-	run(nil, "officer", "add", "deputy", "--config", c.File, "--out", officer) // the CA is at another centre
+	c.AddOfficer(t, "deputy", identity.Registrar, officer) // the CA is at another centre
 	run(nil, "record", "cancel", second, "--reason", "重复登记", "--config", c.File)
 	if err := n.CLI(t.Context(), nil, "record", "approve-cancellation", second, "--config", c.File); err == nil || !strings.Contains(err.Error(), "another officer") {
 		t.Errorf("the officer who prepared the cancellation decides: %v", err)

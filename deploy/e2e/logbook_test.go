@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/node/identity"
 	"dengbei/node/logbook"
 )
 
@@ -27,23 +28,21 @@ func TestLogbook(t *testing.T) {
 	})
 	county := n.Centres[1]
 	dir := n.Path("auditor")
-	if err := n.CLI(t.Context(), nil, "officer", "add", "watcher", "--role", "auditor", "--out", dir, "--config", county.File); err != nil {
-		t.Fatal(err)
-	}
-	err := n.CLI(t.Context(), nil, "officer", "add", "watcher", "--role", "registrar", "--out", n.Path("both"), "--config", county.File)
-	if err == nil || !strings.Contains(err.Error(), "auditor has no other role") {
+	county.AddOfficer(t, "watcher", identity.Auditor, dir)
+	err := n.CLI(t.Context(), nil, "account", "add", "watcher", "--role", "registrar", "--out", n.Path("both"), "--config", county.File)
+	if err == nil || !strings.Contains(err.Error(), "DUTY_CONFLICT") {
 		t.Errorf("the auditor becomes a registrar too: %v", err)
 	}
 	auditor := func(ctx context.Context, into any, args ...string) error {
 		return n.CLI(ctx, into, append(args, "--node", county.Config.Peer.Listen, "--credential", dir)...)
 	}
-	if err := n.CLI(t.Context(), nil, "logbook", "list", "--config", county.File); err == nil || !strings.Contains(err.Error(), "which is for auditor") {
+	if err := n.CLI(t.Context(), nil, "logbook", "list", "--config", county.File, "--as", "operator"); err == nil || !strings.Contains(err.Error(), "which is for auditor") {
 		t.Errorf("the operator reads the logbook: %v", err)
 	}
 	var list struct {
 		Entries []logbook.Entry `json:"entries"`
 	}
-	if err := auditor(t.Context(), &list, "logbook", "list", "--outcome", "refused", "--actor", "operator@"); err != nil || len(list.Entries) != 1 {
+	if err := auditor(t.Context(), &list, "logbook", "list", "--outcome", "refused", "--actor", "operator@", "--action", "Logbooks"); err != nil || len(list.Entries) != 1 {
 		t.Fatalf("refusals %+v, %v; want that of the operator", list.Entries, err)
 	}
 	refusal := list.Entries[0]
@@ -82,7 +81,7 @@ func TestLogbook(t *testing.T) {
 	}
 	county.Start(t)
 	want := fmt.Sprintf("the first at entry %d", refusal.Number)
-	err = auditor(t.Context(), nil, "logbook", "verify")
+	err = auditor(t.Context(), nil, "audit", "verify")
 	if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "exit status 1") {
 		t.Errorf("verify = %v; want exit status 1 and %q", err, want)
 	}

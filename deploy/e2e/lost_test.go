@@ -60,7 +60,7 @@ func TestLostRecordHandedInAgain(t *testing.T) {
 	registered(t, n, time.Minute)
 	restoreAndCompare(t, n, d, policy, "restored")
 	checkFound(t, n.Centre("330000"), d, true)
-	after, err := c.Operator.Records.Certificate(t.Context(), &nodepb.ShowRecordRequest{Number: number})
+	after, err := c.Registrar.Records.Certificate(t.Context(), &nodepb.ShowRecordRequest{Number: number})
 	if err != nil || string(after.GetCertificate()) != string(before) {
 		t.Errorf("certificate of %s afterwards: %d bytes, %v; want the same %d", number, len(after.GetCertificate()), err, len(before))
 	}

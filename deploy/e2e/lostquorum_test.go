@@ -41,7 +41,7 @@ func TestMostVotersLost(t *testing.T) {
 	status := agreed(t, n)
 
 	recover := func(args ...string) error {
-		return n.CLI(t.Context(), nil, append([]string{"network", "recover", "--config", survivor.File}, args...)...)
+		return n.Alone(t.Context(), strings.Repeat(survivor.Password+"\n", 2), nil, append([]string{"network", "recover", "--config", survivor.File}, args...)...)
 	}
 	refused := func(err error, why string) {
 		t.Helper()
@@ -85,7 +85,8 @@ func TestMostVotersLost(t *testing.T) {
 	if code, _, ok := strings.Cut(survey.From, "-"); ok { // it depends on what came last
 		act = append(act, "--log-from", code)
 	}
-	if err := n.CLI(t.Context(), &survey, act...); err != nil || !survey.Done {
+	refused(n.Alone(t.Context(), survivor.Password+"\nguessed\n", nil, act...), "password or second factor is wrong") // the operator alone
+	if err := n.Alone(t.Context(), strings.Repeat(survivor.Password+"\n", 2), &survey, act...); err != nil || !survey.Done {
 		t.Fatalf("network recover = %+v, %v", survey, err)
 	}
 	if err := recover("--yes", "--lost", "330000", "--reason", "again"); err != nil {
@@ -173,7 +174,7 @@ func checkNumbers(t *testing.T, at *network.Centre, all []*delivery) {
 	t.Helper()
 	serials := map[string][]uint64{}
 	for _, d := range all {
-		r, err := at.Operator.Records.Show(t.Context(), &nodepb.ShowRecordRequest{Number: d.ID})
+		r, err := at.Registrar.Records.Show(t.Context(), &nodepb.ShowRecordRequest{Number: d.ID})
 		if err != nil {
 			t.Fatalf("submission %s of %s: %v", d.ID, d.centre.Code, err)
 		}
@@ -201,7 +202,7 @@ func certificates(t *testing.T, n *network.Network, at *network.Centre, all []*d
 	out := map[string][]byte{}
 	network.Until(t, time.Minute, "all have certificates", func(ctx context.Context) error {
 		for _, d := range all {
-			r, err := at.Operator.Records.Certificate(ctx, &nodepb.ShowRecordRequest{Number: d.number})
+			r, err := at.Registrar.Records.Certificate(ctx, &nodepb.ShowRecordRequest{Number: d.number})
 			if err != nil {
 				return err
 			}

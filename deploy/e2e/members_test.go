@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
@@ -54,7 +55,7 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 		t.Errorf("a centre that is drained takes a delivery: %v; want ErrDraining", err)
 	}
 	deputy := n.Path("deputy")
-	run("officer", "add", "deputy", "--out", deputy, "--config", province.File)
+	province.AddOfficer(t, "deputy", identity.Registrar, deputy)
 	run("network", "remove", removed.Code, "--reason", "撤并", "--config", province.File)
 	if err := n.CLI(t.Context(), nil, "network", "approve-removal", removed.Code, "--config", province.File); err == nil || !strings.Contains(err.Error(), "another registrar") {
 		t.Errorf("the officer who prepared the removal decides: %v", err)
@@ -73,7 +74,7 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 
 	// What the removed centre has registered is asked for at the province from now on.
 	removed.Operator.Close()
-	removed.Operator = province.Operator
+	removed.Operator, removed.Registrar = province.Operator, province.Registrar
 	all := slices.Concat(before, during)
 	checkLog(t, &rest, all)
 	for _, d := range all {

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 )
 
@@ -63,9 +64,9 @@ func TestCityBurns(t *testing.T) {
 	}
 	awaitOffsite(t, []*delivery{urgent}, 2)
 	deputy, policy := n.Path("deputy"), n.Path("policy.txt")
+	province.AddOfficer(t, "deputy", identity.Registrar, deputy)
 	for _, args := range [][]string{
 		{"policy", "get", "-o", policy, "--config", city.File},
-		{"officer", "add", "deputy", "--out", deputy, "--config", province.File},
 		{"protection", "change", "--patience", "5s", "--reason", "演练", "--config", province.File},
 		{"protection", "approve", "--node", province.Config.Peer.Listen, "--credential", deputy},
 	} {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/node/identity"
 )
 
 // TestUse tells how a unit gets its records back: it asks, the archive approves, and they come as a tar stream, with what the centre has lost
@@ -53,9 +54,7 @@ func TestUse(t *testing.T) {
 	}
 	at := func(dir string) []string { return []string{"--node", c.Config.Peer.Listen, "--credential", dir} }
 	unit, archivist := at(n.Path("registrants", c.Code)), at(n.Path("archivist"))
-	if err := run(nil, []string{"--config", c.File}, "officer", "add", "archivist", "--role", "custodian", "--out", n.Path("archivist")); err != nil {
-		t.Fatal(err)
-	}
+	c.AddOfficer(t, "archivist", identity.Custodian, n.Path("archivist"))
 	var use struct{ ID, State string }
 	if err := run(&use, unit, "use", "request", "--all", "--purpose", "本单位机房进水"); err != nil || use.State != "open" {
 		t.Fatalf("the unit asks: %+v, %v", use, err)

@@ -1,5 +1,5 @@
-// Package access is the one table of rights: which role may call which method. gRPC reads it here; what is not in the
-// table is allowed to nobody.
+// Package access is the one table of rights: which role may call which method, and what else that takes. Every door of a node leads
+// through it; what is not in the table is allowed to nobody. docs/rights.md is printed from it.
 package access
 
 import (
@@ -10,169 +10,87 @@ import (
 	"dengbei/node/identity"
 )
 
-// anyone is a caller without a credential: a machine that wants to enrol.
-const anyone identity.Role = "anyone"
+// Anyone is a caller that has proven nothing yet: a machine that enrols, a person who signs in.
+const Anyone identity.Role = "anyone"
 
-// table lists the roles that may call each method.
-func table() map[string][]identity.Role {
-	const (
-		centre     = identity.Centre
-		operator   = identity.Operator
-		registrar  = identity.Registrar
-		custodian  = identity.Custodian
-		registrant = identity.Registrant
-		auditor    = identity.Auditor
-	)
-	return map[string][]identity.Role{
-		"/dengbei.node.v1.Enrolment/Enrol": {anyone},
+// Mark widens who may call a method. Without any, an officer has to be signed in, in person, with an account that has no limits.
+type Mark uint8
 
-		"/dengbei.node.v1.Network/Invite":        {operator},
-		"/dengbei.node.v1.Network/Members":       {operator, registrar, custodian, centre},
-		"/dengbei.node.v1.Network/Status":        {operator, registrar, custodian, centre},
-		"/dengbei.node.v1.Network/Due":           {operator, registrar, custodian},
-		"/dengbei.node.v1.Network/PutAgreement":  {operator},
-		"/dengbei.node.v1.Network/Agreements":    {operator, registrar, custodian},
-		"/dengbei.node.v1.Network/AddRegistrant": {operator, registrar},
-		"/dengbei.node.v1.Network/AddOfficer":    {operator},
-		"/dengbei.node.v1.Network/Issue":         {centre},
-		"/dengbei.node.v1.Network/Renew":         {centre, operator, registrar},
-		"/dengbei.node.v1.Network/Policy":        {operator, registrar, custodian, registrant, centre},
-		"/dengbei.node.v1.Network/PolicyHistory": {operator, registrar, custodian, registrant, centre},
-		"/dengbei.node.v1.Network/RotateKeys":    {operator},
-		"/dengbei.node.v1.Network/RotateLogKey":  {operator},
-		"/dengbei.node.v1.Network/Export":        {operator},
+// The marks.
+const (
+	Bare    Mark = 1 << iota // a credential is enough, without a session: it says how things are, and nothing of records
+	Token                    // an API token can be made for it: it decides nothing and gives out no content
+	Limited                  // open to accounts with limits: it keeps to them, or is about no records
+)
 
-		"/dengbei.node.v1.Network/Health":             {operator, registrar, custodian, centre},
-		"/dengbei.node.v1.Network/TransferLeadership": {operator, centre},
-		"/dengbei.node.v1.Network/ChangeVote":         {operator},
-		"/dengbei.node.v1.Network/PrepareRemoval":     {registrar},
-		"/dengbei.node.v1.Network/Remove":             {registrar},
-		"/dengbei.node.v1.Network/Drain":              {operator},
-
-		"/dengbei.node.v1.Submissions/Submit":  {registrant},
-		"/dengbei.node.v1.Submissions/Supply":  {registrant, registrar, custodian},
-		"/dengbei.node.v1.Submissions/List":    {registrar, custodian, operator, registrant},
-		"/dengbei.node.v1.Submissions/Show":    {registrar, custodian, operator, registrant},
-		"/dengbei.node.v1.Submissions/Watch":   {registrar, custodian, operator, registrant},
-		"/dengbei.node.v1.Submissions/Report":  {registrar, custodian, registrant},
-		"/dengbei.node.v1.Submissions/Confirm": {registrar, custodian},
-		"/dengbei.node.v1.Submissions/Decide":  {registrar},
-
-		"/dengbei.node.v1.Records/List":        {registrar, custodian, operator, registrant},
-		"/dengbei.node.v1.Records/Show":        {registrar, custodian, operator, registrant},
-		"/dengbei.node.v1.Records/Certificate": {registrar, custodian, operator, registrant},
-		"/dengbei.node.v1.Records/Find":        {registrar, custodian, operator, registrant, centre},
-		"/dengbei.node.v1.Records/Statistics":  {registrar, custodian, operator},
-		"/dengbei.node.v1.Records/Status":      {registrar, custodian, operator, registrant},
-
-		"/dengbei.node.v1.Records/Inspect": {registrar, custodian},
-		"/dengbei.node.v1.Records/Formats": {registrar, custodian, operator},
-
-		"/dengbei.node.v1.Records/Case": {registrar, custodian, operator, registrant},
-
-		"/dengbei.node.v1.Records/PrepareCancellation": {registrar},
-		"/dengbei.node.v1.Records/Cancel":              {registrar},
-
-		"/dengbei.node.v1.Verifications/Ask":    {registrar, custodian, registrant},
-		"/dengbei.node.v1.Verifications/List":   {registrar, custodian, registrant},
-		"/dengbei.node.v1.Verifications/Show":   {registrar, custodian, registrant},
-		"/dengbei.node.v1.Verifications/Decide": {registrar},
-
-		"/dengbei.node.v1.Disposals/Due":      {registrar, custodian},
-		"/dengbei.node.v1.Disposals/Appraise": {registrar},
-		"/dengbei.node.v1.Disposals/List":     {registrar, custodian},
-		"/dengbei.node.v1.Disposals/Show":     {registrar, custodian},
-		"/dengbei.node.v1.Disposals/Approve":  {registrar},
-		"/dengbei.node.v1.Disposals/Stop":     {registrar, custodian}, // whoever sees that something is wrong
-		"/dengbei.node.v1.Disposals/Release":  {registrar},
-		"/dengbei.node.v1.Disposals/Hold":     {registrar, custodian},
-		"/dengbei.node.v1.Disposals/Lift":     {registrar},
-		"/dengbei.node.v1.Uses/Request":       {registrant, registrar, custodian},
-		"/dengbei.node.v1.Uses/Decide":        {custodian},
-		"/dengbei.node.v1.Uses/List":          {registrar, custodian, registrant},
-		"/dengbei.node.v1.Uses/Show":          {registrar, custodian, registrant},
-		"/dengbei.node.v1.Uses/Restores":      {registrar, custodian},
-		"/dengbei.node.v1.Uses/Plan":          {custodian, operator, registrant},
-		"/dengbei.node.v1.Uses/Restore":       {custodian, operator, registrant},
-		"/dengbei.node.v1.Uses/Confirm":       {custodian, operator, registrant},
-
-		"/dengbei.node.v1.Backups/Holders": {operator, custodian},
-		"/dengbei.node.v1.Backups/List":    {operator, custodian},
-		"/dengbei.node.v1.Backups/Escrow":  {operator},
-		"/dengbei.node.v1.Backups/Recover": {operator},
-		"/dengbei.node.v1.Backups/Check":   {operator, custodian},
-
-		"/dengbei.node.v1.Placement/Plan":       {operator, registrar, custodian},
-		"/dengbei.node.v1.Placement/Protection": {operator, registrar, custodian},
-		"/dengbei.node.v1.Placement/Prepare":    {registrar},
-		"/dengbei.node.v1.Placement/Decide":     {registrar},
-
-		"/dengbei.node.v1.Carriers/List":   {operator, custodian},
-		"/dengbei.node.v1.Carriers/Load":   {operator, custodian},
-		"/dengbei.node.v1.Carriers/Report": {operator, custodian},
-
-		"/dengbei.node.v1.Drills/List": {operator, registrar, custodian},
-		"/dengbei.node.v1.Drills/Show": {operator, registrar, custodian},
-		"/dengbei.node.v1.Drills/Run":  {operator, custodian},
-		"/dengbei.node.v1.Drills/Open": {operator},
-
-		"/dengbei.node.v1.Recovery/Plan":       {operator, registrar, custodian},
-		"/dengbei.node.v1.Recovery/ChangePlan": {operator},
-		"/dengbei.node.v1.Recovery/Escrowed":   {operator, custodian},
-		"/dengbei.node.v1.Recovery/Bring":      {operator},
-
-		"/dengbei.node.v1.Peering/Propose":   {centre},
-		"/dengbei.node.v1.Peering/ReadIndex": {centre},
-		"/dengbei.node.v1.Peering/Cosign":    {centre},
-		"/dengbei.node.v1.Peering/Clock":     {centre},
-		"/dengbei.node.v1.Peering/Position":  {centre},
-		"/dengbei.node.v1.Peering/Entries":   {centre},
-		"/dengbei.node.v1.Peering/Condition": {centre},
-
-		"/dengbei.node.v1.Registrants/List":    {registrar, custodian, operator},
-		"/dengbei.node.v1.Registrants/Show":    {registrar, custodian, operator, registrant},
-		"/dengbei.node.v1.Registrants/Change":  {registrar},
-		"/dengbei.node.v1.Registrants/Apply":   {registrar, registrant},
-		"/dengbei.node.v1.Registrants/Decide":  {registrar},
-		"/dengbei.node.v1.Registrants/Reports": {registrar, custodian, operator},
-
-		"/dengbei.node.v1.Transport/Pause":    {operator},
-		"/dengbei.node.v1.Transport/Resume":   {operator},
-		"/dengbei.node.v1.Transport/Copies":   {operator, custodian},
-		"/dengbei.node.v1.Transport/Progress": {centre},
-		"/dengbei.node.v1.Logbooks/List":      {auditor},
-		"/dengbei.node.v1.Logbooks/Read":      {auditor, centre},
-
-		"/dengbei.replication.v1.Transfer/Fetch":    {centre},
-		"/dengbei.replication.v1.Transfer/Document": {centre},
-		"/dengbei.replication.v1.Transfer/Prove":    {centre},
-	}
+// Right is one row of the table.
+type Right struct {
+	Roles  []identity.Role
+	Marks  Mark
+	Review *Review // nil: one person is enough, or the method is itself one half of what two do
 }
 
-var rights = table()
+// Review says who has to approve a call before it is handled.
+type Review struct {
+	By   []identity.Role // any one of them
+	When string          // in words; empty: always
+	when func(request any) bool
+}
 
-// Allowed reports whether a caller with these roles may call method, as in "/package.Service/Method". A caller without
-// a credential has no roles.
+// Has reports whether r carries a mark.
+func (r Right) Has(m Mark) bool { return r.Marks&m != 0 }
+
+// Open reports whether anybody may call.
+func (r Right) Open() bool { return slices.Contains(r.Roles, Anyone) }
+
+// Reviewed reports whether a request needs a second person.
+func (r Right) Reviewed(request any) bool {
+	return r.Review != nil && (r.Review.when == nil || r.Review.when(request))
+}
+
+var rights = func() map[string]Right {
+	all := map[string]Right{}
+	for name, r := range table() {
+		all[Full(name)] = r
+	}
+	return all
+}()
+
+// Full returns gRPC's name of a method, "/package.Service/Method", for that which people use, "Service/Method".
+func Full(short string) string {
+	if strings.HasPrefix(short, "Transfer/") {
+		return "/dengbei.replication.v1." + short
+	}
+	return "/dengbei.node.v1." + short
+}
+
+// Short is the inverse of [Full].
+func Short(method string) string { return method[strings.LastIndexByte(method, '.')+1:] }
+
+// Of returns the row of a method by its full name. That of an unknown one allows nothing. Callers do not change it.
+func Of(method string) Right { return rights[method] }
+
+// Allowed reports whether a caller with these roles may call a method. A caller that has proven nothing has no roles.
 func Allowed(method string, roles []identity.Role) bool {
-	for _, r := range rights[method] {
-		if r == anyone || slices.Contains(roles, r) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(rights[method].Roles, func(r identity.Role) bool { return r == Anyone || slices.Contains(roles, r) })
 }
 
-// Methods returns every method of the table, sorted.
+// Methods returns the full name of every method of the table, sorted.
 func Methods() []string { return slices.Sorted(maps.Keys(rights)) }
 
-// Roles lists the roles that may call method, for messages.
+// Names returns roles as text.
+func Names(roles []identity.Role) []string {
+	names := make([]string, len(roles))
+	for i, r := range roles {
+		names[i] = string(r)
+	}
+	return names
+}
+
+// Roles lists the roles that may call a method, for messages.
 func Roles(method string) string {
-	var names []string
-	for _, r := range rights[method] {
-		names = append(names, string(r))
+	if roles := rights[method].Roles; len(roles) > 0 {
+		return strings.Join(Names(roles), ", ")
 	}
-	if len(names) == 0 {
-		return "nobody"
-	}
-	return strings.Join(names, ", ")
+	return "nobody"
 }

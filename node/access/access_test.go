@@ -1,6 +1,8 @@
 package access
 
 import (
+	"os"
+	"strings"
 	"testing"
 
 	"google.golang.org/grpc"
@@ -16,7 +18,7 @@ func services() []grpc.ServiceDesc {
 		nodepb.Verifications_ServiceDesc, nodepb.Uses_ServiceDesc, nodepb.Backups_ServiceDesc, nodepb.Carriers_ServiceDesc,
 		nodepb.Peering_ServiceDesc, nodepb.Registrants_ServiceDesc, nodepb.Transport_ServiceDesc, nodepb.Disposals_ServiceDesc,
 		nodepb.Drills_ServiceDesc, nodepb.Recovery_ServiceDesc, nodepb.Logbooks_ServiceDesc, replicationpb.Transfer_ServiceDesc,
-		nodepb.Placement_ServiceDesc,
+		nodepb.Placement_ServiceDesc, nodepb.Accounts_ServiceDesc, nodepb.Reviews_ServiceDesc,
 	}
 }
 
@@ -31,7 +33,7 @@ func TestTableHasExactlyTheMethodsThatExist(t *testing.T) {
 		}
 	}
 	for m := range exist {
-		if len(rights[m]) == 0 {
+		if len(rights[m].Roles) == 0 {
 			t.Errorf("%s is allowed to nobody: give it a row", m)
 		}
 	}
@@ -79,5 +81,12 @@ func TestAllowed(t *testing.T) {
 				t.Errorf("Allowed(%s, %v) = %v; want %v", tt.method, tt.roles, got, tt.want)
 			}
 		})
+	}
+}
+
+func TestPageIsTheTable(t *testing.T) {
+	page, err := os.ReadFile("../../docs/rights.md")
+	if err != nil || !strings.HasSuffix(string(page), Markdown()) {
+		t.Errorf("docs/rights.md does not end with what `dengbei account rights` prints (%v)", err)
 	}
 }

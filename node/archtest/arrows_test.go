@@ -85,13 +85,18 @@ func arrows() map[string][]string {
 		"node/vouch":     {"node/logbook"},
 		"node/oversight": {"node/identity", "node/logbook", "node/nodepb", "node/rpc"}, // it sees every call
 		"node/nodepb":    {"registry/registrypb"},                                      // the API shows the durable messages as they are
-		"node/access":    {"node/identity"},
-		"node/console":   {"node/access", "node/identity", "node/nodepb", "registry", "registry/certificate", "registry/fournature", "registry/tlog"}, // it shows what these have
-		"node/dispatch":  {"chunkstore/digest"},                                                                                                       // what it gives out comes through an interface
-		"node/use":       {"chunkstore/digest", "node/nodepb", "registry"},                                                                            // what a unit signs and a node checks
+		"node/access":    {"node/identity", "node/nodepb"},                             // some requests need a second person, and others of the same method do not
+		"node/account":   {"node/durable", "node/identity"},
+		"node/review":    {"node/durable", "node/identity"},
+		"node/staff":     {"node/account", "node/config", "node/identity", "node/nodepb", "node/rpc"},
+		"node/console":   {"node/rpc", "node/access", "node/identity", "node/nodepb", "registry", "registry/certificate", "registry/fournature", "registry/tlog"}, // it shows what these have
+		"node/dispatch":  {"chunkstore/digest"},                                                                                                                   // what it gives out comes through an interface
+		"node/use":       {"chunkstore/digest", "node/nodepb", "registry"},                                                                                        // what a unit signs and a node checks
 		"node/rpc": {
 			"node/access", "node/identity", "node/logbook", "node/nodepb", "chunkstore", "chunkstore/digest", "registry", "registry/...", "replication",
 			"replication/manifest", "replication/replicationpb",
+			"node/account", "node/review", // their errors
+			"node/durable",
 		},
 		"node":            {"node/...", "chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/..."},
 		"node/launch":     {},
@@ -110,7 +115,7 @@ func arrows() map[string][]string {
 		"cmd/dengbei": {
 			"cmd/dengbei/...", "node", "node/config", "node/console", "node/durable", "node/identity", "node/launch", "node/nodepb", "node/rpc",
 			"node/escrow", // what officers do with their shares
-			"node/logbook",
+			"node/logbook", "node/access", "node/account", "node/staff",
 			"node/use", // what a unit signs
 			"chunkstore", "chunkstore/...", "registry", "registry/...",
 			"replication/carrier", "replication/manifest", // it writes and reads the medium

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"time"
 
@@ -97,7 +98,7 @@ type Config struct {
 	// case. No more do than its class asks for: see `dengbei backup plan`. Default 0.
 	CertificateCopies int `koanf:"certificate_copies"`
 
-	// CancellationValid is how long a prepared cancellation, or the removal of a centre, waits for another officer's decision, at most 90
+	// CancellationValid is how long a prepared cancellation, the removal of a centre, or a review waits for another officer's decision, at most 90
 	// days. Default 168h.
 	CancellationValid time.Duration `koanf:"cancellation_valid"`
 
@@ -147,6 +148,9 @@ type Config struct {
 
 	// Preservation says how often registered records are read again, and how fast.
 	Preservation Preservation `koanf:"preservation"`
+
+	// Accounts says what is asked of passwords and sessions.
+	Accounts Accounts `koanf:"accounts"`
 
 	// Logbook says what a node sounds the alarm about that stands in its logbook (审计日志).
 	Logbook Logbook `koanf:"logbook"`
@@ -329,7 +333,11 @@ func Default() Config {
 		DrillEvery:            30 * 24 * time.Hour,
 		Carriers:              Carriers{OpticalEvery: 4 * year, MagneticEvery: 2 * year, SamplePercent: 10},
 		Preservation:          Preservation{Every: year, BytesPerSecond: 16 << 20},
-		Logbook:               Logbook{AlarmRefusals: 20, AlarmReads: 10_000},
+		Accounts: Accounts{
+			PasswordLength: 12, PasswordAge: 90 * 24 * time.Hour, PasswordHistory: 5, LockAfter: 5, LockFor: 15 * time.Minute,
+			Idle: 30 * time.Minute, Session: 12 * time.Hour,
+		},
+		Logbook: Logbook{AlarmRefusals: 20, AlarmReads: 10_000},
 	}
 }
 
@@ -393,27 +401,23 @@ func Load(path string) (Config, error) {
 	return c, nil
 }
 
-var known = map[string]bool{
-	"data_dir": true, "centre": true, "proxy": true, "longitude": true, "latitude": true, "timing": true,
-	"log_level": true, "state_cache_bytes": true, "pull_bytes_per_second": true,
-	"links": true, "links.centre": true, "links.days": true, "links.hours": true, "links.bytes_per_second": true, "links.closed": true,
-	"quotas": true, "quotas.owner": true, "quotas.bytes": true, "reserve_bytes": true, "cancellation_valid": true,
-	"disposal_wait": true, "automatic_verification": true, "witnesses": true, "witness_for": true,
-	"case_deadline_years": true, "look_back_years": true,
-	"authority_sm2": true, "web_certificate": true, "web_key": true,
-	"keep_unfinished": true, "unfinished_bytes": true, "keep_turned_down": true, "certificate_copies": true,
-	"time_stamps.authorities": true, "time_stamps.every": true, "time_stamps.renew_before": true,
-	"time_stamps.authorities.url": true, "time_stamps.authorities.roots": true, "time_stamps.authorities.policy": true,
-	"time_stamps.authorities.hash": true, "time_stamps.authorities.weak_from": true,
-	"inspection.scheme": true, "inspection.metadata_scheme": true, "inspection.clamd": true, "inspection.signature_roots": true,
-	"scrub_every": true, "audit_every": true, "drill_every": true, "carriers.optical_every": true, "carriers.magnetic_every": true,
-	"carriers.sample_percent": true, "carriers.loaded": true,
-	"preservation.every": true, "preservation.bytes_per_second": true, "preservation.hours": true, "preservation.scheme": true,
-	"logbook.alarm_refusals": true, "logbook.alarm_reads": true,
-	"peer.listen": true, "peer.advertise": true, "gossip.listen": true, "gossip.advertise": true,
-	"web.listen": true, "web.advertise": true,
-	"failure_domain.site": true, "failure_domain.power": true, "failure_domain.array": true,
-	"failure_domain.administrator": true, "hazard_zone": true,
+// known has every key that a file may have, as "peer.listen".
+var known = keysOf(map[string]bool{}, "", reflect.TypeFor[Config]())
+
+func keysOf(keys map[string]bool, prefix string, t reflect.Type) map[string]bool {
+	if t.Kind() == reflect.Slice {
+		t = t.Elem()
+	}
+	if t.Kind() != reflect.Struct {
+		return keys
+	}
+	for f := range t.Fields() {
+		if name := f.Tag.Get("koanf"); name != "" && name != "-" {
+			keys[prefix+name] = true
+			keysOf(keys, prefix+name+".", f.Type)
+		}
+	}
+	return keys
 }
 
 var code = regexp.MustCompile(`^[1-9][0-9]{5}$`)
@@ -509,7 +513,7 @@ func (c *Config) Validate() error {
 			return fmt.Errorf("%w: %s %s: want 0 for never, or a second at least", ErrInvalid, key, every)
 		}
 	}
-	if err := c.Carriers.validate(); err != nil {
+	if err := errors.Join(c.Carriers.validate(), c.Accounts.validate()); err != nil {
 		return err
 	}
 	if err := c.Preservation.validate(); err != nil {

@@ -1,7 +1,7 @@
 // Package console is the pages of a centre for its people: what needs them today, what was handed in, what is registered, where the copies
 // are, and how the network is.
 //
-// Pages are made on the server of what the node's own services answer to the person who looks: nobody sees or does here what its credential does not
+// Pages are made on the server of what the node's own services answer to the person who looks: nobody sees or does here what its account does not
 // allow elsewhere. They need no JavaScript, ask for nothing from anywhere, and exist in 中文 and English. Each names the command that says
 // the same.
 package console
@@ -23,69 +23,89 @@ import (
 	"dengbei/node/access"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
 )
 
 //go:embed pages/*.html
 var pageFiles embed.FS
 
-// Services are those of one node, called as one person.
-type Services struct {
-	Network     nodepb.NetworkClient
-	Submissions nodepb.SubmissionsClient
-	Records     nodepb.RecordsClient
-	Backups     nodepb.BackupsClient
-
-	// Subject is who the person is, by the credential that the calls are made with.
-	Subject identity.Subject
+// console is the pages as one person sees them in one request.
+type console struct {
+	*rpc.Client
+	prefix string
+	door   bool            // people sign in and out here
+	me     *nodepb.MeReply // nil until the node has said who it is
 }
 
 // may reports whether the person may call a method of the node's services, such as "Records/List".
-func (s *Services) may(method string) bool {
-	return access.Allowed("/dengbei.node.v1."+method, s.Subject.Roles)
-}
-
-type console struct {
-	Services
-	prefix string
+func (c *console) may(method string) bool {
+	method = access.Full(method)
+	return access.Allowed(method, []identity.Role{identity.Role(c.me.GetRole())}) &&
+		(rpc.LimitsOf(c.me.GetLimits()).None() || access.Of(method).Has(access.Limited))
 }
 
 // maxForm bounds what a browser sends.
 const maxForm = 256 << 10
 
-// New returns the pages for one person. prefix is the path below which the caller serves them, and begins and ends with a slash; requests come
-// without it. Whoever can send a request acts as the person, so the caller lets nobody else in; what another site has a browser send is refused here.
-func New(s Services, prefix string) http.Handler {
-	c := &console{s, prefix}
-	mux := http.NewServeMux()
-	for pattern, page := range map[string]func(*visit) error{
-		"GET /{$}":                              c.overview,
-		"GET /due":                              c.due,
-		"GET /submissions":                      c.submissions,
-		"GET /submissions/{id}":                 c.submission,
-		"GET /submissions/{id}/report":          c.report,
-		"POST /submissions/{id}/decide":         c.decide,
-		"GET /records":                          c.records,
-		"GET /records/{number}":                 c.record,
-		"GET /records/{number}/certificate":     c.certificate,
-		"GET /records/{number}/certificate.txt": c.certificateFile,
-		"GET /copies":                           c.copies,
-		"GET /network":                          c.network,
-		"GET /statistics":                       c.statistics,
-		"/":                                     func(v *visit) error { return status.Error(codes.NotFound, v.r.URL.Path) },
-	} {
-		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { c.serve(w, r, page) })
-	}
-	return http.NewCrossOriginProtection().Handler(mux)
+// Page is one address of the console.
+type Page struct {
+	Pattern string // as [http.ServeMux] takes it, below the prefix
+	Method  string // of the node's services, as "Records/List": the page is for whoever may call that
+	show    func(*console, *visit) error
 }
 
-// Stranger tells whoever has no credential in the browser how to get one there.
-func Stranger(w http.ResponseWriter, r *http.Request) {
-	c := &console{prefix: "/console/"}
-	c.serve(w, r, func(v *visit) error {
-		c.render(v, http.StatusForbidden, "failed", struct{ Key, Detail string }{"failed.stranger", "dengbei console credential --credential DIR -o FILE.p12"})
-		return nil
+// Pages returns every page for which somebody has to be known.
+func Pages() []Page {
+	return []Page{
+		{"GET /{$}", "Accounts/Me", (*console).overview},
+		{"GET /due", "Network/Due", (*console).due},
+		{"GET /submissions", "Submissions/List", (*console).submissions},
+		{"GET /submissions/{id}", "Submissions/Show", (*console).submission},
+		{"GET /submissions/{id}/report", "Submissions/Report", (*console).report},
+		{"POST /submissions/{id}/decide", "Submissions/Decide", (*console).decide},
+		{"GET /records", "Records/List", (*console).records},
+		{"GET /records/{number}", "Records/Show", (*console).record},
+		{"GET /records/{number}/certificate", "Records/Certificate", (*console).certificate},
+		{"GET /records/{number}/certificate.txt", "Records/Certificate", (*console).certificateFile},
+		{"GET /copies", "Backups/List", (*console).copies},
+		{"GET /network", "Network/Health", (*console).network},
+		{"GET /statistics", "Records/Statistics", (*console).statistics},
+		{"GET /reviews", "Reviews/List", (*console).reviews},
+		{"POST /reviews/{id}", "Reviews/Decide", (*console).decideReview},
+		{"GET /people", "Accounts/Sessions", (*console).people},
+		{"POST /people/{account}/suspend", "Accounts/Suspend", (*console).suspend},
+		{"POST /people/{account}/unlock", "Accounts/Unlock", (*console).unlock},
+		{"POST /sessions/{id}/revoke", "Accounts/Revoke", (*console).revoke},
+	}
+}
+
+// New returns the pages for the person whose client it is. prefix is the path below which the caller serves them, and begins and ends with a slash;
+// requests come without it. Whoever can send a request acts as the person, so the caller lets nobody else in; what another site has a browser send
+// is refused here.
+func New(client *rpc.Client, prefix string) http.Handler {
+	return routes(http.NewServeMux(), func(page func(*console, *visit) error) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) {
+			(&console{Client: client, prefix: prefix}).serve(w, r, page)
+		}
 	})
+}
+
+func routes(mux *http.ServeMux, handler func(page func(*console, *visit) error) http.HandlerFunc) http.Handler {
+	missing := Page{Pattern: "/", show: func(_ *console, v *visit) error { return status.Error(codes.NotFound, v.r.URL.Path) }}
+	for _, p := range append(Pages(), missing) {
+		mux.Handle(p.Pattern, handler(func(c *console, v *visit) (err error) {
+			if c.me, err = c.Accounts.Me(v.r.Context(), &nodepb.MeRequest{}); err == nil {
+				return p.show(c, v)
+			}
+			if !c.door || !rpc.Refused(err) {
+				return err
+			}
+			c.render(v, http.StatusForbidden, "sign-in", signInPage{Account: c.Subject.Account, Credential: c.Subject.Account != ""})
+			return nil
+		}))
+	}
+	return http.NewCrossOriginProtection().Handler(mux)
 }
 
 // visit is one request for a page.
@@ -96,7 +116,7 @@ type visit struct {
 	l *language
 }
 
-func (c *console) serve(w http.ResponseWriter, r *http.Request, page func(*visit) error) {
+func (c *console) serve(w http.ResponseWriter, r *http.Request, page func(*console, *visit) error) {
 	h := w.Header()
 	h.Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'")
 	h.Set("Cache-Control", "no-store")
@@ -106,7 +126,7 @@ func (c *console) serve(w http.ResponseWriter, r *http.Request, page func(*visit
 	v := &visit{w: w, r: r, l: c.language(w, r)}
 	var err error
 	if v.t, err = certificate.LoadTexts(v.l.lang); err == nil {
-		err = page(v)
+		err = page(c, v)
 	}
 	if err != nil {
 		c.fail(v, err)
@@ -132,7 +152,9 @@ func (c *console) fail(v *visit, err error) {
 	s := status.Convert(err)
 	code, key := http.StatusInternalServerError, "failed.other"
 	switch s.Code() {
-	case codes.PermissionDenied, codes.Unauthenticated:
+	case codes.Unauthenticated:
+		code, key = http.StatusForbidden, "failed.session"
+	case codes.PermissionDenied:
 		code, key = http.StatusForbidden, "failed.denied"
 	case codes.NotFound:
 		code, key = http.StatusNotFound, "failed.not_found"
@@ -149,17 +171,20 @@ type place struct{ Path, Key string }
 
 // places are the pages that the person may see.
 func (c *console) places() []place {
-	all := []place{{"", "menu.overview"}}
+	var all []place
 	for _, p := range []struct {
 		place
 		method string
 	}{
+		{place{"", "menu.overview"}, "Network/Status"},
 		{place{"due", "menu.due"}, "Network/Due"},
 		{place{"submissions", "menu.submissions"}, "Submissions/List"},
 		{place{"records", "menu.records"}, "Records/List"},
 		{place{"copies", "menu.copies"}, "Backups/List"},
 		{place{"network", "menu.network"}, "Network/Health"},
 		{place{"statistics", "menu.statistics"}, "Records/Statistics"},
+		{place{"reviews", "menu.reviews"}, "Reviews/List"},
+		{place{"people", "menu.people"}, "Accounts/Sessions"},
 	} {
 		if c.may(p.method) {
 			all = append(all, p.place)
@@ -172,20 +197,22 @@ func (c *console) places() []place {
 func (c *console) render(v *visit, code int, name string, data any) {
 	here := strings.TrimPrefix(v.r.URL.Path, "/")
 	tmpl, err := template.New("pages").Funcs(template.FuncMap{
-		"t":     v.l.text,
-		"lang":  func() string { return v.l.lang },
-		"u":     c.path,
-		"safe":  certificate.Printable,
-		"size":  size,
-		"time":  moment,
-		"state": func(s string) string { return v.t.Text("state." + strings.ToLower(s)) },
-		"event": func(s string) string { return v.t.Text("event." + strings.ToLower(s)) },
-		"menu":  c.places,
+		"t":      v.l.text,
+		"lang":   func() string { return v.l.lang },
+		"u":      c.path,
+		"safe":   certificate.Printable,
+		"size":   size,
+		"time":   moment,
+		"state":  func(s string) string { return v.t.Text("state." + strings.ToLower(s)) },
+		"event":  func(s string) string { return v.t.Text("event." + strings.ToLower(s)) },
+		"menu":   c.places,
+		"may":    c.may,
+		"leaves": func() bool { return c.door && c.me.GetSession() != "" },
 		"who": func() string {
-			if c.Subject.Account == "" {
+			if c.me == nil {
 				return "–"
 			}
-			return c.Subject.String()
+			return c.me.GetAccount() + "@" + c.me.GetCode()
 		},
 		"within": func(path string) bool { return path == here || path != "" && strings.HasPrefix(here, path+"/") },
 		"other": func(lang string) string { // this page in another language

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"dengbei/node/access"
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 )
 
@@ -16,8 +18,17 @@ import (
 func TestCatalogueIsComplete(t *testing.T) {
 	asked := map[string]bool{}
 	for _, code := range []string{"result.PASS", "result.WARN", "result.FAIL", "result.SKIP", "result.MANUAL", "result.PENDING", "role.leader", "role.voter", "role.nonvoter",
-		"role.none", "scope.livelihood", "scope.gov-unit", "scope.major-project", "scope.voluntary"} {
+		"role.none", "scope.livelihood", "scope.gov-unit", "scope.major-project", "scope.voluntary", "review.waiting", "review.approved", "review.refused", "review.done",
+		"review.expired", "account.active", "account.new", "account.unused", "account.locked", "account.suspended", "account.closed"} {
 		asked[code] = true
+	}
+	for _, role := range identity.OfficerRoles() {
+		asked["role."+string(role)] = true
+	}
+	for _, method := range access.Methods() {
+		if access.Of(method).Review != nil {
+			asked["act."+access.Short(method)] = true
+		}
 	}
 	for pattern, key := range map[string]*regexp.Regexp{"pages/*.html": regexp.MustCompile(`\bt "([^"]+)"|"top" "([^"]+)"`), "*.go": regexp.MustCompile(`"([a-z]+\.[a-z_]+)"`)} {
 		files, err := filepath.Glob(pattern)

@@ -32,8 +32,8 @@ type overviewPage struct {
 const shownDue = 8
 
 func (c *console) overview(v *visit) error {
-	if !c.may("Network/Status") { // a registrant's
-		c.to(v, "submissions")
+	if !c.may("Network/Status") {
+		c.to(v, c.places()[0].Path) // every role has some
 		return nil
 	}
 	ctx := v.r.Context()

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,7 @@ type Timing struct {
 	ToTheDead      time.Duration // how long a dead member is still told news, and remembered
 	Rejoin         time.Duration // how often members that are not alive are tried again
 	Reclaim        time.Duration // after how long dead a member may return from another address
+	Rotation       time.Duration // see [Gossip.Rotate]
 }
 
 // WAN is the default: a dead member is noticed within a minute, and a line that stalls for seconds is none.
@@ -36,7 +38,7 @@ func WAN() Timing {
 	return Timing{
 		ProbeInterval: 5 * time.Second, ProbeTimeout: 3 * time.Second, GossipInterval: 500 * time.Millisecond,
 		PushPull: time.Minute, TCP: 5 * time.Second, Suspicion: 6, ToTheDead: time.Minute, Rejoin: 30 * time.Second,
-		Reclaim: 30 * time.Second,
+		Reclaim: 30 * time.Second, Rotation: 20 * time.Second,
 	}
 }
 
@@ -45,7 +47,7 @@ func Loopback() Timing {
 	return Timing{
 		ProbeInterval: 200 * time.Millisecond, ProbeTimeout: 100 * time.Millisecond, GossipInterval: 50 * time.Millisecond,
 		PushPull: 2 * time.Second, TCP: time.Second, Suspicion: 3, ToTheDead: time.Second, Rejoin: 300 * time.Millisecond,
-		Reclaim: time.Second,
+		Reclaim: time.Second, Rotation: 3 * time.Second,
 	}
 }
 
@@ -246,14 +248,38 @@ func (g *Gossip) Refresh() error {
 	return nil
 }
 
-// AddKey also accepts messages under key: the first step of a rotation, on every member.
-func (g *Gossip) AddKey(key []byte) error { return g.ring.AddKey(key) }
-
-// UseKey encrypts under key, which AddKey has added everywhere: the second step.
-func (g *Gossip) UseKey(key []byte) error { return g.ring.UseKey(key) }
-
-// RemoveKey no longer accepts key: the last step.
-func (g *Gossip) RemoveKey(key []byte) error { return g.ring.RemoveKey(key) }
+// Rotate goes over to another key and returns when no other is accepted any more. Members that begin within the timing's Rotation of each
+// other never lose sight of each other: each accepts the new key at once, speaks under it after that time, and drops the old one after twice
+// that. One call at a time.
+func (g *Gossip) Rotate(ctx context.Context, key []byte) error {
+	if err := g.ring.AddKey(key); err != nil {
+		return fmt.Errorf("%w: %w", ErrConfig, err)
+	}
+	old := slices.DeleteFunc(slices.Clone(g.ring.GetKeys()), func(k []byte) bool { return bytes.Equal(k, key) })
+	if len(old) == 0 {
+		return nil
+	}
+	wait := func() error {
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(g.cfg.Timing.Rotation):
+			return nil
+		}
+	}
+	if err := wait(); err != nil {
+		return err
+	}
+	if err := errors.Join(g.ring.UseKey(key), wait()); err != nil {
+		return err
+	}
+	for _, k := range old {
+		if err := g.ring.RemoveKey(k); err != nil {
+			return fmt.Errorf("gossip key before: %w", err)
+		}
+	}
+	return nil
+}
 
 // Close says farewell, so that the others need not find out, and stops. Both are bounded by the timing's TCP. Later calls return the
 // first's result; an error matching [ErrLeave] leaves nothing running.

@@ -231,17 +231,15 @@ func TestKeyRotation(t *testing.T) {
 	tb := &table{known: map[string]string{}}
 	a, b := tb.start(t, tb.config("330000-1")), tb.start(t, tb.config("330100-2"))
 	next := bytes.Repeat([]byte{9}, 32)
-	for _, step := range []func(*member) error{
-		func(m *member) error { return m.AddKey(next) },
-		func(m *member) error { return m.UseKey(next) },
-		func(m *member) error { return m.RemoveKey(bytes.Repeat([]byte{7}, 32)) },
-	} {
-		for _, m := range []*member{a, b} {
-			if err := step(m); err != nil {
-				t.Fatal(err)
+	var rotating sync.WaitGroup
+	for _, m := range []*member{a, b} {
+		rotating.Go(func() {
+			if err := m.Rotate(t.Context(), next); err != nil || len(m.ring.GetKeys()) != 1 {
+				t.Errorf("Rotate = %v, and %d keys are accepted", err, len(m.ring.GetKeys()))
 			}
-		}
+		})
 	}
+	rotating.Wait()
 	fresh := tb.config("330102-3")
 	fresh.Key = next
 	c := tb.start(t, fresh)

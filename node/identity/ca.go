@@ -9,7 +9,6 @@ import (
 	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -27,13 +26,17 @@ const (
 
 	// clockSkew is how far a certificate is dated back: machines that disagree by less still trust it at once.
 	clockSkew = 10 * time.Minute
+
+	// maxChain is how many CAs a credential shows. Whoever has missed more successions than that needs a new credential.
+	maxChain = 8
 )
 
 const caName = "ca" // of its key and certificate
 
 // CA is the private certificate authority of one network. It is safe for concurrent use.
 type CA struct {
-	Cert *x509.Certificate // self-signed, ECDSA P-256: what every TLS 1.3 stack can verify
+	Cert  *x509.Certificate   // ECDSA P-256: what every TLS 1.3 stack can verify
+	Chain []*x509.Certificate // Cert and those before it, each certified by the next; the network's first one by itself
 
 	network string
 	key     crypto.Signer
@@ -45,7 +48,7 @@ func CreateCA(network string) (*CA, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create CA of %q: %w", network, err)
 	}
-	return certify(network, key)
+	return certify(network, key, nil)
 }
 
 // LoadOrCreateCA returns the CA in dir, or makes that of a new network there. It may be cut off and repeated.
@@ -58,14 +61,14 @@ func LoadOrCreateCA(dir, network string) (*CA, error) {
 	if err != nil {
 		return nil, err
 	}
-	if ca, err = certify(network, key); err != nil {
+	if ca, err = certify(network, key, nil); err != nil {
 		return nil, err
 	}
 	return ca, ca.Save(dir)
 }
 
-// certify makes a key that of a network's CA.
-func certify(network string, key crypto.Signer) (*CA, error) {
+// certify makes a key that of a network's CA: of the first, or of that which follows another.
+func certify(network string, key crypto.Signer, before *CA) (*CA, error) {
 	if !validName(network, maxNetworkLen, false) {
 		return nil, fmt.Errorf("create CA of %q: %w: want 1 to %d of a-z, 0-9, '.', '-'", network, ErrSubject, maxNetworkLen)
 	}
@@ -80,7 +83,10 @@ func certify(network string, key crypto.Signer) (*CA, error) {
 		IsCA:                  true,
 		MaxPathLenZero:        true,
 	}
-	der, err := x509.CreateCertificate(rand.Reader, tmpl, tmpl, key.Public(), key)
+	if before == nil {
+		before = &CA{Cert: tmpl, key: key}
+	}
+	der, err := x509.CreateCertificate(rand.Reader, tmpl, before.Cert, key.Public(), before.key)
 	if err != nil {
 		return nil, fmt.Errorf("create CA of %q: %w", network, err)
 	}
@@ -88,7 +94,8 @@ func certify(network string, key crypto.Signer) (*CA, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create CA of %q: %w", network, err)
 	}
-	return &CA{Cert: cert, network: network, key: key}, nil
+	chain := append([]*x509.Certificate{cert}, before.Chain[:min(len(before.Chain), maxChain-1)]...)
+	return &CA{Cert: cert, Chain: chain, network: network, key: key}, nil
 }
 
 // randomSerial returns 127 random bits, so that serials need no counter that a restored backup could turn back.
@@ -102,55 +109,58 @@ func randomSerial() *big.Int {
 
 // Save writes ca.key (mode 0600) and ca.crt into dir, the certificate last. It may be repeated. Another CA that is already there is never
 // replaced: the error matches [io/fs.ErrExist].
-func (ca *CA) Save(dir string) error {
-	there, err := createKey(keyPath(dir, caName), ca.key)
+func (ca *CA) Save(dir string) error { return ca.save(dir, caName) }
+
+func (ca *CA) save(dir, name string) error {
+	there, err := createKey(keyPath(dir, name), ca.key)
 	if err != nil {
 		return fmt.Errorf("save CA: %w", err)
 	}
 	if public, ok := there.Public().(*ecdsa.PublicKey); !ok || !public.Equal(ca.key.Public()) {
-		return fmt.Errorf("save CA: %s holds the key of another one: %w", keyPath(dir, caName), fs.ErrExist)
+		return fmt.Errorf("save CA: %s holds the key of another one: %w", keyPath(dir, name), fs.ErrExist)
 	}
-	certPEM := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Cert.Raw})
-	if err := writeFile(certPath(dir, caName), certPEM, publicMode); err != nil {
+	if err := WriteChain(certPath(dir, name), ca.Chain...); err != nil {
 		return fmt.Errorf("save CA: %w", err)
 	}
 	return nil
 }
 
 // LoadCA reads what [CA.Save] wrote.
-func LoadCA(dir string) (*CA, error) {
-	key, err := loadKey(keyPath(dir, caName))
+func LoadCA(dir string) (*CA, error) { return loadCA(dir, caName) }
+
+func loadCA(dir, name string) (*CA, error) {
+	key, err := loadKey(keyPath(dir, name))
 	if err != nil {
 		return nil, fmt.Errorf("load CA: %w", err)
 	}
-	cert, err := LoadCACert(certPath(dir, caName))
+	chain, err := readChain(certPath(dir, name))
 	if err != nil {
 		return nil, fmt.Errorf("load CA: %w", err)
 	}
-	if pub, ok := cert.PublicKey.(*ecdsa.PublicKey); !ok || !pub.Equal(key.Public()) {
+	if pub, ok := chain[0].PublicKey.(*ecdsa.PublicKey); !ok || !pub.Equal(key.Public()) || !chain[0].IsCA {
 		return nil, fmt.Errorf("load CA: key and certificate in %s do not belong together", dir)
 	}
-	return &CA{Cert: cert, network: cert.Subject.CommonName, key: key}, nil
+	return &CA{Cert: chain[0], Chain: chain, network: chain[0].Subject.CommonName, key: key}, nil
 }
 
-// LoadCACert reads one CA certificate in PEM, the public half of a CA.
+// LoadCACert reads the first certificate in a PEM file, the public half of a CA.
 func LoadCACert(path string) (*x509.Certificate, error) {
-	data, err := readFile(path, false)
+	chain, err := readChain(path)
 	if err != nil {
 		return nil, err
 	}
-	der, err := onePEM(data, "CERTIFICATE")
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", path, err)
-	}
-	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", path, err)
-	}
-	if !cert.IsCA {
+	if !chain[0].IsCA {
 		return nil, fmt.Errorf("read %s: %w: not a CA certificate", path, ErrUntrusted)
 	}
-	return cert, nil
+	return chain[0], nil
+}
+
+// DER returns ca's chain as it travels: one certificate behind the other.
+func (ca *CA) DER() (der []byte) {
+	for _, c := range ca.Chain {
+		der = append(der, c.Raw...)
+	}
+	return der
 }
 
 // Sign returns ca's signature over a statement: ECDSA with SHA-256 in ASN.1, as its certificate verifies it.
@@ -224,7 +234,7 @@ func (ca *CA) Issue(csrDER []byte, s Subject) ([]byte, error) {
 	}
 	tmpl := &x509.Certificate{
 		SerialNumber:          randomSerial(),
-		Subject:               pkix.Name{CommonName: s.ServerID(), Organization: []string{s.Network}, SerialNumber: s.mandate()},
+		Subject:               pkix.Name{CommonName: s.ServerID(), Organization: []string{s.Network}, OrganizationalUnit: s.generation(), SerialNumber: s.mandate()},
 		NotBefore:             now.Add(-clockSkew),
 		NotAfter:              notAfter,
 		KeyUsage:              x509.KeyUsageDigitalSignature,

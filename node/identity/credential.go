@@ -5,22 +5,24 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"io/fs"
-	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 )
 
 // Credential is a private key, the certificate for it and the CA that issued it. It is not changed after it was made.
 type Credential struct {
-	Cert    tls.Certificate   // leaf, then the CA's certificate: what an enrolling node pins
-	Leaf    *x509.Certificate // Cert's first
-	CA      *x509.Certificate // Cert's last
+	Cert    tls.Certificate     // Leaf, CA and Former: what an enrolling node pins is among them
+	Leaf    *x509.Certificate   // Cert's first
+	CA      *x509.Certificate   // that issued it
+	Former  []*x509.Certificate // CAs before that, the newest first
 	Subject Subject
 }
 
@@ -34,7 +36,7 @@ func (c *Credential) RenewAt() time.Time {
 
 // NewCredential joins a key with what a CA issued for it. It returns an error matching [ErrUntrusted] if certDER was not issued by
 // ca or is for another key, and [ErrSubject] if its names are malformed.
-func NewCredential(key crypto.Signer, certDER []byte, ca *x509.Certificate) (*Credential, error) {
+func NewCredential(key crypto.Signer, certDER []byte, ca *x509.Certificate, former ...*x509.Certificate) (*Credential, error) {
 	leaf, err := x509.ParseCertificate(certDER)
 	if err != nil {
 		return nil, fmt.Errorf("new credential: %w: %w", ErrUntrusted, err)
@@ -50,16 +52,29 @@ func NewCredential(key crypto.Signer, certDER []byte, ca *x509.Certificate) (*Cr
 	if err != nil {
 		return nil, fmt.Errorf("new credential: %w", err)
 	}
-	return &Credential{
-		Cert:    tls.Certificate{Certificate: [][]byte{leaf.Raw, ca.Raw}, PrivateKey: key, Leaf: leaf},
-		Leaf:    leaf,
-		CA:      ca,
-		Subject: s,
-	}, nil
+	chain := [][]byte{leaf.Raw, ca.Raw}
+	for _, c := range former {
+		chain = append(chain, c.Raw)
+	}
+	return &Credential{Cert: tls.Certificate{Certificate: chain, PrivateKey: key, Leaf: leaf}, Leaf: leaf, CA: ca, Former: former, Subject: s}, nil
 }
 
-func keyPath(dir, name string) string  { return filepath.Join(dir, name+".key") }
-func certPath(dir, name string) string { return filepath.Join(dir, name+".crt") }
+// ParseCredential is [NewCredential] with the CAs as [CA.DER] gives them.
+func ParseCredential(key crypto.Signer, certDER, caDER []byte) (*Credential, error) {
+	cas, err := x509.ParseCertificates(caDER)
+	if err != nil || len(cas) == 0 || !succeed(cas) {
+		return nil, fmt.Errorf("new credential: the CA that comes with it: %w", errors.Join(ErrUntrusted, err))
+	}
+	return NewCredential(key, certDER, cas[0], cas[1:]...)
+}
+
+// Under reports whether ca has issued c, or one of its successors has.
+func (c *Credential) Under(ca *x509.Certificate) bool {
+	return c.CA.Equal(ca) || slices.ContainsFunc(c.Former, ca.Equal)
+}
+
+// Key returns [KeySHA256] of c's key.
+func (c *Credential) Key() [sha256.Size]byte { return sha256.Sum256(c.Leaf.RawSubjectPublicKeyInfo) }
 
 // LoadOrCreateKey returns the key in dir/name.key (PKCS #8 in PEM, mode 0600), made as ECDSA P-256 if there is none. The key is on
 // disk before it is asked to be certified, so a crash during enrolment loses nothing.
@@ -131,11 +146,7 @@ func (c *Credential) Save(dir, name string) error {
 	if pub, ok := there.Public().(interface{ Equal(crypto.PublicKey) bool }); !ok || !pub.Equal(signer.Public()) {
 		return fmt.Errorf("save credential %s: %s holds another key: save under another name", name, keyPath(dir, name))
 	}
-	var chain []byte
-	for _, der := range c.Cert.Certificate {
-		chain = append(chain, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
-	}
-	if err := writeFile(certPath(dir, name), chain, publicMode); err != nil {
+	if err := WriteChain(certPath(dir, name), append([]*x509.Certificate{c.Leaf, c.CA}, c.Former...)...); err != nil {
 		return fmt.Errorf("save credential %s: %w", name, err)
 	}
 	return nil
@@ -147,23 +158,14 @@ func Load(dir, name string) (*Credential, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load credential %s: %w", name, err)
 	}
-	data, err := readFile(certPath(dir, name), false)
+	chain, err := readChain(certPath(dir, name))
 	if err != nil {
 		return nil, fmt.Errorf("load credential %s: %w", name, err)
 	}
-	leaf, rest := pem.Decode(data)
-	if leaf == nil || leaf.Type != "CERTIFICATE" {
-		return nil, fmt.Errorf("load credential %s: %s holds no certificate", name, certPath(dir, name))
+	if len(chain) < 2 {
+		return nil, fmt.Errorf("load credential %s: %s holds no CA", name, certPath(dir, name))
 	}
-	caDER, err := onePEM(rest, "CERTIFICATE")
-	if err != nil {
-		return nil, fmt.Errorf("load credential %s: CA in %s: %w", name, certPath(dir, name), err)
-	}
-	ca, err := x509.ParseCertificate(caDER)
-	if err != nil {
-		return nil, fmt.Errorf("load credential %s: CA in %s: %w", name, certPath(dir, name), err)
-	}
-	c, err := NewCredential(key, leaf.Bytes, ca)
+	c, err := NewCredential(key, chain[0].Raw, chain[1], chain[2:]...)
 	if err != nil {
 		return nil, fmt.Errorf("load credential %s: %w", name, err)
 	}

@@ -187,8 +187,8 @@ func TestTrustVerify(t *testing.T) {
 			}
 		})
 	}
-	both := NewTrust("zj", ca.Cert, js.Cert)
-	if _, err := both.Verify(issue(t, js, jsSubject).Leaf, x509.ExtKeyUsageServerAuth); !errors.Is(err, ErrUntrusted) {
+	misnamed := NewTrust("zj", js.Cert)
+	if _, err := misnamed.Verify(issue(t, js, jsSubject).Leaf, x509.ExtKeyUsageServerAuth); !errors.Is(err, ErrUntrusted) {
 		t.Errorf("Verify of another network's subject under a trusted CA = %v; want ErrUntrusted", err)
 	}
 	c := issue(t, ca, centre("330102", 1))

@@ -227,27 +227,22 @@ type shareFile struct {
 
 const shareFormat = "dengbei-share-1"
 
-// WriteShare creates path, an armored age file that only the officer behind recipient can open. A file that is there is not
-// replaced: the error matches [io/fs.ErrExist].
-func WriteShare(path string, s Share, recipient age.Recipient) error {
+// SealShare returns an armored age file that only the officer behind recipient can open.
+func SealShare(s Share, recipient age.Recipient) ([]byte, error) {
 	if err := s.validate(); err != nil {
-		return fmt.Errorf("write share: %w", err)
+		return nil, fmt.Errorf("seal share: %w", err)
 	}
 	text, err := json.Marshal(shareFile{
 		Format: shareFormat, Network: s.Network, Code: s.Code, Set: s.Set, Index: s.Index, Threshold: s.Threshold,
 		Share: hex.EncodeToString(s.Value[:]), Check: hex.EncodeToString(s.Check[:]),
 	})
 	if err != nil {
-		return fmt.Errorf("write share: %w", err)
+		return nil, fmt.Errorf("seal share: %w", err)
 	}
-	sealed, err := sealArmored(append(text, '\n'), recipient)
-	if err != nil {
-		return fmt.Errorf("write share: %w", err)
-	}
-	return createFile(path, sealed, privateMode)
+	return sealArmored(append(text, '\n'), recipient)
 }
 
-// ReadShare opens a file that [WriteShare] created. Errors match [ErrSealed] if none of identities fits, [ErrShare] if the content
+// ReadShare opens a file that [SealShare] made. Errors match [ErrSealed] if none of identities fits, [ErrShare] if the content
 // is no share.
 func ReadShare(path string, identities ...age.Identity) (Share, error) {
 	data, err := readFile(path, false) // sealed: its mode protects nothing

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/hex"
 	"errors"
-	"io/fs"
 	"math/big"
 	"os"
 	"path/filepath"
@@ -118,13 +117,10 @@ func TestShareFilesAndBundle(t *testing.T) {
 		}
 		officers = append(officers, id)
 		path := filepath.Join(dir, s.Set+string(rune('a'+i)))
-		if err := WriteShare(path, s, id.Recipient()); err != nil {
-			t.Fatal(err)
+		raw, err := SealShare(s, id.Recipient())
+		if err == nil {
+			err = os.WriteFile(path, raw, 0o600)
 		}
-		if err := WriteShare(path, s, id.Recipient()); !errors.Is(err, fs.ErrExist) {
-			t.Errorf("WriteShare over a share = %v; want ErrExist", err)
-		}
-		raw, err := os.ReadFile(path)
 		if err != nil || !bytes.HasPrefix(raw, []byte("-----BEGIN AGE ENCRYPTED FILE-----")) {
 			t.Errorf("share file is %.40q, %v; want armored age", raw, err)
 		}

@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -43,7 +44,14 @@ func ReadPrivate(path string) ([]byte, error) {
 	return readFile(path, true)
 }
 
-func readFile(path string, private bool) (data []byte, err error) {
+// ReadPrivateUpTo is [ReadPrivate] with another bound, in bytes.
+func ReadPrivateUpTo(path string, most int) ([]byte, error) { return readUpTo(path, true, most) }
+
+func readFile(path string, private bool) ([]byte, error) {
+	return readUpTo(path, private, maxFileBytes)
+}
+
+func readUpTo(path string, private bool, most int) (data []byte, err error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
@@ -60,12 +68,12 @@ func readFile(path string, private bool) (data []byte, err error) {
 		return nil, fmt.Errorf("read %s: %w: its mode is %04o; run chmod 0600 on it, and find out who could have read it",
 			path, ErrFileMode, perm)
 	}
-	data, err = io.ReadAll(io.LimitReader(f, maxFileBytes+1))
+	data, err = io.ReadAll(io.LimitReader(f, int64(most)+1))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", path, err)
 	}
-	if len(data) > maxFileBytes {
-		return nil, fmt.Errorf("read %s: larger than %d bytes", path, maxFileBytes)
+	if len(data) > most {
+		return nil, fmt.Errorf("read %s: larger than %d bytes", path, most)
 	}
 	return data, nil
 }
@@ -77,4 +85,33 @@ func onePEM(data []byte, blockType string) ([]byte, error) {
 		return nil, fmt.Errorf("want exactly one PEM block %q", blockType)
 	}
 	return b.Bytes, nil
+}
+
+// readChain reads a file of one or more certificates in PEM.
+func readChain(path string) (chain []*x509.Certificate, _ error) {
+	data, err := readFile(path, false)
+	if err != nil {
+		return nil, err
+	}
+	for len(data) > 0 || chain == nil {
+		var b *pem.Block
+		if b, data = pem.Decode(data); b == nil || b.Type != "CERTIFICATE" {
+			return nil, fmt.Errorf("read %s: want certificates in PEM, and nothing else", path)
+		}
+		c, err := x509.ParseCertificate(b.Bytes)
+		if err != nil {
+			return nil, fmt.Errorf("read %s: %w", path, err)
+		}
+		chain = append(chain, c)
+	}
+	return chain, nil
+}
+
+// WriteChain replaces a file with certificates in PEM, durably.
+func WriteChain(path string, chain ...*x509.Certificate) error {
+	var text []byte
+	for _, c := range chain {
+		text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
+	}
+	return writeFile(path, text, publicMode)
 }

@@ -3,12 +3,16 @@ package identity
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"math"
 	"net"
+	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -21,10 +25,12 @@ const (
 	maxHandshakes        = 256
 	maxHandshakesPerHost = 64
 
-	// maxStrangers bounds the open connections without a credential, and strangerTime how long each may stay: they are there
-	// to enrol.
-	maxStrangers = 64
-	strangerTime = 2 * time.Minute
+	// maxStrangers bounds the open connections without a credential, and strangerTime how long each may stay, strangerBytes how
+	// much it may send: they are there to enrol or to sign in. See [Conn.Admitted].
+	maxStrangers        = 256
+	maxStrangersPerHost = 64
+	strangerBytes       = 64 << 10
+	strangerTime        = 2 * time.Minute
 
 	// acceptBacklog is how many ready connections wait for one protocol's Accept; more are closed.
 	acceptBacklog = 128
@@ -37,9 +43,46 @@ type Conn struct {
 
 	proto string
 	mux   *Mux
-	ends  *time.Timer // of a stranger
+	ends  *time.Timer  // of a stranger; guarded by mux.mu
+	left  atomic.Int64 // bytes that it may send
 	once  sync.Once
 	err   error
+}
+
+// Read implements [net.Conn].
+func (c *Conn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if c.left.Add(-int64(n)) < 0 {
+		return 0, fmt.Errorf("%w: more than %d bytes from somebody who has proven nothing", ErrNotAllowed, strangerBytes)
+	}
+	return n, err
+}
+
+// Admitted frees a connection without a credential from what bounds strangers: its caller has proven otherwise who he is.
+func (c *Conn) Admitted() {
+	c.mux.mu.Lock()
+	defer c.mux.mu.Unlock()
+	c.left.Store(math.MaxInt64)
+	c.mux.dropStranger(c)
+}
+
+// dropStranger stops counting c as a stranger. m.mu is held.
+func (m *Mux) dropStranger(c *Conn) {
+	if c.ends != nil {
+		c.ends.Stop()
+		delete(m.strangers, c)
+	}
+}
+
+// takesStranger reports whether there is room for one more from a host. m.mu is held.
+func (m *Mux) takesStranger(host netip.Prefix) bool {
+	n := 0
+	for _, from := range m.strangers {
+		if from == host {
+			n++
+		}
+	}
+	return len(m.strangers) < maxStrangers && n < maxStrangersPerHost
 }
 
 // Close closes the connection. It may be called more than once.
@@ -66,11 +109,11 @@ type Mux struct {
 	protos  map[string]*protoListener
 	allow   map[string]func(Peer) error
 	raw     map[net.Conn]struct{} // in handshake
-	perHost map[string]int        // handshakes by remote host
+	perHost map[netip.Prefix]int  // handshakes by remote host
 	live    map[*Conn]struct{}
 	refused func(from net.Addr, err error)
 
-	strangers    int // live ones without a credential
+	strangers    map[*Conn]netip.Prefix // live ones without a credential
 	strangerTime time.Duration
 }
 
@@ -84,8 +127,8 @@ func NewMux(l net.Listener, config *tls.Config, logger *slog.Logger) *Mux {
 	m := &Mux{
 		inner: l, config: config, logger: logger, slots: make(chan struct{}, maxHandshakes), ctx: ctx, cancel: cancel,
 		protos: map[string]*protoListener{}, allow: map[string]func(Peer) error{},
-		raw: map[net.Conn]struct{}{}, perHost: map[string]int{}, live: map[*Conn]struct{}{},
-		strangerTime: strangerTime,
+		raw: map[net.Conn]struct{}{}, perHost: map[netip.Prefix]int{}, live: map[*Conn]struct{}{},
+		strangers: map[*Conn]netip.Prefix{}, strangerTime: strangerTime,
 	}
 	m.wg.Go(m.accept)
 	return m
@@ -143,6 +186,18 @@ func (m *Mux) tell(from net.Addr, err error) {
 // CloseWhere closes every live connection of a verified peer for which revoked is true, and returns how many.
 func (m *Mux) CloseWhere(revoked func(Subject) bool) int {
 	return m.closeAll(func(c *Conn) bool { return c.Peer.Verified && revoked(c.Peer.Subject) })
+}
+
+// CloseUntrusted closes every live connection whose credential t would refuse now: it has ended, or its key or its CA was replaced.
+func (m *Mux) CloseUntrusted(t *Trust) int {
+	return m.closeAll(func(c *Conn) bool {
+		if !c.Peer.Verified {
+			return false
+		}
+		shown := c.ConnectionState().PeerCertificates
+		_, err := t.Verify(shown[0], x509.ExtKeyUsageClientAuth, shown[1:]...)
+		return err != nil
+	})
 }
 
 // CloseProto is [Mux.CloseWhere] for one protocol: a demoted voter loses Raft and keeps its calls.
@@ -211,10 +266,7 @@ func (m *Mux) Close() error {
 func (m *Mux) forget(c *Conn) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if _, is := m.live[c]; is && c.ends != nil {
-		c.ends.Stop()
-		m.strangers--
-	}
+	m.dropStranger(c)
 	delete(m.live, c)
 }
 
@@ -261,15 +313,7 @@ func (m *Mux) accept() {
 	}
 }
 
-func hostOf(c net.Conn) string {
-	host, _, err := net.SplitHostPort(c.RemoteAddr().String())
-	if err != nil {
-		return c.RemoteAddr().String()
-	}
-	return host
-}
-
-func (m *Mux) begin(raw net.Conn, host string) bool {
+func (m *Mux) begin(raw net.Conn, host netip.Prefix) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed || m.perHost[host] >= maxHandshakesPerHost {
@@ -280,7 +324,7 @@ func (m *Mux) begin(raw net.Conn, host string) bool {
 	return true
 }
 
-func (m *Mux) end(raw net.Conn, host string) {
+func (m *Mux) end(raw net.Conn, host netip.Prefix) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.raw, raw)
@@ -302,6 +346,7 @@ func (m *Mux) handshake(raw net.Conn) error {
 		return err
 	}
 	c := &Conn{Conn: tc, Peer: peer, proto: cs.NegotiatedProtocol, mux: m}
+	c.left.Store(math.MaxInt64)
 
 	m.mu.Lock()
 	if m.closed {
@@ -309,11 +354,12 @@ func (m *Mux) handshake(raw net.Conn) error {
 		return net.ErrClosed
 	}
 	if !peer.Verified {
-		if m.strangers >= maxStrangers {
+		if !m.takesStranger(hostOf(raw)) {
 			m.mu.Unlock()
-			return fmt.Errorf("%w: %d connections without a credential are open", ErrNotAllowed, maxStrangers)
+			return fmt.Errorf("%w: too many connections without a credential are open", ErrNotAllowed)
 		}
-		m.strangers++
+		m.strangers[c] = hostOf(raw)
+		c.left.Store(strangerBytes)
 		c.ends = time.AfterFunc(m.strangerTime, func() { _ = c.NetConn().Close() })
 	}
 	m.live[c] = struct{}{} // before Allow: see its comment

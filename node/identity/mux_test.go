@@ -374,13 +374,13 @@ func TestStrangersAreFewAndShortOfTime(t *testing.T) {
 	ca := newCA(t, "zj")
 	m := echoPort(t, ca)
 	stranger := ClientTLS(nil, NewTrust("zj", ca.Cert), ExpectServer("330000-1"), ProtoGRPC)
-	for i := range maxStrangers {
+	for i := range maxStrangersPerHost {
 		if got, _, err := greeting(t, m, stranger); err != nil || !strings.HasPrefix(got, "false") {
 			t.Fatalf("connection %d without a credential: %q, %v", i, got, err)
 		}
 	}
 	if _, _, err := greeting(t, m, stranger); err == nil {
-		t.Errorf("connection %d without a credential was served", maxStrangers+1)
+		t.Errorf("connection %d without a credential was served", maxStrangersPerHost+1)
 	}
 	member := ClientTLS(NewCurrent(issue(t, ca, centre("330102", 4))), NewTrust("zj", ca.Cert), ExpectServer("330000-1"), ProtoGRPC)
 	if got, _, err := greeting(t, m, member); err != nil || !strings.HasPrefix(got, "true") {
@@ -394,7 +394,7 @@ func TestStrangersAreFewAndShortOfTime(t *testing.T) {
 	late.mu.Lock()
 	late.strangerTime = time.Millisecond
 	late.mu.Unlock()
-	for range 2 * maxStrangers { // each makes room for the next
+	for range 2 * maxStrangersPerHost { // each makes room for the next
 		_, c, err := greeting(t, late, stranger)
 		if err != nil {
 			continue // its time was over before it could read

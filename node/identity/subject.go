@@ -16,16 +16,30 @@ type Role string
 const (
 	Centre     Role = "centre"     // a node of an enrolled centre
 	Voter      Role = "voter"      // a centre that votes; the only role that opens the Raft protocol
-	Operator   Role = "operator"   // administers one node
+	Operator   Role = "operator"   // system administrator (系统管理员): runs one node, and sees no records
 	Registrar  Role = "registrar"  // officer of the authority (档案主管部门)
 	Custodian  Role = "custodian"  // officer of the archive (档案馆)
 	Registrant Role = "registrant" // hands records in
-	Auditor    Role = "auditor"    // reads the centre's logbook, and has no other role
+	Auditor    Role = "auditor"    // 安全审计员: reads the centre's logbook
+	Security   Role = "security"   // security administrator (安全保密管理员): approves accounts and keys, and gives out passwords
+	Verifier   Role = "verifier"   // asks the authority whether records are as registered, as a court does
+	Supervisor Role = "supervisor" // reads what his centre and those below it have, and changes nothing
 )
 
 func roleOrder() []Role {
-	return []Role{Centre, Voter, Operator, Registrar, Custodian, Registrant, Auditor}
+	return []Role{Centre, Voter, Operator, Registrar, Custodian, Registrant, Auditor, Security, Verifier, Supervisor}
 }
+
+// OfficerRoles returns the roles of people who have an account at a centre.
+func OfficerRoles() []Role {
+	return []Role{Operator, Security, Auditor, Registrar, Custodian, Verifier, Supervisor}
+}
+
+// Administers reports whether r is one of the three officers (三员), who have no other role.
+func (r Role) Administers() bool { return r == Operator || r == Security || r == Auditor }
+
+// ValidAccount reports whether an account can have that name.
+func ValidAccount(name string) bool { return validName(name, maxAccountLen, true) }
 
 // Subject is who a credential stands for: a centre (no account) or a person's account at a centre.
 type Subject struct {
@@ -38,6 +52,9 @@ type Subject struct {
 	// Mandate counts the changes of a centre's vote, promotions and demotions, that had been registered when this was issued. It tells a
 	// replica that has not heard of a promotion yet from one that knows of a later demotion.
 	Mandate uint64
+
+	// Generation counts the keys that a centre's credential had before this one. It does for a new key what Mandate does for a vote.
+	Generation uint64
 }
 
 const (
@@ -70,16 +87,16 @@ func (s Subject) Validate() error {
 			return fmt.Errorf("role %q, account %q: %w: a centre has no account, a person has one", r, s.Account, ErrSubject)
 		}
 	}
-	if s.Has(Auditor) && len(s.Roles) > 1 {
-		return fmt.Errorf("roles %q: %w: an auditor has no other role", s.Roles, ErrSubject)
+	if s.Account != "" && len(s.Roles) > 1 {
+		return fmt.Errorf("roles %q: %w: a person has one role", s.Roles, ErrSubject)
 	}
-	if s.Mandate != 0 && s.Account != "" {
+	if s.Mandate|s.Generation != 0 && s.Account != "" {
 		return fmt.Errorf("mandate of %s: %w: only a centre votes", s.Account, ErrSubject)
 	}
 	if s.Has(Voter) && !s.Has(Centre) {
 		return fmt.Errorf("role %q: %w: only a centre votes", Voter, ErrSubject)
 	}
-	if s.Account != "" && !validName(s.Account, maxAccountLen, true) {
+	if s.Account != "" && !ValidAccount(s.Account) {
 		return fmt.Errorf("account %q: %w: want 1 to %d of a-z, 0-9, '.', '_', '-'", s.Account, ErrSubject, maxAccountLen)
 	}
 	return nil
@@ -106,6 +123,9 @@ func validName(s string, maxLen int, underscore bool) bool {
 // Has reports whether s carries role r.
 func (s Subject) Has(r Role) bool { return slices.Contains(s.Roles, r) }
 
+// Officer reports whether s is a person with an account: neither a centre nor a registrant.
+func (s Subject) Officer() bool { return s.Account != "" && !s.Has(Registrant) }
+
 // ServerID returns the name of the enrolment, "<code>-<serial>": for a centre its Raft server ID.
 func (s Subject) ServerID() string { return s.Code + "-" + strconv.FormatUint(s.Serial, 10) }
 
@@ -125,6 +145,14 @@ func (s Subject) mandate() string {
 		return ""
 	}
 	return strconv.FormatUint(s.Mandate, 10)
+}
+
+// generation returns the organisational units within the certificate's own name that stand for [Subject.Generation].
+func (s Subject) generation() []string {
+	if s.Generation == 0 {
+		return nil
+	}
+	return []string{strconv.FormatUint(s.Generation, 10)}
 }
 
 // uris returns the names of s in their only order.
@@ -185,6 +213,12 @@ func SubjectOf(c *x509.Certificate) (Subject, error) {
 		n, err := strconv.ParseUint(text, 10, 64)
 		if s.Mandate = n; err != nil || s.mandate() != text {
 			return Subject{}, fmt.Errorf("read subject: %w: mandate %q", ErrSubject, text)
+		}
+	}
+	if units := c.Subject.OrganizationalUnit; len(units) > 0 {
+		n, err := strconv.ParseUint(units[0], 10, 64)
+		if s.Generation = n; err != nil || !slices.Equal(s.generation(), units) {
+			return Subject{}, fmt.Errorf("read subject: %w: generation %q", ErrSubject, units)
 		}
 	}
 	if err := s.Validate(); err != nil {

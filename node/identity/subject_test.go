@@ -14,7 +14,7 @@ func TestSubjectSurvivesACertificate(t *testing.T) {
 		centre("330102", 3),
 		centre("330000", 1, Voter),
 		{Network: "zj", Code: "330102", Serial: 9, Account: "office-7", Roles: []Role{Registrant}},
-		{Network: "zj", Code: "330102", Serial: 1<<64 - 1, Account: "a_b.c", Roles: []Role{Registrar, Custodian}},
+		{Network: "zj", Code: "330102", Serial: 1<<64 - 1, Account: "a_b.c", Roles: []Role{Registrar}},
 	} {
 		got, err := SubjectOf(issue(t, ca, s).Leaf)
 		if err != nil || !reflect.DeepEqual(got, s) {

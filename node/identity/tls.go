@@ -18,10 +18,18 @@ const (
 // Peer is who is at the other end of a connection that [ServerTLS] accepted.
 type Peer struct {
 	Subject  Subject
-	Verified bool              // false: it showed no credential, and may do nothing but enrol
+	Verified bool              // false: it showed no credential, and may do nothing but enrol or sign in
 	Key      [sha256.Size]byte // SHA-256 of the credential's public key; see [KeySHA256]
 	Serial   string            // number of the credential's certificate, hex
+
+	// Of an officer, once his centre has admitted him. If he signed in without a credential, Key and Serial are empty.
+	Session string // ID of his session or API token
+	Limits  Limits
 }
+
+// curves are the key exchanges that are taken. The first is safe against a quantum computer too: what is recorded on the line today is still
+// somebody's file in thirty years.
+func curves() []tls.CurveID { return []tls.CurveID{tls.X25519MLKEM768, tls.X25519, tls.CurveP256} }
 
 // ServerTLS returns the configuration of a listener for the given protocols. It shows cred, speaks TLS 1.3 only and accepts
 //
@@ -33,6 +41,7 @@ type Peer struct {
 func ServerTLS(cred *Current, trust *Trust, protos ...string) *tls.Config {
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
+		CurvePreferences:       curves(),
 		SessionTicketsDisabled: true,
 		NextProtos:             slices.Clone(protos),
 		ClientAuth:             tls.RequestClientCert,
@@ -45,7 +54,7 @@ func ServerTLS(cred *Current, trust *Trust, protos ...string) *tls.Config {
 			}
 			var p Peer
 			if len(cs.PeerCertificates) > 0 {
-				s, err := trust.Verify(cs.PeerCertificates[0], x509.ExtKeyUsageClientAuth)
+				s, err := trust.Verify(cs.PeerCertificates[0], x509.ExtKeyUsageClientAuth, cs.PeerCertificates[1:]...)
 				if err != nil {
 					return err
 				}
@@ -62,7 +71,7 @@ func ServerTLS(cred *Current, trust *Trust, protos ...string) *tls.Config {
 // WebTLS is [ServerTLS] for browsers. They offer a credential only to who names the CA that it is from, so nobody else is asked for one.
 func WebTLS(cred *Current, trust *Trust) *tls.Config {
 	c := ServerTLS(cred, trust)
-	c.ClientCAs = trust.roots()
+	c.ClientCAs = poolOf(trust.CA()) // its successors have the same name
 	return c
 }
 
@@ -93,6 +102,7 @@ func PeerOf(cs tls.ConnectionState) (Peer, error) {
 func ClientTLS(cred *Current, trust *Trust, expect func(Subject) error, protos ...string) *tls.Config {
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
+		CurvePreferences:       curves(),
 		SessionTicketsDisabled: true,
 		NextProtos:             slices.Clone(protos),
 		InsecureSkipVerify:     true, // VerifyConnection below is stricter: one CA, and the subject instead of a host name
@@ -101,7 +111,7 @@ func ClientTLS(cred *Current, trust *Trust, expect func(Subject) error, protos .
 			if len(cs.PeerCertificates) == 0 {
 				return fmt.Errorf("%w: the server shows none", ErrUntrusted)
 			}
-			s, err := trust.Verify(cs.PeerCertificates[0], x509.ExtKeyUsageServerAuth)
+			s, err := trust.Verify(cs.PeerCertificates[0], x509.ExtKeyUsageServerAuth, cs.PeerCertificates[1:]...)
 			if err != nil {
 				return err
 			}
@@ -147,6 +157,7 @@ func ExpectCentre(s Subject) error {
 func EnrolTLS(t Token, found func(*x509.Certificate), protos ...string) *tls.Config {
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
+		CurvePreferences:       curves(),
 		SessionTicketsDisabled: true,
 		NextProtos:             slices.Clone(protos),
 		InsecureSkipVerify:     true, // the pinned fingerprint is the root
@@ -155,7 +166,7 @@ func EnrolTLS(t Token, found func(*x509.Certificate), protos ...string) *tls.Con
 			if err != nil {
 				return err
 			}
-			s, err := NewTrust(t.Network, ca).Verify(cs.PeerCertificates[0], x509.ExtKeyUsageServerAuth)
+			s, err := NewTrust(t.Network, ca).Verify(cs.PeerCertificates[0], x509.ExtKeyUsageServerAuth, cs.PeerCertificates[1:]...)
 			if err != nil {
 				return err
 			}

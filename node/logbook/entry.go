@@ -47,6 +47,7 @@ type Entry struct {
 	Actor      string   `json:"actor,omitempty"`      // "<account>@<server ID>", or a centre's server ID; empty: showed no credential
 	Roles      []string `json:"roles,omitempty"`      // that the credential gives
 	Credential string   `json:"credential,omitempty"` // serial number of its certificate, hex
+	Session    string   `json:"session,omitempty"`    // ID of an officer's session or API token
 	Address    string   `json:"address,omitempty"`    // from where, host:port
 	Object     string   `json:"object,omitempty"`     // what it was about: a registration number, an ID, a code
 	Before     string   `json:"before,omitempty"`     // SHA-256 of the object before and after a change, hex
@@ -85,7 +86,7 @@ func (p Position) next(body []byte) Position {
 // encode returns the entry's line behind p, and the position after it.
 func (p Position) encode(e Entry) ([]byte, Position, error) {
 	e.Number = p.Entries + 1
-	for _, text := range []*string{&e.Action, &e.Reason, &e.Actor, &e.Credential, &e.Address, &e.Object, &e.Before, &e.After} {
+	for _, text := range []*string{&e.Action, &e.Reason, &e.Actor, &e.Credential, &e.Session, &e.Address, &e.Object, &e.Before, &e.After} {
 		*text = plain(*text)
 	}
 	b, err := json.Marshal(e)

@@ -29,7 +29,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Enrolment takes a new centre in. Enrol is the only method open to a caller without a credential.
+// Enrolment takes a new centre in. Enrol is open to a caller without a credential.
 type EnrolmentClient interface {
 	Enrol(ctx context.Context, in *EnrolRequest, opts ...grpc.CallOption) (*EnrolReply, error)
 }
@@ -56,7 +56,7 @@ func (c *enrolmentClient) Enrol(ctx context.Context, in *EnrolRequest, opts ...g
 // All implementations must embed UnimplementedEnrolmentServer
 // for forward compatibility.
 //
-// Enrolment takes a new centre in. Enrol is the only method open to a caller without a credential.
+// Enrolment takes a new centre in. Enrol is open to a caller without a credential.
 type EnrolmentServer interface {
 	Enrol(context.Context, *EnrolRequest) (*EnrolReply, error)
 	mustEmbedUnimplementedEnrolmentServer()
@@ -135,7 +135,7 @@ const (
 	Network_PutAgreement_FullMethodName       = "/dengbei.node.v1.Network/PutAgreement"
 	Network_Agreements_FullMethodName         = "/dengbei.node.v1.Network/Agreements"
 	Network_AddRegistrant_FullMethodName      = "/dengbei.node.v1.Network/AddRegistrant"
-	Network_AddOfficer_FullMethodName         = "/dengbei.node.v1.Network/AddOfficer"
+	Network_AutoApprove_FullMethodName        = "/dengbei.node.v1.Network/AutoApprove"
 	Network_Issue_FullMethodName              = "/dengbei.node.v1.Network/Issue"
 	Network_Renew_FullMethodName              = "/dengbei.node.v1.Network/Renew"
 	Network_Policy_FullMethodName             = "/dengbei.node.v1.Network/Policy"
@@ -148,6 +148,10 @@ const (
 	Network_PolicyHistory_FullMethodName      = "/dengbei.node.v1.Network/PolicyHistory"
 	Network_RotateKeys_FullMethodName         = "/dengbei.node.v1.Network/RotateKeys"
 	Network_RotateLogKey_FullMethodName       = "/dengbei.node.v1.Network/RotateLogKey"
+	Network_RotateCredential_FullMethodName   = "/dengbei.node.v1.Network/RotateCredential"
+	Network_RotateCA_FullMethodName           = "/dengbei.node.v1.Network/RotateCA"
+	Network_RotateGossipKey_FullMethodName    = "/dengbei.node.v1.Network/RotateGossipKey"
+	Network_GossipKey_FullMethodName          = "/dengbei.node.v1.Network/GossipKey"
 	Network_Export_FullMethodName             = "/dengbei.node.v1.Network/Export"
 )
 
@@ -165,10 +169,10 @@ type NetworkClient interface {
 	PutAgreement(ctx context.Context, in *PutAgreementRequest, opts ...grpc.CallOption) (*PutAgreementReply, error)
 	Agreements(ctx context.Context, in *AgreementsRequest, opts ...grpc.CallOption) (*AgreementsReply, error)
 	AddRegistrant(ctx context.Context, in *AddRegistrantRequest, opts ...grpc.CallOption) (*AddRegistrantReply, error)
-	// AddOfficer certifies a key for another officer of the calling operator's centre. Only the node with the CA can.
-	AddOfficer(ctx context.Context, in *AddOfficerRequest, opts ...grpc.CallOption) (*AddOfficerReply, error)
+	// AutoApprove signs what the authority accepts without an officer, and puts it in force.
+	AutoApprove(ctx context.Context, in *AutoApproveRequest, opts ...grpc.CallOption) (*AutoApproveReply, error)
 	Issue(ctx context.Context, in *IssueRequest, opts ...grpc.CallOption) (*IssueReply, error)
-	// Renew certifies the key of the caller's credential for another term. Only the node with the CA can.
+	// Renew certifies the key of the caller's credential for another term: people ask their own centre, centres the one with the CA.
 	Renew(ctx context.Context, in *RenewRequest, opts ...grpc.CallOption) (*RenewReply, error)
 	Policy(ctx context.Context, in *PolicyRequest, opts ...grpc.CallOption) (*PolicyReply, error)
 	// Health is what the leader knows of the members; any node passes the question on.
@@ -188,6 +192,12 @@ type NetworkClient interface {
 	RotateKeys(ctx context.Context, in *RotateKeysRequest, opts ...grpc.CallOption) (*RotateKeysReply, error)
 	// RotateLogKey makes another key for the log; voters only.
 	RotateLogKey(ctx context.Context, in *RotateLogKeyRequest, opts ...grpc.CallOption) (*RotateLogKeyReply, error)
+	// RotateCredential gives this node's credential another key.
+	RotateCredential(ctx context.Context, in *RotateRequest, opts ...grpc.CallOption) (*RotateReply, error)
+	// RotateCA and RotateGossipKey give the network new ones, and GossipKey gives that to a member. Only the node with the CA can.
+	RotateCA(ctx context.Context, in *RotateRequest, opts ...grpc.CallOption) (*RotateReply, error)
+	RotateGossipKey(ctx context.Context, in *RotateRequest, opts ...grpc.CallOption) (*RotateReply, error)
+	GossipKey(ctx context.Context, in *GossipKeyRequest, opts ...grpc.CallOption) (*GossipKeyReply, error)
 	// Export gives the whole registry, as this node's replica has it at one moment.
 	Export(ctx context.Context, in *ExportRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ExportReply], error)
 }
@@ -270,10 +280,10 @@ func (c *networkClient) AddRegistrant(ctx context.Context, in *AddRegistrantRequ
 	return out, nil
 }
 
-func (c *networkClient) AddOfficer(ctx context.Context, in *AddOfficerRequest, opts ...grpc.CallOption) (*AddOfficerReply, error) {
+func (c *networkClient) AutoApprove(ctx context.Context, in *AutoApproveRequest, opts ...grpc.CallOption) (*AutoApproveReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(AddOfficerReply)
-	err := c.cc.Invoke(ctx, Network_AddOfficer_FullMethodName, in, out, cOpts...)
+	out := new(AutoApproveReply)
+	err := c.cc.Invoke(ctx, Network_AutoApprove_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -409,6 +419,46 @@ func (c *networkClient) RotateLogKey(ctx context.Context, in *RotateLogKeyReques
 	return out, nil
 }
 
+func (c *networkClient) RotateCredential(ctx context.Context, in *RotateRequest, opts ...grpc.CallOption) (*RotateReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RotateReply)
+	err := c.cc.Invoke(ctx, Network_RotateCredential_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *networkClient) RotateCA(ctx context.Context, in *RotateRequest, opts ...grpc.CallOption) (*RotateReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RotateReply)
+	err := c.cc.Invoke(ctx, Network_RotateCA_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *networkClient) RotateGossipKey(ctx context.Context, in *RotateRequest, opts ...grpc.CallOption) (*RotateReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RotateReply)
+	err := c.cc.Invoke(ctx, Network_RotateGossipKey_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *networkClient) GossipKey(ctx context.Context, in *GossipKeyRequest, opts ...grpc.CallOption) (*GossipKeyReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GossipKeyReply)
+	err := c.cc.Invoke(ctx, Network_GossipKey_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *networkClient) Export(ctx context.Context, in *ExportRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[ExportReply], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	stream, err := c.cc.NewStream(ctx, &Network_ServiceDesc.Streams[1], Network_Export_FullMethodName, cOpts...)
@@ -442,10 +492,10 @@ type NetworkServer interface {
 	PutAgreement(context.Context, *PutAgreementRequest) (*PutAgreementReply, error)
 	Agreements(context.Context, *AgreementsRequest) (*AgreementsReply, error)
 	AddRegistrant(context.Context, *AddRegistrantRequest) (*AddRegistrantReply, error)
-	// AddOfficer certifies a key for another officer of the calling operator's centre. Only the node with the CA can.
-	AddOfficer(context.Context, *AddOfficerRequest) (*AddOfficerReply, error)
+	// AutoApprove signs what the authority accepts without an officer, and puts it in force.
+	AutoApprove(context.Context, *AutoApproveRequest) (*AutoApproveReply, error)
 	Issue(context.Context, *IssueRequest) (*IssueReply, error)
-	// Renew certifies the key of the caller's credential for another term. Only the node with the CA can.
+	// Renew certifies the key of the caller's credential for another term: people ask their own centre, centres the one with the CA.
 	Renew(context.Context, *RenewRequest) (*RenewReply, error)
 	Policy(context.Context, *PolicyRequest) (*PolicyReply, error)
 	// Health is what the leader knows of the members; any node passes the question on.
@@ -465,6 +515,12 @@ type NetworkServer interface {
 	RotateKeys(context.Context, *RotateKeysRequest) (*RotateKeysReply, error)
 	// RotateLogKey makes another key for the log; voters only.
 	RotateLogKey(context.Context, *RotateLogKeyRequest) (*RotateLogKeyReply, error)
+	// RotateCredential gives this node's credential another key.
+	RotateCredential(context.Context, *RotateRequest) (*RotateReply, error)
+	// RotateCA and RotateGossipKey give the network new ones, and GossipKey gives that to a member. Only the node with the CA can.
+	RotateCA(context.Context, *RotateRequest) (*RotateReply, error)
+	RotateGossipKey(context.Context, *RotateRequest) (*RotateReply, error)
+	GossipKey(context.Context, *GossipKeyRequest) (*GossipKeyReply, error)
 	// Export gives the whole registry, as this node's replica has it at one moment.
 	Export(*ExportRequest, grpc.ServerStreamingServer[ExportReply]) error
 	mustEmbedUnimplementedNetworkServer()
@@ -498,8 +554,8 @@ func (UnimplementedNetworkServer) Agreements(context.Context, *AgreementsRequest
 func (UnimplementedNetworkServer) AddRegistrant(context.Context, *AddRegistrantRequest) (*AddRegistrantReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method AddRegistrant not implemented")
 }
-func (UnimplementedNetworkServer) AddOfficer(context.Context, *AddOfficerRequest) (*AddOfficerReply, error) {
-	return nil, status.Error(codes.Unimplemented, "method AddOfficer not implemented")
+func (UnimplementedNetworkServer) AutoApprove(context.Context, *AutoApproveRequest) (*AutoApproveReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method AutoApprove not implemented")
 }
 func (UnimplementedNetworkServer) Issue(context.Context, *IssueRequest) (*IssueReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Issue not implemented")
@@ -536,6 +592,18 @@ func (UnimplementedNetworkServer) RotateKeys(context.Context, *RotateKeysRequest
 }
 func (UnimplementedNetworkServer) RotateLogKey(context.Context, *RotateLogKeyRequest) (*RotateLogKeyReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method RotateLogKey not implemented")
+}
+func (UnimplementedNetworkServer) RotateCredential(context.Context, *RotateRequest) (*RotateReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method RotateCredential not implemented")
+}
+func (UnimplementedNetworkServer) RotateCA(context.Context, *RotateRequest) (*RotateReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method RotateCA not implemented")
+}
+func (UnimplementedNetworkServer) RotateGossipKey(context.Context, *RotateRequest) (*RotateReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method RotateGossipKey not implemented")
+}
+func (UnimplementedNetworkServer) GossipKey(context.Context, *GossipKeyRequest) (*GossipKeyReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method GossipKey not implemented")
 }
 func (UnimplementedNetworkServer) Export(*ExportRequest, grpc.ServerStreamingServer[ExportReply]) error {
 	return status.Error(codes.Unimplemented, "method Export not implemented")
@@ -687,20 +755,20 @@ func _Network_AddRegistrant_Handler(srv interface{}, ctx context.Context, dec fu
 	return interceptor(ctx, in, info, handler)
 }
 
-func _Network_AddOfficer_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(AddOfficerRequest)
+func _Network_AutoApprove_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AutoApproveRequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
 	if interceptor == nil {
-		return srv.(NetworkServer).AddOfficer(ctx, in)
+		return srv.(NetworkServer).AutoApprove(ctx, in)
 	}
 	info := &grpc.UnaryServerInfo{
 		Server:     srv,
-		FullMethod: Network_AddOfficer_FullMethodName,
+		FullMethod: Network_AutoApprove_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(NetworkServer).AddOfficer(ctx, req.(*AddOfficerRequest))
+		return srv.(NetworkServer).AutoApprove(ctx, req.(*AutoApproveRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -914,6 +982,78 @@ func _Network_RotateLogKey_Handler(srv interface{}, ctx context.Context, dec fun
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Network_RotateCredential_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RotateRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NetworkServer).RotateCredential(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Network_RotateCredential_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NetworkServer).RotateCredential(ctx, req.(*RotateRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Network_RotateCA_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RotateRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NetworkServer).RotateCA(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Network_RotateCA_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NetworkServer).RotateCA(ctx, req.(*RotateRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Network_RotateGossipKey_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RotateRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NetworkServer).RotateGossipKey(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Network_RotateGossipKey_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NetworkServer).RotateGossipKey(ctx, req.(*RotateRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Network_GossipKey_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GossipKeyRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NetworkServer).GossipKey(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Network_GossipKey_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NetworkServer).GossipKey(ctx, req.(*GossipKeyRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Network_Export_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(ExportRequest)
 	if err := stream.RecvMsg(m); err != nil {
@@ -961,8 +1101,8 @@ var Network_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Network_AddRegistrant_Handler,
 		},
 		{
-			MethodName: "AddOfficer",
-			Handler:    _Network_AddOfficer_Handler,
+			MethodName: "AutoApprove",
+			Handler:    _Network_AutoApprove_Handler,
 		},
 		{
 			MethodName: "Issue",
@@ -1007,6 +1147,22 @@ var Network_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RotateLogKey",
 			Handler:    _Network_RotateLogKey_Handler,
+		},
+		{
+			MethodName: "RotateCredential",
+			Handler:    _Network_RotateCredential_Handler,
+		},
+		{
+			MethodName: "RotateCA",
+			Handler:    _Network_RotateCA_Handler,
+		},
+		{
+			MethodName: "RotateGossipKey",
+			Handler:    _Network_RotateGossipKey_Handler,
+		},
+		{
+			MethodName: "GossipKey",
+			Handler:    _Network_GossipKey_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{
@@ -2148,6 +2304,7 @@ var Verifications_ServiceDesc = grpc.ServiceDesc{
 const (
 	Backups_List_FullMethodName    = "/dengbei.node.v1.Backups/List"
 	Backups_Holders_FullMethodName = "/dengbei.node.v1.Backups/Holders"
+	Backups_Split_FullMethodName   = "/dengbei.node.v1.Backups/Split"
 	Backups_Escrow_FullMethodName  = "/dengbei.node.v1.Backups/Escrow"
 	Backups_Recover_FullMethodName = "/dengbei.node.v1.Backups/Recover"
 	Backups_Check_FullMethodName   = "/dengbei.node.v1.Backups/Check"
@@ -2162,8 +2319,9 @@ type BackupsClient interface {
 	List(ctx context.Context, in *ListBackupsRequest, opts ...grpc.CallOption) (*ListBackupsReply, error)
 	// Holders lists the copies of this centre's repositories at other centres.
 	Holders(ctx context.Context, in *ListHoldersRequest, opts ...grpc.CallOption) (*ListHoldersReply, error)
-	// Escrow encrypts this centre's keys under the caller's secret and registers the bundle. The secret is not kept: the
-	// caller splits it into the officers' shares before it calls.
+	// Split draws a secret, and gives it out only as shares that are sealed to officers. Once the caller has them on disk, Escrow encrypts this
+	// centre's keys under that secret and registers the bundle. The secret is not kept.
+	Split(ctx context.Context, in *SplitRequest, opts ...grpc.CallOption) (*SplitReply, error)
 	Escrow(ctx context.Context, in *EscrowRequest, opts ...grpc.CallOption) (*EscrowReply, error)
 	// Recover rebuilds this centre after a disaster: keys from the escrow bundle, files from the holders.
 	Recover(ctx context.Context, in *RecoverRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[RecoverReply], error)
@@ -2193,6 +2351,16 @@ func (c *backupsClient) Holders(ctx context.Context, in *ListHoldersRequest, opt
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListHoldersReply)
 	err := c.cc.Invoke(ctx, Backups_Holders_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *backupsClient) Split(ctx context.Context, in *SplitRequest, opts ...grpc.CallOption) (*SplitReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SplitReply)
+	err := c.cc.Invoke(ctx, Backups_Split_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -2256,8 +2424,9 @@ type BackupsServer interface {
 	List(context.Context, *ListBackupsRequest) (*ListBackupsReply, error)
 	// Holders lists the copies of this centre's repositories at other centres.
 	Holders(context.Context, *ListHoldersRequest) (*ListHoldersReply, error)
-	// Escrow encrypts this centre's keys under the caller's secret and registers the bundle. The secret is not kept: the
-	// caller splits it into the officers' shares before it calls.
+	// Split draws a secret, and gives it out only as shares that are sealed to officers. Once the caller has them on disk, Escrow encrypts this
+	// centre's keys under that secret and registers the bundle. The secret is not kept.
+	Split(context.Context, *SplitRequest) (*SplitReply, error)
 	Escrow(context.Context, *EscrowRequest) (*EscrowReply, error)
 	// Recover rebuilds this centre after a disaster: keys from the escrow bundle, files from the holders.
 	Recover(*RecoverRequest, grpc.ServerStreamingServer[RecoverReply]) error
@@ -2278,6 +2447,9 @@ func (UnimplementedBackupsServer) List(context.Context, *ListBackupsRequest) (*L
 }
 func (UnimplementedBackupsServer) Holders(context.Context, *ListHoldersRequest) (*ListHoldersReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Holders not implemented")
+}
+func (UnimplementedBackupsServer) Split(context.Context, *SplitRequest) (*SplitReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Split not implemented")
 }
 func (UnimplementedBackupsServer) Escrow(context.Context, *EscrowRequest) (*EscrowReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Escrow not implemented")
@@ -2345,6 +2517,24 @@ func _Backups_Holders_Handler(srv interface{}, ctx context.Context, dec func(int
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Backups_Split_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SplitRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BackupsServer).Split(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Backups_Split_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BackupsServer).Split(ctx, req.(*SplitRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Backups_Escrow_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(EscrowRequest)
 	if err := dec(in); err != nil {
@@ -2399,6 +2589,10 @@ var Backups_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Holders",
 			Handler:    _Backups_Holders_Handler,
+		},
+		{
+			MethodName: "Split",
+			Handler:    _Backups_Split_Handler,
 		},
 		{
 			MethodName: "Escrow",

@@ -795,7 +795,7 @@ func (x *ListRestoresReply) GetNextAfter() string {
 
 type RestoreRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Use           string                 `protobuf:"bytes,1,opt,name=use,proto3" json:"use,omitempty"`             // ID of the request that was approved; only operators may do without
+	Use           string                 `protobuf:"bytes,1,opt,name=use,proto3" json:"use,omitempty"`             // ID of the request that was approved; without one a second officer has to approve
 	Selection     *Selection             `protobuf:"bytes,2,opt,name=selection,proto3" json:"selection,omitempty"` // less than was approved; empty = all of it. Required without a request
 	Drill         bool                   `protobuf:"varint,3,opt,name=drill,proto3" json:"drill,omitempty"`        // to see that it can be restored; the records' events say so
 	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`       // why there is no request

@@ -16,9 +16,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"dengbei/node/identity"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
@@ -40,6 +37,9 @@ const (
 	ActionCredential    = "credential" // a connection was refused because of what it showed
 	ActionRepair        = "repair"     // what a crash had left was put aside
 	ActionAlarm         = "alarm"
+	ActionReview        = "review"           // an approval was used
+	ActionEquip         = "equip"            // both factors of an account were put into the data directory
+	ActionRecovery      = "network recovery" // somebody has answered for it with his password
 )
 
 // Config is what an Oversight needs.
@@ -177,7 +177,7 @@ func (o *Oversight) Call(c rpc.Call, refused error) (rpc.End, error) {
 func entryOf(c rpc.Call, r rule) logbook.Entry {
 	e := logbook.Entry{Action: strings.TrimPrefix(c.Method, "/"), Address: c.Address, Object: objectOf(c.Request, r.object)}
 	if c.Caller.Verified {
-		e.Actor, e.Credential = c.Caller.Subject.String(), c.Caller.Serial
+		e.Actor, e.Credential, e.Session = c.Caller.Subject.String(), c.Caller.Serial, c.Caller.Session
 		for _, role := range c.Caller.Subject.Roles {
 			e.Roles = append(e.Roles, string(role))
 		}
@@ -247,7 +247,7 @@ func ended(e *logbook.Entry, err error) {
 	case err == nil:
 		e.Outcome = logbook.Done
 		return
-	case status.Code(rpc.ToStatus(err)) == codes.PermissionDenied:
+	case rpc.Refused(err):
 		e.Outcome = logbook.Refused
 	default:
 		e.Outcome = logbook.Failed

@@ -116,7 +116,12 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 		t.Fatal(err)
 	}
 	mux := identity.NewMux(l, identity.ServerTLS(own, trust, identity.ProtoGRPC), nil)
-	server := rpc.NewServer(rpc.ServerConfig{Current: func(identity.Peer) error { return nil }, Logger: slog.New(slog.DiscardHandler), Oversee: o.Call})
+	server := rpc.NewServer(rpc.ServerConfig{Current: func(identity.Peer) error { return nil }, Logger: slog.New(slog.DiscardHandler), Oversee: o.Call,
+		Admit:  func(_ context.Context, a rpc.Arrival) (identity.Peer, error) { return a.Caller, nil },
+		Review: func(rpc.Call) (func(error), error) { return func(error) {}, nil },
+	})
+	nodepb.RegisterAccountsServer(server, nodepb.UnimplementedAccountsServer{})
+	nodepb.RegisterReviewsServer(server, nodepb.UnimplementedReviewsServer{})
 	nodepb.RegisterEnrolmentServer(server, nodepb.UnimplementedEnrolmentServer{})
 	nodepb.RegisterNetworkServer(server, nodepb.UnimplementedNetworkServer{})
 	nodepb.RegisterSubmissionsServer(server, nodepb.UnimplementedSubmissionsServer{})
@@ -153,7 +158,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 		return c
 	}
 	all := map[string]*grpc.ClientConn{"": dial(nil), "330102-2": dial(own)}
-	for _, role := range []identity.Role{identity.Operator, identity.Registrar, identity.Custodian, identity.Registrant, identity.Auditor} {
+	for _, role := range append(identity.OfficerRoles(), identity.Registrant) {
 		all[string(role)+"@330102-2"] = dial(issue(identity.Subject{Account: string(role), Roles: []identity.Role{role}}))
 	}
 	return all

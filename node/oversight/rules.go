@@ -32,6 +32,9 @@ const (
 	Unit       = "unit"       // by its ID
 	Submission = "submission" // by its ID
 	Record     = "record"     // by its number
+	Account    = "account"    // by its name
+	Review     = "review"     // by its ID
+	Policy     = "policy"     // the auto-approval policy, of which there is one
 )
 
 // rules has a row for every method of the table of rights. Words that were searched for, digests that were asked for and IDs of cases are
@@ -40,21 +43,25 @@ func rules() map[string]rule {
 	return map[string]rule{
 		"/dengbei.node.v1.Enrolment/Enrol": {kept, "member.code", Member},
 
-		"/dengbei.node.v1.Network/Invite":        {kept, "code", Member},
-		"/dengbei.node.v1.Network/Members":       {way: counted},
-		"/dengbei.node.v1.Network/Status":        {way: counted},
-		"/dengbei.node.v1.Network/Due":           {way: noted},
-		"/dengbei.node.v1.Network/PutAgreement":  {kept, "agreement.id", Agreement},
-		"/dengbei.node.v1.Network/Agreements":    {way: counted},
-		"/dengbei.node.v1.Network/AddRegistrant": {kept, "id", Unit},
-		"/dengbei.node.v1.Network/AddOfficer":    {way: kept, object: "account"},
-		"/dengbei.node.v1.Network/Issue":         {way: kept, object: "account"},
-		"/dengbei.node.v1.Network/Renew":         {way: kept},
-		"/dengbei.node.v1.Network/Policy":        {way: counted},
-		"/dengbei.node.v1.Network/PolicyHistory": {way: counted},
-		"/dengbei.node.v1.Network/RotateKeys":    {way: kept},
-		"/dengbei.node.v1.Network/RotateLogKey":  {way: kept},
-		"/dengbei.node.v1.Network/Export":        {way: kept},
+		"/dengbei.node.v1.Network/Invite":           {kept, "code", Member},
+		"/dengbei.node.v1.Network/Members":          {way: counted},
+		"/dengbei.node.v1.Network/Status":           {way: counted},
+		"/dengbei.node.v1.Network/Due":              {way: noted},
+		"/dengbei.node.v1.Network/PutAgreement":     {kept, "agreement.id", Agreement},
+		"/dengbei.node.v1.Network/Agreements":       {way: counted},
+		"/dengbei.node.v1.Network/AddRegistrant":    {kept, "id", Unit},
+		"/dengbei.node.v1.Network/AutoApprove":      {kept, "name", Policy},
+		"/dengbei.node.v1.Network/RotateCredential": {way: kept},
+		"/dengbei.node.v1.Network/RotateCA":         {way: kept},
+		"/dengbei.node.v1.Network/RotateGossipKey":  {way: kept},
+		"/dengbei.node.v1.Network/GossipKey":        {way: counted},
+		"/dengbei.node.v1.Network/Issue":            {way: kept, object: "account"},
+		"/dengbei.node.v1.Network/Renew":            {way: kept},
+		"/dengbei.node.v1.Network/Policy":           {way: counted},
+		"/dengbei.node.v1.Network/PolicyHistory":    {way: counted},
+		"/dengbei.node.v1.Network/RotateKeys":       {way: kept},
+		"/dengbei.node.v1.Network/RotateLogKey":     {way: kept},
+		"/dengbei.node.v1.Network/Export":           {way: kept},
 
 		"/dengbei.node.v1.Network/Health":             {way: counted},
 		"/dengbei.node.v1.Network/TransferLeadership": {way: kept, object: "code"},
@@ -92,6 +99,7 @@ func rules() map[string]rule {
 
 		"/dengbei.node.v1.Backups/Holders": {way: counted},
 		"/dengbei.node.v1.Backups/List":    {way: noted},
+		"/dengbei.node.v1.Backups/Split":   {way: kept},
 		"/dengbei.node.v1.Backups/Escrow":  {way: kept},
 		"/dengbei.node.v1.Backups/Recover": {way: kept},
 		"/dengbei.node.v1.Backups/Check":   {way: kept},
@@ -153,6 +161,23 @@ func rules() map[string]rule {
 		"/dengbei.node.v1.Recovery/ChangePlan": {way: kept},
 		"/dengbei.node.v1.Recovery/Escrowed":   {way: kept},
 		"/dengbei.node.v1.Recovery/Bring":      {way: kept, object: "file.repository"},
+
+		"/dengbei.node.v1.Accounts/SignIn":   {way: noted, object: "account"},
+		"/dengbei.node.v1.Accounts/Me":       {way: counted},
+		"/dengbei.node.v1.Accounts/Visitor":  {way: counted, object: "account"},
+		"/dengbei.node.v1.Accounts/Sessions": {way: noted},
+		"/dengbei.node.v1.Accounts/List":     {way: noted},
+		"/dengbei.node.v1.Accounts/Revoke":   {way: kept, object: "id"},
+		"/dengbei.node.v1.Accounts/AddToken": {way: kept, object: "name"},
+		"/dengbei.node.v1.Accounts/Add":      {kept, "account", Account},
+		"/dengbei.node.v1.Accounts/Reset":    {kept, "account", Account},
+		"/dengbei.node.v1.Accounts/Limit":    {kept, "account", Account},
+		"/dengbei.node.v1.Accounts/Suspend":  {kept, "account", Account},
+		"/dengbei.node.v1.Accounts/Unlock":   {kept, "account", Account},
+		"/dengbei.node.v1.Accounts/Close":    {kept, "account", Account},
+
+		"/dengbei.node.v1.Reviews/List":   {way: noted},
+		"/dengbei.node.v1.Reviews/Decide": {kept, "id", Review},
 
 		"/dengbei.node.v1.Logbooks/List": {way: noted},
 		"/dengbei.node.v1.Logbooks/Read": {way: kept, object: "server_id"},

@@ -2,11 +2,13 @@ package rpc
 
 import (
 	"context"
+	"net/netip"
 	"sync"
+	"sync/atomic"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/peer"
 
+	"dengbei/node/access"
 	"dengbei/node/identity"
 )
 
@@ -21,22 +23,44 @@ type Call struct {
 // End is told how a call ended, with its reply if it has a single one, and returns the error that the caller gets.
 type End func(reply any, err error) error
 
-// begin has a call overseen. refused is why it is not to be handled.
+// Arrival is what a caller shows with a call.
+type Arrival struct {
+	Method  string
+	Caller  identity.Peer // by the credential of the connection, if there is one
+	Secret  string        // of a session or API token; empty: none
+	From    netip.Addr
+	Lasting bool // the call began earlier
+}
+
+// begin has a call overseen and reviewed. refused is why it is not to be handled.
 func (g guard) begin(ctx context.Context, method string, req any, refused error) (End, error) {
-	if g.cfg.Oversee == nil {
-		return func(_ any, err error) error { return err }, refused
+	c := Call{Method: method, Caller: CallerOf(ctx), Address: AddressOf(ctx), Request: req}
+	end, err := End(func(_ any, err error) error { return err }), refused
+	if g.cfg.Oversee != nil {
+		end, err = g.cfg.Oversee(c, refused)
 	}
-	c := Call{Method: method, Caller: CallerOf(ctx), Request: req}
-	if p, ok := peer.FromContext(ctx); ok && p.Addr != nil {
-		c.Address = p.Addr.String()
+	if err != nil || req == nil || !access.Of(method).Reviewed(req) { // without a request the call is over
+		return end, err
 	}
-	return g.cfg.Oversee(c, refused)
+	if g.cfg.Review == nil {
+		return nil, end(nil, ErrDenied)
+	}
+	ended, err := g.cfg.Review(c)
+	if err != nil {
+		return nil, end(nil, err)
+	}
+	return func(reply any, err error) error {
+		ended(err)
+		return end(reply, err)
+	}, nil
 }
 
 // overseen is a stream whose call begins with its first message: that says what the call is about.
 type overseen struct {
 	grpc.ServerStream
-	begin func(req any) (End, error)
+	ctx     context.Context
+	begin   func(req any) (End, error)
+	revoked atomic.Pointer[error] // why it may not go on
 
 	once sync.Once
 	end  End
@@ -51,13 +75,30 @@ func (s *overseen) RecvMsg(m any) error {
 		return err
 	}
 	s.start(m)
+	if why := s.revoked.Load(); why != nil {
+		return *why
+	}
 	return s.err
 }
+
+// SendMsg implements [grpc.ServerStream].
+func (s *overseen) SendMsg(m any) error {
+	if why := s.revoked.Load(); why != nil {
+		return *why
+	}
+	return s.ServerStream.SendMsg(m)
+}
+
+// Context implements [grpc.ServerStream].
+func (s *overseen) Context() context.Context { return s.ctx }
 
 func (s *overseen) finish(err error) error {
 	s.start(nil)
 	if s.err != nil {
 		return s.err
+	}
+	if why := s.revoked.Load(); why != nil && err != nil {
+		err = *why
 	}
 	return s.end(nil, err)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"strings"
 	"time"
@@ -30,7 +31,8 @@ type Target struct {
 	Address string
 
 	// CredentialDir and Name are where the caller's credential lies: CredentialDir/Name.crt and .key. An empty Name is
-	// "client". The CA in the credential is the only one trusted.
+	// "client". The CA in the credential is the only one trusted. The secret of a session or API token lies beside it: see
+	// [Target.SignIn], and [Target.Pin] for callers without a credential.
 	CredentialDir, Name string
 
 	// Proxy, if set, is the host:port of an HTTP CONNECT proxy. TLS runs end to end through it.
@@ -58,8 +60,10 @@ type Client struct {
 	Drills        nodepb.DrillsClient
 	Recovery      nodepb.RecoveryClient
 	Logbooks      nodepb.LogbooksClient
+	Accounts      nodepb.AccountsClient
+	Reviews       nodepb.ReviewsClient
 
-	// Subject is who the caller is, by its credential.
+	// Subject is who the caller is, by its credential; without one, only its network and code are known.
 	Subject identity.Subject
 
 	conn *grpc.ClientConn
@@ -74,38 +78,41 @@ func Dial(ctx context.Context, t Target) (*Client, error) {
 	if _, _, err := net.SplitHostPort(t.Address); err != nil {
 		return nil, fmt.Errorf("dial node %q: want host:port: %w", t.Address, err)
 	}
-	name := t.Name
-	if name == "" {
-		name = "client"
+	secret, err := identity.ReadPrivate(t.path(sessionSuffix))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("dial node %s: %w", t.Address, err)
 	}
-	cred, err := identity.Load(t.CredentialDir, name)
+	conf, subject, err := t.tls()
 	if err != nil {
 		return nil, fmt.Errorf("dial node %s: %w", t.Address, err)
 	}
-	expect := t.Expect
-	if expect == nil {
-		expect = identity.ExpectCentre
-	}
-	trust := identity.NewTrust(cred.Subject.Network, cred.CA)
-	c, err := dial(t.Address, t.Proxy, identity.ClientTLS(identity.NewCurrent(cred), trust, expect, identity.ProtoGRPC))
+	c, err := dial(t.Address, t.Proxy, strings.TrimSpace(string(secret)), conf)
 	if err != nil {
 		return nil, err
 	}
-	c.Subject = cred.Subject
+	c.Subject = subject
 	return c, nil
 }
 
-func dial(address, proxy string, conf *tls.Config) (*Client, error) {
+func dial(address, proxy, secret string, conf *tls.Config) (*Client, error) {
 	d := identity.Dialer{Proxy: proxyURL(proxy)}
-	opts := []grpc.DialOption{
+	return newClient(address, secret,
 		grpc.WithContextDialer(d.DialContext), // so only the configured proxy counts, not the environment's
 		grpc.WithTransportCredentials(credentials.NewTLS(conf)),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 20 * time.Second}), // else a dead line is noticed after a quarter of an hour
+	)
+}
+
+func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error) {
+	opts = append(opts,
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessageBytes), grpc.MaxCallSendMsgSize(MaxMessageBytes)),
 		grpc.WithUnaryInterceptor(unaryErrors),
 		grpc.WithStreamInterceptor(streamErrors),
 		grpc.WithInitialWindowSize(streamWindow),
-		grpc.WithInitialConnWindowSize(2 * streamWindow),
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 20 * time.Second}), // else a dead line is noticed after a quarter of an hour
+		grpc.WithInitialConnWindowSize(2*streamWindow),
+	)
+	if secret != "" {
+		opts = append(opts, grpc.WithPerRPCCredentials(bearer(secret)))
 	}
 	conn, err := grpc.NewClient("passthrough:///"+address, opts...)
 	if err != nil {
@@ -128,6 +135,8 @@ func dial(address, proxy string, conf *tls.Config) (*Client, error) {
 		Transport:     nodepb.NewTransportClient(conn),
 		Disposals:     nodepb.NewDisposalsClient(conn),
 		Logbooks:      nodepb.NewLogbooksClient(conn),
+		Accounts:      nodepb.NewAccountsClient(conn),
+		Reviews:       nodepb.NewReviewsClient(conn),
 		conn:          conn,
 	}, nil
 }
@@ -142,6 +151,9 @@ func proxyURL(proxy string) string {
 
 // streamWindow is how many bytes may be on their way unread: 1 MiB fills 100 Mbit/s at 80 ms.
 const streamWindow = 1 << 20
+
+// Conn returns the connection, for callers that know methods by name.
+func (c *Client) Conn() grpc.ClientConnInterface { return c.conn }
 
 // Close ends the connection. Calls under way fail.
 func (c *Client) Close() error { return c.conn.Close() }

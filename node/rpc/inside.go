@@ -2,7 +2,6 @@ package rpc
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"sync"
 
@@ -28,20 +27,20 @@ func NewInside() *Inside { return &Inside{conns: make(chan net.Conn), closed: ma
 type insideConn struct {
 	net.Conn
 	caller identity.Peer
+	from   insideAddr
 }
 
-// Dial returns a connection on which every call is caller's, whom the process has verified: the server checks its rights as on the peer port. The
-// caller of Dial closes it.
-func (i *Inside) Dial(caller identity.Peer) (*grpc.ClientConn, error) {
-	if !caller.Verified {
-		return nil, fmt.Errorf("call from inside: %w: nobody has verified who it is", ErrDenied)
-	}
-	return grpc.NewClient("passthrough:///inside", grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessageBytes)),
+// RemoteAddr implements [net.Conn].
+func (c insideConn) RemoteAddr() net.Addr { return c.from }
+
+// Dial returns a client for somebody at another door: with the credential that he has shown there, if any, his host:port, and the secret of
+// his session, if any. The server judges these as on the peer port. The caller of Dial closes the client.
+func (i *Inside) Dial(caller identity.Peer, from, secret string) (*Client, error) {
+	return newClient("inside", secret, grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			near, far := net.Pipe()
 			select {
-			case i.conns <- insideConn{far, caller}:
+			case i.conns <- insideConn{far, caller, insideAddr(from)}:
 				return near, nil
 			case <-i.closed:
 				return nil, net.ErrClosed
@@ -68,9 +67,9 @@ func (i *Inside) Close() error {
 }
 
 // Addr implements [net.Listener].
-func (i *Inside) Addr() net.Addr { return insideAddr{} }
+func (i *Inside) Addr() net.Addr { return insideAddr("inside") }
 
-type insideAddr struct{}
+type insideAddr string
 
-func (insideAddr) Network() string { return "inside" }
-func (insideAddr) String() string  { return "inside" }
+func (insideAddr) Network() string  { return "inside" }
+func (a insideAddr) String() string { return string(a) }

@@ -27,6 +27,7 @@ type Peers struct {
 	mu    sync.Mutex // guards conns and closed; never held while dialling
 	conns map[string]peerConn
 	dead  bool
+	old   []*grpc.ClientConn // that show a credential which was replaced
 }
 
 type peerConn struct {
@@ -123,8 +124,30 @@ func (p *Peers) Forget(serverID string) {
 	}
 }
 
+// Redial has calls from now on go over new connections, which show the credential as it is now. Those before carry their calls until
+// [Peers.CloseOld].
+func (p *Peers) Redial() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, c := range p.conns {
+		p.old = append(p.old, c.conn)
+	}
+	clear(p.conns)
+}
+
+// CloseOld ends the connections that [Peers.Redial] has put aside.
+func (p *Peers) CloseOld() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, conn := range p.old {
+		conn.Close()
+	}
+	p.old = nil
+}
+
 // Close ends all connections.
 func (p *Peers) Close() {
+	p.CloseOld()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.dead = true
@@ -137,5 +160,5 @@ func (p *Peers) Close() {
 // DialEnrolment returns a client of a node for a machine that has no credential yet; conf is made by
 // [identity.EnrolTLS]. Only the enrolment service answers it.
 func DialEnrolment(address, proxy string, conf *tls.Config) (*Client, error) {
-	return dial(address, proxy, conf)
+	return dial(address, proxy, "", conf)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"time"
 
 	"google.golang.org/grpc"
@@ -23,6 +24,11 @@ type ServerConfig struct {
 	// Current reports whether the network still knows a caller by this credential; if not, the error matches [registry.ErrNotMember] or
 	// [registry.ErrUnknownRegistrant]. It is asked with every call of one that has shown any.
 	Current func(identity.Peer) error
+	// Admit finds out who an officer is, or a caller that shows a secret and no credential, and whether he is signed in. It is asked when a call
+	// begins, and again while it lasts. Without it all of these are refused.
+	Admit func(context.Context, Arrival) (identity.Peer, error)
+	// Review is asked about calls that need a second person. Unless it refuses, it is told how the call ended. Without it they are refused.
+	Review func(Call) (ended func(error), err error)
 	// Oversee, if set, is told of every call before it is handled, with refused set if it will not be, and returns that or why else not. What
 	// it returns is told of the answer before the caller gets it, and may put an error in its place.
 	Oversee func(c Call, refused error) (end End, err error)
@@ -37,7 +43,7 @@ const workers = 256
 // NewServer returns a gRPC server for connections that the peer port's multiplexer has accepted. Every call is checked
 // against the table of rights before its handler runs.
 func NewServer(cfg ServerConfig, opts ...grpc.ServerOption) *grpc.Server {
-	g := guard{cfg}
+	g := guard{cfg, recheckEvery}
 	return grpc.NewServer(append([]grpc.ServerOption{
 		grpc.Creds(accepted{}),
 		grpc.MaxRecvMsgSize(MaxMessageBytes),
@@ -45,6 +51,7 @@ func NewServer(cfg ServerConfig, opts ...grpc.ServerOption) *grpc.Server {
 		grpc.ChainUnaryInterceptor(g.unary),
 		grpc.ChainStreamInterceptor(g.stream),
 		grpc.MaxConcurrentStreams(4096),
+		grpc.MaxHeaderListSize(16 << 10),
 		grpc.NumStreamWorkers(workers),
 		grpc.InitialWindowSize(1 << 20),
 		grpc.InitialConnWindowSize(4 << 20),
@@ -53,31 +60,76 @@ func NewServer(cfg ServerConfig, opts ...grpc.ServerOption) *grpc.Server {
 	}, opts...)...)
 }
 
-type guard struct{ cfg ServerConfig }
+// recheckEvery is how long a person's call that lasts may go on after his right to it has ended.
+const recheckEvery = 15 * time.Second
 
-func (g guard) check(ctx context.Context, method string) error {
-	caller := CallerOf(ctx)
-	if !access.Allowed(method, caller.Subject.Roles) {
-		who := "a caller without a credential"
-		if caller.Verified {
-			who = caller.Subject.String()
-		}
-		g.cfg.Logger.Warn("call refused", "method", method, "centre", who)
-		return fmt.Errorf("%s may not call %s, which is for %s: %w", who, method, access.Roles(method), ErrDenied)
-	}
+type guard struct {
+	cfg     ServerConfig
+	recheck time.Duration
+}
+
+// check returns who calls, as far as that is known, and why he may not.
+func (g guard) check(ctx context.Context, method string, lasting bool) (identity.Peer, error) {
+	caller, right := CallerOf(ctx), access.Of(method)
 	if caller.Verified {
-		err := g.cfg.Current(caller)
-		if errors.Is(err, registry.ErrNotMember) || errors.Is(err, registry.ErrUnknownRegistrant) {
-			g.cfg.Logger.Warn("call refused", "method", method, "centre", caller.Subject.String(), "err", err)
-			return fmt.Errorf("%s: %w: %w", caller.Subject, ErrDenied, err)
+		if err := g.current(caller, method); err != nil {
+			return caller, err
 		}
-		return err // else it says nothing of the caller, and a voter that is denied takes itself for revoked
 	}
-	return nil
+	if right.Open() || caller.Verified && !caller.Subject.Officer() {
+		return caller, nil
+	}
+	a := Arrival{Method: method, Caller: caller, Secret: secretOf(ctx), From: identity.Address(AddressOf(ctx)), Lasting: lasting}
+	if g.cfg.Admit == nil || !caller.Verified && a.Secret == "" {
+		return caller, denied("a caller without a credential", method)
+	}
+	admitted, err := g.cfg.Admit(ctx, a)
+	switch {
+	case err != nil && !admitted.Verified:
+		return caller, err
+	case err != nil:
+		return admitted, err
+	case !access.Allowed(method, admitted.Subject.Roles):
+		return admitted, denied(admitted.Subject.String(), method)
+	case !admitted.Limits.None() && !right.Has(access.Limited):
+		return admitted, fmt.Errorf("%s is limited to some records, and %s is about all: %w", admitted.Subject, access.Short(method), ErrDenied)
+	}
+	if conn := infoOf(ctx).conn; conn != nil && !caller.Verified {
+		conn.Admitted()
+	}
+	return admitted, nil
+}
+
+func denied(who, method string) error {
+	return fmt.Errorf("%s may not call %s, which is for %s: %w", who, method, access.Roles(method), ErrDenied)
+}
+
+// current refuses a credential that is not for a method, or that the network knows no more.
+func (g guard) current(caller identity.Peer, method string) error {
+	if !access.Allowed(method, caller.Subject.Roles) {
+		g.cfg.Logger.Warn("call refused", "method", method, "centre", caller.Subject.String())
+		return denied(caller.Subject.String(), method)
+	}
+	err := g.cfg.Current(caller)
+	if errors.Is(err, registry.ErrNotMember) || errors.Is(err, registry.ErrUnknownRegistrant) {
+		g.cfg.Logger.Warn("call refused", "method", method, "centre", caller.Subject.String(), "err", err)
+		return fmt.Errorf("%s: %w: %w", caller.Subject, ErrDenied, err)
+	}
+	return err // else it says nothing of the caller, and a voter that is denied takes itself for revoked
+}
+
+// enter returns the context in which a call is handled, or refused.
+func (g guard) enter(ctx context.Context, method string) (context.Context, error) {
+	caller, err := g.check(ctx, method, false)
+	if caller.Subject.Officer() {
+		ctx = WithCaller(ctx, caller)
+	}
+	return ctx, err
 }
 
 func (g guard) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
-	end, err := g.begin(ctx, info.FullMethod, req, g.check(ctx, info.FullMethod))
+	ctx, err := g.enter(ctx, info.FullMethod)
+	end, err := g.begin(ctx, info.FullMethod, req, err)
 	var reply any
 	if err == nil {
 		reply, err = next(ctx, req)
@@ -90,17 +142,43 @@ func (g guard) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, n
 }
 
 func (g guard) stream(srv any, s grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
-	err := g.check(s.Context(), info.FullMethod)
+	ctx, err := g.enter(s.Context(), info.FullMethod)
 	if err != nil {
-		_, err = g.begin(s.Context(), info.FullMethod, nil, err)
-	} else {
-		o := &overseen{ServerStream: s, begin: func(req any) (End, error) { return g.begin(s.Context(), info.FullMethod, req, nil) }}
-		err = o.finish(next(srv, o))
-	}
-	if err != nil {
+		_, err = g.begin(ctx, info.FullMethod, nil, err)
 		return g.status(info.FullMethod, err)
 	}
-	return nil
+	lasts, cut := context.WithCancel(ctx)
+	defer cut()
+	o := &overseen{ServerStream: s, ctx: lasts, begin: func(req any) (End, error) { return g.begin(ctx, info.FullMethod, req, nil) }}
+	if caller := CallerOf(ctx); caller.Subject.Account != "" { // a centre that is revoked loses its connections
+		go func() {
+			if err := g.watch(s.Context(), info.FullMethod, caller); err != nil {
+				o.revoked.Store(&err)
+				cut()
+			}
+		}()
+	}
+	return g.status(info.FullMethod, o.finish(next(srv, o)))
+}
+
+// watch returns why a caller has lost his right to a call, or nil when that has ended.
+func (g guard) watch(ctx context.Context, method string, caller identity.Peer) error {
+	tick := time.NewTicker(g.recheck)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+		now, err := g.check(ctx, method, true)
+		if err == nil && !reflect.DeepEqual(now.Limits, caller.Limits) {
+			err = fmt.Errorf("the limits of %s have changed, call again: %w", caller.Subject, ErrDenied)
+		}
+		if Refused(err) || errors.Is(err, ErrAway) { // a node that is busy with its own state says nothing about the caller
+			return err
+		}
+	}
 }
 
 // status converts err; what the table does not know stays on this node, with its text in the log only.

@@ -13,19 +13,16 @@ import (
 	"dengbei/registry"
 )
 
-// Nobody calls from inside whom nobody has verified, and a closed server is told as one that is away.
-func TestInsideKnowsItsCallers(t *testing.T) {
+// A closed server is told as one that is away.
+func TestInsideOfAClosedServer(t *testing.T) {
 	i := NewInside()
-	if _, err := i.Dial(identity.Peer{Subject: identity.Subject{Roles: []identity.Role{identity.Operator}}}); !errors.Is(err, ErrDenied) {
-		t.Errorf("Dial for a caller that is not verified = %v; want ErrDenied", err)
-	}
 	i.Close()
-	conn, err := i.Dial(identity.Peer{Verified: true})
+	conn, err := i.Dial(identity.Peer{}, "192.0.2.1:1", "")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if _, err := nodepb.NewNetworkClient(conn).Status(t.Context(), &nodepb.StatusRequest{}); status.Code(err) != codes.Unavailable {
+	if _, err := conn.Network.Status(t.Context(), &nodepb.StatusRequest{}); status.Code(err) != codes.Unavailable {
 		t.Errorf("a call to a closed server = %v; want Unavailable", err)
 	}
 }
@@ -45,8 +42,9 @@ func TestOnlyVerdictsAreDenials(t *testing.T) {
 		{registry.ErrCorrupt, "STATE_CORRUPT"},
 		{errors.New("input/output error"), "INTERNAL"},
 	} {
-		g := guard{ServerConfig{Current: func(identity.Peer) error { return tt.give }, Logger: slog.New(slog.DiscardHandler)}}
-		if got := ReasonOf(g.check(ctx, "/dengbei.node.v1.Network/Status")); got != tt.want {
+		g := guard{cfg: ServerConfig{Current: func(identity.Peer) error { return tt.give }, Logger: slog.New(slog.DiscardHandler)}}
+		_, err := g.check(ctx, "/dengbei.node.v1.Network/Status", false)
+		if got := ReasonOf(err); got != tt.want {
 			t.Errorf("a caller about whom the registry says %v gets %q; want %q", tt.give, got, tt.want)
 		}
 	}

@@ -11,7 +11,9 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
+	"dengbei/node/account"
 	"dengbei/node/logbook"
+	"dengbei/node/review"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/tlog"
@@ -73,6 +75,21 @@ func statusTable() []row {
 		{ErrTooOften, codes.ResourceExhausted, "TOO_OFTEN"},
 		{ErrLost, codes.DataLoss, "LOST"},
 		{ErrNotFound, codes.NotFound, "NOT_FOUND"},
+
+		{account.ErrSignIn, codes.Unauthenticated, "SIGN_IN"},
+		{account.ErrLocked, codes.Unauthenticated, "LOCKED"},
+		{account.ErrSession, codes.Unauthenticated, "NOT_SIGNED_IN"},
+		{account.ErrRevoked, codes.PermissionDenied, "REVOKED"},
+		{account.ErrNewPassword, codes.FailedPrecondition, "NEW_PASSWORD"},
+		{account.ErrWeak, codes.InvalidArgument, "WEAK_PASSWORD"},
+		{account.ErrThrottled, codes.Unauthenticated, "THROTTLED"},
+		{account.ErrUnknown, codes.NotFound, "UNKNOWN_ACCOUNT"},
+		{account.ErrConflict, codes.PermissionDenied, "DUTY_CONFLICT"},
+		{account.ErrRule, codes.InvalidArgument, "ACCOUNT_RULE"},
+		{review.ErrWaits, codes.FailedPrecondition, "REVIEW"},
+		{review.ErrOwn, codes.PermissionDenied, "OWN_REVIEW"},
+		{review.ErrUnknown, codes.NotFound, "UNKNOWN_REVIEW"},
+		{review.ErrState, codes.FailedPrecondition, "REVIEW_STATE"},
 
 		{intake.ErrFull, codes.ResourceExhausted, "QUARANTINE_FULL"},
 		{intake.ErrRule, codes.InvalidArgument, "RULE"},
@@ -189,6 +206,12 @@ func toStatus(err error) (reason string, out error) {
 		return "", err
 	}
 	return reasonInternal, withReason(codes.Internal, reasonInternal, "internal error, see the node's log")
+}
+
+// Refused reports whether err says that the caller may not, or is not known to be who may.
+func Refused(err error) bool {
+	code := status.Code(ToStatus(err))
+	return code == codes.PermissionDenied || code == codes.Unauthenticated
 }
 
 // ReasonOf returns the public reason of a domain error.

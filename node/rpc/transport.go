@@ -17,6 +17,7 @@ import (
 type callerInfo struct {
 	credentials.TLSInfo
 	peer identity.Peer
+	conn *identity.Conn // nil from inside
 }
 
 // accepted hands connections to gRPC whose TLS handshake the multiplexer of the peer port has done, and those of [Inside].
@@ -28,7 +29,7 @@ var _ credentials.TransportCredentials = accepted{}
 func (accepted) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	private := credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity}
 	if inside, ok := c.(insideConn); ok {
-		return c, callerInfo{credentials.TLSInfo{CommonAuthInfo: private}, inside.caller}, nil
+		return c, callerInfo{credentials.TLSInfo{CommonAuthInfo: private}, inside.caller, nil}, nil
 	}
 	state, err := connectionState(c)
 	if err != nil {
@@ -39,7 +40,8 @@ func (accepted) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, err
 		return nil, nil, err
 	}
 	info := credentials.TLSInfo{State: state, CommonAuthInfo: private}
-	return c, callerInfo{info, caller}, nil
+	conn, _ := c.(*identity.Conn)
+	return c, callerInfo{info, caller, conn}, nil
 }
 
 func connectionState(c net.Conn) (tls.ConnectionState, error) {
@@ -72,15 +74,27 @@ func (accepted) OverrideServerName(string) error { return nil }
 
 // WithCaller returns a context of a call that caller makes, as the server makes it for calls that come in.
 func WithCaller(ctx context.Context, caller identity.Peer) context.Context {
-	return peer.NewContext(ctx, &peer.Peer{AuthInfo: callerInfo{peer: caller}})
+	p := &peer.Peer{AuthInfo: callerInfo{peer: caller}}
+	if before, ok := peer.FromContext(ctx); ok {
+		p.Addr = before.Addr
+	}
+	return peer.NewContext(ctx, p)
 }
 
 // CallerOf returns who makes the call of ctx. Without a credential the zero, unverified Peer comes back.
-func CallerOf(ctx context.Context) identity.Peer {
-	p, ok := peer.FromContext(ctx)
-	if !ok {
-		return identity.Peer{}
+func CallerOf(ctx context.Context) identity.Peer { return infoOf(ctx).peer }
+
+func infoOf(ctx context.Context) (info callerInfo) {
+	if p, ok := peer.FromContext(ctx); ok {
+		info, _ = p.AuthInfo.(callerInfo)
 	}
-	info, _ := p.AuthInfo.(callerInfo)
-	return info.peer
+	return info
+}
+
+// AddressOf returns the host:port from which the call of ctx comes.
+func AddressOf(ctx context.Context) string {
+	if p, ok := peer.FromContext(ctx); ok && p.Addr != nil {
+		return p.Addr.String()
+	}
+	return ""
 }

@@ -19,6 +19,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/staff"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
@@ -63,8 +64,12 @@ func openDengbei(ctx context.Context, programs network.Programs, dir string) (_ 
 	asking := n.Centres[slices.IndexFunc(n.Centres, func(c *network.Centre) bool { return c.Code != leader })]
 	d.centre = asking.Code
 	for range conns {
-		for name, list := range map[string]*[]*rpc.Client{"node": &d.clients, "operator": &d.officers} {
-			c, err := rpc.Dial(ctx, rpc.Target{Address: n.Centre(leader).Config.Peer.Listen, CredentialDir: asking.Config.Path("credentials"), Name: name})
+		at := n.Centre(leader).Config
+		for list, target := range map[*[]*rpc.Client]rpc.Target{
+			&d.clients:  {Address: at.Peer.Listen, CredentialDir: asking.Config.Path("credentials"), Name: "node"},
+			&d.officers: staff.Target(at, identity.Registrar),
+		} {
+			c, err := rpc.Dial(ctx, target)
 			if err != nil {
 				return nil, err
 			}

@@ -12,9 +12,11 @@ import (
 	"time"
 
 	"dengbei/node/config"
+	"dengbei/node/identity"
 	"dengbei/node/launch"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/staff"
 )
 
 // Centre is one archive centre: its files, and its process if it runs.
@@ -24,6 +26,8 @@ type Centre struct {
 	Config     config.Config // as loaded from File
 	Link       *Link         // nil unless Cuttable
 	Operator   *rpc.Client   // with the operator's credential; remade by every start
+	Registrar  *rpc.Client   // likewise
+	Password   string        // of all its officers
 	Registrant *Registrant   // a unit of this centre
 
 	network *Network
@@ -36,7 +40,7 @@ type Centre struct {
 
 // newCentre writes a centre's configuration. Of its ports three are its own and two its link's.
 func newCentre(n *Network, s Spec, ports []int) (*Centre, error) {
-	c := &Centre{Spec: s, network: n, File: n.Path("config", s.Code+".yaml"), log: n.Path("logs", s.Code+".log")}
+	c := &Centre{Spec: s, Password: staff.NewPassword(), network: n, File: n.Path("config", s.Code+".yaml"), log: n.Path("logs", s.Code+".log")}
 	linked := ""
 	advertise := loopback(ports[0])
 	if s.Cuttable {
@@ -92,7 +96,7 @@ func (c *Centre) enrol(ctx context.Context, by *Centre, replace bool) error {
 	if err := c.network.CLI(ctx, &invited, args...); err != nil {
 		return err
 	}
-	return c.network.CLI(ctx, nil, "node", "enrol", "--config", c.File, "--token", invited.Token)
+	return c.network.Alone(ctx, invited.Token, nil, "node", "enrol", "--config", c.File, "--token", "-")
 }
 
 // start runs the node until its ports listen, and opens a client to it.
@@ -105,11 +109,40 @@ func (c *Centre) start(ctx context.Context) error {
 	c.mu.Lock()
 	c.process, c.serverID = p, ""
 	c.mu.Unlock()
-	if c.Operator != nil {
-		c.Operator.Close()
+	c.hangUp()
+	if err := staff.SignIn(ctx, c.Config, c.Password); err != nil {
+		return err
 	}
-	c.Operator, err = c.dial(ctx, c.Config.Path("credentials"), "operator")
+	if c.Operator, err = rpc.Dial(ctx, staff.Target(c.Config, identity.Operator)); err == nil {
+		c.Registrar, err = rpc.Dial(ctx, staff.Target(c.Config, identity.Registrar))
+	}
 	return err
+}
+
+func (c *Centre) hangUp() {
+	for _, client := range []*rpc.Client{c.Operator, c.Registrar} {
+		if client != nil {
+			client.Close()
+		}
+	}
+}
+
+// AddOfficer has operator and security administrator make an account whose credential lies in dir, and its holder sign in.
+func (c *Centre) AddOfficer(t testing.TB, name string, role identity.Role, dir string) {
+	t.Helper()
+	var reset struct {
+		Password string `json:"one_time_password"`
+	}
+	err := c.network.CLI(t.Context(), nil, "account", "add", name, "--role", string(role), "--out", dir, "--config", c.File)
+	if err == nil {
+		err = c.network.CLI(t.Context(), &reset, "account", "reset", name, "--config", c.File)
+	}
+	if err == nil {
+		err = c.network.Alone(t.Context(), reset.Password+"\n"+c.Password+"\n", nil, "account", "sign-in", "--credential", dir, "--config", c.File)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 func (c *Centre) dial(ctx context.Context, credentials, as string) (*rpc.Client, error) {
@@ -131,9 +164,7 @@ func (c *Centre) ready(ctx context.Context, limit time.Duration) error {
 }
 
 func (c *Centre) close() error {
-	if c.Operator != nil {
-		c.Operator.Close()
-	}
+	c.hangUp()
 	if c.Registrant != nil {
 		c.Registrant.close()
 	}

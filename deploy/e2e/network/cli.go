@@ -9,8 +9,11 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
+
+	"dengbei/node/staff"
 )
 
 // cliTimeout bounds one command line.
@@ -18,8 +21,24 @@ const cliTimeout = 5 * time.Minute
 
 // CLI runs one dengbei command with --json in a process of its own and decodes what it prints into into, unless that is
 // nil. Any exit status but 0 is an error that carries what the command said; what it printed is decoded all the same.
+// Where a second officer has to approve, he does.
 func (n *Network) CLI(ctx context.Context, into any, args ...string) error {
-	out, status, err := n.run(ctx, n.Programs.Dengbei, append(args, "--json")...)
+	return n.ByTwo(ctx, args, func() error { return n.Alone(ctx, "", into, args...) })
+}
+
+// ByTwo is [staff.ByTwo] at the centre that a command line names.
+func (n *Network) ByTwo(ctx context.Context, args []string, do func() error) error {
+	for _, c := range n.Centres {
+		if slices.Contains(args, c.File) || slices.Contains(args, c.Config.Peer.Listen) {
+			return staff.ByTwo(ctx, c.Config, do)
+		}
+	}
+	return do()
+}
+
+// Alone is [Network.CLI] without anybody else, and with something on standard input.
+func (n *Network) Alone(ctx context.Context, input string, into any, args ...string) error {
+	out, status, err := n.run(ctx, input, n.Programs.Dengbei, append(args, "--json")...)
 	if err == nil && status != 0 {
 		err = fmt.Errorf("exit status %d", status)
 	}
@@ -44,7 +63,7 @@ type Verified struct {
 
 // Verify runs dengbei-verify over certificate files and returns its verdicts, by file.
 func (n *Network) Verify(ctx context.Context, policy string, files []string) (map[string]Verified, error) {
-	out, status, err := n.run(ctx, n.Programs.Verify, append([]string{"--json", "--policy", policy}, files...)...)
+	out, status, err := n.run(ctx, "", n.Programs.Verify, append([]string{"--json", "--policy", policy}, files...)...)
 	if err == nil && status > 1 { // 1 = one does not hold, which its line says
 		err = fmt.Errorf("exit status %d", status)
 	}
@@ -64,12 +83,12 @@ func (n *Network) Verify(ctx context.Context, policy string, files []string) (ma
 type output struct{ stdout, stderr []byte }
 
 // run returns what a program printed and its exit status.
-func (n *Network) run(ctx context.Context, exe string, args ...string) (output, int, error) {
+func (n *Network) run(ctx context.Context, input, exe string, args ...string) (output, int, error) {
 	ctx, cancel := context.WithTimeout(ctx, cliTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, exe, args...)
 	var out, errs bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &errs
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(input), &out, &errs
 	err := n.launcher.Start(cmd)
 	if err == nil {
 		err = cmd.Wait()

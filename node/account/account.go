@@ -1,0 +1,277 @@
+// Package account keeps the accounts of one centre's officers (账户): who has which role, how each proves who he is, and who is signed in.
+//
+// Signing in takes two factors (GB/T 22239-2019, 8.1.4.1 d): a password, and the key of a credential or a one-time code (RFC 6238). They are
+// given out by different methods, so that different people can hand them over. Passwords are kept as argon2id hashes (RFC 9106), the secrets
+// of sessions and API tokens as SHA-256. What a role may do is decided elsewhere.
+//
+// The package reads no clock: callers say what time it is. The file is described in docs/formats/accounts.md.
+package account
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"dengbei/node/durable"
+	"dengbei/node/identity"
+)
+
+// Policy is what a centre asks of passwords and sessions. All values are above zero.
+type Policy struct {
+	PasswordLength  int           // characters, at least
+	PasswordAge     time.Duration // after which a password has to be changed
+	PasswordHistory int           // passwords of an account, the present one among them, that are not taken again
+	LockAfter       int           // failures in a row
+	LockFor         time.Duration
+	Idle            time.Duration // without a call, after which a session ends
+	Session         time.Duration // after which it ends in any case
+}
+
+// Account is one person at a centre. It holds no secret.
+type Account struct {
+	Name   string          `json:"name"`
+	Role   identity.Role   `json:"role"`
+	Limits identity.Limits `json:"limits,omitzero"`
+	Key    string          `json:"key,omitempty"` // hex of [identity.KeySHA256] of its credential; empty: one-time codes are its second factor
+
+	Added         time.Time `json:"added"`
+	SignedIn      time.Time `json:"signed_in,omitzero"`      // last time
+	PasswordSince time.Time `json:"password_since,omitzero"` // zero: it has none
+	OneTime       bool      `json:"one_time,omitempty"`      // the password is good for nothing but to choose another
+	LockedUntil   time.Time `json:"locked_until,omitzero"`   // after failures
+	Suspended     bool      `json:"suspended,omitempty"`
+	Closed        bool      `json:"closed,omitempty"` // for good; the name stays taken, for it stands in decisions
+}
+
+// entry is an account as it is stored.
+type entry struct {
+	Account
+	Passwords []string `json:"passwords,omitempty"` // hashes, the newest first
+	Seed      string   `json:"seed,omitempty"`      // of one-time codes, base32
+	Step      int64    `json:"step,omitempty"`      // of the last code that was taken
+	Failures  int      `json:"failures,omitempty"`
+}
+
+const format = "dengbei/accounts/v1"
+
+// content is the file. Slices in it are replaced, never written to.
+type content struct {
+	Format   string             `json:"format"`
+	Accounts map[string]entry   `json:"accounts"`
+	Sessions map[string]Session `json:"sessions"` // by the SHA-256 of their secret, hex
+}
+
+// Store is the accounts of a centre. It is safe for concurrent use. A change that returned nil survives a loss of power; after an error
+// nothing is changed.
+type Store struct {
+	path    string
+	policy  Policy
+	hasher  *hasher
+	guesses guesses
+	judging sync.Mutex // held while the factors of a sign-in are checked
+
+	mu      sync.Mutex // guards the rest, held while the file is written and never while a password is hashed
+	content content
+	touched bool // the content has changed since the file was written
+}
+
+// maxFileBytes bounds the file: some thousand accounts.
+const maxFileBytes = 16 << 20
+
+// Open reads the accounts in a file that only its owner may read. There are none if it is not there.
+func Open(path string, p Policy) (*Store, error) {
+	s := &Store{path: path, policy: p, hasher: newHasher()}
+	b, err := identity.ReadPrivateUpTo(path, maxFileBytes)
+	if errors.Is(err, fs.ErrNotExist) {
+		s.content = content{format, map[string]entry{}, map[string]Session{}}
+		return s, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("accounts: %w", err)
+	}
+	c := &s.content
+	if json.Unmarshal(b, c) != nil || c.Format != format || c.Accounts == nil || c.Sessions == nil { // the parser would quote from the file
+		return nil, fmt.Errorf("accounts: %s is damaged, or not of format %s: put it aside, and the node makes its first accounts anew", path, format)
+	}
+	return s, nil
+}
+
+// change has f change a copy of the content, which counts once it is on disk.
+func (s *Store) change(f func(*content) error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	next := content{format, maps.Clone(s.content.Accounts), maps.Clone(s.content.Sessions)}
+	if err := f(&next); err != nil {
+		return err
+	}
+	b, err := json.MarshalIndent(next, "", " ")
+	if err == nil && len(b) > maxFileBytes {
+		err = fmt.Errorf("more than %d bytes: %w", maxFileBytes, ErrRule)
+	}
+	if err == nil {
+		err = durable.WriteFile(s.path, b, 0o600, true)
+	}
+	if err != nil {
+		return fmt.Errorf("accounts: %w", err)
+	}
+	s.content, s.touched = next, false
+	return nil
+}
+
+// alter changes an account that is not closed.
+func (s *Store) alter(name string, f func(*content, *entry)) error {
+	return s.change(func(c *content) error {
+		e, ok := c.Accounts[name]
+		if !ok || e.Closed {
+			return fmt.Errorf("account %.64q: %w", name, ErrUnknown)
+		}
+		f(c, &e)
+		c.Accounts[name] = e
+		return nil
+	})
+}
+
+func (c *content) endSessions(name string) {
+	maps.DeleteFunc(c.Sessions, func(_ string, x Session) bool { return x.Account == name })
+}
+
+func (s *Store) entry(name string) (entry, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e, ok := s.content.Accounts[name]
+	return e, ok
+}
+
+// Get returns an account, a closed one too.
+func (s *Store) Get(name string) (Account, bool) {
+	e, ok := s.entry(name)
+	return e.Account, ok
+}
+
+// List returns all accounts by name.
+func (s *Store) List() []Account {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var all []Account
+	for _, e := range s.content.Accounts {
+		all = append(all, e.Account)
+	}
+	slices.SortFunc(all, func(a, b Account) int { return cmp.Compare(a.Name, b.Name) })
+	return all
+}
+
+// Assignment gives an account its role and its second factor.
+type Assignment struct {
+	Name    string
+	Role    identity.Role
+	Key     string // as in [Account]
+	Replace bool   // the account may be there: its role and second factor end, with its sessions and API tokens
+}
+
+// Assignable returns why [Store.Assign] would refuse, matching [ErrRule] or [ErrConflict].
+func (s *Store) Assignable(a Assignment) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.content.assignable(a)
+}
+
+func (c *content) assignable(a Assignment) error {
+	if !identity.ValidAccount(a.Name) {
+		return fmt.Errorf("account %.64q: want 1 to 64 of a-z, 0-9, '.', '_', '-': %w", a.Name, ErrRule)
+	}
+	if !slices.Contains(identity.OfficerRoles(), a.Role) {
+		return fmt.Errorf("role %.32q: want one of %v: %w", a.Role, identity.OfficerRoles(), ErrRule)
+	}
+	for _, other := range c.Accounts {
+		if a.Key != "" && other.Key == a.Key && other.Name != a.Name {
+			return fmt.Errorf("that is the key of %s, and two accounts are two people: give %s a key of his own: %w", other.Name, a.Name, ErrConflict)
+		}
+	}
+	had, there := c.Accounts[a.Name]
+	switch {
+	case !there:
+	case had.Closed:
+		return fmt.Errorf("account %s was closed, and its name stands in decisions: take another one: %w", a.Name, ErrRule)
+	case had.Role != a.Role && (had.Role.Administers() || a.Role.Administers()):
+		return fmt.Errorf("%s is %s, and none of the three officers (三员) has another role, before or after: make another person %s: %w",
+			a.Name, had.Role, a.Role, ErrConflict)
+	case !a.Replace && !a.repeats(had):
+		return fmt.Errorf("account %s is there: give --replace to end its second factor and give it another: %w", a.Name, ErrRule)
+	}
+	return nil
+}
+
+// repeats reports whether a was done already, as after a lost reply.
+func (a Assignment) repeats(e entry) bool { return a.Key != "" && a.Key == e.Key && a.Role == e.Role }
+
+// Assign makes an account or changes it. A new one has no password: see [Store.Reset]. Without a key it returns the seed of the account's
+// one-time codes in base32.
+func (s *Store) Assign(a Assignment, now time.Time) (seed string, err error) {
+	if a.Key == "" {
+		seed = newSeed()
+	}
+	return seed, s.change(func(c *content) error {
+		e, there := c.Accounts[a.Name]
+		if err := c.assignable(a); err != nil || a.repeats(e) {
+			return err
+		}
+		if !there {
+			e.Name, e.Added = a.Name, now
+		}
+		e.Role, e.Key, e.Seed = a.Role, a.Key, seed
+		c.Accounts[a.Name] = e
+		c.endSessions(a.Name)
+		return nil
+	})
+}
+
+// Limit replaces the limits of an account. They count from its next call on.
+func (s *Store) Limit(name string, l identity.Limits) error {
+	if !l.Valid() {
+		return fmt.Errorf("limits of %.64s: want centres as 330102, units as 330102/name and fonds as 330102/J001: %w", name, ErrRule)
+	}
+	if a, _ := s.Get(name); a.Role.Administers() && !l.None() {
+		return fmt.Errorf("%s is %s and sees no records, so there is nothing to limit: %w", name, a.Role, ErrRule)
+	}
+	return s.alter(name, func(_ *content, e *entry) { e.Limits = l })
+}
+
+// Suspend refuses an account until [Store.Unlock], and ends its sessions and API tokens.
+func (s *Store) Suspend(name string) error {
+	return s.alter(name, func(c *content, e *entry) {
+		e.Suspended = true
+		c.endSessions(name)
+	})
+}
+
+// Unlock ends a suspension, and a lock after failures.
+func (s *Store) Unlock(name string) error {
+	return s.alter(name, func(_ *content, e *entry) { e.Suspended, e.LockedUntil, e.Failures = false, time.Time{}, 0 })
+}
+
+// CloseAccount ends an account for good. The last one of each of the three officers stays: the error then matches [ErrConflict].
+func (s *Store) CloseAccount(name string) error {
+	return s.change(func(c *content) error {
+		e, ok := c.Accounts[name]
+		if !ok {
+			return fmt.Errorf("account %.64q: %w", name, ErrUnknown)
+		}
+		follows := func(x entry) bool { return x.Name != name && x.Role == e.Role && x.Active() && !x.SignedIn.IsZero() }
+		if e.Role.Administers() && !slices.ContainsFunc(slices.Collect(maps.Values(c.Accounts)), follows) {
+			return fmt.Errorf("without %s the centre has no %s: add the next one first, and have him sign in: %w", name, e.Role, ErrConflict)
+		}
+		e.Closed = true
+		c.Accounts[name] = entry{Account: e.Account}
+		c.endSessions(name)
+		return nil
+	})
+}
+
+// Active reports whether a is an account that is neither suspended nor closed.
+func (a Account) Active() bool { return a.Name != "" && !a.Suspended && !a.Closed }

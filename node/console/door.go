@@ -1,0 +1,93 @@
+package console
+
+import (
+	"net/http"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"dengbei/node/identity"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+)
+
+// sessionCookie has the secret of a session. By its prefix browsers take it from this host alone, and over TLS.
+const sessionCookie = "__Host-dengbei"
+
+// Door is [New] for a port that anybody can reach: people sign in there. dial returns a client for whoever has sent a request, with the subject of
+// his credential if he has shown one, and the secret of his session if he has one.
+func Door(dial func(r *http.Request, secret string) (*rpc.Client, error), prefix string) http.Handler {
+	handler := func(page func(*console, *visit) error) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) {
+			(&console{prefix: prefix, door: true}).serve(w, r, func(c *console, v *visit) (err error) {
+				if err := r.ParseForm(); err != nil { // first: who sends slowly holds no connection inside
+					return status.Error(codes.InvalidArgument, "the form is too large or malformed")
+				}
+				secret := ""
+				if cookie, err := r.Cookie(sessionCookie); err == nil {
+					secret = cookie.Value
+				}
+				if c.Client, err = dial(r, secret); err != nil {
+					return err
+				}
+				defer c.Close()
+				return page(c, v)
+			})
+		}
+	}
+	mux := http.NewServeMux()
+	mux.Handle("POST /sign-in", handler((*console).signIn))
+	mux.Handle("GET /sign-in", handler(func(c *console, v *visit) error { c.to(v); return nil })) // in the other language
+	mux.Handle("POST /sign-out", handler((*console).signOut))
+	return routes(mux, handler)
+}
+
+type signInPage struct {
+	Account    string
+	Credential bool   // the browser has shown one
+	Change     bool   // a new password is asked for
+	Problem    string // key of a text
+}
+
+func setSession(v *visit, secret string, maxAge int) {
+	http.SetCookie(v.w, &http.Cookie{Name: sessionCookie, Value: secret, Path: "/", MaxAge: maxAge, Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode})
+}
+
+// signIn gives the browser a secret that the node has drawn, whatever it had before.
+func (c *console) signIn(v *visit) error {
+	form := v.r.PostForm
+	req := &nodepb.SignInRequest{
+		Account: strings.TrimSpace(form.Get("account")), Password: form.Get("password"), Code: strings.TrimSpace(form.Get("code")), NewPassword: form.Get("new"),
+	}
+	if !identity.ValidAccount(req.GetAccount()) {
+		req.Account = "" // it may be a password in the wrong field, and would stand in the logbook
+	}
+	p := signInPage{Account: req.GetAccount(), Credential: c.Subject.Account != "", Change: req.GetNewPassword() != "", Problem: "signin.differ"}
+	if req.GetNewPassword() == form.Get("again") {
+		session, err := c.Accounts.SignIn(v.r.Context(), req)
+		if err == nil {
+			setSession(v, session.GetSecret(), 0)
+			c.to(v)
+			return nil
+		}
+		p.Problem = map[string]string{
+			"SIGN_IN": "signin.wrong", "LOCKED": "signin.locked", "THROTTLED": "signin.throttled", "NEW_PASSWORD": "signin.renew", "WEAK_PASSWORD": "signin.weak",
+		}[rpc.Reason(err)]
+		if p.Problem == "" {
+			return err
+		}
+		p.Change = p.Change || rpc.Reason(err) == "NEW_PASSWORD"
+	}
+	c.render(v, http.StatusForbidden, "sign-in", p)
+	return nil
+}
+
+func (c *console) signOut(v *visit) error {
+	if _, err := c.Accounts.Revoke(v.r.Context(), &nodepb.RevokeRequest{}); err != nil && !rpc.Refused(err) { // else it has ended
+		return err
+	}
+	setSession(v, "", -1)
+	c.to(v)
+	return nil
+}

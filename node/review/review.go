@@ -1,0 +1,227 @@
+// Package review keeps what one officer has prepared until another has decided on it (双人复核).
+//
+// A review is about one act: who wants to call which method with which request. Once it is approved, the one who prepared it can do exactly
+// that, once. Which acts need a review, and who may decide, is said elsewhere. Reviews lie on the node, so they work without a quorum.
+//
+// The package reads no clock: callers say what time it is. The files are described in docs/formats/accounts.md.
+package review
+
+import (
+	"cmp"
+	"crypto/rand"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"dengbei/node/durable"
+)
+
+var (
+	// ErrWaits is returned for an act that nobody has approved yet.
+	ErrWaits = errors.New("a second person has to approve")
+	// ErrOwn is returned to somebody who decides on what he has prepared, or on his own account.
+	ErrOwn = errors.New("nobody decides on what he has prepared, or on his own account: another officer must")
+	// ErrUnknown is returned for a review that is not there.
+	ErrUnknown = errors.New("there is none: see `dengbei review list`")
+	// ErrState is returned for a review that is over, and for one too many.
+	ErrState = errors.New("not possible with the reviews as they are")
+)
+
+// Act is what somebody wants to do. Two acts are the same if all of this is.
+type Act struct {
+	By      string `json:"by"`     // account
+	Method  string `json:"method"` // as the table of rights has it
+	Request string `json:"request"`
+	About   string `json:"about,omitempty"` // the account that it changes, if any
+}
+
+// State is how far a review has got.
+type State string
+
+// The states.
+const (
+	Waiting  State = "waiting"
+	Approved State = "approved"
+	Refused  State = "refused"
+	Done     State = "done" // also while the act is under way, and if the node died under it
+	Expired  State = "expired"
+)
+
+// Review is an act and the decision on it.
+type Review struct {
+	ID string `json:"id"`
+	Act
+	State     State     `json:"state"`
+	Prepared  time.Time `json:"prepared"`
+	Until     time.Time `json:"until"` // it has to be decided on, or done, before
+	DecidedBy string    `json:"decided_by,omitempty"`
+	Decided   time.Time `json:"decided,omitzero"`
+	Reason    string    `json:"reason,omitempty"` // of the decision
+}
+
+// Open reports whether something is still to come of r.
+func (r Review) Open() bool { return r.State == Waiting || r.State == Approved }
+
+func (r Review) at(now time.Time) Review {
+	if r.Open() && !now.Before(r.Until) {
+		r.State = Expired
+	}
+	return r
+}
+
+const (
+	approvedFor  = 24 * time.Hour
+	maxOpen      = 128      // of one account: a province invites a hundred centres
+	maxTextBytes = 16 << 10 // nobody reviews more
+)
+
+// Store is the reviews of a centre, which it keeps for good. It is safe for concurrent use. What returned without an error of the disk survives
+// a loss of power.
+type Store struct {
+	dir   string
+	waits time.Duration
+
+	mu      sync.Mutex // guards all, held while a file is written
+	all     map[string]Review
+	damaged []string
+}
+
+// Open reads the reviews in dir, which is made if it is not there. A review waits so long for its decision.
+func Open(dir string, waits time.Duration) (*Store, error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, fmt.Errorf("reviews: %w", err)
+	}
+	files, err := os.ReadDir(dir)
+	if err == nil && len(files) == 0 {
+		err = durable.SyncDir(filepath.Dir(dir))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reviews: %w", err)
+	}
+	s := &Store{dir: dir, waits: waits, all: map[string]Review{}}
+	for _, f := range files {
+		id, ok := strings.CutSuffix(f.Name(), ".json")
+		if !ok {
+			continue // of a write that was cut off
+		}
+		var r Review
+		if b, err := os.ReadFile(s.path(id)); err != nil || json.Unmarshal(b, &r) != nil || r.ID != id {
+			s.damaged = append(s.damaged, s.path(id))
+			continue
+		}
+		s.all[id] = r
+	}
+	return s, nil
+}
+
+// Damaged returns the files that [Open] could not read. They allow nothing.
+func (s *Store) Damaged() []string { return s.damaged }
+
+func (s *Store) path(id string) string { return filepath.Join(s.dir, id+".json") }
+
+func (s *Store) put(r Review) error {
+	b, err := json.MarshalIndent(r, "", " ")
+	if err == nil {
+		err = durable.WriteFile(s.path(r.ID), b, 0o600, true)
+	}
+	if err != nil {
+		return fmt.Errorf("review %s: %w", r.ID, err)
+	}
+	s.all[r.ID] = r
+	return nil
+}
+
+// Take uses up the approval of an act. If there is none, it returns the review that waits for it, which it prepares if need be, and [ErrWaits].
+// stands says whether somebody who has approved still may: if not, the review waits again.
+func (s *Store) Take(a Act, stands func(account string) bool, now time.Time) (Review, error) {
+	if len(a.Request) > maxTextBytes {
+		return Review{}, fmt.Errorf("a request of %d bytes is more than anybody reviews, make several of it: %w", len(a.Request), ErrState)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	open := 0
+	for _, r := range s.all {
+		switch {
+		case r.By != a.By || !r.at(now).Open():
+		case r.Act != a:
+			open++
+		case r.State == Waiting:
+			return r, ErrWaits
+		case stands(r.DecidedBy):
+			r.State = Done
+			return r, s.put(r)
+		default:
+			r.State, r.DecidedBy, r.Decided, r.Reason = Waiting, "", time.Time{}, ""
+			return r, cmp.Or(s.put(r), ErrWaits)
+		}
+	}
+	if open >= maxOpen {
+		return Review{}, fmt.Errorf("%s has %d reviews open, take some back with `dengbei review refuse`: %w", a.By, open, ErrState)
+	}
+	var id [6]byte
+	rand.Read(id[:])
+	r := Review{ID: hex.EncodeToString(id[:]), Act: a, State: Waiting, Prepared: now, Until: now.Add(s.waits)}
+	return r, cmp.Or(s.put(r), ErrWaits)
+}
+
+// GiveBack lets an approval that [Store.Take] returned count again, for its act was not done.
+func (s *Store) GiveBack(r Review) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r.State = Approved
+	return s.put(r)
+}
+
+// Decide approves or refuses a review. Whoever prepared it may refuse it, and an approval can be taken back until it is used.
+func (s *Store) Decide(id, by string, approve bool, reason string, now time.Time) (Review, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r, ok := s.all[id]
+	switch r = r.at(now); {
+	case !ok:
+		return r, fmt.Errorf("review %.12q: %w", id, ErrUnknown)
+	case !r.Open():
+		return r, fmt.Errorf("review %s is %s: %w", id, r.State, ErrState)
+	case len(reason) > maxTextBytes:
+		return r, fmt.Errorf("a reason of %d bytes, at most %d: %w", len(reason), maxTextBytes, ErrState)
+	case by == r.By && approve, by == r.About && by != r.By:
+		return r, fmt.Errorf("review %s: %w", id, ErrOwn)
+	case approve && r.State == Approved:
+		return r, nil
+	}
+	r.State, r.DecidedBy, r.Decided, r.Reason = Refused, by, now, reason
+	if approve {
+		r.State, r.Until = Approved, now.Add(approvedFor)
+	}
+	return r, s.put(r)
+}
+
+// Get returns a review, or an error matching [ErrUnknown].
+func (s *Store) Get(id string, now time.Time) (Review, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r, ok := s.all[id]
+	if !ok {
+		return r, fmt.Errorf("review %.12q: %w", id, ErrUnknown)
+	}
+	return r.at(now), nil
+}
+
+// List returns all reviews, the newest first.
+func (s *Store) List(now time.Time) []Review {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := slices.SortedFunc(maps.Values(s.all), func(a, b Review) int { return cmp.Or(b.Prepared.Compare(a.Prepared), cmp.Compare(a.ID, b.ID)) })
+	for i := range all {
+		all[i] = all[i].at(now)
+	}
+	return all
+}

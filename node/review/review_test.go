@@ -1,0 +1,46 @@
+package review
+
+import (
+	"errors"
+	"testing"
+	"time"
+)
+
+func TestApprovalIsForOneActOnce(t *testing.T) {
+	dir, now, stands := t.TempDir(), time.Now(), true
+	open := func() *Store { // anew for every step: all of it outlives a restart
+		s, err := Open(dir, time.Hour)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+	take := func(request string, want error) string {
+		t.Helper()
+		r, err := open().Take(Act{By: "operator", Method: "Accounts/Add", Request: request, About: "deputy"}, func(string) bool { return stands }, now)
+		if !errors.Is(err, want) {
+			t.Fatalf("Take(%s) = %v; want %v", request, err, want)
+		}
+		return r.ID
+	}
+	approve := func(id, by string, want error) {
+		t.Helper()
+		if _, err := open().Decide(id, by, true, "", now); !errors.Is(err, want) {
+			t.Fatalf("approval by %s = %v; want %v", by, err, want)
+		}
+	}
+	id := take("a", ErrWaits)
+	approve(id, "operator", ErrOwn)
+	approve(id, "deputy", ErrOwn)
+	approve(id, "security", nil)
+	other := take("b", ErrWaits)
+	take("a", nil)
+	approve(id, "security", ErrState)
+
+	approve(take("a", ErrWaits), "security", nil)
+	stands = false // he was suspended since
+	approve(take("a", ErrWaits), "security", nil)
+	stands, now = true, now.Add(approvedFor)
+	take("a", ErrWaits)
+	approve(other, "security", ErrState)
+}

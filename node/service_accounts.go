@@ -1,0 +1,258 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"net/netip"
+	"os"
+	"slices"
+	"time"
+
+	"dengbei/node/access"
+	"dengbei/node/account"
+	"dengbei/node/identity"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+)
+
+// accountsService is about this centre's officers.
+type accountsService struct {
+	nodepb.UnimplementedAccountsServer
+	n *Node
+}
+
+// SignIn begins a session.
+func (s accountsService) SignIn(ctx context.Context, req *nodepb.SignInRequest) (*nodepb.NewSession, error) {
+	caller := rpc.CallerOf(ctx)
+	secret, session, err := s.n.accounts.SignIn(account.Attempt{
+		Account: cmp.Or(req.GetAccount(), caller.Subject.Account), Password: req.GetPassword(), NewPassword: req.GetNewPassword(),
+		Key: keyOf(caller), Code: req.GetCode(), From: identity.Address(rpc.AddressOf(ctx)),
+	}, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	if err := os.Remove(account.OneTimeFile(credentialsDir(s.n.cfg), session.Account)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.n.log.Warn("the file of a one-time password that was used stays", "err", err)
+	}
+	return s.newSession(secret, session), nil
+}
+
+func (s accountsService) newSession(secret string, x account.Session) *nodepb.NewSession {
+	return &nodepb.NewSession{Secret: secret, Session: sessionView(x), CaCertificate: s.n.cred.Load().CA.Raw}
+}
+
+// millisOf is 0 for the zero time.
+func millisOf(t time.Time) int64 { return max(t.UnixMilli(), 0) }
+
+func sessionView(x account.Session) *nodepb.Session {
+	v := &nodepb.Session{Id: x.ID, Account: x.Account, BeganAtMillis: millisOf(x.Began), SeenAtMillis: millisOf(x.Seen), UntilMillis: millisOf(x.Until)}
+	if x.From.IsValid() {
+		v.Address = x.From.String()
+	}
+	if t := x.Token; t != nil {
+		v.Token, v.Methods = t.Name, t.Methods
+		for _, p := range t.Networks {
+			v.Networks = append(v.Networks, p.String())
+		}
+	}
+	return v
+}
+
+// Me says who the caller is.
+func (accountsService) Me(ctx context.Context, _ *nodepb.MeRequest) (*nodepb.MeReply, error) {
+	p := rpc.CallerOf(ctx)
+	return &nodepb.MeReply{
+		Account: p.Subject.Account, Role: string(p.Subject.Roles[0]), Code: p.Subject.Code, Serial: p.Subject.Serial,
+		Limits: rpc.LimitsMessage(p.Limits), Session: p.Session,
+	}, nil
+}
+
+// whose returns the account of the caller, or nothing if he has a role that is about all.
+func whose(ctx context.Context, all ...identity.Role) string {
+	if s := rpc.CallerOf(ctx).Subject; !slices.ContainsFunc(all, s.Has) {
+		return s.Account
+	}
+	return ""
+}
+
+// Sessions lists sessions and API tokens.
+func (s accountsService) Sessions(ctx context.Context, _ *nodepb.SessionsRequest) (*nodepb.SessionsReply, error) {
+	if err := s.n.own(ctx); err != nil {
+		return nil, err
+	}
+	reply := &nodepb.SessionsReply{}
+	for _, x := range s.n.accounts.Sessions(whose(ctx, identity.Security, identity.Auditor), time.Now()) {
+		reply.Sessions = append(reply.Sessions, sessionView(x))
+	}
+	return reply, nil
+}
+
+// Revoke ends a session or API token.
+func (s accountsService) Revoke(ctx context.Context, req *nodepb.RevokeRequest) (*nodepb.RevokeReply, error) {
+	if err := s.n.own(ctx); err != nil {
+		return nil, err
+	}
+	return &nodepb.RevokeReply{}, s.n.accounts.Revoke(whose(ctx, identity.Security), cmp.Or(req.GetId(), rpc.CallerOf(ctx).Session))
+}
+
+// AddToken makes an API token for methods that the caller may call.
+func (s accountsService) AddToken(ctx context.Context, req *nodepb.AddTokenRequest) (*nodepb.NewSession, error) {
+	if err := s.n.own(ctx); err != nil {
+		return nil, err
+	}
+	caller := rpc.CallerOf(ctx).Subject
+	t := account.Token{Name: req.GetName(), Methods: slices.Compact(slices.Sorted(slices.Values(req.GetMethods())))}
+	for _, m := range t.Methods {
+		if full := access.Full(m); !access.Allowed(full, caller.Roles) || !access.Of(full).Has(access.Token) {
+			return nil, fmt.Errorf("%s can make no API token for %.64q, see `dengbei account rights`: %w", caller, m, rpc.ErrDenied)
+		}
+	}
+	for _, text := range req.GetNetworks() {
+		p, err := netip.ParsePrefix(text)
+		if err != nil {
+			return nil, fmt.Errorf("address range %.64q: want one as 192.0.2.0/24: %w", text, rpc.ErrInvalid)
+		}
+		t.Networks = append(t.Networks, p.Masked())
+	}
+	secret, session, err := s.n.accounts.AddToken(caller.Account, t, seconds(req.GetValidSeconds()), time.Now())
+	if err != nil {
+		return nil, err
+	}
+	return s.newSession(secret, session), nil
+}
+
+// seconds does not overflow.
+func seconds(n int64) time.Duration {
+	return time.Duration(min(max(n, -1), math.MaxInt32)) * time.Second
+}
+
+// unusedAfter is when an account that nobody signs in to is shown as unused (GB/T 22239-2019, 8.1.4.2 c).
+const unusedAfter = 90 * 24 * time.Hour
+
+func (s accountsService) view(a account.Account) *nodepb.Account {
+	v := &nodepb.Account{
+		Name: a.Name, Role: string(a.Role), Limits: rpc.LimitsMessage(a.Limits), Key: a.Key, State: "active",
+		AddedAtMillis: millisOf(a.Added), SignedInAtMillis: millisOf(a.SignedIn),
+	}
+	if !a.OneTime && !a.PasswordSince.IsZero() {
+		v.PasswordUntilMillis = a.PasswordSince.Add(s.n.cfg.Accounts.PasswordAge).UnixMilli()
+	}
+	switch {
+	case a.Closed:
+		v.State = "closed"
+	case a.Suspended:
+		v.State = "suspended"
+	case time.Now().Before(a.LockedUntil):
+		v.State = "locked"
+	case v.GetPasswordUntilMillis() == 0:
+		v.State = "new"
+	case time.Since(a.SignedIn) > unusedAfter:
+		v.State = "unused"
+	}
+	return v
+}
+
+// List shows all accounts.
+func (s accountsService) List(ctx context.Context, _ *nodepb.ListAccountsRequest) (*nodepb.ListAccountsReply, error) {
+	if err := s.n.own(ctx); err != nil {
+		return nil, err
+	}
+	reply := &nodepb.ListAccountsReply{}
+	for _, a := range s.n.accounts.List() {
+		reply.Accounts = append(reply.Accounts, s.view(a))
+	}
+	return reply, nil
+}
+
+// assignmentOf returns what a request asks for, unless that cannot be.
+func (n *Node) assignmentOf(req *nodepb.AddAccountRequest) (account.Assignment, error) {
+	a := account.Assignment{Name: req.GetAccount(), Role: identity.Role(req.GetRole()), Replace: req.GetReplace()}
+	if len(req.GetCsr()) > 0 {
+		key, err := identity.RequestKeySHA256(req.GetCsr())
+		if err != nil {
+			return a, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
+		}
+		a.Key = hex.EncodeToString(key[:])
+	}
+	if err := n.accounts.Assignable(a); err != nil {
+		return a, err
+	}
+	switch _, err := n.ledger.state().Unit(n.cfg.Centre + "/" + a.Name); {
+	case err == nil:
+		return a, fmt.Errorf("%s is a unit, and who hands in decides nothing: give the officer another name: %w", a.Name, account.ErrConflict)
+	case !errors.Is(err, registry.ErrNotFound):
+		return a, err
+	}
+	return a, nil
+}
+
+// Add gives an account its role and its second factor.
+func (s accountsService) Add(ctx context.Context, req *nodepb.AddAccountRequest) (*nodepb.AddAccountReply, error) {
+	if err := s.n.own(ctx); err != nil {
+		return nil, err
+	}
+	a, err := s.n.assignmentOf(req)
+	if err != nil {
+		return nil, err
+	}
+	reply := &nodepb.AddAccountReply{CaCertificate: s.n.cred.Load().CA.Raw}
+	if a.Key != "" {
+		issued, err := s.n.issue(ctx, req.GetCsr(), a.Name, a.Role)
+		if err != nil {
+			return nil, err
+		}
+		reply.Certificate, reply.CaCertificate = issued.GetCertificate(), issued.GetCaCertificate()
+	}
+	reply.CodeSeed, err = s.n.accounts.Assign(a, time.Now())
+	return reply, err
+}
+
+// change does something to the account of somebody else.
+func (s accountsService) change(ctx context.Context, name string, do func(name string) error) (*nodepb.Account, error) {
+	if err := s.n.own(ctx); err != nil {
+		return nil, err
+	}
+	if name == rpc.CallerOf(ctx).Subject.Account {
+		return nil, fmt.Errorf("%s is the caller's own account, about which others decide: %w", name, rpc.ErrDenied)
+	}
+	if err := do(name); err != nil {
+		return nil, err
+	}
+	a, _ := s.n.accounts.Get(name)
+	return s.view(a), nil
+}
+
+// Reset gives an account a one-time password.
+func (s accountsService) Reset(ctx context.Context, req *nodepb.AccountRequest) (*nodepb.ResetReply, error) {
+	password := account.NewOneTimePassword()
+	if _, err := s.change(ctx, req.GetAccount(), func(name string) error { return s.n.accounts.Reset(name, password, time.Now()) }); err != nil {
+		return nil, err
+	}
+	return &nodepb.ResetReply{OneTimePassword: password}, nil
+}
+
+// Limit replaces the limits of an account.
+func (s accountsService) Limit(ctx context.Context, req *nodepb.LimitRequest) (*nodepb.Account, error) {
+	return s.change(ctx, req.GetAccount(), func(name string) error { return s.n.accounts.Limit(name, rpc.LimitsOf(req.GetLimits())) })
+}
+
+// Suspend refuses an account from now on.
+func (s accountsService) Suspend(ctx context.Context, req *nodepb.AccountRequest) (*nodepb.Account, error) {
+	return s.change(ctx, req.GetAccount(), s.n.accounts.Suspend)
+}
+
+// Unlock lets an account in again.
+func (s accountsService) Unlock(ctx context.Context, req *nodepb.AccountRequest) (*nodepb.Account, error) {
+	return s.change(ctx, req.GetAccount(), s.n.accounts.Unlock)
+}
+
+// Close ends an account for good.
+func (s accountsService) Close(ctx context.Context, req *nodepb.AccountRequest) (*nodepb.Account, error) {
+	return s.change(ctx, req.GetAccount(), s.n.accounts.CloseAccount)
+}

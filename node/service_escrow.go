@@ -1,0 +1,67 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+
+	"dengbei/node/identity"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+)
+
+// split is a secret whose shares are on their way to a disk. It is never written.
+type split struct {
+	id                string
+	secret            identity.Secret
+	threshold, shares uint32
+}
+
+// Split draws a secret, and gives it out as shares for the officers whom two people have named. Whoever asks never has the whole.
+func (s backupsService) Split(ctx context.Context, req *nodepb.SplitRequest) (*nodepb.SplitReply, error) {
+	n := s.n
+	if err := n.own(ctx); err != nil {
+		return nil, err
+	}
+	x := &split{id: rand.Text(), threshold: req.GetThreshold(), shares: uint32(len(req.GetOfficers()))}
+	if x.threshold < 2 || x.shares < x.threshold || x.shares > identity.MaxShares {
+		return nil, fmt.Errorf("%d of %d shares: want at least 2, of at most %d: %w", x.threshold, x.shares, identity.MaxShares, rpc.ErrInvalid)
+	}
+	secret, shares, err := identity.Split(n.network.GetNetwork(), n.cfg.Centre, int(x.shares), int(x.threshold))
+	if err != nil {
+		return nil, err
+	}
+	reply, seen := &nodepb.SplitReply{Split: x.id}, map[string]bool{}
+	for i, text := range req.GetOfficers() {
+		officer, err := identity.ParseRecipient(text)
+		if err != nil || seen[officer.String()] {
+			return nil, fmt.Errorf("officer %d: want an age recipient that gets no other share: %w", i+1, rpc.ErrInvalid)
+		}
+		seen[officer.String()] = true
+		sealed, err := identity.SealShare(shares[i], officer)
+		if err != nil {
+			return nil, err
+		}
+		reply.Shares = append(reply.Shares, sealed)
+	}
+	x.secret = secret
+	n.split.Store(x)
+	return reply, nil
+}
+
+// Escrow registers this centre's keys, encrypted under the secret of the newest split.
+func (s backupsService) Escrow(ctx context.Context, req *nodepb.EscrowRequest) (*nodepb.EscrowReply, error) {
+	n := s.n
+	if err := n.own(ctx); err != nil {
+		return nil, err
+	}
+	x := n.split.Load()
+	if x == nil || x.id != req.GetSplit() || !n.split.CompareAndSwap(x, nil) {
+		return nil, fmt.Errorf("the node has started anew since these shares were made, or has made others: split again: %w", rpc.ErrInvalid)
+	}
+	defer clear(x.secret[:])
+	if err := n.Escrow(ctx, x.secret, x.threshold, x.shares); err != nil {
+		return nil, err
+	}
+	return &nodepb.EscrowReply{Network: n.network.GetNetwork(), Code: n.cfg.Centre}, nil
+}
