@@ -223,6 +223,10 @@ func (s backupsService) Check(req *nodepb.CheckRequest, replies nodepb.Backups_C
 		}
 		found := map[string]bool{}
 		for _, f := range findings {
+			if errors.Is(f.Err, check.ErrUnindexed) { // of a backup that ran out of room; an index that is lost is a finding of its own
+				n.log.Warn("a pack is in no index, and only takes room", "repository", r.GetId(), "file", f.Name.String())
+				continue
+			}
 			found[f.Name.String()] = true
 			if err := stream.Send(&nodepb.CheckReply{Repository: r.GetId(), Finding: f.String()}); err != nil {
 				return err
