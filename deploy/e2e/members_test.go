@@ -74,6 +74,7 @@ func TestMembersChangeUnderLoad(t *testing.T) {
 
 	// What the removed centre has registered is asked for at the province from now on.
 	removed.Operator.Close()
+	removed.Registrar.Close()
 	removed.Operator, removed.Registrar = province.Operator, province.Registrar
 	all := slices.Concat(before, during)
 	checkLog(t, &rest, all)
