@@ -7,14 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/chunkstore/digest"
 	"dengbei/node/access"
 	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry/intake"
-	"dengbei/registry/registrypb"
 )
 
 // admit is for [rpc.ServerConfig]. Only an officer's own centre knows whether he still is one, so others ask there with every call.
@@ -24,6 +21,18 @@ func (n *Node) admit(ctx context.Context, a rpc.Arrival) (identity.Peer, error) 
 		return n.askHome(ctx, a, bare)
 	}
 	return n.admitOwn(a, bare)
+}
+
+// known reports whether this node can tell by itself that a credential counts. Of a visitor's it cannot.
+func (n *Node) known(p identity.Peer) bool {
+	if n.members.Current(p) != nil {
+		return false
+	}
+	if !p.Subject.Officer() {
+		return true
+	}
+	_, err := n.accounts.Holder(p.Subject.Account, p.Subject.Roles[0], keyOf(p))
+	return err == nil
 }
 
 // keyOf returns the key that a caller has proven to have, as accounts know it.
@@ -50,10 +59,15 @@ func (n *Node) admitOwn(a rpc.Arrival, bare bool) (identity.Peer, error) {
 		return p, err
 	}
 	p.Subject, p.Verified, p.Session, p.Limits = n.accountSubject(n.serverID, who.Name, who.Role), true, session.ID, who.Limits
-	if t := session.Token; t != nil && (!access.Of(a.Method).Has(access.Token) || !slices.Contains(t.Methods, access.Short(a.Method))) {
+	if t := session.Token; t != nil && !opens(t, a.Method) {
 		return p, fmt.Errorf("the API token %s is not for %s: %w", t.Name, access.Short(a.Method), rpc.ErrDenied)
 	}
 	return p, nil
+}
+
+// opens reports whether an API token is good for a method. Any may ask whose it is.
+func opens(t *account.Token, method string) bool {
+	return method == nodepb.Accounts_Me_FullMethodName || access.Of(method).Has(access.Token) && slices.Contains(t.Methods, access.Short(method))
 }
 
 // homeTimeout is how long a visitor's centre has to answer for him.
@@ -85,41 +99,4 @@ func (s accountsService) Visitor(_ context.Context, req *nodepb.VisitorRequest) 
 		return nil, err
 	}
 	return &nodepb.VisitorReply{Limits: rpc.LimitsMessage(p.Limits), Session: p.Session}, nil
-}
-
-// within reports whether something of a unit is within the limits of the caller. What cannot be found out is not.
-func (n *Node) within(ctx context.Context, unit string, public func() bool) bool {
-	l := rpc.CallerOf(ctx).Limits
-	if l.None() {
-		return true
-	}
-	u, err := n.ledger.state().Unit(unit)
-	return err == nil && l.Cover(unit, u.GetFonds(), true) && (!l.PublicOnly || public())
-}
-
-func (n *Node) recordWithin(ctx context.Context, rec *registrypb.Record) bool {
-	return n.within(ctx, rec.GetRegistrant(), func() bool { return n.labelOf(rec) == intake.SecrecyPublic })
-}
-
-// submissionWithin is about all records of a submission: they are shown and decided on together.
-func (n *Node) submissionWithin(ctx context.Context, id digest.Digest, unit string) bool {
-	return n.within(ctx, unit, func() (public bool) {
-		err := n.quarantine.Recall(ctx, id, func(sub *intake.Submission) error {
-			public = !slices.ContainsFunc(sub.Records, func(r intake.Record) bool { return r.Label() != intake.SecrecyPublic })
-			return nil
-		})
-		return err == nil && public
-	})
-}
-
-// sealedLabel is [intake.Record.Label] among a record's sealed values.
-const sealedLabel = "label"
-
-// labelOf returns the label of a record, empty if this centre cannot read it.
-func (n *Node) labelOf(rec *registrypb.Record) string {
-	hidden, err := n.keys.openHidden(rec.GetContent().GetSealed())
-	if err != nil {
-		return ""
-	}
-	return hidden.Fields[sealedLabel]
 }

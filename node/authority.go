@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"time"
@@ -78,10 +79,20 @@ func bringCA(cfg config.Config, dir, network string, certificate []byte) (*ident
 	if err != nil {
 		return nil, err
 	}
+	next, err := identity.LoadNextCA(dir) // whether that has taken over, the registry knows
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	if next != nil && bytes.Equal(next.Cert.Raw, certificate) {
+		ca, next = next, nil
+	}
 	if !slices.ContainsFunc(ca.Chain, func(c *x509.Certificate) bool { return bytes.Equal(c.Raw, certificate) }) { // it may be a successor
 		return nil, fmt.Errorf("%s holds another CA than that of network %s, or one that was replaced since: %w", dir, network, rpc.ErrInvalid)
 	}
-	if err := ca.Save(cfg.Path("ca")); err != nil {
+	if err = ca.Save(cfg.Path("ca")); err == nil && next != nil {
+		err = next.SaveNext(cfg.Path("ca"))
+	}
+	if err != nil {
 		return nil, err
 	}
 	return ca, writeDurable(takingPath(cfg), nil)

@@ -3,8 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"crypto/hmac"
-	"crypto/rand"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -14,6 +12,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -280,63 +279,54 @@ func (s drillsService) Run(req *nodepb.RunDrillRequest, stream nodepb.Drills_Run
 	return stream.Send(&nodepb.RunDrillReply{Drill: n.drillView(d)})
 }
 
-// Open has officers show that their shares open the escrowed keys.
-func (s drillsService) Open(stream nodepb.Drills_OpenServer) error {
-	n, ctx := s.n, stream.Context()
-	if err := n.own(ctx); err != nil {
-		return err
+// Open shows that the shares which officers have presented open the escrowed keys.
+func (s drillsService) Open(ctx context.Context, _ *nodepb.OpenKeysRequest) (*nodepb.Drill, error) {
+	if err := s.n.own(ctx); err != nil {
+		return nil, err
 	}
-	want, err := n.escrowable()
+	secret, err := s.n.presented()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	nonce := make([]byte, 32)
-	rand.Read(nonce)
-	r := n.newDrill(drill.Keys, accountOf(rpc.CallerOf(ctx).Subject), time.Now())
-	e, err := n.ledger.state().Escrow(n.cfg.Centre, 0)
+	defer s.n.ceremony.End()
+	return s.n.tryKeys(ctx, secret)
+}
+
+func (n *Node) tryKeys(ctx context.Context, secret identity.Secret) (*nodepb.Drill, error) {
+	inUse, err := n.escrowable()
+	if err != nil {
+		return nil, err
+	}
+	opened, number, newest, err := openEscrow(n.ledger.state(), n.cfg.Centre, secret)
 	if errors.Is(err, registry.ErrNotFound) {
-		return fmt.Errorf("the keys of centre %s were never split, do that with `dengbei escrow split`: %w", n.cfg.Centre, rpc.ErrState)
+		return nil, fmt.Errorf("the keys of centre %s were never split, do that with `dengbei escrow split`: %w", n.cfg.Centre, rpc.ErrState)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	newest := e.GetNumber()
-	var got map[string][]byte
-	for {
-		if err := stream.Send(&nodepb.OpenKeysReply{Bundle: e.GetBundle(), Number: e.GetNumber(), Newest: newest, Nonce: nonce}); err != nil {
-			return err
-		}
-		req, err := stream.Recv()
-		if err != nil {
-			return err
-		}
-		if got = req.GetProofs(); !req.GetOlder() {
-			break
-		}
-		if e.GetNumber() == 1 {
-			return fmt.Errorf("the shares belong to none of the %d escrow splits of this centre: %w", newest, rpc.ErrInvalid)
-		}
-		if e, err = n.ledger.state().Escrow(n.cfg.Centre, e.GetNumber()-1); err != nil {
-			return err
-		}
-	}
-	r.Split = &drill.Split{Number: e.GetNumber(), Newest: newest, Threshold: e.GetThreshold(), Shares: e.GetShares()}
-	proofs, err := want.Proofs(nonce)
+	e, err := n.ledger.state().Escrow(n.cfg.Centre, number)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for _, name := range slices.Sorted(maps.Keys(proofs)) {
+	want, err := inUse.Keys()
+	got, unread := opened.Keys()
+	if err := errors.Join(err, unread); err != nil {
+		return nil, err
+	}
+	r := n.newDrill(drill.Keys, accountOf(rpc.CallerOf(ctx).Subject), time.Now())
+	r.Split = &drill.Split{Number: number, Newest: newest, Threshold: e.GetThreshold(), Shares: e.GetShares()}
+	for _, name := range slices.Sorted(maps.Keys(want)) {
 		t := drill.Trial{Repository: name, Result: drill.Back}
-		if !hmac.Equal(got[name], proofs[name]) {
+		if got[name] != want[name] {
 			t.Result, t.Cause = drill.Failed, drill.Shut
 		}
 		r.Trials = append(r.Trials, t)
 	}
 	d, err := n.registerDrill(ctx, &r)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return stream.Send(&nodepb.OpenKeysReply{Drill: n.drillView(d)})
+	return n.drillView(d), nil
 }
 
 // openKeysEvery is how often officers have to show that their shares are good.

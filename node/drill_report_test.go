@@ -14,7 +14,6 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -171,32 +170,6 @@ func TestDrillReports(t *testing.T) {
 	}
 }
 
-// keysStream is officers with a secret.
-type keysStream struct {
-	nodepb.Drills_OpenServer
-	ctx    context.Context
-	secret identity.Secret
-	next   *nodepb.OpenKeysRequest
-	drill  *nodepb.Drill
-}
-
-func (s *keysStream) Context() context.Context { return s.ctx }
-
-func (s *keysStream) Send(m *nodepb.OpenKeysReply) error {
-	if s.drill = m.GetDrill(); s.drill != nil {
-		return nil
-	}
-	s.next = &nodepb.OpenKeysRequest{Older: true}
-	if b, err := escrow.Open(s.secret, m.GetBundle(), "330000"); err == nil {
-		proofs, err := b.Proofs(m.GetNonce())
-		s.next = &nodepb.OpenKeysRequest{Proofs: proofs}
-		return err
-	}
-	return nil
-}
-
-func (s *keysStream) Recv() (*nodepb.OpenKeysRequest, error) { return s.next, nil }
-
 func TestOfficersShowThatTheirSharesOpenTheKeys(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
@@ -215,11 +188,11 @@ func TestOfficersShowThatTheirSharesOpenTheKeys(t *testing.T) {
 		return items[0].GetText()
 	}
 	try := func(secret identity.Secret) (*drill.Report, error) {
-		s := &keysStream{ctx: c.caller(t, "operator", identity.Operator), secret: secret}
-		if err := (drillsService{n: c.Node}).Open(s); err != nil {
+		d, err := c.tryKeys(c.caller(t, "operator", identity.Operator), secret)
+		if err != nil {
 			return nil, err
 		}
-		return c.verified(t, s.drill), nil
+		return c.verified(t, d), nil
 	}
 	if _, err := try(identity.Secret{1}); !errors.Is(err, rpc.ErrState) || due(1000*24*time.Hour) != "" {
 		t.Errorf("without a split: %v, due %q", err, due(0))

@@ -147,7 +147,7 @@ func (m *membership) Vet(p identity.Peer, superseded bool) error {
 		return nil
 	}
 	x, _ := m.member(s.ServerID()) // one that is not known has no key
-	if s.Generation < x.GetCredentialGeneration() {
+	if now := x.GetCredentialGeneration(); now > 0 && s.Generation <= now && !registry.HasCredential(x, p.Key) {
 		return fmt.Errorf("%s has replaced this key", s)
 	}
 	if superseded && (!registry.Active(x) || !registry.HasCredential(x, p.Key) || s.Mandate > uint64(len(x.GetVoteChangedAtMillis()))) {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -262,6 +263,9 @@ func (r *rescue) plan(state *registry.State) error {
 	if ca == nil {
 		r.block("the network's CA is not here, and it signs who is given up: bring the copy that was kept off-line with `dengbei network take-ca`, and run this again")
 		return nil
+	}
+	if next, err := identity.LoadNextCA(r.cfg.Path("ca")); err == nil && bytes.Equal(next.Cert.Raw, network.GetCaCertificate()) {
+		ca = next // it takes over in an entry that is not applied yet
 	}
 	command := &registrypb.RecoverNetwork{Survivor: r.serverID, Lost: s.Revoked, Reason: r.options.Reason, Quorum: s.Quorum}
 	r.command, _, err = tryRecovery(state, ca, command)

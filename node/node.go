@@ -28,6 +28,7 @@ import (
 	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/consensus"
+	"dengbei/node/escrow"
 	"dengbei/node/gossip"
 	"dengbei/node/identity"
 	"dengbei/node/links"
@@ -66,6 +67,7 @@ type Node struct {
 	accounts   *account.Store
 	reviews    *review.Store
 	split      atomic.Pointer[split]
+	ceremony   escrow.Ceremony
 	orders     sync.Mutex // held while the centre with the CA decides about a member
 	mux        *identity.Mux
 	fsm        *registry.FSM
@@ -104,10 +106,11 @@ type Node struct {
 	suspects   chan suspect
 	fetching   sync.Map // by copyOf, a *fetching
 
-	recoverMu sync.Mutex // held by a recovery
-	rotateMu  sync.Mutex // held while this centre gets new keys
-	renewing  sync.Mutex // held while this node's credential changes
-	reporting sync.Mutex // held while a carrier is registered
+	recoverMu sync.Mutex    // held by a recovery
+	rotateMu  sync.Mutex    // held while this centre gets new keys
+	renewing  sync.Mutex    // held while this node's credential changes
+	halfway   atomic.Uint64 // counts changes of it that have failed
+	reporting sync.Mutex    // held while a carrier is registered
 	loads     carrierLoads
 	disposing sync.Mutex // held while the content of records is taken out of this centre's repositories
 	drilling  sync.Mutex // held by a drill
@@ -143,6 +146,7 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Ad
 	n.mux = identity.NewMux(peerListener, identity.ServerTLS(n.cred, n.trust, identity.ProtoRaft, identity.ProtoGRPC), log)
 	onClose(n.mux.Close)
 	n.mux.Allow(identity.ProtoRaft, n.members.MayVote)
+	n.mux.Known(n.known)
 	n.mux.Refused(n.oversight.Credential)
 	grpcListener := n.mux.Listener(identity.ProtoGRPC)
 	if err := n.startRaft(onClose); err != nil {
@@ -326,7 +330,11 @@ func (n *Node) startRaft(onClose func(func() error)) error {
 			if err != nil {
 				return nil, err
 			}
-			return dialer.DialTLS(ctx, address, identity.ClientTLS(n.cred, n.trust, identity.ExpectServer(serverID), identity.ProtoRaft))
+			conn, err := dialer.DialTLS(ctx, address, identity.ClientTLS(n.cred, n.trust, identity.ExpectServer(serverID), identity.ProtoRaft))
+			if err != nil {
+				return nil, err
+			}
+			return n.mux.Adopt(conn)
 		},
 		Applied:         n.fsm.AppliedIndex,
 		SnapshotApplied: n.snapshotApplied,

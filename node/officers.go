@@ -80,7 +80,7 @@ func besideNode(name string) bool {
 	return name != nodeCredential && !strings.HasSuffix(name, identity.Next(""))
 }
 
-// RescueAccount lets an officer in again whom nobody else can help: the security administrator himself, or the only operator. It works on the
+// RescueAccount lets an officer in again whom nobody else can help, as the only security administrator. It works on the
 // stopped node, stands in the logbook, and returns the file with the one-time password, beside which the credential lies once the node runs.
 func RescueAccount(cfg config.Config, name string) (file string, err error) {
 	s, err := openStopped(cfg)
@@ -88,9 +88,9 @@ func RescueAccount(cfg config.Config, name string) (file string, err error) {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, s.close()) }()
-	a, _ := s.accounts.Get(name)
-	if a.Closed || a.Role != identity.Security && a.Role != identity.Operator || !besideNode(name) {
-		return "", fmt.Errorf("%.64q is no account of an operator or a security administrator, who help all others: %w", name, rpc.ErrDenied)
+	a, there := s.accounts.Get(name)
+	if !there || a.Closed || !besideNode(name) {
+		return "", fmt.Errorf("account %.64q: %w", name, account.ErrUnknown)
 	}
 	if err := s.equip(name, a.Role, "RESCUE"); err != nil {
 		return "", err

@@ -143,29 +143,18 @@ func copyContent(ctx context.Context, repo *repository.Repository, node *reposit
 	return total, nil
 }
 
-func secretOf(b []byte) (identity.Secret, error) {
-	var secret identity.Secret
-	if len(b) != len(secret) {
-		return secret, fmt.Errorf("secret of %d bytes, want %d: %w", len(b), len(secret), rpc.ErrInvalid)
-	}
-	copy(secret[:], b)
-	return secret, nil
-}
-
 // Recover rebuilds this centre.
 func (s backupsService) Recover(req *nodepb.RecoverRequest, stream nodepb.Backups_RecoverServer) error {
+	if err := s.n.own(stream.Context()); err != nil {
+		return err
+	}
 	var secret *identity.Secret
 	if !req.GetWithoutKeys() {
-		given, err := secretOf(req.GetSecret())
+		given, err := s.n.presented()
 		if err != nil {
 			return err
 		}
 		secret = &given
-	} else if len(req.GetSecret()) > 0 {
-		return fmt.Errorf("a secret, and the wish to go on without keys: %w", rpc.ErrInvalid)
-	}
-	if err := s.n.own(stream.Context()); err != nil {
-		return err
 	}
 	report, err := s.n.Recover(stream.Context(), secret, req.GetWithout(), func(phase string, done, total uint64) error {
 		return stream.Send(&nodepb.RecoverReply{Phase: phase, Done: done, Total: total})
@@ -173,6 +162,7 @@ func (s backupsService) Recover(req *nodepb.RecoverRequest, stream nodepb.Backup
 	if err != nil {
 		return err
 	}
+	s.n.ceremony.End()
 	return stream.Send(&nodepb.RecoverReply{Phase: "done", Report: report})
 }
 

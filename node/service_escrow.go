@@ -65,3 +65,35 @@ func (s backupsService) Escrow(ctx context.Context, req *nodepb.EscrowRequest) (
 	}
 	return &nodepb.EscrowReply{Network: n.network.GetNetwork(), Code: n.cfg.Centre}, nil
 }
+
+// Present takes an officer's share.
+func (s backupsService) Present(ctx context.Context, req *nodepb.PresentRequest) (*nodepb.PresentReply, error) {
+	n := s.n
+	if err := n.own(ctx); err != nil {
+		return nil, err
+	}
+	share, err := identity.ParseShare(req.GetShare())
+	if err == nil && (share.Network != n.network.GetNetwork() || share.Code != n.cfg.Centre) {
+		err = fmt.Errorf("it is of centre %s in network %s: %w", share.Code, share.Network, identity.ErrForeignShare)
+	}
+	reply := &nodepb.PresentReply{}
+	if err == nil {
+		reply.Accounts, err = n.ceremony.Present(rpc.CallerOf(ctx).Subject.Account, share)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
+	}
+	return reply, nil
+}
+
+// presented returns the secret of the shares that officers have presented.
+func (n *Node) presented() (identity.Secret, error) {
+	secret, err := n.ceremony.Secret(func(name string) bool {
+		a, _ := n.accounts.Get(name)
+		return a.Active()
+	})
+	if err != nil {
+		err = fmt.Errorf("%w; each officer brings his own with `dengbei escrow present`: %w", err, rpc.ErrInvalid)
+	}
+	return secret, err
+}

@@ -40,11 +40,11 @@ func (n *Node) whenever(ctx context.Context, what string, every time.Duration, m
 
 // tendCredentials keeps this centre's credentials from ending, and under the network's CA.
 func (n *Node) tendCredentials(ctx context.Context) {
-	cas := func() uint64 {
+	changes := func() uint64 {
 		network, _ := n.ledger.state().Network() // none has no former CA
-		return uint64(len(network.GetFormerCaCertificates()))
+		return uint64(len(network.GetFormerCaCertificates())) + n.halfway.Load()
 	}
-	n.whenever(ctx, "a credential is not renewed yet", 12*time.Hour, cas, func(ctx context.Context) error {
+	n.whenever(ctx, "a credential is not renewed yet", 12*time.Hour, changes, func(ctx context.Context) error {
 		if err := n.followCA(); err != nil {
 			return err
 		}
@@ -54,11 +54,13 @@ func (n *Node) tendCredentials(ctx context.Context) {
 
 // dropUntrusted closes connections that were opened with a credential which counts no more.
 func (n *Node) dropUntrusted(ctx context.Context) {
-	n.whenever(ctx, "the network's CA is not known", 30*time.Second, func() uint64 { return n.ledger.state().Roster() }, func(context.Context) error {
+	const every = 20 * time.Second // twice that is within the minute that docs/security.md promises
+	n.whenever(ctx, "the network's CA is not known", every, func() uint64 { return n.ledger.state().Roster() }, func(context.Context) error {
 		if err := n.followCA(); err != nil {
 			return err
 		}
 		n.mux.CloseUntrusted(n.trust)
+		n.peers.DropUntrusted(every)
 		return nil
 	})
 }
@@ -110,8 +112,9 @@ func (n *Node) heldCA() (*identity.CA, error) {
 	return next, nil
 }
 
-// RotateCA gives the network another CA. Members have their credentials renewed by it as they hear of it.
-func (s networkService) RotateCA(ctx context.Context, _ *nodepb.RotateRequest) (*nodepb.RotateReply, error) {
+// RotateCA makes the CA's successor, or has that take over: in between it is copied, so that the network never hangs on one disk. Members
+// have their credentials renewed by it as they hear of it.
+func (s networkService) RotateCA(ctx context.Context, req *nodepb.RotateCARequest) (*nodepb.RotateReply, error) {
 	n := s.n
 	_, done, err := n.order(ctx, n.cfg.Centre)
 	if err != nil {
@@ -126,6 +129,13 @@ func (s networkService) RotateCA(ctx context.Context, _ *nodepb.RotateRequest) (
 	if err != nil {
 		return nil, err
 	}
+	reply := &nodepb.RotateReply{Fingerprint: fmt.Sprintf("%x", next.Fingerprint())}
+	if req.GetFingerprint() == "" {
+		return reply, nil
+	}
+	if req.GetFingerprint() != reply.GetFingerprint() {
+		return nil, fmt.Errorf("the successor is %s, copy that: %w", reply.GetFingerprint(), rpc.ErrInvalid)
+	}
 	c := &registrypb.RotateCA{Certificate: next.Cert.Raw}
 	if c.Signature, err = ca.Sign(registry.SuccessionStatement(n.network.GetOrigin(), c.GetCertificate())); err != nil {
 		return nil, err
@@ -137,7 +147,8 @@ func (s networkService) RotateCA(ctx context.Context, _ *nodepb.RotateRequest) (
 		return nil, err
 	}
 	network, err := n.ledger.state().Network()
-	return &nodepb.RotateReply{Generation: uint64(len(network.GetFormerCaCertificates())), Fingerprint: fmt.Sprintf("%x", next.Fingerprint())}, err
+	reply.Generation = uint64(len(network.GetFormerCaCertificates()))
+	return reply, err
 }
 
 // RotateCredential gives this node's credential another key.
@@ -148,6 +159,7 @@ func (s networkService) RotateCredential(ctx context.Context, _ *nodepb.RotateRe
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), caTimeout) // half of it would leave two keys that count
 	defer cancel()
 	if err := s.n.changeCredential(ctx, true); err != nil {
+		s.n.halfway.Add(1)
 		return nil, err
 	}
 	cred := s.n.cred.Load()

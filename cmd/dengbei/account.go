@@ -33,7 +33,8 @@ func (a *app) accountCommand() *cobra.Command {
 in the directory "credentials" of its data directory: NAME.key, NAME.crt and the one-time password in NAME.password. Move them to the person
 whose they are, who signs in and chooses a password. If that fails, somebody else was first.
 
-Of every other account the operator hands over the second factor ("add"), and the security administrator the one-time password ("reset").`,
+Of every other account the operator hands over the second factor ("add"), and the security administrator the one-time password ("reset").
+A registrar or custodian approves that, and sees to it that the person himself signs in with it.`,
 	}
 	cmd.AddCommand(a.signInCommand(), a.signOutCommand(), a.sessionsCommand(), a.revokeCommand(), a.tokenCommand(), a.renewCommand(),
 		a.accountListCommand(), a.accountAddCommand(), a.accountResetCommand(), a.accountLimitCommand(), a.accountRescueCommand(), a.rightsCommand(),
@@ -132,7 +133,7 @@ Nobody becomes operator, security administrator or auditor who had another role,
 			if seed != "" {
 				fmt.Fprintf(w, "authenticator\totpauth://totp/dengbei:%s?secret=%s&issuer=dengbei\n", url.PathEscape(v.Account+"@"+c.Subject.Code), seed)
 			}
-			fmt.Fprintf(w, "next\tunless he has a password, the security administrator runs `dengbei account reset %s`\n", v.Account)
+			fmt.Fprintf(w, "next\tunless he has a password in this role, the security administrator runs `dengbei account reset %s`\n", v.Account)
 		})
 	})
 	f := cmd.Flags()
@@ -171,7 +172,7 @@ func addAccount(ctx context.Context, c *rpc.Client, req *nodepb.AddAccountReques
 }
 
 func (a *app) accountResetCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "reset ACCOUNT", Short: "give an account a one-time password, and end its sessions and API tokens", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{Use: "reset ACCOUNT", Short: "give an account a one-time password, once a registrar or custodian has approved", Args: cobra.ExactArgs(1)}
 	return a.calling(asSecurity, cmd, func(ctx context.Context, c *rpc.Client, args []string) error {
 		r, err := c.Accounts.Reset(ctx, &nodepb.AccountRequest{Account: args[0]})
 		if err != nil {
@@ -210,9 +211,9 @@ func (a *app) accountRescueCommand() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use:   "rescue ACCOUNT --config FILE",
-		Short: "let an operator or a security administrator in again whom nobody else can help",
+		Short: "let an officer in again whom nobody else can help",
 		Long: `Put a one-time password and a credential for the account into the data directory of the stopped node, as its first start did. Have the auditor
-there: it stands in the logbook, and the account's holder finds his password gone. A centre with two people in each of the two roles never needs it.`,
+there: it stands in the logbook, and the account's holder finds his password gone. A centre with two people in each role never needs it.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			c, err := loadConfig(file)

@@ -84,9 +84,13 @@ func (d *demo) recover(ctx context.Context) error {
 	if err := d.start(ctx, c); err != nil {
 		return err
 	}
+	for i, officer := range map[int]role{1: asCustodian, 3: asRegistrar} {
+		if err := d.cli(ctx, nil, "escrow", "present", d.share(i), "--identity", d.officerKey(i), "--as", string(officer), "--config", c.file); err != nil {
+			return err
+		}
+	}
 	var r recoveryView
-	err := d.cli(ctx, &r, "recover", "--config", c.file,
-		"--share", d.share(1), "--identity", d.officerKey(1), "--share", d.share(3), "--identity", d.officerKey(3))
+	err := d.cli(ctx, &r, "recover", "--config", c.file)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -21,7 +22,7 @@ import (
 
 func (a *app) escrowCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "escrow", Short: "this centre's keys in its officers' hands"}
-	cmd.AddCommand(a.escrowSplitCommand(), a.escrowTryCommand(), a.escrowOfficerKeyCommand())
+	cmd.AddCommand(a.escrowSplitCommand(), a.escrowPresentCommand(), a.escrowTryCommand(), a.escrowOfficerKeyCommand())
 	return cmd
 }
 
@@ -41,7 +42,7 @@ func (a *app) escrowSplitCommand() *cobra.Command {
 		Long: `Put the passwords of this centre's repositories and its sealing key into a bundle in the registry, encrypted under a secret that
 exists only as shares: K of N give it back. Each share is written to DIR as share-N.age, encrypted to one officer's age key.
 Keep them outside this centre's machine and in different hands: with the machine and the shares in one fire, nothing helps.
-The security administrator approves who gets them; the secret itself never leaves the node.
+A registrar or custodian approves who gets them; the secret itself never leaves the node.
 
 Split again after a recovery and after an agreement about another class: keys that were made since are in no share. The shares of
 earlier splits stay good for what they opened, so they are to be kept until the new ones are in the officers' hands.`,
@@ -178,31 +179,39 @@ func writeOfficerKey(path string) (recipient string, err error) {
 	return id.Recipient().String(), nil
 }
 
-// combineShares opens the share files with the officers' identities and returns the secret.
+// combineShares returns the secret where there is no node to do so.
 func combineShares(shares, identityFiles []string) (identity.Secret, error) {
+	list, err := readShares(shares, identityFiles)
+	if err != nil {
+		return identity.Secret{}, err
+	}
+	return identity.Combine(list)
+}
+
+// readShares opens share files with the officers' identities.
+func readShares(shares, identityFiles []string) ([]identity.Share, error) {
 	var ids []age.Identity
 	for _, file := range identityFiles {
-		f, err := os.Open(file)
+		text, err := identity.ReadPrivate(file)
 		if err != nil {
-			return identity.Secret{}, fmt.Errorf("officer's key: %w", err)
+			return nil, fmt.Errorf("officer's key: %w", err)
 		}
-		more, err := age.ParseIdentities(io.LimitReader(f, 1<<20))
-		f.Close()
+		more, err := age.ParseIdentities(bytes.NewReader(text))
 		if err != nil {
-			return identity.Secret{}, fmt.Errorf("officer's key %s: %w", file, err)
+			return nil, fmt.Errorf("officer's key %s: %w", file, err)
 		}
 		ids = append(ids, more...)
 	}
 	if len(ids) == 0 {
-		return identity.Secret{}, errors.New("no officer's key given")
+		return nil, errors.New("no officer's key given")
 	}
 	var list []identity.Share
 	for _, file := range shares {
 		s, err := identity.ReadShare(file, ids...)
 		if err != nil {
-			return identity.Secret{}, err
+			return nil, err
 		}
 		list = append(list, s)
 	}
-	return identity.Combine(list)
+	return list, nil
 }

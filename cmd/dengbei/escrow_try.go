@@ -4,78 +4,76 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/escrow"
-	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
 
-func (a *app) escrowTryCommand() *cobra.Command {
-	var shares, identities []string
-	var out string
+func (a *app) escrowPresentCommand() *cobra.Command {
+	var key string
 	cmd := a.targeted(&cobra.Command{
-		Use:   "try --share FILE --share FILE --identity FILE…",
-		Short: "once a year: show that the officers' shares still open the keys",
-		Long: `Officers come with their shares, as if the centre were gone. This program puts the shares together, opens the escrow bundle with them, and
-proves to the node that what is in it are the keys in use. No share and no key leaves this machine, and nothing is written to its disk. The
-result is a signed report like that of a drill; "dengbei due" says when it is time again.
-
-The exit status is 1 if the shares do not open a key that a recovery needs: split the keys again then.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if len(shares) == 0 || len(identities) == 0 {
-				return term.Usagef("give --share FILE for each share and --identity FILE for each officer's key")
+		Use:   "present SHARE --identity FILE",
+		Short: "bring your share to the node, for a recovery or the yearly trial",
+		Long: `Open your share with your age key, and give it to your centre's node, under your own account: each account brings one. The node puts the shares
+together when the operator runs "recover" or "escrow try", so no person ever has the secret. It keeps a share in memory alone, until that has
+succeeded, for twelve hours at most.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if key == "" {
+				return term.Usagef("give --identity FILE, your age key")
 			}
-			secret, err := combineShares(shares, identities)
+			shares, err := readShares(args, []string{key})
 			if err != nil {
 				return err
 			}
-			return a.withNode(cmd.Context(), asOperator, func(c *rpc.Client) error {
-				d, err := proveKeys(cmd.Context(), c, secret)
-				if err != nil {
-					return fmt.Errorf("try shares: %w", err)
+			return a.withNode(cmd.Context(), asCustodian, func(c *rpc.Client) error {
+				if shares[0].Code != c.Subject.Code {
+					return term.Falsef("this share is of centre %s, and your account of %s: present it there", shares[0].Code, c.Subject.Code)
 				}
-				verdict, err := a.showDrill(cmd.Context(), c, d, out)
-				return errors.Join(err, verdict)
+				text, err := shares[0].Encode()
+				if err != nil {
+					return err
+				}
+				r, err := c.Backups.Present(cmd.Context(), &nodepb.PresentRequest{Share: text})
+				if err != nil {
+					return fmt.Errorf("present share: %w", err)
+				}
+				v := struct {
+					Accounts  []string `json:"accounts"`
+					Threshold int      `json:"threshold"`
+				}{r.GetAccounts(), shares[0].Threshold}
+				return a.Print(v, func(w io.Writer) {
+					fmt.Fprintf(w, "%d of the %d shares that it takes are there, from %s\n", len(v.Accounts), v.Threshold, strings.Join(v.Accounts, ", "))
+				})
 			})
 		},
 	})
-	f := cmd.Flags()
-	f.StringArrayVar(&shares, "share", nil, "share `FILE` written by escrow split; once per share")
-	f.StringArrayVar(&identities, "identity", nil, "`FILE` with an officer's age key; once per officer")
-	f.StringVarP(&out, "output", "o", "", "`FILE` to write the signed report to")
+	cmd.Flags().StringVar(&key, "identity", "", "`FILE` with your age key (required)")
 	return cmd
 }
 
-// proveKeys opens the newest bundle that the secret belongs to, and shows the node that it did.
-func proveKeys(ctx context.Context, c *rpc.Client, secret identity.Secret) (*nodepb.Drill, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stream, err := c.Drills.Open(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for {
-		r, err := stream.Recv()
+func (a *app) escrowTryCommand() *cobra.Command {
+	var out string
+	cmd := a.calling(asOperator, &cobra.Command{
+		Use:   "try",
+		Short: "once a year: show that the officers' shares still open the keys",
+		Long: `Officers have brought their shares with "escrow present", as if the centre were gone. The node opens the escrow bundle with them, and compares
+what is in it with the keys in use. The result is a signed report like that of a drill; "dengbei due" says when it is time again.
+
+The exit status is 1 if the shares do not open a key that a recovery needs: split the keys again then.`,
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		d, err := c.Drills.Open(ctx, &nodepb.OpenKeysRequest{})
 		if err != nil {
-			return nil, err
+			return fmt.Errorf("try shares: %w", err)
 		}
-		if r.GetDrill() != nil {
-			return r.GetDrill(), nil
-		}
-		answer := &nodepb.OpenKeysRequest{}
-		bundle, err := escrow.Open(secret, r.GetBundle(), c.Subject.Code)
-		if err == nil {
-			answer.Proofs, err = bundle.Proofs(r.GetNonce())
-		}
-		if err != nil {
-			answer = &nodepb.OpenKeysRequest{Older: true}
-		}
-		if err := stream.Send(answer); err != nil {
-			return nil, err
-		}
-	}
+		verdict, err := a.showDrill(ctx, c, d, out)
+		return errors.Join(err, verdict)
+	})
+	cmd.Flags().StringVarP(&out, "output", "o", "", "`FILE` to write the signed report to")
+	return cmd
 }

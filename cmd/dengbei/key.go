@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -19,12 +20,7 @@ func (a *app) keyCommand() *cobra.Command {
 			`Give this node's credential another key, while it runs. The other centres refuse the old key as soon as the command has ended. The node with
 the CA has to be reachable. If it fails, give it again: until then both keys may count. The programs of officers and units do not learn that
 the old key has ended: if it was stolen, see "key rotate-ca" too.`),
-		a.keySuccessorCommand("rotate-ca", "CA of the network", nodepb.NetworkClient.RotateCA,
-			`Give the network another CA, at the centre that has it, while everything runs. Nodes renew their credentials by themselves, also after they
-were away. Those of officers and units stay good, for their keys are known; what else the old CA certifies counts for nothing.
-
-At once afterwards copy the directory "ca" off-line again, and print the recovery kits anew: the old copy opens nothing. If the old key was stolen, have
-officers run "account renew" and give units new credentials: until then their programs would take the thief for a centre.`),
+		a.keyRotateCACommand(),
 		a.keySuccessorCommand("rotate-gossip", "gossip key of the network", nodepb.NetworkClient.RotateGossipKey,
 			`Give the network another gossip key, at the centre that has the CA. Members fetch it there, and take the old one for less than a minute more.
 Do so after a centre was removed or replaced.`))
@@ -39,14 +35,46 @@ func (a *app) keySuccessorCommand(use, what string, rotate rotation, long string
 		if err != nil {
 			return fmt.Errorf("new %s: %w", what, err)
 		}
-		v := struct {
-			Generation  uint64 `json:"generation"`
-			Fingerprint string `json:"fingerprint,omitempty"`
-		}{r.GetGeneration(), r.GetFingerprint()}
-		return a.Print(v, func(w io.Writer) {
-			fmt.Fprintf(w, "the %s is new: generation %d %s\n", what, v.Generation, v.Fingerprint)
-		})
+		return a.showRotation(r, fmt.Sprintf("the %s is new: generation %d %s", what, r.GetGeneration(), r.GetFingerprint()))
 	})
+}
+
+func (a *app) showRotation(r *nodepb.RotateReply, text string) error {
+	v := struct {
+		Generation  uint64 `json:"generation,omitempty"`
+		Fingerprint string `json:"fingerprint,omitempty"`
+	}{r.GetGeneration(), r.GetFingerprint()}
+	return a.Print(v, func(w io.Writer) { fmt.Fprintln(w, text) })
+}
+
+func (a *app) keyRotateCACommand() *cobra.Command {
+	var copied string
+	cmd := a.calling(asOperator, &cobra.Command{
+		Use:   "rotate-ca [--copy DIR]",
+		Short: "replace the CA of the network",
+		Long: `Give the network another CA, at the centre that has it, while everything runs. Without a flag the successor is made, and nothing else changes.
+Copy the directory "ca" off-line then, and name the copy with --copy: if that holds the successor, it takes over. Nodes renew their credentials by
+themselves, also after they were away. Those of officers and units stay good, for their keys are known; what else the old CA certifies counts for nothing.
+
+Print the recovery kits anew. If the old key was stolen, have officers run "account renew" and give units new credentials: until then their programs
+would take the thief for a centre.`,
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		req, text := &nodepb.RotateCARequest{}, "the successor %s is made: copy the directory \"ca\" off-line, and run this again with --copy DIR"
+		if copied != "" {
+			next, err := identity.LoadNextCA(copied)
+			if err != nil {
+				return fmt.Errorf("--copy: run this without it first, and copy afterwards: %w", err)
+			}
+			req.Fingerprint, text = fmt.Sprintf("%x", next.Fingerprint()), "the CA of the network is new: %s"
+		}
+		r, err := c.Network.RotateCA(ctx, req)
+		if err != nil {
+			return fmt.Errorf("new CA: %w", err)
+		}
+		return a.showRotation(r, fmt.Sprintf(text, r.GetFingerprint()))
+	})
+	cmd.Flags().StringVar(&copied, "copy", "", "`DIR` with the copy that was made after the successor")
+	return cmd
 }
 
 func (a *app) keyRotateCommand() *cobra.Command {

@@ -17,13 +17,13 @@ import (
 )
 
 func (a *app) recoverCommand() *cobra.Command {
-	var shares, identities, without []string
+	var without []string
 	var withoutKeys bool
 	cmd := a.targeted(&cobra.Command{
-		Use:   "recover --config FILE --share FILE --share FILE --identity FILE…",
+		Use:   "recover",
 		Short: "rebuild this centre after a disaster",
 		Long: `Rebuild a centre that was enrolled again on an empty machine and is running: state from the registry, keys from the escrow bundle,
-files from the holders. The shares are combined on this machine; only the secret goes to the node, over its own port. The
+files from the holders. Officers have brought their shares before, each with "escrow present". The
 exit status is 0 only if every file equals its certificate and nothing is known to be lost; otherwise the report names what is
 missing and it is 1. Running it again is safe and goes on where it stopped.
 
@@ -34,23 +34,9 @@ lost then is looked for again whenever the command runs.
 The shares of any split will do, the newest are best: the report names what was made after an older one. If nobody has shares,
 because the keys were never split or too many shares are gone, --without-keys gives up every record that this centre had: each
 counts as lost until its registrant hands it in again, and what is hidden of it only the centres above can read. The centre
-registers again then. Should shares turn up later, run the command with them.`,
+registers again then. Should shares turn up later, have them presented and run the command again.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			req := &nodepb.RecoverRequest{Without: without, WithoutKeys: withoutKeys}
-			switch given := len(shares) + len(identities); {
-			case withoutKeys && given > 0:
-				return term.Usagef("--without-keys is for a centre of which nobody has shares: leave it out, or --share and --identity")
-			case withoutKeys:
-			case len(shares) == 0 || len(identities) == 0:
-				return term.Usagef("give --share FILE for each share and --identity FILE for each officer's key; only if nobody has shares, " +
-					"--without-keys: every record that this centre had is lost then until its registrant hands it in again")
-			default:
-				secret, err := combineShares(shares, identities)
-				if err != nil {
-					return err
-				}
-				req.Secret = secret[:]
-			}
 			return a.withNode(cmd.Context(), asOperator, func(c *rpc.Client) error {
 				p := a.NewProgress("recovering", 0, false)
 				r, err := recoverCentre(cmd.Context(), c, req, func(r *nodepb.RecoverReply) {
@@ -69,8 +55,6 @@ registers again then. Should shares turn up later, run the command with them.`,
 		},
 	})
 	f := cmd.Flags()
-	f.StringArrayVar(&shares, "share", nil, "share `FILE` written by escrow split; once per share")
-	f.StringArrayVar(&identities, "identity", nil, "`FILE` with an officer's age key; once per officer")
 	f.StringArrayVar(&without, "without", nil, "`CODE` of a centre whose copies are given up if it does not answer; once per centre")
 	f.BoolVar(&withoutKeys, "without-keys", false, "nobody has shares: give up every record that this centre had")
 	return cmd

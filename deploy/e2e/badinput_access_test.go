@@ -43,7 +43,7 @@ func badCredentials(t *testing.T, b *badNetwork) {
 		{"an officer of another centre decides", []string{"record", "accept", waiting.ID, "--node", county, "--credential", city, "--as", "registrar"}, 1,
 			[]string{"decides at centre 330100, not at 330282", "DENIED"}},
 		{"a unit hands in at another centre", []string{"submit", folder(t, map[string]string{"正文.txt": "elsewhere"}), "--node", b.city.Config.Peer.Listen, "--credential", b.unit}, 1,
-			[]string{"records of authority 330282 are handed in at that centre's node", "ELSEWHERE"}},
+			[]string{"your own centre 330282", "nothing was sent", "ELSEWHERE"}},
 		{"of another network", []string{"network", "status", "--node", county, "--credential", filepath.Join(foreign.DataDir, "credentials"), "--as", "operator"}, 3,
 			[]string{"certificate is not trusted"}},
 		{"there is none", []string{"network", "status", "--node", county, "--credential", t.TempDir()}, 3, []string{"load credential client"}},

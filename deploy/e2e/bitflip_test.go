@@ -264,12 +264,20 @@ type recovered struct {
 
 // recover has two of the officers recover a centre that was enrolled again.
 func (e escrowFiles) recover(ctx context.Context, n *network.Network, c *network.Centre) (report recovered, err error) {
-	args := []string{"recover", "--config", c.File}
-	for _, i := range []int{0, 2} {
-		args = append(args, "--share", e.shares[i], "--identity", e.officers[i])
+	if err = e.present(ctx, n, c); err == nil {
+		err = n.CLI(ctx, &report, "recover", "--config", c.File)
 	}
-	err = n.CLI(ctx, &report, args...)
 	return report, err
+}
+
+// present has the first and the last officer bring their shares.
+func (e escrowFiles) present(ctx context.Context, n *network.Network, c *network.Centre) error {
+	for as, i := range map[string]int{"custodian": 0, "registrar": len(e.shares) - 1} {
+		if err := n.CLI(ctx, nil, "escrow", "present", e.shares[i], "--identity", e.officers[i], "--as", as, "--config", c.File); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // splitEscrow puts a centre's keys into the hands of three officers, any two of whom suffice.

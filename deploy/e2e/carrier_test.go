@@ -53,7 +53,7 @@ func TestCarriers(t *testing.T) {
 	escrow := splitEscrow(t, n, c)
 	var tried drillReport
 	shares := []string{"--share", escrow.shares[0], "--identity", escrow.officers[0], "--share", escrow.shares[2], "--identity", escrow.officers[2]}
-	if err := n.CLI(t.Context(), &tried, append([]string{"escrow", "try", "--config", c.File}, shares...)...); err != nil || tried.Result != "back" {
+	if err := errors.Join(escrow.present(t.Context(), n, c), n.CLI(t.Context(), &tried, "escrow", "try", "--config", c.File)); err != nil || tried.Result != "back" {
 		t.Errorf("the officers' shares: %+v, %v; want that they open the keys", tried, err)
 	}
 	type disc struct {

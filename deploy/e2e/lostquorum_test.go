@@ -282,24 +282,8 @@ func TestRegistryCarriedAway(t *testing.T) {
 		t.Errorf("the new centre did not begin with what it was given: %v", err)
 	}
 
-	shares := n.Path("shares")
-	split := []string{"escrow", "split", "--config", city.File, "--threshold", "2", "--shares", "2", "--out", shares}
-	var opened []string
-	for _, name := range []string{"officer-1", "officer-2"} {
-		var key struct {
-			Recipient string `json:"recipient"`
-		}
-		do(&key, "escrow", "officer-key", "-o", n.Path(name))
-		split, opened = append(split, "--officer", key.Recipient), append(opened, "--identity", n.Path(name))
-	}
-	do(nil, split...)
-	files, err := filepath.Glob(filepath.Join(shares, "*"))
-	if err != nil || len(files) != 2 {
-		t.Fatalf("shares %q, %v", files, err)
-	}
-	for _, file := range files {
-		opened = append(opened, "--share", file)
-	}
+	escrow := splitEscrow(t, n, city)
+	opened := []string{"--share", escrow.shares[0], "--identity", escrow.officers[0], "--share", escrow.shares[1], "--identity", escrow.officers[1]}
 	certificate := n.Path("certificate")
 	do(nil, "certificate", "get", before[0].number, "--config", founder.File, "-o", certificate)
 	status := agreed(t, n)
@@ -324,10 +308,8 @@ func TestRegistryCarriedAway(t *testing.T) {
 	t.Cleanup(func() { n.Centres = whole })
 	n.Centres = []*network.Centre{city}
 	city.Start(t)
-	if err := n.CLI(t.Context(), nil, append([]string{"recover", "--config", city.File}, opened...)...); err == nil {
-		t.Error("recover found everything; want it to name the records that nobody has")
-	} else {
-		t.Logf("recover: %v", err)
+	if _, err := escrow.recover(t.Context(), n, city); !strings.Contains(fmt.Sprint(err), "losses") {
+		t.Errorf("recover: %v; want it to name the records that nobody has", err)
 	}
 	city.AutoApprove(t)
 	after := pack(t, n.Centres, "重建后", 3)

@@ -139,6 +139,11 @@ func rotation(t *testing.T, n *network.Network) {
 	byTwo(t, n, province, "key rotate-gossip")
 	byTwo(t, n, city, "key rotate-credential")
 	byTwo(t, n, province, "key rotate-ca")
+	if err := os.CopyFS(n.Path("ca"), os.DirFS(province.Config.Path("ca"))); err != nil {
+		t.Fatal(err)
+	}
+	private(t, n.Path("ca"))
+	byTwo(t, n, province, "key rotate-ca --copy "+n.Path("ca"))
 	byTwo(t, n, province, "key rotate-credential")
 	county.Start(t)
 	for _, c := range n.Centres {

@@ -21,6 +21,7 @@ const (
 	Bare    Mark = 1 << iota // a credential is enough, without a session: it says how things are, and nothing of records
 	Token                    // an API token can be made for it: it decides nothing and gives out no content
 	Limited                  // open to accounts with limits: it keeps to them, or is about no records
+	Home                     // a person's program sends it to his own centre alone: it carries a secret or content, or its answer is trusted blindly
 )
 
 // Right is one row of the table.

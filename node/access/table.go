@@ -54,7 +54,7 @@ func table() map[string]Right {
 	return map[string]Right{
 		"Enrolment/Enrol": by(Anyone),
 
-		"Accounts/SignIn":   by(Anyone),
+		"Accounts/SignIn":   by(Anyone).with(Home),
 		"Accounts/Me":       officers.and(registrant).with(Token | Limited),
 		"Accounts/Sessions": officers.with(Limited),
 		"Accounts/Revoke":   officers.with(Limited),
@@ -63,7 +63,7 @@ func table() map[string]Right {
 		"Accounts/Add":      by(operator).second(security),
 		"Accounts/Close":    by(operator).second(security),
 		"Accounts/Limit":    by(security).second(operator),
-		"Accounts/Reset":    by(security),
+		"Accounts/Reset":    by(security).second(registrar, custodian), // else the two who make accounts would have both factors of any
 		"Accounts/Suspend":  by(security),
 		"Accounts/Unlock":   by(security),
 		"Accounts/Visitor":  by(centre),
@@ -90,8 +90,9 @@ func table() map[string]Right {
 		"Network/RotateKeys":       keys,
 		"Network/RotateLogKey":     keys,
 		"Network/RotateCredential": keys,
-		"Network/RotateCA":         keys,
 		"Network/RotateGossipKey":  keys,
+		"Network/RotateCA": onlyIf(by(operator).second(security), "if the successor is to take over",
+			func(r *nodepb.RotateCARequest) bool { return r.GetFingerprint() != "" }),
 
 		"Network/Invite":             keys,
 		"Network/ChangeVote":         keys,
@@ -100,8 +101,8 @@ func table() map[string]Right {
 		"Network/Remove":             by(registrar),
 		"Network/Drain":              by(operator),
 
-		"Submissions/Submit":  by(registrant),
-		"Submissions/Supply":  desks.and(registrant),
+		"Submissions/Submit":  by(registrant).with(Home),
+		"Submissions/Supply":  desks.and(registrant).with(Home),
 		"Submissions/List":    readers.and(registrant).with(Token | Limited),
 		"Submissions/Show":    readers.and(registrant).with(Token | Limited),
 		"Submissions/Watch":   readers.and(registrant).with(Token | Limited),
@@ -136,7 +137,7 @@ func table() map[string]Right {
 		"Disposals/Hold":     desks,
 		"Disposals/Lift":     by(registrar),
 
-		"Uses/Request":  desks.and(registrant),
+		"Uses/Request":  desks.and(registrant).with(Home),
 		"Uses/Decide":   by(custodian),
 		"Uses/List":     desks.and(registrant).with(Token),
 		"Uses/Show":     desks.and(registrant).with(Token),
@@ -149,7 +150,8 @@ func table() map[string]Right {
 		"Backups/Holders": keepers.and(supervisor).with(Token | Limited),
 		"Backups/List":    keepers.and(supervisor).with(Token | Limited),
 		"Backups/Check":   keepers.with(Token),
-		"Backups/Split":   keys,
+		"Backups/Split":   by(operator).with(Home).second(registrar, custodian), // shares open records, which are no business of the three officers
+		"Backups/Present": officers.with(Limited | Home),
 		"Backups/Escrow":  by(operator),
 		"Backups/Recover": onlyIf(by(operator).second(security), "if it gives up keys or copies",
 			func(r *nodepb.RecoverRequest) bool { return r.GetWithoutKeys() || len(r.GetWithout()) > 0 }), // else the shares are two people's word

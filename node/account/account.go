@@ -210,8 +210,8 @@ func (c *content) assignable(a Assignment) error {
 // repeats reports whether a was done already, as after a lost reply.
 func (a Assignment) repeats(e entry) bool { return a.Key != "" && a.Key == e.Key && a.Role == e.Role }
 
-// Assign makes an account or changes it. A new one has no password: see [Store.Reset]. Without a key it returns the seed of the account's
-// one-time codes in base32.
+// Assign makes an account or changes it. One that is new, or in a new role, has no password: see [Store.Reset]. Without a key it returns the
+// seed of the account's one-time codes in base32.
 func (s *Store) Assign(a Assignment, now time.Time) (seed string, err error) {
 	if a.Key == "" {
 		seed = newSeed()
@@ -223,6 +223,9 @@ func (s *Store) Assign(a Assignment, now time.Time) (seed string, err error) {
 		}
 		if !there {
 			e.Name, e.Added = a.Name, now
+		}
+		if there && e.Role != a.Role {
+			e.reset(NewOneTimePassword(), now) // which nobody is told
 		}
 		e.Role, e.Key, e.Seed = a.Role, a.Key, seed
 		c.Accounts[a.Name] = e
@@ -242,12 +245,31 @@ func (s *Store) Limit(name string, l identity.Limits) error {
 	return s.alter(name, func(_ *content, e *entry) { e.Limits = l })
 }
 
-// Suspend refuses an account until [Store.Unlock], and ends its sessions and API tokens.
+// Suspend refuses an account until [Store.Unlock], and ends its sessions and API tokens. The only auditor stays: the error then matches [ErrConflict].
 func (s *Store) Suspend(name string) error {
-	return s.alter(name, func(c *content, e *entry) {
+	return s.change(func(c *content) error {
+		e, ok := c.Accounts[name]
+		if !ok || e.Closed {
+			return fmt.Errorf("account %.64q: %w", name, ErrUnknown)
+		}
+		if e.Role == identity.Auditor && c.only(e) {
+			return fmt.Errorf("without %s nobody watches; if his second factor was stolen, have it replaced: %w", name, ErrConflict)
+		}
 		e.Suspended = true
+		c.Accounts[name] = e
 		c.endSessions(name)
+		return nil
 	})
+}
+
+// only reports whether nobody else could do an account's duty.
+func (c *content) only(e entry) bool {
+	for _, x := range c.Accounts {
+		if x.Name != e.Name && x.Role == e.Role && x.Active() && !x.SignedIn.IsZero() {
+			return false
+		}
+	}
+	return true
 }
 
 // Unlock ends a suspension, and a lock after failures.
@@ -262,8 +284,7 @@ func (s *Store) CloseAccount(name string) error {
 		if !ok {
 			return fmt.Errorf("account %.64q: %w", name, ErrUnknown)
 		}
-		follows := func(x entry) bool { return x.Name != name && x.Role == e.Role && x.Active() && !x.SignedIn.IsZero() }
-		if e.Role.Administers() && !slices.ContainsFunc(slices.Collect(maps.Values(c.Accounts)), follows) {
+		if e.Role.Administers() && c.only(e) {
 			return fmt.Errorf("without %s the centre has no %s: add the next one first, and have him sign in: %w", name, e.Role, ErrConflict)
 		}
 		e.Closed = true

@@ -132,5 +132,9 @@ func TestDutiesStayApart(t *testing.T) {
 	want(t, "one of the three", c.Assignable(Assignment{Name: "clerk", Role: identity.Security, Replace: true}), ErrConflict)
 	want(t, "one key twice", c.Assignable(Assignment{Name: "deputy", Role: identity.Registrar, Key: "key"}), ErrConflict)
 	want(t, "a centre", c.Assignable(Assignment{Name: "deputy", Role: identity.Centre}), ErrRule)
-	want(t, "the other desk", c.Assignable(Assignment{Name: "clerk", Role: identity.Custodian, Replace: true}), nil)
+	_, err := c.Assign(Assignment{Name: "clerk", Role: identity.Custodian, Key: "key", Replace: true}, noon)
+	want(t, "the other desk", err, nil)
+	want(t, "with the password of the role before", c.signIn(password, "", noon), ErrSignIn)
+	_, err = c.Assign(Assignment{Name: "watcher", Role: identity.Auditor}, noon)
+	want(t, "the only auditor is suspended", errors.Join(err, c.Suspend("watcher")), ErrConflict)
 }

@@ -133,8 +133,12 @@ func NewOneTimePassword() string { return rand.Text() }
 // tokens end; its second factor stays.
 func (s *Store) Reset(name, password string, now time.Time) error {
 	return s.alter(name, func(c *content, e *entry) {
-		e.Passwords = append([]string{hashRandom(password)}, e.chosen()...)
-		e.PasswordSince, e.OneTime, e.LockedUntil, e.Failures = now, true, time.Time{}, 0
+		e.reset(password, now)
 		c.endSessions(name)
 	})
+}
+
+func (e *entry) reset(password string, now time.Time) {
+	e.Passwords = append([]string{hashRandom(password)}, e.chosen()...)
+	e.PasswordSince, e.OneTime, e.LockedUntil, e.Failures = now, true, time.Time{}, 0
 }

@@ -3,11 +3,10 @@
 package escrow
 
 import (
-	"crypto/hmac"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 
 	"dengbei/node/identity"
 )
@@ -52,24 +51,16 @@ func Open(secret identity.Secret, sealed []byte, centre string) (Bundle, error) 
 	return b, nil
 }
 
-// Proofs returns, by the name of each key in the bundle, what only somebody with the key can make from nonce: HMAC-SHA-256 of name and nonce under
-// the key. It says nothing about the keys, which are drawn from more values than anybody can try.
-func (b Bundle) Proofs(nonce []byte) (map[string][]byte, error) {
-	out := map[string][]byte{}
-	prove := func(name, key string) {
-		h := hmac.New(sha256.New, []byte(key))
-		fmt.Fprintf(h, "dengbei/escrow-proof/v1\n%s\n%x\n", name, nonce)
-		out[name] = h.Sum(nil)
-	}
-	for repository, password := range b.Passwords {
-		prove(repository, password)
-	}
+// Keys returns the keys by names that are no secret: passwords by their repositories, age identities by their recipients.
+func (b Bundle) Keys() (map[string]string, error) {
+	out := map[string]string{}
+	maps.Copy(out, b.Passwords)
 	for _, secret := range b.Sealing {
 		k, err := identity.ParseSealingKey(secret)
 		if err != nil {
 			return nil, fmt.Errorf("escrowed sealing key: %w", err)
 		}
-		prove(k.Recipient().String(), secret)
+		out[k.Recipient().String()] = secret
 	}
 	return out, nil
 }

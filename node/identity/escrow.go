@@ -229,17 +229,22 @@ const shareFormat = "dengbei-share-1"
 
 // SealShare returns an armored age file that only the officer behind recipient can open.
 func SealShare(s Share, recipient age.Recipient) ([]byte, error) {
-	if err := s.validate(); err != nil {
-		return nil, fmt.Errorf("seal share: %w", err)
-	}
-	text, err := json.Marshal(shareFile{
-		Format: shareFormat, Network: s.Network, Code: s.Code, Set: s.Set, Index: s.Index, Threshold: s.Threshold,
-		Share: hex.EncodeToString(s.Value[:]), Check: hex.EncodeToString(s.Check[:]),
-	})
+	text, err := s.Encode()
 	if err != nil {
 		return nil, fmt.Errorf("seal share: %w", err)
 	}
 	return sealArmored(append(text, '\n'), recipient)
+}
+
+// Encode returns a share in the clear, as JSON.
+func (s Share) Encode() ([]byte, error) {
+	if err := s.validate(); err != nil {
+		return nil, err
+	}
+	return json.Marshal(shareFile{
+		Format: shareFormat, Network: s.Network, Code: s.Code, Set: s.Set, Index: s.Index, Threshold: s.Threshold,
+		Share: hex.EncodeToString(s.Value[:]), Check: hex.EncodeToString(s.Check[:]),
+	})
 }
 
 // ReadShare opens a file that [SealShare] made. Errors match [ErrSealed] if none of identities fits, [ErrShare] if the content
@@ -253,14 +258,15 @@ func ReadShare(path string, identities ...age.Identity) (Share, error) {
 	if err != nil {
 		return Share{}, fmt.Errorf("read share %s: %w", path, err)
 	}
-	s, err := parseShare(text)
+	s, err := ParseShare(text)
 	if err != nil {
 		return Share{}, fmt.Errorf("read share %s: %w", path, err)
 	}
 	return s, nil
 }
 
-func parseShare(text []byte) (Share, error) {
+// ParseShare is the inverse of [Share.Encode]. Errors match [ErrShare], and quote nothing secret.
+func ParseShare(text []byte) (Share, error) {
 	var f shareFile
 	dec := json.NewDecoder(bytes.NewReader(text))
 	dec.DisallowUnknownFields()

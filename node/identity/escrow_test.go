@@ -153,8 +153,8 @@ func TestParseShareRefuses(t *testing.T) {
 		"", "{}", "[]", `{"format":"dengbei-share-2"}`, `{"format":"dengbei-share-1","share":"zz"}`, `{"format":"dengbei-share-1"} {}`,
 		`{"format":"dengbei-share-1","colour":"red"}`,
 	} {
-		if _, err := parseShare([]byte(text)); !errors.Is(err, ErrShare) {
-			t.Errorf("parseShare(%q) = %v; want ErrShare", text, err)
+		if _, err := ParseShare([]byte(text)); !errors.Is(err, ErrShare) {
+			t.Errorf("ParseShare(%q) = %v; want ErrShare", text, err)
 		}
 	}
 }

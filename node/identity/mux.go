@@ -1,6 +1,7 @@
 package identity
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -32,6 +33,9 @@ const (
 	strangerBytes       = 64 << 10
 	strangerTime        = 2 * time.Minute
 
+	// maxEach bounds the connections of one credential.
+	maxEach = 512
+
 	// acceptBacklog is how many ready connections wait for one protocol's Accept; more are closed.
 	acceptBacklog = 128
 )
@@ -42,6 +46,7 @@ type Conn struct {
 	Peer Peer
 
 	proto string
+	host  netip.Prefix
 	mux   *Mux
 	ends  *time.Timer  // of a stranger; guarded by mux.mu
 	left  atomic.Int64 // bytes that it may send
@@ -58,8 +63,11 @@ func (c *Conn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Admitted frees a connection without a credential from what bounds strangers: its caller has proven otherwise who he is.
+// Admitted frees a connection from what bounds strangers: its caller has proven since who he is.
 func (c *Conn) Admitted() {
+	if c.left.Load() > strangerBytes {
+		return
+	}
 	c.mux.mu.Lock()
 	defer c.mux.mu.Unlock()
 	c.left.Store(math.MaxInt64)
@@ -77,8 +85,8 @@ func (m *Mux) dropStranger(c *Conn) {
 // takesStranger reports whether there is room for one more from a host. m.mu is held.
 func (m *Mux) takesStranger(host netip.Prefix) bool {
 	n := 0
-	for _, from := range m.strangers {
-		if from == host {
+	for c := range m.strangers {
+		if c.host == host {
 			n++
 		}
 	}
@@ -112,8 +120,9 @@ type Mux struct {
 	perHost map[netip.Prefix]int  // handshakes by remote host
 	live    map[*Conn]struct{}
 	refused func(from net.Addr, err error)
+	known   func(Peer) bool
 
-	strangers    map[*Conn]netip.Prefix // live ones without a credential
+	strangers    map[*Conn]struct{} // live ones without a credential that is known
 	strangerTime time.Duration
 }
 
@@ -128,7 +137,7 @@ func NewMux(l net.Listener, config *tls.Config, logger *slog.Logger) *Mux {
 		inner: l, config: config, logger: logger, slots: make(chan struct{}, maxHandshakes), ctx: ctx, cancel: cancel,
 		protos: map[string]*protoListener{}, allow: map[string]func(Peer) error{},
 		raw: map[net.Conn]struct{}{}, perHost: map[netip.Prefix]int{}, live: map[*Conn]struct{}{},
-		strangers: map[*Conn]netip.Prefix{}, strangerTime: strangerTime,
+		strangers: map[*Conn]struct{}{}, strangerTime: strangerTime,
 	}
 	m.wg.Go(m.accept)
 	return m
@@ -168,6 +177,46 @@ func (m *Mux) Refused(f func(from net.Addr, err error)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.refused = f
+}
+
+// Known has f asked about the credential of every connection. One that it does not know, as that of a closed account, is held to what bounds
+// strangers. It may be called by several goroutines at once.
+func (m *Mux) Known(f func(Peer) bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.known = f
+}
+
+func (m *Mux) knows(p Peer) bool {
+	m.mu.Lock()
+	f := m.known
+	m.mu.Unlock()
+	return p.Verified && (f == nil || f(p))
+}
+
+// takesMore reports whether a caller may have one more connection: one credential, or one host without any. m.mu is held.
+func (m *Mux) takesMore(c *Conn) bool {
+	n := 0
+	for other := range m.live {
+		if other.Peer.Key == c.Peer.Key && (c.Peer.Verified || other.host == c.host) {
+			n++
+		}
+	}
+	return n < maxEach
+}
+
+// Adopt has a connection that this node has dialled under [ClientTLS] closed like the accepted ones, when the other end counts no more.
+func (m *Mux) Adopt(conn *tls.Conn) (net.Conn, error) {
+	peer, err := PeerOf(conn.ConnectionState())
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if err != nil || m.closed {
+		return nil, errors.Join(cmp.Or(err, net.ErrClosed), conn.NetConn().Close())
+	}
+	c := &Conn{Conn: conn, Peer: peer, mux: m}
+	c.left.Store(math.MaxInt64)
+	m.live[c] = struct{}{}
+	return c, nil
 }
 
 // tell passes on why a connection was refused. Those that break off or speak something else are not worth a word.
@@ -345,7 +394,8 @@ func (m *Mux) handshake(raw net.Conn) error {
 	if err != nil {
 		return err
 	}
-	c := &Conn{Conn: tc, Peer: peer, proto: cs.NegotiatedProtocol, mux: m}
+	c := &Conn{Conn: tc, Peer: peer, proto: cs.NegotiatedProtocol, host: hostOf(raw), mux: m}
+	known := m.knows(peer)
 	c.left.Store(math.MaxInt64)
 
 	m.mu.Lock()
@@ -353,12 +403,16 @@ func (m *Mux) handshake(raw net.Conn) error {
 		m.mu.Unlock()
 		return net.ErrClosed
 	}
-	if !peer.Verified {
-		if !m.takesStranger(hostOf(raw)) {
+	if !m.takesMore(c) {
+		m.mu.Unlock()
+		return fmt.Errorf("%w: %d connections of %s are open", ErrNotAllowed, maxEach, peer.Subject)
+	}
+	if !known {
+		if !m.takesStranger(c.host) {
 			m.mu.Unlock()
 			return fmt.Errorf("%w: too many connections without a credential are open", ErrNotAllowed)
 		}
-		m.strangers[c] = hostOf(raw)
+		m.strangers[c] = struct{}{}
 		c.left.Store(strangerBytes)
 		c.ends = time.AfterFunc(m.strangerTime, func() { _ = c.NetConn().Close() })
 	}

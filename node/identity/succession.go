@@ -73,8 +73,11 @@ func (ca *CA) Successor(dir string) (*CA, error) {
 	if next, err = certify(ca.network, key, ca); err != nil {
 		return nil, err
 	}
-	return next, next.save(dir, Next(caName))
+	return next, next.SaveNext(dir)
 }
+
+// SaveNext is [CA.Save] for the successor of the CA in dir.
+func (ca *CA) SaveNext(dir string) error { return ca.save(dir, Next(caName)) }
 
 // LoadNextCA reads what [CA.Successor] made. The error matches [io/fs.ErrNotExist] if there is none.
 func LoadNextCA(dir string) (*CA, error) { return loadCA(dir, Next(caName)) }

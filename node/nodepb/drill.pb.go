@@ -345,8 +345,6 @@ func (x *RunDrillReply) GetDrill() *Drill {
 
 type OpenKeysRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Older         bool                   `protobuf:"varint,1,opt,name=older,proto3" json:"older,omitempty"`                                                                            // the shares are not of this split
-	Proofs        map[string][]byte      `protobuf:"bytes,2,rep,name=proofs,proto3" json:"proofs,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by the name of the key
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -381,96 +379,6 @@ func (*OpenKeysRequest) Descriptor() ([]byte, []int) {
 	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{6}
 }
 
-func (x *OpenKeysRequest) GetOlder() bool {
-	if x != nil {
-		return x.Older
-	}
-	return false
-}
-
-func (x *OpenKeysRequest) GetProofs() map[string][]byte {
-	if x != nil {
-		return x.Proofs
-	}
-	return nil
-}
-
-type OpenKeysReply struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Bundle        []byte                 `protobuf:"bytes,1,opt,name=bundle,proto3" json:"bundle,omitempty"`  // age, under the secret of the shares
-	Number        uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"` // of the split
-	Newest        uint64                 `protobuf:"varint,3,opt,name=newest,proto3" json:"newest,omitempty"`
-	Nonce         []byte                 `protobuf:"bytes,4,opt,name=nonce,proto3" json:"nonce,omitempty"` // what the proofs are about
-	Drill         *Drill                 `protobuf:"bytes,5,opt,name=drill,proto3" json:"drill,omitempty"` // last message
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *OpenKeysReply) Reset() {
-	*x = OpenKeysReply{}
-	mi := &file_node_nodepb_drill_proto_msgTypes[7]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *OpenKeysReply) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*OpenKeysReply) ProtoMessage() {}
-
-func (x *OpenKeysReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_drill_proto_msgTypes[7]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use OpenKeysReply.ProtoReflect.Descriptor instead.
-func (*OpenKeysReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{7}
-}
-
-func (x *OpenKeysReply) GetBundle() []byte {
-	if x != nil {
-		return x.Bundle
-	}
-	return nil
-}
-
-func (x *OpenKeysReply) GetNumber() uint64 {
-	if x != nil {
-		return x.Number
-	}
-	return 0
-}
-
-func (x *OpenKeysReply) GetNewest() uint64 {
-	if x != nil {
-		return x.Newest
-	}
-	return 0
-}
-
-func (x *OpenKeysReply) GetNonce() []byte {
-	if x != nil {
-		return x.Nonce
-	}
-	return nil
-}
-
-func (x *OpenKeysReply) GetDrill() *Drill {
-	if x != nil {
-		return x.Drill
-	}
-	return nil
-}
-
 type RecoveryPlanRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Centre        string                 `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"` // code; empty = this one
@@ -480,7 +388,7 @@ type RecoveryPlanRequest struct {
 
 func (x *RecoveryPlanRequest) Reset() {
 	*x = RecoveryPlanRequest{}
-	mi := &file_node_nodepb_drill_proto_msgTypes[8]
+	mi := &file_node_nodepb_drill_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -492,7 +400,7 @@ func (x *RecoveryPlanRequest) String() string {
 func (*RecoveryPlanRequest) ProtoMessage() {}
 
 func (x *RecoveryPlanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_drill_proto_msgTypes[8]
+	mi := &file_node_nodepb_drill_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -505,7 +413,7 @@ func (x *RecoveryPlanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoveryPlanRequest.ProtoReflect.Descriptor instead.
 func (*RecoveryPlanRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *RecoveryPlanRequest) GetCentre() string {
@@ -524,7 +432,7 @@ type RecoveryPlanReply struct {
 
 func (x *RecoveryPlanReply) Reset() {
 	*x = RecoveryPlanReply{}
-	mi := &file_node_nodepb_drill_proto_msgTypes[9]
+	mi := &file_node_nodepb_drill_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -536,7 +444,7 @@ func (x *RecoveryPlanReply) String() string {
 func (*RecoveryPlanReply) ProtoMessage() {}
 
 func (x *RecoveryPlanReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_drill_proto_msgTypes[9]
+	mi := &file_node_nodepb_drill_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -549,7 +457,7 @@ func (x *RecoveryPlanReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoveryPlanReply.ProtoReflect.Descriptor instead.
 func (*RecoveryPlanReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *RecoveryPlanReply) GetPlan() []byte {
@@ -570,7 +478,7 @@ type ChangePlanRequest struct {
 
 func (x *ChangePlanRequest) Reset() {
 	*x = ChangePlanRequest{}
-	mi := &file_node_nodepb_drill_proto_msgTypes[10]
+	mi := &file_node_nodepb_drill_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -582,7 +490,7 @@ func (x *ChangePlanRequest) String() string {
 func (*ChangePlanRequest) ProtoMessage() {}
 
 func (x *ChangePlanRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_drill_proto_msgTypes[10]
+	mi := &file_node_nodepb_drill_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -595,7 +503,7 @@ func (x *ChangePlanRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangePlanRequest.ProtoReflect.Descriptor instead.
 func (*ChangePlanRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ChangePlanRequest) GetContacts() []string {
@@ -627,7 +535,7 @@ type EscrowedRequest struct {
 
 func (x *EscrowedRequest) Reset() {
 	*x = EscrowedRequest{}
-	mi := &file_node_nodepb_drill_proto_msgTypes[11]
+	mi := &file_node_nodepb_drill_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -639,7 +547,7 @@ func (x *EscrowedRequest) String() string {
 func (*EscrowedRequest) ProtoMessage() {}
 
 func (x *EscrowedRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_drill_proto_msgTypes[11]
+	mi := &file_node_nodepb_drill_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -652,7 +560,7 @@ func (x *EscrowedRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowedRequest.ProtoReflect.Descriptor instead.
 func (*EscrowedRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{10}
 }
 
 type EscrowedReply struct {
@@ -665,7 +573,7 @@ type EscrowedReply struct {
 
 func (x *EscrowedReply) Reset() {
 	*x = EscrowedReply{}
-	mi := &file_node_nodepb_drill_proto_msgTypes[12]
+	mi := &file_node_nodepb_drill_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -677,7 +585,7 @@ func (x *EscrowedReply) String() string {
 func (*EscrowedReply) ProtoMessage() {}
 
 func (x *EscrowedReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_drill_proto_msgTypes[12]
+	mi := &file_node_nodepb_drill_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -690,7 +598,7 @@ func (x *EscrowedReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowedReply.ProtoReflect.Descriptor instead.
 func (*EscrowedReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *EscrowedReply) GetBundle() []byte {
@@ -717,7 +625,7 @@ type BringRequest struct {
 
 func (x *BringRequest) Reset() {
 	*x = BringRequest{}
-	mi := &file_node_nodepb_drill_proto_msgTypes[13]
+	mi := &file_node_nodepb_drill_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -729,7 +637,7 @@ func (x *BringRequest) String() string {
 func (*BringRequest) ProtoMessage() {}
 
 func (x *BringRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_drill_proto_msgTypes[13]
+	mi := &file_node_nodepb_drill_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -742,7 +650,7 @@ func (x *BringRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BringRequest.ProtoReflect.Descriptor instead.
 func (*BringRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *BringRequest) GetFile() *BroughtFile {
@@ -771,7 +679,7 @@ type BroughtFile struct {
 
 func (x *BroughtFile) Reset() {
 	*x = BroughtFile{}
-	mi := &file_node_nodepb_drill_proto_msgTypes[14]
+	mi := &file_node_nodepb_drill_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -783,7 +691,7 @@ func (x *BroughtFile) String() string {
 func (*BroughtFile) ProtoMessage() {}
 
 func (x *BroughtFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_drill_proto_msgTypes[14]
+	mi := &file_node_nodepb_drill_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -796,7 +704,7 @@ func (x *BroughtFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BroughtFile.ProtoReflect.Descriptor instead.
 func (*BroughtFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{14}
+	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *BroughtFile) GetRepository() string {
@@ -837,7 +745,7 @@ type BringReply struct {
 
 func (x *BringReply) Reset() {
 	*x = BringReply{}
-	mi := &file_node_nodepb_drill_proto_msgTypes[15]
+	mi := &file_node_nodepb_drill_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -849,7 +757,7 @@ func (x *BringReply) String() string {
 func (*BringReply) ProtoMessage() {}
 
 func (x *BringReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_drill_proto_msgTypes[15]
+	mi := &file_node_nodepb_drill_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -862,7 +770,7 @@ func (x *BringReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BringReply.ProtoReflect.Descriptor instead.
 func (*BringReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_drill_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *BringReply) GetWanted() bool {
@@ -902,19 +810,8 @@ const file_node_nodepb_drill_proto_rawDesc = "" +
 	"\x05whole\x18\x01 \x01(\bR\x05whole\"U\n" +
 	"\rRunDrillReply\x12\x16\n" +
 	"\x06trying\x18\x01 \x01(\tR\x06trying\x12,\n" +
-	"\x05drill\x18\x02 \x01(\v2\x16.dengbei.node.v1.DrillR\x05drill\"\xa8\x01\n" +
-	"\x0fOpenKeysRequest\x12\x14\n" +
-	"\x05older\x18\x01 \x01(\bR\x05older\x12D\n" +
-	"\x06proofs\x18\x02 \x03(\v2,.dengbei.node.v1.OpenKeysRequest.ProofsEntryR\x06proofs\x1a9\n" +
-	"\vProofsEntry\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\x9b\x01\n" +
-	"\rOpenKeysReply\x12\x16\n" +
-	"\x06bundle\x18\x01 \x01(\fR\x06bundle\x12\x16\n" +
-	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x16\n" +
-	"\x06newest\x18\x03 \x01(\x04R\x06newest\x12\x14\n" +
-	"\x05nonce\x18\x04 \x01(\fR\x05nonce\x12,\n" +
-	"\x05drill\x18\x05 \x01(\v2\x16.dengbei.node.v1.DrillR\x05drill\"-\n" +
+	"\x05drill\x18\x02 \x01(\v2\x16.dengbei.node.v1.DrillR\x05drill\"\x11\n" +
+	"\x0fOpenKeysRequest\"-\n" +
 	"\x13RecoveryPlanRequest\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\"'\n" +
 	"\x11RecoveryPlanReply\x12\x12\n" +
@@ -941,12 +838,12 @@ const file_node_nodepb_drill_proto_rawDesc = "" +
 	"\n" +
 	"BringReply\x12\x16\n" +
 	"\x06wanted\x18\x01 \x01(\bR\x06wanted\x12\x14\n" +
-	"\x05fault\x18\x02 \x01(\tR\x05fault2\xb2\x02\n" +
+	"\x05fault\x18\x02 \x01(\tR\x05fault2\xa6\x02\n" +
 	"\x06Drills\x12L\n" +
 	"\x04List\x12\".dengbei.node.v1.ListDrillsRequest\x1a .dengbei.node.v1.ListDrillsReply\x12A\n" +
 	"\x04Show\x12!.dengbei.node.v1.ShowDrillRequest\x1a\x16.dengbei.node.v1.Drill\x12I\n" +
-	"\x03Run\x12 .dengbei.node.v1.RunDrillRequest\x1a\x1e.dengbei.node.v1.RunDrillReply0\x01\x12L\n" +
-	"\x04Open\x12 .dengbei.node.v1.OpenKeysRequest\x1a\x1e.dengbei.node.v1.OpenKeysReply(\x010\x012\xc9\x02\n" +
+	"\x03Run\x12 .dengbei.node.v1.RunDrillRequest\x1a\x1e.dengbei.node.v1.RunDrillReply0\x01\x12@\n" +
+	"\x04Open\x12 .dengbei.node.v1.OpenKeysRequest\x1a\x16.dengbei.node.v1.Drill2\xc9\x02\n" +
 	"\bRecovery\x12P\n" +
 	"\x04Plan\x12$.dengbei.node.v1.RecoveryPlanRequest\x1a\".dengbei.node.v1.RecoveryPlanReply\x12T\n" +
 	"\n" +
@@ -966,7 +863,7 @@ func file_node_nodepb_drill_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_drill_proto_rawDescData
 }
 
-var file_node_nodepb_drill_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_node_nodepb_drill_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_node_nodepb_drill_proto_goTypes = []any{
 	(*ListDrillsRequest)(nil),   // 0: dengbei.node.v1.ListDrillsRequest
 	(*ListDrillsReply)(nil),     // 1: dengbei.node.v1.ListDrillsReply
@@ -975,44 +872,40 @@ var file_node_nodepb_drill_proto_goTypes = []any{
 	(*RunDrillRequest)(nil),     // 4: dengbei.node.v1.RunDrillRequest
 	(*RunDrillReply)(nil),       // 5: dengbei.node.v1.RunDrillReply
 	(*OpenKeysRequest)(nil),     // 6: dengbei.node.v1.OpenKeysRequest
-	(*OpenKeysReply)(nil),       // 7: dengbei.node.v1.OpenKeysReply
-	(*RecoveryPlanRequest)(nil), // 8: dengbei.node.v1.RecoveryPlanRequest
-	(*RecoveryPlanReply)(nil),   // 9: dengbei.node.v1.RecoveryPlanReply
-	(*ChangePlanRequest)(nil),   // 10: dengbei.node.v1.ChangePlanRequest
-	(*EscrowedRequest)(nil),     // 11: dengbei.node.v1.EscrowedRequest
-	(*EscrowedReply)(nil),       // 12: dengbei.node.v1.EscrowedReply
-	(*BringRequest)(nil),        // 13: dengbei.node.v1.BringRequest
-	(*BroughtFile)(nil),         // 14: dengbei.node.v1.BroughtFile
-	(*BringReply)(nil),          // 15: dengbei.node.v1.BringReply
-	nil,                         // 16: dengbei.node.v1.OpenKeysRequest.ProofsEntry
+	(*RecoveryPlanRequest)(nil), // 7: dengbei.node.v1.RecoveryPlanRequest
+	(*RecoveryPlanReply)(nil),   // 8: dengbei.node.v1.RecoveryPlanReply
+	(*ChangePlanRequest)(nil),   // 9: dengbei.node.v1.ChangePlanRequest
+	(*EscrowedRequest)(nil),     // 10: dengbei.node.v1.EscrowedRequest
+	(*EscrowedReply)(nil),       // 11: dengbei.node.v1.EscrowedReply
+	(*BringRequest)(nil),        // 12: dengbei.node.v1.BringRequest
+	(*BroughtFile)(nil),         // 13: dengbei.node.v1.BroughtFile
+	(*BringReply)(nil),          // 14: dengbei.node.v1.BringReply
 }
 var file_node_nodepb_drill_proto_depIdxs = []int32{
 	3,  // 0: dengbei.node.v1.ListDrillsReply.drills:type_name -> dengbei.node.v1.Drill
 	3,  // 1: dengbei.node.v1.RunDrillReply.drill:type_name -> dengbei.node.v1.Drill
-	16, // 2: dengbei.node.v1.OpenKeysRequest.proofs:type_name -> dengbei.node.v1.OpenKeysRequest.ProofsEntry
-	3,  // 3: dengbei.node.v1.OpenKeysReply.drill:type_name -> dengbei.node.v1.Drill
-	14, // 4: dengbei.node.v1.BringRequest.file:type_name -> dengbei.node.v1.BroughtFile
-	0,  // 5: dengbei.node.v1.Drills.List:input_type -> dengbei.node.v1.ListDrillsRequest
-	2,  // 6: dengbei.node.v1.Drills.Show:input_type -> dengbei.node.v1.ShowDrillRequest
-	4,  // 7: dengbei.node.v1.Drills.Run:input_type -> dengbei.node.v1.RunDrillRequest
-	6,  // 8: dengbei.node.v1.Drills.Open:input_type -> dengbei.node.v1.OpenKeysRequest
-	8,  // 9: dengbei.node.v1.Recovery.Plan:input_type -> dengbei.node.v1.RecoveryPlanRequest
-	10, // 10: dengbei.node.v1.Recovery.ChangePlan:input_type -> dengbei.node.v1.ChangePlanRequest
-	11, // 11: dengbei.node.v1.Recovery.Escrowed:input_type -> dengbei.node.v1.EscrowedRequest
-	13, // 12: dengbei.node.v1.Recovery.Bring:input_type -> dengbei.node.v1.BringRequest
-	1,  // 13: dengbei.node.v1.Drills.List:output_type -> dengbei.node.v1.ListDrillsReply
-	3,  // 14: dengbei.node.v1.Drills.Show:output_type -> dengbei.node.v1.Drill
-	5,  // 15: dengbei.node.v1.Drills.Run:output_type -> dengbei.node.v1.RunDrillReply
-	7,  // 16: dengbei.node.v1.Drills.Open:output_type -> dengbei.node.v1.OpenKeysReply
-	9,  // 17: dengbei.node.v1.Recovery.Plan:output_type -> dengbei.node.v1.RecoveryPlanReply
-	9,  // 18: dengbei.node.v1.Recovery.ChangePlan:output_type -> dengbei.node.v1.RecoveryPlanReply
-	12, // 19: dengbei.node.v1.Recovery.Escrowed:output_type -> dengbei.node.v1.EscrowedReply
-	15, // 20: dengbei.node.v1.Recovery.Bring:output_type -> dengbei.node.v1.BringReply
-	13, // [13:21] is the sub-list for method output_type
-	5,  // [5:13] is the sub-list for method input_type
-	5,  // [5:5] is the sub-list for extension type_name
-	5,  // [5:5] is the sub-list for extension extendee
-	0,  // [0:5] is the sub-list for field type_name
+	13, // 2: dengbei.node.v1.BringRequest.file:type_name -> dengbei.node.v1.BroughtFile
+	0,  // 3: dengbei.node.v1.Drills.List:input_type -> dengbei.node.v1.ListDrillsRequest
+	2,  // 4: dengbei.node.v1.Drills.Show:input_type -> dengbei.node.v1.ShowDrillRequest
+	4,  // 5: dengbei.node.v1.Drills.Run:input_type -> dengbei.node.v1.RunDrillRequest
+	6,  // 6: dengbei.node.v1.Drills.Open:input_type -> dengbei.node.v1.OpenKeysRequest
+	7,  // 7: dengbei.node.v1.Recovery.Plan:input_type -> dengbei.node.v1.RecoveryPlanRequest
+	9,  // 8: dengbei.node.v1.Recovery.ChangePlan:input_type -> dengbei.node.v1.ChangePlanRequest
+	10, // 9: dengbei.node.v1.Recovery.Escrowed:input_type -> dengbei.node.v1.EscrowedRequest
+	12, // 10: dengbei.node.v1.Recovery.Bring:input_type -> dengbei.node.v1.BringRequest
+	1,  // 11: dengbei.node.v1.Drills.List:output_type -> dengbei.node.v1.ListDrillsReply
+	3,  // 12: dengbei.node.v1.Drills.Show:output_type -> dengbei.node.v1.Drill
+	5,  // 13: dengbei.node.v1.Drills.Run:output_type -> dengbei.node.v1.RunDrillReply
+	3,  // 14: dengbei.node.v1.Drills.Open:output_type -> dengbei.node.v1.Drill
+	8,  // 15: dengbei.node.v1.Recovery.Plan:output_type -> dengbei.node.v1.RecoveryPlanReply
+	8,  // 16: dengbei.node.v1.Recovery.ChangePlan:output_type -> dengbei.node.v1.RecoveryPlanReply
+	11, // 17: dengbei.node.v1.Recovery.Escrowed:output_type -> dengbei.node.v1.EscrowedReply
+	14, // 18: dengbei.node.v1.Recovery.Bring:output_type -> dengbei.node.v1.BringReply
+	11, // [11:19] is the sub-list for method output_type
+	3,  // [3:11] is the sub-list for method input_type
+	3,  // [3:3] is the sub-list for extension type_name
+	3,  // [3:3] is the sub-list for extension extendee
+	0,  // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_drill_proto_init() }
@@ -1026,7 +919,7 @@ func file_node_nodepb_drill_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_drill_proto_rawDesc), len(file_node_nodepb_drill_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   17,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

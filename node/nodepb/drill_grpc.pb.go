@@ -37,9 +37,8 @@ type DrillsClient interface {
 	Show(ctx context.Context, in *ShowDrillRequest, opts ...grpc.CallOption) (*Drill, error)
 	// Run gets records back from the centres with copies now, as it is done on schedule.
 	Run(ctx context.Context, in *RunDrillRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[RunDrillReply], error)
-	// Open lets officers show that their shares open the escrowed keys. No key and no share leaves their machine: the node sends the escrow
-	// bundles, newest first, until the caller can open one, and gets proofs that only somebody with the keys can make.
-	Open(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[OpenKeysRequest, OpenKeysReply], error)
+	// Open shows that the shares which officers have presented open the escrowed keys.
+	Open(ctx context.Context, in *OpenKeysRequest, opts ...grpc.CallOption) (*Drill, error)
 }
 
 type drillsClient struct {
@@ -89,18 +88,15 @@ func (c *drillsClient) Run(ctx context.Context, in *RunDrillRequest, opts ...grp
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Drills_RunClient = grpc.ServerStreamingClient[RunDrillReply]
 
-func (c *drillsClient) Open(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[OpenKeysRequest, OpenKeysReply], error) {
+func (c *drillsClient) Open(ctx context.Context, in *OpenKeysRequest, opts ...grpc.CallOption) (*Drill, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	stream, err := c.cc.NewStream(ctx, &Drills_ServiceDesc.Streams[1], Drills_Open_FullMethodName, cOpts...)
+	out := new(Drill)
+	err := c.cc.Invoke(ctx, Drills_Open_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
-	x := &grpc.GenericClientStream[OpenKeysRequest, OpenKeysReply]{ClientStream: stream}
-	return x, nil
+	return out, nil
 }
-
-// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
-type Drills_OpenClient = grpc.BidiStreamingClient[OpenKeysRequest, OpenKeysReply]
 
 // DrillsServer is the server API for Drills service.
 // All implementations must embed UnimplementedDrillsServer
@@ -112,9 +108,8 @@ type DrillsServer interface {
 	Show(context.Context, *ShowDrillRequest) (*Drill, error)
 	// Run gets records back from the centres with copies now, as it is done on schedule.
 	Run(*RunDrillRequest, grpc.ServerStreamingServer[RunDrillReply]) error
-	// Open lets officers show that their shares open the escrowed keys. No key and no share leaves their machine: the node sends the escrow
-	// bundles, newest first, until the caller can open one, and gets proofs that only somebody with the keys can make.
-	Open(grpc.BidiStreamingServer[OpenKeysRequest, OpenKeysReply]) error
+	// Open shows that the shares which officers have presented open the escrowed keys.
+	Open(context.Context, *OpenKeysRequest) (*Drill, error)
 	mustEmbedUnimplementedDrillsServer()
 }
 
@@ -134,8 +129,8 @@ func (UnimplementedDrillsServer) Show(context.Context, *ShowDrillRequest) (*Dril
 func (UnimplementedDrillsServer) Run(*RunDrillRequest, grpc.ServerStreamingServer[RunDrillReply]) error {
 	return status.Error(codes.Unimplemented, "method Run not implemented")
 }
-func (UnimplementedDrillsServer) Open(grpc.BidiStreamingServer[OpenKeysRequest, OpenKeysReply]) error {
-	return status.Error(codes.Unimplemented, "method Open not implemented")
+func (UnimplementedDrillsServer) Open(context.Context, *OpenKeysRequest) (*Drill, error) {
+	return nil, status.Error(codes.Unimplemented, "method Open not implemented")
 }
 func (UnimplementedDrillsServer) mustEmbedUnimplementedDrillsServer() {}
 func (UnimplementedDrillsServer) testEmbeddedByValue()                {}
@@ -205,12 +200,23 @@ func _Drills_Run_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Drills_RunServer = grpc.ServerStreamingServer[RunDrillReply]
 
-func _Drills_Open_Handler(srv interface{}, stream grpc.ServerStream) error {
-	return srv.(DrillsServer).Open(&grpc.GenericServerStream[OpenKeysRequest, OpenKeysReply]{ServerStream: stream})
+func _Drills_Open_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(OpenKeysRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(DrillsServer).Open(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Drills_Open_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(DrillsServer).Open(ctx, req.(*OpenKeysRequest))
+	}
+	return interceptor(ctx, in, info, handler)
 }
-
-// This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
-type Drills_OpenServer = grpc.BidiStreamingServer[OpenKeysRequest, OpenKeysReply]
 
 // Drills_ServiceDesc is the grpc.ServiceDesc for Drills service.
 // It's only intended for direct use with grpc.RegisterService,
@@ -227,18 +233,16 @@ var Drills_ServiceDesc = grpc.ServiceDesc{
 			MethodName: "Show",
 			Handler:    _Drills_Show_Handler,
 		},
+		{
+			MethodName: "Open",
+			Handler:    _Drills_Open_Handler,
+		},
 	},
 	Streams: []grpc.StreamDesc{
 		{
 			StreamName:    "Run",
 			Handler:       _Drills_Run_Handler,
 			ServerStreams: true,
-		},
-		{
-			StreamName:    "Open",
-			Handler:       _Drills_Open_Handler,
-			ServerStreams: true,
-			ClientStreams: true,
 		},
 	},
 	Metadata: "node/nodepb/drill.proto",

@@ -195,7 +195,7 @@ type NetworkClient interface {
 	// RotateCredential gives this node's credential another key.
 	RotateCredential(ctx context.Context, in *RotateRequest, opts ...grpc.CallOption) (*RotateReply, error)
 	// RotateCA and RotateGossipKey give the network new ones, and GossipKey gives that to a member. Only the node with the CA can.
-	RotateCA(ctx context.Context, in *RotateRequest, opts ...grpc.CallOption) (*RotateReply, error)
+	RotateCA(ctx context.Context, in *RotateCARequest, opts ...grpc.CallOption) (*RotateReply, error)
 	RotateGossipKey(ctx context.Context, in *RotateRequest, opts ...grpc.CallOption) (*RotateReply, error)
 	GossipKey(ctx context.Context, in *GossipKeyRequest, opts ...grpc.CallOption) (*GossipKeyReply, error)
 	// Export gives the whole registry, as this node's replica has it at one moment.
@@ -429,7 +429,7 @@ func (c *networkClient) RotateCredential(ctx context.Context, in *RotateRequest,
 	return out, nil
 }
 
-func (c *networkClient) RotateCA(ctx context.Context, in *RotateRequest, opts ...grpc.CallOption) (*RotateReply, error) {
+func (c *networkClient) RotateCA(ctx context.Context, in *RotateCARequest, opts ...grpc.CallOption) (*RotateReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RotateReply)
 	err := c.cc.Invoke(ctx, Network_RotateCA_FullMethodName, in, out, cOpts...)
@@ -518,7 +518,7 @@ type NetworkServer interface {
 	// RotateCredential gives this node's credential another key.
 	RotateCredential(context.Context, *RotateRequest) (*RotateReply, error)
 	// RotateCA and RotateGossipKey give the network new ones, and GossipKey gives that to a member. Only the node with the CA can.
-	RotateCA(context.Context, *RotateRequest) (*RotateReply, error)
+	RotateCA(context.Context, *RotateCARequest) (*RotateReply, error)
 	RotateGossipKey(context.Context, *RotateRequest) (*RotateReply, error)
 	GossipKey(context.Context, *GossipKeyRequest) (*GossipKeyReply, error)
 	// Export gives the whole registry, as this node's replica has it at one moment.
@@ -596,7 +596,7 @@ func (UnimplementedNetworkServer) RotateLogKey(context.Context, *RotateLogKeyReq
 func (UnimplementedNetworkServer) RotateCredential(context.Context, *RotateRequest) (*RotateReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method RotateCredential not implemented")
 }
-func (UnimplementedNetworkServer) RotateCA(context.Context, *RotateRequest) (*RotateReply, error) {
+func (UnimplementedNetworkServer) RotateCA(context.Context, *RotateCARequest) (*RotateReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method RotateCA not implemented")
 }
 func (UnimplementedNetworkServer) RotateGossipKey(context.Context, *RotateRequest) (*RotateReply, error) {
@@ -1001,7 +1001,7 @@ func _Network_RotateCredential_Handler(srv interface{}, ctx context.Context, dec
 }
 
 func _Network_RotateCA_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(RotateRequest)
+	in := new(RotateCARequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
@@ -1013,7 +1013,7 @@ func _Network_RotateCA_Handler(srv interface{}, ctx context.Context, dec func(in
 		FullMethod: Network_RotateCA_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(NetworkServer).RotateCA(ctx, req.(*RotateRequest))
+		return srv.(NetworkServer).RotateCA(ctx, req.(*RotateCARequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -2306,6 +2306,7 @@ const (
 	Backups_Holders_FullMethodName = "/dengbei.node.v1.Backups/Holders"
 	Backups_Split_FullMethodName   = "/dengbei.node.v1.Backups/Split"
 	Backups_Escrow_FullMethodName  = "/dengbei.node.v1.Backups/Escrow"
+	Backups_Present_FullMethodName = "/dengbei.node.v1.Backups/Present"
 	Backups_Recover_FullMethodName = "/dengbei.node.v1.Backups/Recover"
 	Backups_Check_FullMethodName   = "/dengbei.node.v1.Backups/Check"
 )
@@ -2323,6 +2324,8 @@ type BackupsClient interface {
 	// centre's keys under that secret and registers the bundle. The secret is not kept.
 	Split(ctx context.Context, in *SplitRequest, opts ...grpc.CallOption) (*SplitReply, error)
 	Escrow(ctx context.Context, in *EscrowRequest, opts ...grpc.CallOption) (*EscrowReply, error)
+	// Present takes an officer's share for Recover or Drills.Open, one from each account. It stays in memory, for twelve hours at most.
+	Present(ctx context.Context, in *PresentRequest, opts ...grpc.CallOption) (*PresentReply, error)
 	// Recover rebuilds this centre after a disaster: keys from the escrow bundle, files from the holders.
 	Recover(ctx context.Context, in *RecoverRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[RecoverReply], error)
 	// Check reads every byte of this centre's own and held repositories.
@@ -2371,6 +2374,16 @@ func (c *backupsClient) Escrow(ctx context.Context, in *EscrowRequest, opts ...g
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(EscrowReply)
 	err := c.cc.Invoke(ctx, Backups_Escrow_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *backupsClient) Present(ctx context.Context, in *PresentRequest, opts ...grpc.CallOption) (*PresentReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PresentReply)
+	err := c.cc.Invoke(ctx, Backups_Present_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -2428,6 +2441,8 @@ type BackupsServer interface {
 	// centre's keys under that secret and registers the bundle. The secret is not kept.
 	Split(context.Context, *SplitRequest) (*SplitReply, error)
 	Escrow(context.Context, *EscrowRequest) (*EscrowReply, error)
+	// Present takes an officer's share for Recover or Drills.Open, one from each account. It stays in memory, for twelve hours at most.
+	Present(context.Context, *PresentRequest) (*PresentReply, error)
 	// Recover rebuilds this centre after a disaster: keys from the escrow bundle, files from the holders.
 	Recover(*RecoverRequest, grpc.ServerStreamingServer[RecoverReply]) error
 	// Check reads every byte of this centre's own and held repositories.
@@ -2453,6 +2468,9 @@ func (UnimplementedBackupsServer) Split(context.Context, *SplitRequest) (*SplitR
 }
 func (UnimplementedBackupsServer) Escrow(context.Context, *EscrowRequest) (*EscrowReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Escrow not implemented")
+}
+func (UnimplementedBackupsServer) Present(context.Context, *PresentRequest) (*PresentReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Present not implemented")
 }
 func (UnimplementedBackupsServer) Recover(*RecoverRequest, grpc.ServerStreamingServer[RecoverReply]) error {
 	return status.Error(codes.Unimplemented, "method Recover not implemented")
@@ -2553,6 +2571,24 @@ func _Backups_Escrow_Handler(srv interface{}, ctx context.Context, dec func(inte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Backups_Present_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PresentRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(BackupsServer).Present(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Backups_Present_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(BackupsServer).Present(ctx, req.(*PresentRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Backups_Recover_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(RecoverRequest)
 	if err := stream.RecvMsg(m); err != nil {
@@ -2597,6 +2633,10 @@ var Backups_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Escrow",
 			Handler:    _Backups_Escrow_Handler,
+		},
+		{
+			MethodName: "Present",
+			Handler:    _Backups_Present_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

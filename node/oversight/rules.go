@@ -52,7 +52,7 @@ func rules() map[string]rule {
 		"/dengbei.node.v1.Network/AddRegistrant":    {kept, "id", Unit},
 		"/dengbei.node.v1.Network/AutoApprove":      {kept, "name", Policy},
 		"/dengbei.node.v1.Network/RotateCredential": {way: kept},
-		"/dengbei.node.v1.Network/RotateCA":         {way: kept},
+		"/dengbei.node.v1.Network/RotateCA":         {way: kept, object: "fingerprint"},
 		"/dengbei.node.v1.Network/RotateGossipKey":  {way: kept},
 		"/dengbei.node.v1.Network/GossipKey":        {way: counted},
 		"/dengbei.node.v1.Network/Issue":            {way: kept, object: "account"},
@@ -101,6 +101,7 @@ func rules() map[string]rule {
 		"/dengbei.node.v1.Backups/List":    {way: noted},
 		"/dengbei.node.v1.Backups/Split":   {way: kept},
 		"/dengbei.node.v1.Backups/Escrow":  {way: kept},
+		"/dengbei.node.v1.Backups/Present": {way: kept},
 		"/dengbei.node.v1.Backups/Recover": {way: kept},
 		"/dengbei.node.v1.Backups/Check":   {way: kept},
 

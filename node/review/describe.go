@@ -14,8 +14,7 @@ import (
 )
 
 // Describe writes a request for the person who reviews it, a line for each value. The text is also what is approved, so requests that differ
-// have different texts, but for two things: a certificate request stands for its key, and fields named "secret" are only said to be there.
-// It panics for a request with a map.
+// have different texts, but that a certificate request stands for its key. It panics for a request with a map.
 func Describe(request proto.Message) string {
 	return strings.Join(describe(nil, "", request.ProtoReflect()), "\n")
 }
@@ -42,8 +41,6 @@ func describe(lines []string, prefix string, m protoreflect.Message) []string {
 func describeValue(lines []string, name string, f protoreflect.FieldDescriptor, v protoreflect.Value) []string {
 	text := v.String()
 	switch {
-	case f.Name() == "secret":
-		text = "given"
 	case f.Kind() == protoreflect.MessageKind:
 		if more := describe(lines, name+".", v.Message()); len(more) > len(lines) {
 			return more

@@ -86,7 +86,7 @@ func Dial(ctx context.Context, t Target) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("dial node %s: %w", t.Address, err)
 	}
-	c, err := dial(t.Address, t.Proxy, strings.TrimSpace(string(secret)), conf)
+	c, err := dial(t.Address, t.Proxy, strings.TrimSpace(string(secret)), conf, grpc.WithPerRPCCredentials(home(subject.Code)))
 	if err != nil {
 		return nil, err
 	}
@@ -94,13 +94,13 @@ func Dial(ctx context.Context, t Target) (*Client, error) {
 	return c, nil
 }
 
-func dial(address, proxy, secret string, conf *tls.Config) (*Client, error) {
+func dial(address, proxy, secret string, conf *tls.Config, opts ...grpc.DialOption) (*Client, error) {
 	d := identity.Dialer{Proxy: proxyURL(proxy)}
-	return newClient(address, secret,
+	return newClient(address, secret, append(opts,
 		grpc.WithContextDialer(d.DialContext), // so only the configured proxy counts, not the environment's
 		grpc.WithTransportCredentials(credentials.NewTLS(conf)),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 20 * time.Second}), // else a dead line is noticed after a quarter of an hour
-	)
+	)...)
 }
 
 func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error) {

@@ -3,9 +3,12 @@ package rpc
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"fmt"
+	"maps"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -27,17 +30,18 @@ type Peers struct {
 	mu    sync.Mutex // guards conns and closed; never held while dialling
 	conns map[string]peerConn
 	dead  bool
-	old   []*grpc.ClientConn // that show a credential which was replaced
+	old   map[*grpc.ClientConn]time.Time // since when a credential at one of their ends is replaced
 }
 
 type peerConn struct {
 	address string
 	conn    *grpc.ClientConn
+	shown   *atomic.Pointer[tls.ConnectionState] // by the last handshake
 }
 
 // NewPeers returns an empty pool. resolve gives the enrolled address of an active member.
 func NewPeers(cred *identity.Current, trust *identity.Trust, proxy string, resolve func(string) (string, error)) *Peers {
-	return &Peers{cred: cred, trust: trust, proxy: proxy, resolve: resolve, conns: map[string]peerConn{}}
+	return &Peers{cred: cred, trust: trust, proxy: proxy, resolve: resolve, conns: map[string]peerConn{}, old: map[*grpc.ClientConn]time.Time{}}
 }
 
 // Conn returns the connection to the centre enrolled as serverID; the one who answers must show that very ID. A member
@@ -59,16 +63,25 @@ func (p *Peers) Conn(serverID string) (*grpc.ClientConn, error) {
 		c.conn.Close()
 		delete(p.conns, serverID)
 	}
-	conn, err := p.dial(address, serverID)
+	shown := new(atomic.Pointer[tls.ConnectionState])
+	conn, err := p.dial(address, serverID, shown.Store)
 	if err != nil {
 		return nil, err
 	}
-	p.conns[serverID] = peerConn{address, conn}
+	p.conns[serverID] = peerConn{address, conn, shown}
 	return conn, nil
 }
 
-func (p *Peers) dial(address, serverID string) (*grpc.ClientConn, error) {
+func (p *Peers) dial(address, serverID string, shown func(*tls.ConnectionState)) (*grpc.ClientConn, error) {
 	conf := identity.ClientTLS(p.cred, p.trust, identity.ExpectServer(serverID), identity.ProtoGRPC)
+	verify := conf.VerifyConnection
+	conf.VerifyConnection = func(cs tls.ConnectionState) error {
+		err := verify(cs)
+		if err == nil {
+			shown(&cs)
+		}
+		return err
+	}
 	opts := []grpc.DialOption{
 		grpc.WithTransportCredentials(credentials.NewTLS(conf)),
 		grpc.WithNoProxy(),
@@ -130,19 +143,49 @@ func (p *Peers) Redial() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, c := range p.conns {
-		p.old = append(p.old, c.conn)
+		p.old[c.conn] = time.Now()
 	}
 	clear(p.conns)
+}
+
+// DropUntrusted puts aside the connections whose other end has shown a credential that counts no more, and ends those that have been aside for
+// longer than grace: calls under way to a centre that has just changed its key are to end well.
+func (p *Peers) DropUntrusted(grace time.Duration) {
+	p.mu.Lock()
+	suspects := maps.Clone(p.conns)
+	p.mu.Unlock()
+	maps.DeleteFunc(suspects, func(_ string, c peerConn) bool {
+		cs := c.shown.Load()
+		if cs == nil {
+			return true
+		}
+		_, err := p.trust.Verify(cs.PeerCertificates[0], x509.ExtKeyUsageServerAuth, cs.PeerCertificates[1:]...)
+		return err == nil
+	})
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for id, c := range suspects {
+		if p.conns[id] == c {
+			p.old[c.conn] = time.Now()
+			delete(p.conns, id)
+		}
+	}
+	for conn, since := range p.old {
+		if time.Since(since) >= grace {
+			conn.Close()
+			delete(p.old, conn)
+		}
+	}
 }
 
 // CloseOld ends the connections that [Peers.Redial] has put aside.
 func (p *Peers) CloseOld() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, conn := range p.old {
+	for conn := range p.old {
 		conn.Close()
 	}
-	p.old = nil
+	clear(p.old)
 }
 
 // Close ends all connections.

@@ -94,9 +94,6 @@ func (g guard) check(ctx context.Context, method string, lasting bool) (identity
 	case !admitted.Limits.None() && !right.Has(access.Limited):
 		return admitted, fmt.Errorf("%s is limited to some records, and %s is about all: %w", admitted.Subject, access.Short(method), ErrDenied)
 	}
-	if conn := infoOf(ctx).conn; conn != nil && !caller.Verified {
-		conn.Admitted()
-	}
 	return admitted, nil
 }
 
@@ -121,6 +118,9 @@ func (g guard) current(caller identity.Peer, method string) error {
 // enter returns the context in which a call is handled, or refused.
 func (g guard) enter(ctx context.Context, method string) (context.Context, error) {
 	caller, err := g.check(ctx, method, false)
+	if conn := infoOf(ctx).conn; conn != nil && err == nil && !access.Of(method).Open() {
+		conn.Admitted()
+	}
 	if caller.Subject.Officer() {
 		ctx = WithCaller(ctx, caller)
 	}

@@ -12,8 +12,11 @@ import (
 	"path/filepath"
 	"strings"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 
+	"dengbei/node/access"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
@@ -41,6 +44,27 @@ func (b bearer) GetRequestMetadata(context.Context, ...string) (map[string]strin
 
 // RequireTransportSecurity implements [credentials.PerRPCCredentials]. Every connection has TLS but those that stay inside the process.
 func (bearer) RequireTransportSecurity() bool { return false }
+
+// home keeps calls with the mark [access.Home] from leaving for another centre than the one of this code. gRPC asks credentials when it knows
+// who has answered, and before it sends anything.
+type home string
+
+// GetRequestMetadata implements [credentials.PerRPCCredentials].
+func (code home) GetRequestMetadata(ctx context.Context, _ ...string) (map[string]string, error) {
+	call, _ := credentials.RequestInfoFromContext(ctx)
+	if !access.Of(call.Method).Has(access.Home) {
+		return nil, nil
+	}
+	conn, _ := call.AuthInfo.(credentials.TLSInfo)
+	if there, err := identity.PeerOf(conn.State); err != nil || there.Subject.Code != string(code) {
+		return nil, withReason(codes.PermissionDenied, ReasonOf(ErrElsewhere), // gRPC lets credentials give few codes
+			fmt.Sprintf("this is for the node of your own centre %s, and %s has answered: nothing was sent", code, there.Subject))
+	}
+	return nil, nil
+}
+
+// RequireTransportSecurity implements [credentials.PerRPCCredentials].
+func (home) RequireTransportSecurity() bool { return true }
 
 func secretOf(ctx context.Context) string {
 	if values := metadata.ValueFromIncomingContext(ctx, authorization); len(values) == 1 {
@@ -111,11 +135,6 @@ func (t Target) Forget() error {
 
 // SignIn begins a session at the account's own centre, which clients that are dialled afterwards use.
 func (t Target) SignIn(ctx context.Context, req *nodepb.SignInRequest) (*nodepb.Session, error) {
-	_, s, err := t.tls()
-	if err != nil {
-		return nil, err
-	}
-	t.Expect = expectHome(s.Code)
 	c, err := Dial(ctx, t)
 	if err != nil {
 		return nil, err

@@ -1,0 +1,91 @@
+package escrow
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"dengbei/node/identity"
+)
+
+// Kept is how long a share that was presented counts.
+const Kept = 12 * time.Hour
+
+// Ceremony is where officers bring their shares, each his own, so that no person ever has the secret. Nothing of it is written. The zero value is
+// ready, and safe for concurrent use.
+type Ceremony struct {
+	mu     sync.Mutex // guards shares
+	shares map[string]*identity.Share
+}
+
+// Present takes the share of an account, in the place of one that it has brought before, and returns the accounts that have brought shares of the
+// same split. One that somebody else has brought gives an error matching [identity.ErrDuplicateShare].
+func (c *Ceremony) Present(account string, s identity.Share) ([]string, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for other, has := range c.shares {
+		if other != account && *has == s {
+			return nil, fmt.Errorf("%s has presented share %d already: %w", other, s.Index, identity.ErrDuplicateShare)
+		}
+	}
+	if c.shares == nil {
+		c.shares = map[string]*identity.Share{}
+	}
+	c.drop(account)
+	c.shares[account] = &s
+	time.AfterFunc(Kept, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.shares[account] == &s {
+			c.drop(account)
+		}
+	})
+	return c.of(s.Set), nil
+}
+
+func (c *Ceremony) drop(account string) {
+	if s := c.shares[account]; s != nil {
+		clear(s.Value[:])
+		delete(c.shares, account)
+	}
+}
+
+func (c *Ceremony) of(set string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.shares)), func(account string) bool { return c.shares[account].Set != set })
+}
+
+// Secret combines the shares of a split of which there are enough. Those of accounts that no longer stand are left out, so that one who brings a
+// false share can be suspended. Errors are those of [identity.Combine].
+func (c *Ceremony) Secret(stands func(account string) bool) (identity.Secret, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for account := range c.shares {
+		if !stands(account) {
+			c.drop(account)
+		}
+	}
+	secret, err := identity.Combine(nil)
+	for _, account := range slices.Sorted(maps.Keys(c.shares)) {
+		var shares []identity.Share
+		from := c.of(c.shares[account].Set)
+		for _, other := range from {
+			shares = append(shares, *c.shares[other])
+		}
+		if secret, err = identity.Combine(shares); err == nil {
+			break
+		}
+		err = fmt.Errorf("shares of %v: %w", from, err)
+	}
+	return secret, err
+}
+
+// End forgets all shares.
+func (c *Ceremony) End() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for account := range c.shares {
+		c.drop(account)
+	}
+}
