@@ -14,6 +14,11 @@ import (
 	"dengbei/node/rpc"
 )
 
+// guard is what stands before every door.
+func (n *Node) guard() rpc.ServerConfig {
+	return rpc.ServerConfig{Current: n.members.Current, Admit: n.admit, Review: n.review, Oversee: n.oversight.Call, Logger: n.log}
+}
+
 // admit is for [rpc.ServerConfig]. Only an officer's own centre knows whether he still is one, so others ask there with every call.
 func (n *Node) admit(ctx context.Context, a rpc.Arrival) (identity.Peer, error) {
 	bare := access.Of(a.Method).Has(access.Bare)

@@ -8,7 +8,6 @@ package node
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -20,7 +19,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/net/netutil"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
@@ -486,7 +484,7 @@ func (n *Node) rpcServer() (*grpc.Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := rpc.NewServer(rpc.ServerConfig{Current: n.members.Current, Admit: n.admit, Review: n.review, Oversee: n.oversight.Call, Logger: n.log})
+	s := rpc.NewServer(n.guard())
 	nodepb.RegisterEnrolmentServer(s, enrolmentService{n: n})
 	nodepb.RegisterNetworkServer(s, networkService{n: n})
 	nodepb.RegisterSubmissionsServer(s, submissionsService{n: n})
@@ -507,32 +505,6 @@ func (n *Node) rpcServer() (*grpc.Server, error) {
 	nodepb.RegisterReviewsServer(s, reviewsService{n: n})
 	replicationpb.RegisterTransferServer(s, transfer)
 	return s, nil
-}
-
-func (n *Node) webServer() (*http.Server, net.Listener, error) {
-	conf := identity.WebTLS(n.cred, n.trust)
-	if n.cfg.WebCertificate != "" {
-		own, err := webCertificate(n.cfg)
-		if err != nil {
-			return nil, nil, fmt.Errorf("web_certificate: %w", err)
-		}
-		conf.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &own, nil }
-	}
-	l, err := net.Listen("tcp", n.cfg.Web.Listen)
-	if err != nil {
-		return nil, nil, fmt.Errorf("web port: %w", err)
-	}
-	return &http.Server{
-		Handler:           n.oversight.Web(n.webHandler()),
-		ReadHeaderTimeout: 10 * time.Second,
-		ReadTimeout:       30 * time.Second,
-		WriteTimeout:      30 * time.Second,
-		IdleTimeout:       30 * time.Second,
-		MaxHeaderBytes:    16 << 10,
-		ErrorLog:          slog.NewLogLogger(n.log.Handler(), slog.LevelDebug),
-		HTTP2:             &http.HTTP2Config{MaxConcurrentStreams: maxWebStreams},
-		TLSConfig:         conf,
-	}, netutil.LimitListener(identity.LimitHosts(l, maxWebConnsEach), maxWebConns), nil
 }
 
 func (n *Node) startGossip(onClose func(func() error)) (err error) {

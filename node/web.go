@@ -1,9 +1,13 @@
 package node
 
 import (
+	"context"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"log/slog"
+	"net"
 	"net/http"
 	"os"
 	"strings"
@@ -13,13 +17,14 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/console"
+	"dengbei/node/gateway"
 	"dengbei/node/identity"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 )
 
 // webHandler serves what anybody may see: whether the node is well, and the public log (C2SP tlog-tiles). A leaf says
-// nothing about content. Whoever has a certificate can have it verified. The console is for people who sign in.
+// nothing about content. Whoever has a certificate can have it verified. Console, JSON API and restic's REST protocol go by the table of rights.
 func (n *Node) webHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", n.serveHealth)
@@ -33,6 +38,8 @@ func (n *Node) webHandler() http.Handler {
 	mux.HandleFunc("GET /verify", n.serveVerifyPage)
 	mux.HandleFunc("POST /verify", n.serveVerification)
 	mux.Handle("/console/", http.StripPrefix("/console", console.Door(n.dialInside, "/console/")))
+	mux.Handle(gateway.Prefix, gateway.New(n.dialInside))
+	mux.Handle("/restic/{repository}/", &resticDoor{n: n})
 	mux.Handle("GET /{$}", http.RedirectHandler("/console/", http.StatusSeeOther))
 	return guarded(mux)
 }
@@ -54,16 +61,22 @@ func guarded(next http.Handler) http.Handler {
 	})
 }
 
+// webCaller returns whose credential has come with a request, if that of a person has: a centre has the peer port.
+func webCaller(r *http.Request) (identity.Peer, error) {
+	caller, err := identity.PeerOf(*r.TLS)
+	if caller.Subject.Account == "" || time.Now().After(r.TLS.PeerCertificates[0].NotAfter) {
+		return identity.Peer{}, err
+	}
+	return caller, nil
+}
+
 // dialInside returns a client of this node for whoever has sent a request to the web port.
 func (n *Node) dialInside(r *http.Request, secret string) (*rpc.Client, error) {
-	caller, err := identity.PeerOf(*r.TLS)
+	caller, err := webCaller(r)
 	if err != nil {
 		return nil, err
 	}
-	if caller.Subject.Account == "" || time.Now().After(r.TLS.PeerCertificates[0].NotAfter) { // a centre has the peer port
-		caller = identity.Peer{}
-	}
-	c, err := n.inside.Dial(caller, r.RemoteAddr, secret)
+	c, err := n.inside.Dial(caller, r.RemoteAddr, secret, func() { admitted(r) })
 	if err == nil {
 		c.Subject = caller.Subject
 	}
@@ -169,10 +182,48 @@ func parseTilePath(path string) (xtlog.Tile, error) {
 	return xtlog.ParseTilePath("tile/8/" + rest)
 }
 
-// maxWebConns bounds the connections of the web port, which anybody may open: what they take must not be missing where
-// Raft and peers need it.
+// What the web port takes must not be missing where Raft and peers need it.
 const (
-	maxWebConns     = 512
-	maxWebConnsEach = 64 // of one host, which may be the gateway of an office
-	maxWebStreams   = 16 // of one connection
+	maxWebConns   = 512 // of strangers, and as many of people who are known
+	maxWebStreams = 16  // of one connection
 )
+
+// admittedKey has, in the context of a request, the func() that takes its connection from among those of strangers.
+type admittedKey struct{}
+
+func admitted(r *http.Request) {
+	if tell, ok := r.Context().Value(admittedKey{}).(func()); ok {
+		tell()
+	}
+}
+
+func (n *Node) webServer() (*http.Server, net.Listener, error) {
+	conf := identity.WebTLS(n.cred, n.trust)
+	if n.cfg.WebCertificate != "" {
+		own, err := webCertificate(n.cfg)
+		if err != nil {
+			return nil, nil, fmt.Errorf("web_certificate: %w", err)
+		}
+		conf.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &own, nil }
+	}
+	l, err := net.Listen("tcp", n.cfg.Web.Listen)
+	if err != nil {
+		return nil, nil, fmt.Errorf("web port: %w", err)
+	}
+	known := identity.NewLobby(maxWebConns)
+	return &http.Server{
+		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
+			seat := c.(*tls.Conn).NetConn().(*identity.Seat)
+			return context.WithValue(ctx, admittedKey{}, func() { seat.Move(known) })
+		},
+		Handler:           n.oversight.Web(n.webHandler()),
+		ReadHeaderTimeout: 10 * time.Second,
+		ReadTimeout:       30 * time.Second,
+		WriteTimeout:      30 * time.Second,
+		IdleTimeout:       30 * time.Second,
+		MaxHeaderBytes:    16 << 10,
+		ErrorLog:          slog.NewLogLogger(n.log.Handler(), slog.LevelDebug),
+		HTTP2:             &http.HTTP2Config{MaxConcurrentStreams: maxWebStreams, MaxReadFrameSize: 16 << 10, WriteByteTimeout: time.Minute},
+		TLSConfig:         conf,
+	}, identity.NewLobby(maxWebConns).Listener(l), nil
+}

@@ -2,71 +2,13 @@ package node
 
 import (
 	"bytes"
-	"log/slog"
-	"net"
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"filippo.io/torchwood"
 	"golang.org/x/mod/sumdb/tlog"
-
-	"dengbei/node/config"
-	"dengbei/node/identity"
 )
-
-// The web port, which anybody may connect to, accepts so many connections and no more.
-func TestWebPortBoundsConnections(t *testing.T) {
-	n := &Node{cfg: config.Config{Web: config.Endpoint{Listen: "127.0.0.1:0"}}, log: slog.New(slog.DiscardHandler), trust: identity.NewTrust("test", testCA().Cert)}
-	_, l, err := n.webServer()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	accepted := make(chan net.Conn, maxWebConns+1)
-	go func() {
-		defer close(accepted)
-		for {
-			c, err := l.Accept()
-			if err != nil {
-				return
-			}
-			accepted <- c
-		}
-	}()
-	var open []net.Conn
-	for i := range maxWebConns + 1 {
-		from := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(1+i/maxWebConnsEach))}}
-		c, err := from.Dial("tcp", l.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer c.Close()
-		if len(open) < maxWebConns {
-			c := <-accepted
-			defer c.Close()
-			open = append(open, c)
-		}
-	}
-	select {
-	case <-accepted:
-		t.Fatalf("more than %d connections are open", maxWebConns)
-	case <-time.After(50 * time.Millisecond):
-	}
-	open[0].Close()
-	if c, ok := <-accepted; ok {
-		c.Close()
-	} else {
-		t.Error("the listener ended")
-	}
-	if err := l.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if _, ok := <-accepted; ok {
-		t.Error("a connection came after the end")
-	}
-}
 
 // What the web port serves of the log is read and verified by a client library that knows nothing of ours, while the log grows.
 func TestIndependentClientReadsTheLog(t *testing.T) {

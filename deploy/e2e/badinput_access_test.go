@@ -335,9 +335,18 @@ func badRaftCallers(t *testing.T, b *badNetwork) {
 	if err := b.knock(t, leader, county, county.CA, identity.ProtoGRPC); err != nil {
 		t.Errorf("the leader refuses a county's calls: %v", err)
 	}
-	for call, err := range b.speakRaft(t, leader, county, term+1000) {
-		if err == nil {
-			t.Errorf("%s of a county was answered", call)
+	forger, err := identity.CreateCA(county.Subject.Network)
+	if err != nil {
+		t.Fatal(err)
+	}
+	voter := b.credential(t, b.city, "node").Subject
+	forged := issue(t, forger, voter)
+	forged.CA = county.CA // by which he knows the leader
+	for who, cred := range map[string]*identity.Credential{"a county": county, "a voter of another CA": forged, "nobody": {Subject: voter, CA: county.CA}} {
+		for call, err := range b.speakRaft(t, leader, cred, term+1000) {
+			if err == nil {
+				t.Errorf("%s of %s was answered", call, who)
+			}
 		}
 	}
 	// A voter's credential, the same calls, an old term: it is heard. Without it the refusals above would prove nothing.

@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/reflect/protoregistry"
+
 	"dengbei/node/identity"
 )
 
@@ -38,6 +41,11 @@ type Review struct {
 	when func(request any) bool
 }
 
+// String says who approves, and when.
+func (r *Review) String() string {
+	return strings.TrimSuffix(strings.Join(Names(r.By), " or ")+", "+r.When, ", ")
+}
+
 // Has reports whether r carries a mark.
 func (r Right) Has(m Mark) bool { return r.Marks&m != 0 }
 
@@ -63,6 +71,21 @@ func Full(short string) string {
 		return "/dengbei.replication.v1." + short
 	}
 	return "/dengbei.node.v1." + short
+}
+
+// REST returns the full name of the row for a verb of restic's REST protocol. All that it does not have share one, which allows nothing.
+func REST(verb string) string {
+	if method := Full("REST/" + verb); len(rights[method].Roles) > 0 {
+		return method
+	}
+	return Full("REST/other")
+}
+
+// Descriptor returns a method of a gRPC service that is linked in, by its full name; nil for any other row.
+func Descriptor(method string) protoreflect.MethodDescriptor {
+	d, _ := protoregistry.GlobalFiles.FindDescriptorByName(protoreflect.FullName(strings.ReplaceAll(method[1:], "/", ".")))
+	m, _ := d.(protoreflect.MethodDescriptor)
+	return m
 }
 
 // Short is the inverse of [Full].

@@ -23,7 +23,7 @@ func services() []grpc.ServiceDesc {
 }
 
 func TestTableHasExactlyTheMethodsThatExist(t *testing.T) {
-	exist := map[string]bool{}
+	exist := map[string]bool{REST("GET"): true, REST("HEAD"): true, REST("POST"): true, REST("DELETE"): true}
 	for _, d := range services() {
 		for _, m := range d.Methods {
 			exist["/"+d.ServiceName+"/"+m.MethodName] = true

@@ -12,7 +12,7 @@ func Markdown() string {
 	for _, method := range Methods() {
 		r, second := Of(method), ""
 		if r.Review != nil {
-			second = strings.TrimSuffix(strings.Join(Names(r.Review.By), " or ")+", "+r.Review.When, ", ")
+			second = r.Review.String()
 		}
 		fmt.Fprintf(&b, "| %s | %s | %s |", Short(method), Roles(method), second)
 		for _, m := range []Mark{Bare, Token, Limited} {

@@ -191,6 +191,11 @@ func table() map[string]Right {
 		"Logbooks/List": by(auditor).with(Token),
 		"Logbooks/Read": by(auditor, centre).with(Token),
 
+		"REST/GET":    by(custodian),
+		"REST/HEAD":   by(custodian),
+		"REST/POST":   by(custodian), // these two are for locks: no file is written or removed
+		"REST/DELETE": by(custodian),
+
 		"Peering/Propose":   by(centre),
 		"Peering/ReadIndex": by(centre),
 		"Peering/Cosign":    by(centre),

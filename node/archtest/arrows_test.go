@@ -77,7 +77,7 @@ func arrows() map[string][]string {
 		"node/witness":   {"node/durable", "registry/tlog"}, // it holds a key and promises of its own
 		"node/logbook":   {"node/durable", "registry/tlog"}, // the hash over its heads is the registry's
 		"node/consensus": {"chunkstore/digest"},
-		"node/gossip":    {"chunkstore/digest"},
+		"node/gossip":    {"chunkstore/digest", "node/identity"},
 		"node/identity":  {"chunkstore/digest", "node/durable"},
 		"node/links":     {"node/config", "node/durable", "replication"}, // paces what flows for it
 		"node/metrics":   {},
@@ -86,6 +86,7 @@ func arrows() map[string][]string {
 		"node/oversight": {"node/identity", "node/logbook", "node/nodepb", "node/rpc"}, // it sees every call
 		"node/nodepb":    {"registry/registrypb"},                                      // the API shows the durable messages as they are
 		"node/access":    {"node/identity", "node/nodepb"},                             // some requests need a second person, and others of the same method do not
+		"node/gateway":   {"node/access", "node/identity", "node/nodepb", "node/rpc"},
 		"node/account":   {"node/durable", "node/identity"},
 		"node/review":    {"node/durable", "node/identity"},
 		"node/staff":     {"node/account", "node/config", "node/identity", "node/nodepb", "node/rpc"},

@@ -78,7 +78,7 @@ type Config struct {
 	Timing Timing       // defaults to [WAN]
 	Logger *slog.Logger // nil logs nothing
 
-	transport func(*memberlist.NetTransport) memberlist.Transport // tests cut the network here
+	transport func(*memberlist.NetTransport) memberlist.NodeAwareTransport // tests cut the network here
 }
 
 func (c Config) withDefaults() (Config, error) {
@@ -179,10 +179,11 @@ func (g *Gossip) open() error {
 			mc.AdvertisePort = mc.BindPort
 		}
 	}
-	mc.Transport = nt
+	var transport memberlist.NodeAwareTransport = nt
 	if g.cfg.transport != nil {
-		mc.Transport = g.cfg.transport(nt)
+		transport = g.cfg.transport(nt)
 	}
+	mc.Transport = bound(transport)
 	if g.list, err = memberlist.Create(mc); err != nil {
 		return errors.Join(err, mc.Transport.Shutdown())
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"sync"
@@ -128,7 +129,7 @@ func (tb *table) config(name string) Config {
 func (tb *table) start(t *testing.T, cfg Config) *member {
 	t.Helper()
 	m := &member{}
-	cfg.transport = func(nt *memberlist.NetTransport) memberlist.Transport {
+	cfg.transport = func(nt *memberlist.NetTransport) memberlist.NodeAwareTransport {
 		m.cable = plug(nt)
 		return m.cable
 	}
@@ -221,6 +222,16 @@ func TestWrongKeyOrNetworkIsNotHeard(t *testing.T) {
 				t.Errorf("Join to %s = %d, %v; want a refusal", m.cfg.Name, n, err)
 			}
 		}
+	}
+	plain := memberlist.DefaultLocalConfig()
+	plain.Name, plain.Label, plain.BindAddr, plain.BindPort, plain.LogOutput = "330102-3", a.cfg.Label, "127.0.0.1", 0, io.Discard
+	keyless, err := memberlist.Create(plain)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer keyless.Shutdown()
+	if n, err := keyless.Join([]string{"330000-1/" + a.Address()}); err == nil || n != 0 {
+		t.Errorf("Join without a key = %d, %v; want a refusal", n, err)
 	}
 	if a.names() != "330100-2" || x.names() != "" || y.names() != "" {
 		t.Errorf("a sees %q, strangers see %q, %q; want 330100-2 and nobody", a.names(), x.names(), y.names())

@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"math"
 	"net"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,20 +20,14 @@ const (
 	// HandshakeTimeout bounds one TLS handshake.
 	HandshakeTimeout = 10 * time.Second
 
-	// maxHandshakes bounds handshakes in progress, and with them the memory strangers can take. maxHandshakesPerHost keeps one
-	// host from taking them all; a gateway in front of several centres is one host.
-	maxHandshakes        = 256
-	maxHandshakesPerHost = 64
-
-	// maxStrangers bounds the open connections without a credential, and strangerTime how long each may stay, strangerBytes how
-	// much it may send: they are there to enrol or to sign in. See [Conn.Admitted].
-	maxStrangers        = 256
-	maxStrangersPerHost = 64
-	strangerBytes       = 64 << 10
-	strangerTime        = 2 * time.Minute
+	// maxStrangers bounds the connections that are in their handshake, or have no credential that is known. strangerTime is how long each may
+	// stay, strangerBytes how much it may send: they are there to enrol or to sign in. See [Conn.Admitted].
+	maxStrangers  = 512
+	strangerBytes = 64 << 10
+	strangerTime  = 2 * time.Minute
 
 	// maxEach bounds the connections of one credential.
-	maxEach = 512
+	maxEach = 2 * maxStrangers
 
 	// acceptBacklog is how many ready connections wait for one protocol's Accept; more are closed.
 	acceptBacklog = 128
@@ -46,9 +39,9 @@ type Conn struct {
 	Peer Peer
 
 	proto string
-	host  netip.Prefix
+	seat  *Seat // nil if this node has dialled
 	mux   *Mux
-	ends  *time.Timer  // of a stranger; guarded by mux.mu
+	ends  *time.Timer  // of a stranger
 	left  atomic.Int64 // bytes that it may send
 	once  sync.Once
 	err   error
@@ -68,29 +61,9 @@ func (c *Conn) Admitted() {
 	if c.left.Load() > strangerBytes {
 		return
 	}
-	c.mux.mu.Lock()
-	defer c.mux.mu.Unlock()
 	c.left.Store(math.MaxInt64)
-	c.mux.dropStranger(c)
-}
-
-// dropStranger stops counting c as a stranger. m.mu is held.
-func (m *Mux) dropStranger(c *Conn) {
-	if c.ends != nil {
-		c.ends.Stop()
-		delete(m.strangers, c)
-	}
-}
-
-// takesStranger reports whether there is room for one more from a host. m.mu is held.
-func (m *Mux) takesStranger(host netip.Prefix) bool {
-	n := 0
-	for c := range m.strangers {
-		if c.host == host {
-			n++
-		}
-	}
-	return len(m.strangers) < maxStrangers && n < maxStrangersPerHost
+	c.ends.Stop()
+	c.seat.Move(nil)
 }
 
 // Close closes the connection. It may be called more than once.
@@ -107,7 +80,7 @@ type Mux struct {
 	inner  net.Listener
 	config *tls.Config
 	logger *slog.Logger
-	slots  chan struct{}
+	lobby  *Lobby
 	ctx    context.Context // ends with Close
 	cancel context.CancelFunc
 	wg     sync.WaitGroup // the accept loop and every handshake
@@ -117,12 +90,10 @@ type Mux struct {
 	protos  map[string]*protoListener
 	allow   map[string]func(Peer) error
 	raw     map[net.Conn]struct{} // in handshake
-	perHost map[netip.Prefix]int  // handshakes by remote host
 	live    map[*Conn]struct{}
 	refused func(from net.Addr, err error)
 	known   func(Peer) bool
 
-	strangers    map[*Conn]struct{} // live ones without a credential that is known
 	strangerTime time.Duration
 }
 
@@ -134,10 +105,10 @@ func NewMux(l net.Listener, config *tls.Config, logger *slog.Logger) *Mux {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	m := &Mux{
-		inner: l, config: config, logger: logger, slots: make(chan struct{}, maxHandshakes), ctx: ctx, cancel: cancel,
+		inner: l, config: config, logger: logger, lobby: NewLobby(maxStrangers), ctx: ctx, cancel: cancel,
 		protos: map[string]*protoListener{}, allow: map[string]func(Peer) error{},
-		raw: map[net.Conn]struct{}{}, perHost: map[netip.Prefix]int{}, live: map[*Conn]struct{}{},
-		strangers: map[*Conn]struct{}{}, strangerTime: strangerTime,
+		raw: map[net.Conn]struct{}{}, live: map[*Conn]struct{}{},
+		strangerTime: strangerTime,
 	}
 	m.wg.Go(m.accept)
 	return m
@@ -198,7 +169,7 @@ func (m *Mux) knows(p Peer) bool {
 func (m *Mux) takesMore(c *Conn) bool {
 	n := 0
 	for other := range m.live {
-		if other.Peer.Key == c.Peer.Key && (c.Peer.Verified || other.host == c.host) {
+		if other.Peer.Key == c.Peer.Key && (c.Peer.Verified || other.seat.host == c.seat.host) {
 			n++
 		}
 	}
@@ -315,14 +286,16 @@ func (m *Mux) Close() error {
 func (m *Mux) forget(c *Conn) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.dropStranger(c)
+	if c.ends != nil {
+		c.ends.Stop()
+	}
 	delete(m.live, c)
 }
 
 func (m *Mux) accept() {
 	delay := time.Duration(0)
 	for {
-		raw, err := m.inner.Accept()
+		conn, err := m.inner.Accept()
 		if err != nil {
 			if errors.Is(err, net.ErrClosed) || m.ctx.Err() != nil {
 				return
@@ -338,21 +311,13 @@ func (m *Mux) accept() {
 			}
 		}
 		delay = 0
-		host := hostOf(raw)
-		if !m.begin(raw, host) {
+		raw := m.lobby.Enter(conn)
+		if !m.begin(raw) {
 			_ = raw.Close()
 			continue
 		}
-		select {
-		case m.slots <- struct{}{}:
-		case <-m.ctx.Done():
-			m.end(raw, host)
-			_ = raw.Close()
-			return
-		}
 		m.wg.Go(func() {
-			defer func() { <-m.slots }()
-			defer m.end(raw, host)
+			defer m.end(raw)
 			if err := m.handshake(raw); err != nil {
 				_ = raw.Close()
 				m.logger.Debug("peer connection refused", "peer", raw.RemoteAddr().String(), "err", err)
@@ -362,27 +327,23 @@ func (m *Mux) accept() {
 	}
 }
 
-func (m *Mux) begin(raw net.Conn, host netip.Prefix) bool {
+func (m *Mux) begin(raw net.Conn) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.closed || m.perHost[host] >= maxHandshakesPerHost {
+	if m.closed {
 		return false
 	}
-	m.perHost[host]++
 	m.raw[raw] = struct{}{}
 	return true
 }
 
-func (m *Mux) end(raw net.Conn, host netip.Prefix) {
+func (m *Mux) end(raw net.Conn) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.raw, raw)
-	if m.perHost[host]--; m.perHost[host] == 0 {
-		delete(m.perHost, host)
-	}
 }
 
-func (m *Mux) handshake(raw net.Conn) error {
+func (m *Mux) handshake(raw *Seat) error {
 	ctx, cancel := context.WithTimeout(m.ctx, HandshakeTimeout)
 	defer cancel()
 	tc := tls.Server(raw, m.config)
@@ -394,7 +355,7 @@ func (m *Mux) handshake(raw net.Conn) error {
 	if err != nil {
 		return err
 	}
-	c := &Conn{Conn: tc, Peer: peer, proto: cs.NegotiatedProtocol, host: hostOf(raw), mux: m}
+	c := &Conn{Conn: tc, Peer: peer, proto: cs.NegotiatedProtocol, seat: raw, mux: m}
 	known := m.knows(peer)
 	c.left.Store(math.MaxInt64)
 
@@ -407,12 +368,9 @@ func (m *Mux) handshake(raw net.Conn) error {
 		m.mu.Unlock()
 		return fmt.Errorf("%w: %d connections of %s are open", ErrNotAllowed, maxEach, peer.Subject)
 	}
-	if !known {
-		if !m.takesStranger(c.host) {
-			m.mu.Unlock()
-			return fmt.Errorf("%w: too many connections without a credential are open", ErrNotAllowed)
-		}
-		m.strangers[c] = struct{}{}
+	if known {
+		raw.Move(nil)
+	} else {
 		c.left.Store(strangerBytes)
 		c.ends = time.AfterFunc(m.strangerTime, func() { _ = c.NetConn().Close() })
 	}

@@ -236,39 +236,47 @@ func TestMuxClosesWhatIsInHandshake(t *testing.T) {
 	}
 }
 
-// One host that opens connections and says nothing must not keep others out.
-func TestSilentHostDoesNotTakeAllHandshakes(t *testing.T) {
+// Whoever opens connections and says nothing pushes out his own, and keeps nobody else out.
+func TestSilentHostsKeepNobodyOut(t *testing.T) {
 	ca := newCA(t, "zj")
 	m := echoPort(t, ca)
-	var silent []net.Conn
-	for range maxHandshakesPerHost {
-		c, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}).Dial("tcp", m.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		silent = append(silent, c)
-	}
-	defer func() {
-		for _, c := range silent {
-			_ = c.Close()
-		}
-	}()
 	config := ClientTLS(nil, NewTrust("zj", ca.Cert), ExpectCentre, ProtoGRPC)
-	if _, _, err := greeting(t, m, config); err != nil {
-		t.Errorf("another host: %v", err)
-	}
-	more, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2)}}).Dial("tcp", m.Addr().String())
+	_, early, err := greeting(t, m, config)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer func() { _ = more.Close() }()
-	if err := more.SetReadDeadline(time.Now().Add(8 * time.Second)); err != nil {
-		t.Fatal(err)
+	var silent []net.Conn
+	for i := range maxStrangers + 8 {
+		c, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 1, byte(1+i%8))}}).Dial("tcp", m.Addr().String())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		silent = append(silent, c)
 	}
-	var timeout net.Error
-	if _, err := more.Read(make([]byte, 1)); err == nil || errors.As(err, &timeout) && timeout.Timeout() {
-		t.Errorf("one handshake too many: Read = %v; want closed at once", err)
+	if _, _, err := greeting(t, m, config); err != nil {
+		t.Errorf("who comes after them: %v", err)
 	}
+	if err := echoes(early, 1); err != nil {
+		t.Errorf("who came before them: %v", err)
+	}
+	if err = silent[0].SetDeadline(time.Now().Add(HandshakeTimeout / 4)); err == nil {
+		_, err = silent[0].Read(make([]byte, 1))
+	}
+	if !errors.Is(err, io.EOF) {
+		t.Errorf("the first of them: %v; want it closed", err)
+	}
+}
+
+// echoes sends so many KiB, and reads them back.
+func echoes(c net.Conn, kib int) error {
+	err := c.SetDeadline(time.Now().Add(5 * time.Second))
+	for b := make([]byte, 1<<10); kib > 0 && err == nil; kib-- {
+		if _, err = c.Write(b); err == nil {
+			_, err = io.ReadFull(c, b)
+		}
+	}
+	return err
 }
 
 func TestPromotionTakesEffectWithTheNextHandshake(t *testing.T) {
@@ -370,31 +378,30 @@ func TestDialGivesUpOnASilentProxy(t *testing.T) {
 }
 
 // Anybody may connect to enrol; nobody may take the descriptors that members need.
-func TestStrangersAreFewAndShortOfTime(t *testing.T) {
+func TestStrangersAreShortOfBytesAndTime(t *testing.T) {
 	ca := newCA(t, "zj")
 	m := echoPort(t, ca)
 	stranger := ClientTLS(nil, NewTrust("zj", ca.Cert), ExpectServer("330000-1"), ProtoGRPC)
-	for i := range maxStrangersPerHost {
-		if got, _, err := greeting(t, m, stranger); err != nil || !strings.HasPrefix(got, "false") {
-			t.Fatalf("connection %d without a credential: %q, %v", i, got, err)
+	m.Known(func(p Peer) bool { return p.Subject.Code == "330102" })
+	for code, free := range map[string]bool{"": false, "330103": false, "330102": true} {
+		config := stranger
+		if code != "" {
+			config = ClientTLS(NewCurrent(issue(t, ca, centre(code, 4))), NewTrust("zj", ca.Cert), ExpectCentre, ProtoGRPC)
 		}
-	}
-	if _, _, err := greeting(t, m, stranger); err == nil {
-		t.Errorf("connection %d without a credential was served", maxStrangersPerHost+1)
-	}
-	member := ClientTLS(NewCurrent(issue(t, ca, centre("330102", 4))), NewTrust("zj", ca.Cert), ExpectServer("330000-1"), ProtoGRPC)
-	if got, _, err := greeting(t, m, member); err != nil || !strings.HasPrefix(got, "true") {
-		t.Errorf("a member beside them: %q, %v", got, err)
-	}
-	if n := m.CloseWhere(func(Subject) bool { return true }); n != 1 {
-		t.Errorf("CloseWhere closed %d; want the member alone", n)
+		_, c, err := greeting(t, m, config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := echoes(c, 2*strangerBytes>>10); (err == nil) != free {
+			t.Errorf("much from %q: %v", code, err)
+		}
 	}
 
 	late := echoPort(t, ca)
 	late.mu.Lock()
 	late.strangerTime = time.Millisecond
 	late.mu.Unlock()
-	for range 2 * maxStrangersPerHost { // each makes room for the next
+	for range 8 {
 		_, c, err := greeting(t, late, stranger)
 		if err != nil {
 			continue // its time was over before it could read

@@ -1654,23 +1654,23 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x13DecideReviewRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aapprove\x18\x02 \x01(\bR\aapprove\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason2\xb0\a\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason2\xbf\a\n" +
 	"\bAccounts\x12E\n" +
-	"\x06SignIn\x12\x1e.dengbei.node.v1.SignInRequest\x1a\x1b.dengbei.node.v1.NewSession\x12:\n" +
-	"\x02Me\x12\x1a.dengbei.node.v1.MeRequest\x1a\x18.dengbei.node.v1.MeReply\x12L\n" +
-	"\bSessions\x12 .dengbei.node.v1.SessionsRequest\x1a\x1e.dengbei.node.v1.SessionsReply\x12F\n" +
+	"\x06SignIn\x12\x1e.dengbei.node.v1.SignInRequest\x1a\x1b.dengbei.node.v1.NewSession\x12?\n" +
+	"\x02Me\x12\x1a.dengbei.node.v1.MeRequest\x1a\x18.dengbei.node.v1.MeReply\"\x03\x90\x02\x01\x12Q\n" +
+	"\bSessions\x12 .dengbei.node.v1.SessionsRequest\x1a\x1e.dengbei.node.v1.SessionsReply\"\x03\x90\x02\x01\x12F\n" +
 	"\x06Revoke\x12\x1e.dengbei.node.v1.RevokeRequest\x1a\x1c.dengbei.node.v1.RevokeReply\x12I\n" +
-	"\bAddToken\x12 .dengbei.node.v1.AddTokenRequest\x1a\x1b.dengbei.node.v1.NewSession\x12P\n" +
-	"\x04List\x12$.dengbei.node.v1.ListAccountsRequest\x1a\".dengbei.node.v1.ListAccountsReply\x12K\n" +
+	"\bAddToken\x12 .dengbei.node.v1.AddTokenRequest\x1a\x1b.dengbei.node.v1.NewSession\x12U\n" +
+	"\x04List\x12$.dengbei.node.v1.ListAccountsRequest\x1a\".dengbei.node.v1.ListAccountsReply\"\x03\x90\x02\x01\x12K\n" +
 	"\x03Add\x12\".dengbei.node.v1.AddAccountRequest\x1a .dengbei.node.v1.AddAccountReply\x12E\n" +
 	"\x05Reset\x12\x1f.dengbei.node.v1.AccountRequest\x1a\x1b.dengbei.node.v1.ResetReply\x12@\n" +
 	"\x05Limit\x12\x1d.dengbei.node.v1.LimitRequest\x1a\x18.dengbei.node.v1.Account\x12D\n" +
 	"\aSuspend\x12\x1f.dengbei.node.v1.AccountRequest\x1a\x18.dengbei.node.v1.Account\x12C\n" +
 	"\x06Unlock\x12\x1f.dengbei.node.v1.AccountRequest\x1a\x18.dengbei.node.v1.Account\x12B\n" +
 	"\x05Close\x12\x1f.dengbei.node.v1.AccountRequest\x1a\x18.dengbei.node.v1.Account\x12I\n" +
-	"\aVisitor\x12\x1f.dengbei.node.v1.VisitorRequest\x1a\x1d.dengbei.node.v1.VisitorReply2\xa2\x01\n" +
-	"\aReviews\x12N\n" +
-	"\x04List\x12#.dengbei.node.v1.ListReviewsRequest\x1a!.dengbei.node.v1.ListReviewsReply\x12G\n" +
+	"\aVisitor\x12\x1f.dengbei.node.v1.VisitorRequest\x1a\x1d.dengbei.node.v1.VisitorReply2\xa7\x01\n" +
+	"\aReviews\x12S\n" +
+	"\x04List\x12#.dengbei.node.v1.ListReviewsRequest\x1a!.dengbei.node.v1.ListReviewsReply\"\x03\x90\x02\x01\x12G\n" +
 	"\x06Decide\x12$.dengbei.node.v1.DecideReviewRequest\x1a\x17.dengbei.node.v1.ReviewB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (

@@ -1281,12 +1281,12 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"lifting_by\x18\x05 \x01(\tR\tliftingBy\x12\x1f\n" +
 	"\vlifting_why\x18\x06 \x01(\tR\n" +
 	"liftingWhy\x12(\n" +
-	"\x10lifted_at_millis\x18\a \x01(\x03R\x0eliftedAtMillis2\xba\x05\n" +
-	"\tDisposals\x12K\n" +
-	"\x03Due\x12\".dengbei.node.v1.DueRecordsRequest\x1a .dengbei.node.v1.DueRecordsReply\x12G\n" +
-	"\bAppraise\x12 .dengbei.node.v1.AppraiseRequest\x1a\x19.dengbei.node.v1.Disposal\x12R\n" +
-	"\x04List\x12%.dengbei.node.v1.ListDisposalsRequest\x1a#.dengbei.node.v1.ListDisposalsReply\x12G\n" +
-	"\x04Show\x12$.dengbei.node.v1.ShowDisposalRequest\x1a\x19.dengbei.node.v1.Disposal\x12L\n" +
+	"\x10lifted_at_millis\x18\a \x01(\x03R\x0eliftedAtMillis2\xc9\x05\n" +
+	"\tDisposals\x12P\n" +
+	"\x03Due\x12\".dengbei.node.v1.DueRecordsRequest\x1a .dengbei.node.v1.DueRecordsReply\"\x03\x90\x02\x01\x12G\n" +
+	"\bAppraise\x12 .dengbei.node.v1.AppraiseRequest\x1a\x19.dengbei.node.v1.Disposal\x12W\n" +
+	"\x04List\x12%.dengbei.node.v1.ListDisposalsRequest\x1a#.dengbei.node.v1.ListDisposalsReply\"\x03\x90\x02\x01\x12L\n" +
+	"\x04Show\x12$.dengbei.node.v1.ShowDisposalRequest\x1a\x19.dengbei.node.v1.Disposal\"\x03\x90\x02\x01\x12L\n" +
 	"\aApprove\x12&.dengbei.node.v1.DecideDisposalRequest\x1a\x19.dengbei.node.v1.Disposal\x12I\n" +
 	"\x04Stop\x12&.dengbei.node.v1.DecideDisposalRequest\x1a\x19.dengbei.node.v1.Disposal\x12M\n" +
 	"\aRelease\x12'.dengbei.node.v1.ReleaseDisposalRequest\x1a\x19.dengbei.node.v1.Disposal\x12H\n" +

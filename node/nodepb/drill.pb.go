@@ -838,14 +838,14 @@ const file_node_nodepb_drill_proto_rawDesc = "" +
 	"\n" +
 	"BringReply\x12\x16\n" +
 	"\x06wanted\x18\x01 \x01(\bR\x06wanted\x12\x14\n" +
-	"\x05fault\x18\x02 \x01(\tR\x05fault2\xa6\x02\n" +
-	"\x06Drills\x12L\n" +
-	"\x04List\x12\".dengbei.node.v1.ListDrillsRequest\x1a .dengbei.node.v1.ListDrillsReply\x12A\n" +
-	"\x04Show\x12!.dengbei.node.v1.ShowDrillRequest\x1a\x16.dengbei.node.v1.Drill\x12I\n" +
+	"\x05fault\x18\x02 \x01(\tR\x05fault2\xb0\x02\n" +
+	"\x06Drills\x12Q\n" +
+	"\x04List\x12\".dengbei.node.v1.ListDrillsRequest\x1a .dengbei.node.v1.ListDrillsReply\"\x03\x90\x02\x01\x12F\n" +
+	"\x04Show\x12!.dengbei.node.v1.ShowDrillRequest\x1a\x16.dengbei.node.v1.Drill\"\x03\x90\x02\x01\x12I\n" +
 	"\x03Run\x12 .dengbei.node.v1.RunDrillRequest\x1a\x1e.dengbei.node.v1.RunDrillReply0\x01\x12@\n" +
-	"\x04Open\x12 .dengbei.node.v1.OpenKeysRequest\x1a\x16.dengbei.node.v1.Drill2\xc9\x02\n" +
-	"\bRecovery\x12P\n" +
-	"\x04Plan\x12$.dengbei.node.v1.RecoveryPlanRequest\x1a\".dengbei.node.v1.RecoveryPlanReply\x12T\n" +
+	"\x04Open\x12 .dengbei.node.v1.OpenKeysRequest\x1a\x16.dengbei.node.v1.Drill2\xce\x02\n" +
+	"\bRecovery\x12U\n" +
+	"\x04Plan\x12$.dengbei.node.v1.RecoveryPlanRequest\x1a\".dengbei.node.v1.RecoveryPlanReply\"\x03\x90\x02\x01\x12T\n" +
 	"\n" +
 	"ChangePlan\x12\".dengbei.node.v1.ChangePlanRequest\x1a\".dengbei.node.v1.RecoveryPlanReply\x12L\n" +
 	"\bEscrowed\x12 .dengbei.node.v1.EscrowedRequest\x1a\x1e.dengbei.node.v1.EscrowedReply\x12G\n" +

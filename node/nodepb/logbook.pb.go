@@ -322,10 +322,10 @@ const file_node_nodepb_logbook_proto_rawDesc = "" +
 	"\fsince_millis\x18\x03 \x01(\x03R\vsinceMillis\x12\x12\n" +
 	"\x04last\x18\x04 \x01(\x04R\x04last\"(\n" +
 	"\x10ReadLogbookReply\x12\x14\n" +
-	"\x05lines\x18\x01 \x01(\fR\x05lines2\xae\x01\n" +
-	"\bLogbooks\x12P\n" +
-	"\x04List\x12$.dengbei.node.v1.ListLogbooksRequest\x1a\".dengbei.node.v1.ListLogbooksReply\x12P\n" +
-	"\x04Read\x12#.dengbei.node.v1.ReadLogbookRequest\x1a!.dengbei.node.v1.ReadLogbookReply0\x01B\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\x05lines\x18\x01 \x01(\fR\x05lines2\xb8\x01\n" +
+	"\bLogbooks\x12U\n" +
+	"\x04List\x12$.dengbei.node.v1.ListLogbooksRequest\x1a\".dengbei.node.v1.ListLogbooksReply\"\x03\x90\x02\x01\x12U\n" +
+	"\x04Read\x12#.dengbei.node.v1.ReadLogbookRequest\x1a!.dengbei.node.v1.ReadLogbookReply\"\x03\x90\x02\x010\x01B\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_logbook_proto_rawDescOnce sync.Once

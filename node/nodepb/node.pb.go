@@ -10986,28 +10986,28 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x06LEADER\x10\x01\x12\x10\n" +
 	"\fLINEARIZABLE\x10\x022P\n" +
 	"\tEnrolment\x12C\n" +
-	"\x05Enrol\x12\x1d.dengbei.node.v1.EnrolRequest\x1a\x1b.dengbei.node.v1.EnrolReply2\xe1\x0f\n" +
+	"\x05Enrol\x12\x1d.dengbei.node.v1.EnrolRequest\x1a\x1b.dengbei.node.v1.EnrolReply2\x84\x10\n" +
 	"\aNetwork\x12F\n" +
-	"\x06Invite\x12\x1e.dengbei.node.v1.InviteRequest\x1a\x1c.dengbei.node.v1.InviteReply\x12I\n" +
-	"\aMembers\x12\x1f.dengbei.node.v1.MembersRequest\x1a\x1d.dengbei.node.v1.MembersReply\x12F\n" +
-	"\x06Status\x12\x1e.dengbei.node.v1.StatusRequest\x1a\x1c.dengbei.node.v1.StatusReply\x12=\n" +
-	"\x03Due\x12\x1b.dengbei.node.v1.DueRequest\x1a\x19.dengbei.node.v1.DueReply\x12X\n" +
-	"\fPutAgreement\x12$.dengbei.node.v1.PutAgreementRequest\x1a\".dengbei.node.v1.PutAgreementReply\x12R\n" +
+	"\x06Invite\x12\x1e.dengbei.node.v1.InviteRequest\x1a\x1c.dengbei.node.v1.InviteReply\x12N\n" +
+	"\aMembers\x12\x1f.dengbei.node.v1.MembersRequest\x1a\x1d.dengbei.node.v1.MembersReply\"\x03\x90\x02\x01\x12K\n" +
+	"\x06Status\x12\x1e.dengbei.node.v1.StatusRequest\x1a\x1c.dengbei.node.v1.StatusReply\"\x03\x90\x02\x01\x12B\n" +
+	"\x03Due\x12\x1b.dengbei.node.v1.DueRequest\x1a\x19.dengbei.node.v1.DueReply\"\x03\x90\x02\x01\x12X\n" +
+	"\fPutAgreement\x12$.dengbei.node.v1.PutAgreementRequest\x1a\".dengbei.node.v1.PutAgreementReply\x12W\n" +
 	"\n" +
-	"Agreements\x12\".dengbei.node.v1.AgreementsRequest\x1a .dengbei.node.v1.AgreementsReply\x12[\n" +
+	"Agreements\x12\".dengbei.node.v1.AgreementsRequest\x1a .dengbei.node.v1.AgreementsReply\"\x03\x90\x02\x01\x12[\n" +
 	"\rAddRegistrant\x12%.dengbei.node.v1.AddRegistrantRequest\x1a#.dengbei.node.v1.AddRegistrantReply\x12U\n" +
 	"\vAutoApprove\x12#.dengbei.node.v1.AutoApproveRequest\x1a!.dengbei.node.v1.AutoApproveReply\x12C\n" +
 	"\x05Issue\x12\x1d.dengbei.node.v1.IssueRequest\x1a\x1b.dengbei.node.v1.IssueReply\x12C\n" +
-	"\x05Renew\x12\x1d.dengbei.node.v1.RenewRequest\x1a\x1b.dengbei.node.v1.RenewReply\x12F\n" +
-	"\x06Policy\x12\x1e.dengbei.node.v1.PolicyRequest\x1a\x1c.dengbei.node.v1.PolicyReply\x12F\n" +
-	"\x06Health\x12\x1e.dengbei.node.v1.HealthRequest\x1a\x1c.dengbei.node.v1.HealthReply\x12j\n" +
+	"\x05Renew\x12\x1d.dengbei.node.v1.RenewRequest\x1a\x1b.dengbei.node.v1.RenewReply\x12K\n" +
+	"\x06Policy\x12\x1e.dengbei.node.v1.PolicyRequest\x1a\x1c.dengbei.node.v1.PolicyReply\"\x03\x90\x02\x01\x12K\n" +
+	"\x06Health\x12\x1e.dengbei.node.v1.HealthRequest\x1a\x1c.dengbei.node.v1.HealthReply\"\x03\x90\x02\x01\x12j\n" +
 	"\x12TransferLeadership\x12*.dengbei.node.v1.TransferLeadershipRequest\x1a(.dengbei.node.v1.TransferLeadershipReply\x12O\n" +
 	"\n" +
 	"ChangeVote\x12\".dengbei.node.v1.ChangeVoteRequest\x1a\x1d.dengbei.node.v1.MemberStatus\x12^\n" +
 	"\x0ePrepareRemoval\x12&.dengbei.node.v1.PrepareRemovalRequest\x1a$.dengbei.node.v1.PrepareRemovalReply\x12G\n" +
 	"\x06Remove\x12\x1e.dengbei.node.v1.RemoveRequest\x1a\x1d.dengbei.node.v1.MemberStatus\x12C\n" +
-	"\x05Drain\x12\x1d.dengbei.node.v1.DrainRequest\x1a\x1b.dengbei.node.v1.DrainReply\x12]\n" +
-	"\rPolicyHistory\x12%.dengbei.node.v1.PolicyHistoryRequest\x1a#.dengbei.node.v1.PolicyHistoryReply0\x01\x12R\n" +
+	"\x05Drain\x12\x1d.dengbei.node.v1.DrainRequest\x1a\x1b.dengbei.node.v1.DrainReply\x12b\n" +
+	"\rPolicyHistory\x12%.dengbei.node.v1.PolicyHistoryRequest\x1a#.dengbei.node.v1.PolicyHistoryReply\"\x03\x90\x02\x010\x01\x12R\n" +
 	"\n" +
 	"RotateKeys\x12\".dengbei.node.v1.RotateKeysRequest\x1a .dengbei.node.v1.RotateKeysReply\x12X\n" +
 	"\fRotateLogKey\x12$.dengbei.node.v1.RotateLogKeyRequest\x1a\".dengbei.node.v1.RotateLogKeyReply\x12P\n" +
@@ -11015,44 +11015,44 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\bRotateCA\x12 .dengbei.node.v1.RotateCARequest\x1a\x1c.dengbei.node.v1.RotateReply\x12O\n" +
 	"\x0fRotateGossipKey\x12\x1e.dengbei.node.v1.RotateRequest\x1a\x1c.dengbei.node.v1.RotateReply\x12O\n" +
 	"\tGossipKey\x12!.dengbei.node.v1.GossipKeyRequest\x1a\x1f.dengbei.node.v1.GossipKeyReply\x12H\n" +
-	"\x06Export\x12\x1e.dengbei.node.v1.ExportRequest\x1a\x1c.dengbei.node.v1.ExportReply0\x012\xfd\x04\n" +
+	"\x06Export\x12\x1e.dengbei.node.v1.ExportRequest\x1a\x1c.dengbei.node.v1.ExportReply0\x012\x91\x05\n" +
 	"\vSubmissions\x12J\n" +
 	"\x06Submit\x12\x1e.dengbei.node.v1.SubmitRequest\x1a\x1c.dengbei.node.v1.SubmitReply(\x010\x01\x12J\n" +
-	"\x06Supply\x12\x1e.dengbei.node.v1.SubmitRequest\x1a\x1c.dengbei.node.v1.SubmitReply(\x010\x01\x12V\n" +
-	"\x04List\x12'.dengbei.node.v1.ListSubmissionsRequest\x1a%.dengbei.node.v1.ListSubmissionsReply\x12K\n" +
-	"\x04Show\x12&.dengbei.node.v1.ShowSubmissionRequest\x1a\x1b.dengbei.node.v1.Submission\x12O\n" +
-	"\x05Watch\x12'.dengbei.node.v1.WatchSubmissionRequest\x1a\x1b.dengbei.node.v1.Submission0\x01\x12E\n" +
+	"\x06Supply\x12\x1e.dengbei.node.v1.SubmitRequest\x1a\x1c.dengbei.node.v1.SubmitReply(\x010\x01\x12[\n" +
+	"\x04List\x12'.dengbei.node.v1.ListSubmissionsRequest\x1a%.dengbei.node.v1.ListSubmissionsReply\"\x03\x90\x02\x01\x12P\n" +
+	"\x04Show\x12&.dengbei.node.v1.ShowSubmissionRequest\x1a\x1b.dengbei.node.v1.Submission\"\x03\x90\x02\x01\x12T\n" +
+	"\x05Watch\x12'.dengbei.node.v1.WatchSubmissionRequest\x1a\x1b.dengbei.node.v1.Submission\"\x03\x90\x02\x010\x01\x12E\n" +
 	"\x06Decide\x12\x1e.dengbei.node.v1.DecideRequest\x1a\x1b.dengbei.node.v1.Submission\x12G\n" +
-	"\aConfirm\x12\x1f.dengbei.node.v1.ConfirmRequest\x1a\x1b.dengbei.node.v1.Submission\x12P\n" +
-	"\x06Report\x12&.dengbei.node.v1.ShowSubmissionRequest\x1a\x1c.dengbei.node.v1.ReportReply0\x012\xe1\x06\n" +
-	"\aRecords\x12N\n" +
-	"\x04List\x12#.dengbei.node.v1.ListRecordsRequest\x1a!.dengbei.node.v1.ListRecordsReply\x12C\n" +
-	"\x04Show\x12\".dengbei.node.v1.ShowRecordRequest\x1a\x17.dengbei.node.v1.Record\x12T\n" +
-	"\vCertificate\x12\".dengbei.node.v1.ShowRecordRequest\x1a!.dengbei.node.v1.CertificateReply\x12N\n" +
-	"\x04Find\x12#.dengbei.node.v1.FindRecordsRequest\x1a!.dengbei.node.v1.FindRecordsReply\x12R\n" +
+	"\aConfirm\x12\x1f.dengbei.node.v1.ConfirmRequest\x1a\x1b.dengbei.node.v1.Submission\x12U\n" +
+	"\x06Report\x12&.dengbei.node.v1.ShowSubmissionRequest\x1a\x1c.dengbei.node.v1.ReportReply\"\x03\x90\x02\x010\x012\xff\x06\n" +
+	"\aRecords\x12S\n" +
+	"\x04List\x12#.dengbei.node.v1.ListRecordsRequest\x1a!.dengbei.node.v1.ListRecordsReply\"\x03\x90\x02\x01\x12H\n" +
+	"\x04Show\x12\".dengbei.node.v1.ShowRecordRequest\x1a\x17.dengbei.node.v1.Record\"\x03\x90\x02\x01\x12Y\n" +
+	"\vCertificate\x12\".dengbei.node.v1.ShowRecordRequest\x1a!.dengbei.node.v1.CertificateReply\"\x03\x90\x02\x01\x12N\n" +
+	"\x04Find\x12#.dengbei.node.v1.FindRecordsRequest\x1a!.dengbei.node.v1.FindRecordsReply\x12W\n" +
 	"\n" +
-	"Statistics\x12\".dengbei.node.v1.StatisticsRequest\x1a .dengbei.node.v1.StatisticsReply\x12K\n" +
-	"\x06Status\x12\".dengbei.node.v1.ShowRecordRequest\x1a\x1d.dengbei.node.v1.RecordStatus\x12[\n" +
+	"Statistics\x12\".dengbei.node.v1.StatisticsRequest\x1a .dengbei.node.v1.StatisticsReply\"\x03\x90\x02\x01\x12P\n" +
+	"\x06Status\x12\".dengbei.node.v1.ShowRecordRequest\x1a\x1d.dengbei.node.v1.RecordStatus\"\x03\x90\x02\x01\x12[\n" +
 	"\x13PrepareCancellation\x12+.dengbei.node.v1.PrepareCancellationRequest\x1a\x17.dengbei.node.v1.Record\x12A\n" +
 	"\x06Cancel\x12\x1e.dengbei.node.v1.CancelRequest\x1a\x17.dengbei.node.v1.Record\x12M\n" +
-	"\aInspect\x12\".dengbei.node.v1.ShowRecordRequest\x1a\x1c.dengbei.node.v1.ReportReply0\x01\x12I\n" +
-	"\aFormats\x12\x1f.dengbei.node.v1.FormatsRequest\x1a\x1d.dengbei.node.v1.FormatsReply\x12@\n" +
-	"\x04Case\x12\x1c.dengbei.node.v1.CaseRequest\x1a\x1a.dengbei.node.v1.CaseReply2\xd4\x02\n" +
+	"\aInspect\x12\".dengbei.node.v1.ShowRecordRequest\x1a\x1c.dengbei.node.v1.ReportReply0\x01\x12N\n" +
+	"\aFormats\x12\x1f.dengbei.node.v1.FormatsRequest\x1a\x1d.dengbei.node.v1.FormatsReply\"\x03\x90\x02\x01\x12@\n" +
+	"\x04Case\x12\x1c.dengbei.node.v1.CaseRequest\x1a\x1a.dengbei.node.v1.CaseReply2\xde\x02\n" +
 	"\rVerifications\x12A\n" +
-	"\x03Ask\x12\x1b.dengbei.node.v1.AskRequest\x1a\x1d.dengbei.node.v1.Verification\x12Z\n" +
-	"\x04List\x12).dengbei.node.v1.ListVerificationsRequest\x1a'.dengbei.node.v1.ListVerificationsReply\x12O\n" +
-	"\x04Show\x12(.dengbei.node.v1.ShowVerificationRequest\x1a\x1d.dengbei.node.v1.Verification\x12S\n" +
-	"\x06Decide\x12*.dengbei.node.v1.DecideVerificationRequest\x1a\x1d.dengbei.node.v1.Verification2\x98\x04\n" +
-	"\aBackups\x12N\n" +
-	"\x04List\x12#.dengbei.node.v1.ListBackupsRequest\x1a!.dengbei.node.v1.ListBackupsReply\x12Q\n" +
-	"\aHolders\x12#.dengbei.node.v1.ListHoldersRequest\x1a!.dengbei.node.v1.ListHoldersReply\x12C\n" +
+	"\x03Ask\x12\x1b.dengbei.node.v1.AskRequest\x1a\x1d.dengbei.node.v1.Verification\x12_\n" +
+	"\x04List\x12).dengbei.node.v1.ListVerificationsRequest\x1a'.dengbei.node.v1.ListVerificationsReply\"\x03\x90\x02\x01\x12T\n" +
+	"\x04Show\x12(.dengbei.node.v1.ShowVerificationRequest\x1a\x1d.dengbei.node.v1.Verification\"\x03\x90\x02\x01\x12S\n" +
+	"\x06Decide\x12*.dengbei.node.v1.DecideVerificationRequest\x1a\x1d.dengbei.node.v1.Verification2\xa2\x04\n" +
+	"\aBackups\x12S\n" +
+	"\x04List\x12#.dengbei.node.v1.ListBackupsRequest\x1a!.dengbei.node.v1.ListBackupsReply\"\x03\x90\x02\x01\x12V\n" +
+	"\aHolders\x12#.dengbei.node.v1.ListHoldersRequest\x1a!.dengbei.node.v1.ListHoldersReply\"\x03\x90\x02\x01\x12C\n" +
 	"\x05Split\x12\x1d.dengbei.node.v1.SplitRequest\x1a\x1b.dengbei.node.v1.SplitReply\x12F\n" +
 	"\x06Escrow\x12\x1e.dengbei.node.v1.EscrowRequest\x1a\x1c.dengbei.node.v1.EscrowReply\x12I\n" +
 	"\aPresent\x12\x1f.dengbei.node.v1.PresentRequest\x1a\x1d.dengbei.node.v1.PresentReply\x12K\n" +
 	"\aRecover\x12\x1f.dengbei.node.v1.RecoverRequest\x1a\x1d.dengbei.node.v1.RecoverReply0\x01\x12E\n" +
-	"\x05Check\x12\x1d.dengbei.node.v1.CheckRequest\x1a\x1b.dengbei.node.v1.CheckReply0\x012\xeb\x01\n" +
-	"\bCarriers\x12P\n" +
-	"\x04List\x12$.dengbei.node.v1.ListCarriersRequest\x1a\".dengbei.node.v1.ListCarriersReply\x12B\n" +
+	"\x05Check\x12\x1d.dengbei.node.v1.CheckRequest\x1a\x1b.dengbei.node.v1.CheckReply0\x012\xf0\x01\n" +
+	"\bCarriers\x12U\n" +
+	"\x04List\x12$.dengbei.node.v1.ListCarriersRequest\x1a\".dengbei.node.v1.ListCarriersReply\"\x03\x90\x02\x01\x12B\n" +
 	"\x04Load\x12\x1c.dengbei.node.v1.LoadRequest\x1a\x1a.dengbei.node.v1.LoadReply0\x01\x12I\n" +
 	"\x06Report\x12%.dengbei.node.v1.ReportCarrierRequest\x1a\x18.dengbei.node.v1.Carrier2\x9e\x04\n" +
 	"\aPeering\x12I\n" +

@@ -691,11 +691,11 @@ const file_node_nodepb_placement_proto_rawDesc = "" +
 	"protection\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\")\n" +
 	"\x17DecideProtectionRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\fR\x02id2\xcf\x02\n" +
-	"\tPlacement\x12@\n" +
-	"\x04Plan\x12\x1c.dengbei.node.v1.PlanRequest\x1a\x1a.dengbei.node.v1.PlanReply\x12R\n" +
+	"\x02id\x18\x01 \x01(\fR\x02id2\xd9\x02\n" +
+	"\tPlacement\x12E\n" +
+	"\x04Plan\x12\x1c.dengbei.node.v1.PlanRequest\x1a\x1a.dengbei.node.v1.PlanReply\"\x03\x90\x02\x01\x12W\n" +
 	"\n" +
-	"Protection\x12\".dengbei.node.v1.ProtectionRequest\x1a .dengbei.node.v1.ProtectionReply\x12V\n" +
+	"Protection\x12\".dengbei.node.v1.ProtectionRequest\x1a .dengbei.node.v1.ProtectionReply\"\x03\x90\x02\x01\x12V\n" +
 	"\aPrepare\x12).dengbei.node.v1.PrepareProtectionRequest\x1a .dengbei.node.v1.ProtectionReply\x12T\n" +
 	"\x06Decide\x12(.dengbei.node.v1.DecideProtectionRequest\x1a .dengbei.node.v1.ProtectionReplyB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 

@@ -787,14 +787,14 @@ const file_node_nodepb_registrants_proto_rawDesc = "" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x120\n" +
 	"\x14registered_at_millis\x18\x03 \x01(\x03R\x12registeredAtMillis\x12\x12\n" +
 	"\x04form\x18\x04 \x01(\tR\x04form\x12\x16\n" +
-	"\x06region\x18\x05 \x01(\tR\x06region2\xc9\x03\n" +
-	"\vRegistrants\x12J\n" +
-	"\x04List\x12!.dengbei.node.v1.ListUnitsRequest\x1a\x1f.dengbei.node.v1.ListUnitsReply\x12D\n" +
-	"\x04Show\x12 .dengbei.node.v1.ShowUnitRequest\x1a\x1a.dengbei.node.v1.UnitEntry\x12H\n" +
+	"\x06region\x18\x05 \x01(\tR\x06region2\xd8\x03\n" +
+	"\vRegistrants\x12O\n" +
+	"\x04List\x12!.dengbei.node.v1.ListUnitsRequest\x1a\x1f.dengbei.node.v1.ListUnitsReply\"\x03\x90\x02\x01\x12I\n" +
+	"\x04Show\x12 .dengbei.node.v1.ShowUnitRequest\x1a\x1a.dengbei.node.v1.UnitEntry\"\x03\x90\x02\x01\x12H\n" +
 	"\x06Change\x12\".dengbei.node.v1.ChangeUnitRequest\x1a\x1a.dengbei.node.v1.UnitEntry\x12H\n" +
 	"\x05Apply\x12#.dengbei.node.v1.ApplicationRequest\x1a\x1a.dengbei.node.v1.UnitEntry\x12I\n" +
-	"\x06Decide\x12#.dengbei.node.v1.ApplicationRequest\x1a\x1a.dengbei.node.v1.UnitEntry\x12I\n" +
-	"\aReports\x12\x1f.dengbei.node.v1.ReportsRequest\x1a\x1d.dengbei.node.v1.ReportsReplyB\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\x06Decide\x12#.dengbei.node.v1.ApplicationRequest\x1a\x1a.dengbei.node.v1.UnitEntry\x12N\n" +
+	"\aReports\x12\x1f.dengbei.node.v1.ReportsRequest\x1a\x1d.dengbei.node.v1.ReportsReply\"\x03\x90\x02\x01B\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_registrants_proto_rawDescOnce sync.Once

@@ -621,11 +621,11 @@ const file_node_nodepb_transport_proto_rawDesc = "" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x11\n" +
 	"\x0fProgressRequest\"F\n" +
 	"\rProgressReply\x125\n" +
-	"\x06copies\x18\x01 \x03(\v2\x1d.dengbei.node.v1.CopyProgressR\x06copies2\xaf\x02\n" +
+	"\x06copies\x18\x01 \x03(\v2\x1d.dengbei.node.v1.CopyProgressR\x06copies2\xb4\x02\n" +
 	"\tTransport\x12D\n" +
 	"\x05Pause\x12\x1d.dengbei.node.v1.PauseRequest\x1a\x1c.dengbei.node.v1.PausesReply\x12F\n" +
-	"\x06Resume\x12\x1e.dengbei.node.v1.ResumeRequest\x1a\x1c.dengbei.node.v1.PausesReply\x12F\n" +
-	"\x06Copies\x12\x1e.dengbei.node.v1.CopiesRequest\x1a\x1c.dengbei.node.v1.CopiesReply\x12L\n" +
+	"\x06Resume\x12\x1e.dengbei.node.v1.ResumeRequest\x1a\x1c.dengbei.node.v1.PausesReply\x12K\n" +
+	"\x06Copies\x12\x1e.dengbei.node.v1.CopiesRequest\x1a\x1c.dengbei.node.v1.CopiesReply\"\x03\x90\x02\x01\x12L\n" +
 	"\bProgress\x12 .dengbei.node.v1.ProgressRequest\x1a\x1e.dengbei.node.v1.ProgressReplyB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (

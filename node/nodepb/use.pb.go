@@ -1683,13 +1683,13 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x04 \x01(\x04R\tsizeBytes\x12\x18\n" +
 	"\amissing\x18\x05 \x01(\x04R\amissing\x12\x1a\n" +
-	"\bverified\x18\x06 \x01(\bR\bverified2\xc8\x04\n" +
+	"\bverified\x18\x06 \x01(\bR\bverified2\xd7\x04\n" +
 	"\x04Uses\x12<\n" +
 	"\aRequest\x12\x1b.dengbei.node.v1.UseRequest\x1a\x14.dengbei.node.v1.Use\x12A\n" +
-	"\x06Decide\x12!.dengbei.node.v1.DecideUseRequest\x1a\x14.dengbei.node.v1.Use\x12H\n" +
-	"\x04List\x12 .dengbei.node.v1.ListUsesRequest\x1a\x1e.dengbei.node.v1.ListUsesReply\x12=\n" +
-	"\x04Show\x12\x1f.dengbei.node.v1.ShowUseRequest\x1a\x14.dengbei.node.v1.Use\x12T\n" +
-	"\bRestores\x12$.dengbei.node.v1.ListRestoresRequest\x1a\".dengbei.node.v1.ListRestoresReply\x12E\n" +
+	"\x06Decide\x12!.dengbei.node.v1.DecideUseRequest\x1a\x14.dengbei.node.v1.Use\x12M\n" +
+	"\x04List\x12 .dengbei.node.v1.ListUsesRequest\x1a\x1e.dengbei.node.v1.ListUsesReply\"\x03\x90\x02\x01\x12B\n" +
+	"\x04Show\x12\x1f.dengbei.node.v1.ShowUseRequest\x1a\x14.dengbei.node.v1.Use\"\x03\x90\x02\x01\x12Y\n" +
+	"\bRestores\x12$.dengbei.node.v1.ListRestoresRequest\x1a\".dengbei.node.v1.ListRestoresReply\"\x03\x90\x02\x01\x12E\n" +
 	"\x04Plan\x12\x1f.dengbei.node.v1.RestoreRequest\x1a\x1c.dengbei.node.v1.RestorePlan\x12K\n" +
 	"\aRestore\x12\x1f.dengbei.node.v1.RestoreRequest\x1a\x1d.dengbei.node.v1.RestoreReply0\x01\x12L\n" +
 	"\aConfirm\x12&.dengbei.node.v1.ConfirmRestoreRequest\x1a\x19.dengbei.node.v1.RestoredB\x15Z\x13dengbei/node/nodepbb\x06proto3"

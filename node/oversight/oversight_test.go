@@ -176,6 +176,9 @@ func TestEveryCallLeavesAnEntry(t *testing.T) {
 		if _, ok := o.rules[method]; !ok {
 			t.Errorf("%s has no row in rules: say how it gets into the logbook", method)
 		}
+		if access.Descriptor(method) == nil {
+			continue
+		}
 		for _, conn := range conns {
 			stream, err := conn.NewStream(t.Context(), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, method)
 			if err == nil {
@@ -195,6 +198,9 @@ func TestEveryCallLeavesAnEntry(t *testing.T) {
 		outcomes[k] = append(outcomes[k], e.Outcome)
 	}
 	for _, method := range access.Methods() {
+		if access.Descriptor(method) == nil {
+			continue
+		}
 		for actor := range conns {
 			var roles []identity.Role
 			if actor == "330102-2" {

@@ -180,6 +180,11 @@ func rules() map[string]rule {
 		"/dengbei.node.v1.Reviews/List":   {way: noted},
 		"/dengbei.node.v1.Reviews/Decide": {kept, "id", Review},
 
+		"/dengbei.node.v1.REST/GET":    {way: noted},
+		"/dengbei.node.v1.REST/HEAD":   {way: noted},
+		"/dengbei.node.v1.REST/POST":   {way: noted},
+		"/dengbei.node.v1.REST/DELETE": {way: noted},
+
 		"/dengbei.node.v1.Logbooks/List": {way: noted},
 		"/dengbei.node.v1.Logbooks/Read": {way: kept, object: "server_id"},
 
@@ -191,6 +196,9 @@ func rules() map[string]rule {
 
 // objectOf returns the field of a request that a rule names, as text.
 func objectOf(req any, path string) string {
+	if name, ok := req.(string); ok {
+		return name
+	}
 	m, ok := req.(proto.Message)
 	if !ok || path == "" {
 		return ""

@@ -17,7 +17,7 @@ type Call struct {
 	Method  string // "/package.Service/Method"
 	Caller  identity.Peer
 	Address string // of the caller, host:port
-	Request any    // the first message; nil if none came before the call was refused or ended
+	Request any    // the first message, or the name of what it is about; nil if none came before the call was refused or ended
 }
 
 // End is told how a call ended, with its reply if it has a single one, and returns the error that the caller gets.

@@ -26,21 +26,23 @@ func NewInside() *Inside { return &Inside{conns: make(chan net.Conn), closed: ma
 // insideConn is the server's end of a connection whose caller is known.
 type insideConn struct {
 	net.Conn
-	caller identity.Peer
-	from   insideAddr
+	caller   identity.Peer
+	from     insideAddr
+	admitted func()
 }
 
 // RemoteAddr implements [net.Conn].
 func (c insideConn) RemoteAddr() net.Addr { return c.from }
 
 // Dial returns a client for somebody at another door: with the credential that he has shown there, if any, his host:port, and the secret of
-// his session, if any. The server judges these as on the peer port. The caller of Dial closes the client.
-func (i *Inside) Dial(caller identity.Peer, from, secret string) (*Client, error) {
+// his session, if any. The server judges these as on the peer port, and calls admitted, unless it is nil, if they count. The
+// caller of Dial closes the client.
+func (i *Inside) Dial(caller identity.Peer, from, secret string, admitted func()) (*Client, error) {
 	return newClient("inside", secret, grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			near, far := net.Pipe()
 			select {
-			case i.conns <- insideConn{far, caller, insideAddr(from)}:
+			case i.conns <- insideConn{far, caller, insideAddr(from), admitted}:
 				return near, nil
 			case <-i.closed:
 				return nil, net.ErrClosed

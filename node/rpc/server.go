@@ -10,6 +10,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
 
 	"dengbei/node/access"
 	"dengbei/node/identity"
@@ -118,8 +120,8 @@ func (g guard) current(caller identity.Peer, method string) error {
 // enter returns the context in which a call is handled, or refused.
 func (g guard) enter(ctx context.Context, method string) (context.Context, error) {
 	caller, err := g.check(ctx, method, false)
-	if conn := infoOf(ctx).conn; conn != nil && err == nil && !access.Of(method).Open() {
-		conn.Admitted()
+	if admitted := infoOf(ctx).admitted; admitted != nil && err == nil && !access.Of(method).Open() {
+		admitted()
 	}
 	if caller.Subject.Officer() {
 		ctx = WithCaller(ctx, caller)
@@ -128,17 +130,29 @@ func (g guard) enter(ctx context.Context, method string) (context.Context, error
 }
 
 func (g guard) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
-	ctx, err := g.enter(ctx, info.FullMethod)
-	end, err := g.begin(ctx, info.FullMethod, req, err)
-	var reply any
-	if err == nil {
-		reply, err = next(ctx, req)
-		err = end(reply, err)
-	}
+	reply, err := g.call(ctx, info.FullMethod, req, next)
 	if err != nil {
 		return nil, g.status(info.FullMethod, err)
 	}
 	return reply, nil
+}
+
+func (g guard) call(ctx context.Context, method string, req any, next grpc.UnaryHandler) (any, error) {
+	ctx, err := g.enter(ctx, method)
+	end, err := g.begin(ctx, method, req, err)
+	if err != nil {
+		return nil, err
+	}
+	reply, err := next(ctx, req)
+	return reply, end(reply, err)
+}
+
+// Do has a request of another protocol checked and overseen like a call of the server. secret is that of a session or API token, if one was shown.
+func (cfg ServerConfig) Do(ctx context.Context, c Call, secret string, handle func(context.Context) error) error {
+	ctx = peer.NewContext(ctx, &peer.Peer{Addr: insideAddr(c.Address), AuthInfo: callerInfo{peer: c.Caller}})
+	ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(authorization, secret))
+	_, err := guard{cfg: cfg}.call(ctx, c.Method, c.Request, func(ctx context.Context, _ any) (any, error) { return nil, handle(ctx) })
+	return err
 }
 
 func (g guard) stream(srv any, s grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {

@@ -17,7 +17,7 @@ import (
 func TestInsideOfAClosedServer(t *testing.T) {
 	i := NewInside()
 	i.Close()
-	conn, err := i.Dial(identity.Peer{}, "192.0.2.1:1", "")
+	conn, err := i.Dial(identity.Peer{}, "192.0.2.1:1", "", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

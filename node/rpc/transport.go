@@ -16,8 +16,8 @@ import (
 // callerInfo is what gRPC keeps of a connection: who is at its other end is found out once.
 type callerInfo struct {
 	credentials.TLSInfo
-	peer identity.Peer
-	conn *identity.Conn // nil from inside
+	peer     identity.Peer
+	admitted func() // tells the door that the caller has proven who he is; may be nil
 }
 
 // accepted hands connections to gRPC whose TLS handshake the multiplexer of the peer port has done, and those of [Inside].
@@ -29,7 +29,7 @@ var _ credentials.TransportCredentials = accepted{}
 func (accepted) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	private := credentials.CommonAuthInfo{SecurityLevel: credentials.PrivacyAndIntegrity}
 	if inside, ok := c.(insideConn); ok {
-		return c, callerInfo{credentials.TLSInfo{CommonAuthInfo: private}, inside.caller, nil}, nil
+		return c, callerInfo{credentials.TLSInfo{CommonAuthInfo: private}, inside.caller, inside.admitted}, nil
 	}
 	state, err := connectionState(c)
 	if err != nil {
@@ -39,9 +39,11 @@ func (accepted) ServerHandshake(c net.Conn) (net.Conn, credentials.AuthInfo, err
 	if err != nil {
 		return nil, nil, err
 	}
-	info := credentials.TLSInfo{State: state, CommonAuthInfo: private}
-	conn, _ := c.(*identity.Conn)
-	return c, callerInfo{info, caller, conn}, nil
+	info := callerInfo{TLSInfo: credentials.TLSInfo{State: state, CommonAuthInfo: private}, peer: caller}
+	if conn, ok := c.(*identity.Conn); ok {
+		info.admitted = conn.Admitted
+	}
+	return c, info, nil
 }
 
 func connectionState(c net.Conn) (tls.ConnectionState, error) {

@@ -67,7 +67,6 @@ failure_domain:
   array: "%s-array"
   administrator: "%s-office"
 timing: %s
-log_level: info
 reserve_bytes: 0
 %s`, n.Path("centres", s.Code), s.Code, loopback(ports[0]), advertise, loopback(ports[1]), loopback(ports[2]),
 		s.Longitude, s.Latitude, s.Code, s.Code, s.Code, s.Code, cmp.Or(s.Timing, "lan"), linked+s.More)

@@ -77,9 +77,10 @@ type Parcel struct {
 	Title string
 	Files map[string][]byte // by path
 
-	order     []string // of the description
-	encoded   []byte
-	signature []byte
+	order []string // of the description
+
+	Description []byte // encoded
+	Signature   []byte
 }
 
 // Pack describes and signs a delivery; more may add to the description. The same title and files give the same ID.
@@ -103,10 +104,10 @@ func (r *Registrant) Pack(title string, files map[string][]byte, more ...func(*i
 	s.Records = []intake.Record{rec}
 	id, err := intake.ID(s)
 	if err == nil {
-		p.encoded, err = intake.Encode(s)
+		p.Description, err = intake.Encode(s)
 	}
 	if err == nil {
-		p.signature, err = r.key.Sign(nil, registry.SubmissionStatement(id.Bytes()), crypto.Hash(0))
+		p.Signature, err = r.key.Sign(nil, registry.SubmissionStatement(id.Bytes()), crypto.Hash(0))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("pack %q: %w", title, err)
@@ -143,7 +144,7 @@ func (p *Parcel) send(ctx context.Context, c *rpc.Client) (*nodepb.SubmitReply, 
 		return nil, err
 	}
 	err = stream.Send(&nodepb.SubmitRequest{Part: &nodepb.SubmitRequest_Announcement{
-		Announcement: &nodepb.Announcement{Submission: p.encoded, Signature: p.signature},
+		Announcement: &nodepb.Announcement{Submission: p.Description, Signature: p.Signature},
 	}})
 	for i, path := range p.order {
 		for data, last := p.Files[path], false; err == nil && !last; {
