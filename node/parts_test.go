@@ -133,10 +133,10 @@ func TestCatalogueFirstAndFilesInParts(t *testing.T) {
 	if err := <-dead.ended; !errors.Is(err, intake.ErrAborted) {
 		t.Errorf("the dead line ends with %v; want ErrAborted", err)
 	}
-	got := next.lacking(t)
+	got := (<-next.hear).GetLacking().GetFiles()
 	waiting := c.supply(t, unit, id, "another machine")
-	for _, record := range got {
-		next.bring(record, texts[record])
+	for _, f := range got { // the dead line may have brought bytes
+		next.bring(f.GetRecord(), texts[f.GetRecord()][f.GetOffset():])
 	}
 	if r := next.answer(t); r.GetReceipt().GetFiles() != 3 || r.GetSubmission().GetState() != "received" {
 		t.Errorf("the last part is answered with %v; want the receipt for all", r)
