@@ -4,7 +4,7 @@ TAGS ?= hashicorpmetrics
 FUZZ_SECONDS ?= 30
 BENCH_FLAGS ?= --quick
 
-.PHONY: all build release test race fuzz lint generate docs e2e bench ci quick demo clean
+.PHONY: all vuln build release test race fuzz lint generate docs e2e bench ci quick demo clean
 
 all: build
 
@@ -40,6 +40,9 @@ lint:
 # generate rewrites the *.pb.go files from their proto files.
 generate:
 	go tool -modfile=.ci/tools/go.mod buf generate --config .ci/buf.yaml --template .ci/buf.gen.yaml
+
+vuln:
+	bash .ci/vuln
 
 ci:
 	bash .ci/run
