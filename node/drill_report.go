@@ -288,8 +288,11 @@ func (s drillsService) Open(ctx context.Context, _ *nodepb.OpenKeysRequest) (*no
 	if err != nil {
 		return nil, err
 	}
-	defer s.n.ceremony.End()
-	return s.n.tryKeys(ctx, secret)
+	d, err := s.n.tryKeys(ctx, secret)
+	if err == nil {
+		s.n.ceremony.End()
+	}
+	return d, err
 }
 
 func (n *Node) tryKeys(ctx context.Context, secret identity.Secret) (*nodepb.Drill, error) {

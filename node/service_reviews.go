@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,9 +68,6 @@ func (n *Node) actOf(c rpc.Call) (review.Act, error) {
 	}
 	if about, ok := c.Request.(interface{ GetAccount() string }); ok {
 		act.About = about.GetAccount()
-		if a, there := n.accounts.Get(act.About); there { // what was approved for a verifier is not for the registrar that he has become since
-			act.Request += fmt.Sprintf("\nwho is now: %s, with %s", a.Role, cmp.Or(a.Key, "one-time codes"))
-		}
 	}
 	if req, ok := c.Request.(*nodepb.AddAccountRequest); ok {
 		_, err := n.assignmentOf(req)

@@ -121,9 +121,17 @@ func (s networkService) RotateCA(ctx context.Context, req *nodepb.RotateCAReques
 		return nil, err
 	}
 	defer done()
+	if err := n.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil { // a successor may have taken over
+		return nil, err
+	}
 	ca, err := n.authority(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if req.GetFingerprint() == "" { // one that was made earlier may have been stolen with the CA
+		if err := identity.DropNextCA(n.cfg.Path("ca")); err != nil {
+			return nil, err
+		}
 	}
 	next, err := ca.Successor(n.cfg.Path("ca"))
 	if err != nil {

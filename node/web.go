@@ -182,11 +182,8 @@ func parseTilePath(path string) (xtlog.Tile, error) {
 	return xtlog.ParseTilePath("tile/8/" + rest)
 }
 
-// What the web port takes must not be missing where Raft and peers need it.
-const (
-	maxWebConns   = 512 // of strangers, and as many of people who are known
-	maxWebStreams = 16  // of one connection
-)
+// maxWebConns bounds the connections of strangers, and those of people who are known: what they take must not be missing where Raft needs it.
+const maxWebConns = 512
 
 // admittedKey has, in the context of a request, the func() that takes its connection from among those of strangers.
 type admittedKey struct{}
@@ -210,6 +207,8 @@ func (n *Node) webServer() (*http.Server, net.Listener, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("web port: %w", err)
 	}
+	var protocols http.Protocols
+	protocols.SetHTTP1(true) // alone: with one request on a connection, what bounds connections bounds everything
 	known := identity.NewLobby(maxWebConns)
 	return &http.Server{
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
@@ -223,7 +222,7 @@ func (n *Node) webServer() (*http.Server, net.Listener, error) {
 		IdleTimeout:       30 * time.Second,
 		MaxHeaderBytes:    16 << 10,
 		ErrorLog:          slog.NewLogLogger(n.log.Handler(), slog.LevelDebug),
-		HTTP2:             &http.HTTP2Config{MaxConcurrentStreams: maxWebStreams, MaxReadFrameSize: 16 << 10, WriteByteTimeout: time.Minute},
+		Protocols:         &protocols,
 		TLSConfig:         conf,
 	}, identity.NewLobby(maxWebConns).Listener(l), nil
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"strings"
 	"sync"
 
 	"dengbei/chunkstore"
@@ -30,12 +31,16 @@ type resticDoor struct {
 // ServeHTTP implements [http.Handler]. restic knows Basic authentication alone, so the secret of a session comes as its password.
 func (d *resticDoor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	id := r.PathValue("repository")
+	path := strings.TrimPrefix(r.URL.Path, "/restic/")
 	_, secret, _ := r.BasicAuth()
 	var view http.Handler
 	caller, err := webCaller(r)
 	if err == nil {
-		call := rpc.Call{Method: access.REST(r.Method), Caller: caller, Address: r.RemoteAddr, Request: id}
+		call := rpc.Call{Method: access.REST(r.Method), Caller: caller, Address: r.RemoteAddr, Request: path}
 		err = d.n.guard().Do(r.Context(), call, secret, func(ctx context.Context) (err error) {
+			if r.Method != http.MethodGet && r.Method != http.MethodHead && !strings.HasPrefix(path, id+"/locks/") { // so that the logbook says so
+				return fmt.Errorf("a node's repositories are read-only: %w", rpc.ErrDenied)
+			}
 			view, err = d.open(ctx, id)
 			return err
 		})

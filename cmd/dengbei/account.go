@@ -33,8 +33,8 @@ func (a *app) accountCommand() *cobra.Command {
 in the directory "credentials" of its data directory: NAME.key, NAME.crt and the one-time password in NAME.password. Move them to the person
 whose they are, who signs in and chooses a password. If that fails, somebody else was first.
 
-Of every other account the operator hands over the second factor ("add"), and the security administrator the one-time password ("reset").
-A registrar or custodian approves that, and sees to it that the person himself signs in with it.`,
+Of every other account the operator hands over the second factor ("add"), and a registrar or custodian the one-time password ("reset").
+The security administrator approves both, and sees neither.`,
 	}
 	cmd.AddCommand(a.signInCommand(), a.signOutCommand(), a.sessionsCommand(), a.revokeCommand(), a.tokenCommand(), a.renewCommand(),
 		a.accountListCommand(), a.accountAddCommand(), a.accountResetCommand(), a.accountLimitCommand(), a.accountRescueCommand(), a.rightsCommand(),
@@ -109,7 +109,7 @@ func (a *app) accountAddCommand() *cobra.Command {
 		Short: "make an account and its second factor, once the security administrator has approved",
 		Long: `Make an account with one role, and write the directory that its holder names with --credential. Its second factor is a credential, for which
 the node with the CA has to run; or with --codes an authenticator's one-time codes (TOTP), whose seed is printed this once. Hand either over and
-keep no copy. The password comes from the security administrator: "account reset".
+keep no copy. The password comes from a registrar or custodian: "account reset".
 
 With --replace an account that is there gets another role or second factor, as when a credential was lost; the old one is refused from then on.
 Nobody becomes operator, security administrator or auditor who had another role, nor the other way round.`,
@@ -133,7 +133,7 @@ Nobody becomes operator, security administrator or auditor who had another role,
 			if seed != "" {
 				fmt.Fprintf(w, "authenticator\totpauth://totp/dengbei:%s?secret=%s&issuer=dengbei\n", url.PathEscape(v.Account+"@"+c.Subject.Code), seed)
 			}
-			fmt.Fprintf(w, "next\tunless he has a password in this role, the security administrator runs `dengbei account reset %s`\n", v.Account)
+			fmt.Fprintf(w, "next\tunless he has a password in this role, a registrar or custodian runs `dengbei account reset %s`\n", v.Account)
 		})
 	})
 	f := cmd.Flags()
@@ -172,8 +172,8 @@ func addAccount(ctx context.Context, c *rpc.Client, req *nodepb.AddAccountReques
 }
 
 func (a *app) accountResetCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "reset ACCOUNT", Short: "give an account a one-time password, once a registrar or custodian has approved", Args: cobra.ExactArgs(1)}
-	return a.calling(asSecurity, cmd, func(ctx context.Context, c *rpc.Client, args []string) error {
+	cmd := &cobra.Command{Use: "reset ACCOUNT", Short: "give an account a one-time password, once the security administrator has approved", Args: cobra.ExactArgs(1)}
+	return a.calling(asRegistrar, cmd, func(ctx context.Context, c *rpc.Client, args []string) error {
 		r, err := c.Accounts.Reset(ctx, &nodepb.AccountRequest{Account: args[0]})
 		if err != nil {
 			return err

@@ -15,6 +15,7 @@ import (
 	"dengbei/cmd/dengbei/clerk"
 	"dengbei/cmd/dengbei/repo"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node"
 )
 
 func main() {
@@ -23,6 +24,7 @@ func main() {
 
 // mainExit is main without os.Exit, so that a test binary can stand in for the program.
 func mainExit() int {
+	_ = node.KeepOutOfCores() // for passwords and shares; a node says if it cannot
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) { // under nohup it stays ignored
 		signals = append(signals, syscall.SIGHUP) // the terminal is gone

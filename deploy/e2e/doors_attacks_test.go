@@ -84,6 +84,7 @@ func (d *doors) sessions(t *testing.T) {
 		t.Errorf("the cookie is %+v", cookie)
 	}
 	d.used["a one-time password"], d.used["a password from the console"], d.used["a session of the console"] = made.Once, password, cookie.Value
+	d.used[d.home.Config.Path("accounts.json")] = made.Seed
 	victim.ask(t, "GET /console/records", nil).want(t, http.StatusForbidden)
 	victim.secret = cookie.Value
 	victim.ask(t, "GET /console/records", nil).want(t, http.StatusOK, closedTitle)
@@ -187,17 +188,20 @@ func (d *doors) collusion(t *testing.T) {
 	}
 	operator.json(t, "POST Accounts/Add", `{"account":"security","role":"custodian","replace":true}`).want(t, http.StatusForbidden, "DUTY_CONFLICT")
 	security.json(t, "POST Accounts/Suspend", `{"account":"auditor"}`).want(t, http.StatusForbidden, "DUTY_CONFLICT")
-	add(`{"account":"puppet","role":"verifier"}`)
-	reset := prepare(security, "POST Accounts/Reset", `{"account":"puppet"}`)
-	for _, approval := range []string{reset, prepare(operator, "POST Backups/Split", `{"threshold":2}`)} {
-		for _, p := range []*person{operator, security, d.people[identity.Auditor]} {
-			p.json(t, "POST Reviews/Decide", approval).want(t, http.StatusForbidden)
-		}
+	add(`{"account":"puppet","role":"custodian"}`)
+	split, invite := prepare(operator, "POST Backups/Split", `{"threshold":2}`), prepare(operator, "POST Network/Invite", `{"code":"330000"}`)
+	for _, p := range []*person{operator, security, d.people[identity.Auditor]} {
+		p.json(t, "POST Accounts/Reset", `{"account":"puppet"}`).want(t, http.StatusForbidden)
+		p.json(t, "POST Reviews/Decide", split).want(t, http.StatusForbidden)
+		p.json(t, "POST Reviews/Decide", invite).want(t, http.StatusForbidden)
 	}
-	// What a registrar has approved for a verifier does not let a custodian in.
-	d.people[identity.Registrar].json(t, "POST Reviews/Decide", reset).want(t, http.StatusOK)
-	add(`{"account":"puppet","role":"custodian","replace":true}`)
-	prepare(security, "POST Accounts/Reset", `{"account":"puppet"}`)
+	// An accomplice who is let in as a verifier has no password as a custodian.
+	d.home.AddOfficer(t, "accomplice", identity.Verifier, d.Path("accomplice"))
+	byTwo(t, d.Network, d.home, "account add accomplice --role custodian --replace --out "+d.Path("promoted"))
+	err := d.Alone(t.Context(), d.home.Password+"\n", nil, "account", "sign-in", "--credential", d.Path("promoted"), "--config", d.home.File)
+	if !strings.Contains(fmt.Sprint(err), "(SIGN_IN)") {
+		t.Errorf("he signs in: %v", err)
+	}
 }
 
 // otherSite has a browser send forms, with its cookie and its credential.
@@ -255,7 +259,9 @@ func (d *doors) traversal(t *testing.T) {
 			if r := new(replicationpb.FetchReply); proto.Unmarshal(replies, r) == nil && r.GetError() == replicationpb.FileError_FILE_ERROR_REFUSED {
 				continue
 			}
-			if said := fmt.Sprint(err); len(replies) > 0 || status.Code(err) == codes.Internal || strings.Contains(said, "signature") || strings.Contains(said, "approve") {
+			unwanted := tt.method == "Recovery/Bring" // an empty reply says so
+			if said := fmt.Sprint(err); len(replies) > 0 || err == nil && !unwanted ||
+				status.Code(err) == codes.Internal || strings.Contains(said, "signature") || strings.Contains(said, "approve") {
 				t.Errorf("%s %v: %.80q, %v; want the path refused", tt.method, tt.request, replies, err)
 			}
 		}
@@ -336,13 +342,10 @@ func (d *doors) slow(t *testing.T) {
 	}
 	registrar := d.people[identity.Registrar]
 	token := registrar.json(t, "POST Accounts/AddToken", tokenRequest)
-	for _, second := range []bool{false, true} {
-		p := d.person(t, nil, token.field(t, "secret"))
-		p.web.ForceAttemptHTTP2 = second
-		watching.Go(func() {
-			p.json(t, "GET Submissions/Watch?until=offsite&offsite_copies=9&id="+d.record.ID, "").want(t, http.StatusOK, "event: problem", "NOT_SIGNED_IN")
-		})
-	}
+	p := d.person(t, nil, token.field(t, "secret"))
+	watching.Go(func() {
+		p.json(t, "GET Submissions/Watch?until=offsite&offsite_copies=9&id="+d.record.ID, "").want(t, http.StatusOK, "event: problem", "NOT_SIGNED_IN")
+	})
 	trickling.Wait()
 	registrar.json(t, "POST Accounts/Revoke", fmt.Sprintf(`{"id":%q}`, token.field(t, "session", "id"))).want(t, http.StatusOK)
 	revoked := time.Now()

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"dengbei/node/access"
+	"dengbei/node/account"
 	"dengbei/node/console"
 	"dengbei/node/gateway"
 	"dengbei/node/identity"
@@ -51,7 +52,7 @@ func (d *doors) matrix(t *testing.T) {
 						method = nodepb.Accounts_Me_FullMethodName
 					}
 					allowed := access.Allowed(access.Full(w.method), []identity.Role{role})
-					if refused, said := w.refuses(p); refused == allowed {
+					if refused, said := w.refuses(p); refused == allowed || strings.Contains(said, account.ErrSession.Error()) {
 						t.Errorf("%s as %s: %.300s; the table allows it: %t", w.name, role, said, allowed)
 					}
 					want[fmt.Sprint(method[1:], " by ", actor, " ", !allowed)]++

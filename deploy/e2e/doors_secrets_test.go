@@ -75,7 +75,7 @@ func (d *doors) secrets(t *testing.T) {
 		b := []byte(secret)
 		for _, form := range []string{secret, hex.EncodeToString(b), base64.StdEncoding.EncodeToString(b[:len(b)/3*3])} {
 			for path, text := range files {
-				if bytes.Contains(text, []byte(form)) {
+				if path != what && bytes.Contains(text, []byte(form)) {
 					t.Errorf("%s is in %s", what, path)
 				}
 			}

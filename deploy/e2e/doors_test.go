@@ -60,7 +60,7 @@ type doors struct {
 	people       map[identity.Role]*person
 	record       *delivery
 	repository   string
-	used         map[string]string // secrets that nothing may keep, by what they are
+	used         map[string]string // secrets that nothing may keep, by what they are, or by the one file that may
 }
 
 // stranger is the role of somebody who shows nothing.

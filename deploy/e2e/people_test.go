@@ -13,10 +13,12 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/staff"
 	"dengbei/registry/intake"
 )
 
@@ -110,6 +112,14 @@ func duties(t *testing.T, n *network.Network) {
 	byTwo(t, n, city, "account token watch --method Network/Due --from 127.0.0.0/8 --out "+token)
 	byTwo(t, n, city, "due --credential "+token)
 	refused(city, "account list --credential "+token, "is not for")
+
+	city.Stop(t)
+	byTwo(t, n, city, "account rescue security")
+	once, err := os.ReadFile(account.OneTimeFile(city.Config.Path("credentials"), "security"))
+	must(t, err, os.Remove(account.OneTimeFile(city.Config.Path("credentials"), "security"))) // he takes it along
+	city.Start(t)
+	refused(city, "account list --as security", "NOT_SIGNED_IN")
+	must(t, n.Alone(t.Context(), string(once)+staff.NewPassword()+"\n", nil, "account", "sign-in", "security", "--config", city.File))
 }
 
 // rotation goes on while units hand in, none of whom tries twice, and while a county is away.

@@ -63,7 +63,7 @@ func table() map[string]Right {
 		"Accounts/Add":      by(operator).second(security),
 		"Accounts/Close":    by(operator).second(security),
 		"Accounts/Limit":    by(security).second(operator),
-		"Accounts/Reset":    by(security).second(registrar, custodian), // else the two who make accounts would have both factors of any
+		"Accounts/Reset":    desks.second(security), // the two who make accounts never see a password
 		"Accounts/Suspend":  by(security),
 		"Accounts/Unlock":   by(security),
 		"Accounts/Visitor":  by(centre),
@@ -94,7 +94,7 @@ func table() map[string]Right {
 		"Network/RotateCA": onlyIf(by(operator).second(security), "if the successor is to take over",
 			func(r *nodepb.RotateCARequest) bool { return r.GetFingerprint() != "" }),
 
-		"Network/Invite":             keys,
+		"Network/Invite":             by(operator).second(registrar, custodian), // a centre reads what is sealed below it
 		"Network/ChangeVote":         keys,
 		"Network/TransferLeadership": by(operator, centre),
 		"Network/PrepareRemoval":     by(registrar),

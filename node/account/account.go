@@ -210,7 +210,7 @@ func (c *content) assignable(a Assignment) error {
 // repeats reports whether a was done already, as after a lost reply.
 func (a Assignment) repeats(e entry) bool { return a.Key != "" && a.Key == e.Key && a.Role == e.Role }
 
-// Assign makes an account or changes it. One that is new, or in a new role, has no password: see [Store.Reset]. Without a key it returns the
+// Assign makes an account or changes it. Only a password that its holder chose in the same role stays: see [Store.Reset]. Without a key it returns the
 // seed of the account's one-time codes in base32.
 func (s *Store) Assign(a Assignment, now time.Time) (seed string, err error) {
 	if a.Key == "" {
@@ -224,7 +224,7 @@ func (s *Store) Assign(a Assignment, now time.Time) (seed string, err error) {
 		if !there {
 			e.Name, e.Added = a.Name, now
 		}
-		if there && e.Role != a.Role {
+		if there && (e.Role != a.Role || e.OneTime) {
 			e.reset(NewOneTimePassword(), now) // which nobody is told
 		}
 		e.Role, e.Key, e.Seed = a.Role, a.Key, seed

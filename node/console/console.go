@@ -69,7 +69,7 @@ func Pages() []Page {
 		{"GET /records/{number}/certificate", "Records/Certificate", (*console).certificate},
 		{"GET /records/{number}/certificate.txt", "Records/Certificate", (*console).certificateFile},
 		{"GET /copies", "Backups/List", (*console).copies},
-		{"GET /network", "Network/Health", (*console).network},
+		{"GET /network", "Network/Status", (*console).network},
 		{"GET /statistics", "Records/Statistics", (*console).statistics},
 		{"GET /reviews", "Reviews/List", (*console).reviews},
 		{"POST /reviews/{id}", "Reviews/Decide", (*console).decideReview},

@@ -56,8 +56,8 @@ func (c *Ceremony) of(set string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.shares)), func(account string) bool { return c.shares[account].Set != set })
 }
 
-// Secret combines the shares of a split of which there are enough. Those of accounts that no longer stand are left out, so that one who brings a
-// false share can be suspended. Errors are those of [identity.Combine].
+// Secret combines the shares of a split of which there are enough. Those of accounts that no longer stand are left out, and so is one that is false.
+// Errors are those of [identity.Combine].
 func (c *Ceremony) Secret(stands func(account string) bool) (identity.Secret, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -73,12 +73,21 @@ func (c *Ceremony) Secret(stands func(account string) bool) (identity.Secret, er
 		for _, other := range from {
 			shares = append(shares, *c.shares[other])
 		}
-		if secret, err = identity.Combine(shares); err == nil {
+		if secret, err = combine(shares); err == nil {
 			break
 		}
 		err = fmt.Errorf("shares of %v: %w", from, err)
 	}
 	return secret, err
+}
+
+func combine(shares []identity.Share) (identity.Secret, error) {
+	for i := range shares {
+		if secret, err := identity.Combine(slices.Delete(slices.Clone(shares), i, i+1)); err == nil {
+			return secret, nil
+		}
+	}
+	return identity.Combine(shares)
 }
 
 // End forgets all shares.

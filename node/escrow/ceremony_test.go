@@ -36,9 +36,10 @@ func TestCeremony(t *testing.T) {
 		step("of another split", "auditor", others[0], identity.ErrTooFewShares)
 		step("two", "registrar", shares[2], nil)
 		shares[0].Value[31] ^= 1
-		step("a false one", "operator", shares[0], identity.ErrShare)
-		suspended = "operator"
-		step("whose account is suspended", "operator", shares[0], nil)
+		step("a false one beside them", "operator", shares[0], nil)
+		suspended = "registrar"
+		step("and one of them is suspended", "operator", shares[0], identity.ErrShare)
+		suspended = ""
 		time.Sleep(escrow.Kept + time.Second)
 		step("the next day", "registrar", shares[2], identity.ErrTooFewShares)
 		c.End()

@@ -35,10 +35,8 @@ func (x *exchange) events() (err error) {
 		return err
 	}
 	if only == nil {
-		_ = x.control.EnableFullDuplex() // HTTP/2 is that anyway
-		if x.r.ProtoMajor == 1 {
-			x.w.Header().Set("Connection", "close") // the rest of the body may stay unread
-		}
+		_ = x.control.EnableFullDuplex()        // what cannot, answers behind the body
+		x.w.Header().Set("Connection", "close") // the rest of the body may stay unread
 		sending.Go(func() {
 			if err := x.sendLines(stream); err != nil {
 				fail(err)
@@ -58,7 +56,6 @@ func (x *exchange) events() (err error) {
 			if !x.event("message", text) {
 				return nil
 			}
-			x.waiting()
 			continue
 		case errors.Is(err, io.EOF):
 			x.event("end", []byte("{}"))

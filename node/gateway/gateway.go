@@ -137,7 +137,6 @@ func (x *exchange) run(dial Dial) (err error) {
 	defer x.client.Close()
 	x.body = &body{x: x}
 	defer x.body.end()
-	x.waiting()
 	return x.serve(x)
 }
 
@@ -146,8 +145,8 @@ func (x *exchange) me() (*nodepb.MeReply, error) {
 	return x.client.Accounts.Me(x.r.Context(), &nodepb.MeRequest{})
 }
 
-// maxJSON bounds one message: bytes take a third more as text.
-const maxJSON = rpc.MaxMessageBytes * 3 / 2
+// maxJSON bounds one message.
+const maxJSON = 1 << 20
 
 func tooLarge() error {
 	return newProblem(http.StatusRequestEntityTooLarge, "TOO_LARGE", fmt.Sprintf("a message has at most %d bytes: make several of it", maxJSON))

@@ -14,9 +14,6 @@ const stall = time.Minute
 // strangerBytes is how much is read of somebody whom the node has not said to know, within the server's own time for a request.
 const strangerBytes = 16 << 10
 
-// waiting takes the deadline off while the node works: HTTP/2 would end the stream at it, whether something is written or not.
-func (x *exchange) waiting() { _ = x.control.SetWriteDeadline(time.Time{}) }
-
 // writing gives the client time to take what write sends.
 func (x *exchange) writing(write func()) {
 	_ = x.control.SetWriteDeadline(time.Now().Add(stall))

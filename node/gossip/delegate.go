@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/memberlist"
 )
@@ -81,11 +82,19 @@ func (e *events) NotifyLeave(n *memberlist.Node) {
 }
 
 // newLogger gives memberlist's lines ("[WARN] memberlist: …") to slog.
-func newLogger(l *slog.Logger) *log.Logger { return log.New(lineWriter{l}, "", 0) }
+func newLogger(l *slog.Logger) *log.Logger { return log.New(&lineWriter{slog: l}, "", 0) }
 
-type lineWriter struct{ slog *slog.Logger }
+// lineWriter is called by one goroutine at a time: [log.Logger] sees to that.
+type lineWriter struct {
+	slog  *slog.Logger
+	since time.Time
+	lines int
+}
 
-func (w lineWriter) Write(p []byte) (int, error) {
+// linesPerMinute is how many are written above the level debug: anybody can cause one with a packet.
+const linesPerMinute = 30
+
+func (w *lineWriter) Write(p []byte) (int, error) {
 	level, line := slog.LevelInfo, bytes.TrimSpace(p)
 	for _, l := range []struct {
 		prefix string
@@ -100,6 +109,14 @@ func (w lineWriter) Write(p []byte) (int, error) {
 		if rest, ok := bytes.CutPrefix(line, []byte(l.prefix)); ok {
 			level, line = l.level, rest
 			break
+		}
+	}
+	if time.Since(w.since) > time.Minute {
+		w.since, w.lines = time.Now(), 0
+	}
+	if level > slog.LevelDebug {
+		if w.lines++; w.lines > linesPerMinute {
+			level = slog.LevelDebug
 		}
 	}
 	w.slog.Log(context.Background(), level, "memberlist", "msg_text", string(line))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"strings"
 	"sync"
@@ -315,5 +316,16 @@ func TestStartRefuses(t *testing.T) {
 				t.Errorf("Start = %v, %v; want ErrConfig", g, err)
 			}
 		})
+	}
+}
+
+func TestStrangersFillNoLog(t *testing.T) {
+	var written strings.Builder
+	log := newLogger(slog.New(slog.NewTextHandler(&written, nil)))
+	for range 1000 {
+		log.Print("[ERR] memberlist: Decrypt packet failed")
+	}
+	if got := strings.Count(written.String(), "\n"); got != linesPerMinute {
+		t.Errorf("%d lines; want %d", got, linesPerMinute)
 	}
 }

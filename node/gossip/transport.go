@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"io"
 	"net"
 	"sync"
 
@@ -11,6 +12,17 @@ import (
 
 // maxStreams bounds the connections that are accepted: memberlist itself takes any number, from anybody.
 const maxStreams = 128
+
+// maxStreamBytes is what thousands of members have to say. memberlist would hold twenty times as much before it looks for the key.
+const maxStreamBytes = 1 << 20
+
+type stream struct {
+	net.Conn
+	rest io.Reader
+}
+
+// Read implements [net.Conn].
+func (s stream) Read(b []byte) (int, error) { return s.rest.Read(b) }
 
 // bounded is a transport whose accepted connections count in a lobby.
 type bounded struct {
@@ -33,7 +45,7 @@ func (b *bounded) pass(lobby *identity.Lobby) {
 			return
 		case c := <-b.NodeAwareTransport.StreamCh():
 			select {
-			case b.streams <- lobby.Enter(c):
+			case b.streams <- stream{lobby.Enter(c), io.LimitReader(c, maxStreamBytes)}:
 			case <-b.done:
 				_ = c.Close() // nothing was written
 			}

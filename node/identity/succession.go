@@ -84,3 +84,17 @@ func LoadNextCA(dir string) (*CA, error) { return loadCA(dir, Next(caName)) }
 
 // PromoteCA is [Promote] for the CA in dir: the key of the one before is gone then.
 func PromoteCA(dir string) error { return Promote(dir, caName) }
+
+// DropNextCA removes the successor of the CA in dir, if there is one.
+func DropNextCA(dir string) error {
+	err := Settle(dir, caName)
+	for _, suffix := range []string{".crt", ".key"} { // a certificate that is left alone would pass for the present one
+		if err == nil {
+			err = os.RemoveAll(filepath.Join(dir, Next(caName)+suffix))
+		}
+		if err == nil {
+			err = durable.SyncDir(dir)
+		}
+	}
+	return err
+}

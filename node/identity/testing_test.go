@@ -13,7 +13,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func newCA(t *testing.T, network string) *CA {
+func newCA(t testing.TB, network string) *CA {
 	t.Helper()
 	ca, err := CreateCA(network)
 	if err != nil {
@@ -26,7 +26,7 @@ func centre(code string, serial uint64, more ...Role) Subject {
 	return Subject{Network: "zj", Code: code, Serial: serial, Roles: append([]Role{Centre}, more...)}
 }
 
-func issue(t *testing.T, ca *CA, s Subject) *Credential {
+func issue(t testing.TB, ca *CA, s Subject) *Credential {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

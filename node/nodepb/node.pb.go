@@ -11024,14 +11024,14 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x05Watch\x12'.dengbei.node.v1.WatchSubmissionRequest\x1a\x1b.dengbei.node.v1.Submission\"\x03\x90\x02\x010\x01\x12E\n" +
 	"\x06Decide\x12\x1e.dengbei.node.v1.DecideRequest\x1a\x1b.dengbei.node.v1.Submission\x12G\n" +
 	"\aConfirm\x12\x1f.dengbei.node.v1.ConfirmRequest\x1a\x1b.dengbei.node.v1.Submission\x12U\n" +
-	"\x06Report\x12&.dengbei.node.v1.ShowSubmissionRequest\x1a\x1c.dengbei.node.v1.ReportReply\"\x03\x90\x02\x010\x012\xff\x06\n" +
+	"\x06Report\x12&.dengbei.node.v1.ShowSubmissionRequest\x1a\x1c.dengbei.node.v1.ReportReply\"\x03\x90\x02\x010\x012\xfa\x06\n" +
 	"\aRecords\x12S\n" +
 	"\x04List\x12#.dengbei.node.v1.ListRecordsRequest\x1a!.dengbei.node.v1.ListRecordsReply\"\x03\x90\x02\x01\x12H\n" +
 	"\x04Show\x12\".dengbei.node.v1.ShowRecordRequest\x1a\x17.dengbei.node.v1.Record\"\x03\x90\x02\x01\x12Y\n" +
 	"\vCertificate\x12\".dengbei.node.v1.ShowRecordRequest\x1a!.dengbei.node.v1.CertificateReply\"\x03\x90\x02\x01\x12N\n" +
-	"\x04Find\x12#.dengbei.node.v1.FindRecordsRequest\x1a!.dengbei.node.v1.FindRecordsReply\x12W\n" +
+	"\x04Find\x12#.dengbei.node.v1.FindRecordsRequest\x1a!.dengbei.node.v1.FindRecordsReply\x12R\n" +
 	"\n" +
-	"Statistics\x12\".dengbei.node.v1.StatisticsRequest\x1a .dengbei.node.v1.StatisticsReply\"\x03\x90\x02\x01\x12P\n" +
+	"Statistics\x12\".dengbei.node.v1.StatisticsRequest\x1a .dengbei.node.v1.StatisticsReply\x12P\n" +
 	"\x06Status\x12\".dengbei.node.v1.ShowRecordRequest\x1a\x1d.dengbei.node.v1.RecordStatus\"\x03\x90\x02\x01\x12[\n" +
 	"\x13PrepareCancellation\x12+.dengbei.node.v1.PrepareCancellationRequest\x1a\x17.dengbei.node.v1.Record\x12A\n" +
 	"\x06Cancel\x12\x1e.dengbei.node.v1.CancelRequest\x1a\x17.dengbei.node.v1.Record\x12M\n" +

@@ -221,15 +221,18 @@ func (o *Oversight) over(e logbook.Entry, r rule, reply any, err error) error {
 		if bad := o.add(e, readsAlone); bad != nil && err == nil {
 			return bad
 		}
-		if err == nil && o.reads.add(who(e), shown(reply)) {
+		if err == nil && o.reads.add(who(e), shown(e.Action, reply)) {
 			o.alarm(e, "MASS_READING", fmt.Errorf("%s reads very much: %d records or submissions within an hour", who(e), o.cfg.Reads))
 		}
 	}
 	return err
 }
 
-// shown returns how many records or submissions a reply tells about.
-func shown(reply any) int {
+// shown returns how many records or submissions a reply tells about. A file of a repository counts as one.
+func shown(action string, reply any) int {
+	if strings.HasSuffix(action, ".REST/GET") {
+		return 1
+	}
 	switch r := reply.(type) {
 	case *nodepb.ListRecordsReply:
 		return len(r.GetRecords())

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -205,5 +206,29 @@ func TestDialNeedsACredentialAndAnAddress(t *testing.T) {
 	n := newNetwork(t, "test")
 	if _, err := Dial(t.Context(), Target{Address: "nonsense", CredentialDir: n.dir}); err == nil {
 		t.Error("Dial of an address without a port succeeds")
+	}
+}
+
+func TestDialledConnectionsAreCheckedAgain(t *testing.T) {
+	n := newNetwork(t, "test")
+	address, trust := n.serve(t, answers{}), identity.NewTrust("test", n.ca.Cert)
+	var replaced atomic.Bool
+	trust.Vet = func(identity.Peer, bool) error { return map[bool]error{true: ErrDenied}[replaced.Load()] }
+	peers := NewPeers(nil, trust, "", func(string) (string, error) { return address, nil })
+	defer peers.Close()
+	client, err := peers.Network("330102-3")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range []struct {
+		replaced bool
+		grace    time.Duration
+		answers  bool
+	}{{false, 0, true}, {false, 0, true}, {true, time.Hour, true}, {true, 0, false}} {
+		replaced.Store(step.replaced)
+		peers.DropUntrusted(step.grace)
+		if _, err := client.Status(t.Context(), &nodepb.StatusRequest{}); (err == nil) != step.answers {
+			t.Errorf("%+v: %v", step, err)
+		}
 	}
 }

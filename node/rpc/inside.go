@@ -3,6 +3,7 @@ package rpc
 import (
 	"context"
 	"net"
+	"net/url"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -38,6 +39,7 @@ func (c insideConn) RemoteAddr() net.Addr { return c.from }
 // his session, if any. The server judges these as on the peer port, and calls admitted, unless it is nil, if they count. The
 // caller of Dial closes the client.
 func (i *Inside) Dial(caller identity.Peer, from, secret string, admitted func()) (*Client, error) {
+	secret = url.PathEscape(secret) // leaves a real one as it is, and makes of any other what gRPC carries
 	return newClient("inside", secret, grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			near, far := net.Pipe()

@@ -26,7 +26,7 @@ type history struct {
 	size   int64
 }
 
-func newHistory(t *testing.T, origin string) *history {
+func newHistory(t testing.TB, origin string) *history {
 	t.Helper()
 	skey, vkey, err := tlog.GenerateLogKey(origin)
 	must(t, err)
@@ -44,7 +44,7 @@ func (h *history) ReadHashes(indexes []int64) ([]xtlog.Hash, error) {
 }
 
 // grow appends leaves and returns the signed checkpoint.
-func (h *history) grow(t *testing.T, leaves ...string) []byte {
+func (h *history) grow(t testing.TB, leaves ...string) []byte {
 	t.Helper()
 	for _, leaf := range leaves {
 		more, err := xtlog.StoredHashes(h.size, []byte(leaf), h)
@@ -54,7 +54,7 @@ func (h *history) grow(t *testing.T, leaves ...string) []byte {
 	return h.checkpoint(t)
 }
 
-func (h *history) checkpoint(t *testing.T) []byte {
+func (h *history) checkpoint(t testing.TB) []byte {
 	t.Helper()
 	root, err := xtlog.TreeHash(h.size, h)
 	must(t, err)
@@ -77,7 +77,7 @@ func (h *history) fork() *history {
 	return &f
 }
 
-func must(t *testing.T, err error) {
+func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -86,7 +86,7 @@ func must(t *testing.T, err error) {
 
 func named(key ed25519.PublicKey) string { return fmt.Sprintf("elsewhere.example/%x", key[:4]) }
 
-func open(t *testing.T, path string, logs ...string) *Witness {
+func open(t testing.TB, path string, logs ...string) *Witness {
 	t.Helper()
 	w, err := Open(path, named, logs)
 	must(t, err)
@@ -242,4 +242,21 @@ func TestForeignWitnessIsNotBelieved(t *testing.T) {
 			t.Errorf("NewAsker at %q succeeded", address)
 		}
 	}
+}
+
+// Only what the log has signed is countersigned.
+func FuzzAddCheckpoint(f *testing.F) {
+	h := newHistory(f, "zj.example/registry")
+	signed := string(h.grow(f, "one"))
+	checkpoint, _, _ := strings.Cut(signed, "\n\n")
+	w := open(f, filepath.Join(f.TempDir(), "witness"), h.vkey)
+	f.Add("old 0\n\n" + signed)
+	f.Add("old 1\n" + xtlog.Hash{}.String() + "\n\n" + signed)
+	f.Fuzz(func(t *testing.T, body string) {
+		answer := httptest.NewRecorder()
+		w.ServeHTTP(answer, httptest.NewRequest(http.MethodPost, "/witness/add-checkpoint", strings.NewReader(body)))
+		if answer.Code >= 500 || answer.Code == http.StatusOK && !strings.Contains(body, checkpoint) {
+			t.Errorf("%d %s", answer.Code, answer.Body)
+		}
+	})
 }

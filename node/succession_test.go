@@ -1,0 +1,60 @@
+package node
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"testing"
+
+	"dengbei/node/config"
+	"dengbei/node/identity"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+)
+
+// A CA takes over only by the name of its copy, and that copy is enough to bring it back.
+func TestCopyOfTheCAOutlivesARotation(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	rotate := func(fingerprint string, want error) string {
+		t.Helper()
+		r, err := networkService{n: c.Node}.RotateCA(c.caller(t, "operator", identity.Operator), &nodepb.RotateCARequest{Fingerprint: fingerprint})
+		if !errors.Is(err, want) {
+			t.Fatalf("RotateCA(%q) = %v; want %v", fingerprint, err, want)
+		}
+		return r.GetFingerprint()
+	}
+	stolen := c.ca
+	abandoned, next := rotate("", nil), rotate("", nil)
+	rotate(abandoned, rpc.ErrInvalid)
+	safe := config.Config{DataDir: t.TempDir()}
+	if _, err := bringCA(safe, c.cfg.Path("ca"), "test", stolen.Cert.Raw); err != nil {
+		t.Fatal(err)
+	}
+	rotate(next, nil)
+	for name, known := range map[string]*x509.Certificate{"the old CA": stolen.Cert, "the new one": c.trust.CA()} {
+		other := &Node{cfg: config.Config{DataDir: t.TempDir()}, fsm: c.fsm}
+		var err error
+		if other.ca, err = bringCA(other.cfg, safe.Path("ca"), "test", known.Raw); err == nil {
+			_, err = other.heldCA()
+		}
+		if err != nil || fmt.Sprintf("%x", other.ca.Fingerprint()) != next {
+			t.Errorf("a voter with a credential of %s has not the new one: %v", name, err)
+		}
+	}
+
+	// Whoever has the old one passes for no centre: not for this one, nor for one that is still to come.
+	for _, serial := range []uint64{1, 99} {
+		s := c.cred.Load().Subject
+		s.Serial, s.Generation = serial, 5
+		csr, err := requestFor(safe, "thief")
+		der, unsigned := stolen.Issue(csr, s)
+		leaf, unread := x509.ParseCertificate(der)
+		if err := errors.Join(err, unsigned, unread); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.trust.Verify(leaf, x509.ExtKeyUsageClientAuth); !errors.Is(err, identity.ErrUntrusted) {
+			t.Errorf("%s by the old CA: %v", s, err)
+		}
+	}
+}
