@@ -137,7 +137,8 @@ func (n *Node) samplings(all *carrier.Inventory, now time.Time) ([]carrier.Sampl
 		}
 		return carrier.Rule{Every: c.MagneticEvery, Percent: c.SamplePercent}
 	}
-	return all.Samplings(now, rule, func(at time.Time) ([]byte, error) {
+	here := all.Only(func(e *carrier.Entry) bool { return !e.Away() })
+	return here.Samplings(now, rule, func(at time.Time) ([]byte, error) {
 		cp, err := n.ledger.state().CheckpointAt(at.UnixMilli())
 		if errors.Is(err, registry.ErrNotFound) { // by this centre's clock nothing was published then
 			return nil, nil

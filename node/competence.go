@@ -70,6 +70,8 @@ func competent(caller identity.Subject, caHolder func() string, c *registrypb.Co
 		code = k.PutRestore.GetCentre()
 	case *registrypb.Command_PutAgreement:
 		code = k.PutAgreement.GetBy()
+	case *registrypb.Command_PutArrival:
+		code = k.PutArrival.GetOwner()
 	case *registrypb.Command_PutUnit:
 		code = k.PutUnit.GetUnit().GetAuthority()
 	case *registrypb.Command_MoveCa:

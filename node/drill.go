@@ -23,6 +23,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/drill"
+	"dengbei/registry/fournature"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"
@@ -393,12 +394,42 @@ func (n *Node) getBackFrom(
 			err = errors.Join(there.failed, err)
 			t.Records, t.Files, t.SizeBytes = t.Records+1, t.Files+files, t.SizeBytes+size
 		}
+		if err == nil && t.Record != "" { // a drill of all records is about how long they take to come back
+			err = n.openDrawn(ctx, rec, repo, t)
+		}
 		cancel()
 		if err != nil {
 			return last, err
 		}
 	}
 	return last, nil
+}
+
+// openDrawn opens the files of a record by their formats, as they have come from a holder, if its unit permits that. They are as certified, so one
+// that does not open is no fault of the copy.
+func (n *Node) openDrawn(ctx context.Context, rec *registrypb.Record, repo *repository.Repository, t *drill.Trial) error {
+	if ok, err := n.permits(rec.GetRegistrant(), true); !ok || err != nil {
+		return err
+	}
+	scheme, err := fournature.SchemeOf(fournature.Preservation)
+	if err != nil {
+		return err
+	}
+	bag, err := n.files.openIn(ctx, rec, func(context.Context, string) (*ownRepository, error) { return &ownRepository{repo: repo}, nil })
+	if err != nil {
+		return err
+	}
+	report, err := n.inspectBag(ctx, rec, bag, scheme, fournature.Options{}, nil, nil)
+	if err != nil {
+		return err
+	}
+	const opens = "3-4"
+	for _, item := range report.Items {
+		if item.ID == opens {
+			t.Opened, t.Findings = uint64(item.Files), uint64(len(item.Findings)+item.Omitted)
+		}
+	}
+	return nil
 }
 
 // thereAt is the copy that a holder has given a receipt for. What is read of it comes into the scratch directory.

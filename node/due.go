@@ -33,7 +33,7 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 	inspections := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return n.dueInspections(ctx) }
 	for _, more := range []func(now, horizon time.Time) ([]*nodepb.DueItem, error){
 		n.dueReviews, n.dueVerifications, n.dueUses, n.dueAgreements, n.dueCopies, n.duePauses, n.dueCarriers, n.dueKeys, n.duePolicy, n.dueRemovals,
-		n.dueProtection, n.dueDisposals, n.dueUnits, deliveries, n.dueCases, terms, n.dueTimestamps, inspections,
+		n.dueProtection, n.dueDisposals, n.dueUnits, deliveries, n.dueCases, terms, n.dueTimestamps, inspections, n.dueShipments, n.dueUnitAgreements,
 	} {
 		found, err := more(now, horizon)
 		if err != nil {
@@ -111,7 +111,8 @@ func (n *Node) dueAgreements(now, horizon time.Time) ([]*nodepb.DueItem, error) 
 		own := a.GetOwner() == n.cfg.Centre && a.GetOwnerApprovedAtMillis() == 0 || a.GetHolder() == n.cfg.Centre && a.GetHolderApprovedAtMillis() == 0
 		until := a.GetUntilMillis()
 		goesOn := func(b *registrypb.Agreement) bool {
-			return b.GetOwner() == a.GetOwner() && b.GetHolder() == a.GetHolder() && registry.Covers(b, a.GetClass()) && registry.InForce(b, until)
+			same := registry.Covers(b, a.GetClass()) || a.GetByMedia() != nil && registry.Ships(b, a.GetClass())
+			return b.GetOwner() == a.GetOwner() && b.GetHolder() == a.GetHolder() && same && registry.InForce(b, until)
 		}
 		switch {
 		case a.GetOwner() != n.cfg.Centre && a.GetHolder() != n.cfg.Centre, a.GetEnded():

@@ -50,11 +50,7 @@ type kept struct {
 
 // openKept reads the lists of a record's files, which must be those that its certificate commits to, and every other file of its bag but the
 // payload. An error matching [rpc.ErrLost] says that they are not, or that no sound copy is left.
-func (n *Node) openKept(ctx context.Context, rec *registrypb.Record, pace func(context.Context, int) error) (*kept, error) {
-	bag, err := n.files.open(ctx, rec)
-	if err != nil {
-		return nil, err
-	}
+func openKept(ctx context.Context, bag *registeredBag, pace func(context.Context, int) error) (*kept, error) {
 	k := &kept{ctx: ctx, repo: bag.check.repo, nodes: map[string]*repository.Node{}, pace: pace}
 	files := map[string]*intake.File{}
 	for _, alg := range []digest.Algorithm{digest.SHA256, digest.SM3} {
@@ -76,7 +72,7 @@ func (n *Node) openKept(ctx context.Context, rec *registrypb.Record, pace func(c
 		}
 	}
 	var about recordJSON
-	err = restore.Walk(ctx, k.repo, bag.root, func(path string, node *repository.Node, err error) error {
+	err := restore.Walk(ctx, k.repo, bag.root, func(path string, node *repository.Node, err error) error {
 		name := strings.TrimPrefix(path, "/")
 		switch inside, payload := strings.CutPrefix(name, payloadDir); {
 		case err != nil:
@@ -181,7 +177,21 @@ func (n *Node) inspectKept(ctx context.Context, rec *registrypb.Record, pace fun
 		return nil, err
 	}
 	ctx, replaced := collectHealed(ctx)
-	k, err := n.openKept(ctx, rec, pace)
+	bag, err := n.files.open(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	return n.inspectBag(ctx, rec, bag, scheme, options, pace, func() (fournature.Reading, error) {
+		s, err := n.storedOf(ctx, rec)
+		s.Replaced = len(replaced.all())
+		return s.Reading(time.Now().UTC()), err
+	})
+}
+
+// inspectBag inspects a record wherever its bag lies. afterwards is as in [fournature.Package].
+func (n *Node) inspectBag(ctx context.Context, rec *registrypb.Record, bag *registeredBag, scheme fournature.Scheme, options fournature.Options,
+	pace func(context.Context, int) error, afterwards func() (fournature.Reading, error)) (*fournature.Report, error) {
+	k, err := openKept(ctx, bag, pace)
 	if err != nil {
 		return nil, err
 	}
@@ -198,11 +208,7 @@ func (n *Node) inspectKept(ctx context.Context, rec *registrypb.Record, pace fun
 	if err := reading.Add(ctx, &p); err != nil {
 		return nil, err
 	}
-	p.Afterwards = func() (fournature.Reading, error) {
-		s, err := n.storedOf(ctx, rec)
-		s.Replaced = len(replaced.all())
-		return s.Reading(options.Now), err
-	}
+	p.Afterwards = afterwards
 	report, err := fournature.Inspect(ctx, p, scheme, options)
 	if err != nil {
 		return nil, err

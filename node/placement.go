@@ -54,6 +54,13 @@ func (n *Node) plans(cures bool) ([]*nodepb.RepositoryPlan, error) {
 		if situation.Sequence == 0 {
 			continue // empty
 		}
+		copies, err := n.mediaCopies(r, time.Now())
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range copies {
+			situation.ByMedia = append(situation.ByMedia, c.MediaHolder)
+		}
 		p := planOf(situation, facts.Class(r))
 		if cures || p.GetClass().GetMedia() > 0 {
 			if all == nil {
@@ -95,7 +102,7 @@ func planOf(s placement.Situation, class *registrypb.ProtectionClass) *nodepb.Re
 	return p
 }
 
-// setsOf returns the sets of carriers that have something of a repository. They stand in for no holder: what has come since is on none.
+// setsOf returns the sets of carriers that have something of a repository.
 func setsOf(all *carrier.Inventory, repository string) (out []*nodepb.CarrierSet) {
 	for _, name := range all.Sets(repository) {
 		set := &nodepb.CarrierSet{Set: name, Sequence: all.Covered(repository, name).Manifest - 1, OtherMedium: true}

@@ -32,6 +32,7 @@ func (c *testCentre) records(t *testing.T, id digest.Digest) []*registrypb.Recor
 
 func (c *testCentre) restore(t *testing.T, number string) error {
 	t.Helper()
+	c.permit(t, "unit")
 	r := &received{ctx: c.caller(t, "custodian", identity.Custodian)}
 	return usesService{n: c.Node}.Restore(&nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{number}}}, r)
 }

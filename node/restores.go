@@ -47,12 +47,13 @@ type grant struct {
 	selections []*nodepb.Selection
 	unit       string // whose records alone; empty for any
 	by, note   string
+	check      func(records []uint64) error // has the last word, if it is set
 }
 
 var errNoUse = fmt.Errorf("records are restored under a request for use that the archive has approved: make one with `dengbei use request`, "+
 	"and name it with --use: %w", rpc.ErrDenied)
 
-// grant finds out what a caller may have restored. Without an approved request only a custodian may, after a review, and that is said.
+// grant finds out what a caller may have restored. Without an approved request only a custodian may, after a review, and as far as units have agreed.
 func (s usesService) grant(ctx context.Context, req *nodepb.RestoreRequest) (g grant, err error) {
 	caller := rpc.CallerOf(ctx).Subject
 	if err := s.n.own(ctx); err != nil {
@@ -70,6 +71,7 @@ func (s usesService) grant(ctx context.Context, req *nodepb.RestoreRequest) (g g
 		if !caller.Has(identity.Custodian) {
 			return g, errNoUse
 		}
+		g.check = func(records []uint64) error { return s.n.permitted(records, req.GetDrill()) }
 		g.unit, g.note = narrower.GetUnit(), use.Words(narrower)
 		if !req.GetDrill() {
 			g.note += "; without a request for use"
@@ -138,6 +140,9 @@ func (n *Node) selected(ctx context.Context, g grant, before uint64) (*selection
 	out := &selection{records: slices.Sorted(maps.Keys(in))}
 	for _, p := range in {
 		out.files, out.sizeBytes = out.files+p.files, out.sizeBytes+p.sizeBytes
+	}
+	if g.check != nil {
+		return out, g.check(out.records)
 	}
 	return out, nil
 }

@@ -123,6 +123,7 @@ func TestCentreComesBackFromCarriersAlone(t *testing.T) {
 	if len(discs) < 3 {
 		t.Fatalf("%d discs; want several", len(discs))
 	}
+	c.permit(t, "unit")
 	c.burn(t)
 	c.holdings.stores = map[string]*backupStore{} // as after a start
 

@@ -277,15 +277,24 @@ func (s registrantsService) Change(ctx context.Context, req *nodepb.ChangeUnitRe
 	return s.put(ctx, d)
 }
 
+// unitMeant returns the unit that an officer names, or that calls itself.
+func unitMeant(ctx context.Context, id string) (string, error) {
+	caller := rpc.CallerOf(ctx).Subject
+	if !caller.Has(identity.Registrant) {
+		return id, nil
+	}
+	own := registrantOf(caller)
+	if id != "" && id != own {
+		return "", fmt.Errorf("%s speaks for itself, not for %s: %w", own, id, rpc.ErrDenied)
+	}
+	return own, nil
+}
+
 // Apply enters the application of a voluntary unit.
 func (s registrantsService) Apply(ctx context.Context, req *nodepb.ApplicationRequest) (*nodepb.UnitEntry, error) {
-	caller, id := rpc.CallerOf(ctx).Subject, req.GetId()
-	if caller.Has(identity.Registrant) {
-		if own := registrantOf(caller); id != "" && id != own {
-			return nil, fmt.Errorf("%s applies for itself, not for %s: %w", own, id, rpc.ErrDenied)
-		} else {
-			id = own
-		}
+	id, err := unitMeant(ctx, req.GetId())
+	if err != nil {
+		return nil, err
 	}
 	d, err := s.draft(ctx, id, registry.UnitApplied, req.GetReason())
 	if err != nil {

@@ -76,6 +76,9 @@ func (r *received) payload() string {
 // restored restores something and confirms it.
 func (c *testCentre) restored(t *testing.T, ctx context.Context, req *nodepb.RestoreRequest) *received {
 	t.Helper()
+	if req.GetUse() == "" {
+		c.permit(t, "unit")
+	}
 	r, s := &received{ctx: ctx}, usesService{n: c.Node}
 	if err := s.Restore(req, r); err != nil {
 		t.Fatal(err)
@@ -329,6 +332,7 @@ func TestWhoMayRestore(t *testing.T) {
 		}
 		return v.GetId()
 	}
+	c.permit(t, "unit")
 	ofUnit := approved(unit, c.asks("330000/unit", &nodepb.Selection{Numbers: []string{own}}))
 	ofOfficer := approved(wang, &nodepb.UseRequest{Id: c.asks("", nil).GetId(), Selection: &nodepb.Selection{Numbers: []string{foreign}},
 		Purpose: "x", Recipient: "x", Basis: "x"})
@@ -389,6 +393,7 @@ func TestRestoreOfPart(t *testing.T) {
 		known[at[0].Pack] = true
 		packs = append(packs, at[0].Pack)
 	}
+	c.permit(t, "unit")
 	l := &loadStream{ctx: keeper, dir: media + "/usb/K-1", number: "K-1"}
 	if err := os.MkdirAll(l.dir, 0o700); err != nil {
 		t.Fatal(err)

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -100,15 +99,9 @@ func (d *resticDoor) open(ctx context.Context, id string) (http.Handler, error) 
 
 // wholeUpTo returns the last manifest of a repository of which this centre has all files.
 func (n *Node) wholeUpTo(r *registrypb.Repository) (uint64, error) {
-	if r.GetOwner() == n.cfg.Centre {
-		head, err := n.ledger.state().Head(r.GetId())
-		return head.GetSequence(), err
+	if r.GetOwner() != n.cfg.Centre {
+		return backupsService{n: n}.receipted(r.GetId())
 	}
-	receipts, err := n.ledger.state().Receipts(r.GetId())
-	for _, x := range receipts {
-		if registry.ServerID(x.GetHolder(), x.GetHolderSerial()) == n.serverID {
-			return x.GetManifestSequence(), nil
-		}
-	}
-	return 0, cmp.Or(err, registry.ErrNotFound)
+	head, err := n.ledger.state().Head(r.GetId())
+	return head.GetSequence(), err
 }

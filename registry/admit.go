@@ -61,7 +61,7 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return first(admitRegistrant(k.PutRegistrant.GetRegistrant()), s.admitSuccession(k.PutRegistrant.GetRegistrant()))
 	case *registrypb.Command_PutAgreement:
 		a := k.PutAgreement.GetAgreement()
-		if err := first(admitID("agreement", a.GetId()), admitCode(a.GetOwner()), admitCode(a.GetHolder()), s.admitHolder(a)); err != nil || a.GetClass() == "" {
+		if err := first(admitID("agreement", a.GetId()), admitCode(a.GetOwner()), s.admitHolder(a)); err != nil || a.GetClass() == "" {
 			return err
 		}
 		return admitClass(a.GetClass())
@@ -135,7 +135,7 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return admitDrill(k.PutDrill)
 	case *registrypb.Command_RotateCa:
 		return admitCA(k.RotateCa)
-	case *registrypb.Command_RotateCredential, *registrypb.Command_RotateGossipKey:
+	case *registrypb.Command_RotateCredential, *registrypb.Command_RotateGossipKey, *registrypb.Command_PutArrival:
 		return nil // Apply checks all of it
 	case *registrypb.Command_PutPlan:
 		return admitPlan(k.PutPlan)

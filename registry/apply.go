@@ -166,6 +166,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.rotateCA(k.RotateCa)
 	case *registrypb.Command_RotateCredential:
 		return t.rotateCredential(k.RotateCredential)
+	case *registrypb.Command_PutArrival:
+		return t.putArrival(k.PutArrival)
 	case *registrypb.Command_RotateGossipKey:
 		return t.rotateGossipKey(k.RotateGossipKey)
 	case *registrypb.Command_PutPlan:

@@ -44,77 +44,6 @@ func join(a, b []string) []string {
 	return out
 }
 
-func (t *tx) putAgreement(c *registrypb.PutAgreement) Result {
-	a := c.GetAgreement()
-	if !validID(a.GetId()) || a.GetOwner() == a.GetHolder() || !validMillis(a.GetFromMillis()) || !validMillis(a.GetUntilMillis()) ||
-		(a.GetClass() != "" && !validID(a.GetClass())) || (a.GetUntilMillis() != 0 && a.GetUntilMillis() <= a.GetFromMillis()) ||
-		(c.GetBy() != a.GetOwner() && c.GetBy() != a.GetHolder()) {
-		return refuse(RejectMalformed, "agreement %q by %q", a.GetId(), c.GetBy())
-	}
-	for _, code := range []string{a.GetOwner(), a.GetHolder()} {
-		if !t.everMember(code) {
-			return refuse(RejectNotMember, "agreement %s: centre %q", a.GetId(), code)
-		}
-	}
-	k := key(keyAgreement, a.GetId())
-	known, ok := load(t, k, &registrypb.Agreement{})
-	if ok && (!sameTerms(known, a) || known.GetEnded() && !a.GetEnded()) {
-		return refuse(RejectAgreementExists, "agreement %s", a.GetId())
-	}
-	next := proto.CloneOf(a)
-	next.OwnerApprovedAtMillis, next.HolderApprovedAtMillis = known.GetOwnerApprovedAtMillis(), known.GetHolderApprovedAtMillis()
-	approved := &next.OwnerApprovedAtMillis
-	if c.GetBy() == a.GetHolder() {
-		approved = &next.HolderApprovedAtMillis
-	}
-	if *approved == 0 && !a.GetEnded() {
-		*approved = max(t.meta.now, 1) // 0 would mean not yet
-	}
-	if ok && proto.Equal(known, next) {
-		return Result{Existing: true}
-	}
-	if !ok {
-		parties := key(keyParties, a.GetOwner(), a.GetHolder())
-		ids, _ := t.value(parties)
-		t.setValue(parties, append(append(bytes.Clone(ids), a.GetId()...), 0))
-	}
-	t.store(k, next)
-	return Result{}
-}
-
-// sameTerms reports whether two agreements say the same, whoever has approved them.
-func sameTerms(a, b *registrypb.Agreement) bool {
-	return a.GetOwner() == b.GetOwner() && a.GetHolder() == b.GetHolder() && a.GetClass() == b.GetClass() &&
-		a.GetFromMillis() == b.GetFromMillis() && a.GetUntilMillis() == b.GetUntilMillis()
-}
-
-// covered reports whether an agreement in force lets holder keep repository r.
-func (t *tx) covered(holder string, r *registrypb.Repository) bool {
-	ids, _ := t.value(key(keyParties, r.GetOwner(), holder))
-	for id := range bytes.SplitSeq(ids, []byte{0}) {
-		a, ok := load(t, key(keyAgreement, id), &registrypb.Agreement{})
-		if ok && InForce(a, t.meta.now) && Covers(a, r.GetClass()) {
-			return true
-		}
-	}
-	return false
-}
-
-// Approved reports whether both parties have approved an agreement.
-func Approved(a *registrypb.Agreement) bool {
-	return a.GetOwnerApprovedAtMillis() != 0 && a.GetHolderApprovedAtMillis() != 0
-}
-
-// InForce reports whether an agreement binds at an instant.
-func InForce(a *registrypb.Agreement, millis int64) bool {
-	return Approved(a) && !a.GetEnded() && a.GetFromMillis() <= millis && (a.GetUntilMillis() == 0 || millis < a.GetUntilMillis())
-}
-
-// Covers reports whether an agreement is about a protection class. One that names none is about all.
-func Covers(a *registrypb.Agreement, class string) bool {
-	return a.GetClass() == "" || a.GetClass() == class
-}
-
 func (t *tx) putRepository(c *registrypb.PutRepository) Result {
 	r := c.GetRepository()
 	if !validID(r.GetId()) || r.GetId() != RepositoryID(r.GetOwner(), r.GetClass(), r.GetEpoch()) || !validCode(r.GetOwner()) || !validID(r.GetClass()) {
@@ -208,11 +137,8 @@ func (t *tx) putReceipt(c *registrypb.PutReceipt) Result {
 	if !t.covered(r.GetHolder(), repository) {
 		return refuse(RejectNoAgreement, "receipt of %s for %s", r.GetHolder(), r.GetRepository())
 	}
-	at, _ := t.value(key(keyDocument, r.GetManifest()))
-	sequence, id := decodeHead(at)
-	m, ok := load(t, manifestKey(r.GetRepository(), sequence), &registrypb.Manifest{})
-	if !ok || string(id) != r.GetRepository() || sequence != r.GetManifestSequence() ||
-		!bytes.Equal(m.GetSetRoot(), r.GetSetRoot()) || m.GetFiles() != r.GetFiles() || m.GetSizeBytes() != r.GetSizeBytes() {
+	sequence := r.GetManifestSequence()
+	if !t.describes(r) {
 		return refuse(RejectUnknownManifest, "receipt of %s for manifest %x of %s", r.GetHolder(), r.GetManifest(), r.GetRepository())
 	}
 	newest := key(keyReceipt, r.GetRepository(), byte(0), r.GetHolder())
@@ -233,4 +159,13 @@ func (t *tx) putReceipt(c *registrypb.PutReceipt) Result {
 		t.store(newest, r)
 	}
 	return Result{Sequence: sequence}
+}
+
+// describes reports whether a receipt is for a backup as that is registered.
+func (t *tx) describes(r *registrypb.Receipt) bool {
+	at, _ := t.value(key(keyDocument, r.GetManifest()))
+	sequence, id := decodeHead(at)
+	m, ok := load(t, manifestKey(r.GetRepository(), sequence), &registrypb.Manifest{})
+	return ok && string(id) == r.GetRepository() && sequence == r.GetManifestSequence() &&
+		bytes.Equal(m.GetSetRoot(), r.GetSetRoot()) && m.GetFiles() == r.GetFiles() && m.GetSizeBytes() == r.GetSizeBytes()
 }

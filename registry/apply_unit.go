@@ -32,6 +32,9 @@ func (t *tx) putUnit(c *registrypb.PutUnit) Result {
 	if owner, ok := t.get(key(keyCreditCode, u.GetCreditCode())); ok && string(owner) != u.GetId() && u.GetUntilMillis() == 0 {
 		return refuse(RejectCreditCode, "unit %s: %s is that of %s", u.GetId(), u.GetCreditCode(), owner)
 	}
+	if !t.agrees(known, u) {
+		return refuse(RejectSignature, "unit %s has not signed this agreement", u.GetId())
+	}
 	next.RegisteredAtMillis = t.meta.now
 	t.moveCreditCode(known, next)
 	t.store(key(keyUnit, next.GetId()), next)

@@ -67,7 +67,7 @@ func unknownField(c *registrypb.Command) protowire.Number {
 	case *registrypb.Command_PutRegistrant:
 		return unknownIn(k.PutRegistrant, k.PutRegistrant.GetRegistrant())
 	case *registrypb.Command_PutAgreement:
-		return unknownIn(k.PutAgreement, k.PutAgreement.GetAgreement())
+		return unknownIn(k.PutAgreement, k.PutAgreement.GetAgreement(), k.PutAgreement.GetAgreement().GetByMedia())
 	case *registrypb.Command_PutRepository:
 		r := k.PutRepository.GetRepository()
 		return max(unknownIn(k.PutRepository, r), unknownInEach(r.GetFiles()))
@@ -111,7 +111,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 	case *registrypb.Command_PutTimestamp:
 		return unknownIn(k.PutTimestamp)
 	case *registrypb.Command_PutUnit:
-		return unknownIn(k.PutUnit, k.PutUnit.GetUnit())
+		u := k.PutUnit.GetUnit()
+		return unknownIn(k.PutUnit, u, u.GetAgreement(), u.GetProposal())
 	case *registrypb.Command_RotateKeys:
 		return unknownIn(k.RotateKeys)
 	case *registrypb.Command_RotateLogKey:
@@ -152,6 +153,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return unknownIn(k.RotateCa)
 	case *registrypb.Command_RotateCredential:
 		return unknownIn(k.RotateCredential)
+	case *registrypb.Command_PutArrival:
+		return unknownIn(k.PutArrival, k.PutArrival.GetReceipt())
 	case *registrypb.Command_RotateGossipKey:
 		return unknownIn(k.RotateGossipKey)
 	case *registrypb.Command_PutPlan:

@@ -145,6 +145,8 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_RotateCa{RotateCa: k}
 	case *registrypb.RotateCredential:
 		c.Kind = &registrypb.Command_RotateCredential{RotateCredential: k}
+	case *registrypb.PutArrival:
+		c.Kind = &registrypb.Command_PutArrival{PutArrival: k}
 	case *registrypb.RotateGossipKey:
 		c.Kind = &registrypb.Command_RotateGossipKey{RotateGossipKey: k}
 	case *registrypb.LogbookHead:

@@ -57,6 +57,7 @@ const (
 	keyProtection      = 0x81 // one value: Protection in force
 	keyProtectionOrder = 0x82 // one value: PrepareProtection, the newest
 	keySilence         = 0x83 // code → Silence
+	keyArrival         = 0x84 // repository, 0, holder by media → its newest PutArrival
 
 	keyRecordEvent     = 'v' // seq, time, ID → Event
 	keyRepositoryEvent = 'w' // repository, 0, time, ID → Event

@@ -26,10 +26,14 @@ func levelOf(c *registrypb.Command) uint32 {
 		*registrypb.Command_PutAppraisal, *registrypb.Command_DecideAppraisal, *registrypb.Command_HoldRecord, *registrypb.Command_LiftHold,
 		*registrypb.Command_RewriteBackup, *registrypb.Command_ReleaseRecords, *registrypb.Command_PutDeletion,
 		*registrypb.Command_PutDrill, *registrypb.Command_PutPlan,
-		*registrypb.Command_PutLogbookHead,
+		*registrypb.Command_PutLogbookHead, *registrypb.Command_PutArrival,
 		*registrypb.Command_RotateCa, *registrypb.Command_RotateCredential, *registrypb.Command_RotateGossipKey,
 		*registrypb.Command_RequestUse, *registrypb.Command_DecideUse, *registrypb.Command_PutRestore:
 		return 2
+	case *registrypb.Command_PutAgreement:
+		if a := k.PutAgreement.GetAgreement(); a.GetAmends() != "" || a.GetByMedia() != nil {
+			return 2
+		}
 	}
 	return 1
 }

@@ -245,6 +245,12 @@ func (s *State) admitLoss(m *registrypb.Member, givenUp []string) error {
 
 // admitHolder refuses to give copies to a centre that takes nothing new on.
 func (s *State) admitHolder(a *registrypb.Agreement) error {
+	if h := a.GetByMedia(); h != nil { // which may lie in any province
+		return first(admitName("holder "+a.GetHolder(), h.GetName()), admitText("hazard zone", h.GetHazardZone(), 255), admitText("site", h.GetSite(), 255))
+	}
+	if err := admitCode(a.GetHolder()); err != nil {
+		return err
+	}
 	m, err := s.Member(a.GetHolder())
 	if errors.Is(err, ErrNotFound) || err == nil && (m.GetDrainingSinceMillis() == 0 || a.GetEnded()) {
 		return nil

@@ -82,6 +82,7 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	}
 	add(entry(cmd(started, g.sm2.command(g.t, wenzhou)), cmd(started, plain)))
 	add(entry(cmd(started+2, testSubmission("old", 3, max(1, g.next(RepositoryID(shangcheng, "standard", 1))))), cmd(started+2, testRepository(shangcheng, 1))))
+	add(entry(cmd(started+2, testOffer("341000")), cmd(started+2, testArrival(1, "341000"))))
 	for _, c := range testDisposal(g.s, started+3, "old") {
 		add(entry(c))
 	}
@@ -196,6 +197,9 @@ func (g *scribe) kind() proto.Message {
 		return r
 	case dice < 42:
 		a := testAgreement(fmt.Sprint("a", g.random.IntN(30)))
+		if a.Id == "a3" {
+			a.Amends = "a2"
+		}
 		a.Ended = g.seldom(8)
 		if g.seldom(6) {
 			a.UntilMillis = g.at + day

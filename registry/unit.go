@@ -23,6 +23,10 @@ const (
 	UnitApplied   = "applied"  // 申请 of a voluntary unit
 	UnitApproved  = "approved" // by the authority
 	UnitRefused   = "refused"  // likewise; after an approval it withdraws that
+
+	UnitProposed  = "proposed" // an agreement
+	UnitAgreed    = "agreed"
+	UnitWithdrawn = "withdrawn"
 )
 
 // What has become of a voluntary unit's application.
@@ -160,6 +164,11 @@ func (s *State) admitUnit(u *registrypb.Unit, now int64) error {
 		return fmt.Errorf("credit code %.40q of unit %s: want 18 characters with their check character (GB 32100), compare it with the unit's "+
 			"certificate, or leave it out: %w", code, u.GetId(), ErrMalformed)
 	}
+	if p := u.GetProposal(); p != nil {
+		if err := admitName("the agreement of "+u.GetId(), p.GetId()); err != nil {
+			return err
+		}
+	}
 	if u.GetEveryDays() > maxEveryDays {
 		return fmt.Errorf("unit %s hands in every %d days, at most %d: %w", u.GetId(), u.GetEveryDays(), maxEveryDays, ErrMalformed)
 	}
@@ -216,7 +225,9 @@ func admitChange(known, u *registrypb.Unit) error {
 	switch u.GetChange() {
 	case UnitEntered:
 		possible = want == "" && (!exists || known.GetVersion() == 0)
-	case UnitCorrected:
+	case UnitCorrected, UnitProposed, UnitAgreed:
+	case UnitWithdrawn:
+		possible = known != nil && want == application // also of one that is no more
 	case UnitRenamed:
 		possible = possible && (u.GetName() == "" || u.GetName() != known.GetName())
 	case UnitEnded:

@@ -21,7 +21,8 @@ func (a *app) agreementCommand() *cobra.Command {
 		Use:   "agreement",
 		Short: "backup agreements between centres (登记备份协议)",
 		Long: `An agreement binds once both centres have said so: one proposes it, the other approves it, each at its own node. Until then
-nobody fetches anything. Its terms never change; other terms are another agreement.`,
+nobody fetches anything. Other terms are another agreement, proposed with --amends: the old one binds until both have approved that, and it
+begins. For units see "registrant agreement", for archives without a node "shipment".`,
 	}
 	cmd.AddCommand(a.agreementProposeCommand(), a.agreementListCommand(),
 		a.agreementAnswerCommand("approve", "approve what the other centre has proposed", func(*registrypb.Agreement) {}),
@@ -30,37 +31,48 @@ nobody fetches anything. Its terms never change; other terms are another agreeme
 	return cmd
 }
 
+// agreementTerms are what the flags say of an agreement.
+type agreementTerms struct {
+	*registrypb.Agreement
+	from, until string
+}
+
+func (g *agreementTerms) add(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&g.Owner, "owner", "", "`CODE` of the centre whose backups are held (required)")
+	f.StringVar(&g.Holder, "holder", "", "`CODE` of who holds them (required)")
+	f.StringVar(&g.Class, "class", classStandard, "protection class")
+	f.StringVar(&g.from, "from", "", "first `DAY`, as 2026-01-31 (default: at once)")
+	f.StringVar(&g.until, "until", "", "last `DAY` (default: open end)")
+	f.StringVar(&g.Amends, "amends", "", "`ID` of the agreement whose place it takes")
+}
+
+func (g *agreementTerms) complete(id string) (err error) {
+	if g.Id = id; g.Owner == "" || g.Holder == "" {
+		return term.Usagef("give --owner and --holder")
+	}
+	if g.FromMillis, err = dayMillis("--from", g.from); err == nil {
+		g.UntilMillis, err = endMillis("--until", g.until)
+	}
+	return err
+}
+
 func (a *app) agreementProposeCommand() *cobra.Command {
-	var g registrypb.Agreement
-	var from, until string
-	cmd := &cobra.Command{
+	g := agreementTerms{Agreement: &registrypb.Agreement{}}
+	cmd := a.targeted(&cobra.Command{
 		Use:   "propose ID --owner CODE --holder CODE --class CLASS",
 		Short: "propose that a centre holds another's backups",
 		Long: `Propose that the holder keeps the owner's backups of one class from a day on. Run it at either of the two; the other one
 approves. Said by both, it is an approval by both.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			g.Id = args[0]
-			if g.Owner == "" || g.Holder == "" {
-				return term.Usagef("give --owner and --holder")
-			}
-			var err error
-			if g.FromMillis, err = dayMillis("--from", from); err != nil {
+			if err := g.complete(args[0]); err != nil {
 				return err
 			}
-			if g.UntilMillis, err = endMillis("--until", until); err != nil {
-				return err
-			}
-			return a.withNode(cmd.Context(), asOperator, func(c *rpc.Client) error { return a.putAgreement(cmd.Context(), c, &g) })
+			return a.withNode(cmd.Context(), asOperator, func(c *rpc.Client) error { return a.putAgreement(cmd.Context(), c, g.Agreement) })
 		},
-	}
-	a.targetFlagsOf(cmd)
-	f := cmd.Flags()
-	f.StringVar(&g.Owner, "owner", "", "`CODE` of the centre whose backups are held (required)")
-	f.StringVar(&g.Holder, "holder", "", "`CODE` of the centre that holds them (required)")
-	f.StringVar(&g.Class, "class", classStandard, "protection class")
-	f.StringVar(&from, "from", "", "first `DAY`, as 2026-01-31 (default: at once)")
-	f.StringVar(&until, "until", "", "last `DAY` (default: open end)")
+	})
+	g.add(cmd)
 	return cmd
 }
 
@@ -118,9 +130,9 @@ func (a *app) agreementListCommand() *cobra.Command {
 				}
 				return a.Print(all, func(w io.Writer) {
 					t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-					fmt.Fprintln(t, "ID\tOWNER\tHOLDER\tCLASS\tFROM\tUNTIL\tSTATE")
+					fmt.Fprintln(t, "ID\tOWNER\tHOLDER\tCLASS\tFROM\tUNTIL\tSTATE\tAMENDS\tBY MEDIA")
 					for _, v := range all {
-						fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", v.ID, v.Owner, v.Holder, v.Class, v.From, v.Until, v.State)
+						fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", v.ID, v.Owner, v.Holder, v.Class, v.From, v.Until, v.State, v.Amends, term.Safe(v.ByMedia))
 					}
 					t.Flush()
 				})
@@ -133,17 +145,20 @@ func (a *app) agreementListCommand() *cobra.Command {
 
 // agreementView is an agreement as the program prints it.
 type agreementView struct {
-	ID     string `json:"id"`
-	Owner  string `json:"owner"`
-	Holder string `json:"holder"`
-	Class  string `json:"class"`
-	From   string `json:"from,omitempty"`
-	Until  string `json:"until,omitempty"` // the last day
-	State  string `json:"state"`           // "in force", "ended", "not in force at this time", "waits for CODE"
+	ID      string `json:"id"`
+	Owner   string `json:"owner"`
+	Holder  string `json:"holder"`
+	Class   string `json:"class"`
+	From    string `json:"from,omitempty"`
+	Until   string `json:"until,omitempty"` // the last day
+	Amends  string `json:"amends,omitempty"`
+	ByMedia string `json:"by_media,omitempty"` // name of the holder
+	State   string `json:"state"`              // "in force", "ended", "not in force at this time", "waits for CODE"
 }
 
 func agreementOf(g *registrypb.Agreement) agreementView {
 	v := agreementView{ID: g.GetId(), Owner: g.GetOwner(), Holder: g.GetHolder(), Class: g.GetClass(), From: day(g.GetFromMillis())}
+	v.Amends, v.ByMedia = g.GetAmends(), g.GetByMedia().GetName()
 	if end := g.GetUntilMillis(); end != 0 {
 		v.Until = day(end - 1)
 	}

@@ -247,6 +247,12 @@ func (d *demo) agree(ctx context.Context) error {
 		r.centre = d.centre(r.code)
 		r.dir = filepath.Join(d.dir, "registrants", r.code+"-"+r.short)
 		err := d.cli(ctx, nil, "registrant", "add", r.id(), "--config", r.centre.file, "--name", r.name, "--fonds", r.fonds, "--out", r.dir)
+		if err == nil {
+			err = d.byTwo(ctx, r.centre, nil, "registrant", "agreement", "propose", r.id(), "demo", "--use")
+		}
+		if err == nil {
+			err = d.cli(ctx, nil, "registrant", "agreement", "sign", "demo", "--use", "--credential", r.dir, "--config", r.centre.file)
+		}
 		if err != nil {
 			return err
 		}

@@ -91,6 +91,9 @@ func (o *office) kill() error {
 func (o *office) furnish(t *testing.T) {
 	t.Helper()
 	o.run(t, 0, "registrant", "add", "330102/unit", "--name", "某单位", "--fonds", "J001", "--scope", "gov-unit", "--out", o.credential, "--config", o.config)
+	o.run(t, 0, "registrant", "agreement", "propose", "330102/unit", "2026-1", "--use", "--config", o.config)
+	o.run(t, 1, "registrant", "agreement", "sign", "2026-1", "--drills", "--credential", o.credential, "--config", o.config) // it says more than that
+	o.run(t, 0, "registrant", "agreement", "sign", "2026-1", "--use", "--credential", o.credential, "--config", o.config)
 	o.run(t, 0, "policy", "auto-approve", "--config", o.config, "--name", "test", "--accept", "PASS,WARN", "--valid", "24h")
 }
 

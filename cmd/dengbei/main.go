@@ -77,7 +77,8 @@ DENGBEI_CONFIG, DENGBEI_NODE and DENGBEI_CREDENTIAL stand in for the flags. Offi
 		a.nodeCommand(), a.networkCommand(), a.agreementCommand(), a.registrantCommand(), a.reportCommand(), a.accountCommand(), a.reviewCommand(),
 		a.logbookCommand(), a.keyCommand(), a.policyCommand(), a.consoleCommand(), a.dueCommand(), a.inspectCommand(), a.submitCommand(),
 		a.submissionCommand(), a.recordCommand(), a.certificateCommand(), a.verificationCommand(), a.backupCommand(), a.protectionCommand(),
-		a.carrierCommand(), a.disposalCommand(), a.useCommand(), a.restoreCommand(), a.escrowCommand(), a.recoverCommand(), a.drillCommand(),
+		a.carrierCommand(), a.shipmentCommand(),
+		a.disposalCommand(), a.useCommand(), a.restoreCommand(), a.escrowCommand(), a.recoverCommand(), a.drillCommand(),
 		a.planCommand(),
 		a.agentCommand(), a.demoCommand(), clerk.Command(a.Console), repo.Command(a.Console),
 	)

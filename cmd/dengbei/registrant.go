@@ -31,7 +31,8 @@ const (
 func (a *app) registrantCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "registrant", Short: "the register of units (登记单位名册), and their credentials"}
 	cmd.AddCommand(a.registrantAddCommand(), a.registrantListCommand(), a.registrantShowCommand(), a.registrantRenameCommand(), a.registrantCorrectCommand(),
-		a.registrantEndCommand(), a.registrantApplyCommand(), a.registrantDecideCommand("approve", true), a.registrantDecideCommand("refuse", false))
+		a.registrantEndCommand(), a.registrantApplyCommand(), a.registrantDecideCommand("approve", true), a.registrantDecideCommand("refuse", false),
+		a.unitAgreementCommand())
 	return cmd
 }
 

@@ -65,6 +65,9 @@ type unitView struct {
 	Undisclosed bool       `json:"undisclosed,omitempty"`
 	Registered  string     `json:"registered_at,omitempty"`
 	Versions    []unitView `json:"versions,omitempty"` // oldest first
+
+	Agreement unitAgreementView `json:"agreement,omitzero"`
+	Proposal  unitAgreementView `json:"proposal,omitzero"`
 }
 
 func unitViewOf(e *nodepb.UnitEntry) unitView {
@@ -74,6 +77,7 @@ func unitViewOf(e *nodepb.UnitEntry) unitView {
 		Fonds: u.GetFonds(), CreditCode: u.GetCreditCode(), Scope: u.GetScope(), Priority: e.GetPriority(), From: day(u.GetFromMillis()), Until: day(u.GetUntilMillis()),
 		Successors: u.GetSuccessors(), Application: u.GetApplication(), Credential: e.GetRegistrant(), EveryDays: u.GetEveryDays(), Contact: e.GetContact(), Reason: e.GetReason(), By: e.GetBy(),
 		Undisclosed: e.GetUndisclosed(), Registered: term.Instant(u.GetRegisteredAtMillis()),
+		Agreement: unitAgreementOf(u.GetAgreement()), Proposal: unitAgreementOf(u.GetProposal()),
 	}
 	for _, x := range e.GetVersions() {
 		v.Versions = append(v.Versions, unitViewOf(x))
@@ -122,6 +126,8 @@ func (v unitView) text(w io.Writer) {
 	line("credit code", v.CreditCode)
 	line("since", v.From)
 	line("state", v.standing())
+	line("agreement", v.Agreement.String())
+	line("to be signed", v.Proposal.String())
 	if v.EveryDays > 0 {
 		line("hands in", fmt.Sprintf("every %d days", v.EveryDays))
 	}

@@ -20,7 +20,10 @@ type drillReport struct {
 	Result string
 	Report struct {
 		By     string
-		Trials []struct{ Holder, Cause string }
+		Trials []struct {
+			Holder, Cause string
+			Opened        int
+		}
 	}
 	Grades []struct{ RPO, RTO string }
 }
@@ -101,6 +104,14 @@ func TestDrills(t *testing.T) {
 	}
 	if r, err := run("drill", "run", "--whole"); err != nil || r.Result != "back" || len(r.Grades) != 6 || r.Grades[4].RTO != "met" {
 		t.Errorf("a whole drill = %+v, %v; want everything back, and held against the grades", r, err)
+	}
+	for _, want := range []int{1, 0} {
+		if r, err := run("drill", "run"); err != nil || r.Report.Trials[0].Opened != want {
+			t.Errorf("a drill = %+v, %v; want %d files opened", r, err, want)
+		}
+		if want > 0 {
+			byTwo(t, n, owner, "registrant agreement end --credential "+n.Path("registrants", owner.Code))
+		}
 	}
 	restoreWithoutUs(t, n, owner, repositories(t, n, holder, owner.Code)[0].Path)
 

@@ -161,9 +161,11 @@ func table() map[string]Right {
 		"Placement/Prepare":    by(registrar),
 		"Placement/Decide":     by(registrar),
 
-		"Carriers/List":   keepers.and(supervisor).with(Token),
-		"Carriers/Load":   keepers,
-		"Carriers/Report": keepers,
+		"Carriers/List":    keepers.and(supervisor).with(Token),
+		"Carriers/Load":    keepers,
+		"Carriers/Report":  keepers,
+		"Carriers/Ship":    keepers,
+		"Carriers/Arrived": keepers,
 
 		"Drills/List": watchers.with(Token),
 		"Drills/Show": watchers.with(Token),
@@ -180,8 +182,11 @@ func table() map[string]Right {
 		"Registrants/Reports": readers.with(Token),
 		"Registrants/Change": onlyIf(by(registrar).second(registrar, security), "if it names successors",
 			func(r *nodepb.ChangeUnitRequest) bool { return len(r.GetSuccessors()) > 0 }), // who may amend the unit's records
-		"Registrants/Apply":  by(registrar, registrant),
-		"Registrants/Decide": by(registrar),
+		"Registrants/Apply":    by(registrar, registrant),
+		"Registrants/Decide":   by(registrar),
+		"Registrants/Propose":  by(registrar).second(registrar, custodian),
+		"Registrants/Agree":    by(registrant).with(Home),
+		"Registrants/Withdraw": by(registrar, registrant),
 
 		"Transport/Pause":    by(operator).with(Token),
 		"Transport/Resume":   by(operator).with(Token),

@@ -227,6 +227,20 @@ func (f *Facts) centre(code string) placement.Centre {
 		d = &registrypb.Declaration{LongitudeE6: m.GetLongitudeE6(), LatitudeE6: m.GetLatitudeE6(), Site: x.GetSite(), Power: x.GetPower(),
 			Array: x.GetArray(), Administrator: x.GetAdministrator()}
 	}
+	return centreOf(code, d)
+}
+
+// ByMedia returns the holder of an agreement by media, with its newest receipt, which may be nil.
+func ByMedia(a *registrypb.Agreement, x *registrypb.Receipt) placement.MediaHolder {
+	h := a.GetByMedia()
+	d := &registrypb.Declaration{LongitudeE6: h.GetLongitudeE6(), LatitudeE6: h.GetLatitudeE6(), HazardZone: h.GetHazardZone(), Site: cmp.Or(h.GetSite(), h.GetName())}
+	return placement.MediaHolder{
+		Candidate: placement.Candidate{Centre: centreOf(a.GetHolder(), d), Sequence: x.GetManifestSequence(), SizeBytes: int64(x.GetSizeBytes())},
+		Verified:  registry.FormatTime(x.GetVerifiedAtMillis()),
+	}
+}
+
+func centreOf(code string, d *registrypb.Declaration) placement.Centre {
 	c := placement.Centre{Code: code, City: code, LongitudeE6: d.GetLongitudeE6(), LatitudeE6: d.GetLatitudeE6(), Zone: d.GetHazardZone(),
 		Domains: map[placement.Domain]string{placement.Site: d.GetSite(), placement.Power: d.GetPower(), placement.Array: d.GetArray(),
 			placement.Administrator: d.GetAdministrator()}}

@@ -25,7 +25,7 @@ const (
 	CredentialLifetime = 3 * 365 * 24 * time.Hour
 
 	// clockSkew is how far a certificate is dated back: machines that disagree by less still trust it at once.
-	clockSkew = 10 * time.Minute
+	clockSkew = 24 * time.Hour
 
 	// maxChain is how many CAs a credential shows. Whoever has missed more successions than that needs a new credential.
 	maxChain = 8

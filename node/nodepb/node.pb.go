@@ -74,6 +74,102 @@ func (ReadLevel) EnumDescriptor() ([]byte, []int) {
 	return file_node_nodepb_node_proto_rawDescGZIP(), []int{0}
 }
 
+type ShipRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Holder        string                 `protobuf:"bytes,1,opt,name=holder,proto3" json:"holder,omitempty"` // code
+	Seal          string                 `protobuf:"bytes,2,opt,name=seal,proto3" json:"seal,omitempty"`     // number of the seal on the box
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ShipRequest) Reset() {
+	*x = ShipRequest{}
+	mi := &file_node_nodepb_node_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ShipRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ShipRequest) ProtoMessage() {}
+
+func (x *ShipRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_node_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ShipRequest.ProtoReflect.Descriptor instead.
+func (*ShipRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *ShipRequest) GetHolder() string {
+	if x != nil {
+		return x.Holder
+	}
+	return ""
+}
+
+func (x *ShipRequest) GetSeal() string {
+	if x != nil {
+		return x.Seal
+	}
+	return ""
+}
+
+type ShipReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Lists         map[string][]byte      `protobuf:"bytes,1,rep,name=lists,proto3" json:"lists,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by repository; see docs/formats/shipment.md
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ShipReply) Reset() {
+	*x = ShipReply{}
+	mi := &file_node_nodepb_node_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ShipReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ShipReply) ProtoMessage() {}
+
+func (x *ShipReply) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_node_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ShipReply.ProtoReflect.Descriptor instead.
+func (*ShipReply) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ShipReply) GetLists() map[string][]byte {
+	if x != nil {
+		return x.Lists
+	}
+	return nil
+}
+
 type ConditionRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -82,7 +178,7 @@ type ConditionRequest struct {
 
 func (x *ConditionRequest) Reset() {
 	*x = ConditionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[0]
+	mi := &file_node_nodepb_node_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -94,7 +190,7 @@ func (x *ConditionRequest) String() string {
 func (*ConditionRequest) ProtoMessage() {}
 
 func (x *ConditionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[0]
+	mi := &file_node_nodepb_node_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -107,7 +203,7 @@ func (x *ConditionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConditionRequest.ProtoReflect.Descriptor instead.
 func (*ConditionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{0}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{2}
 }
 
 type ConditionReply struct {
@@ -122,7 +218,7 @@ type ConditionReply struct {
 
 func (x *ConditionReply) Reset() {
 	*x = ConditionReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[1]
+	mi := &file_node_nodepb_node_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -134,7 +230,7 @@ func (x *ConditionReply) String() string {
 func (*ConditionReply) ProtoMessage() {}
 
 func (x *ConditionReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[1]
+	mi := &file_node_nodepb_node_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -147,7 +243,7 @@ func (x *ConditionReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConditionReply.ProtoReflect.Descriptor instead.
 func (*ConditionReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{1}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ConditionReply) GetLastContactMillis() int64 {
@@ -186,7 +282,7 @@ type ClockRequest struct {
 
 func (x *ClockRequest) Reset() {
 	*x = ClockRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[2]
+	mi := &file_node_nodepb_node_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -198,7 +294,7 @@ func (x *ClockRequest) String() string {
 func (*ClockRequest) ProtoMessage() {}
 
 func (x *ClockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[2]
+	mi := &file_node_nodepb_node_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -211,7 +307,7 @@ func (x *ClockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockRequest.ProtoReflect.Descriptor instead.
 func (*ClockRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{2}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{4}
 }
 
 type ClockReply struct {
@@ -223,7 +319,7 @@ type ClockReply struct {
 
 func (x *ClockReply) Reset() {
 	*x = ClockReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[3]
+	mi := &file_node_nodepb_node_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -235,7 +331,7 @@ func (x *ClockReply) String() string {
 func (*ClockReply) ProtoMessage() {}
 
 func (x *ClockReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[3]
+	mi := &file_node_nodepb_node_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -248,7 +344,7 @@ func (x *ClockReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockReply.ProtoReflect.Descriptor instead.
 func (*ClockReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{3}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ClockReply) GetNowMillis() int64 {
@@ -273,7 +369,7 @@ type EnrolRequest struct {
 
 func (x *EnrolRequest) Reset() {
 	*x = EnrolRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[4]
+	mi := &file_node_nodepb_node_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -285,7 +381,7 @@ func (x *EnrolRequest) String() string {
 func (*EnrolRequest) ProtoMessage() {}
 
 func (x *EnrolRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[4]
+	mi := &file_node_nodepb_node_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -298,7 +394,7 @@ func (x *EnrolRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnrolRequest.ProtoReflect.Descriptor instead.
 func (*EnrolRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *EnrolRequest) GetSecret() []byte {
@@ -352,7 +448,7 @@ type EnrolReply struct {
 
 func (x *EnrolReply) Reset() {
 	*x = EnrolReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[5]
+	mi := &file_node_nodepb_node_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -364,7 +460,7 @@ func (x *EnrolReply) String() string {
 func (*EnrolReply) ProtoMessage() {}
 
 func (x *EnrolReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[5]
+	mi := &file_node_nodepb_node_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -377,7 +473,7 @@ func (x *EnrolReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnrolReply.ProtoReflect.Descriptor instead.
 func (*EnrolReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *EnrolReply) GetNetwork() string {
@@ -448,7 +544,7 @@ type InviteRequest struct {
 
 func (x *InviteRequest) Reset() {
 	*x = InviteRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[6]
+	mi := &file_node_nodepb_node_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -460,7 +556,7 @@ func (x *InviteRequest) String() string {
 func (*InviteRequest) ProtoMessage() {}
 
 func (x *InviteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[6]
+	mi := &file_node_nodepb_node_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -473,7 +569,7 @@ func (x *InviteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteRequest.ProtoReflect.Descriptor instead.
 func (*InviteRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *InviteRequest) GetCode() string {
@@ -515,7 +611,7 @@ type InviteReply struct {
 
 func (x *InviteReply) Reset() {
 	*x = InviteReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[7]
+	mi := &file_node_nodepb_node_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -527,7 +623,7 @@ func (x *InviteReply) String() string {
 func (*InviteReply) ProtoMessage() {}
 
 func (x *InviteReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[7]
+	mi := &file_node_nodepb_node_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -540,7 +636,7 @@ func (x *InviteReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteReply.ProtoReflect.Descriptor instead.
 func (*InviteReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *InviteReply) GetToken() string {
@@ -574,7 +670,7 @@ type MembersRequest struct {
 
 func (x *MembersRequest) Reset() {
 	*x = MembersRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[8]
+	mi := &file_node_nodepb_node_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -586,7 +682,7 @@ func (x *MembersRequest) String() string {
 func (*MembersRequest) ProtoMessage() {}
 
 func (x *MembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[8]
+	mi := &file_node_nodepb_node_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -599,7 +695,7 @@ func (x *MembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersRequest.ProtoReflect.Descriptor instead.
 func (*MembersRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *MembersRequest) GetAll() bool {
@@ -628,7 +724,7 @@ type MembersReply struct {
 
 func (x *MembersReply) Reset() {
 	*x = MembersReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[9]
+	mi := &file_node_nodepb_node_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -640,7 +736,7 @@ func (x *MembersReply) String() string {
 func (*MembersReply) ProtoMessage() {}
 
 func (x *MembersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[9]
+	mi := &file_node_nodepb_node_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -653,7 +749,7 @@ func (x *MembersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MembersReply.ProtoReflect.Descriptor instead.
 func (*MembersReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *MembersReply) GetMembers() []*MemberStatus {
@@ -696,7 +792,7 @@ type MemberStatus struct {
 
 func (x *MemberStatus) Reset() {
 	*x = MemberStatus{}
-	mi := &file_node_nodepb_node_proto_msgTypes[10]
+	mi := &file_node_nodepb_node_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -708,7 +804,7 @@ func (x *MemberStatus) String() string {
 func (*MemberStatus) ProtoMessage() {}
 
 func (x *MemberStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[10]
+	mi := &file_node_nodepb_node_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -721,7 +817,7 @@ func (x *MemberStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberStatus.ProtoReflect.Descriptor instead.
 func (*MemberStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *MemberStatus) GetMember() *registrypb.Member {
@@ -760,7 +856,7 @@ type StatusRequest struct {
 
 func (x *StatusRequest) Reset() {
 	*x = StatusRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[11]
+	mi := &file_node_nodepb_node_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -772,7 +868,7 @@ func (x *StatusRequest) String() string {
 func (*StatusRequest) ProtoMessage() {}
 
 func (x *StatusRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[11]
+	mi := &file_node_nodepb_node_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -785,7 +881,7 @@ func (x *StatusRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusRequest.ProtoReflect.Descriptor instead.
 func (*StatusRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{13}
 }
 
 type StatusReply struct {
@@ -812,7 +908,7 @@ type StatusReply struct {
 
 func (x *StatusReply) Reset() {
 	*x = StatusReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[12]
+	mi := &file_node_nodepb_node_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -824,7 +920,7 @@ func (x *StatusReply) String() string {
 func (*StatusReply) ProtoMessage() {}
 
 func (x *StatusReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[12]
+	mi := &file_node_nodepb_node_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -837,7 +933,7 @@ func (x *StatusReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatusReply.ProtoReflect.Descriptor instead.
 func (*StatusReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *StatusReply) GetNetwork() string {
@@ -965,7 +1061,7 @@ type QueueStatus struct {
 
 func (x *QueueStatus) Reset() {
 	*x = QueueStatus{}
-	mi := &file_node_nodepb_node_proto_msgTypes[13]
+	mi := &file_node_nodepb_node_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -977,7 +1073,7 @@ func (x *QueueStatus) String() string {
 func (*QueueStatus) ProtoMessage() {}
 
 func (x *QueueStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[13]
+	mi := &file_node_nodepb_node_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -990,7 +1086,7 @@ func (x *QueueStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueStatus.ProtoReflect.Descriptor instead.
 func (*QueueStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *QueueStatus) GetScope() string {
@@ -1030,7 +1126,7 @@ type DueRequest struct {
 
 func (x *DueRequest) Reset() {
 	*x = DueRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[14]
+	mi := &file_node_nodepb_node_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1042,7 +1138,7 @@ func (x *DueRequest) String() string {
 func (*DueRequest) ProtoMessage() {}
 
 func (x *DueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[14]
+	mi := &file_node_nodepb_node_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1055,7 +1151,7 @@ func (x *DueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DueRequest.ProtoReflect.Descriptor instead.
 func (*DueRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{14}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *DueRequest) GetDays() uint32 {
@@ -1074,7 +1170,7 @@ type DueReply struct {
 
 func (x *DueReply) Reset() {
 	*x = DueReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[15]
+	mi := &file_node_nodepb_node_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1086,7 +1182,7 @@ func (x *DueReply) String() string {
 func (*DueReply) ProtoMessage() {}
 
 func (x *DueReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[15]
+	mi := &file_node_nodepb_node_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1099,7 +1195,7 @@ func (x *DueReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DueReply.ProtoReflect.Descriptor instead.
 func (*DueReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DueReply) GetItems() []*DueItem {
@@ -1124,7 +1220,7 @@ type DueItem struct {
 
 func (x *DueItem) Reset() {
 	*x = DueItem{}
-	mi := &file_node_nodepb_node_proto_msgTypes[16]
+	mi := &file_node_nodepb_node_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1136,7 +1232,7 @@ func (x *DueItem) String() string {
 func (*DueItem) ProtoMessage() {}
 
 func (x *DueItem) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[16]
+	mi := &file_node_nodepb_node_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1149,7 +1245,7 @@ func (x *DueItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DueItem.ProtoReflect.Descriptor instead.
 func (*DueItem) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{16}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DueItem) GetKind() string {
@@ -1209,7 +1305,7 @@ type HoldingStatus struct {
 
 func (x *HoldingStatus) Reset() {
 	*x = HoldingStatus{}
-	mi := &file_node_nodepb_node_proto_msgTypes[17]
+	mi := &file_node_nodepb_node_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1221,7 +1317,7 @@ func (x *HoldingStatus) String() string {
 func (*HoldingStatus) ProtoMessage() {}
 
 func (x *HoldingStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[17]
+	mi := &file_node_nodepb_node_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1234,7 +1330,7 @@ func (x *HoldingStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldingStatus.ProtoReflect.Descriptor instead.
 func (*HoldingStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{17}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *HoldingStatus) GetRepository() string {
@@ -1295,7 +1391,7 @@ type PutAgreementRequest struct {
 
 func (x *PutAgreementRequest) Reset() {
 	*x = PutAgreementRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[18]
+	mi := &file_node_nodepb_node_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1307,7 +1403,7 @@ func (x *PutAgreementRequest) String() string {
 func (*PutAgreementRequest) ProtoMessage() {}
 
 func (x *PutAgreementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[18]
+	mi := &file_node_nodepb_node_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1320,7 +1416,7 @@ func (x *PutAgreementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAgreementRequest.ProtoReflect.Descriptor instead.
 func (*PutAgreementRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{18}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PutAgreementRequest) GetAgreement() *registrypb.Agreement {
@@ -1339,7 +1435,7 @@ type PutAgreementReply struct {
 
 func (x *PutAgreementReply) Reset() {
 	*x = PutAgreementReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[19]
+	mi := &file_node_nodepb_node_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1351,7 +1447,7 @@ func (x *PutAgreementReply) String() string {
 func (*PutAgreementReply) ProtoMessage() {}
 
 func (x *PutAgreementReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[19]
+	mi := &file_node_nodepb_node_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1364,7 +1460,7 @@ func (x *PutAgreementReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAgreementReply.ProtoReflect.Descriptor instead.
 func (*PutAgreementReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{19}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PutAgreementReply) GetAgreement() *registrypb.Agreement {
@@ -1383,7 +1479,7 @@ type AgreementsRequest struct {
 
 func (x *AgreementsRequest) Reset() {
 	*x = AgreementsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[20]
+	mi := &file_node_nodepb_node_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1395,7 +1491,7 @@ func (x *AgreementsRequest) String() string {
 func (*AgreementsRequest) ProtoMessage() {}
 
 func (x *AgreementsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[20]
+	mi := &file_node_nodepb_node_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1408,7 +1504,7 @@ func (x *AgreementsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgreementsRequest.ProtoReflect.Descriptor instead.
 func (*AgreementsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{20}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *AgreementsRequest) GetLevel() ReadLevel {
@@ -1427,7 +1523,7 @@ type AgreementsReply struct {
 
 func (x *AgreementsReply) Reset() {
 	*x = AgreementsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[21]
+	mi := &file_node_nodepb_node_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1439,7 +1535,7 @@ func (x *AgreementsReply) String() string {
 func (*AgreementsReply) ProtoMessage() {}
 
 func (x *AgreementsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[21]
+	mi := &file_node_nodepb_node_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1452,7 +1548,7 @@ func (x *AgreementsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgreementsReply.ProtoReflect.Descriptor instead.
 func (*AgreementsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{21}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *AgreementsReply) GetAgreements() []*registrypb.Agreement {
@@ -1483,7 +1579,7 @@ type AddRegistrantRequest struct {
 
 func (x *AddRegistrantRequest) Reset() {
 	*x = AddRegistrantRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[22]
+	mi := &file_node_nodepb_node_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1495,7 +1591,7 @@ func (x *AddRegistrantRequest) String() string {
 func (*AddRegistrantRequest) ProtoMessage() {}
 
 func (x *AddRegistrantRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[22]
+	mi := &file_node_nodepb_node_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1508,7 +1604,7 @@ func (x *AddRegistrantRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRegistrantRequest.ProtoReflect.Descriptor instead.
 func (*AddRegistrantRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{22}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AddRegistrantRequest) GetId() string {
@@ -1605,7 +1701,7 @@ type AddRegistrantReply struct {
 
 func (x *AddRegistrantReply) Reset() {
 	*x = AddRegistrantReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[23]
+	mi := &file_node_nodepb_node_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1617,7 +1713,7 @@ func (x *AddRegistrantReply) String() string {
 func (*AddRegistrantReply) ProtoMessage() {}
 
 func (x *AddRegistrantReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[23]
+	mi := &file_node_nodepb_node_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1630,7 +1726,7 @@ func (x *AddRegistrantReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRegistrantReply.ProtoReflect.Descriptor instead.
 func (*AddRegistrantReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{23}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AddRegistrantReply) GetCertificate() []byte {
@@ -1660,7 +1756,7 @@ type AutoApproveRequest struct {
 
 func (x *AutoApproveRequest) Reset() {
 	*x = AutoApproveRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[24]
+	mi := &file_node_nodepb_node_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1672,7 +1768,7 @@ func (x *AutoApproveRequest) String() string {
 func (*AutoApproveRequest) ProtoMessage() {}
 
 func (x *AutoApproveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[24]
+	mi := &file_node_nodepb_node_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1685,7 +1781,7 @@ func (x *AutoApproveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AutoApproveRequest.ProtoReflect.Descriptor instead.
 func (*AutoApproveRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{24}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *AutoApproveRequest) GetName() string {
@@ -1733,7 +1829,7 @@ type AutoApproveReply struct {
 
 func (x *AutoApproveReply) Reset() {
 	*x = AutoApproveReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[25]
+	mi := &file_node_nodepb_node_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1745,7 +1841,7 @@ func (x *AutoApproveReply) String() string {
 func (*AutoApproveReply) ProtoMessage() {}
 
 func (x *AutoApproveReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[25]
+	mi := &file_node_nodepb_node_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1758,7 +1854,7 @@ func (x *AutoApproveReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AutoApproveReply.ProtoReflect.Descriptor instead.
 func (*AutoApproveReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{25}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *AutoApproveReply) GetAuthority() string {
@@ -1783,7 +1879,7 @@ type RotateRequest struct {
 
 func (x *RotateRequest) Reset() {
 	*x = RotateRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[26]
+	mi := &file_node_nodepb_node_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1795,7 +1891,7 @@ func (x *RotateRequest) String() string {
 func (*RotateRequest) ProtoMessage() {}
 
 func (x *RotateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[26]
+	mi := &file_node_nodepb_node_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1808,7 +1904,7 @@ func (x *RotateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateRequest.ProtoReflect.Descriptor instead.
 func (*RotateRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{26}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{28}
 }
 
 type RotateCARequest struct {
@@ -1820,7 +1916,7 @@ type RotateCARequest struct {
 
 func (x *RotateCARequest) Reset() {
 	*x = RotateCARequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[27]
+	mi := &file_node_nodepb_node_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1832,7 +1928,7 @@ func (x *RotateCARequest) String() string {
 func (*RotateCARequest) ProtoMessage() {}
 
 func (x *RotateCARequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[27]
+	mi := &file_node_nodepb_node_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1845,7 +1941,7 @@ func (x *RotateCARequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateCARequest.ProtoReflect.Descriptor instead.
 func (*RotateCARequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{27}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *RotateCARequest) GetFingerprint() string {
@@ -1865,7 +1961,7 @@ type RotateReply struct {
 
 func (x *RotateReply) Reset() {
 	*x = RotateReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[28]
+	mi := &file_node_nodepb_node_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1877,7 +1973,7 @@ func (x *RotateReply) String() string {
 func (*RotateReply) ProtoMessage() {}
 
 func (x *RotateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[28]
+	mi := &file_node_nodepb_node_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1890,7 +1986,7 @@ func (x *RotateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateReply.ProtoReflect.Descriptor instead.
 func (*RotateReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{28}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RotateReply) GetGeneration() uint64 {
@@ -1915,7 +2011,7 @@ type GossipKeyRequest struct {
 
 func (x *GossipKeyRequest) Reset() {
 	*x = GossipKeyRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[29]
+	mi := &file_node_nodepb_node_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1927,7 +2023,7 @@ func (x *GossipKeyRequest) String() string {
 func (*GossipKeyRequest) ProtoMessage() {}
 
 func (x *GossipKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[29]
+	mi := &file_node_nodepb_node_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1940,7 +2036,7 @@ func (x *GossipKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GossipKeyRequest.ProtoReflect.Descriptor instead.
 func (*GossipKeyRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{29}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{31}
 }
 
 type GossipKeyReply struct {
@@ -1952,7 +2048,7 @@ type GossipKeyReply struct {
 
 func (x *GossipKeyReply) Reset() {
 	*x = GossipKeyReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[30]
+	mi := &file_node_nodepb_node_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1964,7 +2060,7 @@ func (x *GossipKeyReply) String() string {
 func (*GossipKeyReply) ProtoMessage() {}
 
 func (x *GossipKeyReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[30]
+	mi := &file_node_nodepb_node_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1977,7 +2073,7 @@ func (x *GossipKeyReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GossipKeyReply.ProtoReflect.Descriptor instead.
 func (*GossipKeyReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{30}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *GossipKeyReply) GetKey() []byte {
@@ -2000,7 +2096,7 @@ type IssueRequest struct {
 
 func (x *IssueRequest) Reset() {
 	*x = IssueRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[31]
+	mi := &file_node_nodepb_node_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2012,7 +2108,7 @@ func (x *IssueRequest) String() string {
 func (*IssueRequest) ProtoMessage() {}
 
 func (x *IssueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[31]
+	mi := &file_node_nodepb_node_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2025,7 +2121,7 @@ func (x *IssueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueRequest.ProtoReflect.Descriptor instead.
 func (*IssueRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{31}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *IssueRequest) GetCsr() []byte {
@@ -2066,7 +2162,7 @@ type IssueReply struct {
 
 func (x *IssueReply) Reset() {
 	*x = IssueReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[32]
+	mi := &file_node_nodepb_node_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2078,7 +2174,7 @@ func (x *IssueReply) String() string {
 func (*IssueReply) ProtoMessage() {}
 
 func (x *IssueReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[32]
+	mi := &file_node_nodepb_node_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2091,7 +2187,7 @@ func (x *IssueReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueReply.ProtoReflect.Descriptor instead.
 func (*IssueReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{32}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *IssueReply) GetCertificate() []byte {
@@ -2117,7 +2213,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[33]
+	mi := &file_node_nodepb_node_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2129,7 +2225,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[33]
+	mi := &file_node_nodepb_node_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2142,7 +2238,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{33}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *RenewRequest) GetCsr() []byte {
@@ -2162,7 +2258,7 @@ type RenewReply struct {
 
 func (x *RenewReply) Reset() {
 	*x = RenewReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[34]
+	mi := &file_node_nodepb_node_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2174,7 +2270,7 @@ func (x *RenewReply) String() string {
 func (*RenewReply) ProtoMessage() {}
 
 func (x *RenewReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[34]
+	mi := &file_node_nodepb_node_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2187,7 +2283,7 @@ func (x *RenewReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewReply.ProtoReflect.Descriptor instead.
 func (*RenewReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{34}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RenewReply) GetCertificate() []byte {
@@ -2213,7 +2309,7 @@ type PolicyRequest struct {
 
 func (x *PolicyRequest) Reset() {
 	*x = PolicyRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[35]
+	mi := &file_node_nodepb_node_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2225,7 +2321,7 @@ func (x *PolicyRequest) String() string {
 func (*PolicyRequest) ProtoMessage() {}
 
 func (x *PolicyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[35]
+	mi := &file_node_nodepb_node_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2238,7 +2334,7 @@ func (x *PolicyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyRequest.ProtoReflect.Descriptor instead.
 func (*PolicyRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{35}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *PolicyRequest) GetNumber() string {
@@ -2257,7 +2353,7 @@ type PolicyReply struct {
 
 func (x *PolicyReply) Reset() {
 	*x = PolicyReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[36]
+	mi := &file_node_nodepb_node_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2269,7 +2365,7 @@ func (x *PolicyReply) String() string {
 func (*PolicyReply) ProtoMessage() {}
 
 func (x *PolicyReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[36]
+	mi := &file_node_nodepb_node_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2282,7 +2378,7 @@ func (x *PolicyReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyReply.ProtoReflect.Descriptor instead.
 func (*PolicyReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{36}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *PolicyReply) GetPolicy() []byte {
@@ -2300,7 +2396,7 @@ type PolicyHistoryRequest struct {
 
 func (x *PolicyHistoryRequest) Reset() {
 	*x = PolicyHistoryRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[37]
+	mi := &file_node_nodepb_node_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2312,7 +2408,7 @@ func (x *PolicyHistoryRequest) String() string {
 func (*PolicyHistoryRequest) ProtoMessage() {}
 
 func (x *PolicyHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[37]
+	mi := &file_node_nodepb_node_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2325,7 +2421,7 @@ func (x *PolicyHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyHistoryRequest.ProtoReflect.Descriptor instead.
 func (*PolicyHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{37}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{39}
 }
 
 type PolicyHistoryReply struct {
@@ -2337,7 +2433,7 @@ type PolicyHistoryReply struct {
 
 func (x *PolicyHistoryReply) Reset() {
 	*x = PolicyHistoryReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[38]
+	mi := &file_node_nodepb_node_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2349,7 +2445,7 @@ func (x *PolicyHistoryReply) String() string {
 func (*PolicyHistoryReply) ProtoMessage() {}
 
 func (x *PolicyHistoryReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[38]
+	mi := &file_node_nodepb_node_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2362,7 +2458,7 @@ func (x *PolicyHistoryReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyHistoryReply.ProtoReflect.Descriptor instead.
 func (*PolicyHistoryReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{38}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *PolicyHistoryReply) GetData() []byte {
@@ -2380,7 +2476,7 @@ type RotateKeysRequest struct {
 
 func (x *RotateKeysRequest) Reset() {
 	*x = RotateKeysRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[39]
+	mi := &file_node_nodepb_node_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2392,7 +2488,7 @@ func (x *RotateKeysRequest) String() string {
 func (*RotateKeysRequest) ProtoMessage() {}
 
 func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[39]
+	mi := &file_node_nodepb_node_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2405,7 +2501,7 @@ func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysRequest.ProtoReflect.Descriptor instead.
 func (*RotateKeysRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{39}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{41}
 }
 
 type RotateKeysReply struct {
@@ -2418,7 +2514,7 @@ type RotateKeysReply struct {
 
 func (x *RotateKeysReply) Reset() {
 	*x = RotateKeysReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[40]
+	mi := &file_node_nodepb_node_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2430,7 +2526,7 @@ func (x *RotateKeysReply) String() string {
 func (*RotateKeysReply) ProtoMessage() {}
 
 func (x *RotateKeysReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[40]
+	mi := &file_node_nodepb_node_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2443,7 +2539,7 @@ func (x *RotateKeysReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysReply.ProtoReflect.Descriptor instead.
 func (*RotateKeysReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{40}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RotateKeysReply) GetCosignerVkey() string {
@@ -2468,7 +2564,7 @@ type RotateLogKeyRequest struct {
 
 func (x *RotateLogKeyRequest) Reset() {
 	*x = RotateLogKeyRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[41]
+	mi := &file_node_nodepb_node_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2480,7 +2576,7 @@ func (x *RotateLogKeyRequest) String() string {
 func (*RotateLogKeyRequest) ProtoMessage() {}
 
 func (x *RotateLogKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[41]
+	mi := &file_node_nodepb_node_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2493,7 +2589,7 @@ func (x *RotateLogKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateLogKeyRequest.ProtoReflect.Descriptor instead.
 func (*RotateLogKeyRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{41}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{43}
 }
 
 type RotateLogKeyReply struct {
@@ -2505,7 +2601,7 @@ type RotateLogKeyReply struct {
 
 func (x *RotateLogKeyReply) Reset() {
 	*x = RotateLogKeyReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[42]
+	mi := &file_node_nodepb_node_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2517,7 +2613,7 @@ func (x *RotateLogKeyReply) String() string {
 func (*RotateLogKeyReply) ProtoMessage() {}
 
 func (x *RotateLogKeyReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[42]
+	mi := &file_node_nodepb_node_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2530,7 +2626,7 @@ func (x *RotateLogKeyReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateLogKeyReply.ProtoReflect.Descriptor instead.
 func (*RotateLogKeyReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{42}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RotateLogKeyReply) GetVkey() string {
@@ -2554,7 +2650,7 @@ type SubmitRequest struct {
 
 func (x *SubmitRequest) Reset() {
 	*x = SubmitRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[43]
+	mi := &file_node_nodepb_node_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2566,7 +2662,7 @@ func (x *SubmitRequest) String() string {
 func (*SubmitRequest) ProtoMessage() {}
 
 func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[43]
+	mi := &file_node_nodepb_node_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2579,7 +2675,7 @@ func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitRequest.ProtoReflect.Descriptor instead.
 func (*SubmitRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{43}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *SubmitRequest) GetPart() isSubmitRequest_Part {
@@ -2652,7 +2748,7 @@ type Continuation struct {
 
 func (x *Continuation) Reset() {
 	*x = Continuation{}
-	mi := &file_node_nodepb_node_proto_msgTypes[44]
+	mi := &file_node_nodepb_node_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2664,7 +2760,7 @@ func (x *Continuation) String() string {
 func (*Continuation) ProtoMessage() {}
 
 func (x *Continuation) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[44]
+	mi := &file_node_nodepb_node_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2677,7 +2773,7 @@ func (x *Continuation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Continuation.ProtoReflect.Descriptor instead.
 func (*Continuation) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{44}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Continuation) GetSubmission() string {
@@ -2729,7 +2825,7 @@ type Announcement struct {
 
 func (x *Announcement) Reset() {
 	*x = Announcement{}
-	mi := &file_node_nodepb_node_proto_msgTypes[45]
+	mi := &file_node_nodepb_node_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2741,7 +2837,7 @@ func (x *Announcement) String() string {
 func (*Announcement) ProtoMessage() {}
 
 func (x *Announcement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[45]
+	mi := &file_node_nodepb_node_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2754,7 +2850,7 @@ func (x *Announcement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Announcement.ProtoReflect.Descriptor instead.
 func (*Announcement) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{45}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Announcement) GetSubmission() []byte {
@@ -2806,7 +2902,7 @@ type FileData struct {
 
 func (x *FileData) Reset() {
 	*x = FileData{}
-	mi := &file_node_nodepb_node_proto_msgTypes[46]
+	mi := &file_node_nodepb_node_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2818,7 +2914,7 @@ func (x *FileData) String() string {
 func (*FileData) ProtoMessage() {}
 
 func (x *FileData) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[46]
+	mi := &file_node_nodepb_node_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2831,7 +2927,7 @@ func (x *FileData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileData.ProtoReflect.Descriptor instead.
 func (*FileData) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{46}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *FileData) GetRecord() uint32 {
@@ -2876,7 +2972,7 @@ type SubmitReply struct {
 
 func (x *SubmitReply) Reset() {
 	*x = SubmitReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[47]
+	mi := &file_node_nodepb_node_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2888,7 +2984,7 @@ func (x *SubmitReply) String() string {
 func (*SubmitReply) ProtoMessage() {}
 
 func (x *SubmitReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[47]
+	mi := &file_node_nodepb_node_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2901,7 +2997,7 @@ func (x *SubmitReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitReply.ProtoReflect.Descriptor instead.
 func (*SubmitReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{47}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SubmitReply) GetId() string {
@@ -2958,7 +3054,7 @@ type Lacking struct {
 
 func (x *Lacking) Reset() {
 	*x = Lacking{}
-	mi := &file_node_nodepb_node_proto_msgTypes[48]
+	mi := &file_node_nodepb_node_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2970,7 +3066,7 @@ func (x *Lacking) String() string {
 func (*Lacking) ProtoMessage() {}
 
 func (x *Lacking) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[48]
+	mi := &file_node_nodepb_node_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2983,7 +3079,7 @@ func (x *Lacking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lacking.ProtoReflect.Descriptor instead.
 func (*Lacking) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{48}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Lacking) GetFiles() []*LackingFile {
@@ -3021,7 +3117,7 @@ type LackingFile struct {
 
 func (x *LackingFile) Reset() {
 	*x = LackingFile{}
-	mi := &file_node_nodepb_node_proto_msgTypes[49]
+	mi := &file_node_nodepb_node_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3033,7 +3129,7 @@ func (x *LackingFile) String() string {
 func (*LackingFile) ProtoMessage() {}
 
 func (x *LackingFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[49]
+	mi := &file_node_nodepb_node_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3046,7 +3142,7 @@ func (x *LackingFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LackingFile.ProtoReflect.Descriptor instead.
 func (*LackingFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{49}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *LackingFile) GetRecord() uint32 {
@@ -3104,7 +3200,7 @@ type Wanted struct {
 
 func (x *Wanted) Reset() {
 	*x = Wanted{}
-	mi := &file_node_nodepb_node_proto_msgTypes[50]
+	mi := &file_node_nodepb_node_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3116,7 +3212,7 @@ func (x *Wanted) String() string {
 func (*Wanted) ProtoMessage() {}
 
 func (x *Wanted) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[50]
+	mi := &file_node_nodepb_node_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3129,7 +3225,7 @@ func (x *Wanted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wanted.ProtoReflect.Descriptor instead.
 func (*Wanted) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{50}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Wanted) GetDescription() uint64 {
@@ -3177,7 +3273,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_node_nodepb_node_proto_msgTypes[51]
+	mi := &file_node_nodepb_node_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3189,7 +3285,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[51]
+	mi := &file_node_nodepb_node_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3202,7 +3298,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{51}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Receipt) GetSubmission() string {
@@ -3293,7 +3389,7 @@ type Submission struct {
 
 func (x *Submission) Reset() {
 	*x = Submission{}
-	mi := &file_node_nodepb_node_proto_msgTypes[52]
+	mi := &file_node_nodepb_node_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3305,7 +3401,7 @@ func (x *Submission) String() string {
 func (*Submission) ProtoMessage() {}
 
 func (x *Submission) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[52]
+	mi := &file_node_nodepb_node_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3318,7 +3414,7 @@ func (x *Submission) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submission.ProtoReflect.Descriptor instead.
 func (*Submission) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{52}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Submission) GetId() string {
@@ -3502,7 +3598,7 @@ type Outstanding struct {
 
 func (x *Outstanding) Reset() {
 	*x = Outstanding{}
-	mi := &file_node_nodepb_node_proto_msgTypes[53]
+	mi := &file_node_nodepb_node_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3514,7 +3610,7 @@ func (x *Outstanding) String() string {
 func (*Outstanding) ProtoMessage() {}
 
 func (x *Outstanding) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[53]
+	mi := &file_node_nodepb_node_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3527,7 +3623,7 @@ func (x *Outstanding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outstanding.ProtoReflect.Descriptor instead.
 func (*Outstanding) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{53}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Outstanding) GetFiles() uint64 {
@@ -3573,7 +3669,7 @@ type SubmittedPackage struct {
 
 func (x *SubmittedPackage) Reset() {
 	*x = SubmittedPackage{}
-	mi := &file_node_nodepb_node_proto_msgTypes[54]
+	mi := &file_node_nodepb_node_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3585,7 +3681,7 @@ func (x *SubmittedPackage) String() string {
 func (*SubmittedPackage) ProtoMessage() {}
 
 func (x *SubmittedPackage) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[54]
+	mi := &file_node_nodepb_node_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3598,7 +3694,7 @@ func (x *SubmittedPackage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmittedPackage.ProtoReflect.Descriptor instead.
 func (*SubmittedPackage) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{54}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SubmittedPackage) GetTitle() string {
@@ -3653,7 +3749,7 @@ type MetadataElement struct {
 
 func (x *MetadataElement) Reset() {
 	*x = MetadataElement{}
-	mi := &file_node_nodepb_node_proto_msgTypes[55]
+	mi := &file_node_nodepb_node_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3665,7 +3761,7 @@ func (x *MetadataElement) String() string {
 func (*MetadataElement) ProtoMessage() {}
 
 func (x *MetadataElement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[55]
+	mi := &file_node_nodepb_node_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3678,7 +3774,7 @@ func (x *MetadataElement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetadataElement.ProtoReflect.Descriptor instead.
 func (*MetadataElement) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{55}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *MetadataElement) GetName() string {
@@ -3711,7 +3807,7 @@ type ListSubmissionsRequest struct {
 
 func (x *ListSubmissionsRequest) Reset() {
 	*x = ListSubmissionsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[56]
+	mi := &file_node_nodepb_node_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3723,7 +3819,7 @@ func (x *ListSubmissionsRequest) String() string {
 func (*ListSubmissionsRequest) ProtoMessage() {}
 
 func (x *ListSubmissionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[56]
+	mi := &file_node_nodepb_node_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3736,7 +3832,7 @@ func (x *ListSubmissionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubmissionsRequest.ProtoReflect.Descriptor instead.
 func (*ListSubmissionsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{56}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ListSubmissionsRequest) GetState() string {
@@ -3791,7 +3887,7 @@ type ListSubmissionsReply struct {
 
 func (x *ListSubmissionsReply) Reset() {
 	*x = ListSubmissionsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[57]
+	mi := &file_node_nodepb_node_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3803,7 +3899,7 @@ func (x *ListSubmissionsReply) String() string {
 func (*ListSubmissionsReply) ProtoMessage() {}
 
 func (x *ListSubmissionsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[57]
+	mi := &file_node_nodepb_node_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3816,7 +3912,7 @@ func (x *ListSubmissionsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubmissionsReply.ProtoReflect.Descriptor instead.
 func (*ListSubmissionsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{57}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ListSubmissionsReply) GetSubmissions() []*Submission {
@@ -3843,7 +3939,7 @@ type ShowSubmissionRequest struct {
 
 func (x *ShowSubmissionRequest) Reset() {
 	*x = ShowSubmissionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[58]
+	mi := &file_node_nodepb_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3855,7 +3951,7 @@ func (x *ShowSubmissionRequest) String() string {
 func (*ShowSubmissionRequest) ProtoMessage() {}
 
 func (x *ShowSubmissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[58]
+	mi := &file_node_nodepb_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3868,7 +3964,7 @@ func (x *ShowSubmissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowSubmissionRequest.ProtoReflect.Descriptor instead.
 func (*ShowSubmissionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{58}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ShowSubmissionRequest) GetId() string {
@@ -3894,7 +3990,7 @@ type ReportReply struct {
 
 func (x *ReportReply) Reset() {
 	*x = ReportReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[59]
+	mi := &file_node_nodepb_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3906,7 +4002,7 @@ func (x *ReportReply) String() string {
 func (*ReportReply) ProtoMessage() {}
 
 func (x *ReportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[59]
+	mi := &file_node_nodepb_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3919,7 +4015,7 @@ func (x *ReportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportReply.ProtoReflect.Descriptor instead.
 func (*ReportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{59}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ReportReply) GetReport() []byte {
@@ -3940,7 +4036,7 @@ type WatchSubmissionRequest struct {
 
 func (x *WatchSubmissionRequest) Reset() {
 	*x = WatchSubmissionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[60]
+	mi := &file_node_nodepb_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3952,7 +4048,7 @@ func (x *WatchSubmissionRequest) String() string {
 func (*WatchSubmissionRequest) ProtoMessage() {}
 
 func (x *WatchSubmissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[60]
+	mi := &file_node_nodepb_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3965,7 +4061,7 @@ func (x *WatchSubmissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchSubmissionRequest.ProtoReflect.Descriptor instead.
 func (*WatchSubmissionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{60}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *WatchSubmissionRequest) GetId() string {
@@ -4000,7 +4096,7 @@ type DecideRequest struct {
 
 func (x *DecideRequest) Reset() {
 	*x = DecideRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[61]
+	mi := &file_node_nodepb_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4012,7 +4108,7 @@ func (x *DecideRequest) String() string {
 func (*DecideRequest) ProtoMessage() {}
 
 func (x *DecideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[61]
+	mi := &file_node_nodepb_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4025,7 +4121,7 @@ func (x *DecideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideRequest.ProtoReflect.Descriptor instead.
 func (*DecideRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{61}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *DecideRequest) GetId() string {
@@ -4061,7 +4157,7 @@ type ConfirmRequest struct {
 
 func (x *ConfirmRequest) Reset() {
 	*x = ConfirmRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[62]
+	mi := &file_node_nodepb_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4073,7 +4169,7 @@ func (x *ConfirmRequest) String() string {
 func (*ConfirmRequest) ProtoMessage() {}
 
 func (x *ConfirmRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[62]
+	mi := &file_node_nodepb_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4086,7 +4182,7 @@ func (x *ConfirmRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{62}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ConfirmRequest) GetId() string {
@@ -4140,7 +4236,7 @@ type ListRecordsRequest struct {
 
 func (x *ListRecordsRequest) Reset() {
 	*x = ListRecordsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[63]
+	mi := &file_node_nodepb_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4152,7 +4248,7 @@ func (x *ListRecordsRequest) String() string {
 func (*ListRecordsRequest) ProtoMessage() {}
 
 func (x *ListRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[63]
+	mi := &file_node_nodepb_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4165,7 +4261,7 @@ func (x *ListRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecordsRequest.ProtoReflect.Descriptor instead.
 func (*ListRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{63}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ListRecordsRequest) GetAuthority() string {
@@ -4284,7 +4380,7 @@ type ListRecordsReply struct {
 
 func (x *ListRecordsReply) Reset() {
 	*x = ListRecordsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[64]
+	mi := &file_node_nodepb_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4296,7 +4392,7 @@ func (x *ListRecordsReply) String() string {
 func (*ListRecordsReply) ProtoMessage() {}
 
 func (x *ListRecordsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[64]
+	mi := &file_node_nodepb_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4309,7 +4405,7 @@ func (x *ListRecordsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecordsReply.ProtoReflect.Descriptor instead.
 func (*ListRecordsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{64}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ListRecordsReply) GetRecords() []*Record {
@@ -4341,7 +4437,7 @@ type FormatsRequest struct {
 
 func (x *FormatsRequest) Reset() {
 	*x = FormatsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[65]
+	mi := &file_node_nodepb_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4353,7 +4449,7 @@ func (x *FormatsRequest) String() string {
 func (*FormatsRequest) ProtoMessage() {}
 
 func (x *FormatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[65]
+	mi := &file_node_nodepb_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4366,7 +4462,7 @@ func (x *FormatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormatsRequest.ProtoReflect.Descriptor instead.
 func (*FormatsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{65}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{67}
 }
 
 type FormatsReply struct {
@@ -4379,7 +4475,7 @@ type FormatsReply struct {
 
 func (x *FormatsReply) Reset() {
 	*x = FormatsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[66]
+	mi := &file_node_nodepb_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4391,7 +4487,7 @@ func (x *FormatsReply) String() string {
 func (*FormatsReply) ProtoMessage() {}
 
 func (x *FormatsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[66]
+	mi := &file_node_nodepb_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4404,7 +4500,7 @@ func (x *FormatsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormatsReply.ProtoReflect.Descriptor instead.
 func (*FormatsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{66}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *FormatsReply) GetFormats() []*StoredFormat {
@@ -4434,7 +4530,7 @@ type StoredFormat struct {
 
 func (x *StoredFormat) Reset() {
 	*x = StoredFormat{}
-	mi := &file_node_nodepb_node_proto_msgTypes[67]
+	mi := &file_node_nodepb_node_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4446,7 +4542,7 @@ func (x *StoredFormat) String() string {
 func (*StoredFormat) ProtoMessage() {}
 
 func (x *StoredFormat) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[67]
+	mi := &file_node_nodepb_node_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4459,7 +4555,7 @@ func (x *StoredFormat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredFormat.ProtoReflect.Descriptor instead.
 func (*StoredFormat) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{67}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *StoredFormat) GetId() string {
@@ -4508,7 +4604,7 @@ type ShowRecordRequest struct {
 
 func (x *ShowRecordRequest) Reset() {
 	*x = ShowRecordRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[68]
+	mi := &file_node_nodepb_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4520,7 +4616,7 @@ func (x *ShowRecordRequest) String() string {
 func (*ShowRecordRequest) ProtoMessage() {}
 
 func (x *ShowRecordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[68]
+	mi := &file_node_nodepb_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4533,7 +4629,7 @@ func (x *ShowRecordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowRecordRequest.ProtoReflect.Descriptor instead.
 func (*ShowRecordRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{68}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ShowRecordRequest) GetNumber() string {
@@ -4580,7 +4676,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_node_nodepb_node_proto_msgTypes[69]
+	mi := &file_node_nodepb_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4592,7 +4688,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[69]
+	mi := &file_node_nodepb_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4605,7 +4701,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{69}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *Record) GetRecord() *registrypb.Record {
@@ -4728,7 +4824,7 @@ type RecordEvent struct {
 
 func (x *RecordEvent) Reset() {
 	*x = RecordEvent{}
-	mi := &file_node_nodepb_node_proto_msgTypes[70]
+	mi := &file_node_nodepb_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4740,7 +4836,7 @@ func (x *RecordEvent) String() string {
 func (*RecordEvent) ProtoMessage() {}
 
 func (x *RecordEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[70]
+	mi := &file_node_nodepb_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4753,7 +4849,7 @@ func (x *RecordEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordEvent.ProtoReflect.Descriptor instead.
 func (*RecordEvent) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{70}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *RecordEvent) GetKind() string {
@@ -4812,7 +4908,7 @@ type Cancellation struct {
 
 func (x *Cancellation) Reset() {
 	*x = Cancellation{}
-	mi := &file_node_nodepb_node_proto_msgTypes[71]
+	mi := &file_node_nodepb_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4824,7 +4920,7 @@ func (x *Cancellation) String() string {
 func (*Cancellation) ProtoMessage() {}
 
 func (x *Cancellation) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[71]
+	mi := &file_node_nodepb_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4837,7 +4933,7 @@ func (x *Cancellation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancellation.ProtoReflect.Descriptor instead.
 func (*Cancellation) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{71}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Cancellation) GetReason() string {
@@ -4885,7 +4981,7 @@ type PrepareCancellationRequest struct {
 
 func (x *PrepareCancellationRequest) Reset() {
 	*x = PrepareCancellationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[72]
+	mi := &file_node_nodepb_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4897,7 +4993,7 @@ func (x *PrepareCancellationRequest) String() string {
 func (*PrepareCancellationRequest) ProtoMessage() {}
 
 func (x *PrepareCancellationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[72]
+	mi := &file_node_nodepb_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4910,7 +5006,7 @@ func (x *PrepareCancellationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareCancellationRequest.ProtoReflect.Descriptor instead.
 func (*PrepareCancellationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{72}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *PrepareCancellationRequest) GetNumber() string {
@@ -4937,7 +5033,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[73]
+	mi := &file_node_nodepb_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4949,7 +5045,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[73]
+	mi := &file_node_nodepb_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4962,7 +5058,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{73}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *CancelRequest) GetNumber() string {
@@ -4989,7 +5085,7 @@ type CaseRequest struct {
 
 func (x *CaseRequest) Reset() {
 	*x = CaseRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[74]
+	mi := &file_node_nodepb_node_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5001,7 +5097,7 @@ func (x *CaseRequest) String() string {
 func (*CaseRequest) ProtoMessage() {}
 
 func (x *CaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[74]
+	mi := &file_node_nodepb_node_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5014,7 +5110,7 @@ func (x *CaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaseRequest.ProtoReflect.Descriptor instead.
 func (*CaseRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{74}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *CaseRequest) GetId() string {
@@ -5040,7 +5136,7 @@ type CaseReply struct {
 
 func (x *CaseReply) Reset() {
 	*x = CaseReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[75]
+	mi := &file_node_nodepb_node_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5052,7 +5148,7 @@ func (x *CaseReply) String() string {
 func (*CaseReply) ProtoMessage() {}
 
 func (x *CaseReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[75]
+	mi := &file_node_nodepb_node_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5065,7 +5161,7 @@ func (x *CaseReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaseReply.ProtoReflect.Descriptor instead.
 func (*CaseReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{75}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *CaseReply) GetCases() []*JointCase {
@@ -5084,7 +5180,7 @@ type JointCase struct {
 
 func (x *JointCase) Reset() {
 	*x = JointCase{}
-	mi := &file_node_nodepb_node_proto_msgTypes[76]
+	mi := &file_node_nodepb_node_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5096,7 +5192,7 @@ func (x *JointCase) String() string {
 func (*JointCase) ProtoMessage() {}
 
 func (x *JointCase) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[76]
+	mi := &file_node_nodepb_node_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5109,7 +5205,7 @@ func (x *JointCase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JointCase.ProtoReflect.Descriptor instead.
 func (*JointCase) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{76}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *JointCase) GetAgencies() []*Agency {
@@ -5131,7 +5227,7 @@ type Agency struct {
 
 func (x *Agency) Reset() {
 	*x = Agency{}
-	mi := &file_node_nodepb_node_proto_msgTypes[77]
+	mi := &file_node_nodepb_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5143,7 +5239,7 @@ func (x *Agency) String() string {
 func (*Agency) ProtoMessage() {}
 
 func (x *Agency) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[77]
+	mi := &file_node_nodepb_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5156,7 +5252,7 @@ func (x *Agency) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agency.ProtoReflect.Descriptor instead.
 func (*Agency) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{77}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *Agency) GetRegistrant() string {
@@ -5198,7 +5294,7 @@ type CasePart struct {
 
 func (x *CasePart) Reset() {
 	*x = CasePart{}
-	mi := &file_node_nodepb_node_proto_msgTypes[78]
+	mi := &file_node_nodepb_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5210,7 +5306,7 @@ func (x *CasePart) String() string {
 func (*CasePart) ProtoMessage() {}
 
 func (x *CasePart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[78]
+	mi := &file_node_nodepb_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5223,7 +5319,7 @@ func (x *CasePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CasePart.ProtoReflect.Descriptor instead.
 func (*CasePart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{78}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *CasePart) GetNumber() string {
@@ -5261,7 +5357,7 @@ type RecordStatus struct {
 
 func (x *RecordStatus) Reset() {
 	*x = RecordStatus{}
-	mi := &file_node_nodepb_node_proto_msgTypes[79]
+	mi := &file_node_nodepb_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5273,7 +5369,7 @@ func (x *RecordStatus) String() string {
 func (*RecordStatus) ProtoMessage() {}
 
 func (x *RecordStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[79]
+	mi := &file_node_nodepb_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5286,7 +5382,7 @@ func (x *RecordStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordStatus.ProtoReflect.Descriptor instead.
 func (*RecordStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{79}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *RecordStatus) GetNumber() string {
@@ -5343,7 +5439,7 @@ type Version struct {
 
 func (x *Version) Reset() {
 	*x = Version{}
-	mi := &file_node_nodepb_node_proto_msgTypes[80]
+	mi := &file_node_nodepb_node_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5355,7 +5451,7 @@ func (x *Version) String() string {
 func (*Version) ProtoMessage() {}
 
 func (x *Version) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[80]
+	mi := &file_node_nodepb_node_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5368,7 +5464,7 @@ func (x *Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Version.ProtoReflect.Descriptor instead.
 func (*Version) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{80}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *Version) GetNumber() string {
@@ -5405,7 +5501,7 @@ type Copy struct {
 
 func (x *Copy) Reset() {
 	*x = Copy{}
-	mi := &file_node_nodepb_node_proto_msgTypes[81]
+	mi := &file_node_nodepb_node_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5417,7 +5513,7 @@ func (x *Copy) String() string {
 func (*Copy) ProtoMessage() {}
 
 func (x *Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[81]
+	mi := &file_node_nodepb_node_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5430,7 +5526,7 @@ func (x *Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copy.ProtoReflect.Descriptor instead.
 func (*Copy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{81}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Copy) GetCentre() string {
@@ -5479,7 +5575,7 @@ type CertificateReply struct {
 
 func (x *CertificateReply) Reset() {
 	*x = CertificateReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[82]
+	mi := &file_node_nodepb_node_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5491,7 +5587,7 @@ func (x *CertificateReply) String() string {
 func (*CertificateReply) ProtoMessage() {}
 
 func (x *CertificateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[82]
+	mi := &file_node_nodepb_node_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5504,7 +5600,7 @@ func (x *CertificateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateReply.ProtoReflect.Descriptor instead.
 func (*CertificateReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{82}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *CertificateReply) GetCertificate() []byte {
@@ -5538,7 +5634,7 @@ type FindRecordsRequest struct {
 
 func (x *FindRecordsRequest) Reset() {
 	*x = FindRecordsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[83]
+	mi := &file_node_nodepb_node_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5550,7 +5646,7 @@ func (x *FindRecordsRequest) String() string {
 func (*FindRecordsRequest) ProtoMessage() {}
 
 func (x *FindRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[83]
+	mi := &file_node_nodepb_node_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5563,7 +5659,7 @@ func (x *FindRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRecordsRequest.ProtoReflect.Descriptor instead.
 func (*FindRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{83}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *FindRecordsRequest) GetDigest() string {
@@ -5591,7 +5687,7 @@ type FindRecordsReply struct {
 
 func (x *FindRecordsReply) Reset() {
 	*x = FindRecordsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[84]
+	mi := &file_node_nodepb_node_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5603,7 +5699,7 @@ func (x *FindRecordsReply) String() string {
 func (*FindRecordsReply) ProtoMessage() {}
 
 func (x *FindRecordsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[84]
+	mi := &file_node_nodepb_node_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5616,7 +5712,7 @@ func (x *FindRecordsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRecordsReply.ProtoReflect.Descriptor instead.
 func (*FindRecordsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{84}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *FindRecordsReply) GetFound() []*FoundRecord {
@@ -5652,7 +5748,7 @@ type FoundRecord struct {
 
 func (x *FoundRecord) Reset() {
 	*x = FoundRecord{}
-	mi := &file_node_nodepb_node_proto_msgTypes[85]
+	mi := &file_node_nodepb_node_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5664,7 +5760,7 @@ func (x *FoundRecord) String() string {
 func (*FoundRecord) ProtoMessage() {}
 
 func (x *FoundRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[85]
+	mi := &file_node_nodepb_node_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5677,7 +5773,7 @@ func (x *FoundRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundRecord.ProtoReflect.Descriptor instead.
 func (*FoundRecord) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{85}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *FoundRecord) GetRecord() *Record {
@@ -5719,7 +5815,7 @@ type SearchedCentre struct {
 
 func (x *SearchedCentre) Reset() {
 	*x = SearchedCentre{}
-	mi := &file_node_nodepb_node_proto_msgTypes[86]
+	mi := &file_node_nodepb_node_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5731,7 +5827,7 @@ func (x *SearchedCentre) String() string {
 func (*SearchedCentre) ProtoMessage() {}
 
 func (x *SearchedCentre) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[86]
+	mi := &file_node_nodepb_node_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5744,7 +5840,7 @@ func (x *SearchedCentre) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchedCentre.ProtoReflect.Descriptor instead.
 func (*SearchedCentre) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{86}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *SearchedCentre) GetCentre() string {
@@ -5780,7 +5876,7 @@ type StatisticsRequest struct {
 
 func (x *StatisticsRequest) Reset() {
 	*x = StatisticsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[87]
+	mi := &file_node_nodepb_node_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5792,7 +5888,7 @@ func (x *StatisticsRequest) String() string {
 func (*StatisticsRequest) ProtoMessage() {}
 
 func (x *StatisticsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[87]
+	mi := &file_node_nodepb_node_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5805,7 +5901,7 @@ func (x *StatisticsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatisticsRequest.ProtoReflect.Descriptor instead.
 func (*StatisticsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{87}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *StatisticsRequest) GetArea() string {
@@ -5846,7 +5942,7 @@ type CoverageQuestion struct {
 
 func (x *CoverageQuestion) Reset() {
 	*x = CoverageQuestion{}
-	mi := &file_node_nodepb_node_proto_msgTypes[88]
+	mi := &file_node_nodepb_node_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5858,7 +5954,7 @@ func (x *CoverageQuestion) String() string {
 func (*CoverageQuestion) ProtoMessage() {}
 
 func (x *CoverageQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[88]
+	mi := &file_node_nodepb_node_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5871,7 +5967,7 @@ func (x *CoverageQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoverageQuestion.ProtoReflect.Descriptor instead.
 func (*CoverageQuestion) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{88}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *CoverageQuestion) GetArea() string {
@@ -5899,7 +5995,7 @@ type StatisticsReply struct {
 
 func (x *StatisticsReply) Reset() {
 	*x = StatisticsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[89]
+	mi := &file_node_nodepb_node_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5911,7 +6007,7 @@ func (x *StatisticsReply) String() string {
 func (*StatisticsReply) ProtoMessage() {}
 
 func (x *StatisticsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[89]
+	mi := &file_node_nodepb_node_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5924,7 +6020,7 @@ func (x *StatisticsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatisticsReply.ProtoReflect.Descriptor instead.
 func (*StatisticsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{89}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *StatisticsReply) GetTallies() []*Tally {
@@ -5965,7 +6061,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_node_nodepb_node_proto_msgTypes[90]
+	mi := &file_node_nodepb_node_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5977,7 +6073,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[90]
+	mi := &file_node_nodepb_node_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5990,7 +6086,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{90}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *Tally) GetCode() string {
@@ -6066,7 +6162,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_node_nodepb_node_proto_msgTypes[91]
+	mi := &file_node_nodepb_node_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6078,7 +6174,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[91]
+	mi := &file_node_nodepb_node_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6091,7 +6187,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{91}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Coverage) GetUnits() uint64 {
@@ -6124,7 +6220,7 @@ type Question struct {
 
 func (x *Question) Reset() {
 	*x = Question{}
-	mi := &file_node_nodepb_node_proto_msgTypes[92]
+	mi := &file_node_nodepb_node_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6136,7 +6232,7 @@ func (x *Question) String() string {
 func (*Question) ProtoMessage() {}
 
 func (x *Question) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[92]
+	mi := &file_node_nodepb_node_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6149,7 +6245,7 @@ func (x *Question) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Question.ProtoReflect.Descriptor instead.
 func (*Question) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{92}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Question) GetAsker() string {
@@ -6211,7 +6307,7 @@ type AskRequest struct {
 
 func (x *AskRequest) Reset() {
 	*x = AskRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[93]
+	mi := &file_node_nodepb_node_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6223,7 +6319,7 @@ func (x *AskRequest) String() string {
 func (*AskRequest) ProtoMessage() {}
 
 func (x *AskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[93]
+	mi := &file_node_nodepb_node_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6236,7 +6332,7 @@ func (x *AskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskRequest.ProtoReflect.Descriptor instead.
 func (*AskRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{93}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *AskRequest) GetQuestion() *Question {
@@ -6270,7 +6366,7 @@ type Verification struct {
 
 func (x *Verification) Reset() {
 	*x = Verification{}
-	mi := &file_node_nodepb_node_proto_msgTypes[94]
+	mi := &file_node_nodepb_node_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6282,7 +6378,7 @@ func (x *Verification) String() string {
 func (*Verification) ProtoMessage() {}
 
 func (x *Verification) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[94]
+	mi := &file_node_nodepb_node_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6295,7 +6391,7 @@ func (x *Verification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verification.ProtoReflect.Descriptor instead.
 func (*Verification) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{94}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Verification) GetId() string {
@@ -6374,7 +6470,7 @@ type ListVerificationsRequest struct {
 
 func (x *ListVerificationsRequest) Reset() {
 	*x = ListVerificationsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	mi := &file_node_nodepb_node_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6386,7 +6482,7 @@ func (x *ListVerificationsRequest) String() string {
 func (*ListVerificationsRequest) ProtoMessage() {}
 
 func (x *ListVerificationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	mi := &file_node_nodepb_node_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6399,7 +6495,7 @@ func (x *ListVerificationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVerificationsRequest.ProtoReflect.Descriptor instead.
 func (*ListVerificationsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{95}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ListVerificationsRequest) GetWaiting() bool {
@@ -6447,7 +6543,7 @@ type ListVerificationsReply struct {
 
 func (x *ListVerificationsReply) Reset() {
 	*x = ListVerificationsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[96]
+	mi := &file_node_nodepb_node_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6459,7 +6555,7 @@ func (x *ListVerificationsReply) String() string {
 func (*ListVerificationsReply) ProtoMessage() {}
 
 func (x *ListVerificationsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[96]
+	mi := &file_node_nodepb_node_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6472,7 +6568,7 @@ func (x *ListVerificationsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVerificationsReply.ProtoReflect.Descriptor instead.
 func (*ListVerificationsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{96}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ListVerificationsReply) GetVerifications() []*Verification {
@@ -6498,7 +6594,7 @@ type ShowVerificationRequest struct {
 
 func (x *ShowVerificationRequest) Reset() {
 	*x = ShowVerificationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[97]
+	mi := &file_node_nodepb_node_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6510,7 +6606,7 @@ func (x *ShowVerificationRequest) String() string {
 func (*ShowVerificationRequest) ProtoMessage() {}
 
 func (x *ShowVerificationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[97]
+	mi := &file_node_nodepb_node_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6523,7 +6619,7 @@ func (x *ShowVerificationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowVerificationRequest.ProtoReflect.Descriptor instead.
 func (*ShowVerificationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{97}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ShowVerificationRequest) GetId() string {
@@ -6543,7 +6639,7 @@ type DecideVerificationRequest struct {
 
 func (x *DecideVerificationRequest) Reset() {
 	*x = DecideVerificationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[98]
+	mi := &file_node_nodepb_node_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6555,7 +6651,7 @@ func (x *DecideVerificationRequest) String() string {
 func (*DecideVerificationRequest) ProtoMessage() {}
 
 func (x *DecideVerificationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[98]
+	mi := &file_node_nodepb_node_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6568,7 +6664,7 @@ func (x *DecideVerificationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideVerificationRequest.ProtoReflect.Descriptor instead.
 func (*DecideVerificationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{98}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *DecideVerificationRequest) GetId() string {
@@ -6593,7 +6689,7 @@ type ListBackupsRequest struct {
 
 func (x *ListBackupsRequest) Reset() {
 	*x = ListBackupsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[99]
+	mi := &file_node_nodepb_node_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6605,7 +6701,7 @@ func (x *ListBackupsRequest) String() string {
 func (*ListBackupsRequest) ProtoMessage() {}
 
 func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[99]
+	mi := &file_node_nodepb_node_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6618,7 +6714,7 @@ func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackupsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{99}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{101}
 }
 
 type ListBackupsReply struct {
@@ -6630,7 +6726,7 @@ type ListBackupsReply struct {
 
 func (x *ListBackupsReply) Reset() {
 	*x = ListBackupsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[100]
+	mi := &file_node_nodepb_node_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6642,7 +6738,7 @@ func (x *ListBackupsReply) String() string {
 func (*ListBackupsReply) ProtoMessage() {}
 
 func (x *ListBackupsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[100]
+	mi := &file_node_nodepb_node_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6655,7 +6751,7 @@ func (x *ListBackupsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsReply.ProtoReflect.Descriptor instead.
 func (*ListBackupsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{100}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ListBackupsReply) GetRepositories() []*Repository {
@@ -6673,7 +6769,7 @@ type ListHoldersRequest struct {
 
 func (x *ListHoldersRequest) Reset() {
 	*x = ListHoldersRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[101]
+	mi := &file_node_nodepb_node_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6685,7 +6781,7 @@ func (x *ListHoldersRequest) String() string {
 func (*ListHoldersRequest) ProtoMessage() {}
 
 func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[101]
+	mi := &file_node_nodepb_node_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6698,7 +6794,7 @@ func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersRequest.ProtoReflect.Descriptor instead.
 func (*ListHoldersRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{101}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{103}
 }
 
 type ListHoldersReply struct {
@@ -6710,7 +6806,7 @@ type ListHoldersReply struct {
 
 func (x *ListHoldersReply) Reset() {
 	*x = ListHoldersReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[102]
+	mi := &file_node_nodepb_node_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6722,7 +6818,7 @@ func (x *ListHoldersReply) String() string {
 func (*ListHoldersReply) ProtoMessage() {}
 
 func (x *ListHoldersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[102]
+	mi := &file_node_nodepb_node_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6735,7 +6831,7 @@ func (x *ListHoldersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersReply.ProtoReflect.Descriptor instead.
 func (*ListHoldersReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{102}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *ListHoldersReply) GetHolders() []*Holder {
@@ -6764,7 +6860,7 @@ type Holder struct {
 
 func (x *Holder) Reset() {
 	*x = Holder{}
-	mi := &file_node_nodepb_node_proto_msgTypes[103]
+	mi := &file_node_nodepb_node_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6776,7 +6872,7 @@ func (x *Holder) String() string {
 func (*Holder) ProtoMessage() {}
 
 func (x *Holder) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[103]
+	mi := &file_node_nodepb_node_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6789,7 +6885,7 @@ func (x *Holder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holder.ProtoReflect.Descriptor instead.
 func (*Holder) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{103}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Holder) GetRepository() string {
@@ -6882,7 +6978,7 @@ type Repository struct {
 
 func (x *Repository) Reset() {
 	*x = Repository{}
-	mi := &file_node_nodepb_node_proto_msgTypes[104]
+	mi := &file_node_nodepb_node_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6894,7 +6990,7 @@ func (x *Repository) String() string {
 func (*Repository) ProtoMessage() {}
 
 func (x *Repository) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[104]
+	mi := &file_node_nodepb_node_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6907,7 +7003,7 @@ func (x *Repository) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repository.ProtoReflect.Descriptor instead.
 func (*Repository) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{104}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Repository) GetId() string {
@@ -7004,7 +7100,7 @@ type Healed struct {
 
 func (x *Healed) Reset() {
 	*x = Healed{}
-	mi := &file_node_nodepb_node_proto_msgTypes[105]
+	mi := &file_node_nodepb_node_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7016,7 +7112,7 @@ func (x *Healed) String() string {
 func (*Healed) ProtoMessage() {}
 
 func (x *Healed) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[105]
+	mi := &file_node_nodepb_node_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7029,7 +7125,7 @@ func (x *Healed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Healed.ProtoReflect.Descriptor instead.
 func (*Healed) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{105}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Healed) GetFile() string {
@@ -7056,7 +7152,7 @@ type SplitRequest struct {
 
 func (x *SplitRequest) Reset() {
 	*x = SplitRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[106]
+	mi := &file_node_nodepb_node_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7068,7 +7164,7 @@ func (x *SplitRequest) String() string {
 func (*SplitRequest) ProtoMessage() {}
 
 func (x *SplitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[106]
+	mi := &file_node_nodepb_node_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7081,7 +7177,7 @@ func (x *SplitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitRequest.ProtoReflect.Descriptor instead.
 func (*SplitRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{106}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *SplitRequest) GetThreshold() uint32 {
@@ -7108,7 +7204,7 @@ type SplitReply struct {
 
 func (x *SplitReply) Reset() {
 	*x = SplitReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[107]
+	mi := &file_node_nodepb_node_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7120,7 +7216,7 @@ func (x *SplitReply) String() string {
 func (*SplitReply) ProtoMessage() {}
 
 func (x *SplitReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[107]
+	mi := &file_node_nodepb_node_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7133,7 +7229,7 @@ func (x *SplitReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitReply.ProtoReflect.Descriptor instead.
 func (*SplitReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{107}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *SplitReply) GetSplit() string {
@@ -7159,7 +7255,7 @@ type EscrowRequest struct {
 
 func (x *EscrowRequest) Reset() {
 	*x = EscrowRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[108]
+	mi := &file_node_nodepb_node_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7171,7 +7267,7 @@ func (x *EscrowRequest) String() string {
 func (*EscrowRequest) ProtoMessage() {}
 
 func (x *EscrowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[108]
+	mi := &file_node_nodepb_node_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7184,7 +7280,7 @@ func (x *EscrowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowRequest.ProtoReflect.Descriptor instead.
 func (*EscrowRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{108}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *EscrowRequest) GetSplit() string {
@@ -7204,7 +7300,7 @@ type EscrowReply struct {
 
 func (x *EscrowReply) Reset() {
 	*x = EscrowReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[109]
+	mi := &file_node_nodepb_node_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7216,7 +7312,7 @@ func (x *EscrowReply) String() string {
 func (*EscrowReply) ProtoMessage() {}
 
 func (x *EscrowReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[109]
+	mi := &file_node_nodepb_node_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7229,7 +7325,7 @@ func (x *EscrowReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowReply.ProtoReflect.Descriptor instead.
 func (*EscrowReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{109}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *EscrowReply) GetNetwork() string {
@@ -7255,7 +7351,7 @@ type PresentRequest struct {
 
 func (x *PresentRequest) Reset() {
 	*x = PresentRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[110]
+	mi := &file_node_nodepb_node_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7267,7 +7363,7 @@ func (x *PresentRequest) String() string {
 func (*PresentRequest) ProtoMessage() {}
 
 func (x *PresentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[110]
+	mi := &file_node_nodepb_node_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7280,7 +7376,7 @@ func (x *PresentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentRequest.ProtoReflect.Descriptor instead.
 func (*PresentRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{110}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *PresentRequest) GetShare() []byte {
@@ -7299,7 +7395,7 @@ type PresentReply struct {
 
 func (x *PresentReply) Reset() {
 	*x = PresentReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[111]
+	mi := &file_node_nodepb_node_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7311,7 +7407,7 @@ func (x *PresentReply) String() string {
 func (*PresentReply) ProtoMessage() {}
 
 func (x *PresentReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[111]
+	mi := &file_node_nodepb_node_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7324,7 +7420,7 @@ func (x *PresentReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentReply.ProtoReflect.Descriptor instead.
 func (*PresentReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{111}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *PresentReply) GetAccounts() []string {
@@ -7344,7 +7440,7 @@ type RecoverRequest struct {
 
 func (x *RecoverRequest) Reset() {
 	*x = RecoverRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[112]
+	mi := &file_node_nodepb_node_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7356,7 +7452,7 @@ func (x *RecoverRequest) String() string {
 func (*RecoverRequest) ProtoMessage() {}
 
 func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[112]
+	mi := &file_node_nodepb_node_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7369,7 +7465,7 @@ func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverRequest.ProtoReflect.Descriptor instead.
 func (*RecoverRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{112}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *RecoverRequest) GetWithout() []string {
@@ -7398,7 +7494,7 @@ type RecoverReply struct {
 
 func (x *RecoverReply) Reset() {
 	*x = RecoverReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[113]
+	mi := &file_node_nodepb_node_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7410,7 +7506,7 @@ func (x *RecoverReply) String() string {
 func (*RecoverReply) ProtoMessage() {}
 
 func (x *RecoverReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[113]
+	mi := &file_node_nodepb_node_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7423,7 +7519,7 @@ func (x *RecoverReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverReply.ProtoReflect.Descriptor instead.
 func (*RecoverReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{113}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *RecoverReply) GetPhase() string {
@@ -7477,7 +7573,7 @@ type RecoveryReport struct {
 
 func (x *RecoveryReport) Reset() {
 	*x = RecoveryReport{}
-	mi := &file_node_nodepb_node_proto_msgTypes[114]
+	mi := &file_node_nodepb_node_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7489,7 +7585,7 @@ func (x *RecoveryReport) String() string {
 func (*RecoveryReport) ProtoMessage() {}
 
 func (x *RecoveryReport) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[114]
+	mi := &file_node_nodepb_node_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7502,7 +7598,7 @@ func (x *RecoveryReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoveryReport.ProtoReflect.Descriptor instead.
 func (*RecoveryReport) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{114}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *RecoveryReport) GetFiles() uint64 {
@@ -7621,7 +7717,7 @@ type RecoverySource struct {
 
 func (x *RecoverySource) Reset() {
 	*x = RecoverySource{}
-	mi := &file_node_nodepb_node_proto_msgTypes[115]
+	mi := &file_node_nodepb_node_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7633,7 +7729,7 @@ func (x *RecoverySource) String() string {
 func (*RecoverySource) ProtoMessage() {}
 
 func (x *RecoverySource) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[115]
+	mi := &file_node_nodepb_node_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7646,7 +7742,7 @@ func (x *RecoverySource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverySource.ProtoReflect.Descriptor instead.
 func (*RecoverySource) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{115}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *RecoverySource) GetServerId() string {
@@ -7679,7 +7775,7 @@ type CheckRequest struct {
 
 func (x *CheckRequest) Reset() {
 	*x = CheckRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[116]
+	mi := &file_node_nodepb_node_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7691,7 +7787,7 @@ func (x *CheckRequest) String() string {
 func (*CheckRequest) ProtoMessage() {}
 
 func (x *CheckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[116]
+	mi := &file_node_nodepb_node_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7704,7 +7800,7 @@ func (x *CheckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRequest.ProtoReflect.Descriptor instead.
 func (*CheckRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{116}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *CheckRequest) GetReadData() bool {
@@ -7726,7 +7822,7 @@ type CheckReply struct {
 
 func (x *CheckReply) Reset() {
 	*x = CheckReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[117]
+	mi := &file_node_nodepb_node_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7738,7 +7834,7 @@ func (x *CheckReply) String() string {
 func (*CheckReply) ProtoMessage() {}
 
 func (x *CheckReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[117]
+	mi := &file_node_nodepb_node_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7751,7 +7847,7 @@ func (x *CheckReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckReply.ProtoReflect.Descriptor instead.
 func (*CheckReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{117}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *CheckReply) GetRepository() string {
@@ -7790,7 +7886,7 @@ type ListCarriersRequest struct {
 
 func (x *ListCarriersRequest) Reset() {
 	*x = ListCarriersRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[118]
+	mi := &file_node_nodepb_node_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7802,7 +7898,7 @@ func (x *ListCarriersRequest) String() string {
 func (*ListCarriersRequest) ProtoMessage() {}
 
 func (x *ListCarriersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[118]
+	mi := &file_node_nodepb_node_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7815,7 +7911,7 @@ func (x *ListCarriersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCarriersRequest.ProtoReflect.Descriptor instead.
 func (*ListCarriersRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{118}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{120}
 }
 
 type ListCarriersReply struct {
@@ -7829,7 +7925,7 @@ type ListCarriersReply struct {
 
 func (x *ListCarriersReply) Reset() {
 	*x = ListCarriersReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[119]
+	mi := &file_node_nodepb_node_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7841,7 +7937,7 @@ func (x *ListCarriersReply) String() string {
 func (*ListCarriersReply) ProtoMessage() {}
 
 func (x *ListCarriersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[119]
+	mi := &file_node_nodepb_node_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7854,7 +7950,7 @@ func (x *ListCarriersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCarriersReply.ProtoReflect.Descriptor instead.
 func (*ListCarriersReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{119}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *ListCarriersReply) GetCarriers() []*Carrier {
@@ -7892,7 +7988,7 @@ type Carrier struct {
 
 func (x *Carrier) Reset() {
 	*x = Carrier{}
-	mi := &file_node_nodepb_node_proto_msgTypes[120]
+	mi := &file_node_nodepb_node_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7904,7 +8000,7 @@ func (x *Carrier) String() string {
 func (*Carrier) ProtoMessage() {}
 
 func (x *Carrier) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[120]
+	mi := &file_node_nodepb_node_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7917,7 +8013,7 @@ func (x *Carrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Carrier.ProtoReflect.Descriptor instead.
 func (*Carrier) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{120}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *Carrier) GetDescription() []byte {
@@ -7967,7 +8063,7 @@ type Unwritten struct {
 
 func (x *Unwritten) Reset() {
 	*x = Unwritten{}
-	mi := &file_node_nodepb_node_proto_msgTypes[121]
+	mi := &file_node_nodepb_node_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7979,7 +8075,7 @@ func (x *Unwritten) String() string {
 func (*Unwritten) ProtoMessage() {}
 
 func (x *Unwritten) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[121]
+	mi := &file_node_nodepb_node_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7992,7 +8088,7 @@ func (x *Unwritten) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unwritten.ProtoReflect.Descriptor instead.
 func (*Unwritten) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{121}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Unwritten) GetRepository() string {
@@ -8031,7 +8127,7 @@ type Sampling struct {
 
 func (x *Sampling) Reset() {
 	*x = Sampling{}
-	mi := &file_node_nodepb_node_proto_msgTypes[122]
+	mi := &file_node_nodepb_node_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8043,7 +8139,7 @@ func (x *Sampling) String() string {
 func (*Sampling) ProtoMessage() {}
 
 func (x *Sampling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[122]
+	mi := &file_node_nodepb_node_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8056,7 +8152,7 @@ func (x *Sampling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sampling.ProtoReflect.Descriptor instead.
 func (*Sampling) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{122}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Sampling) GetMedium() string {
@@ -8113,7 +8209,7 @@ type LoadRequest struct {
 
 func (x *LoadRequest) Reset() {
 	*x = LoadRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[123]
+	mi := &file_node_nodepb_node_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8125,7 +8221,7 @@ func (x *LoadRequest) String() string {
 func (*LoadRequest) ProtoMessage() {}
 
 func (x *LoadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[123]
+	mi := &file_node_nodepb_node_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8138,7 +8234,7 @@ func (x *LoadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadRequest.ProtoReflect.Descriptor instead.
 func (*LoadRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{123}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *LoadRequest) GetSet() string {
@@ -8184,7 +8280,7 @@ type LoadReply struct {
 
 func (x *LoadReply) Reset() {
 	*x = LoadReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[124]
+	mi := &file_node_nodepb_node_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8196,7 +8292,7 @@ func (x *LoadReply) String() string {
 func (*LoadReply) ProtoMessage() {}
 
 func (x *LoadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[124]
+	mi := &file_node_nodepb_node_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8209,7 +8305,7 @@ func (x *LoadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadReply.ProtoReflect.Descriptor instead.
 func (*LoadReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{124}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *LoadReply) GetPart() isLoadReply_Part {
@@ -8294,7 +8390,7 @@ type LoadStart struct {
 
 func (x *LoadStart) Reset() {
 	*x = LoadStart{}
-	mi := &file_node_nodepb_node_proto_msgTypes[125]
+	mi := &file_node_nodepb_node_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8306,7 +8402,7 @@ func (x *LoadStart) String() string {
 func (*LoadStart) ProtoMessage() {}
 
 func (x *LoadStart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[125]
+	mi := &file_node_nodepb_node_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8319,7 +8415,7 @@ func (x *LoadStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadStart.ProtoReflect.Descriptor instead.
 func (*LoadStart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{125}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *LoadStart) GetRepository() string {
@@ -8354,7 +8450,7 @@ type LoadedFile struct {
 
 func (x *LoadedFile) Reset() {
 	*x = LoadedFile{}
-	mi := &file_node_nodepb_node_proto_msgTypes[126]
+	mi := &file_node_nodepb_node_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8366,7 +8462,7 @@ func (x *LoadedFile) String() string {
 func (*LoadedFile) ProtoMessage() {}
 
 func (x *LoadedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[126]
+	mi := &file_node_nodepb_node_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8379,7 +8475,7 @@ func (x *LoadedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadedFile.ProtoReflect.Descriptor instead.
 func (*LoadedFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{126}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *LoadedFile) GetName() string {
@@ -8414,7 +8510,7 @@ type LoadEnd struct {
 
 func (x *LoadEnd) Reset() {
 	*x = LoadEnd{}
-	mi := &file_node_nodepb_node_proto_msgTypes[127]
+	mi := &file_node_nodepb_node_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8426,7 +8522,7 @@ func (x *LoadEnd) String() string {
 func (*LoadEnd) ProtoMessage() {}
 
 func (x *LoadEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[127]
+	mi := &file_node_nodepb_node_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8439,7 +8535,7 @@ func (x *LoadEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadEnd.ProtoReflect.Descriptor instead.
 func (*LoadEnd) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{127}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *LoadEnd) GetFrom() *Mark {
@@ -8474,7 +8570,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_node_nodepb_node_proto_msgTypes[128]
+	mi := &file_node_nodepb_node_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8486,7 +8582,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[128]
+	mi := &file_node_nodepb_node_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8499,7 +8595,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{128}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Mark) GetManifest() uint64 {
@@ -8530,7 +8626,7 @@ type ReportCarrierRequest struct {
 
 func (x *ReportCarrierRequest) Reset() {
 	*x = ReportCarrierRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[129]
+	mi := &file_node_nodepb_node_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8542,7 +8638,7 @@ func (x *ReportCarrierRequest) String() string {
 func (*ReportCarrierRequest) ProtoMessage() {}
 
 func (x *ReportCarrierRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[129]
+	mi := &file_node_nodepb_node_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8555,7 +8651,7 @@ func (x *ReportCarrierRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportCarrierRequest.ProtoReflect.Descriptor instead.
 func (*ReportCarrierRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{129}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *ReportCarrierRequest) GetDescription() []byte {
@@ -8609,7 +8705,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[130]
+	mi := &file_node_nodepb_node_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8621,7 +8717,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[130]
+	mi := &file_node_nodepb_node_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8634,7 +8730,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{130}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *ProposeRequest) GetCommands() [][]byte {
@@ -8654,7 +8750,7 @@ type ProposeReply struct {
 
 func (x *ProposeReply) Reset() {
 	*x = ProposeReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[131]
+	mi := &file_node_nodepb_node_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8666,7 +8762,7 @@ func (x *ProposeReply) String() string {
 func (*ProposeReply) ProtoMessage() {}
 
 func (x *ProposeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[131]
+	mi := &file_node_nodepb_node_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8679,7 +8775,7 @@ func (x *ProposeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeReply.ProtoReflect.Descriptor instead.
 func (*ProposeReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{131}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ProposeReply) GetOutcomes() []*Outcome {
@@ -8711,7 +8807,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_node_nodepb_node_proto_msgTypes[132]
+	mi := &file_node_nodepb_node_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8723,7 +8819,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[132]
+	mi := &file_node_nodepb_node_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8736,7 +8832,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{132}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *Outcome) GetReason() string {
@@ -8791,7 +8887,7 @@ type Registered struct {
 
 func (x *Registered) Reset() {
 	*x = Registered{}
-	mi := &file_node_nodepb_node_proto_msgTypes[133]
+	mi := &file_node_nodepb_node_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8803,7 +8899,7 @@ func (x *Registered) String() string {
 func (*Registered) ProtoMessage() {}
 
 func (x *Registered) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[133]
+	mi := &file_node_nodepb_node_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8816,7 +8912,7 @@ func (x *Registered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Registered.ProtoReflect.Descriptor instead.
 func (*Registered) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{133}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Registered) GetSeq() uint64 {
@@ -8841,7 +8937,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[134]
+	mi := &file_node_nodepb_node_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8853,7 +8949,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[134]
+	mi := &file_node_nodepb_node_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8866,7 +8962,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{134}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{136}
 }
 
 type ReadIndexReply struct {
@@ -8878,7 +8974,7 @@ type ReadIndexReply struct {
 
 func (x *ReadIndexReply) Reset() {
 	*x = ReadIndexReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[135]
+	mi := &file_node_nodepb_node_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8890,7 +8986,7 @@ func (x *ReadIndexReply) String() string {
 func (*ReadIndexReply) ProtoMessage() {}
 
 func (x *ReadIndexReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[135]
+	mi := &file_node_nodepb_node_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8903,7 +8999,7 @@ func (x *ReadIndexReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexReply.ProtoReflect.Descriptor instead.
 func (*ReadIndexReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{135}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *ReadIndexReply) GetIndex() uint64 {
@@ -8924,7 +9020,7 @@ type CosignRequest struct {
 
 func (x *CosignRequest) Reset() {
 	*x = CosignRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[136]
+	mi := &file_node_nodepb_node_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8936,7 +9032,7 @@ func (x *CosignRequest) String() string {
 func (*CosignRequest) ProtoMessage() {}
 
 func (x *CosignRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[136]
+	mi := &file_node_nodepb_node_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8949,7 +9045,7 @@ func (x *CosignRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignRequest.ProtoReflect.Descriptor instead.
 func (*CosignRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{136}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *CosignRequest) GetSize() uint64 {
@@ -8982,7 +9078,7 @@ type CosignReply struct {
 
 func (x *CosignReply) Reset() {
 	*x = CosignReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[137]
+	mi := &file_node_nodepb_node_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8994,7 +9090,7 @@ func (x *CosignReply) String() string {
 func (*CosignReply) ProtoMessage() {}
 
 func (x *CosignReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[137]
+	mi := &file_node_nodepb_node_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9007,7 +9103,7 @@ func (x *CosignReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignReply.ProtoReflect.Descriptor instead.
 func (*CosignReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{137}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *CosignReply) GetLine() string {
@@ -9025,7 +9121,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[138]
+	mi := &file_node_nodepb_node_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9037,7 +9133,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[138]
+	mi := &file_node_nodepb_node_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9050,7 +9146,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{138}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{140}
 }
 
 type HealthReply struct {
@@ -9065,7 +9161,7 @@ type HealthReply struct {
 
 func (x *HealthReply) Reset() {
 	*x = HealthReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[139]
+	mi := &file_node_nodepb_node_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9077,7 +9173,7 @@ func (x *HealthReply) String() string {
 func (*HealthReply) ProtoMessage() {}
 
 func (x *HealthReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[139]
+	mi := &file_node_nodepb_node_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9090,7 +9186,7 @@ func (x *HealthReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthReply.ProtoReflect.Descriptor instead.
 func (*HealthReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{139}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *HealthReply) GetLeader() string {
@@ -9137,7 +9233,7 @@ type MemberHealth struct {
 
 func (x *MemberHealth) Reset() {
 	*x = MemberHealth{}
-	mi := &file_node_nodepb_node_proto_msgTypes[140]
+	mi := &file_node_nodepb_node_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9149,7 +9245,7 @@ func (x *MemberHealth) String() string {
 func (*MemberHealth) ProtoMessage() {}
 
 func (x *MemberHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[140]
+	mi := &file_node_nodepb_node_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9162,7 +9258,7 @@ func (x *MemberHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberHealth.ProtoReflect.Descriptor instead.
 func (*MemberHealth) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{140}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *MemberHealth) GetServerId() string {
@@ -9230,7 +9326,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[141]
+	mi := &file_node_nodepb_node_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9242,7 +9338,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[141]
+	mi := &file_node_nodepb_node_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9255,7 +9351,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{141}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *TransferLeadershipRequest) GetCode() string {
@@ -9274,7 +9370,7 @@ type TransferLeadershipReply struct {
 
 func (x *TransferLeadershipReply) Reset() {
 	*x = TransferLeadershipReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[142]
+	mi := &file_node_nodepb_node_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9286,7 +9382,7 @@ func (x *TransferLeadershipReply) String() string {
 func (*TransferLeadershipReply) ProtoMessage() {}
 
 func (x *TransferLeadershipReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[142]
+	mi := &file_node_nodepb_node_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9299,7 +9395,7 @@ func (x *TransferLeadershipReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipReply.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{142}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *TransferLeadershipReply) GetLeader() string {
@@ -9319,7 +9415,7 @@ type ChangeVoteRequest struct {
 
 func (x *ChangeVoteRequest) Reset() {
 	*x = ChangeVoteRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[143]
+	mi := &file_node_nodepb_node_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9331,7 +9427,7 @@ func (x *ChangeVoteRequest) String() string {
 func (*ChangeVoteRequest) ProtoMessage() {}
 
 func (x *ChangeVoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[143]
+	mi := &file_node_nodepb_node_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9344,7 +9440,7 @@ func (x *ChangeVoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeVoteRequest.ProtoReflect.Descriptor instead.
 func (*ChangeVoteRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{143}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ChangeVoteRequest) GetCode() string {
@@ -9372,7 +9468,7 @@ type PrepareRemovalRequest struct {
 
 func (x *PrepareRemovalRequest) Reset() {
 	*x = PrepareRemovalRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[144]
+	mi := &file_node_nodepb_node_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9384,7 +9480,7 @@ func (x *PrepareRemovalRequest) String() string {
 func (*PrepareRemovalRequest) ProtoMessage() {}
 
 func (x *PrepareRemovalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[144]
+	mi := &file_node_nodepb_node_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9397,7 +9493,7 @@ func (x *PrepareRemovalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRemovalRequest.ProtoReflect.Descriptor instead.
 func (*PrepareRemovalRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{144}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *PrepareRemovalRequest) GetCode() string {
@@ -9432,7 +9528,7 @@ type PrepareRemovalReply struct {
 
 func (x *PrepareRemovalReply) Reset() {
 	*x = PrepareRemovalReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[145]
+	mi := &file_node_nodepb_node_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9444,7 +9540,7 @@ func (x *PrepareRemovalReply) String() string {
 func (*PrepareRemovalReply) ProtoMessage() {}
 
 func (x *PrepareRemovalReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[145]
+	mi := &file_node_nodepb_node_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9457,7 +9553,7 @@ func (x *PrepareRemovalReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRemovalReply.ProtoReflect.Descriptor instead.
 func (*PrepareRemovalReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{145}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *PrepareRemovalReply) GetMember() *MemberStatus {
@@ -9492,7 +9588,7 @@ type HeldCopy struct {
 
 func (x *HeldCopy) Reset() {
 	*x = HeldCopy{}
-	mi := &file_node_nodepb_node_proto_msgTypes[146]
+	mi := &file_node_nodepb_node_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9504,7 +9600,7 @@ func (x *HeldCopy) String() string {
 func (*HeldCopy) ProtoMessage() {}
 
 func (x *HeldCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[146]
+	mi := &file_node_nodepb_node_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9517,7 +9613,7 @@ func (x *HeldCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldCopy.ProtoReflect.Descriptor instead.
 func (*HeldCopy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{146}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *HeldCopy) GetRepository() string {
@@ -9551,7 +9647,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[147]
+	mi := &file_node_nodepb_node_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9563,7 +9659,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[147]
+	mi := &file_node_nodepb_node_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9576,7 +9672,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{147}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *RemoveRequest) GetCode() string {
@@ -9603,7 +9699,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[148]
+	mi := &file_node_nodepb_node_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9615,7 +9711,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[148]
+	mi := &file_node_nodepb_node_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9628,7 +9724,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{148}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *DrainRequest) GetCode() string {
@@ -9656,7 +9752,7 @@ type DrainReply struct {
 
 func (x *DrainReply) Reset() {
 	*x = DrainReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[149]
+	mi := &file_node_nodepb_node_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9668,7 +9764,7 @@ func (x *DrainReply) String() string {
 func (*DrainReply) ProtoMessage() {}
 
 func (x *DrainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[149]
+	mi := &file_node_nodepb_node_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9681,7 +9777,7 @@ func (x *DrainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainReply.ProtoReflect.Descriptor instead.
 func (*DrainReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{149}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *DrainReply) GetSinceMillis() int64 {
@@ -9713,7 +9809,7 @@ type PositionRequest struct {
 
 func (x *PositionRequest) Reset() {
 	*x = PositionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[150]
+	mi := &file_node_nodepb_node_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9725,7 +9821,7 @@ func (x *PositionRequest) String() string {
 func (*PositionRequest) ProtoMessage() {}
 
 func (x *PositionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[150]
+	mi := &file_node_nodepb_node_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9738,7 +9834,7 @@ func (x *PositionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionRequest.ProtoReflect.Descriptor instead.
 func (*PositionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{150}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{152}
 }
 
 type PositionReply struct {
@@ -9762,7 +9858,7 @@ type PositionReply struct {
 
 func (x *PositionReply) Reset() {
 	*x = PositionReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[151]
+	mi := &file_node_nodepb_node_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9774,7 +9870,7 @@ func (x *PositionReply) String() string {
 func (*PositionReply) ProtoMessage() {}
 
 func (x *PositionReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[151]
+	mi := &file_node_nodepb_node_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9787,7 +9883,7 @@ func (x *PositionReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionReply.ProtoReflect.Descriptor instead.
 func (*PositionReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{151}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *PositionReply) GetNowMillis() int64 {
@@ -9891,7 +9987,7 @@ type EntriesRequest struct {
 
 func (x *EntriesRequest) Reset() {
 	*x = EntriesRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[152]
+	mi := &file_node_nodepb_node_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9903,7 +9999,7 @@ func (x *EntriesRequest) String() string {
 func (*EntriesRequest) ProtoMessage() {}
 
 func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[152]
+	mi := &file_node_nodepb_node_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9916,7 +10012,7 @@ func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesRequest.ProtoReflect.Descriptor instead.
 func (*EntriesRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{152}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *EntriesRequest) GetAfterIndex() uint64 {
@@ -9942,7 +10038,7 @@ type EntriesReply struct {
 
 func (x *EntriesReply) Reset() {
 	*x = EntriesReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[153]
+	mi := &file_node_nodepb_node_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9954,7 +10050,7 @@ func (x *EntriesReply) String() string {
 func (*EntriesReply) ProtoMessage() {}
 
 func (x *EntriesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[153]
+	mi := &file_node_nodepb_node_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9967,7 +10063,7 @@ func (x *EntriesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesReply.ProtoReflect.Descriptor instead.
 func (*EntriesReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{153}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *EntriesReply) GetEntries() []*LogEntry {
@@ -9989,7 +10085,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_node_nodepb_node_proto_msgTypes[154]
+	mi := &file_node_nodepb_node_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10001,7 +10097,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[154]
+	mi := &file_node_nodepb_node_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10014,7 +10110,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{154}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -10053,7 +10149,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[155]
+	mi := &file_node_nodepb_node_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10065,7 +10161,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[155]
+	mi := &file_node_nodepb_node_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10078,7 +10174,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{155}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{157}
 }
 
 type ExportReply struct {
@@ -10094,7 +10190,7 @@ type ExportReply struct {
 
 func (x *ExportReply) Reset() {
 	*x = ExportReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[156]
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10106,7 +10202,7 @@ func (x *ExportReply) String() string {
 func (*ExportReply) ProtoMessage() {}
 
 func (x *ExportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[156]
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10119,7 +10215,7 @@ func (x *ExportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportReply.ProtoReflect.Descriptor instead.
 func (*ExportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{156}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *ExportReply) GetDescription() []byte {
@@ -10161,7 +10257,16 @@ var File_node_nodepb_node_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/node.proto\x12\x0fdengbei.node.v1\x1a!registry/registrypb/command.proto\"\x12\n" +
+	"\x16node/nodepb/node.proto\x12\x0fdengbei.node.v1\x1a!registry/registrypb/command.proto\"9\n" +
+	"\vShipRequest\x12\x16\n" +
+	"\x06holder\x18\x01 \x01(\tR\x06holder\x12\x12\n" +
+	"\x04seal\x18\x02 \x01(\tR\x04seal\"\x82\x01\n" +
+	"\tShipReply\x12;\n" +
+	"\x05lists\x18\x01 \x03(\v2%.dengbei.node.v1.ShipReply.ListsEntryR\x05lists\x1a8\n" +
+	"\n" +
+	"ListsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\x12\n" +
 	"\x10ConditionRequest\"\x97\x01\n" +
 	"\x0eConditionReply\x12.\n" +
 	"\x13last_contact_millis\x18\x01 \x01(\x03R\x11lastContactMillis\x12\x1b\n" +
@@ -11050,11 +11155,13 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x06Escrow\x12\x1e.dengbei.node.v1.EscrowRequest\x1a\x1c.dengbei.node.v1.EscrowReply\x12I\n" +
 	"\aPresent\x12\x1f.dengbei.node.v1.PresentRequest\x1a\x1d.dengbei.node.v1.PresentReply\x12K\n" +
 	"\aRecover\x12\x1f.dengbei.node.v1.RecoverRequest\x1a\x1d.dengbei.node.v1.RecoverReply0\x01\x12E\n" +
-	"\x05Check\x12\x1d.dengbei.node.v1.CheckRequest\x1a\x1b.dengbei.node.v1.CheckReply0\x012\xf0\x01\n" +
+	"\x05Check\x12\x1d.dengbei.node.v1.CheckRequest\x1a\x1b.dengbei.node.v1.CheckReply0\x012\xfc\x02\n" +
 	"\bCarriers\x12U\n" +
 	"\x04List\x12$.dengbei.node.v1.ListCarriersRequest\x1a\".dengbei.node.v1.ListCarriersReply\"\x03\x90\x02\x01\x12B\n" +
 	"\x04Load\x12\x1c.dengbei.node.v1.LoadRequest\x1a\x1a.dengbei.node.v1.LoadReply0\x01\x12I\n" +
-	"\x06Report\x12%.dengbei.node.v1.ReportCarrierRequest\x1a\x18.dengbei.node.v1.Carrier2\x9e\x04\n" +
+	"\x06Report\x12%.dengbei.node.v1.ReportCarrierRequest\x1a\x18.dengbei.node.v1.Carrier\x12@\n" +
+	"\x04Ship\x12\x1c.dengbei.node.v1.ShipRequest\x1a\x1a.dengbei.node.v1.ShipReply\x12H\n" +
+	"\aArrived\x12\x1f.dengbei.registry.v1.PutArrival\x1a\x1c.dengbei.registry.v1.Receipt2\x9e\x04\n" +
 	"\aPeering\x12I\n" +
 	"\aPropose\x12\x1f.dengbei.node.v1.ProposeRequest\x1a\x1d.dengbei.node.v1.ProposeReply\x12O\n" +
 	"\tReadIndex\x12!.dengbei.node.v1.ReadIndexRequest\x1a\x1f.dengbei.node.v1.ReadIndexReply\x12F\n" +
@@ -11077,383 +11184,393 @@ func file_node_nodepb_node_proto_rawDescGZIP() []byte {
 }
 
 var file_node_nodepb_node_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 159)
+var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 162)
 var file_node_nodepb_node_proto_goTypes = []any{
 	(ReadLevel)(0),                     // 0: dengbei.node.v1.ReadLevel
-	(*ConditionRequest)(nil),           // 1: dengbei.node.v1.ConditionRequest
-	(*ConditionReply)(nil),             // 2: dengbei.node.v1.ConditionReply
-	(*ClockRequest)(nil),               // 3: dengbei.node.v1.ClockRequest
-	(*ClockReply)(nil),                 // 4: dengbei.node.v1.ClockReply
-	(*EnrolRequest)(nil),               // 5: dengbei.node.v1.EnrolRequest
-	(*EnrolReply)(nil),                 // 6: dengbei.node.v1.EnrolReply
-	(*InviteRequest)(nil),              // 7: dengbei.node.v1.InviteRequest
-	(*InviteReply)(nil),                // 8: dengbei.node.v1.InviteReply
-	(*MembersRequest)(nil),             // 9: dengbei.node.v1.MembersRequest
-	(*MembersReply)(nil),               // 10: dengbei.node.v1.MembersReply
-	(*MemberStatus)(nil),               // 11: dengbei.node.v1.MemberStatus
-	(*StatusRequest)(nil),              // 12: dengbei.node.v1.StatusRequest
-	(*StatusReply)(nil),                // 13: dengbei.node.v1.StatusReply
-	(*QueueStatus)(nil),                // 14: dengbei.node.v1.QueueStatus
-	(*DueRequest)(nil),                 // 15: dengbei.node.v1.DueRequest
-	(*DueReply)(nil),                   // 16: dengbei.node.v1.DueReply
-	(*DueItem)(nil),                    // 17: dengbei.node.v1.DueItem
-	(*HoldingStatus)(nil),              // 18: dengbei.node.v1.HoldingStatus
-	(*PutAgreementRequest)(nil),        // 19: dengbei.node.v1.PutAgreementRequest
-	(*PutAgreementReply)(nil),          // 20: dengbei.node.v1.PutAgreementReply
-	(*AgreementsRequest)(nil),          // 21: dengbei.node.v1.AgreementsRequest
-	(*AgreementsReply)(nil),            // 22: dengbei.node.v1.AgreementsReply
-	(*AddRegistrantRequest)(nil),       // 23: dengbei.node.v1.AddRegistrantRequest
-	(*AddRegistrantReply)(nil),         // 24: dengbei.node.v1.AddRegistrantReply
-	(*AutoApproveRequest)(nil),         // 25: dengbei.node.v1.AutoApproveRequest
-	(*AutoApproveReply)(nil),           // 26: dengbei.node.v1.AutoApproveReply
-	(*RotateRequest)(nil),              // 27: dengbei.node.v1.RotateRequest
-	(*RotateCARequest)(nil),            // 28: dengbei.node.v1.RotateCARequest
-	(*RotateReply)(nil),                // 29: dengbei.node.v1.RotateReply
-	(*GossipKeyRequest)(nil),           // 30: dengbei.node.v1.GossipKeyRequest
-	(*GossipKeyReply)(nil),             // 31: dengbei.node.v1.GossipKeyReply
-	(*IssueRequest)(nil),               // 32: dengbei.node.v1.IssueRequest
-	(*IssueReply)(nil),                 // 33: dengbei.node.v1.IssueReply
-	(*RenewRequest)(nil),               // 34: dengbei.node.v1.RenewRequest
-	(*RenewReply)(nil),                 // 35: dengbei.node.v1.RenewReply
-	(*PolicyRequest)(nil),              // 36: dengbei.node.v1.PolicyRequest
-	(*PolicyReply)(nil),                // 37: dengbei.node.v1.PolicyReply
-	(*PolicyHistoryRequest)(nil),       // 38: dengbei.node.v1.PolicyHistoryRequest
-	(*PolicyHistoryReply)(nil),         // 39: dengbei.node.v1.PolicyHistoryReply
-	(*RotateKeysRequest)(nil),          // 40: dengbei.node.v1.RotateKeysRequest
-	(*RotateKeysReply)(nil),            // 41: dengbei.node.v1.RotateKeysReply
-	(*RotateLogKeyRequest)(nil),        // 42: dengbei.node.v1.RotateLogKeyRequest
-	(*RotateLogKeyReply)(nil),          // 43: dengbei.node.v1.RotateLogKeyReply
-	(*SubmitRequest)(nil),              // 44: dengbei.node.v1.SubmitRequest
-	(*Continuation)(nil),               // 45: dengbei.node.v1.Continuation
-	(*Announcement)(nil),               // 46: dengbei.node.v1.Announcement
-	(*FileData)(nil),                   // 47: dengbei.node.v1.FileData
-	(*SubmitReply)(nil),                // 48: dengbei.node.v1.SubmitReply
-	(*Lacking)(nil),                    // 49: dengbei.node.v1.Lacking
-	(*LackingFile)(nil),                // 50: dengbei.node.v1.LackingFile
-	(*Wanted)(nil),                     // 51: dengbei.node.v1.Wanted
-	(*Receipt)(nil),                    // 52: dengbei.node.v1.Receipt
-	(*Submission)(nil),                 // 53: dengbei.node.v1.Submission
-	(*Outstanding)(nil),                // 54: dengbei.node.v1.Outstanding
-	(*SubmittedPackage)(nil),           // 55: dengbei.node.v1.SubmittedPackage
-	(*MetadataElement)(nil),            // 56: dengbei.node.v1.MetadataElement
-	(*ListSubmissionsRequest)(nil),     // 57: dengbei.node.v1.ListSubmissionsRequest
-	(*ListSubmissionsReply)(nil),       // 58: dengbei.node.v1.ListSubmissionsReply
-	(*ShowSubmissionRequest)(nil),      // 59: dengbei.node.v1.ShowSubmissionRequest
-	(*ReportReply)(nil),                // 60: dengbei.node.v1.ReportReply
-	(*WatchSubmissionRequest)(nil),     // 61: dengbei.node.v1.WatchSubmissionRequest
-	(*DecideRequest)(nil),              // 62: dengbei.node.v1.DecideRequest
-	(*ConfirmRequest)(nil),             // 63: dengbei.node.v1.ConfirmRequest
-	(*ListRecordsRequest)(nil),         // 64: dengbei.node.v1.ListRecordsRequest
-	(*ListRecordsReply)(nil),           // 65: dengbei.node.v1.ListRecordsReply
-	(*FormatsRequest)(nil),             // 66: dengbei.node.v1.FormatsRequest
-	(*FormatsReply)(nil),               // 67: dengbei.node.v1.FormatsReply
-	(*StoredFormat)(nil),               // 68: dengbei.node.v1.StoredFormat
-	(*ShowRecordRequest)(nil),          // 69: dengbei.node.v1.ShowRecordRequest
-	(*Record)(nil),                     // 70: dengbei.node.v1.Record
-	(*RecordEvent)(nil),                // 71: dengbei.node.v1.RecordEvent
-	(*Cancellation)(nil),               // 72: dengbei.node.v1.Cancellation
-	(*PrepareCancellationRequest)(nil), // 73: dengbei.node.v1.PrepareCancellationRequest
-	(*CancelRequest)(nil),              // 74: dengbei.node.v1.CancelRequest
-	(*CaseRequest)(nil),                // 75: dengbei.node.v1.CaseRequest
-	(*CaseReply)(nil),                  // 76: dengbei.node.v1.CaseReply
-	(*JointCase)(nil),                  // 77: dengbei.node.v1.JointCase
-	(*Agency)(nil),                     // 78: dengbei.node.v1.Agency
-	(*CasePart)(nil),                   // 79: dengbei.node.v1.CasePart
-	(*RecordStatus)(nil),               // 80: dengbei.node.v1.RecordStatus
-	(*Version)(nil),                    // 81: dengbei.node.v1.Version
-	(*Copy)(nil),                       // 82: dengbei.node.v1.Copy
-	(*CertificateReply)(nil),           // 83: dengbei.node.v1.CertificateReply
-	(*FindRecordsRequest)(nil),         // 84: dengbei.node.v1.FindRecordsRequest
-	(*FindRecordsReply)(nil),           // 85: dengbei.node.v1.FindRecordsReply
-	(*FoundRecord)(nil),                // 86: dengbei.node.v1.FoundRecord
-	(*SearchedCentre)(nil),             // 87: dengbei.node.v1.SearchedCentre
-	(*StatisticsRequest)(nil),          // 88: dengbei.node.v1.StatisticsRequest
-	(*CoverageQuestion)(nil),           // 89: dengbei.node.v1.CoverageQuestion
-	(*StatisticsReply)(nil),            // 90: dengbei.node.v1.StatisticsReply
-	(*Tally)(nil),                      // 91: dengbei.node.v1.Tally
-	(*Coverage)(nil),                   // 92: dengbei.node.v1.Coverage
-	(*Question)(nil),                   // 93: dengbei.node.v1.Question
-	(*AskRequest)(nil),                 // 94: dengbei.node.v1.AskRequest
-	(*Verification)(nil),               // 95: dengbei.node.v1.Verification
-	(*ListVerificationsRequest)(nil),   // 96: dengbei.node.v1.ListVerificationsRequest
-	(*ListVerificationsReply)(nil),     // 97: dengbei.node.v1.ListVerificationsReply
-	(*ShowVerificationRequest)(nil),    // 98: dengbei.node.v1.ShowVerificationRequest
-	(*DecideVerificationRequest)(nil),  // 99: dengbei.node.v1.DecideVerificationRequest
-	(*ListBackupsRequest)(nil),         // 100: dengbei.node.v1.ListBackupsRequest
-	(*ListBackupsReply)(nil),           // 101: dengbei.node.v1.ListBackupsReply
-	(*ListHoldersRequest)(nil),         // 102: dengbei.node.v1.ListHoldersRequest
-	(*ListHoldersReply)(nil),           // 103: dengbei.node.v1.ListHoldersReply
-	(*Holder)(nil),                     // 104: dengbei.node.v1.Holder
-	(*Repository)(nil),                 // 105: dengbei.node.v1.Repository
-	(*Healed)(nil),                     // 106: dengbei.node.v1.Healed
-	(*SplitRequest)(nil),               // 107: dengbei.node.v1.SplitRequest
-	(*SplitReply)(nil),                 // 108: dengbei.node.v1.SplitReply
-	(*EscrowRequest)(nil),              // 109: dengbei.node.v1.EscrowRequest
-	(*EscrowReply)(nil),                // 110: dengbei.node.v1.EscrowReply
-	(*PresentRequest)(nil),             // 111: dengbei.node.v1.PresentRequest
-	(*PresentReply)(nil),               // 112: dengbei.node.v1.PresentReply
-	(*RecoverRequest)(nil),             // 113: dengbei.node.v1.RecoverRequest
-	(*RecoverReply)(nil),               // 114: dengbei.node.v1.RecoverReply
-	(*RecoveryReport)(nil),             // 115: dengbei.node.v1.RecoveryReport
-	(*RecoverySource)(nil),             // 116: dengbei.node.v1.RecoverySource
-	(*CheckRequest)(nil),               // 117: dengbei.node.v1.CheckRequest
-	(*CheckReply)(nil),                 // 118: dengbei.node.v1.CheckReply
-	(*ListCarriersRequest)(nil),        // 119: dengbei.node.v1.ListCarriersRequest
-	(*ListCarriersReply)(nil),          // 120: dengbei.node.v1.ListCarriersReply
-	(*Carrier)(nil),                    // 121: dengbei.node.v1.Carrier
-	(*Unwritten)(nil),                  // 122: dengbei.node.v1.Unwritten
-	(*Sampling)(nil),                   // 123: dengbei.node.v1.Sampling
-	(*LoadRequest)(nil),                // 124: dengbei.node.v1.LoadRequest
-	(*LoadReply)(nil),                  // 125: dengbei.node.v1.LoadReply
-	(*LoadStart)(nil),                  // 126: dengbei.node.v1.LoadStart
-	(*LoadedFile)(nil),                 // 127: dengbei.node.v1.LoadedFile
-	(*LoadEnd)(nil),                    // 128: dengbei.node.v1.LoadEnd
-	(*Mark)(nil),                       // 129: dengbei.node.v1.Mark
-	(*ReportCarrierRequest)(nil),       // 130: dengbei.node.v1.ReportCarrierRequest
-	(*ProposeRequest)(nil),             // 131: dengbei.node.v1.ProposeRequest
-	(*ProposeReply)(nil),               // 132: dengbei.node.v1.ProposeReply
-	(*Outcome)(nil),                    // 133: dengbei.node.v1.Outcome
-	(*Registered)(nil),                 // 134: dengbei.node.v1.Registered
-	(*ReadIndexRequest)(nil),           // 135: dengbei.node.v1.ReadIndexRequest
-	(*ReadIndexReply)(nil),             // 136: dengbei.node.v1.ReadIndexReply
-	(*CosignRequest)(nil),              // 137: dengbei.node.v1.CosignRequest
-	(*CosignReply)(nil),                // 138: dengbei.node.v1.CosignReply
-	(*HealthRequest)(nil),              // 139: dengbei.node.v1.HealthRequest
-	(*HealthReply)(nil),                // 140: dengbei.node.v1.HealthReply
-	(*MemberHealth)(nil),               // 141: dengbei.node.v1.MemberHealth
-	(*TransferLeadershipRequest)(nil),  // 142: dengbei.node.v1.TransferLeadershipRequest
-	(*TransferLeadershipReply)(nil),    // 143: dengbei.node.v1.TransferLeadershipReply
-	(*ChangeVoteRequest)(nil),          // 144: dengbei.node.v1.ChangeVoteRequest
-	(*PrepareRemovalRequest)(nil),      // 145: dengbei.node.v1.PrepareRemovalRequest
-	(*PrepareRemovalReply)(nil),        // 146: dengbei.node.v1.PrepareRemovalReply
-	(*HeldCopy)(nil),                   // 147: dengbei.node.v1.HeldCopy
-	(*RemoveRequest)(nil),              // 148: dengbei.node.v1.RemoveRequest
-	(*DrainRequest)(nil),               // 149: dengbei.node.v1.DrainRequest
-	(*DrainReply)(nil),                 // 150: dengbei.node.v1.DrainReply
-	(*PositionRequest)(nil),            // 151: dengbei.node.v1.PositionRequest
-	(*PositionReply)(nil),              // 152: dengbei.node.v1.PositionReply
-	(*EntriesRequest)(nil),             // 153: dengbei.node.v1.EntriesRequest
-	(*EntriesReply)(nil),               // 154: dengbei.node.v1.EntriesReply
-	(*LogEntry)(nil),                   // 155: dengbei.node.v1.LogEntry
-	(*ExportRequest)(nil),              // 156: dengbei.node.v1.ExportRequest
-	(*ExportReply)(nil),                // 157: dengbei.node.v1.ExportReply
-	nil,                                // 158: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	nil,                                // 159: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	(*registrypb.Member)(nil),          // 160: dengbei.registry.v1.Member
-	(*registrypb.Agreement)(nil),       // 161: dengbei.registry.v1.Agreement
-	(*registrypb.Record)(nil),          // 162: dengbei.registry.v1.Record
-	(*registrypb.FailureDomain)(nil),   // 163: dengbei.registry.v1.FailureDomain
+	(*ShipRequest)(nil),                // 1: dengbei.node.v1.ShipRequest
+	(*ShipReply)(nil),                  // 2: dengbei.node.v1.ShipReply
+	(*ConditionRequest)(nil),           // 3: dengbei.node.v1.ConditionRequest
+	(*ConditionReply)(nil),             // 4: dengbei.node.v1.ConditionReply
+	(*ClockRequest)(nil),               // 5: dengbei.node.v1.ClockRequest
+	(*ClockReply)(nil),                 // 6: dengbei.node.v1.ClockReply
+	(*EnrolRequest)(nil),               // 7: dengbei.node.v1.EnrolRequest
+	(*EnrolReply)(nil),                 // 8: dengbei.node.v1.EnrolReply
+	(*InviteRequest)(nil),              // 9: dengbei.node.v1.InviteRequest
+	(*InviteReply)(nil),                // 10: dengbei.node.v1.InviteReply
+	(*MembersRequest)(nil),             // 11: dengbei.node.v1.MembersRequest
+	(*MembersReply)(nil),               // 12: dengbei.node.v1.MembersReply
+	(*MemberStatus)(nil),               // 13: dengbei.node.v1.MemberStatus
+	(*StatusRequest)(nil),              // 14: dengbei.node.v1.StatusRequest
+	(*StatusReply)(nil),                // 15: dengbei.node.v1.StatusReply
+	(*QueueStatus)(nil),                // 16: dengbei.node.v1.QueueStatus
+	(*DueRequest)(nil),                 // 17: dengbei.node.v1.DueRequest
+	(*DueReply)(nil),                   // 18: dengbei.node.v1.DueReply
+	(*DueItem)(nil),                    // 19: dengbei.node.v1.DueItem
+	(*HoldingStatus)(nil),              // 20: dengbei.node.v1.HoldingStatus
+	(*PutAgreementRequest)(nil),        // 21: dengbei.node.v1.PutAgreementRequest
+	(*PutAgreementReply)(nil),          // 22: dengbei.node.v1.PutAgreementReply
+	(*AgreementsRequest)(nil),          // 23: dengbei.node.v1.AgreementsRequest
+	(*AgreementsReply)(nil),            // 24: dengbei.node.v1.AgreementsReply
+	(*AddRegistrantRequest)(nil),       // 25: dengbei.node.v1.AddRegistrantRequest
+	(*AddRegistrantReply)(nil),         // 26: dengbei.node.v1.AddRegistrantReply
+	(*AutoApproveRequest)(nil),         // 27: dengbei.node.v1.AutoApproveRequest
+	(*AutoApproveReply)(nil),           // 28: dengbei.node.v1.AutoApproveReply
+	(*RotateRequest)(nil),              // 29: dengbei.node.v1.RotateRequest
+	(*RotateCARequest)(nil),            // 30: dengbei.node.v1.RotateCARequest
+	(*RotateReply)(nil),                // 31: dengbei.node.v1.RotateReply
+	(*GossipKeyRequest)(nil),           // 32: dengbei.node.v1.GossipKeyRequest
+	(*GossipKeyReply)(nil),             // 33: dengbei.node.v1.GossipKeyReply
+	(*IssueRequest)(nil),               // 34: dengbei.node.v1.IssueRequest
+	(*IssueReply)(nil),                 // 35: dengbei.node.v1.IssueReply
+	(*RenewRequest)(nil),               // 36: dengbei.node.v1.RenewRequest
+	(*RenewReply)(nil),                 // 37: dengbei.node.v1.RenewReply
+	(*PolicyRequest)(nil),              // 38: dengbei.node.v1.PolicyRequest
+	(*PolicyReply)(nil),                // 39: dengbei.node.v1.PolicyReply
+	(*PolicyHistoryRequest)(nil),       // 40: dengbei.node.v1.PolicyHistoryRequest
+	(*PolicyHistoryReply)(nil),         // 41: dengbei.node.v1.PolicyHistoryReply
+	(*RotateKeysRequest)(nil),          // 42: dengbei.node.v1.RotateKeysRequest
+	(*RotateKeysReply)(nil),            // 43: dengbei.node.v1.RotateKeysReply
+	(*RotateLogKeyRequest)(nil),        // 44: dengbei.node.v1.RotateLogKeyRequest
+	(*RotateLogKeyReply)(nil),          // 45: dengbei.node.v1.RotateLogKeyReply
+	(*SubmitRequest)(nil),              // 46: dengbei.node.v1.SubmitRequest
+	(*Continuation)(nil),               // 47: dengbei.node.v1.Continuation
+	(*Announcement)(nil),               // 48: dengbei.node.v1.Announcement
+	(*FileData)(nil),                   // 49: dengbei.node.v1.FileData
+	(*SubmitReply)(nil),                // 50: dengbei.node.v1.SubmitReply
+	(*Lacking)(nil),                    // 51: dengbei.node.v1.Lacking
+	(*LackingFile)(nil),                // 52: dengbei.node.v1.LackingFile
+	(*Wanted)(nil),                     // 53: dengbei.node.v1.Wanted
+	(*Receipt)(nil),                    // 54: dengbei.node.v1.Receipt
+	(*Submission)(nil),                 // 55: dengbei.node.v1.Submission
+	(*Outstanding)(nil),                // 56: dengbei.node.v1.Outstanding
+	(*SubmittedPackage)(nil),           // 57: dengbei.node.v1.SubmittedPackage
+	(*MetadataElement)(nil),            // 58: dengbei.node.v1.MetadataElement
+	(*ListSubmissionsRequest)(nil),     // 59: dengbei.node.v1.ListSubmissionsRequest
+	(*ListSubmissionsReply)(nil),       // 60: dengbei.node.v1.ListSubmissionsReply
+	(*ShowSubmissionRequest)(nil),      // 61: dengbei.node.v1.ShowSubmissionRequest
+	(*ReportReply)(nil),                // 62: dengbei.node.v1.ReportReply
+	(*WatchSubmissionRequest)(nil),     // 63: dengbei.node.v1.WatchSubmissionRequest
+	(*DecideRequest)(nil),              // 64: dengbei.node.v1.DecideRequest
+	(*ConfirmRequest)(nil),             // 65: dengbei.node.v1.ConfirmRequest
+	(*ListRecordsRequest)(nil),         // 66: dengbei.node.v1.ListRecordsRequest
+	(*ListRecordsReply)(nil),           // 67: dengbei.node.v1.ListRecordsReply
+	(*FormatsRequest)(nil),             // 68: dengbei.node.v1.FormatsRequest
+	(*FormatsReply)(nil),               // 69: dengbei.node.v1.FormatsReply
+	(*StoredFormat)(nil),               // 70: dengbei.node.v1.StoredFormat
+	(*ShowRecordRequest)(nil),          // 71: dengbei.node.v1.ShowRecordRequest
+	(*Record)(nil),                     // 72: dengbei.node.v1.Record
+	(*RecordEvent)(nil),                // 73: dengbei.node.v1.RecordEvent
+	(*Cancellation)(nil),               // 74: dengbei.node.v1.Cancellation
+	(*PrepareCancellationRequest)(nil), // 75: dengbei.node.v1.PrepareCancellationRequest
+	(*CancelRequest)(nil),              // 76: dengbei.node.v1.CancelRequest
+	(*CaseRequest)(nil),                // 77: dengbei.node.v1.CaseRequest
+	(*CaseReply)(nil),                  // 78: dengbei.node.v1.CaseReply
+	(*JointCase)(nil),                  // 79: dengbei.node.v1.JointCase
+	(*Agency)(nil),                     // 80: dengbei.node.v1.Agency
+	(*CasePart)(nil),                   // 81: dengbei.node.v1.CasePart
+	(*RecordStatus)(nil),               // 82: dengbei.node.v1.RecordStatus
+	(*Version)(nil),                    // 83: dengbei.node.v1.Version
+	(*Copy)(nil),                       // 84: dengbei.node.v1.Copy
+	(*CertificateReply)(nil),           // 85: dengbei.node.v1.CertificateReply
+	(*FindRecordsRequest)(nil),         // 86: dengbei.node.v1.FindRecordsRequest
+	(*FindRecordsReply)(nil),           // 87: dengbei.node.v1.FindRecordsReply
+	(*FoundRecord)(nil),                // 88: dengbei.node.v1.FoundRecord
+	(*SearchedCentre)(nil),             // 89: dengbei.node.v1.SearchedCentre
+	(*StatisticsRequest)(nil),          // 90: dengbei.node.v1.StatisticsRequest
+	(*CoverageQuestion)(nil),           // 91: dengbei.node.v1.CoverageQuestion
+	(*StatisticsReply)(nil),            // 92: dengbei.node.v1.StatisticsReply
+	(*Tally)(nil),                      // 93: dengbei.node.v1.Tally
+	(*Coverage)(nil),                   // 94: dengbei.node.v1.Coverage
+	(*Question)(nil),                   // 95: dengbei.node.v1.Question
+	(*AskRequest)(nil),                 // 96: dengbei.node.v1.AskRequest
+	(*Verification)(nil),               // 97: dengbei.node.v1.Verification
+	(*ListVerificationsRequest)(nil),   // 98: dengbei.node.v1.ListVerificationsRequest
+	(*ListVerificationsReply)(nil),     // 99: dengbei.node.v1.ListVerificationsReply
+	(*ShowVerificationRequest)(nil),    // 100: dengbei.node.v1.ShowVerificationRequest
+	(*DecideVerificationRequest)(nil),  // 101: dengbei.node.v1.DecideVerificationRequest
+	(*ListBackupsRequest)(nil),         // 102: dengbei.node.v1.ListBackupsRequest
+	(*ListBackupsReply)(nil),           // 103: dengbei.node.v1.ListBackupsReply
+	(*ListHoldersRequest)(nil),         // 104: dengbei.node.v1.ListHoldersRequest
+	(*ListHoldersReply)(nil),           // 105: dengbei.node.v1.ListHoldersReply
+	(*Holder)(nil),                     // 106: dengbei.node.v1.Holder
+	(*Repository)(nil),                 // 107: dengbei.node.v1.Repository
+	(*Healed)(nil),                     // 108: dengbei.node.v1.Healed
+	(*SplitRequest)(nil),               // 109: dengbei.node.v1.SplitRequest
+	(*SplitReply)(nil),                 // 110: dengbei.node.v1.SplitReply
+	(*EscrowRequest)(nil),              // 111: dengbei.node.v1.EscrowRequest
+	(*EscrowReply)(nil),                // 112: dengbei.node.v1.EscrowReply
+	(*PresentRequest)(nil),             // 113: dengbei.node.v1.PresentRequest
+	(*PresentReply)(nil),               // 114: dengbei.node.v1.PresentReply
+	(*RecoverRequest)(nil),             // 115: dengbei.node.v1.RecoverRequest
+	(*RecoverReply)(nil),               // 116: dengbei.node.v1.RecoverReply
+	(*RecoveryReport)(nil),             // 117: dengbei.node.v1.RecoveryReport
+	(*RecoverySource)(nil),             // 118: dengbei.node.v1.RecoverySource
+	(*CheckRequest)(nil),               // 119: dengbei.node.v1.CheckRequest
+	(*CheckReply)(nil),                 // 120: dengbei.node.v1.CheckReply
+	(*ListCarriersRequest)(nil),        // 121: dengbei.node.v1.ListCarriersRequest
+	(*ListCarriersReply)(nil),          // 122: dengbei.node.v1.ListCarriersReply
+	(*Carrier)(nil),                    // 123: dengbei.node.v1.Carrier
+	(*Unwritten)(nil),                  // 124: dengbei.node.v1.Unwritten
+	(*Sampling)(nil),                   // 125: dengbei.node.v1.Sampling
+	(*LoadRequest)(nil),                // 126: dengbei.node.v1.LoadRequest
+	(*LoadReply)(nil),                  // 127: dengbei.node.v1.LoadReply
+	(*LoadStart)(nil),                  // 128: dengbei.node.v1.LoadStart
+	(*LoadedFile)(nil),                 // 129: dengbei.node.v1.LoadedFile
+	(*LoadEnd)(nil),                    // 130: dengbei.node.v1.LoadEnd
+	(*Mark)(nil),                       // 131: dengbei.node.v1.Mark
+	(*ReportCarrierRequest)(nil),       // 132: dengbei.node.v1.ReportCarrierRequest
+	(*ProposeRequest)(nil),             // 133: dengbei.node.v1.ProposeRequest
+	(*ProposeReply)(nil),               // 134: dengbei.node.v1.ProposeReply
+	(*Outcome)(nil),                    // 135: dengbei.node.v1.Outcome
+	(*Registered)(nil),                 // 136: dengbei.node.v1.Registered
+	(*ReadIndexRequest)(nil),           // 137: dengbei.node.v1.ReadIndexRequest
+	(*ReadIndexReply)(nil),             // 138: dengbei.node.v1.ReadIndexReply
+	(*CosignRequest)(nil),              // 139: dengbei.node.v1.CosignRequest
+	(*CosignReply)(nil),                // 140: dengbei.node.v1.CosignReply
+	(*HealthRequest)(nil),              // 141: dengbei.node.v1.HealthRequest
+	(*HealthReply)(nil),                // 142: dengbei.node.v1.HealthReply
+	(*MemberHealth)(nil),               // 143: dengbei.node.v1.MemberHealth
+	(*TransferLeadershipRequest)(nil),  // 144: dengbei.node.v1.TransferLeadershipRequest
+	(*TransferLeadershipReply)(nil),    // 145: dengbei.node.v1.TransferLeadershipReply
+	(*ChangeVoteRequest)(nil),          // 146: dengbei.node.v1.ChangeVoteRequest
+	(*PrepareRemovalRequest)(nil),      // 147: dengbei.node.v1.PrepareRemovalRequest
+	(*PrepareRemovalReply)(nil),        // 148: dengbei.node.v1.PrepareRemovalReply
+	(*HeldCopy)(nil),                   // 149: dengbei.node.v1.HeldCopy
+	(*RemoveRequest)(nil),              // 150: dengbei.node.v1.RemoveRequest
+	(*DrainRequest)(nil),               // 151: dengbei.node.v1.DrainRequest
+	(*DrainReply)(nil),                 // 152: dengbei.node.v1.DrainReply
+	(*PositionRequest)(nil),            // 153: dengbei.node.v1.PositionRequest
+	(*PositionReply)(nil),              // 154: dengbei.node.v1.PositionReply
+	(*EntriesRequest)(nil),             // 155: dengbei.node.v1.EntriesRequest
+	(*EntriesReply)(nil),               // 156: dengbei.node.v1.EntriesReply
+	(*LogEntry)(nil),                   // 157: dengbei.node.v1.LogEntry
+	(*ExportRequest)(nil),              // 158: dengbei.node.v1.ExportRequest
+	(*ExportReply)(nil),                // 159: dengbei.node.v1.ExportReply
+	nil,                                // 160: dengbei.node.v1.ShipReply.ListsEntry
+	nil,                                // 161: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	nil,                                // 162: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	(*registrypb.Member)(nil),          // 163: dengbei.registry.v1.Member
+	(*registrypb.Agreement)(nil),       // 164: dengbei.registry.v1.Agreement
+	(*registrypb.Record)(nil),          // 165: dengbei.registry.v1.Record
+	(*registrypb.FailureDomain)(nil),   // 166: dengbei.registry.v1.FailureDomain
+	(*registrypb.PutArrival)(nil),      // 167: dengbei.registry.v1.PutArrival
+	(*registrypb.Receipt)(nil),         // 168: dengbei.registry.v1.Receipt
 }
 var file_node_nodepb_node_proto_depIdxs = []int32{
-	160, // 0: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
-	158, // 1: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	160, // 2: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
-	159, // 3: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	160, // 4: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
-	0,   // 5: dengbei.node.v1.MembersRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	11,  // 6: dengbei.node.v1.MembersReply.members:type_name -> dengbei.node.v1.MemberStatus
-	160, // 7: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
-	18,  // 8: dengbei.node.v1.StatusReply.holdings:type_name -> dengbei.node.v1.HoldingStatus
-	14,  // 9: dengbei.node.v1.StatusReply.queues:type_name -> dengbei.node.v1.QueueStatus
-	17,  // 10: dengbei.node.v1.DueReply.items:type_name -> dengbei.node.v1.DueItem
-	161, // 11: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
-	161, // 12: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
-	0,   // 13: dengbei.node.v1.AgreementsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	161, // 14: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
-	46,  // 15: dengbei.node.v1.SubmitRequest.announcement:type_name -> dengbei.node.v1.Announcement
-	47,  // 16: dengbei.node.v1.SubmitRequest.file:type_name -> dengbei.node.v1.FileData
-	45,  // 17: dengbei.node.v1.SubmitRequest.continuation:type_name -> dengbei.node.v1.Continuation
-	52,  // 18: dengbei.node.v1.SubmitReply.receipt:type_name -> dengbei.node.v1.Receipt
-	53,  // 19: dengbei.node.v1.SubmitReply.submission:type_name -> dengbei.node.v1.Submission
-	51,  // 20: dengbei.node.v1.SubmitReply.wanted:type_name -> dengbei.node.v1.Wanted
-	49,  // 21: dengbei.node.v1.SubmitReply.lacking:type_name -> dengbei.node.v1.Lacking
-	50,  // 22: dengbei.node.v1.Lacking.files:type_name -> dengbei.node.v1.LackingFile
-	54,  // 23: dengbei.node.v1.Submission.outstanding:type_name -> dengbei.node.v1.Outstanding
-	55,  // 24: dengbei.node.v1.Submission.packages:type_name -> dengbei.node.v1.SubmittedPackage
-	50,  // 25: dengbei.node.v1.Outstanding.first:type_name -> dengbei.node.v1.LackingFile
-	56,  // 26: dengbei.node.v1.SubmittedPackage.metadata:type_name -> dengbei.node.v1.MetadataElement
-	53,  // 27: dengbei.node.v1.ListSubmissionsReply.submissions:type_name -> dengbei.node.v1.Submission
-	0,   // 28: dengbei.node.v1.ListRecordsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	70,  // 29: dengbei.node.v1.ListRecordsReply.records:type_name -> dengbei.node.v1.Record
-	68,  // 30: dengbei.node.v1.FormatsReply.formats:type_name -> dengbei.node.v1.StoredFormat
-	0,   // 31: dengbei.node.v1.ShowRecordRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	162, // 32: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
-	82,  // 33: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
-	81,  // 34: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
-	72,  // 35: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
-	71,  // 36: dengbei.node.v1.Record.events:type_name -> dengbei.node.v1.RecordEvent
-	0,   // 37: dengbei.node.v1.CaseRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	77,  // 38: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
-	78,  // 39: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
-	79,  // 40: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
-	163, // 41: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
-	80,  // 42: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
-	86,  // 43: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
-	87,  // 44: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
-	70,  // 45: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
-	89,  // 46: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
-	0,   // 47: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	91,  // 48: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
-	92,  // 49: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
-	93,  // 50: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
-	93,  // 51: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
-	95,  // 52: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
-	105, // 53: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
-	104, // 54: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
-	115, // 55: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
-	116, // 56: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
-	106, // 57: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
-	121, // 58: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
-	122, // 59: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
-	123, // 60: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
-	126, // 61: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
-	127, // 62: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
-	128, // 63: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
-	129, // 64: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
-	129, // 65: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
-	133, // 66: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
-	134, // 67: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
-	141, // 68: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
-	11,  // 69: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
-	147, // 70: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
-	155, // 71: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
-	5,   // 72: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
-	7,   // 73: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
-	9,   // 74: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
-	12,  // 75: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
-	15,  // 76: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
-	19,  // 77: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
-	21,  // 78: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
-	23,  // 79: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
-	25,  // 80: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
-	32,  // 81: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
-	34,  // 82: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
-	36,  // 83: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
-	139, // 84: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
-	142, // 85: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
-	144, // 86: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
-	145, // 87: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
-	148, // 88: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
-	149, // 89: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
-	38,  // 90: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
-	40,  // 91: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
-	42,  // 92: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
-	27,  // 93: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
-	28,  // 94: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
-	27,  // 95: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
-	30,  // 96: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
-	156, // 97: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
-	44,  // 98: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
-	44,  // 99: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
-	57,  // 100: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
-	59,  // 101: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	61,  // 102: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
-	62,  // 103: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
-	63,  // 104: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
-	59,  // 105: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	64,  // 106: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
-	69,  // 107: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
-	69,  // 108: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
-	84,  // 109: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
-	88,  // 110: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
-	69,  // 111: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
-	73,  // 112: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
-	74,  // 113: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
-	69,  // 114: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
-	66,  // 115: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
-	75,  // 116: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
-	94,  // 117: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
-	96,  // 118: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
-	98,  // 119: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
-	99,  // 120: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
-	100, // 121: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
-	102, // 122: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
-	107, // 123: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
-	109, // 124: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
-	111, // 125: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
-	113, // 126: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
-	117, // 127: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
-	119, // 128: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
-	124, // 129: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
-	130, // 130: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
-	131, // 131: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
-	135, // 132: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
-	137, // 133: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
-	3,   // 134: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
-	1,   // 135: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
-	151, // 136: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
-	153, // 137: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
-	6,   // 138: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
-	8,   // 139: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
-	10,  // 140: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
-	13,  // 141: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
-	16,  // 142: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
-	20,  // 143: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
-	22,  // 144: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
-	24,  // 145: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
-	26,  // 146: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
-	33,  // 147: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
-	35,  // 148: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
-	37,  // 149: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
-	140, // 150: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
-	143, // 151: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
-	11,  // 152: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
-	146, // 153: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
-	11,  // 154: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
-	150, // 155: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
-	39,  // 156: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
-	41,  // 157: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
-	43,  // 158: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
-	29,  // 159: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
-	29,  // 160: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
-	29,  // 161: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
-	31,  // 162: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
-	157, // 163: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
-	48,  // 164: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
-	48,  // 165: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
-	58,  // 166: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
-	53,  // 167: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
-	53,  // 168: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
-	53,  // 169: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
-	53,  // 170: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
-	60,  // 171: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
-	65,  // 172: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
-	70,  // 173: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
-	83,  // 174: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
-	85,  // 175: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
-	90,  // 176: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
-	80,  // 177: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
-	70,  // 178: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
-	70,  // 179: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
-	60,  // 180: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
-	67,  // 181: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
-	76,  // 182: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
-	95,  // 183: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
-	97,  // 184: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
-	95,  // 185: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
-	95,  // 186: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
-	101, // 187: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
-	103, // 188: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
-	108, // 189: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
-	110, // 190: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
-	112, // 191: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
-	114, // 192: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
-	118, // 193: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
-	120, // 194: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
-	125, // 195: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
-	121, // 196: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
-	132, // 197: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
-	136, // 198: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
-	138, // 199: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
-	4,   // 200: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
-	2,   // 201: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
-	152, // 202: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
-	154, // 203: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
-	138, // [138:204] is the sub-list for method output_type
-	72,  // [72:138] is the sub-list for method input_type
-	72,  // [72:72] is the sub-list for extension type_name
-	72,  // [72:72] is the sub-list for extension extendee
-	0,   // [0:72] is the sub-list for field type_name
+	160, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
+	163, // 1: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
+	161, // 2: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	163, // 3: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
+	162, // 4: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	163, // 5: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
+	0,   // 6: dengbei.node.v1.MembersRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	13,  // 7: dengbei.node.v1.MembersReply.members:type_name -> dengbei.node.v1.MemberStatus
+	163, // 8: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
+	20,  // 9: dengbei.node.v1.StatusReply.holdings:type_name -> dengbei.node.v1.HoldingStatus
+	16,  // 10: dengbei.node.v1.StatusReply.queues:type_name -> dengbei.node.v1.QueueStatus
+	19,  // 11: dengbei.node.v1.DueReply.items:type_name -> dengbei.node.v1.DueItem
+	164, // 12: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
+	164, // 13: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
+	0,   // 14: dengbei.node.v1.AgreementsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	164, // 15: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
+	48,  // 16: dengbei.node.v1.SubmitRequest.announcement:type_name -> dengbei.node.v1.Announcement
+	49,  // 17: dengbei.node.v1.SubmitRequest.file:type_name -> dengbei.node.v1.FileData
+	47,  // 18: dengbei.node.v1.SubmitRequest.continuation:type_name -> dengbei.node.v1.Continuation
+	54,  // 19: dengbei.node.v1.SubmitReply.receipt:type_name -> dengbei.node.v1.Receipt
+	55,  // 20: dengbei.node.v1.SubmitReply.submission:type_name -> dengbei.node.v1.Submission
+	53,  // 21: dengbei.node.v1.SubmitReply.wanted:type_name -> dengbei.node.v1.Wanted
+	51,  // 22: dengbei.node.v1.SubmitReply.lacking:type_name -> dengbei.node.v1.Lacking
+	52,  // 23: dengbei.node.v1.Lacking.files:type_name -> dengbei.node.v1.LackingFile
+	56,  // 24: dengbei.node.v1.Submission.outstanding:type_name -> dengbei.node.v1.Outstanding
+	57,  // 25: dengbei.node.v1.Submission.packages:type_name -> dengbei.node.v1.SubmittedPackage
+	52,  // 26: dengbei.node.v1.Outstanding.first:type_name -> dengbei.node.v1.LackingFile
+	58,  // 27: dengbei.node.v1.SubmittedPackage.metadata:type_name -> dengbei.node.v1.MetadataElement
+	55,  // 28: dengbei.node.v1.ListSubmissionsReply.submissions:type_name -> dengbei.node.v1.Submission
+	0,   // 29: dengbei.node.v1.ListRecordsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	72,  // 30: dengbei.node.v1.ListRecordsReply.records:type_name -> dengbei.node.v1.Record
+	70,  // 31: dengbei.node.v1.FormatsReply.formats:type_name -> dengbei.node.v1.StoredFormat
+	0,   // 32: dengbei.node.v1.ShowRecordRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	165, // 33: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
+	84,  // 34: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
+	83,  // 35: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
+	74,  // 36: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
+	73,  // 37: dengbei.node.v1.Record.events:type_name -> dengbei.node.v1.RecordEvent
+	0,   // 38: dengbei.node.v1.CaseRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	79,  // 39: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
+	80,  // 40: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
+	81,  // 41: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
+	166, // 42: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
+	82,  // 43: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
+	88,  // 44: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
+	89,  // 45: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
+	72,  // 46: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
+	91,  // 47: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
+	0,   // 48: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	93,  // 49: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
+	94,  // 50: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
+	95,  // 51: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
+	95,  // 52: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
+	97,  // 53: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
+	107, // 54: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
+	106, // 55: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
+	117, // 56: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
+	118, // 57: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
+	108, // 58: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
+	123, // 59: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
+	124, // 60: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
+	125, // 61: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
+	128, // 62: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
+	129, // 63: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
+	130, // 64: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
+	131, // 65: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
+	131, // 66: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
+	135, // 67: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
+	136, // 68: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
+	143, // 69: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
+	13,  // 70: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
+	149, // 71: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
+	157, // 72: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
+	7,   // 73: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
+	9,   // 74: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
+	11,  // 75: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
+	14,  // 76: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
+	17,  // 77: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
+	21,  // 78: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
+	23,  // 79: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
+	25,  // 80: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
+	27,  // 81: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
+	34,  // 82: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
+	36,  // 83: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
+	38,  // 84: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
+	141, // 85: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
+	144, // 86: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
+	146, // 87: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
+	147, // 88: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
+	150, // 89: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
+	151, // 90: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
+	40,  // 91: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
+	42,  // 92: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
+	44,  // 93: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
+	29,  // 94: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
+	30,  // 95: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
+	29,  // 96: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
+	32,  // 97: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
+	158, // 98: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
+	46,  // 99: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
+	46,  // 100: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
+	59,  // 101: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
+	61,  // 102: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	63,  // 103: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
+	64,  // 104: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
+	65,  // 105: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
+	61,  // 106: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	66,  // 107: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
+	71,  // 108: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
+	71,  // 109: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
+	86,  // 110: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
+	90,  // 111: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
+	71,  // 112: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
+	75,  // 113: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
+	76,  // 114: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
+	71,  // 115: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
+	68,  // 116: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
+	77,  // 117: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
+	96,  // 118: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
+	98,  // 119: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
+	100, // 120: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
+	101, // 121: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
+	102, // 122: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
+	104, // 123: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
+	109, // 124: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
+	111, // 125: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
+	113, // 126: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
+	115, // 127: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
+	119, // 128: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
+	121, // 129: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
+	126, // 130: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
+	132, // 131: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
+	1,   // 132: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
+	167, // 133: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
+	133, // 134: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
+	137, // 135: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
+	139, // 136: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
+	5,   // 137: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
+	3,   // 138: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
+	153, // 139: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
+	155, // 140: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
+	8,   // 141: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
+	10,  // 142: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
+	12,  // 143: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
+	15,  // 144: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
+	18,  // 145: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
+	22,  // 146: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
+	24,  // 147: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
+	26,  // 148: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
+	28,  // 149: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
+	35,  // 150: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
+	37,  // 151: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
+	39,  // 152: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
+	142, // 153: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
+	145, // 154: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
+	13,  // 155: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
+	148, // 156: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
+	13,  // 157: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
+	152, // 158: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
+	41,  // 159: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
+	43,  // 160: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
+	45,  // 161: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
+	31,  // 162: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
+	31,  // 163: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
+	31,  // 164: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
+	33,  // 165: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
+	159, // 166: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
+	50,  // 167: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
+	50,  // 168: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
+	60,  // 169: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
+	55,  // 170: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
+	55,  // 171: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
+	55,  // 172: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
+	55,  // 173: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
+	62,  // 174: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
+	67,  // 175: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
+	72,  // 176: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
+	85,  // 177: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
+	87,  // 178: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
+	92,  // 179: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
+	82,  // 180: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
+	72,  // 181: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
+	72,  // 182: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
+	62,  // 183: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
+	69,  // 184: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
+	78,  // 185: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
+	97,  // 186: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
+	99,  // 187: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
+	97,  // 188: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
+	97,  // 189: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
+	103, // 190: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
+	105, // 191: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
+	110, // 192: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
+	112, // 193: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
+	114, // 194: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
+	116, // 195: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
+	120, // 196: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
+	122, // 197: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
+	127, // 198: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
+	123, // 199: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
+	2,   // 200: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
+	168, // 201: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
+	134, // 202: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
+	138, // 203: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
+	140, // 204: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
+	6,   // 205: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
+	4,   // 206: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
+	154, // 207: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
+	156, // 208: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
+	141, // [141:209] is the sub-list for method output_type
+	73,  // [73:141] is the sub-list for method input_type
+	73,  // [73:73] is the sub-list for extension type_name
+	73,  // [73:73] is the sub-list for extension extendee
+	0,   // [0:73] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_node_proto_init() }
@@ -11461,12 +11578,12 @@ func file_node_nodepb_node_proto_init() {
 	if File_node_nodepb_node_proto != nil {
 		return
 	}
-	file_node_nodepb_node_proto_msgTypes[43].OneofWrappers = []any{
+	file_node_nodepb_node_proto_msgTypes[45].OneofWrappers = []any{
 		(*SubmitRequest_Announcement)(nil),
 		(*SubmitRequest_File)(nil),
 		(*SubmitRequest_Continuation)(nil),
 	}
-	file_node_nodepb_node_proto_msgTypes[124].OneofWrappers = []any{
+	file_node_nodepb_node_proto_msgTypes[126].OneofWrappers = []any{
 		(*LoadReply_Start)(nil),
 		(*LoadReply_File)(nil),
 		(*LoadReply_Data)(nil),
@@ -11478,7 +11595,7 @@ func file_node_nodepb_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_node_proto_rawDesc), len(file_node_nodepb_node_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   159,
+			NumMessages:   162,
 			NumExtensions: 0,
 			NumServices:   8,
 		},

@@ -11,6 +11,7 @@ package nodepb
 
 import (
 	context "context"
+	registrypb "dengbei/registry/registrypb"
 	grpc "google.golang.org/grpc"
 	codes "google.golang.org/grpc/codes"
 	status "google.golang.org/grpc/status"
@@ -2655,9 +2656,11 @@ var Backups_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
-	Carriers_List_FullMethodName   = "/dengbei.node.v1.Carriers/List"
-	Carriers_Load_FullMethodName   = "/dengbei.node.v1.Carriers/Load"
-	Carriers_Report_FullMethodName = "/dengbei.node.v1.Carriers/Report"
+	Carriers_List_FullMethodName    = "/dengbei.node.v1.Carriers/List"
+	Carriers_Load_FullMethodName    = "/dengbei.node.v1.Carriers/Load"
+	Carriers_Report_FullMethodName  = "/dengbei.node.v1.Carriers/Report"
+	Carriers_Ship_FullMethodName    = "/dengbei.node.v1.Carriers/Ship"
+	Carriers_Arrived_FullMethodName = "/dengbei.node.v1.Carriers/Arrived"
 )
 
 // CarriersClient is the client API for Carriers service.
@@ -2672,6 +2675,10 @@ type CarriersClient interface {
 	Load(ctx context.Context, in *LoadRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[LoadReply], error)
 	// Report registers that a carrier was written, what reading it has shown, or that it is given up.
 	Report(ctx context.Context, in *ReportCarrierRequest, opts ...grpc.CallOption) (*Carrier, error)
+	// Ship signs, for each repository, the list of the carriers that a holder by media is to have.
+	Ship(ctx context.Context, in *ShipRequest, opts ...grpc.CallOption) (*ShipReply, error)
+	// Arrived registers the receipt of such a holder, and returns its newest.
+	Arrived(ctx context.Context, in *registrypb.PutArrival, opts ...grpc.CallOption) (*registrypb.Receipt, error)
 }
 
 type carriersClient struct {
@@ -2721,6 +2728,26 @@ func (c *carriersClient) Report(ctx context.Context, in *ReportCarrierRequest, o
 	return out, nil
 }
 
+func (c *carriersClient) Ship(ctx context.Context, in *ShipRequest, opts ...grpc.CallOption) (*ShipReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ShipReply)
+	err := c.cc.Invoke(ctx, Carriers_Ship_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *carriersClient) Arrived(ctx context.Context, in *registrypb.PutArrival, opts ...grpc.CallOption) (*registrypb.Receipt, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(registrypb.Receipt)
+	err := c.cc.Invoke(ctx, Carriers_Arrived_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // CarriersServer is the server API for Carriers service.
 // All implementations must embed UnimplementedCarriersServer
 // for forward compatibility.
@@ -2733,6 +2760,10 @@ type CarriersServer interface {
 	Load(*LoadRequest, grpc.ServerStreamingServer[LoadReply]) error
 	// Report registers that a carrier was written, what reading it has shown, or that it is given up.
 	Report(context.Context, *ReportCarrierRequest) (*Carrier, error)
+	// Ship signs, for each repository, the list of the carriers that a holder by media is to have.
+	Ship(context.Context, *ShipRequest) (*ShipReply, error)
+	// Arrived registers the receipt of such a holder, and returns its newest.
+	Arrived(context.Context, *registrypb.PutArrival) (*registrypb.Receipt, error)
 	mustEmbedUnimplementedCarriersServer()
 }
 
@@ -2751,6 +2782,12 @@ func (UnimplementedCarriersServer) Load(*LoadRequest, grpc.ServerStreamingServer
 }
 func (UnimplementedCarriersServer) Report(context.Context, *ReportCarrierRequest) (*Carrier, error) {
 	return nil, status.Error(codes.Unimplemented, "method Report not implemented")
+}
+func (UnimplementedCarriersServer) Ship(context.Context, *ShipRequest) (*ShipReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Ship not implemented")
+}
+func (UnimplementedCarriersServer) Arrived(context.Context, *registrypb.PutArrival) (*registrypb.Receipt, error) {
+	return nil, status.Error(codes.Unimplemented, "method Arrived not implemented")
 }
 func (UnimplementedCarriersServer) mustEmbedUnimplementedCarriersServer() {}
 func (UnimplementedCarriersServer) testEmbeddedByValue()                  {}
@@ -2820,6 +2857,42 @@ func _Carriers_Report_Handler(srv interface{}, ctx context.Context, dec func(int
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Carriers_Ship_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ShipRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CarriersServer).Ship(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Carriers_Ship_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CarriersServer).Ship(ctx, req.(*ShipRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Carriers_Arrived_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(registrypb.PutArrival)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(CarriersServer).Arrived(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Carriers_Arrived_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(CarriersServer).Arrived(ctx, req.(*registrypb.PutArrival))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Carriers_ServiceDesc is the grpc.ServiceDesc for Carriers service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -2834,6 +2907,14 @@ var Carriers_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Report",
 			Handler:    _Carriers_Report_Handler,
+		},
+		{
+			MethodName: "Ship",
+			Handler:    _Carriers_Ship_Handler,
+		},
+		{
+			MethodName: "Arrived",
+			Handler:    _Carriers_Arrived_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -215,7 +215,7 @@ func (x *RepositoryPlan) GetMoveBytes() uint64 {
 type PlannedCopy struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Centre        string                 `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"`
-	Role          string                 `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`                                // holds, stays or spare
+	Role          string                 `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`                                // holds, stays, media or spare
 	Sequence      uint64                 `protobuf:"varint,3,opt,name=sequence,proto3" json:"sequence,omitempty"`                       // newest backup that it has confirmed to have, with all before; 0 = none
 	MoveBytes     uint64                 `protobuf:"varint,4,opt,name=move_bytes,json=moveBytes,proto3" json:"move_bytes,omitempty"`    // that it has to fetch, about
 	DistanceKm    int32                  `protobuf:"varint,5,opt,name=distance_km,json=distanceKm,proto3" json:"distance_km,omitempty"` // negative = not known

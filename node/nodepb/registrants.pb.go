@@ -514,6 +514,126 @@ func (x *ApplicationRequest) GetApprove() bool {
 	return false
 }
 
+type ProposeUnitAgreementRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`                                       // of the unit
+	Agreement     string                 `protobuf:"bytes,2,opt,name=agreement,proto3" json:"agreement,omitempty"`                         // its number on paper
+	UntilMillis   int64                  `protobuf:"varint,3,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"` // 0 = open end
+	Use           bool                   `protobuf:"varint,4,opt,name=use,proto3" json:"use,omitempty"`
+	Drills        bool                   `protobuf:"varint,5,opt,name=drills,proto3" json:"drills,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProposeUnitAgreementRequest) Reset() {
+	*x = ProposeUnitAgreementRequest{}
+	mi := &file_node_nodepb_registrants_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProposeUnitAgreementRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProposeUnitAgreementRequest) ProtoMessage() {}
+
+func (x *ProposeUnitAgreementRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_registrants_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProposeUnitAgreementRequest.ProtoReflect.Descriptor instead.
+func (*ProposeUnitAgreementRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_registrants_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ProposeUnitAgreementRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ProposeUnitAgreementRequest) GetAgreement() string {
+	if x != nil {
+		return x.Agreement
+	}
+	return ""
+}
+
+func (x *ProposeUnitAgreementRequest) GetUntilMillis() int64 {
+	if x != nil {
+		return x.UntilMillis
+	}
+	return 0
+}
+
+func (x *ProposeUnitAgreementRequest) GetUse() bool {
+	if x != nil {
+		return x.Use
+	}
+	return false
+}
+
+func (x *ProposeUnitAgreementRequest) GetDrills() bool {
+	if x != nil {
+		return x.Drills
+	}
+	return false
+}
+
+type AgreeRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Signature     []byte                 `protobuf:"bytes,1,opt,name=signature,proto3" json:"signature,omitempty"` // Ed25519 over the statement of the proposal
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AgreeRequest) Reset() {
+	*x = AgreeRequest{}
+	mi := &file_node_nodepb_registrants_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AgreeRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AgreeRequest) ProtoMessage() {}
+
+func (x *AgreeRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_registrants_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AgreeRequest.ProtoReflect.Descriptor instead.
+func (*AgreeRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_registrants_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *AgreeRequest) GetSignature() []byte {
+	if x != nil {
+		return x.Signature
+	}
+	return nil
+}
+
 type ReportsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Year          uint32                 `protobuf:"varint,1,opt,name=year,proto3" json:"year,omitempty"`
@@ -526,7 +646,7 @@ type ReportsRequest struct {
 
 func (x *ReportsRequest) Reset() {
 	*x = ReportsRequest{}
-	mi := &file_node_nodepb_registrants_proto_msgTypes[6]
+	mi := &file_node_nodepb_registrants_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -538,7 +658,7 @@ func (x *ReportsRequest) String() string {
 func (*ReportsRequest) ProtoMessage() {}
 
 func (x *ReportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_registrants_proto_msgTypes[6]
+	mi := &file_node_nodepb_registrants_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -551,7 +671,7 @@ func (x *ReportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportsRequest.ProtoReflect.Descriptor instead.
 func (*ReportsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_registrants_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_registrants_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ReportsRequest) GetYear() uint32 {
@@ -592,7 +712,7 @@ type ReportsReply struct {
 
 func (x *ReportsReply) Reset() {
 	*x = ReportsReply{}
-	mi := &file_node_nodepb_registrants_proto_msgTypes[7]
+	mi := &file_node_nodepb_registrants_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -604,7 +724,7 @@ func (x *ReportsReply) String() string {
 func (*ReportsReply) ProtoMessage() {}
 
 func (x *ReportsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_registrants_proto_msgTypes[7]
+	mi := &file_node_nodepb_registrants_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -617,7 +737,7 @@ func (x *ReportsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportsReply.ProtoReflect.Descriptor instead.
 func (*ReportsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_registrants_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_registrants_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ReportsReply) GetUnits() []*UnitReport {
@@ -648,7 +768,7 @@ type UnitReport struct {
 
 func (x *UnitReport) Reset() {
 	*x = UnitReport{}
-	mi := &file_node_nodepb_registrants_proto_msgTypes[8]
+	mi := &file_node_nodepb_registrants_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -660,7 +780,7 @@ func (x *UnitReport) String() string {
 func (*UnitReport) ProtoMessage() {}
 
 func (x *UnitReport) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_registrants_proto_msgTypes[8]
+	mi := &file_node_nodepb_registrants_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -673,7 +793,7 @@ func (x *UnitReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnitReport.ProtoReflect.Descriptor instead.
 func (*UnitReport) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_registrants_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_registrants_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *UnitReport) GetUnit() *UnitEntry {
@@ -771,7 +891,15 @@ const file_node_nodepb_registrants_proto_rawDesc = "" +
 	"\x12ApplicationRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x18\n" +
-	"\aapprove\x18\x03 \x01(\bR\aapprove\"d\n" +
+	"\aapprove\x18\x03 \x01(\bR\aapprove\"\x98\x01\n" +
+	"\x1bProposeUnitAgreementRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
+	"\tagreement\x18\x02 \x01(\tR\tagreement\x12!\n" +
+	"\funtil_millis\x18\x03 \x01(\x03R\vuntilMillis\x12\x10\n" +
+	"\x03use\x18\x04 \x01(\bR\x03use\x12\x16\n" +
+	"\x06drills\x18\x05 \x01(\bR\x06drills\",\n" +
+	"\fAgreeRequest\x12\x1c\n" +
+	"\tsignature\x18\x01 \x01(\fR\tsignature\"d\n" +
 	"\x0eReportsRequest\x12\x12\n" +
 	"\x04year\x18\x01 \x01(\rR\x04year\x12\x12\n" +
 	"\x04area\x18\x02 \x01(\tR\x04area\x12\x14\n" +
@@ -787,13 +915,16 @@ const file_node_nodepb_registrants_proto_rawDesc = "" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x120\n" +
 	"\x14registered_at_millis\x18\x03 \x01(\x03R\x12registeredAtMillis\x12\x12\n" +
 	"\x04form\x18\x04 \x01(\tR\x04form\x12\x16\n" +
-	"\x06region\x18\x05 \x01(\tR\x06region2\xd8\x03\n" +
+	"\x06region\x18\x05 \x01(\tR\x06region2\xbe\x05\n" +
 	"\vRegistrants\x12O\n" +
 	"\x04List\x12!.dengbei.node.v1.ListUnitsRequest\x1a\x1f.dengbei.node.v1.ListUnitsReply\"\x03\x90\x02\x01\x12I\n" +
 	"\x04Show\x12 .dengbei.node.v1.ShowUnitRequest\x1a\x1a.dengbei.node.v1.UnitEntry\"\x03\x90\x02\x01\x12H\n" +
 	"\x06Change\x12\".dengbei.node.v1.ChangeUnitRequest\x1a\x1a.dengbei.node.v1.UnitEntry\x12H\n" +
 	"\x05Apply\x12#.dengbei.node.v1.ApplicationRequest\x1a\x1a.dengbei.node.v1.UnitEntry\x12I\n" +
-	"\x06Decide\x12#.dengbei.node.v1.ApplicationRequest\x1a\x1a.dengbei.node.v1.UnitEntry\x12N\n" +
+	"\x06Decide\x12#.dengbei.node.v1.ApplicationRequest\x1a\x1a.dengbei.node.v1.UnitEntry\x12S\n" +
+	"\aPropose\x12,.dengbei.node.v1.ProposeUnitAgreementRequest\x1a\x1a.dengbei.node.v1.UnitEntry\x12B\n" +
+	"\x05Agree\x12\x1d.dengbei.node.v1.AgreeRequest\x1a\x1a.dengbei.node.v1.UnitEntry\x12K\n" +
+	"\bWithdraw\x12#.dengbei.node.v1.ApplicationRequest\x1a\x1a.dengbei.node.v1.UnitEntry\x12N\n" +
 	"\aReports\x12\x1f.dengbei.node.v1.ReportsRequest\x1a\x1d.dengbei.node.v1.ReportsReply\"\x03\x90\x02\x01B\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
@@ -808,39 +939,47 @@ func file_node_nodepb_registrants_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_registrants_proto_rawDescData
 }
 
-var file_node_nodepb_registrants_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_node_nodepb_registrants_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_node_nodepb_registrants_proto_goTypes = []any{
-	(*UnitEntry)(nil),          // 0: dengbei.node.v1.UnitEntry
-	(*ListUnitsRequest)(nil),   // 1: dengbei.node.v1.ListUnitsRequest
-	(*ListUnitsReply)(nil),     // 2: dengbei.node.v1.ListUnitsReply
-	(*ShowUnitRequest)(nil),    // 3: dengbei.node.v1.ShowUnitRequest
-	(*ChangeUnitRequest)(nil),  // 4: dengbei.node.v1.ChangeUnitRequest
-	(*ApplicationRequest)(nil), // 5: dengbei.node.v1.ApplicationRequest
-	(*ReportsRequest)(nil),     // 6: dengbei.node.v1.ReportsRequest
-	(*ReportsReply)(nil),       // 7: dengbei.node.v1.ReportsReply
-	(*UnitReport)(nil),         // 8: dengbei.node.v1.UnitReport
-	(*registrypb.Unit)(nil),    // 9: dengbei.registry.v1.Unit
+	(*UnitEntry)(nil),                   // 0: dengbei.node.v1.UnitEntry
+	(*ListUnitsRequest)(nil),            // 1: dengbei.node.v1.ListUnitsRequest
+	(*ListUnitsReply)(nil),              // 2: dengbei.node.v1.ListUnitsReply
+	(*ShowUnitRequest)(nil),             // 3: dengbei.node.v1.ShowUnitRequest
+	(*ChangeUnitRequest)(nil),           // 4: dengbei.node.v1.ChangeUnitRequest
+	(*ApplicationRequest)(nil),          // 5: dengbei.node.v1.ApplicationRequest
+	(*ProposeUnitAgreementRequest)(nil), // 6: dengbei.node.v1.ProposeUnitAgreementRequest
+	(*AgreeRequest)(nil),                // 7: dengbei.node.v1.AgreeRequest
+	(*ReportsRequest)(nil),              // 8: dengbei.node.v1.ReportsRequest
+	(*ReportsReply)(nil),                // 9: dengbei.node.v1.ReportsReply
+	(*UnitReport)(nil),                  // 10: dengbei.node.v1.UnitReport
+	(*registrypb.Unit)(nil),             // 11: dengbei.registry.v1.Unit
 }
 var file_node_nodepb_registrants_proto_depIdxs = []int32{
-	9,  // 0: dengbei.node.v1.UnitEntry.unit:type_name -> dengbei.registry.v1.Unit
+	11, // 0: dengbei.node.v1.UnitEntry.unit:type_name -> dengbei.registry.v1.Unit
 	0,  // 1: dengbei.node.v1.UnitEntry.versions:type_name -> dengbei.node.v1.UnitEntry
 	0,  // 2: dengbei.node.v1.ListUnitsReply.units:type_name -> dengbei.node.v1.UnitEntry
-	8,  // 3: dengbei.node.v1.ReportsReply.units:type_name -> dengbei.node.v1.UnitReport
+	10, // 3: dengbei.node.v1.ReportsReply.units:type_name -> dengbei.node.v1.UnitReport
 	0,  // 4: dengbei.node.v1.UnitReport.unit:type_name -> dengbei.node.v1.UnitEntry
 	1,  // 5: dengbei.node.v1.Registrants.List:input_type -> dengbei.node.v1.ListUnitsRequest
 	3,  // 6: dengbei.node.v1.Registrants.Show:input_type -> dengbei.node.v1.ShowUnitRequest
 	4,  // 7: dengbei.node.v1.Registrants.Change:input_type -> dengbei.node.v1.ChangeUnitRequest
 	5,  // 8: dengbei.node.v1.Registrants.Apply:input_type -> dengbei.node.v1.ApplicationRequest
 	5,  // 9: dengbei.node.v1.Registrants.Decide:input_type -> dengbei.node.v1.ApplicationRequest
-	6,  // 10: dengbei.node.v1.Registrants.Reports:input_type -> dengbei.node.v1.ReportsRequest
-	2,  // 11: dengbei.node.v1.Registrants.List:output_type -> dengbei.node.v1.ListUnitsReply
-	0,  // 12: dengbei.node.v1.Registrants.Show:output_type -> dengbei.node.v1.UnitEntry
-	0,  // 13: dengbei.node.v1.Registrants.Change:output_type -> dengbei.node.v1.UnitEntry
-	0,  // 14: dengbei.node.v1.Registrants.Apply:output_type -> dengbei.node.v1.UnitEntry
-	0,  // 15: dengbei.node.v1.Registrants.Decide:output_type -> dengbei.node.v1.UnitEntry
-	7,  // 16: dengbei.node.v1.Registrants.Reports:output_type -> dengbei.node.v1.ReportsReply
-	11, // [11:17] is the sub-list for method output_type
-	5,  // [5:11] is the sub-list for method input_type
+	6,  // 10: dengbei.node.v1.Registrants.Propose:input_type -> dengbei.node.v1.ProposeUnitAgreementRequest
+	7,  // 11: dengbei.node.v1.Registrants.Agree:input_type -> dengbei.node.v1.AgreeRequest
+	5,  // 12: dengbei.node.v1.Registrants.Withdraw:input_type -> dengbei.node.v1.ApplicationRequest
+	8,  // 13: dengbei.node.v1.Registrants.Reports:input_type -> dengbei.node.v1.ReportsRequest
+	2,  // 14: dengbei.node.v1.Registrants.List:output_type -> dengbei.node.v1.ListUnitsReply
+	0,  // 15: dengbei.node.v1.Registrants.Show:output_type -> dengbei.node.v1.UnitEntry
+	0,  // 16: dengbei.node.v1.Registrants.Change:output_type -> dengbei.node.v1.UnitEntry
+	0,  // 17: dengbei.node.v1.Registrants.Apply:output_type -> dengbei.node.v1.UnitEntry
+	0,  // 18: dengbei.node.v1.Registrants.Decide:output_type -> dengbei.node.v1.UnitEntry
+	0,  // 19: dengbei.node.v1.Registrants.Propose:output_type -> dengbei.node.v1.UnitEntry
+	0,  // 20: dengbei.node.v1.Registrants.Agree:output_type -> dengbei.node.v1.UnitEntry
+	0,  // 21: dengbei.node.v1.Registrants.Withdraw:output_type -> dengbei.node.v1.UnitEntry
+	9,  // 22: dengbei.node.v1.Registrants.Reports:output_type -> dengbei.node.v1.ReportsReply
+	14, // [14:23] is the sub-list for method output_type
+	5,  // [5:14] is the sub-list for method input_type
 	5,  // [5:5] is the sub-list for extension type_name
 	5,  // [5:5] is the sub-list for extension extendee
 	0,  // [0:5] is the sub-list for field type_name
@@ -858,7 +997,7 @@ func file_node_nodepb_registrants_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_registrants_proto_rawDesc), len(file_node_nodepb_registrants_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

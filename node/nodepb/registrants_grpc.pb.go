@@ -21,12 +21,15 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Registrants_List_FullMethodName    = "/dengbei.node.v1.Registrants/List"
-	Registrants_Show_FullMethodName    = "/dengbei.node.v1.Registrants/Show"
-	Registrants_Change_FullMethodName  = "/dengbei.node.v1.Registrants/Change"
-	Registrants_Apply_FullMethodName   = "/dengbei.node.v1.Registrants/Apply"
-	Registrants_Decide_FullMethodName  = "/dengbei.node.v1.Registrants/Decide"
-	Registrants_Reports_FullMethodName = "/dengbei.node.v1.Registrants/Reports"
+	Registrants_List_FullMethodName     = "/dengbei.node.v1.Registrants/List"
+	Registrants_Show_FullMethodName     = "/dengbei.node.v1.Registrants/Show"
+	Registrants_Change_FullMethodName   = "/dengbei.node.v1.Registrants/Change"
+	Registrants_Apply_FullMethodName    = "/dengbei.node.v1.Registrants/Apply"
+	Registrants_Decide_FullMethodName   = "/dengbei.node.v1.Registrants/Decide"
+	Registrants_Propose_FullMethodName  = "/dengbei.node.v1.Registrants/Propose"
+	Registrants_Agree_FullMethodName    = "/dengbei.node.v1.Registrants/Agree"
+	Registrants_Withdraw_FullMethodName = "/dengbei.node.v1.Registrants/Withdraw"
+	Registrants_Reports_FullMethodName  = "/dengbei.node.v1.Registrants/Reports"
 )
 
 // RegistrantsClient is the client API for Registrants service.
@@ -44,6 +47,12 @@ type RegistrantsClient interface {
 	Apply(ctx context.Context, in *ApplicationRequest, opts ...grpc.CallOption) (*UnitEntry, error)
 	// Decide approves or refuses an application; refusing an approved one withdraws the approval.
 	Decide(ctx context.Context, in *ApplicationRequest, opts ...grpc.CallOption) (*UnitEntry, error)
+	// Propose offers a unit an agreement about what it permits.
+	Propose(ctx context.Context, in *ProposeUnitAgreementRequest, opts ...grpc.CallOption) (*UnitEntry, error)
+	// Agree is the unit's signature under that.
+	Agree(ctx context.Context, in *AgreeRequest, opts ...grpc.CallOption) (*UnitEntry, error)
+	// Withdraw ends an agreement, by either side.
+	Withdraw(ctx context.Context, in *ApplicationRequest, opts ...grpc.CallOption) (*UnitEntry, error)
 	// Reports says of the units that have to report for a year whether they did.
 	Reports(ctx context.Context, in *ReportsRequest, opts ...grpc.CallOption) (*ReportsReply, error)
 }
@@ -106,6 +115,36 @@ func (c *registrantsClient) Decide(ctx context.Context, in *ApplicationRequest, 
 	return out, nil
 }
 
+func (c *registrantsClient) Propose(ctx context.Context, in *ProposeUnitAgreementRequest, opts ...grpc.CallOption) (*UnitEntry, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UnitEntry)
+	err := c.cc.Invoke(ctx, Registrants_Propose_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *registrantsClient) Agree(ctx context.Context, in *AgreeRequest, opts ...grpc.CallOption) (*UnitEntry, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UnitEntry)
+	err := c.cc.Invoke(ctx, Registrants_Agree_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *registrantsClient) Withdraw(ctx context.Context, in *ApplicationRequest, opts ...grpc.CallOption) (*UnitEntry, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UnitEntry)
+	err := c.cc.Invoke(ctx, Registrants_Withdraw_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *registrantsClient) Reports(ctx context.Context, in *ReportsRequest, opts ...grpc.CallOption) (*ReportsReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ReportsReply)
@@ -131,6 +170,12 @@ type RegistrantsServer interface {
 	Apply(context.Context, *ApplicationRequest) (*UnitEntry, error)
 	// Decide approves or refuses an application; refusing an approved one withdraws the approval.
 	Decide(context.Context, *ApplicationRequest) (*UnitEntry, error)
+	// Propose offers a unit an agreement about what it permits.
+	Propose(context.Context, *ProposeUnitAgreementRequest) (*UnitEntry, error)
+	// Agree is the unit's signature under that.
+	Agree(context.Context, *AgreeRequest) (*UnitEntry, error)
+	// Withdraw ends an agreement, by either side.
+	Withdraw(context.Context, *ApplicationRequest) (*UnitEntry, error)
 	// Reports says of the units that have to report for a year whether they did.
 	Reports(context.Context, *ReportsRequest) (*ReportsReply, error)
 	mustEmbedUnimplementedRegistrantsServer()
@@ -157,6 +202,15 @@ func (UnimplementedRegistrantsServer) Apply(context.Context, *ApplicationRequest
 }
 func (UnimplementedRegistrantsServer) Decide(context.Context, *ApplicationRequest) (*UnitEntry, error) {
 	return nil, status.Error(codes.Unimplemented, "method Decide not implemented")
+}
+func (UnimplementedRegistrantsServer) Propose(context.Context, *ProposeUnitAgreementRequest) (*UnitEntry, error) {
+	return nil, status.Error(codes.Unimplemented, "method Propose not implemented")
+}
+func (UnimplementedRegistrantsServer) Agree(context.Context, *AgreeRequest) (*UnitEntry, error) {
+	return nil, status.Error(codes.Unimplemented, "method Agree not implemented")
+}
+func (UnimplementedRegistrantsServer) Withdraw(context.Context, *ApplicationRequest) (*UnitEntry, error) {
+	return nil, status.Error(codes.Unimplemented, "method Withdraw not implemented")
 }
 func (UnimplementedRegistrantsServer) Reports(context.Context, *ReportsRequest) (*ReportsReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Reports not implemented")
@@ -272,6 +326,60 @@ func _Registrants_Decide_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Registrants_Propose_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ProposeUnitAgreementRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RegistrantsServer).Propose(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Registrants_Propose_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RegistrantsServer).Propose(ctx, req.(*ProposeUnitAgreementRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Registrants_Agree_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AgreeRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RegistrantsServer).Agree(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Registrants_Agree_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RegistrantsServer).Agree(ctx, req.(*AgreeRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Registrants_Withdraw_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ApplicationRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RegistrantsServer).Withdraw(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Registrants_Withdraw_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RegistrantsServer).Withdraw(ctx, req.(*ApplicationRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Registrants_Reports_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ReportsRequest)
 	if err := dec(in); err != nil {
@@ -316,6 +424,18 @@ var Registrants_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Decide",
 			Handler:    _Registrants_Decide_Handler,
+		},
+		{
+			MethodName: "Propose",
+			Handler:    _Registrants_Propose_Handler,
+		},
+		{
+			MethodName: "Agree",
+			Handler:    _Registrants_Agree_Handler,
+		},
+		{
+			MethodName: "Withdraw",
+			Handler:    _Registrants_Withdraw_Handler,
 		},
 		{
 			MethodName: "Reports",

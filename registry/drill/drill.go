@@ -69,7 +69,9 @@ type Trial struct {
 	Records    uint64 `json:"records,omitempty"`
 	Files      uint64 `json:"files,omitempty"`
 	SizeBytes  uint64 `json:"size_bytes,omitempty"`
-	Millis     int64  `json:"millis,omitempty"` // until everything was there and compared
+	Millis     int64  `json:"millis,omitempty"`   // until everything was there and compared
+	Opened     uint64 `json:"opened,omitempty"`   // files that were looked into, as far as their formats are known
+	Findings   uint64 `json:"findings,omitempty"` // of that
 }
 
 // Seed is what the draw of a drill follows from: the public log as it stood at one time, which anybody can look up.

@@ -78,7 +78,11 @@ func (v view) Amount(t Trial) string {
 	if t.Result != Back {
 		return ""
 	}
-	return v.T("amount_is", "records", t.Records, "files", t.Files, "mb", fmt.Sprintf("%.1f", float64(t.SizeBytes)/1e6))
+	amount := v.T("amount_is", "records", t.Records, "files", t.Files, "mb", fmt.Sprintf("%.1f", float64(t.SizeBytes)/1e6))
+	if t.Opened > 0 {
+		amount += " · " + v.T("opened_is", "files", t.Opened, "findings", t.Findings)
+	}
+	return amount
 }
 
 func (v view) Took(t Trial) string {

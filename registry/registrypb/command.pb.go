@@ -125,6 +125,7 @@ type Command struct {
 	//	*Command_RotateCa
 	//	*Command_RotateCredential
 	//	*Command_RotateGossipKey
+	//	*Command_PutArrival
 	Kind          isCommand_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -624,6 +625,15 @@ func (x *Command) GetRotateGossipKey() *RotateGossipKey {
 	return nil
 }
 
+func (x *Command) GetPutArrival() *PutArrival {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_PutArrival); ok {
+			return x.PutArrival
+		}
+	}
+	return nil
+}
+
 type isCommand_Kind interface {
 	isCommand_Kind()
 }
@@ -828,6 +838,10 @@ type Command_RotateGossipKey struct {
 	RotateGossipKey *RotateGossipKey `protobuf:"bytes,130,opt,name=rotate_gossip_key,json=rotateGossipKey,proto3,oneof"`
 }
 
+type Command_PutArrival struct {
+	PutArrival *PutArrival `protobuf:"bytes,131,opt,name=put_arrival,json=putArrival,proto3,oneof"`
+}
+
 func (*Command_FoundNetwork) isCommand_Kind() {}
 
 func (*Command_InviteMember) isCommand_Kind() {}
@@ -927,6 +941,8 @@ func (*Command_RotateCa) isCommand_Kind() {}
 func (*Command_RotateCredential) isCommand_Kind() {}
 
 func (*Command_RotateGossipKey) isCommand_Kind() {}
+
+func (*Command_PutArrival) isCommand_Kind() {}
 
 // FoundNetwork is the first command of a log.
 type FoundNetwork struct {
@@ -2043,7 +2059,7 @@ func (x *PutRegistrant) GetReplace() bool {
 }
 
 // Agreement (登记备份协议): holder keeps the owner's backups, from when both have approved. Its terms never change: others
-// are another agreement.
+// are another agreement, which amends it.
 type Agreement struct {
 	state                  protoimpl.MessageState `protogen:"open.v1"`
 	Id                     string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -2055,6 +2071,8 @@ type Agreement struct {
 	Ended                  bool                   `protobuf:"varint,7,opt,name=ended,proto3" json:"ended,omitempty"`                                                                     // by either party, for good
 	OwnerApprovedAtMillis  int64                  `protobuf:"varint,8,opt,name=owner_approved_at_millis,json=ownerApprovedAtMillis,proto3" json:"owner_approved_at_millis,omitempty"`    // assigned by Apply; 0 = not yet
 	HolderApprovedAtMillis int64                  `protobuf:"varint,9,opt,name=holder_approved_at_millis,json=holderApprovedAtMillis,proto3" json:"holder_approved_at_millis,omitempty"` // assigned by Apply; 0 = not yet
+	Amends                 string                 `protobuf:"bytes,10,opt,name=amends,proto3" json:"amends,omitempty"`                                                                   // ID of one between the same two, which ends when this begins
+	ByMedia                *MediaHolder           `protobuf:"bytes,11,opt,name=by_media,json=byMedia,proto3" json:"by_media,omitempty"`                                                  // absent: the holder is a member, and fetches
 	unknownFields          protoimpl.UnknownFields
 	sizeCache              protoimpl.SizeCache
 }
@@ -2152,6 +2170,190 @@ func (x *Agreement) GetHolderApprovedAtMillis() int64 {
 	return 0
 }
 
+func (x *Agreement) GetAmends() string {
+	if x != nil {
+		return x.Amends
+	}
+	return ""
+}
+
+func (x *Agreement) GetByMedia() *MediaHolder {
+	if x != nil {
+		return x.ByMedia
+	}
+	return nil
+}
+
+// MediaHolder is an archive without a node, to which carriers are brought.
+type MediaHolder struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	LongitudeE6   int32                  `protobuf:"zigzag32,2,opt,name=longitude_e6,json=longitudeE6,proto3" json:"longitude_e6,omitempty"` // micro-degrees
+	LatitudeE6    int32                  `protobuf:"zigzag32,3,opt,name=latitude_e6,json=latitudeE6,proto3" json:"latitude_e6,omitempty"`
+	HazardZone    string                 `protobuf:"bytes,4,opt,name=hazard_zone,json=hazardZone,proto3" json:"hazard_zone,omitempty"`
+	Site          string                 `protobuf:"bytes,5,opt,name=site,proto3" json:"site,omitempty"`
+	EveryDays     uint32                 `protobuf:"varint,6,opt,name=every_days,json=everyDays,proto3" json:"every_days,omitempty"`   // within which a backup has to arrive there
+	ReceiptKey    []byte                 `protobuf:"bytes,7,opt,name=receipt_key,json=receiptKey,proto3" json:"receipt_key,omitempty"` // Ed25519
+	Signature     []byte                 `protobuf:"bytes,8,opt,name=signature,proto3" json:"signature,omitempty"`                     // with that, over the offer statement
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MediaHolder) Reset() {
+	*x = MediaHolder{}
+	mi := &file_registry_registrypb_command_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MediaHolder) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MediaHolder) ProtoMessage() {}
+
+func (x *MediaHolder) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_command_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MediaHolder.ProtoReflect.Descriptor instead.
+func (*MediaHolder) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *MediaHolder) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *MediaHolder) GetLongitudeE6() int32 {
+	if x != nil {
+		return x.LongitudeE6
+	}
+	return 0
+}
+
+func (x *MediaHolder) GetLatitudeE6() int32 {
+	if x != nil {
+		return x.LatitudeE6
+	}
+	return 0
+}
+
+func (x *MediaHolder) GetHazardZone() string {
+	if x != nil {
+		return x.HazardZone
+	}
+	return ""
+}
+
+func (x *MediaHolder) GetSite() string {
+	if x != nil {
+		return x.Site
+	}
+	return ""
+}
+
+func (x *MediaHolder) GetEveryDays() uint32 {
+	if x != nil {
+		return x.EveryDays
+	}
+	return 0
+}
+
+func (x *MediaHolder) GetReceiptKey() []byte {
+	if x != nil {
+		return x.ReceiptKey
+	}
+	return nil
+}
+
+func (x *MediaHolder) GetSignature() []byte {
+	if x != nil {
+		return x.Signature
+	}
+	return nil
+}
+
+// PutArrival is the receipt of a holder by media. Its serial is 0, and its signature is over the arrival statement.
+type PutArrival struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Owner          string                 `protobuf:"bytes,1,opt,name=owner,proto3" json:"owner,omitempty"` // who brings it
+	Agreement      string                 `protobuf:"bytes,2,opt,name=agreement,proto3" json:"agreement,omitempty"`
+	Receipt        *Receipt               `protobuf:"bytes,3,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	ListedAtMillis int64                  `protobuf:"varint,4,opt,name=listed_at_millis,json=listedAtMillis,proto3" json:"listed_at_millis,omitempty"` // when the list was made that it answers
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *PutArrival) Reset() {
+	*x = PutArrival{}
+	mi := &file_registry_registrypb_command_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutArrival) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutArrival) ProtoMessage() {}
+
+func (x *PutArrival) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_command_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutArrival.ProtoReflect.Descriptor instead.
+func (*PutArrival) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *PutArrival) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+func (x *PutArrival) GetAgreement() string {
+	if x != nil {
+		return x.Agreement
+	}
+	return ""
+}
+
+func (x *PutArrival) GetReceipt() *Receipt {
+	if x != nil {
+		return x.Receipt
+	}
+	return nil
+}
+
+func (x *PutArrival) GetListedAtMillis() int64 {
+	if x != nil {
+		return x.ListedAtMillis
+	}
+	return 0
+}
+
 // PutAgreement proposes an agreement, approves it with the same terms, or ends it.
 type PutAgreement struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2163,7 +2365,7 @@ type PutAgreement struct {
 
 func (x *PutAgreement) Reset() {
 	*x = PutAgreement{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[15]
+	mi := &file_registry_registrypb_command_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2175,7 +2377,7 @@ func (x *PutAgreement) String() string {
 func (*PutAgreement) ProtoMessage() {}
 
 func (x *PutAgreement) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[15]
+	mi := &file_registry_registrypb_command_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2188,7 +2390,7 @@ func (x *PutAgreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAgreement.ProtoReflect.Descriptor instead.
 func (*PutAgreement) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{15}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *PutAgreement) GetAgreement() *Agreement {
@@ -2219,7 +2421,7 @@ type Repository struct {
 
 func (x *Repository) Reset() {
 	*x = Repository{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[16]
+	mi := &file_registry_registrypb_command_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2231,7 +2433,7 @@ func (x *Repository) String() string {
 func (*Repository) ProtoMessage() {}
 
 func (x *Repository) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[16]
+	mi := &file_registry_registrypb_command_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2244,7 +2446,7 @@ func (x *Repository) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repository.ProtoReflect.Descriptor instead.
 func (*Repository) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{16}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Repository) GetId() string {
@@ -2292,7 +2494,7 @@ type RepositoryFile struct {
 
 func (x *RepositoryFile) Reset() {
 	*x = RepositoryFile{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[17]
+	mi := &file_registry_registrypb_command_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2304,7 +2506,7 @@ func (x *RepositoryFile) String() string {
 func (*RepositoryFile) ProtoMessage() {}
 
 func (x *RepositoryFile) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[17]
+	mi := &file_registry_registrypb_command_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2317,7 +2519,7 @@ func (x *RepositoryFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepositoryFile.ProtoReflect.Descriptor instead.
 func (*RepositoryFile) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{17}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RepositoryFile) GetName() string {
@@ -2343,7 +2545,7 @@ type PutRepository struct {
 
 func (x *PutRepository) Reset() {
 	*x = PutRepository{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[18]
+	mi := &file_registry_registrypb_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2355,7 +2557,7 @@ func (x *PutRepository) String() string {
 func (*PutRepository) ProtoMessage() {}
 
 func (x *PutRepository) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[18]
+	mi := &file_registry_registrypb_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2368,7 +2570,7 @@ func (x *PutRepository) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRepository.ProtoReflect.Descriptor instead.
 func (*PutRepository) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{18}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *PutRepository) GetRepository() *Repository {
@@ -2400,7 +2602,7 @@ type Manifest struct {
 
 func (x *Manifest) Reset() {
 	*x = Manifest{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[19]
+	mi := &file_registry_registrypb_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2412,7 +2614,7 @@ func (x *Manifest) String() string {
 func (*Manifest) ProtoMessage() {}
 
 func (x *Manifest) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[19]
+	mi := &file_registry_registrypb_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2425,7 +2627,7 @@ func (x *Manifest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Manifest.ProtoReflect.Descriptor instead.
 func (*Manifest) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{19}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Manifest) GetDigest() []byte {
@@ -2538,7 +2740,7 @@ type RegisterSubmission struct {
 
 func (x *RegisterSubmission) Reset() {
 	*x = RegisterSubmission{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[20]
+	mi := &file_registry_registrypb_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2550,7 +2752,7 @@ func (x *RegisterSubmission) String() string {
 func (*RegisterSubmission) ProtoMessage() {}
 
 func (x *RegisterSubmission) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[20]
+	mi := &file_registry_registrypb_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2563,7 +2765,7 @@ func (x *RegisterSubmission) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterSubmission.ProtoReflect.Descriptor instead.
 func (*RegisterSubmission) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{20}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RegisterSubmission) GetSubmission() []byte {
@@ -2650,7 +2852,7 @@ type RelocateSubmission struct {
 
 func (x *RelocateSubmission) Reset() {
 	*x = RelocateSubmission{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[21]
+	mi := &file_registry_registrypb_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2662,7 +2864,7 @@ func (x *RelocateSubmission) String() string {
 func (*RelocateSubmission) ProtoMessage() {}
 
 func (x *RelocateSubmission) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[21]
+	mi := &file_registry_registrypb_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2675,7 +2877,7 @@ func (x *RelocateSubmission) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelocateSubmission.ProtoReflect.Descriptor instead.
 func (*RelocateSubmission) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{21}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RelocateSubmission) GetSubmission() []byte {
@@ -2725,7 +2927,7 @@ type NewRecord struct {
 
 func (x *NewRecord) Reset() {
 	*x = NewRecord{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[22]
+	mi := &file_registry_registrypb_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2737,7 +2939,7 @@ func (x *NewRecord) String() string {
 func (*NewRecord) ProtoMessage() {}
 
 func (x *NewRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[22]
+	mi := &file_registry_registrypb_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2750,7 +2952,7 @@ func (x *NewRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewRecord.ProtoReflect.Descriptor instead.
 func (*NewRecord) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{22}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *NewRecord) GetOpenSeed() []byte {
@@ -2843,7 +3045,7 @@ type Amendment struct {
 
 func (x *Amendment) Reset() {
 	*x = Amendment{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[23]
+	mi := &file_registry_registrypb_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2855,7 +3057,7 @@ func (x *Amendment) String() string {
 func (*Amendment) ProtoMessage() {}
 
 func (x *Amendment) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[23]
+	mi := &file_registry_registrypb_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2868,7 +3070,7 @@ func (x *Amendment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amendment.ProtoReflect.Descriptor instead.
 func (*Amendment) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{23}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Amendment) GetNumber() string {
@@ -2918,7 +3120,7 @@ type Notice struct {
 
 func (x *Notice) Reset() {
 	*x = Notice{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[24]
+	mi := &file_registry_registrypb_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2930,7 +3132,7 @@ func (x *Notice) String() string {
 func (*Notice) ProtoMessage() {}
 
 func (x *Notice) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[24]
+	mi := &file_registry_registrypb_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2943,7 +3145,7 @@ func (x *Notice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notice.ProtoReflect.Descriptor instead.
 func (*Notice) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{24}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Notice) GetSeq() uint64 {
@@ -3034,7 +3236,7 @@ type PrepareCancellation struct {
 
 func (x *PrepareCancellation) Reset() {
 	*x = PrepareCancellation{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[25]
+	mi := &file_registry_registrypb_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3046,7 +3248,7 @@ func (x *PrepareCancellation) String() string {
 func (*PrepareCancellation) ProtoMessage() {}
 
 func (x *PrepareCancellation) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[25]
+	mi := &file_registry_registrypb_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3059,7 +3261,7 @@ func (x *PrepareCancellation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareCancellation.ProtoReflect.Descriptor instead.
 func (*PrepareCancellation) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{25}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *PrepareCancellation) GetAuthority() string {
@@ -3141,7 +3343,7 @@ type CancelRecord struct {
 
 func (x *CancelRecord) Reset() {
 	*x = CancelRecord{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[26]
+	mi := &file_registry_registrypb_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3153,7 +3355,7 @@ func (x *CancelRecord) String() string {
 func (*CancelRecord) ProtoMessage() {}
 
 func (x *CancelRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[26]
+	mi := &file_registry_registrypb_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3166,7 +3368,7 @@ func (x *CancelRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRecord.ProtoReflect.Descriptor instead.
 func (*CancelRecord) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{26}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *CancelRecord) GetAuthority() string {
@@ -3235,7 +3437,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[27]
+	mi := &file_registry_registrypb_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3247,7 +3449,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[27]
+	mi := &file_registry_registrypb_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3260,7 +3462,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{27}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Event) GetId() []byte {
@@ -3336,7 +3538,7 @@ type Verification struct {
 
 func (x *Verification) Reset() {
 	*x = Verification{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[28]
+	mi := &file_registry_registrypb_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3348,7 +3550,7 @@ func (x *Verification) String() string {
 func (*Verification) ProtoMessage() {}
 
 func (x *Verification) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[28]
+	mi := &file_registry_registrypb_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3361,7 +3563,7 @@ func (x *Verification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verification.ProtoReflect.Descriptor instead.
 func (*Verification) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{28}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Verification) GetId() []byte {
@@ -3445,7 +3647,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[29]
+	mi := &file_registry_registrypb_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3457,7 +3659,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[29]
+	mi := &file_registry_registrypb_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3470,7 +3672,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{29}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Record) GetSeq() uint64 {
@@ -3654,7 +3856,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[30]
+	mi := &file_registry_registrypb_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3666,7 +3868,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[30]
+	mi := &file_registry_registrypb_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3679,7 +3881,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{30}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Receipt) GetRepository() string {
@@ -3768,7 +3970,7 @@ type PutReceipt struct {
 
 func (x *PutReceipt) Reset() {
 	*x = PutReceipt{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[31]
+	mi := &file_registry_registrypb_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3780,7 +3982,7 @@ func (x *PutReceipt) String() string {
 func (*PutReceipt) ProtoMessage() {}
 
 func (x *PutReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[31]
+	mi := &file_registry_registrypb_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3793,7 +3995,7 @@ func (x *PutReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutReceipt.ProtoReflect.Descriptor instead.
 func (*PutReceipt) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{31}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *PutReceipt) GetReceipt() *Receipt {
@@ -3815,7 +4017,7 @@ type PublishCheckpoint struct {
 
 func (x *PublishCheckpoint) Reset() {
 	*x = PublishCheckpoint{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[32]
+	mi := &file_registry_registrypb_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3827,7 +4029,7 @@ func (x *PublishCheckpoint) String() string {
 func (*PublishCheckpoint) ProtoMessage() {}
 
 func (x *PublishCheckpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[32]
+	mi := &file_registry_registrypb_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3840,7 +4042,7 @@ func (x *PublishCheckpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishCheckpoint.ProtoReflect.Descriptor instead.
 func (*PublishCheckpoint) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{32}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *PublishCheckpoint) GetSize() uint64 {
@@ -3878,7 +4080,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[33]
+	mi := &file_registry_registrypb_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3890,7 +4092,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[33]
+	mi := &file_registry_registrypb_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3903,7 +4105,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{33}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Checkpoint) GetSize() uint64 {
@@ -3953,7 +4155,7 @@ type SignStatement struct {
 
 func (x *SignStatement) Reset() {
 	*x = SignStatement{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[34]
+	mi := &file_registry_registrypb_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3965,7 +4167,7 @@ func (x *SignStatement) String() string {
 func (*SignStatement) ProtoMessage() {}
 
 func (x *SignStatement) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[34]
+	mi := &file_registry_registrypb_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3978,7 +4180,7 @@ func (x *SignStatement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignStatement.ProtoReflect.Descriptor instead.
 func (*SignStatement) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{34}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *SignStatement) GetAuthority() string {
@@ -4012,7 +4214,7 @@ type StatementSignature struct {
 
 func (x *StatementSignature) Reset() {
 	*x = StatementSignature{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[35]
+	mi := &file_registry_registrypb_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4024,7 +4226,7 @@ func (x *StatementSignature) String() string {
 func (*StatementSignature) ProtoMessage() {}
 
 func (x *StatementSignature) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[35]
+	mi := &file_registry_registrypb_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4037,7 +4239,7 @@ func (x *StatementSignature) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementSignature.ProtoReflect.Descriptor instead.
 func (*StatementSignature) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{35}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *StatementSignature) GetSeq() uint64 {
@@ -4068,7 +4270,7 @@ type PutEscrow struct {
 
 func (x *PutEscrow) Reset() {
 	*x = PutEscrow{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[36]
+	mi := &file_registry_registrypb_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4080,7 +4282,7 @@ func (x *PutEscrow) String() string {
 func (*PutEscrow) ProtoMessage() {}
 
 func (x *PutEscrow) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[36]
+	mi := &file_registry_registrypb_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4093,7 +4295,7 @@ func (x *PutEscrow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutEscrow.ProtoReflect.Descriptor instead.
 func (*PutEscrow) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{36}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *PutEscrow) GetCode() string {
@@ -4138,7 +4340,7 @@ type Escrow struct {
 
 func (x *Escrow) Reset() {
 	*x = Escrow{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[37]
+	mi := &file_registry_registrypb_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4150,7 +4352,7 @@ func (x *Escrow) String() string {
 func (*Escrow) ProtoMessage() {}
 
 func (x *Escrow) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[37]
+	mi := &file_registry_registrypb_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4163,7 +4365,7 @@ func (x *Escrow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Escrow.ProtoReflect.Descriptor instead.
 func (*Escrow) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{37}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Escrow) GetCode() string {
@@ -4220,7 +4422,7 @@ type MoveCA struct {
 
 func (x *MoveCA) Reset() {
 	*x = MoveCA{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[38]
+	mi := &file_registry_registrypb_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4232,7 +4434,7 @@ func (x *MoveCA) String() string {
 func (*MoveCA) ProtoMessage() {}
 
 func (x *MoveCA) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[38]
+	mi := &file_registry_registrypb_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4245,7 +4447,7 @@ func (x *MoveCA) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveCA.ProtoReflect.Descriptor instead.
 func (*MoveCA) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{38}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *MoveCA) GetCode() string {
@@ -4285,7 +4487,7 @@ type RecoverNetwork struct {
 
 func (x *RecoverNetwork) Reset() {
 	*x = RecoverNetwork{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[39]
+	mi := &file_registry_registrypb_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4297,7 +4499,7 @@ func (x *RecoverNetwork) String() string {
 func (*RecoverNetwork) ProtoMessage() {}
 
 func (x *RecoverNetwork) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[39]
+	mi := &file_registry_registrypb_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4310,7 +4512,7 @@ func (x *RecoverNetwork) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverNetwork.ProtoReflect.Descriptor instead.
 func (*RecoverNetwork) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{39}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *RecoverNetwork) GetSurvivor() string {
@@ -4368,7 +4570,7 @@ type PutSM2Key struct {
 
 func (x *PutSM2Key) Reset() {
 	*x = PutSM2Key{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[40]
+	mi := &file_registry_registrypb_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4380,7 +4582,7 @@ func (x *PutSM2Key) String() string {
 func (*PutSM2Key) ProtoMessage() {}
 
 func (x *PutSM2Key) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[40]
+	mi := &file_registry_registrypb_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4393,7 +4595,7 @@ func (x *PutSM2Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSM2Key.ProtoReflect.Descriptor instead.
 func (*PutSM2Key) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{40}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *PutSM2Key) GetAuthority() string {
@@ -4435,7 +4637,7 @@ type SM2Key struct {
 
 func (x *SM2Key) Reset() {
 	*x = SM2Key{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[41]
+	mi := &file_registry_registrypb_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4447,7 +4649,7 @@ func (x *SM2Key) String() string {
 func (*SM2Key) ProtoMessage() {}
 
 func (x *SM2Key) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[41]
+	mi := &file_registry_registrypb_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4460,7 +4662,7 @@ func (x *SM2Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SM2Key.ProtoReflect.Descriptor instead.
 func (*SM2Key) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{41}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SM2Key) GetVkey() string {
@@ -4497,7 +4699,7 @@ type Timestamp struct {
 
 func (x *Timestamp) Reset() {
 	*x = Timestamp{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[42]
+	mi := &file_registry_registrypb_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4509,7 +4711,7 @@ func (x *Timestamp) String() string {
 func (*Timestamp) ProtoMessage() {}
 
 func (x *Timestamp) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[42]
+	mi := &file_registry_registrypb_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4522,7 +4724,7 @@ func (x *Timestamp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timestamp.ProtoReflect.Descriptor instead.
 func (*Timestamp) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{42}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Timestamp) GetAuthority() string {
@@ -4622,7 +4824,7 @@ type Network struct {
 
 func (x *Network) Reset() {
 	*x = Network{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[43]
+	mi := &file_registry_registrypb_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4634,7 +4836,7 @@ func (x *Network) String() string {
 func (*Network) ProtoMessage() {}
 
 func (x *Network) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[43]
+	mi := &file_registry_registrypb_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4647,7 +4849,7 @@ func (x *Network) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Network.ProtoReflect.Descriptor instead.
 func (*Network) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{43}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Network) GetName() string {
@@ -4792,7 +4994,7 @@ type PolicyNote struct {
 
 func (x *PolicyNote) Reset() {
 	*x = PolicyNote{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[44]
+	mi := &file_registry_registrypb_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4804,7 +5006,7 @@ func (x *PolicyNote) String() string {
 func (*PolicyNote) ProtoMessage() {}
 
 func (x *PolicyNote) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[44]
+	mi := &file_registry_registrypb_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4817,7 +5019,7 @@ func (x *PolicyNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyNote.ProtoReflect.Descriptor instead.
 func (*PolicyNote) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{44}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *PolicyNote) GetSeq() uint64 {
@@ -4881,7 +5083,7 @@ type AuthorityKey struct {
 
 func (x *AuthorityKey) Reset() {
 	*x = AuthorityKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[45]
+	mi := &file_registry_registrypb_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4893,7 +5095,7 @@ func (x *AuthorityKey) String() string {
 func (*AuthorityKey) ProtoMessage() {}
 
 func (x *AuthorityKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[45]
+	mi := &file_registry_registrypb_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4906,7 +5108,7 @@ func (x *AuthorityKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthorityKey.ProtoReflect.Descriptor instead.
 func (*AuthorityKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{45}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *AuthorityKey) GetCode() string {
@@ -4945,7 +5147,7 @@ type RotateKeys struct {
 
 func (x *RotateKeys) Reset() {
 	*x = RotateKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[46]
+	mi := &file_registry_registrypb_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4957,7 +5159,7 @@ func (x *RotateKeys) String() string {
 func (*RotateKeys) ProtoMessage() {}
 
 func (x *RotateKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[46]
+	mi := &file_registry_registrypb_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4970,7 +5172,7 @@ func (x *RotateKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeys.ProtoReflect.Descriptor instead.
 func (*RotateKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{46}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RotateKeys) GetCode() string {
@@ -5027,7 +5229,7 @@ type RotateLogKey struct {
 
 func (x *RotateLogKey) Reset() {
 	*x = RotateLogKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[47]
+	mi := &file_registry_registrypb_command_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5039,7 +5241,7 @@ func (x *RotateLogKey) String() string {
 func (*RotateLogKey) ProtoMessage() {}
 
 func (x *RotateLogKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[47]
+	mi := &file_registry_registrypb_command_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5052,7 +5254,7 @@ func (x *RotateLogKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateLogKey.ProtoReflect.Descriptor instead.
 func (*RotateLogKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{47}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RotateLogKey) GetVkey() string {
@@ -5087,7 +5289,7 @@ type LogKeyCopy struct {
 
 func (x *LogKeyCopy) Reset() {
 	*x = LogKeyCopy{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[48]
+	mi := &file_registry_registrypb_command_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5099,7 +5301,7 @@ func (x *LogKeyCopy) String() string {
 func (*LogKeyCopy) ProtoMessage() {}
 
 func (x *LogKeyCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[48]
+	mi := &file_registry_registrypb_command_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5112,7 +5314,7 @@ func (x *LogKeyCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogKeyCopy.ProtoReflect.Descriptor instead.
 func (*LogKeyCopy) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{48}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *LogKeyCopy) GetCode() string {
@@ -5149,7 +5351,7 @@ type ConfirmLogKey struct {
 
 func (x *ConfirmLogKey) Reset() {
 	*x = ConfirmLogKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[49]
+	mi := &file_registry_registrypb_command_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5161,7 +5363,7 @@ func (x *ConfirmLogKey) String() string {
 func (*ConfirmLogKey) ProtoMessage() {}
 
 func (x *ConfirmLogKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[49]
+	mi := &file_registry_registrypb_command_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5174,7 +5376,7 @@ func (x *ConfirmLogKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmLogKey.ProtoReflect.Descriptor instead.
 func (*ConfirmLogKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{49}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ConfirmLogKey) GetCode() string {
@@ -5214,7 +5416,7 @@ type NoteKeys struct {
 
 func (x *NoteKeys) Reset() {
 	*x = NoteKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[50]
+	mi := &file_registry_registrypb_command_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5226,7 +5428,7 @@ func (x *NoteKeys) String() string {
 func (*NoteKeys) ProtoMessage() {}
 
 func (x *NoteKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[50]
+	mi := &file_registry_registrypb_command_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5239,7 +5441,7 @@ func (x *NoteKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteKeys.ProtoReflect.Descriptor instead.
 func (*NoteKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{50}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{52}
 }
 
 // Invitation is a token that was given out.
@@ -5253,7 +5455,7 @@ type Invitation struct {
 
 func (x *Invitation) Reset() {
 	*x = Invitation{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[51]
+	mi := &file_registry_registrypb_command_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5265,7 +5467,7 @@ func (x *Invitation) String() string {
 func (*Invitation) ProtoMessage() {}
 
 func (x *Invitation) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[51]
+	mi := &file_registry_registrypb_command_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5278,7 +5480,7 @@ func (x *Invitation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invitation.ProtoReflect.Descriptor instead.
 func (*Invitation) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{51}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Invitation) GetInvite() *InviteMember {
@@ -5307,7 +5509,7 @@ type RewriteBackup struct {
 
 func (x *RewriteBackup) Reset() {
 	*x = RewriteBackup{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[52]
+	mi := &file_registry_registrypb_command_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5319,7 +5521,7 @@ func (x *RewriteBackup) String() string {
 func (*RewriteBackup) ProtoMessage() {}
 
 func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[52]
+	mi := &file_registry_registrypb_command_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5332,7 +5534,7 @@ func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewriteBackup.ProtoReflect.Descriptor instead.
 func (*RewriteBackup) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{52}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RewriteBackup) GetAuthority() string {
@@ -5374,7 +5576,7 @@ type ReleaseRecords struct {
 
 func (x *ReleaseRecords) Reset() {
 	*x = ReleaseRecords{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[53]
+	mi := &file_registry_registrypb_command_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5386,7 +5588,7 @@ func (x *ReleaseRecords) String() string {
 func (*ReleaseRecords) ProtoMessage() {}
 
 func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[53]
+	mi := &file_registry_registrypb_command_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5399,7 +5601,7 @@ func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRecords.ProtoReflect.Descriptor instead.
 func (*ReleaseRecords) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{53}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ReleaseRecords) GetAuthority() string {
@@ -5464,7 +5666,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\x1fregistry/registrypb/drill.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x88\x1d\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xcd\x1d\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -5524,7 +5726,9 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"putRestore\x12=\n" +
 	"\trotate_ca\x18\x80\x01 \x01(\v2\x1d.dengbei.registry.v1.RotateCAH\x00R\brotateCa\x12U\n" +
 	"\x11rotate_credential\x18\x81\x01 \x01(\v2%.dengbei.registry.v1.RotateCredentialH\x00R\x10rotateCredential\x12S\n" +
-	"\x11rotate_gossip_key\x18\x82\x01 \x01(\v2$.dengbei.registry.v1.RotateGossipKeyH\x00R\x0frotateGossipKeyB\x06\n" +
+	"\x11rotate_gossip_key\x18\x82\x01 \x01(\v2$.dengbei.registry.v1.RotateGossipKeyH\x00R\x0frotateGossipKey\x12C\n" +
+	"\vput_arrival\x18\x83\x01 \x01(\v2\x1f.dengbei.registry.v1.PutArrivalH\x00R\n" +
+	"putArrivalB\x06\n" +
 	"\x04kindJ\x04\b\x13\x10\x14\"\xcb\x01\n" +
 	"\fFoundNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -5632,7 +5836,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"registrant\x18\x01 \x01(\v2\x1f.dengbei.registry.v1.RegistrantR\n" +
 	"registrant\x12\x18\n" +
-	"\areplace\x18\x02 \x01(\bR\areplace\"\xad\x02\n" +
+	"\areplace\x18\x02 \x01(\bR\areplace\"\x82\x03\n" +
 	"\tAgreement\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\x12\x16\n" +
@@ -5643,7 +5847,29 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\funtil_millis\x18\x06 \x01(\x03R\vuntilMillis\x12\x14\n" +
 	"\x05ended\x18\a \x01(\bR\x05ended\x127\n" +
 	"\x18owner_approved_at_millis\x18\b \x01(\x03R\x15ownerApprovedAtMillis\x129\n" +
-	"\x19holder_approved_at_millis\x18\t \x01(\x03R\x16holderApprovedAtMillis\"\\\n" +
+	"\x19holder_approved_at_millis\x18\t \x01(\x03R\x16holderApprovedAtMillis\x12\x16\n" +
+	"\x06amends\x18\n" +
+	" \x01(\tR\x06amends\x12;\n" +
+	"\bby_media\x18\v \x01(\v2 .dengbei.registry.v1.MediaHolderR\abyMedia\"\xf8\x01\n" +
+	"\vMediaHolder\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12!\n" +
+	"\flongitude_e6\x18\x02 \x01(\x11R\vlongitudeE6\x12\x1f\n" +
+	"\vlatitude_e6\x18\x03 \x01(\x11R\n" +
+	"latitudeE6\x12\x1f\n" +
+	"\vhazard_zone\x18\x04 \x01(\tR\n" +
+	"hazardZone\x12\x12\n" +
+	"\x04site\x18\x05 \x01(\tR\x04site\x12\x1d\n" +
+	"\n" +
+	"every_days\x18\x06 \x01(\rR\teveryDays\x12\x1f\n" +
+	"\vreceipt_key\x18\a \x01(\fR\n" +
+	"receiptKey\x12\x1c\n" +
+	"\tsignature\x18\b \x01(\fR\tsignature\"\xa2\x01\n" +
+	"\n" +
+	"PutArrival\x12\x14\n" +
+	"\x05owner\x18\x01 \x01(\tR\x05owner\x12\x1c\n" +
+	"\tagreement\x18\x02 \x01(\tR\tagreement\x126\n" +
+	"\areceipt\x18\x03 \x01(\v2\x1c.dengbei.registry.v1.ReceiptR\areceipt\x12(\n" +
+	"\x10listed_at_millis\x18\x04 \x01(\x03R\x0elistedAtMillis\"\\\n" +
 	"\fPutAgreement\x12<\n" +
 	"\tagreement\x18\x01 \x01(\v2\x1e.dengbei.registry.v1.AgreementR\tagreement\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\"\x99\x01\n" +
@@ -5980,7 +6206,7 @@ func file_registry_registrypb_command_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_command_proto_rawDescData
 }
 
-var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
+var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
 var file_registry_registrypb_command_proto_goTypes = []any{
 	(*Entry)(nil),               // 0: dengbei.registry.v1.Entry
 	(*Command)(nil),             // 1: dengbei.registry.v1.Command
@@ -5997,66 +6223,68 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*Registrant)(nil),          // 12: dengbei.registry.v1.Registrant
 	(*PutRegistrant)(nil),       // 13: dengbei.registry.v1.PutRegistrant
 	(*Agreement)(nil),           // 14: dengbei.registry.v1.Agreement
-	(*PutAgreement)(nil),        // 15: dengbei.registry.v1.PutAgreement
-	(*Repository)(nil),          // 16: dengbei.registry.v1.Repository
-	(*RepositoryFile)(nil),      // 17: dengbei.registry.v1.RepositoryFile
-	(*PutRepository)(nil),       // 18: dengbei.registry.v1.PutRepository
-	(*Manifest)(nil),            // 19: dengbei.registry.v1.Manifest
-	(*RegisterSubmission)(nil),  // 20: dengbei.registry.v1.RegisterSubmission
-	(*RelocateSubmission)(nil),  // 21: dengbei.registry.v1.RelocateSubmission
-	(*NewRecord)(nil),           // 22: dengbei.registry.v1.NewRecord
-	(*Amendment)(nil),           // 23: dengbei.registry.v1.Amendment
-	(*Notice)(nil),              // 24: dengbei.registry.v1.Notice
-	(*PrepareCancellation)(nil), // 25: dengbei.registry.v1.PrepareCancellation
-	(*CancelRecord)(nil),        // 26: dengbei.registry.v1.CancelRecord
-	(*Event)(nil),               // 27: dengbei.registry.v1.Event
-	(*Verification)(nil),        // 28: dengbei.registry.v1.Verification
-	(*Record)(nil),              // 29: dengbei.registry.v1.Record
-	(*Receipt)(nil),             // 30: dengbei.registry.v1.Receipt
-	(*PutReceipt)(nil),          // 31: dengbei.registry.v1.PutReceipt
-	(*PublishCheckpoint)(nil),   // 32: dengbei.registry.v1.PublishCheckpoint
-	(*Checkpoint)(nil),          // 33: dengbei.registry.v1.Checkpoint
-	(*SignStatement)(nil),       // 34: dengbei.registry.v1.SignStatement
-	(*StatementSignature)(nil),  // 35: dengbei.registry.v1.StatementSignature
-	(*PutEscrow)(nil),           // 36: dengbei.registry.v1.PutEscrow
-	(*Escrow)(nil),              // 37: dengbei.registry.v1.Escrow
-	(*MoveCA)(nil),              // 38: dengbei.registry.v1.MoveCA
-	(*RecoverNetwork)(nil),      // 39: dengbei.registry.v1.RecoverNetwork
-	(*PutSM2Key)(nil),           // 40: dengbei.registry.v1.PutSM2Key
-	(*SM2Key)(nil),              // 41: dengbei.registry.v1.SM2Key
-	(*Timestamp)(nil),           // 42: dengbei.registry.v1.Timestamp
-	(*Network)(nil),             // 43: dengbei.registry.v1.Network
-	(*PolicyNote)(nil),          // 44: dengbei.registry.v1.PolicyNote
-	(*AuthorityKey)(nil),        // 45: dengbei.registry.v1.AuthorityKey
-	(*RotateKeys)(nil),          // 46: dengbei.registry.v1.RotateKeys
-	(*RotateLogKey)(nil),        // 47: dengbei.registry.v1.RotateLogKey
-	(*LogKeyCopy)(nil),          // 48: dengbei.registry.v1.LogKeyCopy
-	(*ConfirmLogKey)(nil),       // 49: dengbei.registry.v1.ConfirmLogKey
-	(*NoteKeys)(nil),            // 50: dengbei.registry.v1.NoteKeys
-	(*Invitation)(nil),          // 51: dengbei.registry.v1.Invitation
-	(*RewriteBackup)(nil),       // 52: dengbei.registry.v1.RewriteBackup
-	(*ReleaseRecords)(nil),      // 53: dengbei.registry.v1.ReleaseRecords
-	(*PutUnit)(nil),             // 54: dengbei.registry.v1.PutUnit
-	(*Declaration)(nil),         // 55: dengbei.registry.v1.Declaration
-	(*PrepareProtection)(nil),   // 56: dengbei.registry.v1.PrepareProtection
-	(*DecideProtection)(nil),    // 57: dengbei.registry.v1.DecideProtection
-	(*NoteSilence)(nil),         // 58: dengbei.registry.v1.NoteSilence
-	(*Appraisal)(nil),           // 59: dengbei.registry.v1.Appraisal
-	(*DecideAppraisal)(nil),     // 60: dengbei.registry.v1.DecideAppraisal
-	(*HoldRecord)(nil),          // 61: dengbei.registry.v1.HoldRecord
-	(*LiftHold)(nil),            // 62: dengbei.registry.v1.LiftHold
-	(*Deletion)(nil),            // 63: dengbei.registry.v1.Deletion
-	(*Drill)(nil),               // 64: dengbei.registry.v1.Drill
-	(*Plan)(nil),                // 65: dengbei.registry.v1.Plan
-	(*LogbookHead)(nil),         // 66: dengbei.registry.v1.LogbookHead
-	(*Use)(nil),                 // 67: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 68: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 69: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 70: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 71: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 72: dengbei.registry.v1.RotateGossipKey
-	(*ReleasedRecord)(nil),      // 73: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 74: dengbei.registry.v1.MovedSnapshot
+	(*MediaHolder)(nil),         // 15: dengbei.registry.v1.MediaHolder
+	(*PutArrival)(nil),          // 16: dengbei.registry.v1.PutArrival
+	(*PutAgreement)(nil),        // 17: dengbei.registry.v1.PutAgreement
+	(*Repository)(nil),          // 18: dengbei.registry.v1.Repository
+	(*RepositoryFile)(nil),      // 19: dengbei.registry.v1.RepositoryFile
+	(*PutRepository)(nil),       // 20: dengbei.registry.v1.PutRepository
+	(*Manifest)(nil),            // 21: dengbei.registry.v1.Manifest
+	(*RegisterSubmission)(nil),  // 22: dengbei.registry.v1.RegisterSubmission
+	(*RelocateSubmission)(nil),  // 23: dengbei.registry.v1.RelocateSubmission
+	(*NewRecord)(nil),           // 24: dengbei.registry.v1.NewRecord
+	(*Amendment)(nil),           // 25: dengbei.registry.v1.Amendment
+	(*Notice)(nil),              // 26: dengbei.registry.v1.Notice
+	(*PrepareCancellation)(nil), // 27: dengbei.registry.v1.PrepareCancellation
+	(*CancelRecord)(nil),        // 28: dengbei.registry.v1.CancelRecord
+	(*Event)(nil),               // 29: dengbei.registry.v1.Event
+	(*Verification)(nil),        // 30: dengbei.registry.v1.Verification
+	(*Record)(nil),              // 31: dengbei.registry.v1.Record
+	(*Receipt)(nil),             // 32: dengbei.registry.v1.Receipt
+	(*PutReceipt)(nil),          // 33: dengbei.registry.v1.PutReceipt
+	(*PublishCheckpoint)(nil),   // 34: dengbei.registry.v1.PublishCheckpoint
+	(*Checkpoint)(nil),          // 35: dengbei.registry.v1.Checkpoint
+	(*SignStatement)(nil),       // 36: dengbei.registry.v1.SignStatement
+	(*StatementSignature)(nil),  // 37: dengbei.registry.v1.StatementSignature
+	(*PutEscrow)(nil),           // 38: dengbei.registry.v1.PutEscrow
+	(*Escrow)(nil),              // 39: dengbei.registry.v1.Escrow
+	(*MoveCA)(nil),              // 40: dengbei.registry.v1.MoveCA
+	(*RecoverNetwork)(nil),      // 41: dengbei.registry.v1.RecoverNetwork
+	(*PutSM2Key)(nil),           // 42: dengbei.registry.v1.PutSM2Key
+	(*SM2Key)(nil),              // 43: dengbei.registry.v1.SM2Key
+	(*Timestamp)(nil),           // 44: dengbei.registry.v1.Timestamp
+	(*Network)(nil),             // 45: dengbei.registry.v1.Network
+	(*PolicyNote)(nil),          // 46: dengbei.registry.v1.PolicyNote
+	(*AuthorityKey)(nil),        // 47: dengbei.registry.v1.AuthorityKey
+	(*RotateKeys)(nil),          // 48: dengbei.registry.v1.RotateKeys
+	(*RotateLogKey)(nil),        // 49: dengbei.registry.v1.RotateLogKey
+	(*LogKeyCopy)(nil),          // 50: dengbei.registry.v1.LogKeyCopy
+	(*ConfirmLogKey)(nil),       // 51: dengbei.registry.v1.ConfirmLogKey
+	(*NoteKeys)(nil),            // 52: dengbei.registry.v1.NoteKeys
+	(*Invitation)(nil),          // 53: dengbei.registry.v1.Invitation
+	(*RewriteBackup)(nil),       // 54: dengbei.registry.v1.RewriteBackup
+	(*ReleaseRecords)(nil),      // 55: dengbei.registry.v1.ReleaseRecords
+	(*PutUnit)(nil),             // 56: dengbei.registry.v1.PutUnit
+	(*Declaration)(nil),         // 57: dengbei.registry.v1.Declaration
+	(*PrepareProtection)(nil),   // 58: dengbei.registry.v1.PrepareProtection
+	(*DecideProtection)(nil),    // 59: dengbei.registry.v1.DecideProtection
+	(*NoteSilence)(nil),         // 60: dengbei.registry.v1.NoteSilence
+	(*Appraisal)(nil),           // 61: dengbei.registry.v1.Appraisal
+	(*DecideAppraisal)(nil),     // 62: dengbei.registry.v1.DecideAppraisal
+	(*HoldRecord)(nil),          // 63: dengbei.registry.v1.HoldRecord
+	(*LiftHold)(nil),            // 64: dengbei.registry.v1.LiftHold
+	(*Deletion)(nil),            // 65: dengbei.registry.v1.Deletion
+	(*Drill)(nil),               // 66: dengbei.registry.v1.Drill
+	(*Plan)(nil),                // 67: dengbei.registry.v1.Plan
+	(*LogbookHead)(nil),         // 68: dengbei.registry.v1.LogbookHead
+	(*Use)(nil),                 // 69: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 70: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 71: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 72: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 73: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 74: dengbei.registry.v1.RotateGossipKey
+	(*ReleasedRecord)(nil),      // 75: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 76: dengbei.registry.v1.MovedSnapshot
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,  // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -6064,82 +6292,85 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	5,  // 2: dengbei.registry.v1.Command.invite_member:type_name -> dengbei.registry.v1.InviteMember
 	6,  // 3: dengbei.registry.v1.Command.enrol_member:type_name -> dengbei.registry.v1.EnrolMember
 	13, // 4: dengbei.registry.v1.Command.put_registrant:type_name -> dengbei.registry.v1.PutRegistrant
-	15, // 5: dengbei.registry.v1.Command.put_agreement:type_name -> dengbei.registry.v1.PutAgreement
-	18, // 6: dengbei.registry.v1.Command.put_repository:type_name -> dengbei.registry.v1.PutRepository
-	20, // 7: dengbei.registry.v1.Command.register_submission:type_name -> dengbei.registry.v1.RegisterSubmission
-	31, // 8: dengbei.registry.v1.Command.put_receipt:type_name -> dengbei.registry.v1.PutReceipt
-	32, // 9: dengbei.registry.v1.Command.publish_checkpoint:type_name -> dengbei.registry.v1.PublishCheckpoint
-	34, // 10: dengbei.registry.v1.Command.sign_statement:type_name -> dengbei.registry.v1.SignStatement
-	36, // 11: dengbei.registry.v1.Command.put_escrow:type_name -> dengbei.registry.v1.PutEscrow
-	21, // 12: dengbei.registry.v1.Command.relocate_submission:type_name -> dengbei.registry.v1.RelocateSubmission
-	25, // 13: dengbei.registry.v1.Command.prepare_cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	26, // 14: dengbei.registry.v1.Command.cancel_record:type_name -> dengbei.registry.v1.CancelRecord
-	27, // 15: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
-	38, // 16: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
+	17, // 5: dengbei.registry.v1.Command.put_agreement:type_name -> dengbei.registry.v1.PutAgreement
+	20, // 6: dengbei.registry.v1.Command.put_repository:type_name -> dengbei.registry.v1.PutRepository
+	22, // 7: dengbei.registry.v1.Command.register_submission:type_name -> dengbei.registry.v1.RegisterSubmission
+	33, // 8: dengbei.registry.v1.Command.put_receipt:type_name -> dengbei.registry.v1.PutReceipt
+	34, // 9: dengbei.registry.v1.Command.publish_checkpoint:type_name -> dengbei.registry.v1.PublishCheckpoint
+	36, // 10: dengbei.registry.v1.Command.sign_statement:type_name -> dengbei.registry.v1.SignStatement
+	38, // 11: dengbei.registry.v1.Command.put_escrow:type_name -> dengbei.registry.v1.PutEscrow
+	23, // 12: dengbei.registry.v1.Command.relocate_submission:type_name -> dengbei.registry.v1.RelocateSubmission
+	27, // 13: dengbei.registry.v1.Command.prepare_cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	28, // 14: dengbei.registry.v1.Command.cancel_record:type_name -> dengbei.registry.v1.CancelRecord
+	29, // 15: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
+	40, // 16: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
 	7,  // 17: dengbei.registry.v1.Command.report_level:type_name -> dengbei.registry.v1.ReportLevel
 	8,  // 18: dengbei.registry.v1.Command.change_vote:type_name -> dengbei.registry.v1.ChangeVote
 	9,  // 19: dengbei.registry.v1.Command.drain_member:type_name -> dengbei.registry.v1.DrainMember
 	10, // 20: dengbei.registry.v1.Command.prepare_removal:type_name -> dengbei.registry.v1.PrepareRemoval
 	11, // 21: dengbei.registry.v1.Command.remove_member:type_name -> dengbei.registry.v1.RemoveMember
-	40, // 22: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
-	42, // 23: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
-	54, // 24: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
-	46, // 25: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
-	47, // 26: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	49, // 27: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
-	50, // 28: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
-	28, // 29: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
-	39, // 30: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
-	55, // 31: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
-	56, // 32: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
-	57, // 33: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
-	58, // 34: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
-	59, // 35: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
-	60, // 36: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
-	61, // 37: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
-	62, // 38: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
-	52, // 39: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
-	53, // 40: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
-	63, // 41: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
-	64, // 42: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
-	65, // 43: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
-	66, // 44: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
-	67, // 45: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	68, // 46: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	69, // 47: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	70, // 48: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	71, // 49: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	72, // 50: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
-	3,  // 51: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	4,  // 52: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	10, // 53: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,  // 54: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	12, // 55: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	14, // 56: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	17, // 57: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	16, // 58: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	22, // 59: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	19, // 60: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	19, // 61: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	23, // 62: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	22, // 63: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	24, // 64: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	25, // 65: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	61, // 66: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	30, // 67: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	35, // 68: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,  // 69: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	48, // 70: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	5,  // 71: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	19, // 72: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	73, // 73: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	19, // 74: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	74, // 75: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	76, // [76:76] is the sub-list for method output_type
-	76, // [76:76] is the sub-list for method input_type
-	76, // [76:76] is the sub-list for extension type_name
-	76, // [76:76] is the sub-list for extension extendee
-	0,  // [0:76] is the sub-list for field type_name
+	42, // 22: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
+	44, // 23: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
+	56, // 24: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
+	48, // 25: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
+	49, // 26: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	51, // 27: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
+	52, // 28: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
+	30, // 29: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
+	41, // 30: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
+	57, // 31: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
+	58, // 32: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
+	59, // 33: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
+	60, // 34: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
+	61, // 35: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
+	62, // 36: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
+	63, // 37: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
+	64, // 38: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
+	54, // 39: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
+	55, // 40: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
+	65, // 41: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
+	66, // 42: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
+	67, // 43: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
+	68, // 44: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
+	69, // 45: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	70, // 46: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	71, // 47: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	72, // 48: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	73, // 49: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	74, // 50: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	16, // 51: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
+	3,  // 52: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	4,  // 53: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	10, // 54: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,  // 55: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	12, // 56: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	15, // 57: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	32, // 58: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	14, // 59: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	19, // 60: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	18, // 61: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	24, // 62: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	21, // 63: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	21, // 64: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	25, // 65: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	24, // 66: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	26, // 67: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	27, // 68: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	63, // 69: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	32, // 70: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	37, // 71: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,  // 72: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	50, // 73: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	5,  // 74: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	21, // 75: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	75, // 76: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	21, // 77: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	76, // 78: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	79, // [79:79] is the sub-list for method output_type
+	79, // [79:79] is the sub-list for method input_type
+	79, // [79:79] is the sub-list for extension type_name
+	79, // [79:79] is the sub-list for extension extendee
+	0,  // [0:79] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -6205,6 +6436,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_RotateCa)(nil),
 		(*Command_RotateCredential)(nil),
 		(*Command_RotateGossipKey)(nil),
+		(*Command_PutArrival)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -6212,7 +6444,7 @@ func file_registry_registrypb_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_command_proto_rawDesc), len(file_registry_registrypb_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   54,
+			NumMessages:   56,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

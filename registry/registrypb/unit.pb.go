@@ -29,7 +29,7 @@ type Unit struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Id                 string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`                                                               // "<code>/<short name>", for good
 	Version            uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`                                                    // from 1
-	Change             string                 `protobuf:"bytes,3,opt,name=change,proto3" json:"change,omitempty"`                                                       // what made this version: entered, corrected, renamed, ended, applied, approved or refused
+	Change             string                 `protobuf:"bytes,3,opt,name=change,proto3" json:"change,omitempty"`                                                       // what made this version: entered, corrected, renamed, ended, applied, approved, refused, proposed, agreed or withdrawn
 	Authority          string                 `protobuf:"bytes,4,opt,name=authority,proto3" json:"authority,omitempty"`                                                 // code of the authority responsible
 	Name               string                 `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`                                                           // empty for a natural person, whose name is sealed
 	NamedFromMillis    int64                  `protobuf:"varint,6,opt,name=named_from_millis,json=namedFromMillis,proto3" json:"named_from_millis,omitempty"`           // from when it has this name
@@ -43,6 +43,8 @@ type Unit struct {
 	Sealed             []byte                 `protobuf:"bytes,14,opt,name=sealed,proto3" json:"sealed,omitempty"`                                                      // age: contact, a person's name, reasons, and who made this version, to the authority and its superiors
 	RegisteredAtMillis int64                  `protobuf:"varint,15,opt,name=registered_at_millis,json=registeredAtMillis,proto3" json:"registered_at_millis,omitempty"` // assigned by Apply
 	EveryDays          uint32                 `protobuf:"varint,80,opt,name=every_days,json=everyDays,proto3" json:"every_days,omitempty"`                              // within which it has agreed to hand in again; 0 = whenever it has something
+	Agreement          *UnitAgreement         `protobuf:"bytes,81,opt,name=agreement,proto3" json:"agreement,omitempty"`                                                // that it has signed
+	Proposal           *UnitAgreement         `protobuf:"bytes,82,opt,name=proposal,proto3" json:"proposal,omitempty"`                                                  // that waits for its signature, and then takes the place of the other
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -189,6 +191,105 @@ func (x *Unit) GetEveryDays() uint32 {
 	return 0
 }
 
+func (x *Unit) GetAgreement() *UnitAgreement {
+	if x != nil {
+		return x.Agreement
+	}
+	return nil
+}
+
+func (x *Unit) GetProposal() *UnitAgreement {
+	if x != nil {
+		return x.Proposal
+	}
+	return nil
+}
+
+// UnitAgreement (登记备份协议) says what a unit permits its centre without a request for use.
+type UnitAgreement struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`                                       // its number on paper
+	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`                            // of the unit's entry that has proposed it
+	UntilMillis   int64                  `protobuf:"varint,3,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"` // 0 = open end
+	Use           bool                   `protobuf:"varint,4,opt,name=use,proto3" json:"use,omitempty"`                                    // two officers may restore, and drill
+	Drills        bool                   `protobuf:"varint,5,opt,name=drills,proto3" json:"drills,omitempty"`                              // drills may open content
+	Signature     []byte                 `protobuf:"bytes,6,opt,name=signature,proto3" json:"signature,omitempty"`                         // the unit's Ed25519 over the statement
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnitAgreement) Reset() {
+	*x = UnitAgreement{}
+	mi := &file_registry_registrypb_unit_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnitAgreement) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnitAgreement) ProtoMessage() {}
+
+func (x *UnitAgreement) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_unit_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnitAgreement.ProtoReflect.Descriptor instead.
+func (*UnitAgreement) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_unit_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *UnitAgreement) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *UnitAgreement) GetVersion() uint64 {
+	if x != nil {
+		return x.Version
+	}
+	return 0
+}
+
+func (x *UnitAgreement) GetUntilMillis() int64 {
+	if x != nil {
+		return x.UntilMillis
+	}
+	return 0
+}
+
+func (x *UnitAgreement) GetUse() bool {
+	if x != nil {
+		return x.Use
+	}
+	return false
+}
+
+func (x *UnitAgreement) GetDrills() bool {
+	if x != nil {
+		return x.Drills
+	}
+	return false
+}
+
+func (x *UnitAgreement) GetSignature() []byte {
+	if x != nil {
+		return x.Signature
+	}
+	return nil
+}
+
 // PutUnit adds the next version to a unit's entry.
 type PutUnit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -199,7 +300,7 @@ type PutUnit struct {
 
 func (x *PutUnit) Reset() {
 	*x = PutUnit{}
-	mi := &file_registry_registrypb_unit_proto_msgTypes[1]
+	mi := &file_registry_registrypb_unit_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -211,7 +312,7 @@ func (x *PutUnit) String() string {
 func (*PutUnit) ProtoMessage() {}
 
 func (x *PutUnit) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_unit_proto_msgTypes[1]
+	mi := &file_registry_registrypb_unit_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -224,7 +325,7 @@ func (x *PutUnit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutUnit.ProtoReflect.Descriptor instead.
 func (*PutUnit) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_unit_proto_rawDescGZIP(), []int{1}
+	return file_registry_registrypb_unit_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *PutUnit) GetUnit() *Unit {
@@ -238,7 +339,7 @@ var File_registry_registrypb_unit_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_unit_proto_rawDesc = "" +
 	"\n" +
-	"\x1eregistry/registrypb/unit.proto\x12\x13dengbei.registry.v1\"\xe2\x03\n" +
+	"\x1eregistry/registrypb/unit.proto\x12\x13dengbei.registry.v1\"\xe4\x04\n" +
 	"\x04Unit\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x16\n" +
@@ -261,7 +362,16 @@ const file_registry_registrypb_unit_proto_rawDesc = "" +
 	"\x06sealed\x18\x0e \x01(\fR\x06sealed\x120\n" +
 	"\x14registered_at_millis\x18\x0f \x01(\x03R\x12registeredAtMillis\x12\x1d\n" +
 	"\n" +
-	"every_days\x18P \x01(\rR\teveryDays\"8\n" +
+	"every_days\x18P \x01(\rR\teveryDays\x12@\n" +
+	"\tagreement\x18Q \x01(\v2\".dengbei.registry.v1.UnitAgreementR\tagreement\x12>\n" +
+	"\bproposal\x18R \x01(\v2\".dengbei.registry.v1.UnitAgreementR\bproposal\"\xa4\x01\n" +
+	"\rUnitAgreement\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
+	"\aversion\x18\x02 \x01(\x04R\aversion\x12!\n" +
+	"\funtil_millis\x18\x03 \x01(\x03R\vuntilMillis\x12\x10\n" +
+	"\x03use\x18\x04 \x01(\bR\x03use\x12\x16\n" +
+	"\x06drills\x18\x05 \x01(\bR\x06drills\x12\x1c\n" +
+	"\tsignature\x18\x06 \x01(\fR\tsignature\"8\n" +
 	"\aPutUnit\x12-\n" +
 	"\x04unit\x18\x01 \x01(\v2\x19.dengbei.registry.v1.UnitR\x04unitB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
 
@@ -277,18 +387,21 @@ func file_registry_registrypb_unit_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_unit_proto_rawDescData
 }
 
-var file_registry_registrypb_unit_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_registry_registrypb_unit_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_registry_registrypb_unit_proto_goTypes = []any{
-	(*Unit)(nil),    // 0: dengbei.registry.v1.Unit
-	(*PutUnit)(nil), // 1: dengbei.registry.v1.PutUnit
+	(*Unit)(nil),          // 0: dengbei.registry.v1.Unit
+	(*UnitAgreement)(nil), // 1: dengbei.registry.v1.UnitAgreement
+	(*PutUnit)(nil),       // 2: dengbei.registry.v1.PutUnit
 }
 var file_registry_registrypb_unit_proto_depIdxs = []int32{
-	0, // 0: dengbei.registry.v1.PutUnit.unit:type_name -> dengbei.registry.v1.Unit
-	1, // [1:1] is the sub-list for method output_type
-	1, // [1:1] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	1, // 0: dengbei.registry.v1.Unit.agreement:type_name -> dengbei.registry.v1.UnitAgreement
+	1, // 1: dengbei.registry.v1.Unit.proposal:type_name -> dengbei.registry.v1.UnitAgreement
+	0, // 2: dengbei.registry.v1.PutUnit.unit:type_name -> dengbei.registry.v1.Unit
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_unit_proto_init() }
@@ -302,7 +415,7 @@ func file_registry_registrypb_unit_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_unit_proto_rawDesc), len(file_registry_registrypb_unit_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   3,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -25,6 +25,7 @@ import (
 const (
 	describing = "carrier.json"
 	listing    = "manifest-sha256.txt"
+	listingSM3 = "manifest-sm3.txt" // for whoever has to check by GB/T 32905
 	explaining = "说明.txt"
 )
 
@@ -48,9 +49,9 @@ func Place(repository, name string) (string, error) {
 
 // Writer writes a carrier into a directory that is empty. It is for one goroutine.
 type Writer struct {
-	dir   string
-	c     Carrier
-	lines []string
+	dir             string
+	c               Carrier
+	lines, linesSM3 []string
 
 	// Extras go onto the carrier beside its files. Set them before Finish, which adds the carrier itself to the others.
 	Extras Extras
@@ -73,15 +74,17 @@ func (w *Writer) Add(f manifest.File, r io.Reader) error {
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		return fmt.Errorf("carrier %s: %w", w.c.Number, err)
 	}
-	sum := sha256.New()
+	sum := digest.NewPair()
 	size, err := writeSynced(name, io.TeeReader(r, sum))
 	if err != nil {
 		return fmt.Errorf("carrier %s: %w", w.c.Number, err)
 	}
-	if d := digest.FromHash(digest.SHA256, sum); size != f.SizeBytes || d != f.SHA256 {
+	d, sm3 := sum.Sums()
+	if size != f.SizeBytes || d != f.SHA256 {
 		return fmt.Errorf("%s: got %d bytes with %s, want %d with %s: %w", f.Name, size, d, f.SizeBytes, f.SHA256, digest.ErrMismatch)
 	}
 	w.lines = append(w.lines, f.SHA256.Hex()+"  "+place+"\n")
+	w.linesSM3 = append(w.linesSM3, sm3.Hex()+"  "+place+"\n")
 	w.c.Files++
 	w.c.SizeBytes += size
 	return nil
@@ -101,6 +104,7 @@ func (w *Writer) Finish(from, to Mark) (Carrier, error) {
 		"bagit.txt":    []byte(declaration),
 		"bag-info.txt": fmt.Appendf(nil, "External-Identifier: %s\nBagging-Date: %s\nPayload-Oxum: %d.%d\n", w.c.Number, w.c.Written.Format("2006-01-02"), w.c.SizeBytes, w.c.Files),
 		listing:        list,
+		listingSM3:     []byte(strings.Join(w.linesSM3, "")),
 		describing:     description,
 		explaining:     []byte(strings.NewReplacer("NUMBER", w.c.Number, "REPOSITORY", w.c.Repository, "CENTRE", w.c.Centre).Replace(explanation)),
 	}

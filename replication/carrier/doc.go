@@ -10,6 +10,7 @@
 //	data/<repository>/…      files of a restic repository, where restic has them
 //	data/documents/<hex>     the manifests of its backups, and documents that belong to them
 //	manifest-sha256.txt      the digest of each
+//	manifest-sm3.txt         likewise
 //
 // Config and keys lie on every carrier of a repository. What the directories data/<repository> of all its carriers hold, copied into
 // one, is the repository.

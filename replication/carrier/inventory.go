@@ -134,3 +134,18 @@ func (v *Inventory) Sets(repository string) []string {
 	slices.Sort(out)
 	return slices.Compact(out)
 }
+
+// Only returns an inventory of some of the carriers, which shares them with v.
+func (v *Inventory) Only(want func(*Entry) bool) *Inventory {
+	return &Inventory{slices.DeleteFunc(slices.Clone(v.entries), func(e *Entry) bool { return !want(e) })}
+}
+
+// SoundAt reports whether the last reading until some time found nothing wrong.
+func (e *Entry) SoundAt(at time.Time) (sound bool) {
+	for _, r := range e.readings {
+		if !r.at.After(at) {
+			sound = r.sound
+		}
+	}
+	return sound
+}

@@ -67,6 +67,14 @@ type Candidate struct {
 	Draining  bool   // it takes nothing new on
 }
 
+// MediaHolder is an archive that keeps a copy on carriers. That counts towards the class like any other. But it lacks what has come since the
+// last shipment, so nobody is let go for it who fetches within minutes.
+type MediaHolder struct {
+	Candidate
+	Verified string // day of its oldest reading
+	Fault    string // why its copy does not count; empty: it does
+}
+
 // Situation is what is known of one repository.
 type Situation struct {
 	Repository string
@@ -76,6 +84,7 @@ type Situation struct {
 	Owner      Centre
 	OwnerThere bool // its own copy counts
 	Candidates []Candidate
+	ByMedia    []MediaHolder
 }
 
 // Role is what a candidate is to a repository.
@@ -85,6 +94,7 @@ type Role string
 const (
 	Holds Role = "holds" // it keeps the repository, and fetches what is new
 	Stays Role = "stays" // its copy counts until others make up for it
+	Media Role = "media" // it keeps the repository on carriers
 	Spare Role = "spare" // it is not needed, or cannot be
 )
 
@@ -162,7 +172,15 @@ func Make(s Situation) Plan {
 		}
 		p.Choices = append(p.Choices, x)
 	}
-	order := []Role{Holds, Stays, Spare}
+	for _, h := range s.ByMedia {
+		x := Choice{h.Code, Media, h.Sequence, s.missing(h.Candidate), Distance(s.Owner, h.Centre), s.remote(h.Centre), "on carriers that were read on " + h.Verified}
+		if h.Fault != "" {
+			x.Role, x.MoveBytes, x.Reason = Spare, 0, h.Fault
+		}
+		p.Choices = append(p.Choices, x)
+	}
+	chosen = s.withMedia(chosen)
+	order := []Role{Holds, Stays, Media, Spare}
 	slices.SortFunc(p.Choices, func(a, b Choice) int {
 		return cmp.Or(cmp.Compare(slices.Index(order, a.Role), slices.Index(order, b.Role)), cmp.Compare(a.Centre, b.Centre))
 	})
@@ -176,12 +194,12 @@ func Cures(s Situation, others []Candidate) []string {
 		Candidate
 		quality
 	}
-	now := s.quality(s.choose(s.Candidates))
+	now := s.quality(s.withMedia(s.choose(s.Candidates)))
 	var found []cure
 	for _, c := range others {
 		c.Agreed = true
 		with := slices.DeleteFunc(slices.Clone(s.Candidates), func(x Candidate) bool { return x.Code == c.Code })
-		if q := s.quality(s.choose(append(with, c))); q.compare(now) > 0 {
+		if q := s.quality(s.withMedia(s.choose(append(with, c)))); q.compare(now) > 0 {
 			found = append(found, cure{c, q})
 		}
 	}
@@ -191,6 +209,17 @@ func Cures(s Situation, others []Candidate) []string {
 		out = append(out, c.Code)
 	}
 	return out
+}
+
+// withMedia adds the copies on carriers that count. One archive has one copy, however that gets there.
+func (s *Situation) withMedia(chosen []Candidate) []Candidate {
+	all := slices.Clone(chosen)
+	for _, h := range s.ByMedia {
+		if h.Fault == "" && len(all) < maxLooked && !slices.ContainsFunc(all, func(c Candidate) bool { return c.Code == h.Code }) {
+			all = append(all, h.Candidate)
+		}
+	}
+	return all
 }
 
 // wanted is how many copies elsewhere the class asks for.

@@ -37,6 +37,7 @@ type Spec struct {
 	Timing    string   // as in the configuration; empty = lan, which loses a leader sooner
 	Registry  string   // exported registry that the centre begins with, if it joins a running network
 	More      string   // further lines of the configuration
+	Env       []string // of its node, as NAME=value
 	Bare      bool     // takes no records: it has no auto-approval policy and no registrant
 }
 

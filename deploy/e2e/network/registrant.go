@@ -15,6 +15,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/staff"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 )
@@ -38,7 +39,32 @@ func addRegistrant(ctx context.Context, n *Network, c *Centre) (*Registrant, err
 		return nil, err
 	}
 	r.key, err = identity.LoadOrCreateSigningKey(filepath.Join(r.dir, "signing.key"))
-	return r, err
+	if err != nil {
+		return nil, err
+	}
+	return r, r.agree(ctx)
+}
+
+// agree has the unit permit the use of its records.
+func (r *Registrant) agree(ctx context.Context) error {
+	var e *nodepb.UnitEntry
+	err := staff.ByTwo(ctx, r.centre.Config, func() (err error) {
+		e, err = r.centre.Registrar.Registrants.Propose(ctx, &nodepb.ProposeUnitAgreementRequest{Id: r.ID, Agreement: "e2e", Use: true})
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	c, err := r.Client(ctx)
+	if err != nil {
+		return err
+	}
+	defer r.Redial(c)
+	signature, err := r.key.Sign(nil, registry.UnitAgreementStatement(r.ID, e.GetUnit().GetProposal()), crypto.Hash(0))
+	if err == nil {
+		_, err = c.Registrants.Agree(ctx, &nodepb.AgreeRequest{Signature: signature})
+	}
+	return err
 }
 
 // Client returns a connection to the centre with the unit's credential. It stays until [Registrant.Redial].

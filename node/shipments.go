@@ -1,0 +1,184 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/mod/sumdb/note"
+
+	"dengbei/node/assignment"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+	"dengbei/replication/carrier"
+	"dengbei/replication/placement"
+)
+
+// shipping returns the agreements in force under which a repository goes to holders by media, one for each.
+func (n *Node) shipping(r *registrypb.Repository, now time.Time) ([]*registrypb.Agreement, error) {
+	all, err := n.ledger.state().Agreements(r.GetOwner(), "")
+	all = slices.DeleteFunc(all, func(a *registrypb.Agreement) bool {
+		return !registry.Ships(a, r.GetClass()) || !registry.InForce(a, now.UnixMilli())
+	})
+	slices.SortStableFunc(all, func(a, b *registrypb.Agreement) int { return cmp.Compare(a.GetHolder(), b.GetHolder()) })
+	return slices.CompactFunc(all, func(a, b *registrypb.Agreement) bool { return a.GetHolder() == b.GetHolder() }), err
+}
+
+// Ship signs the lists of what a holder by media is to have.
+func (s carriersService) Ship(ctx context.Context, req *nodepb.ShipRequest) (*nodepb.ShipReply, error) {
+	n := s.n
+	if err := n.own(ctx); err != nil {
+		return nil, err
+	}
+	if seal := req.GetSeal(); seal == "" || len(seal) > 100 {
+		return nil, fmt.Errorf("give the number of the seal on the box, in at most 100 bytes: %w", rpc.ErrInvalid)
+	}
+	repositories, err := n.ledger.state().Repositories(n.cfg.Centre)
+	all, unread := n.carriers()
+	if err := errors.Join(err, unread); err != nil {
+		return nil, err
+	}
+	reply, set := &nodepb.ShipReply{Lists: map[string][]byte{}}, carrier.SetFor(req.GetHolder())
+	for _, r := range repositories {
+		agreements, err := n.shipping(r, time.Now())
+		if err != nil {
+			return nil, err
+		}
+		for _, a := range agreements {
+			if a.GetHolder() == req.GetHolder() && all.Covered(r.GetId(), set).Manifest > 1 {
+				if reply.Lists[r.GetId()], err = n.shipment(a, r.GetId(), all, req.GetSeal()); err != nil {
+					return nil, err
+				}
+			}
+		}
+	}
+	if len(reply.GetLists()) == 0 {
+		return nil, fmt.Errorf("it takes an agreement with %.6s as a holder by media, and a whole backup on carriers of set %.9s that were read back: %w",
+			req.GetHolder(), set, rpc.ErrState)
+	}
+	return reply, nil
+}
+
+func (n *Node) shipment(a *registrypb.Agreement, repository string, all *carrier.Inventory, seal string) ([]byte, error) {
+	set := carrier.SetFor(a.GetHolder())
+	m, err := n.ledger.state().Manifest(repository, all.Covered(repository, set).Manifest-1)
+	if err != nil {
+		return nil, err
+	}
+	s := carrier.Shipment{Agreement: a.GetId(), Owner: a.GetOwner(), Holder: a.GetHolder(), Seal: seal, Made: time.Now().UTC()}
+	s.Backup = carrier.Backup{
+		Repository: repository, Sequence: m.GetSequence(), Manifest: m.GetDigest(), SetRoot: m.GetSetRoot(), Files: m.GetFiles(), SizeBytes: m.GetSizeBytes(),
+	}
+	for _, e := range all.Entries() {
+		if e.Repository == repository && e.Set == set && e.Sound() {
+			s.Carriers = append(s.Carriers, e.Carrier)
+		}
+	}
+	text, err := s.Encode()
+	if err != nil {
+		return nil, err
+	}
+	keys, err := n.keys.Signing()
+	if err != nil {
+		return nil, err
+	}
+	signer, err := note.NewSigner(keys.Authority)
+	if err != nil {
+		return nil, err
+	}
+	return note.Sign(&note.Note{Text: string(text)}, signer)
+}
+
+// Arrived registers the receipt of a holder by media.
+func (s carriersService) Arrived(ctx context.Context, req *registrypb.PutArrival) (*registrypb.Receipt, error) {
+	if err := s.n.own(ctx); err != nil {
+		return nil, err
+	}
+	req.Owner = s.n.cfg.Centre
+	if _, err := s.n.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutArrival{PutArrival: req}}); err != nil {
+		return nil, err
+	}
+	newest, err := s.n.ledger.state().Arrival(req.GetReceipt().GetRepository(), req.GetReceipt().GetHolder())
+	return newest.GetReceipt(), err
+}
+
+// mediaCopy is a repository at a holder by media.
+type mediaCopy struct {
+	placement.MediaHolder
+	until time.Time // when it stops counting, unless there is another receipt; zero: there is none yet
+}
+
+// mediaCopies returns how a repository stands at each holder by media. A copy counts for as long as the agreement gives the next shipment, and
+// this centre's rules the next reading.
+func (n *Node) mediaCopies(r *registrypb.Repository, now time.Time) (out []mediaCopy, _ error) {
+	agreements, err := n.shipping(r, now)
+	if err != nil || len(agreements) == 0 {
+		return nil, err
+	}
+	all, err := n.carriers()
+	if err != nil {
+		return nil, err
+	}
+	for _, a := range agreements {
+		x, err := n.ledger.state().Arrival(r.GetId(), a.GetHolder())
+		if err != nil && !errors.Is(err, registry.ErrNotFound) {
+			return nil, err
+		}
+		c := mediaCopy{MediaHolder: assignment.ByMedia(a, x.GetReceipt())}
+		had := all.Only(func(e *carrier.Entry) bool { // and none that is still here
+			return e.Repository == r.GetId() && e.Set == carrier.SetFor(c.Code) && e.SoundAt(time.UnixMilli(x.GetListedAtMillis()))
+		})
+		switch {
+		case c.Sequence == 0:
+			c.Fault = "it has confirmed no shipment yet"
+		case had.Covered(r.GetId(), carrier.SetFor(c.Code)).Manifest <= c.Sequence:
+			c.Fault = "a carrier that it had is lost or damaged"
+		default:
+			if c.until, c.Fault, err = n.countsUntil(a, x.GetReceipt(), had); err != nil {
+				return nil, err
+			}
+			if now.Before(c.until) {
+				c.Fault = ""
+			}
+		}
+		out = append(out, c)
+	}
+	return out, nil
+}
+
+// countsUntil returns when a receipt for some carriers is too old, and why.
+func (n *Node) countsUntil(a *registrypb.Agreement, x *registrypb.Receipt, had *carrier.Inventory) (time.Time, string, error) {
+	read, days := time.UnixMilli(x.GetVerifiedAtMillis()).Add(n.cfg.Carriers.MagneticEvery), int(a.GetByMedia().GetEveryDays())
+	newest := slices.MaxFunc(had.Entries(), func(a, b *carrier.Entry) int { return a.To.Compare(b.To) })
+	head, err := n.ledger.state().Head(x.GetRepository())
+	if due := newest.Written.AddDate(0, 0, days); head.GetSequence() > x.GetManifestSequence() && due.Before(read) {
+		return due, fmt.Sprintf("it lacks backups, and its newest carrier is older than the agreed %d days", days), nil
+	}
+	return read, "its carriers were not read for too long", err
+}
+
+// dueShipments are copies at holders by media that do not count, or soon will not.
+func (n *Node) dueShipments(now, horizon time.Time) (items []*nodepb.DueItem, _ error) {
+	repositories, err := n.ledger.state().Repositories(n.cfg.Centre)
+	for _, r := range repositories {
+		if _, err := n.ledger.state().Head(r.GetId()); errors.Is(err, registry.ErrNotFound) {
+			continue // empty
+		}
+		copies, err := n.mediaCopies(r, now)
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range copies {
+			if c.until.Before(horizon) {
+				items = append(items, &nodepb.DueItem{Kind: "carrier", Subject: r.GetId() + " " + c.Code, UntilMillis: millisOf(c.until),
+					Text: cmp.Or(c.Fault, "the next shipment or reading is due") + ": see `dengbei shipment --help`"})
+			}
+		}
+	}
+	return items, err
+}

@@ -1,0 +1,26 @@
+package node
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"dengbei/registry/registrypb"
+	"dengbei/replication/carrier"
+)
+
+func TestCopyOnCarriersCountsWhileItIsFresh(t *testing.T) {
+	t.Parallel()
+	c, now := newTestCentre(t), time.Now()
+	a := &registrypb.Agreement{ByMedia: &registrypb.MediaHolder{EveryDays: 30}}
+	x := &registrypb.Receipt{Repository: owned, ManifestSequence: 1, VerifiedAtMillis: now.UnixMilli()}
+	var had carrier.Inventory
+	had.Add(now, carrier.Report{Carrier: carrier.Carrier{Written: now}})
+	for i, want := range []time.Time{now.Add(c.cfg.Carriers.MagneticEvery), now.AddDate(0, 0, 30)} { // with all backups, and without the second
+		c.accepted(t, fmt.Sprint("record ", i))
+		c.register(t)
+		if until, why, err := c.countsUntil(a, x, &had); err != nil || until.Sub(want).Abs() > time.Hour {
+			t.Errorf("with %d backups it counts until %s (%s), %v; want %s", i+1, until, why, err, want)
+		}
+	}
+}

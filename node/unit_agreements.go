@@ -1,0 +1,97 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+// Propose offers a unit an agreement. The one that it has binds until it has signed.
+func (s registrantsService) Propose(ctx context.Context, req *nodepb.ProposeUnitAgreementRequest) (*nodepb.UnitEntry, error) {
+	d, err := s.draft(ctx, req.GetId(), registry.UnitProposed, "")
+	if err != nil {
+		return nil, err
+	}
+	d.unit.Proposal = &registrypb.UnitAgreement{
+		Id: req.GetAgreement(), Version: d.unit.GetVersion(), UntilMillis: req.GetUntilMillis(), Use: req.GetUse(), Drills: req.GetDrills(),
+	}
+	return s.put(ctx, d)
+}
+
+// Agree takes a unit's signature under what was proposed to it.
+func (s registrantsService) Agree(ctx context.Context, req *nodepb.AgreeRequest) (*nodepb.UnitEntry, error) {
+	d, err := s.draft(ctx, registrantOf(rpc.CallerOf(ctx).Subject), registry.UnitAgreed, "")
+	if err != nil {
+		return nil, err
+	}
+	if d.unit.GetProposal() == nil {
+		return nil, fmt.Errorf("no agreement waits for %s: %w", d.unit.GetId(), rpc.ErrState)
+	}
+	d.unit.Agreement, d.unit.Proposal = proto.CloneOf(d.unit.GetProposal()), nil
+	d.unit.Agreement.Signature = req.GetSignature()
+	return s.put(ctx, d)
+}
+
+// Withdraw ends a unit's agreement, and what was proposed. That permits less, so either side does it alone.
+func (s registrantsService) Withdraw(ctx context.Context, req *nodepb.ApplicationRequest) (*nodepb.UnitEntry, error) {
+	id, err := unitMeant(ctx, req.GetId())
+	if err != nil {
+		return nil, err
+	}
+	d, err := s.draft(ctx, id, registry.UnitWithdrawn, req.GetReason())
+	if err != nil {
+		return nil, err
+	}
+	if d.unit.GetAgreement() == nil && d.unit.GetProposal() == nil {
+		return nil, fmt.Errorf("%s has no agreement: %w", id, rpc.ErrState)
+	}
+	d.unit.Agreement, d.unit.Proposal = nil, nil
+	return s.put(ctx, d)
+}
+
+// permits reports whether a unit's agreement lets the archive open its records without a request for use: for a drill, or else for use.
+func (n *Node) permits(unit string, drill bool) (bool, error) {
+	u, err := n.ledger.state().Unit(unit)
+	a := registry.Agreed(u, max(time.Now().UnixMilli(), n.ledger.state().NowMillis()))
+	return a.GetUse() || drill && a.GetDrills(), err
+}
+
+// permitted refuses to give out records without a request for use unless all their units permit that: a copy is no archive that was transferred.
+func (n *Node) permitted(records []uint64, drill bool) error {
+	asked := map[string]bool{}
+	for _, seq := range records {
+		rec, err := n.ledger.state().RecordBySeq(seq)
+		if err != nil {
+			return err
+		}
+		unit := rec.GetRegistrant()
+		if !asked[unit] {
+			if asked[unit], err = n.permits(unit, drill); err != nil {
+				return err
+			}
+		}
+		if !asked[unit] {
+			return fmt.Errorf("%s, whose record %s is, has no agreement that permits this (`dengbei registrant agreement`); %w", unit, rec.GetNumber(), errNoUse)
+		}
+	}
+	return nil
+}
+
+// dueUnitAgreements are those that end.
+func (n *Node) dueUnitAgreements(now, horizon time.Time) (items []*nodepb.DueItem, _ error) {
+	units, err := n.units("")
+	for _, u := range units {
+		if a := registry.Agreed(u, now.UnixMilli()); a != nil && registry.Agreed(u, horizon.UnixMilli()) == nil {
+			items = append(items, &nodepb.DueItem{Kind: "agreement", Subject: u.GetId(), UntilMillis: a.GetUntilMillis(),
+				Text: "propose the next one with `dengbei registrant agreement propose`"})
+		}
+	}
+	return items, err
+}
