@@ -1,9 +1,11 @@
 package chunkstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"hash"
 	"io"
 	"io/fs"
 	"os"
@@ -98,12 +100,48 @@ func (in *Incoming) Write(b []byte) (int, error) {
 	if int64(len(b)) > in.size-in.off {
 		return 0, fmt.Errorf("receive %s: more than %d bytes: %w", in.name, in.size, ErrSize)
 	}
-	n, err := in.file.WriteAt(b, in.off)
+	n, err := in.writeAt(b)
 	in.off += int64(n)
 	if err != nil {
 		err = fmt.Errorf("receive %s: %w", in.name, full(err))
 	}
 	return n, err
+}
+
+// minDirect is from where on waiting for the disk costs less than the system's cache.
+const minDirect = 256 << 10
+
+func (in *Incoming) writeAt(b []byte) (int, error) {
+	if len(b) < minDirect || len(b) > packPieceBytes || (in.off|int64(len(b)))%directAlign != 0 {
+		return in.file.WriteAt(b, in.off)
+	}
+	piece := in.files.pieces.Get().(*[]byte)
+	defer in.files.pieces.Put(piece)
+	return in.direct(in.file.WriteAt, (*piece)[:copy(*piece, b)], in.off)
+}
+
+// direct reads or writes an aligned piece past the system's cache, where the file system lets it.
+func (in *Incoming) direct(do func([]byte, int64) (int, error), piece []byte, off int64) (int, error) {
+	if setDirect(in.file.Fd(), true) == nil {
+		n, err := do(piece, off)
+		if stays := setDirect(in.file.Fd(), false); stays != nil || !errors.Is(err, syscall.EINVAL) {
+			return n, cmp.Or(stays, err)
+		}
+	}
+	return do(piece, off)
+}
+
+// readBack gives h what the disk has.
+func (in *Incoming) readBack(ctx context.Context, h hash.Hash) error {
+	piece := in.files.pieces.Get().(*[]byte)
+	defer in.files.pieces.Put(piece)
+	for off := int64(0); off <= in.size && ctx.Err() == nil; off += packPieceBytes {
+		n, err := in.direct(in.file.ReadAt, *piece, off)
+		if h.Write((*piece)[:n]); err != nil && !errors.Is(err, io.EOF) {
+			return err
+		}
+	}
+	return ctx.Err()
 }
 
 // Commit makes the file part of the repository: it checks the length of what was written, syncs, reads the file back from disk
@@ -133,7 +171,7 @@ func (in *Incoming) commit(ctx context.Context) error {
 	}
 	dropCache(in.file)
 	stored := digest.SHA256.New()
-	if err := copyContext(ctx, stored, io.NewSectionReader(in.file, 0, in.size+1)); err != nil {
+	if err := in.readBack(ctx, stored); err != nil {
 		return err
 	}
 	if digest.FromHash(digest.SHA256, stored) != in.name.ID {

@@ -200,3 +200,30 @@ func TestEraseLeavesNothing(t *testing.T) {
 	}
 	must(t, f.Erase(t.Context(), name)) // again, after a crash
 }
+
+// Large pieces go past the system's cache, and others through it, into the same file.
+func TestReceiveInPiecesOfAnySize(t *testing.T) {
+	files, err := Create(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, size := range []int{3 << 20, 3<<20 + 5} {
+		content := make([]byte, size)
+		for i := range content {
+			content[i] = byte(i % 251)
+		}
+		in, err := files.Receive(Name{Kind: Pack, ID: digest.Of(content)}, int64(size))
+		for _, n := range []int{32 << 10, 512 << 10, 1, 512 << 10, 4095, 1 << 20, size} {
+			if err == nil {
+				n, err = in.Write(content[:min(n, len(content))])
+				content = content[n:]
+			}
+		}
+		if err == nil {
+			err = in.Commit(t.Context())
+		}
+		if err != nil {
+			t.Errorf("%d bytes: %v", size, err)
+		}
+	}
+}

@@ -346,7 +346,7 @@ func (m *Mux) end(raw net.Conn) {
 func (m *Mux) handshake(raw *Seat) error {
 	ctx, cancel := context.WithTimeout(m.ctx, HandshakeTimeout)
 	defer cancel()
-	tc := tls.Server(raw, m.config)
+	tc := tls.Server(&batch{Conn: raw}, m.config)
 	if err := tc.HandshakeContext(ctx); err != nil {
 		return err
 	}

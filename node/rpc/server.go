@@ -54,6 +54,7 @@ func NewServer(cfg ServerConfig, opts ...grpc.ServerOption) *grpc.Server {
 		grpc.ChainStreamInterceptor(g.stream),
 		grpc.MaxConcurrentStreams(4096),
 		grpc.MaxHeaderListSize(16 << 10),
+		grpc.WriteBufferSize(256 << 10), // taken from a pool while something is written
 		grpc.NumStreamWorkers(workers),
 		grpc.InitialWindowSize(1 << 20),
 		grpc.InitialConnWindowSize(4 << 20),

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"hash"
 	"io"
 	"math/bits"
 )
@@ -56,27 +57,25 @@ func node(left, right Root) Root {
 // one goroutine and keeps one leaf in memory.
 type LeafHasher struct {
 	tree tree
-	buf  []byte // 0x00 and the leaf that is being filled
+	leaf hash.Hash // of 0x00 and the leaf that is being filled
 	n    int64
 }
 
 // Write adds b to the file; it never fails.
 func (h *LeafHasher) Write(b []byte) (int, error) {
-	if h.buf == nil {
-		h.buf = make([]byte, 1, 1+LeafBytes)
-	}
-	n := len(b)
-	h.n += int64(n)
-	for len(b) > 0 {
-		k := min(len(b), cap(h.buf)-len(h.buf))
-		h.buf = append(h.buf, b[:k]...)
-		b = b[k:]
-		if len(h.buf) == cap(h.buf) {
-			h.tree.add(sha256.Sum256(h.buf))
-			h.buf = h.buf[:1]
+	for rest := b; len(rest) > 0; {
+		filled := int(h.n % LeafBytes)
+		if filled == 0 {
+			h.leaf = sha256.New()
+			h.leaf.Write([]byte{0})
+		}
+		k := min(len(rest), LeafBytes-filled)
+		h.leaf.Write(rest[:k])
+		if rest, h.n = rest[k:], h.n+int64(k); filled+k == LeafBytes {
+			h.tree.add(Root(h.leaf.Sum(nil)))
 		}
 	}
-	return n, nil
+	return len(b), nil
 }
 
 // Size returns how many bytes were written.
@@ -85,8 +84,8 @@ func (h *LeafHasher) Size() int64 { return h.n }
 // Root returns the leaf root of what was written. More may be written afterwards.
 func (h *LeafHasher) Root() Root {
 	t := tree{stack: append([]Root(nil), h.tree.stack...), n: h.tree.n}
-	if len(h.buf) > 1 {
-		t.add(sha256.Sum256(h.buf))
+	if h.n%LeafBytes > 0 {
+		t.add(Root(h.leaf.Sum(nil)))
 	}
 	return t.root()
 }
@@ -94,9 +93,6 @@ func (h *LeafHasher) Root() Root {
 // Reset makes h ready for another file.
 func (h *LeafHasher) Reset() {
 	h.tree, h.n = tree{stack: h.tree.stack[:0]}, 0
-	if h.buf != nil {
-		h.buf = h.buf[:1]
-	}
 }
 
 // LeafRoot returns the leaf root and the size of r, read to its end.

@@ -237,7 +237,7 @@ func pour(l net.Listener) {
 			return // closed
 		}
 		for piece := make([]byte, 1<<20); err == nil; {
-			_, err = c.Write(piece)
+			_, err = c.(*identity.Conn).Conn.Write(piece) // TLS as Go has it
 		}
 		c.Close()
 	}

@@ -6,7 +6,7 @@
 //
 // Every centre is a process of its own. They speak gRPC over mutual TLS on the loopback as nodes do, and their repositories are real ones.
 // "Hashed on the way" is the transfer alone: its ratio is to what plain TLS moves between the same two processes, taken before and after.
-// "Synced and read back" is what a receipt needs. rsync, rclone and restic copy the same repository from directory to directory, without any network.
+// "Synced and read back" is what a receipt needs. rclone copies the same repository over TLS; rsync and restic from directory to directory.
 //
 // For the last part a holder has a copy of a million files, which are empty, and lacks a hundred. It is told that something is missing, not what.
 package main

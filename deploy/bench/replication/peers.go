@@ -3,45 +3,69 @@ package main
 import (
 	"context"
 	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
+	"time"
 
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
+	"dengbei/node/launch"
 )
 
-// copier is another program that copies a repository from one directory to another.
+// copier is another program that copies a repository to a directory.
 type copier struct {
 	name, program, version string
 	how                    string // it differs from a holder
 	prepare, copy          func(from, to string) []string
+	serve                  []string // arguments of its own server, if it copies from one
 }
 
-func (b *bench) copiers() []copier {
+func (b *bench) copiers(address string) []copier {
+	credential := filepath.Join(b.trust.of(holderCode), "node")
 	none := func(string, string) []string { return nil }
 	return []copier{
 		{
-			"rsync", b.rsync, "--version", "syncs and does not read back", none,
-			func(from, to string) []string { return []string{"-a", "--fsync", from + "/", to} },
+			"rsync", b.rsync, "--version", "copies between directories, syncs and does not read back", none,
+			func(from, to string) []string { return []string{"-a", "--fsync", from + "/", to} }, nil,
 		},
-		{"rclone", b.rclone, "version", "neither syncs nor reads back", none, func(from, to string) []string { return []string{"copy", from, to} }},
 		{
-			"restic", b.restic, "version", "decrypts and encrypts again", func(_, to string) []string { return []string{"-q", "-r", to, "init"} },
+			"rclone", b.rclone, "version", "copies from its own server over TLS, is timed until that is synced, and neither hashes nor reads back", none,
+			func(_, to string) []string {
+				return []string{"copy", "--no-check-certificate", "--http-url", "https://" + address, ":http:", to}
+			},
+			[]string{"serve", "http", "--addr", address, "--cert", credential + ".crt", "--key", credential + ".key", b.path("owner")},
+		},
+		{
+			"restic", b.restic, "version", "copies between directories, decrypts and encrypts again", func(_, to string) []string { return []string{"-q", "-r", to, "init"} },
 			func(from, to string) []string {
 				return []string{"-q", "--no-cache", "-r", to, "copy", "--from-repo", from}
-			},
+			}, nil,
 		},
 	}
 }
 
 // peers copies the repository with the programs that are here.
 func (b *bench) peers(ctx context.Context, ours float64, made answer) error {
-	for _, c := range b.copiers() {
+	ports, err := launch.FreePorts(1)
+	if err != nil {
+		return err
+	}
+	address := fmt.Sprint("127.0.0.1:", ports[0])
+	for _, c := range b.copiers(address) {
 		peer, err := process.FindPeer(ctx, c.name, c.program, c.version)
 		if err != nil {
 			b.out.NotCompared(c.name, err)
 			continue
+		}
+		if c.serve != nil {
+			stop, err := listening(exec.CommandContext(ctx, peer.Path, c.serve...), address)
+			if err != nil {
+				return fmt.Errorf("%s: %w", peer.Version, err)
+			}
+			defer stop()
 		}
 		var rates []float64
 		for range b.runs {
@@ -70,10 +94,35 @@ func (b *bench) copyWith(ctx context.Context, peer process.Peer, c copier) (proc
 		cmd.Env = append(os.Environ(), "RESTIC_PASSWORD="+password, "RESTIC_FROM_PASSWORD="+password)
 		return cmd
 	}
+	syscall.Sync() // what others have written
 	if args := c.prepare(b.path("owner"), to); args != nil {
 		if _, err := process.Measure(command(args)); err != nil {
 			return process.Cost{}, err
 		}
 	}
-	return process.Measure(command(c.copy(b.path("owner"), to)))
+	cost, err := process.Measure(command(c.copy(b.path("owner"), to)))
+	if err != nil {
+		return cost, err
+	}
+	began := time.Now()
+	syscall.Sync() // a copy that a power cut takes is none
+	cost.Wall += time.Since(began)
+	return cost, nil
+}
+
+// listening starts a server, and returns when it takes connections.
+func listening(server *exec.Cmd, address string) (stop func(), err error) {
+	if err := server.Start(); err != nil {
+		return nil, err
+	}
+	stop = func() { _, _ = server.Process.Kill(), server.Wait() } // it has nothing to say
+	for range 300 {
+		var conn net.Conn
+		if conn, err = net.Dial("tcp", address); err == nil {
+			return stop, conn.Close()
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	stop()
+	return nil, err
 }
