@@ -49,7 +49,7 @@ func TestLeaderKilled(t *testing.T) {
 			reachedSize(t, leader, uint64(count/4))
 		default: // while it does both
 			first.wait(t)
-			l = handIn(t.Context(), late, len(late))
+			l = handIn(t.Context(), late, 2*len(n.Centres))
 			l.reached(t, int64(len(late)/10), 2*time.Minute)
 		}
 		leader = n.StillLeads(t, leader)
