@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -88,9 +89,11 @@ func prepareLarge(ctx context.Context, t task) error {
 			return err
 		}
 	}
-	_, set, err := manifest.Next(manifest.Set{}, repositoryID, "", all, nil)
-	if err != nil {
-		return err
+	var set manifest.Set
+	for backup := range slices.Chunk(all, 100_000) { // one manifest does not hold a million
+		if _, set, err = manifest.Next(set, repositoryID, "", backup, nil); err != nil {
+			return err
+		}
 	}
 	cache := t.Manifest + setSuffix
 	if err := os.Mkdir(cache, 0o700); err != nil {
