@@ -9,8 +9,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/account"
@@ -137,15 +140,23 @@ func rotation(t *testing.T, n *network.Network) {
 	county.Stop(t)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
-	all, failed := pack(t, n.Centres[:2], "换凭据期间", 1000), make(chan error, 1)
-	go func() {
-		var err error
-		for i := 0; i < len(all) && ctx.Err() == nil && err == nil; i++ {
-			_, err = all[i].centre.Registrant.Submit(t.Context(), all[i].Parcel)
-			time.Sleep(100 * time.Millisecond)
-		}
-		failed <- err
-	}()
+	const streams = 4
+	var load errgroup.Group
+	var answered atomic.Int64
+	for i := range streams {
+		at := n.Centres[i%2]
+		all := pack(t, []*network.Centre{at}, fmt.Sprint("换凭据期间", i), 1000)
+		load.Go(func() (err error) {
+			for ; len(all) > 0 && ctx.Err() == nil && err == nil; all = all[1:] {
+				if _, err = at.Registrant.Submit(t.Context(), all[0].Parcel); err == nil { // and a call that goes to the leader
+					_, err = at.Registrar.Network.Members(t.Context(), &nodepb.MembersRequest{Level: nodepb.ReadLevel_LINEARIZABLE})
+				}
+				answered.Add(2)
+				time.Sleep(100 * time.Millisecond)
+			}
+			return err
+		})
+	}
 	byTwo(t, n, province, "key rotate-gossip")
 	byTwo(t, n, city, "key rotate-credential")
 	byTwo(t, n, province, "key rotate-ca")
@@ -167,9 +178,10 @@ func rotation(t *testing.T, n *network.Network) {
 		})
 	}
 	stop()
-	if err := <-failed; err != nil {
+	if err := load.Wait(); err != nil {
 		t.Errorf("a request has failed: %v", err)
 	}
+	t.Logf("%d requests meanwhile", answered.Load())
 	registered(t, n, time.Minute)
 	byTwo(t, n, city, "record list --credential "+n.Path("registrants", city.Code)) // which knows the old CA alone
 	thief, err := rpc.Dial(t.Context(), rpc.Target{Address: province.Config.Peer.Listen, CredentialDir: stolen})
