@@ -71,7 +71,7 @@ func (s usesService) grant(ctx context.Context, req *nodepb.RestoreRequest) (g g
 		if !caller.Has(identity.Custodian) {
 			return g, errNoUse
 		}
-		g.check = func(records []uint64) error { return s.n.permitted(records, req.GetDrill()) }
+		g.check = s.n.permitted
 		g.unit, g.note = narrower.GetUnit(), use.Words(narrower)
 		if !req.GetDrill() {
 			g.note += "; without a request for use"

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -125,21 +126,20 @@ func (n *Node) mediaCopies(r *registrypb.Repository, now time.Time) (out []media
 		return nil, err
 	}
 	for _, a := range agreements {
-		x, err := n.ledger.state().Arrival(r.GetId(), a.GetHolder())
-		if err != nil && !errors.Is(err, registry.ErrNotFound) {
+		x, err := n.arrivalUnder(a, r.GetId())
+		if err != nil {
 			return nil, err
 		}
 		c := mediaCopy{MediaHolder: assignment.ByMedia(a, x.GetReceipt())}
-		had := all.Only(func(e *carrier.Entry) bool { // and none that is still here
-			return e.Repository == r.GetId() && e.Set == carrier.SetFor(c.Code) && e.SoundAt(time.UnixMilli(x.GetListedAtMillis()))
-		})
+		set := all.Only(func(e *carrier.Entry) bool { return e.Repository == r.GetId() && e.Set == carrier.SetFor(c.Code) })
+		had := set.Only(func(e *carrier.Entry) bool { return e.SoundAt(time.UnixMilli(x.GetListedAtMillis())) }) // and none that is still here
 		switch {
 		case c.Sequence == 0:
 			c.Fault = "it has confirmed no shipment yet"
 		case had.Covered(r.GetId(), carrier.SetFor(c.Code)).Manifest <= c.Sequence:
 			c.Fault = "a carrier that it had is lost or damaged"
 		default:
-			if c.until, c.Fault, err = n.countsUntil(a, x.GetReceipt(), had); err != nil {
+			if c.until, c.Fault, err = n.countsUntil(a, x.GetReceipt(), set); err != nil {
 				return nil, err
 			}
 			if now.Before(c.until) {
@@ -151,13 +151,28 @@ func (n *Node) mediaCopies(r *registrypb.Repository, now time.Time) (out []media
 	return out, nil
 }
 
-// countsUntil returns when a receipt for some carriers is too old, and why.
-func (n *Node) countsUntil(a *registrypb.Agreement, x *registrypb.Receipt, had *carrier.Inventory) (time.Time, string, error) {
+// arrivalUnder returns the newest receipt for a repository, or nil unless it was given under an agreement or one that this amends, with the same key.
+func (n *Node) arrivalUnder(a *registrypb.Agreement, repository string) (*registrypb.PutArrival, error) {
+	x, err := n.ledger.state().Arrival(repository, a.GetHolder())
+	for key := a.GetByMedia().GetReceiptKey(); err == nil && bytes.Equal(key, a.GetByMedia().GetReceiptKey()); {
+		if a.GetId() == x.GetAgreement() {
+			return x, nil
+		}
+		a, err = n.ledger.state().Agreement(a.GetAmends()) // which is older, or none
+	}
+	if errors.Is(err, registry.ErrNotFound) {
+		err = nil
+	}
+	return nil, err
+}
+
+// countsUntil returns when a receipt is too old, and why. set has the carriers that it is for.
+func (n *Node) countsUntil(a *registrypb.Agreement, x *registrypb.Receipt, set *carrier.Inventory) (time.Time, string, error) {
 	read, days := time.UnixMilli(x.GetVerifiedAtMillis()).Add(n.cfg.Carriers.MagneticEvery), int(a.GetByMedia().GetEveryDays())
-	newest := slices.MaxFunc(had.Entries(), func(a, b *carrier.Entry) int { return a.To.Compare(b.To) })
+	first := set.Only(func(e *carrier.Entry) bool { return e.To.Manifest > x.GetManifestSequence() }).Entries()[0] // a replacement is no fresher
 	head, err := n.ledger.state().Head(x.GetRepository())
-	if due := newest.Written.AddDate(0, 0, days); head.GetSequence() > x.GetManifestSequence() && due.Before(read) {
-		return due, fmt.Sprintf("it lacks backups, and its newest carrier is older than the agreed %d days", days), nil
+	if due := first.Written.AddDate(0, 0, days); head.GetSequence() > x.GetManifestSequence() && due.Before(read) {
+		return due, fmt.Sprintf("it lacks backups, and its newest was written more than the agreed %d days ago", days), nil
 	}
 	return read, "its carriers were not read for too long", err
 }

@@ -15,7 +15,9 @@ func TestCopyOnCarriersCountsWhileItIsFresh(t *testing.T) {
 	a := &registrypb.Agreement{ByMedia: &registrypb.MediaHolder{EveryDays: 30}}
 	x := &registrypb.Receipt{Repository: owned, ManifestSequence: 1, VerifiedAtMillis: now.UnixMilli()}
 	var had carrier.Inventory
-	had.Add(now, carrier.Report{Carrier: carrier.Carrier{Written: now}})
+	for i := range 2 { // the second takes the place of the first
+		had.Add(now, carrier.Report{Carrier: carrier.Carrier{Number: fmt.Sprint(i), To: carrier.Mark{Manifest: 2}, Written: now.AddDate(0, i, 0)}})
+	}
 	for i, want := range []time.Time{now.Add(c.cfg.Carriers.MagneticEvery), now.AddDate(0, 0, 30)} { // with all backups, and without the second
 		c.accepted(t, fmt.Sprint("record ", i))
 		c.register(t)

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/ed25519"
 	"fmt"
 	"time"
 
@@ -56,15 +57,20 @@ func (s registrantsService) Withdraw(ctx context.Context, req *nodepb.Applicatio
 	return s.put(ctx, d)
 }
 
-// permits reports whether a unit's agreement lets the archive open its records without a request for use: for a drill, or else for use.
+// permits reports whether a unit's agreement lets the archive open its records without a request for use: within the node for a drill, or else to
+// give them out. One that was signed with a key which was replaced since permits nothing: that may have been stolen.
 func (n *Node) permits(unit string, drill bool) (bool, error) {
 	u, err := n.ledger.state().Unit(unit)
 	a := registry.Agreed(u, max(time.Now().UnixMilli(), n.ledger.state().NowMillis()))
-	return a.GetUse() || drill && a.GetDrills(), err
+	if !a.GetUse() && !(drill && a.GetDrills()) {
+		return false, err
+	}
+	r, err := n.ledger.state().Registrant(unit)
+	return err == nil && ed25519.Verify(r.GetPublicKey(), registry.UnitAgreementStatement(unit, a), a.GetSignature()), err
 }
 
 // permitted refuses to give out records without a request for use unless all their units permit that: a copy is no archive that was transferred.
-func (n *Node) permitted(records []uint64, drill bool) error {
+func (n *Node) permitted(records []uint64) error {
 	asked := map[string]bool{}
 	for _, seq := range records {
 		rec, err := n.ledger.state().RecordBySeq(seq)
@@ -73,12 +79,13 @@ func (n *Node) permitted(records []uint64, drill bool) error {
 		}
 		unit := rec.GetRegistrant()
 		if !asked[unit] {
-			if asked[unit], err = n.permits(unit, drill); err != nil {
+			if asked[unit], err = n.permits(unit, false); err != nil {
 				return err
 			}
 		}
 		if !asked[unit] {
-			return fmt.Errorf("%s, whose record %s is, has no agreement that permits this (`dengbei registrant agreement`); %w", unit, rec.GetNumber(), errNoUse)
+			return fmt.Errorf("%s, whose record %s is, has signed no agreement with its present key that permits this (`dengbei registrant agreement`); %w",
+				unit, rec.GetNumber(), errNoUse)
 		}
 	}
 	return nil

@@ -46,9 +46,12 @@ func TestArchiveOpensWhatAUnitPermits(t *testing.T) {
 	what := &nodepb.Selection{Numbers: []string{registry.Number{Authority: "330000", Year: registry.Year(time.Now().UnixMilli()), Serial: 1}.String()}}
 	opens := func(when string, drills, use bool) {
 		t.Helper()
-		for drill, want := range map[bool]bool{true: drills, false: use} {
+		if got, err := c.permits("330000/unit", true); got != drills {
+			t.Errorf("%s, the node's drills open files: %t, %v", when, got, err)
+		}
+		for _, drill := range []bool{true, false} { // content leaves the node, whatever it is called
 			err := usesService{n: c.Node}.Restore(&nodepb.RestoreRequest{Selection: what, Drill: drill}, &received{ctx: c.caller(t, "keeper", identity.Custodian)})
-			if want && err != nil || !want && !errors.Is(err, rpc.ErrDenied) {
+			if use && err != nil || !use && !errors.Is(err, rpc.ErrDenied) {
 				t.Errorf("%s, as a drill: %t: %v", when, drill, err)
 			}
 		}
@@ -78,4 +81,7 @@ func TestArchiveOpensWhatAUnitPermits(t *testing.T) {
 	sign(drills, registry.ErrSignature) // which the centre has kept
 	sign(c.offer(t, &nodepb.ProposeUnitAgreementRequest{Use: true, UntilMillis: 1}), nil)
 	opens("expired", false, false)
+	c.permit(t, "unit")
+	c.newUnitKey(t)
+	opens("signed with a key that was replaced", false, false)
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -97,11 +98,17 @@ func (d *resticDoor) open(ctx context.Context, id string) (http.Handler, error) 
 	return d.view, nil
 }
 
-// wholeUpTo returns the last manifest of a repository of which this centre has all files.
+// wholeUpTo returns the last manifest of a repository of which this enrolment of the centre has all files.
 func (n *Node) wholeUpTo(r *registrypb.Repository) (uint64, error) {
-	if r.GetOwner() != n.cfg.Centre {
-		return backupsService{n: n}.receipted(r.GetId())
+	if r.GetOwner() == n.cfg.Centre {
+		head, err := n.ledger.state().Head(r.GetId())
+		return head.GetSequence(), err
 	}
-	head, err := n.ledger.state().Head(r.GetId())
-	return head.GetSequence(), err
+	receipts, err := n.ledger.state().Receipts(r.GetId())
+	for _, x := range receipts {
+		if registry.ServerID(x.GetHolder(), x.GetHolderSerial()) == n.serverID {
+			return x.GetManifestSequence(), nil
+		}
+	}
+	return 0, cmp.Or(err, registry.ErrNotFound)
 }

@@ -178,6 +178,7 @@ func (a *app) shipmentSendCommand() *cobra.Command {
 
 func (a *app) shipmentReceiveCommand() *cobra.Command {
 	var dir, policy, seal, out string
+	var lost []string
 	cmd := &cobra.Command{
 		Use:   "receive LIST [CARRIER…] --policy FILE --seal NUMBER --dir DIR -o FILE",
 		Short: "holder: read carriers, and sign a receipt once all of a list are sound",
@@ -197,7 +198,7 @@ A receipt bears the date of its oldest reading. Read the old carriers again befo
 			if seal != s.Seal {
 				return term.Falsef("the box was sent under another seal than %q: call centre %s", seal, s.Owner)
 			}
-			book, err := a.readIntoBook(cmd.Context(), filepath.Join(dir, holderBookFile), args[1:])
+			book, err := a.readIntoBook(cmd.Context(), filepath.Join(dir, holderBookFile), args[1:], s.Owner, lost)
 			if err != nil {
 				return err
 			}
@@ -205,6 +206,7 @@ A receipt bears the date of its oldest reading. Read the old carriers again befo
 		},
 	}
 	f := cmd.Flags()
+	f.StringSliceVar(&lost, "lost", nil, "`NUMBER` of a carrier that is gone, or cannot be read at all; may be repeated")
 	f.StringVar(&policy, "policy", "", "policy `FILE` of the owner's network, which has not come with the box (required)")
 	f.StringVar(&seal, "seal", "", "`NUMBER` of the seal that was on the box, unbroken (required)")
 	f.StringVar(&dir, "dir", "", "the holder's `DIR` (required)")
@@ -234,7 +236,7 @@ func openShipment(file, policyFile string) (s carrier.Shipment, err error) {
 }
 
 // readIntoBook keeps each reading at once: the next may take hours.
-func (a *app) readIntoBook(ctx context.Context, file string, carriers []string) (carrier.Book, error) {
+func (a *app) readIntoBook(ctx context.Context, file string, carriers []string, owner string, lost []string) (carrier.Book, error) {
 	book := carrier.Book{}
 	text, err := os.ReadFile(file)
 	if err == nil {
@@ -243,22 +245,26 @@ func (a *app) readIntoBook(ctx context.Context, file string, carriers []string) 
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s: put it aside, and read all carriers again: %w", file, err)
 	}
+	keep := func() error {
+		text, err := json.MarshalIndent(book, "", " ")
+		if err != nil {
+			return err
+		}
+		return writeFileDurable(file, text, 0o600, true)
+	}
+	for _, number := range lost {
+		book.Forget(owner, number)
+	}
 	p := a.NewProgress("reading", 0, true)
 	defer p.End()
-	for _, dir := range carriers {
-		r, err := carrier.Read(ctx, dir, func(n int) { p.Add(int64(n)) })
+	for err = keep(); err == nil && len(carriers) > 0; err, carriers = keep(), carriers[1:] {
+		r, err := carrier.Read(ctx, carriers[0], func(n int) { p.Add(int64(n)) })
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%w; if it cannot be read any more, say so with --lost NUMBER, and tell its owner", err)
 		}
 		book.Note(r, time.Now())
-		if text, err = json.MarshalIndent(book, "", " "); err == nil {
-			err = writeFileDurable(file, text, 0o600, true)
-		}
-		if err != nil {
-			return nil, err
-		}
 	}
-	return book, nil
+	return book, err
 }
 
 func (a *app) signArrival(s carrier.Shipment, book carrier.Book, dir, out string) error {

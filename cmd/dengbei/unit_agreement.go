@@ -45,7 +45,7 @@ func (a *app) unitAgreementProposeCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "propose UNIT ID", Short: "propose an agreement to a unit, once a second officer has approved", Args: cobra.ExactArgs(2)}
 	f := cmd.Flags()
 	f.BoolVar(&req.Use, "use", false, "two officers may restore its records without a request for use")
-	f.BoolVar(&req.Drills, "drills", false, "drills may open its files")
+	f.BoolVar(&req.Drills, "drills", false, "drills may open its files, within the node")
 	f.StringVar(&until, "until", "", "last `DAY` (default: open end)")
 	return a.calling(asRegistrar, cmd, func(ctx context.Context, c *rpc.Client, args []string) (err error) {
 		req.Id, req.Agreement = args[0], args[1]
@@ -57,10 +57,11 @@ func (a *app) unitAgreementProposeCommand() *cobra.Command {
 }
 
 func (a *app) unitAgreementSignCommand() *cobra.Command {
-	var use, drills bool
-	cmd := &cobra.Command{Use: "sign ID [--use] [--drills]", Short: "sign what the centre has proposed, if it permits what you say", Args: cobra.ExactArgs(1)}
-	cmd.Flags().BoolVar(&use, "use", false, "it permits restores without a request for use")
-	cmd.Flags().BoolVar(&drills, "drills", false, "it permits drills that open files")
+	var said unitAgreementView
+	cmd := &cobra.Command{Use: "sign ID", Short: "sign what the centre has proposed, if it permits what you say", Args: cobra.ExactArgs(1)}
+	cmd.Flags().BoolVar(&said.Use, "use", false, "it permits restores without a request for use")
+	cmd.Flags().BoolVar(&said.Drills, "drills", false, "it permits drills that open files")
+	cmd.Flags().StringVar(&said.Until, "until", "", "its last `DAY` (default: open end)")
 	return a.calling(asRegistrar, cmd, func(ctx context.Context, c *rpc.Client, args []string) error {
 		t, err := a.target.resolve(a.Env, asRegistrar)
 		if err != nil {
@@ -75,7 +76,7 @@ func (a *app) unitAgreementSignCommand() *cobra.Command {
 			return err
 		}
 		p := e.GetUnit().GetProposal()
-		if p.GetId() != args[0] || p.GetUse() != use || p.GetDrills() != drills {
+		if said.ID = args[0]; unitAgreementOf(p) != said {
 			return term.Falsef("nothing was signed, for this is proposed: %s", term.Safe(cmp.Or(unitAgreementOf(p).String(), "nothing")))
 		}
 		signature, err := key.Sign(nil, registry.UnitAgreementStatement(e.GetUnit().GetId(), p), crypto.Hash(0))

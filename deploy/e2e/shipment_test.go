@@ -46,8 +46,11 @@ func TestShipment(t *testing.T) {
 			t.Errorf("the plan is %s, %v; want %q", plan, err, want)
 		}
 	}
-	holder("offer 2026-1 --owner 330411 --holder 341000 --name 黄山市档案馆 --longitude 118.338 --latitude 29.715 -o @offer", "")
-	owner(nil, "shipment accept @offer")
+	agree := func(id, more string) {
+		holder("offer "+id+" --owner 330411 --holder 341000 --name 黄山市档案馆 --longitude 118.338 --latitude 29.715 -o @"+id+more, "")
+		owner(nil, "shipment accept @"+id)
+	}
+	agree("2026-1", "")
 	owner(nil, "policy get -o @policy")
 	var parts []string
 	write := func() bool {
@@ -83,6 +86,10 @@ func TestShipment(t *testing.T) {
 	restoreWithoutUs(t, n, c, strings.Fields(paths.Replace(strings.Join(parts, " ")))...)
 
 	// A carrier that takes the place of a lost one counts once it is there.
+	holder(receive+list+" --seal 0047 --lost K-2", "K-2 is missing")
+	owner(nil, "carrier give-up K-2 --reason 遗失")
+	owner(nil, "carrier check @K-2") // it has turned up, but here
+	planned("1 of 3 copies")
 	owner(nil, "carrier give-up K-2 --reason 受潮")
 	write()
 	owner(nil, "shipment confirm @receipt")
@@ -91,6 +98,9 @@ func TestShipment(t *testing.T) {
 	holder("receive @second/330411-standard-1.list --policy @policy --seal 0048 -o @next "+parts[len(parts)-1], "")
 	owner(nil, "shipment confirm @next")
 	planned("2 of 3 copies")
-	owner(nil, "agreement end 2026-1")
+	agree("2026-2", " --amends 2026-1 --every 30")
+	planned("2 of 3 copies")
+	owner(nil, "agreement end 2026-2")
+	agree("2027-1", "") // under which nothing has arrived
 	planned("1 of 3 copies")
 }

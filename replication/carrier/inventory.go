@@ -25,6 +25,7 @@ type Entry struct {
 	ReadAt  time.Time // last; zero = never, so that it does not count yet
 
 	readings []reading
+	backAt   time.Time // when it last turned up after it was given up
 }
 
 type reading struct {
@@ -52,6 +53,9 @@ func (v *Inventory) Add(at time.Time, r Report) {
 	}
 	if r.Place != "" {
 		e.Place = r.Place
+	}
+	if e.GivenUp != "" {
+		e.backAt = at
 	}
 	e.GivenUp = r.GivenUp
 	if r.Read {
@@ -140,12 +144,12 @@ func (v *Inventory) Only(want func(*Entry) bool) *Inventory {
 	return &Inventory{slices.DeleteFunc(slices.Clone(v.entries), func(e *Entry) bool { return !want(e) })}
 }
 
-// SoundAt reports whether the last reading until some time found nothing wrong.
+// SoundAt reports whether the last reading until some time found nothing wrong, and the carrier has not been given up since.
 func (e *Entry) SoundAt(at time.Time) (sound bool) {
 	for _, r := range e.readings {
 		if !r.at.After(at) {
 			sound = r.sound
 		}
 	}
-	return sound
+	return sound && e.GivenUp == "" && !e.backAt.After(at)
 }

@@ -82,6 +82,9 @@ func (b Book) Note(r Reading, at time.Time) {
 	b[r.Carrier.Centre+"/"+r.Carrier.Number] = Found{r.Carrier.List, at, r.Faults}
 }
 
+// Forget drops what was found of a carrier that is gone, or cannot be told any more.
+func (b Book) Forget(centre, number string) { delete(b, centre+"/"+number) }
+
 // Check is the arrival check (接收检验). It returns what stands in the way of a receipt; if nothing does, the oldest of the readings that this rests on.
 func (b Book) Check(s Shipment) (oldest time.Time, faults []string) {
 	for _, c := range s.Carriers {
