@@ -198,8 +198,7 @@ func (a *app) registrantShowCommand() *cobra.Command {
 				if err != nil {
 					return fmt.Errorf("show unit %s: %w", id, err)
 				}
-				v := unitViewOf(e)
-				return a.Print(v, v.text)
+				return a.showUnit(e, nil)
 			})
 		},
 	})
@@ -218,8 +217,7 @@ func (a *app) changeUnit(cmd *cobra.Command, q *nodepb.ChangeUnitRequest) error 
 		if err != nil {
 			return fmt.Errorf("unit %s: %w", q.GetId(), err)
 		}
-		v := unitViewOf(e)
-		return a.Print(v, v.text)
+		return a.showUnit(e, nil)
 	})
 }
 
@@ -346,7 +344,6 @@ func (a *app) application(cmd *cobra.Command, q *nodepb.ApplicationRequest, verb
 		if err != nil {
 			return fmt.Errorf("%s: %w", verb, err)
 		}
-		v := unitViewOf(e)
-		return a.Print(v, v.text)
+		return a.showUnit(e, nil)
 	})
 }

@@ -69,13 +69,11 @@ func (x *exchange) events() (err error) {
 }
 
 // event reports whether the client has taken it.
-func (x *exchange) event(name string, data []byte) (taken bool) {
+func (x *exchange) event(name string, data []byte) bool {
 	x.w.Header().Set("Content-Type", mediaEvents)
-	x.writing(func() {
-		_, err := fmt.Fprintf(x.w, "event: %s\ndata: %s\n\n", name, data)
-		taken = err == nil && x.control.Flush() == nil
-	})
-	return taken
+	x.writing()
+	_, err := fmt.Fprintf(x.w, "event: %s\ndata: %s\n\n", name, data)
+	return err == nil && x.control.Flush() == nil
 }
 
 // sendLines sends a message for each line of the body.

@@ -92,7 +92,8 @@ func New(dial Dial) http.Handler {
 		err := api.HandlePath(route.Verb, Prefix+route.Path, func(w http.ResponseWriter, r *http.Request, path map[string]string) {
 			x := &exchange{Route: route, w: w, r: r, control: http.NewResponseController(w), path: path, answers: answers}
 			if err := x.run(dial); err != nil {
-				x.writing(func() { problemOf(err).write(w) })
+				x.writing()
+				problemOf(err).write(w)
 			}
 		})
 		if err != nil {
@@ -225,6 +226,7 @@ func (x *exchange) answer(reply proto.Message, err error) error {
 		return err
 	}
 	x.w.Header().Set("Content-Type", mediaJSON)
-	x.writing(func() { _, _ = x.w.Write(append(text, '\n')) }) // whoever has gone away needs no answer
+	x.writing()
+	_, _ = x.w.Write(append(text, '\n')) // whoever has gone away needs no answer
 	return nil
 }

@@ -14,11 +14,8 @@ const stall = time.Minute
 // strangerBytes is how much is read of somebody whom the node has not said to know, within the server's own time for a request.
 const strangerBytes = 16 << 10
 
-// writing gives the client time to take what write sends.
-func (x *exchange) writing(write func()) {
-	_ = x.control.SetWriteDeadline(time.Now().Add(stall))
-	write()
-}
+// writing gives the client time to take what is sent next.
+func (x *exchange) writing() { _ = x.control.SetWriteDeadline(time.Now().Add(stall)) }
 
 // body reads the body of a request. Its errors but [io.EOF] can be told to the client.
 type body struct {
