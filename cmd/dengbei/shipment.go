@@ -69,8 +69,21 @@ every byte to "receive" them, and signs a receipt if nothing is missing. When th
 	return cmd
 }
 
+// maxShipmentFile bounds what one archive sends another beside carriers: a list of some ten thousand.
+const maxShipmentFile = 16 << 20
+
+// readSent returns no more of a file than that. What is cut off does not parse.
+func readSent(file string) ([]byte, error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f, maxShipmentFile))
+}
+
 func readMessage(file string, m proto.Message) error {
-	text, err := os.ReadFile(file)
+	text, err := readSent(file)
 	if err == nil && protojson.Unmarshal(text, m) != nil {
 		err = term.Falsef("%s is not the file that the holder's program writes for this", file)
 	}
@@ -217,7 +230,7 @@ A receipt bears the date of its oldest reading. Read the old carriers again befo
 // openShipment reads a list that its owner's authority has signed.
 func openShipment(file, policyFile string) (s carrier.Shipment, err error) {
 	policy, err := readPolicy(policyFile)
-	signed, unread := os.ReadFile(file)
+	signed, unread := readSent(file)
 	if err := errors.Join(err, unread); err != nil {
 		return s, err
 	}

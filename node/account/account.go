@@ -16,6 +16,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"dengbei/node/durable"
@@ -116,6 +117,9 @@ func (s *Store) change(f func(*content) error) error {
 	}
 	if err == nil {
 		err = durable.WriteFile(s.path, b, 0o600, true)
+	}
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return ErrFull
 	}
 	if err != nil {
 		return fmt.Errorf("accounts: %w", err)

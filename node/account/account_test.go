@@ -138,3 +138,10 @@ func TestDutiesStayApart(t *testing.T) {
 	_, err = c.Assign(Assignment{Name: "watcher", Role: identity.Auditor}, noon)
 	want(t, "the only auditor is suspended", errors.Join(err, c.Suspend("watcher")), ErrConflict)
 }
+
+func TestUnwritableFileTellsAGuesserNothing(t *testing.T) {
+	c := newClerk(t, "")
+	c.path = filepath.Join(c.path, "below a file")
+	_, _, err := c.SignIn(Attempt{Account: "clerk", Password: password, From: office}, noon)
+	want(t, "the right password without a code", err, ErrSignIn)
+}

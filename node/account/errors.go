@@ -30,6 +30,9 @@ var (
 	// ErrConflict is returned for what would bring duties together that must be apart, or leave one undone.
 	ErrConflict = errors.New("conflict of duties")
 
+	// ErrFull is returned for a change that found no room on the disk.
+	ErrFull = errors.New("the node's disk is full, so nothing was changed: free space there, and try again")
+
 	// ErrRule is returned for a request that cannot be meant.
 	ErrRule = errors.New("against the rules for accounts")
 )

@@ -1,7 +1,6 @@
 package account
 
 import (
-	"cmp"
 	"crypto/rand"
 	"encoding/base32"
 	"fmt"
@@ -136,7 +135,8 @@ func (s *Store) fail(name string, now time.Time) error {
 	}
 	s.content.Accounts[name], s.touched = e, true
 	s.mu.Unlock()
-	return cmp.Or(s.Flush(), ErrSignIn)
+	_ = s.Flush() // the next one reports it: another answer here would tell a guesser that one factor was right
+	return ErrSignIn
 }
 
 // codeSeconds is the time step of RFC 6238, as every authenticator has it.

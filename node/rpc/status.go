@@ -85,6 +85,7 @@ func statusTable() []row {
 		{account.ErrThrottled, codes.Unauthenticated, "THROTTLED"},
 		{account.ErrUnknown, codes.NotFound, "UNKNOWN_ACCOUNT"},
 		{account.ErrConflict, codes.PermissionDenied, "DUTY_CONFLICT"},
+		{account.ErrFull, codes.ResourceExhausted, "ACCOUNTS_UNWRITABLE"},
 		{account.ErrRule, codes.InvalidArgument, "ACCOUNT_RULE"},
 		{review.ErrWaits, codes.FailedPrecondition, "REVIEW"},
 		{review.ErrOwn, codes.PermissionDenied, "OWN_REVIEW"},
