@@ -85,7 +85,7 @@ type Catalogue struct {
 }
 
 // schemaVersion changes when the tables do, or what is put into them; a file of another version is filled anew.
-const schemaVersion = 12
+const schemaVersion = 13
 
 const schema = `
 CREATE TABLE meta (key TEXT PRIMARY KEY, value INTEGER NOT NULL) WITHOUT ROWID;
@@ -107,6 +107,7 @@ CREATE INDEX record_registrant ON record (registrant, seq);
 CREATE INDEX record_class ON record (class, seq);
 CREATE INDEX record_ended ON record (ended, seq) WHERE ended > 0;
 CREATE VIRTUAL TABLE words USING fts5 (segments, content='', tokenize='unicode61');
+CREATE VIRTUAL TABLE ended_words USING fts5 (segments, content='', tokenize='unicode61');
 CREATE TABLE unlisted (seq INTEGER PRIMARY KEY, due INTEGER NOT NULL);
 CREATE INDEX unlisted_due ON unlisted (due, seq);
 CREATE TABLE fresh (seq INTEGER PRIMARY KEY, keys BLOB NOT NULL);
@@ -132,7 +133,7 @@ const dropAll = `
 DROP TABLE IF EXISTS record; DROP TABLE IF EXISTS words; DROP TABLE IF EXISTS meta;
 DROP TABLE IF EXISTS unlisted; DROP TABLE IF EXISTS fresh; DROP TABLE IF EXISTS file;
 DROP TABLE IF EXISTS tally; DROP TABLE IF EXISTS unit; DROP TABLE IF EXISTS formed; DROP TABLE IF EXISTS grouped;
-DROP TABLE IF EXISTS look; DROP TABLE IF EXISTS format;
+DROP TABLE IF EXISTS look; DROP TABLE IF EXISTS format; DROP TABLE IF EXISTS ended_words;
 `
 
 // Open opens the catalogue at path, or makes an empty one. A file that cannot be read or has an older form is replaced

@@ -199,7 +199,7 @@ func (c *Catalogue) add(ctx context.Context, from, next uint64, records, ended [
 		if d.Title == "" {
 			continue
 		}
-		if _, err := index.ExecContext(ctx, int64(r.GetSeq()), segment(d.Title)); err != nil {
+		if _, err := index.ExecContext(ctx, int64(r.GetSeq()), indexed(d.Title, r.GetRegistrant(), r.GetAuthority())); err != nil {
 			return err
 		}
 	}
@@ -211,7 +211,12 @@ func (c *Catalogue) add(ctx context.Context, from, next uint64, records, ended [
 		if _, err := tx.ExecContext(ctx, "UPDATE record SET ended = ? WHERE seq = ?", n.GetKind(), int64(r.GetSeq())); err != nil {
 			return err
 		}
-		counted.end(r, c.details(r))
+		d := c.details(r)
+		words := indexed(d.Title, r.GetRegistrant(), r.GetAuthority())
+		if _, err := tx.ExecContext(ctx, "INSERT INTO ended_words (rowid, segments) VALUES (?, ?)", int64(r.GetSeq()), words); err != nil {
+			return err
+		}
+		counted.end(r, d)
 	}
 	if err := counted.write(ctx, tx); err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -70,7 +71,12 @@ func (f Filter) query(ctx context.Context, tx *sql.Tx, watermark int64) (q state
 		if len(f.Authorities) > 0 {
 			where.and("authority IN (?"+strings.Repeat(", ?", len(f.Authorities)-1)+")", anys(f.Authorities)...)
 		}
-		q.add("SELECT "+columns+" FROM words CROSS JOIN record ON seq = words.rowid WHERE words MATCH ? AND words.rowid >= ? AND words.rowid < ?", match, from, before)
+		table := "words"
+		if f.Ended > 0 { // few have
+			table = "ended_words"
+		}
+		q.add("SELECT "+columns+" FROM "+table+"(?) AS words CROSS JOIN record ON seq = words.rowid WHERE words.rowid >= ? AND words.rowid < ?",
+			match+f.labels(), from, before)
 		if where.text != "" {
 			q.add(" AND "+where.text, where.args...)
 		}
@@ -153,4 +159,20 @@ func firstSince(ctx context.Context, tx *sql.Tx, watermark, millis int64) (int64
 		}
 	}
 	return low, nil
+}
+
+// labels narrows a search in the index. It only saves time, and does not for an area as large as the province.
+func (f Filter) labels() string {
+	const mostAuthorities = 30
+	ids := slices.Clone(f.Authorities)
+	if f.Registrant != "" {
+		ids = []string{f.Registrant}
+	}
+	if len(ids) == 0 || len(ids) > mostAuthorities {
+		return ""
+	}
+	for i, id := range ids {
+		ids[i] = `"` + label(id) + `"`
+	}
+	return " AND (" + strings.Join(ids, " OR ") + ")"
 }

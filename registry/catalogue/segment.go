@@ -1,9 +1,46 @@
 package catalogue
 
 import (
+	"fmt"
 	"strings"
 	"unicode"
 )
+
+func standsAlone(r rune) bool {
+	return unicode.In(r, unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.Hangul, unicode.Bopomofo)
+}
+
+// indexed is what the index gets of a record. Single characters such as 州 stand in half of all titles, and pairs in few. With the labels
+// the index also answers for one registrant or authority, without a look at the others' records.
+func indexed(title, registrant, authority string) string {
+	return segment(title) + " " + label(registrant) + " " + label(authority) + " " + pairs(title)
+}
+
+// labelMark begins words that nobody can type or put into a title. For the tokenizer what is for private use is a letter.
+const labelMark = '\uf8ff'
+
+func label(id string) string { return fmt.Sprintf("%c%x", labelMark, id) }
+
+// pairs gives each two characters that follow each other as a word. Like the tokenizer it passes over what is no letter and no number.
+func pairs(text string) string {
+	var b strings.Builder
+	var last rune
+	for _, r := range text {
+		switch {
+		case paired(r):
+			if last != 0 {
+				b.WriteString(string([]rune{last, r, ' '}))
+			}
+			last = r
+		case last != 0 && unicode.In(r, unicode.L, unicode.N, unicode.Co):
+			b.WriteString(label("") + " ") // so that no phrase goes on behind it
+			last = 0
+		}
+	}
+	return b.String()
+}
+
+func paired(r rune) bool { return standsAlone(r) && unicode.IsLetter(r) }
 
 // segment separates Chinese, Japanese and Korean characters by blanks, so that each is a word of its own. Other text
 // stays as it is.
@@ -11,13 +48,13 @@ func segment(text string) string {
 	var b strings.Builder
 	b.Grow(len(text) * 2)
 	for _, r := range text {
-		if unicode.In(r, unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.Hangul, unicode.Bopomofo) {
+		if standsAlone(r) {
 			b.WriteByte(' ')
 			b.WriteRune(r)
 			b.WriteByte(' ')
 			continue
 		}
-		if r < ' ' {
+		if r < ' ' || r == labelMark {
 			r = ' '
 		}
 		b.WriteRune(r)
@@ -33,7 +70,11 @@ func query(text string) string {
 		if strings.IndexFunc(word, func(r rune) bool { return unicode.IsLetter(r) || unicode.IsNumber(r) }) < 0 {
 			continue
 		}
-		phrases = append(phrases, `"`+strings.ReplaceAll(segment(word), `"`, " ")+`"`)
+		words := pairs(word)
+		if words == "" || strings.ContainsFunc(word, func(r rune) bool { return !paired(r) }) {
+			words = strings.ReplaceAll(segment(word), `"`, " ")
+		}
+		phrases = append(phrases, `"`+words+`"`)
 	}
 	return strings.Join(phrases, " AND ")
 }
