@@ -181,7 +181,7 @@ func (q *Quarantine) WaitingBytes(registrant string) (n int64) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for id, l := range q.lacks {
-		if s := q.index[id]; s.Registrant == registrant {
+		if s, _ := q.index.get(id); s.Registrant == registrant {
 			n += s.SizeBytes - l.SizeBytes + int64(s.Files)*BlockBytes + l.describedBytes
 		}
 	}

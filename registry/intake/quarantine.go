@@ -61,7 +61,7 @@ type Quarantine struct {
 	rows   [64]sync.Mutex // rows[id[0]%64] is held while one submission's state changes
 
 	mu        sync.Mutex // guards the maps, for an instant
-	index     map[digest.Digest]Summary
+	index     index
 	receiving map[digest.Digest]chan struct{} // closed when that reception has ended
 	damaged   map[digest.Digest]error
 	lacks     map[digest.Digest]Lack // what announced submissions lack
@@ -85,7 +85,7 @@ func OpenQuarantine(dir string) (*Quarantine, error) {
 		return nil, fmt.Errorf("open quarantine: %w", err)
 	}
 	q := &Quarantine{dir: dir, root: root, slots: make(chan struct{}, parallelIO), settle: settleBytes,
-		index: map[digest.Digest]Summary{}, receiving: map[digest.Digest]chan struct{}{}, damaged: map[digest.Digest]error{}, lacks: map[digest.Digest]Lack{},
+		index: newIndex(), receiving: map[digest.Digest]chan struct{}{}, damaged: map[digest.Digest]error{}, lacks: map[digest.Digest]Lack{},
 		recalling: make(chan struct{}, 1), turns: map[string]chan struct{}{}}
 	if q.lock, err = root.OpenFile(lockName, os.O_RDWR|os.O_CREATE, 0o600); err == nil {
 		if err = lockFile(q.lock); err == nil {
@@ -158,7 +158,7 @@ func (q *Quarantine) scan() error {
 				return fmt.Errorf("remove freed payload of %s: %w", name, err)
 			}
 		}
-		q.index[id] = s.Summary
+		q.index.put(s.Summary)
 		if s.Phase == Announced {
 			q.lacks[id] = q.readLack(name, &s.Summary)
 		}
@@ -189,6 +189,10 @@ type Filter struct {
 	IDPrefix   string  // hex digits that the ID begins with; "" for every ID
 	After      Place   // only those that stand behind it in a list; the zero Place for all
 	Unfreed    bool    // only those whose payload is still here
+
+	Uncorrected bool // only those that no other one corrects
+	NewestFirst bool
+	Limit       int // 0 for all
 }
 
 // Place is where a submission stands in a list. It stays the same unless the submission is received anew.
@@ -205,29 +209,21 @@ func (p Place) Compare(o Place) int {
 func (f *Filter) match(s *Summary) bool {
 	return (f.Phases == nil || slices.Contains(f.Phases, s.Phase)) && (f.Registrant == "" || f.Registrant == s.Registrant) &&
 		(f.Batch == "" || f.Batch == s.Batch) && (f.IDPrefix == "" || strings.HasPrefix(s.ID.Hex(), f.IDPrefix)) &&
-		(f.After.ID.IsZero() || f.After.Compare(s.Place()) < 0) && !(f.Unfreed && s.Freed)
+		!(f.Unfreed && s.Freed)
 }
 
 // List returns what f selects, in the order of [Place.Compare].
 func (q *Quarantine) List(f Filter) []Summary {
-	var out []Summary
 	q.mu.Lock()
-	for _, s := range q.index {
-		if f.match(&s) {
-			out = append(out, s)
-		}
-	}
-	q.mu.Unlock()
-	slices.SortFunc(out, func(a, b Summary) int { return a.Place().Compare(b.Place()) })
-	return out
+	defer q.mu.Unlock()
+	return q.index.list(f)
 }
 
 // Summary returns what is known of id without its state, which may have become unreadable since the quarantine was opened.
 func (q *Quarantine) Summary(id digest.Digest) (Summary, bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	s, ok := q.index[id]
-	return s, ok
+	return q.index.get(id)
 }
 
 // Load returns the state of id as it is on disk, [ErrNotFound] or [ErrDamaged].
@@ -245,7 +241,7 @@ func (q *Quarantine) known(id digest.Digest) error {
 	if err, ok := q.damaged[id]; ok {
 		return fmt.Errorf("submission %s: %w", id.Hex(), err)
 	}
-	if _, ok := q.index[id]; !ok {
+	if _, ok := q.index.get(id); !ok {
 		return fmt.Errorf("submission %s: %w", id.Hex(), ErrNotFound)
 	}
 	return nil
@@ -337,7 +333,7 @@ func (q *Quarantine) putState(next *State) error {
 
 func (q *Quarantine) remember(s *State) {
 	q.mu.Lock()
-	q.index[s.ID] = s.Summary
+	q.index.put(s.Summary)
 	delete(q.damaged, s.ID)
 	if s.Phase != Announced {
 		delete(q.lacks, s.ID)

@@ -1,0 +1,77 @@
+package intake
+
+import (
+	"maps"
+	"slices"
+	"sort"
+
+	"dengbei/chunkstore/digest"
+)
+
+// index has the summaries of all submissions that a centre ever got. What is asked all the time does not depend on how many those are.
+type index struct {
+	byID      map[digest.Digest]*Summary
+	unsettled map[digest.Digest]*Summary // all but those that are registered and freed
+	corrected map[digest.Digest]bool
+	order     []*Summary // by place; nil until somebody needs it, so that filling the index sorts once
+}
+
+func newIndex() index {
+	return index{byID: map[digest.Digest]*Summary{}, unsettled: map[digest.Digest]*Summary{}, corrected: map[digest.Digest]bool{}}
+}
+
+func byPlace(a, b *Summary) int { return a.Place().Compare(b.Place()) }
+
+func (x *index) get(id digest.Digest) (Summary, bool) {
+	if s := x.byID[id]; s != nil {
+		return *s, true
+	}
+	return Summary{}, false
+}
+
+func (x *index) put(s Summary) {
+	if x.order != nil {
+		if old := x.byID[s.ID]; old != nil {
+			i, _ := slices.BinarySearchFunc(x.order, old, byPlace)
+			x.order = slices.Delete(x.order, i, i+1)
+		}
+		i, _ := slices.BinarySearchFunc(x.order, &s, byPlace) // near the end
+		x.order = slices.Insert(x.order, i, &s)
+	}
+	x.byID[s.ID], x.unsettled[s.ID], x.corrected[s.Corrects] = &s, &s, true
+	if s.Phase == Registered && s.Freed {
+		delete(x.unsettled, s.ID)
+	}
+}
+
+func (x *index) list(f Filter) (out []Summary) {
+	var from []*Summary
+	if f.Unfreed || f.Phases != nil && !slices.Contains(f.Phases, Registered) {
+		for _, s := range x.unsettled {
+			if f.match(s) {
+				from = append(from, s)
+			}
+		}
+		slices.SortFunc(from, byPlace)
+	} else {
+		if x.order == nil {
+			x.order = slices.SortedFunc(maps.Values(x.byID), byPlace)
+		}
+		from = x.order
+	}
+	at := func(i int) *Summary { return from[i] }
+	if f.NewestFirst {
+		at = func(i int) *Summary { return from[len(from)-1-i] }
+	}
+	for i := sort.Search(len(from), func(i int) bool { return f.behind(at(i)) }); i < len(from) && (f.Limit == 0 || len(out) < f.Limit); i++ {
+		if s := at(i); f.match(s) && !(f.Uncorrected && x.corrected[s.ID]) {
+			out = append(out, *s)
+		}
+	}
+	return out
+}
+
+func (f *Filter) behind(s *Summary) bool {
+	order := f.After.Compare(s.Place())
+	return f.After.ID.IsZero() || order != 0 && order > 0 == f.NewestFirst
+}
