@@ -1,39 +1,148 @@
 package node
 
 import (
+	"context"
 	"fmt"
-	"slices"
-	"sync"
+	"strings"
+	"time"
+
+	"dengbei/node/alarm"
+	"dengbei/node/nodepb"
+	"dengbei/node/notify"
+	"dengbei/node/space"
 )
 
-// alarms are what a person must look at, the newest last.
-type alarms struct {
-	mu   sync.Mutex // guards list
-	text []string
+// alarm logs an incident and keeps it until somebody has acknowledged it.
+func (n *Node) alarm(kind alarm.Kind, what string, err error) {
+	n.log.Error(what, "alarm", kind, "err", err)
+	n.alarms.Raise(kind, fmt.Sprintf("%s: %v", what, err), time.Now())
 }
 
-const maxAlarms = 100
+// halt is [Node.alarm] for what this process does not get over, and nobody can acknowledge away.
+func (n *Node) halt(kind alarm.Kind, what string, err error) {
+	n.log.Error(what, "alarm", kind, "err", err)
+	n.alarms.Hold(kind, fmt.Sprintf("%s: %v", what, err))
+}
 
-func (a *alarms) add(text string) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if i := slices.Index(a.text, text); i >= 0 { // what comes again every hour must not crowd out the rest
-		a.text = slices.Delete(a.text, i, i+1)
+// alarmOf is [Node.alarm] for a part that knows one kind.
+func (n *Node) alarmOf(kind alarm.Kind) func(what string, err error) {
+	return func(what string, err error) { n.alarm(kind, what, err) }
+}
+
+// mostLag is how long a holder may lack a record before somebody is told.
+const mostLag = 24 * time.Hour
+
+// allAlarms returns incidents and conditions. What cannot be found out is a condition too, and hides no other.
+func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
+	var all []alarm.Alarm
+	add := func(kind alarm.Kind, texts ...string) {
+		for _, text := range texts {
+			all = append(all, alarm.Alarm{Kind: kind, Text: text})
+		}
 	}
-	a.text = append(a.text, text)
-	if len(a.text) > maxAlarms {
-		a.text = a.text[1:]
+	known := func(err error) bool {
+		if err != nil {
+			add(alarm.Failure, "not all alarms can be found out: "+err.Error())
+		}
+		return err == nil
+	}
+	if !n.hasQuorum() {
+		add(alarm.Quorum, "no quorum: submissions are received, nothing is registered")
+	}
+	if recovering, err := n.keeper.Recovering(); known(err) && recovering {
+		add(alarm.Recovering, "this centre's repositories are not here, and nothing is registered until `dengbei recover` has run")
+	}
+	if own, err := n.ledger.state().MemberByServerID(n.serverID); err == nil && own.GetDrainingSinceMillis() != 0 {
+		add(alarm.Draining, fmt.Sprintf("this centre takes nothing new on: run `dengbei network drain %s --undo` if it stays", n.cfg.Centre))
+	}
+	for _, p := range n.links.Pauses() {
+		add(alarm.Paused, fmt.Sprintf("copying to and from centre %s is paused: `dengbei backup resume %[1]s` when it may go on", p.Centre))
+	}
+	if exposed, err := n.notEscrowed(); known(err) {
+		for _, what := range exposed {
+			add(alarm.Escrow, what+"; run `dengbei escrow split`")
+		}
+	}
+	if waiting, err := n.awaitedForLogKey(now); known(err) {
+		add(alarm.Keys, waiting...)
+	}
+	if holder := n.caHolder(); n.hasCA && holder != "" && holder != n.serverID {
+		add(alarm.Keys, fmt.Sprintf("centre %s has the network's CA, and a copy of it lies on this machine too: remove %s, and restart this node",
+			holder, n.cfg.Path("ca")))
+	}
+	add(alarm.Keys, n.endingCredentials(now)...)
+	for id, err := range n.quarantine.Damaged() {
+		add(alarm.Stuck, fmt.Sprintf("submission %s in the quarantine cannot be read: %v", id.Hex(), err))
+	}
+	add(alarm.Stuck, n.desk.Stuck()...)
+	add(alarm.Lost, n.losses.Alarms()...)
+	if short, err := n.fallShort(); known(err) {
+		add(alarm.Shortfall, short...)
+	}
+	if n.history.Lag() > mostLag {
+		add(alarm.Lag, "a holder has lacked records for more than a day: see `dengbei backup holders`")
+	}
+	if free, err := space.Free(n.cfg.DataDir); known(err) && free < n.cfg.ReserveBytes {
+		add(alarm.Space, "less than reserve_bytes is free on the disk of "+n.cfg.DataDir+": deliveries are refused")
+	}
+	for _, o := range n.notifier.Outcomes() {
+		if o.Err != nil {
+			add(alarm.Undelivered, "notifications of the rule "+o.Rule+" are not delivered: `dengbei alarm test` says why")
+		}
+	}
+	return n.alarms.With(all, now)
+}
+
+// keepAlarms brings incidents to the disk within a second.
+func (n *Node) keepAlarms(ctx context.Context) {
+	for wait := time.Second; ctx.Err() == nil; {
+		sleep(ctx, wait)
+		wait = time.Second
+		if err := n.alarms.Save(); err != nil {
+			n.log.Warn("alarms may be gone after the next restart", "err", err)
+			wait = time.Minute
+		}
 	}
 }
 
-func (a *alarms) list() []string {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return append([]string(nil), a.text...)
+// tell has the rules of the notifications followed.
+func (n *Node) tell(ctx context.Context) {
+	const every = 10 * time.Second
+	for sleep(ctx, every); ctx.Err() == nil && len(n.cfg.Notifications.Rules) > 0; sleep(ctx, every) {
+		n.notifier.Round(ctx, n.facts(ctx))
+	}
 }
 
-// alarm logs what a person must act on and keeps it for the status.
-func (n *Node) alarm(what string, err error) {
-	n.log.Error(what, "err", err)
-	n.alarms.add(fmt.Sprintf("%s: %v", what, err))
+func (n *Node) facts(ctx context.Context) notify.Facts {
+	s, err := n.safety(ctx)
+	if err != nil && ctx.Err() == nil {
+		n.log.Warn("notifications cannot say when the last backup was", "err", err)
+	}
+	now := time.Now()
+	return notify.Facts{At: now, Centre: n.cfg.Centre, Alarms: n.allAlarms(now), BackedUp: timeOf(s.GetBackedUpAtMillis()), Proven: timeOf(s.GetProvenAtMillis())}
+}
+
+// timeOf is the reverse of [millisOf].
+func timeOf(millis int64) time.Time {
+	if millis == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(millis)
+}
+
+func (n *Node) alarmsView() *nodepb.AlarmsReply {
+	reply := &nodepb.AlarmsReply{}
+	for _, a := range n.allAlarms(time.Now()) {
+		reply.Alarms = append(reply.Alarms, &nodepb.Alarm{
+			Id: a.ID(), Kind: string(a.Kind), Severity: string(a.Kind.Severity()), Text: a.Text, SinceMillis: millisOf(a.Since), Times: a.Times,
+		})
+	}
+	for _, o := range n.notifier.Outcomes() {
+		x := &nodepb.Notification{Rule: o.Rule, AtMillis: millisOf(o.At)}
+		if o.Err != nil {
+			x.Failure = strings.ToValidUTF8(o.Err.Error(), "?")
+		}
+		reply.Notifications = append(reply.Notifications, x)
+	}
+	return reply
 }

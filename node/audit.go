@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/alarm"
 	"dengbei/node/assignment"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -41,7 +42,7 @@ func (n *Node) audit(ctx context.Context) {
 	}
 	for ctx.Err() == nil {
 		if err := n.auditAll(ctx, time.Now()); err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) {
-			n.alarm("the copies at other centres are not audited", err)
+			n.alarm(alarm.Failure, "the copies at other centres are not audited", err)
 		}
 		sleep(ctx, min(time.Hour, n.cfg.AuditEvery/10)) // who was away is asked again
 	}
@@ -119,11 +120,11 @@ func (n *Node) auditRepository(ctx context.Context, r *registrypb.Repository, ro
 		case err != nil:
 			if last := latest(a.Proven, a.Since, a.Told); time.Since(last) > auditSilent*n.cfg.AuditEvery {
 				a.Told = time.Now()
-				n.alarm("a centre has not shown for long that it still has its copy", fmt.Errorf("repository %s: %w", r.GetId(), err))
+				n.alarm(alarm.Holder, "a centre has not shown for long that it still has its copy", fmt.Errorf("repository %s: %w", r.GetId(), err))
 			}
 		case fault != "":
 			a.Round, a.Fault = round, fault
-			n.alarm("a centre cannot show what it has confirmed to have", fmt.Errorf("%s of repository %s: %s", x.GetHolder(), r.GetId(), fault))
+			n.alarm(alarm.Holder, "a centre cannot show what it has confirmed to have", fmt.Errorf("%s of repository %s: %s", x.GetHolder(), r.GetId(), fault))
 			said[upTo], failed[upTo] = append(said[upTo], x.GetHolder()+": "+fault), true
 		default:
 			a.Round, a.Proven, a.Fault = round, time.Now(), ""
@@ -186,15 +187,18 @@ func (n *Node) auditCopy(ctx context.Context, x *registrypb.Receipt, set manifes
 
 // Holders lists the copies of this centre's repositories at other centres.
 func (s backupsService) Holders(ctx context.Context, _ *nodepb.ListHoldersRequest) (*nodepb.ListHoldersReply, error) {
-	n := s.n
-	if err := n.own(ctx); err != nil {
+	if err := s.n.own(ctx); err != nil {
 		return nil, err
 	}
+	all, err := s.n.holdersOfCopies()
+	return &nodepb.ListHoldersReply{Holders: all}, err
+}
+
+func (n *Node) holdersOfCopies() (all []*nodepb.Holder, _ error) {
 	repositories, err := n.ledger.state().Repositories(n.cfg.Centre)
 	if err != nil {
 		return nil, err
 	}
-	reply := &nodepb.ListHoldersReply{}
 	for _, r := range repositories {
 		copies, err := n.copiesOf(r)
 		if err != nil {
@@ -218,8 +222,8 @@ func (s backupsService) Holders(ctx context.Context, _ *nodepb.ListHoldersReques
 			if !d.At.IsZero() {
 				h.DrilledAtMillis = d.At.UnixMilli()
 			}
-			reply.Holders = append(reply.Holders, h)
+			all = append(all, h)
 		}
 	}
-	return reply, nil
+	return all, nil
 }

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
@@ -118,7 +119,7 @@ func (n *Node) takeCA(ctx context.Context) {
 			n.log.Info("the network's CA is here", "centre", n.serverID)
 			return
 		case errors.Is(err, registry.ErrSignature), errors.Is(err, registry.ErrNotMember), errors.Is(err, rpc.ErrDenied), errors.Is(err, rpc.ErrElsewhere):
-			n.alarm("the network does not take this centre for the holder of its CA", err)
+			n.alarm(alarm.Keys, "the network does not take this centre for the holder of its CA", err)
 			return
 		}
 		n.log.Warn("the network does not know yet that its CA is here", "err", err)

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"dengbei/node/alarm"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -127,7 +128,7 @@ func judge(others []time.Duration) error {
 // newClock compares with the voters that the registry names.
 func (n *Node) newClock() *clock {
 	return &clock{
-		term: n.raft.Term, leads: n.raft.IsLeader, others: n.otherClocks, alarm: n.alarm, log: n.log,
+		term: n.raft.Term, leads: n.raft.IsLeader, others: n.otherClocks, alarm: n.alarmOf(alarm.Clock), log: n.log,
 		leave: func(ctx context.Context) error { return n.raft.TransferLeadership(ctx, "") },
 	}
 }

@@ -60,6 +60,8 @@ func competent(caller identity.Subject, caHolder func() string, c *registrypb.Co
 		code = k.PutDeletion.GetHolder()
 	case *registrypb.Command_PutDrill:
 		code = k.PutDrill.GetCentre()
+	case *registrypb.Command_PutStep:
+		code = k.PutStep.GetCentre()
 	case *registrypb.Command_PutPlan:
 		code = k.PutPlan.GetCentre()
 	case *registrypb.Command_RequestUse:

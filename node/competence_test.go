@@ -113,6 +113,7 @@ func TestCompetentLetsACentreSpeakForItselfOnly(t *testing.T) {
 		{"what the log notes of keys, which the leader proposes itself", founder, noteKeys(), false},
 		{"the report of its drill", county, drill("330102"), true},
 		{"the report of another's drill", founder, drill("330102"), false},
+		{"a step in another's matter", founder, &registrypb.Command{Kind: &registrypb.Command_PutStep{PutStep: &registrypb.Step{Centre: "330102"}}}, false},
 		{"its own recovery plan", county, plan("330102"), true},
 		{"another's recovery plan", founder, plan("330102"), false},
 		{"its own SM2 key", county, sm2("330102"), true},

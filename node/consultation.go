@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/alarm"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -17,16 +18,14 @@ import (
 // and so does the first one of a centre that was enrolled again; a leader that forks the log would find a willing cosigner there.
 func (n *Node) consult(ctx context.Context) {
 	const slowest = 10 * time.Second
-	last := ""
 	ask := func(ctx context.Context, ids []string) map[string]position { return positionsOf(ctx, n.peers, ids) }
 	for delay := 200 * time.Millisecond; ctx.Err() == nil; delay = min(2*delay, slowest) {
 		err := n.consultOnce(ctx, ask)
 		if err == nil {
 			return
 		}
-		if errors.Is(err, rpc.ErrDiverged) && err.Error() != last && ctx.Err() == nil {
-			last = err.Error()
-			n.alarm("this centre countersigns nothing: find out which centre is wrong, and have that one enrolled again", err)
+		if errors.Is(err, rpc.ErrDiverged) && ctx.Err() == nil { // each time: it comes back after it was acknowledged
+			n.alarm(alarm.Diverged, "this centre countersigns nothing: find out which centre is wrong, and have that one enrolled again", err)
 		}
 		n.log.Debug("other centres not consulted yet", "err", err)
 		sleep(ctx, delay)

@@ -11,6 +11,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/node/consensus"
+	"dengbei/node/space"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"
@@ -83,9 +84,9 @@ func microDegrees(degrees float64) int32 { return int32(math.Round(degrees * 1e6
 // room returns how many bytes of copies that it does not have yet this centre can take. What has come of those on their way is among them:
 // else a large copy would be given to another centre half-way. full says that some copy does not fit.
 func (n *Node) room(ctx context.Context) (bytes uint64, full bool, err error) {
-	free, err := freeBytes(heldDir(n.cfg)) // it may be a disk of its own
+	free, err := space.Free(heldDir(n.cfg)) // it may be a disk of its own
 	if isNotExist(err) {
-		free, err = freeBytes(n.cfg.DataDir)
+		free, err = space.Free(n.cfg.DataDir)
 	}
 	if err != nil {
 		return 0, false, err

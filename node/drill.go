@@ -19,6 +19,7 @@ import (
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
+	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -57,7 +58,7 @@ func (n *Node) drill(ctx context.Context) {
 	}
 	for ctx.Err() == nil {
 		if err := n.drillDue(ctx, time.Now()); err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) {
-			n.alarm("drills do not take place", err)
+			n.alarm(alarm.Failure, "drills do not take place", err)
 		}
 		sleep(ctx, min(time.Hour, n.cfg.DrillEvery/10))
 	}
@@ -112,7 +113,7 @@ func (n *Node) reportDrill(ctx context.Context, r *drill.Report) bool {
 		return false
 	}
 	if err != nil {
-		n.alarm("the report of a drill cannot be registered", err)
+		n.alarm(alarm.Failure, "the report of a drill cannot be registered", err)
 	}
 	return true
 }
@@ -234,7 +235,7 @@ func (n *Node) drillWith(ctx context.Context, x *registrypb.Receipt, records ite
 		if lacks(err) {
 			t.Cause = drill.Absent
 		}
-		n.alarm("a record could not be got back from a centre that has confirmed to have it",
+		n.alarm(alarm.Holder, "a record could not be got back from a centre that has confirmed to have it",
 			fmt.Errorf("%s: record %s: %w", x.GetHolder(), last.GetNumber(), err))
 		n.journal.Note(life.AuditFailed, about, nobody, fmt.Sprintf("not got back from %s: %.200s", x.GetHolder(), err))
 	case last == nil: // nothing lies there that could have come back

@@ -8,8 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/chunkstore/digest"
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
@@ -28,12 +29,23 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 	now := time.Now()
 	horizon := now.AddDate(0, 0, int(cmp.Or(req.GetDays(), defaultDue)))
 	items := n.dueSubmissions()
+	if caller := rpc.CallerOf(ctx).Subject; caller.Has(identity.Registrant) {
+		notices, err := n.dueNotices(ctx)
+		items = slices.DeleteFunc(items, func(i *nodepb.DueItem) bool {
+			return i.GetSubject() != registrantOf(caller) || i.GetKind() == "decision"
+		})
+		for _, i := range items {
+			i.Text = "the centre waits for you: see `dengbei submission list`"
+		}
+		return &nodepb.DueReply{Items: append(notices, items...)}, err
+	}
 	deliveries := func(now, _ time.Time) ([]*nodepb.DueItem, error) { return n.dueDeliveries(ctx, now) }
 	terms := func(now, horizon time.Time) ([]*nodepb.DueItem, error) { return n.dueTerms(ctx, now, horizon) }
 	inspections := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return n.dueInspections(ctx) }
 	for _, more := range []func(now, horizon time.Time) ([]*nodepb.DueItem, error){
 		n.dueReviews, n.dueVerifications, n.dueUses, n.dueAgreements, n.dueCopies, n.duePauses, n.dueCarriers, n.dueKeys, n.duePolicy, n.dueRemovals,
 		n.dueProtection, n.dueDisposals, n.dueUnits, deliveries, n.dueCases, terms, n.dueTimestamps, inspections, n.dueShipments, n.dueUnitAgreements,
+		n.dueMatters,
 	} {
 		found, err := more(now, horizon)
 		if err != nil {
@@ -48,20 +60,22 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 	return &nodepb.DueReply{Items: items}, nil
 }
 
+// unsettled returns the submissions that are on their way, and those that were returned and not handed in again.
+func (n *Node) unsettled() []intake.Summary {
+	return append(n.quarantine.List(intake.Filter{Phases: append(waitingPhases(), intake.Announced)}),
+		n.quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Returned}, Uncorrected: true})...)
+}
+
 // dueSubmissions has one item for each registrant and kind: a list of thousands helps nobody.
 func (n *Node) dueSubmissions() []*nodepb.DueItem {
-	all := n.quarantine.List(intake.Filter{})
-	corrected := map[digest.Digest]bool{}
-	for _, sub := range all {
-		corrected[sub.Corrects] = true
-	}
+	all := n.unsettled()
 	items := map[[2]string]*nodepb.DueItem{}
 	for _, sub := range all {
 		var kind, text string
 		switch {
 		case sub.Phase == life.Inspected:
 			kind, text = "decision", "to decide on: see `dengbei submission list --state inspected`, then `dengbei record accept`, `return` or `refuse`"
-		case sub.Phase == life.Returned && !corrected[sub.ID]:
+		case sub.Phase == life.Returned:
 			kind, text = "correction", "returned and not handed in again: remind the registrant"
 		case sub.Phase == life.Announced:
 			kind, text = "parts", "announced, and files are still to come: see `dengbei submission list --state announced`, and remind the registrant"

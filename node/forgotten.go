@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/alarm"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/intake"
@@ -61,7 +62,7 @@ func (n *Node) tellForgotten(ctx context.Context, looked int64) (int64, error) {
 		}
 	}
 	if count > 0 {
-		n.alarm("the registry has lost registrations of this centre together with most of its voters",
+		n.alarm(alarm.Lost, "the registry has lost registrations of this centre together with most of its voters",
 			fmt.Errorf("%d submissions, among them %s: their numbers count no more and may be given to other records; ask the registrants to hand "+
 				"the same in again", count, strings.Join(named, ", ")))
 	}

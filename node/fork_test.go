@@ -31,7 +31,7 @@ func (w *clients) published(t *testing.T) (size uint64) {
 	return size
 }
 
-func alarmsOf(v *voter) string { return strings.Join(v.now().alarms.list(), "\n") }
+func alarmsOf(v *voter) string { return strings.Join(v.now().incidents(), "\n") }
 
 // A leader with the log's key that says two things of one log is refused by the others, and named there.
 func TestForkedLeaderIsRefusedAndNamed(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
+	"dengbei/node/alarm"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/replication"
@@ -23,18 +24,12 @@ import (
 type healer struct {
 	keeper   *keeper
 	holdings *holdings
-	alarm    func(what string, err error)
+	alarm    func(kind alarm.Kind, what string, err error)
 	log      *slog.Logger
-
-	mu     sync.Mutex // guards recent, held for an instant
-	recent []healed
 }
 
 // healed is one file that was replaced.
 type healed struct{ Repository, File, Source string }
-
-// maxRecentHealed bounds what status shows.
-const maxRecentHealed = 100
 
 // errUnhealed is matched when something here keeps a file from being replaced: other centres may well have it.
 var errUnhealed = errors.New("this centre cannot put a sound copy in its place")
@@ -66,19 +61,7 @@ func (h *healer) note(ctx context.Context, x healed) {
 		l.list = append(l.list, x)
 		l.mu.Unlock()
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.recent = append(h.recent, x)
-	if len(h.recent) > maxRecentHealed {
-		h.recent = h.recent[1:]
-	}
-}
-
-// Recent returns the files healed lately, oldest first.
-func (h *healer) Recent() []healed {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return append([]healed(nil), h.recent...)
+	h.alarm(alarm.Healed, "a damaged file was replaced", fmt.Errorf("%s of %s, by the copy of %s", x.File, x.Repository, x.Source))
 }
 
 // Heal fetches one file of a repository of this centre from the holders. It returns cause if the file is whole after
@@ -211,6 +194,6 @@ func (h *healer) close(repository, why string) error {
 	if known, err := h.keeper.Closed(repository); err != nil || known != "" {
 		return err
 	}
-	h.alarm("a repository is written no more, the next one takes what comes", fmt.Errorf("%s: %s", repository, why))
+	h.alarm(alarm.Damaged, "a repository is written no more, the next one takes what comes", fmt.Errorf("%s: %s", repository, why))
 	return h.keeper.Close(repository, why)
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -120,6 +121,9 @@ func (l *ledger) proposePart(ctx context.Context, commands []*registrypb.Command
 // ProposeOne is [ledger.Propose] of one command whose refusal is an error.
 func (l *ledger) ProposeOne(ctx context.Context, c *registrypb.Command) (*nodepb.Outcome, error) {
 	outcomes, err := l.Propose(ctx, c)
+	if errors.Is(err, rpc.ErrDenied) { // which is all that an older leader can say of a newer command
+		err = cmp.Or(l.state().AdmitLevel(c), err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -299,7 +299,7 @@ func (v *voter) kill() {
 	if err := errors.Join(err, r.mux.Close(), r.fsm.Close()); err != nil {
 		v.c.t.Errorf("stop %s: %v", v.id, err)
 	}
-	v.c.alarms = append(v.c.alarms, r.alarms.list()...)
+	v.c.alarms = append(v.c.alarms, r.incidents()...)
 }
 
 // lose kills the centre and takes away its state; the Raft log and its snapshots stay.

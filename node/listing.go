@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -43,7 +44,7 @@ func (n *Node) followCatalogue(ctx context.Context) {
 			return
 		}
 		if err != nil && !errors.Is(err, registry.ErrClosed) {
-			n.log.Error("catalogue does not follow", "err", err)
+			n.alarm(alarm.Failure, "the catalogue does not follow the registry", err)
 		}
 		sleep(ctx, time.Second)
 	}

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
@@ -34,13 +35,20 @@ func (n *Node) openLogbook() (err error) {
 		return err
 	}
 	n.oversight = oversight.New(oversight.Config{
-		Book: n.logbook, Digest: n.digestOf, Alarm: n.alarm, Refusals: n.cfg.Logbook.AlarmRefusals, Reads: n.cfg.Logbook.AlarmReads, Logger: n.log,
+		Book: n.logbook, Digest: n.digestOf, Refusals: n.cfg.Logbook.AlarmRefusals, Reads: n.cfg.Logbook.AlarmReads, Logger: n.log,
+		Alarm: func(what string, err error) {
+			kind := alarm.Logbook
+			if errors.Is(err, oversight.ErrStranger) {
+				kind = alarm.Strangers
+			}
+			n.alarm(kind, what, err)
+		},
 	})
 	n.voucher = vouch.New(vouch.Config{
 		Dir: n.cfg.Path("logbooks"), Book: n.logbook, Registered: n.registeredLogbook, Register: n.registerLogbook, Kept: (&keptLogbooks{n: n}).Ends,
 		Changed: func() <-chan struct{} { return n.ledger.state().Changed() }, Fetch: n.fetchLogbook,
 		Room:  func() error { return keepFree(n.cfg.Path("logbooks"), n.cfg.ReserveBytes/2) },
-		Alarm: n.alarm, Logger: n.log,
+		Alarm: n.alarmOf(alarm.Logbook), Logger: n.log,
 	})
 	if cut := n.logbook.Cut(); cut > 0 {
 		n.log.Warn("the logbook was not written to its end; what was left is put aside", "bytes", cut)

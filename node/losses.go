@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 
+	"dengbei/node/alarm"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
@@ -81,7 +82,7 @@ const wayBack = "its bytes were lost at this centre and no copy was found: its r
 // noteLoss remembers whether a record's bytes are lost here.
 func (n *Node) noteLoss(rec *registrypb.Record, lost bool) {
 	if err := n.losses.Note(rec.GetNumber(), lost); err != nil {
-		n.alarm("the list of lost records cannot be kept", err)
+		n.alarm(alarm.Failure, "the list of lost records cannot be kept", err)
 	}
 }
 

@@ -24,6 +24,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/node/account"
+	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/escrow"
@@ -31,10 +32,13 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/links"
 	"dengbei/node/logbook"
+	"dengbei/node/metrics"
 	"dengbei/node/nodepb"
+	"dengbei/node/notify"
 	"dengbei/node/oversight"
 	"dengbei/node/review"
 	"dengbei/node/rpc"
+	"dengbei/node/space"
 	"dengbei/node/vouch"
 	"dengbei/node/witness"
 	"dengbei/registry"
@@ -97,7 +101,11 @@ type Node struct {
 	oversight  *oversight.Oversight
 	voucher    *vouch.Voucher
 	holders    holders
-	alarms     alarms
+	alarms     alarm.Board
+	notifier   *notify.Notifier
+	metrics    *metrics.Metrics
+	history    history
+	recovery   atomic.Pointer[nodepb.RecoveryProgress]
 	reception  *reception
 	titles     titles
 	standing   standing
@@ -174,7 +182,7 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Ad
 		n.publisher().run, n.witnesses.run, n.recheck, n.consult, n.tendKeys,
 		n.replicate, n.journal.run, n.takeCA, n.tendCredentials, n.followVote, n.reportLevel, n.watchStanding, n.watchUnfinished, n.scrub,
 		n.watchSuspects, n.audit, n.drill, n.patrol, n.declare, n.watchSilence, n.followOrders, n.oversight.Run, n.voucher.Register,
-		n.voucher.Copy, n.dropUntrusted, n.followGossipKey, n.keepSessions,
+		n.voucher.Copy, n.dropUntrusted, n.followGossipKey, n.keepSessions, n.keepAlarms, n.tell, n.keepHistory,
 	}
 	for _, loop := range loops {
 		running.Go(func() { loop(work) })
@@ -261,6 +269,12 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 		return err
 	}
 	onClose(n.quarantine.Close)
+	n.alarms.Load(n.cfg.Path("alarms.json"), time.Now())
+	onClose(n.alarms.Save)
+	n.notifier, n.metrics = notify.Open(n.cfg.Notifications, n.cfg.Path("notified.json"), n.log), metrics.New()
+	if err := n.recall("history", "days", &n.history.days); err != nil {
+		return err
+	}
 	if err := n.openLogbook(); err != nil {
 		return err
 	}
@@ -268,7 +282,7 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	if err := n.openAccounts(); err != nil {
 		return err
 	}
-	n.reception = newReception(n.cfg.ReserveBytes, func() (int64, error) { return freeBytes(n.cfg.Path("quarantine")) })
+	n.reception = newReception(n.cfg.ReserveBytes, func() (int64, error) { return space.Free(n.cfg.Path("quarantine")) })
 	n.reception.waits = n.quarantine.WaitingBytes
 	n.fsm, err = registry.NewFSM(n.cfg.Path("state"), registry.Options{
 		CacheBytes:     n.cfg.StateCacheBytes,
@@ -359,7 +373,7 @@ func (n *Node) accept(entry []byte) error {
 	}
 	err := n.fsm.State().Acceptable(entry, time.Now().Add(maxAhead).UnixMilli())
 	if err != nil {
-		n.alarm("this centre keeps an entry of the leader out of the registry", err)
+		n.alarm(alarm.Diverged, "this centre keeps an entry of the leader out of the registry", err)
 	}
 	return err
 }
@@ -388,7 +402,7 @@ func (n *Node) assemble(onClose func(func() error)) (err error) {
 	n.ledger = newLedger(n.raft, n.fsm, n.peers, n.serverID, n.log)
 	n.clock = n.newClock()
 	n.ledger.fit = n.fit
-	n.keeper = newKeeper(n.cfg, n.ledger, n.docs, n.log)
+	n.keeper = newKeeper(n.cfg, n.ledger, n.docs, n.alarms.Logger(n.log, alarm.Damaged))
 	conn := func(serverID string) (grpc.ClientConnInterface, error) { return n.peers.Conn(serverID) }
 	n.holdings = newHoldings(n.cfg, n.ledger, n.keys, n.docs, conn, serial)
 	n.healer = &healer{keeper: n.keeper, holdings: n.holdings, alarm: n.alarm, log: n.log}
@@ -401,9 +415,9 @@ func (n *Node) assemble(onClose func(func() error)) (err error) {
 	}
 	n.desk = newDesk(n.cfg, n.quarantine, n.keeper, n.ledger, n.keys, n.docs, n.losses, n.log)
 	n.quarantine.Guard((&gate{state: n.fsm.State, time: n.desk.timeFor, places: make(chan struct{}, maxAtGate)}).Check)
-	n.journal = newJournal(n.cfg.Path("events"), n.cfg.Centre, n.ledger, n.sealHidden, n.log)
+	n.journal = newJournal(n.cfg.Path("events"), n.cfg.Centre, n.ledger, n.sealHidden, n.alarms.Logger(n.log, alarm.Failure))
 	n.desk.converted = n.noteConversion
-	n.signatory = &signatory{centre: n.cfg.Centre, ledger: n.ledger, keeper: n.keeper, keys: n.keys, alarm: n.alarm, log: n.log, copies: n.cfg.CertificateCopies}
+	n.signatory = &signatory{centre: n.cfg.Centre, ledger: n.ledger, keeper: n.keeper, keys: n.keys, alarm: n.alarmOf(alarm.Forged), log: n.log, copies: n.cfg.CertificateCopies}
 	if n.stamper, err = n.newStamper(); err != nil {
 		return err
 	}
@@ -458,7 +472,7 @@ func (o observer) Received(repository, _ string, f manifest.File) {
 
 // Damaged implements [replication.Observer].
 func (o observer) Damaged(repository, source, name string) {
-	o.n.alarm("a peer delivered a damaged file", fmt.Errorf("%s of repository %s from %s", name, repository, source))
+	o.n.alarm(alarm.Holder, "a peer delivered a damaged file", fmt.Errorf("%s of repository %s from %s", name, repository, source))
 }
 
 // Missing implements [replication.Observer].
@@ -471,7 +485,7 @@ func (o observer) Confirmed(r replication.Receipt) {
 
 func (n *Node) replicate(ctx context.Context) {
 	if err := n.replicator.Run(ctx); err != nil && ctx.Err() == nil {
-		n.alarm("replication stopped", err)
+		n.halt(alarm.Failure, "replication stopped", err)
 	}
 }
 
@@ -503,6 +517,8 @@ func (n *Node) rpcServer() (*grpc.Server, error) {
 	nodepb.RegisterLogbooksServer(s, logbooksService{n: n})
 	nodepb.RegisterAccountsServer(s, accountsService{n: n})
 	nodepb.RegisterReviewsServer(s, reviewsService{n: n})
+	nodepb.RegisterOperationServer(s, operationService{n: n})
+	nodepb.RegisterSupervisionServer(s, supervisionService{n: n})
 	replicationpb.RegisterTransferServer(s, transfer)
 	return s, nil
 }
@@ -541,7 +557,7 @@ func (n *Node) foundBy(ctx context.Context, bootstrap func(serverID string) erro
 		err = proto.Unmarshal(b, command)
 	}
 	if err != nil {
-		n.alarm("the founding of the network cannot be read", err)
+		n.alarm(alarm.Failure, "the founding of the network cannot be read", err)
 		return
 	}
 	const slowest = 10 * time.Second
@@ -550,7 +566,7 @@ func (n *Node) foundBy(ctx context.Context, bootstrap func(serverID string) erro
 		if err == nil || errors.Is(err, consensus.ErrBootstrapped) {
 			break
 		}
-		n.alarm("the network cannot be founded yet", err)
+		n.alarm(alarm.Failure, "the network cannot be founded yet", err)
 		sleep(ctx, delay)
 	}
 	for ctx.Err() == nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dengbei/node/account"
+	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/logbook"
@@ -29,7 +30,7 @@ func (n *Node) openAccounts() (err error) {
 		return err
 	}
 	for _, file := range n.reviews.Damaged() {
-		n.alarm("a review cannot be read", fmt.Errorf("%s: put it aside; the logbook says what became of it", file))
+		n.alarm(alarm.Failure, "a review cannot be read", fmt.Errorf("%s: put it aside; the logbook says what became of it", file))
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/alarm"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -84,7 +85,7 @@ func (n *Node) patrolRound(ctx context.Context, now func() time.Time, pace func(
 				err = fmt.Errorf("failed items: %s", strings.Join(itemsWith(report, fournature.Fail), ", "))
 			}
 			if err != nil && !alarmed { // the others are in the list of what is due
-				n.alarm("a record that is kept here does not pass its inspection", fmt.Errorf("%s: %w", rec.GetNumber(), err))
+				n.alarm(alarm.Inspection, "a record that is kept here does not pass its inspection", fmt.Errorf("%s: %w", rec.GetNumber(), err))
 				alarmed = true
 			}
 		}

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/mod/sumdb/note"
 
+	"dengbei/node/alarm"
 	"dengbei/node/consensus"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -224,7 +225,7 @@ func (n *Node) heed(voter string, err error) {
 	out := fmt.Errorf("%s answers: %w: %s", voter, err, backByInvitation)
 	if n.standing.PutOut(out) {
 		n.cosigner.Stop(out)
-		n.alarm("the network has gone on without this centre, which registers and signs nothing any more", out)
+		n.halt(alarm.LeftOut, "the network has gone on without this centre, which registers and signs nothing any more", out)
 	}
 }
 
@@ -259,7 +260,7 @@ func (n *Node) watchStanding(ctx context.Context) {
 			n.heed(id, at.err)
 			if why := at.GetKeptOut(); why != "" && why != told {
 				told = why
-				n.alarm("the network does not take this centre's registry back", errors.New(why))
+				n.halt(alarm.LeftOut, "the network does not take this centre's registry back", errors.New(why))
 			}
 		}
 		if looked, err = n.tellForgotten(ctx, looked); err != nil && ctx.Err() == nil {

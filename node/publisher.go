@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/mod/sumdb/note"
 
+	"dengbei/node/alarm"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -50,7 +51,7 @@ const unfitFor = 30 * time.Second
 
 func (n *Node) publisher() *publisher {
 	return &publisher{ledger: n.ledger, logKey: n.logKey, vouch: n.cosigner.Vouch, cosign: n.askCosigner, late: n.witnesses.Add,
-		alarm: n.alarm, log: n.log}
+		alarm: n.alarmOf(alarm.Diverged), log: n.log}
 }
 
 func (p *publisher) run(ctx context.Context) {

@@ -10,6 +10,7 @@ import (
 	"github.com/transparency-dev/merkle/compact"
 	"github.com/transparency-dev/merkle/rfc6962"
 
+	"dengbei/node/alarm"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
@@ -32,11 +33,11 @@ func (n *Node) recheck(ctx context.Context) {
 		case err == nil, ctx.Err() != nil:
 		case errors.Is(err, errOwnLog):
 			n.cosigner.Stop(err)
-			n.alarm("this centre countersigns nothing any more", err)
+			n.halt(alarm.Diverged, "this centre countersigns nothing any more", err)
 		case errors.Is(err, registry.ErrClosed): // replaced by a snapshot meanwhile
 			pause = time.Second
 		default:
-			n.alarm("the registry on this disk cannot be read", err)
+			n.alarm(alarm.Diverged, "the registry on this disk cannot be read", err)
 		}
 		sleep(ctx, pause)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
+	"dengbei/node/alarm"
 	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
@@ -61,7 +62,7 @@ func (n *Node) Escrow(ctx context.Context, secret identity.Secret, threshold, sh
 	}
 	// The shares count from here on: an error now would have the caller throw them away.
 	if err := n.noteEscrowed(b); err != nil {
-		n.alarm("the keys are in escrow, and the list of them could not be written: free space, then split again", err)
+		n.alarm(alarm.Escrow, "the keys are in escrow, and the list of them could not be written: free space, then split again", err)
 	}
 	return nil
 }
@@ -177,6 +178,19 @@ func (n *Node) Recover(ctx context.Context, secret *identity.Secret, without []s
 		return nil, fmt.Errorf("a recovery is running: %w", rpc.ErrState)
 	}
 	defer n.recoverMu.Unlock()
+	report, err := n.bringBack(ctx, secret, without, func(phase string, done, total uint64) error {
+		n.noteRecovery(&nodepb.RecoveryProgress{Phase: phase, Done: done, Total: total})
+		return tell(phase, done, total)
+	})
+	end := &nodepb.RecoveryProgress{Phase: "done", Lost: uint64(len(report.GetLost()) + len(report.GetMismatches()))}
+	if err != nil {
+		end.Phase, end.Failure = "failed", strings.ToValidUTF8(err.Error(), "?")
+	}
+	n.noteRecovery(end)
+	return report, err
+}
+
+func (n *Node) bringBack(ctx context.Context, secret *identity.Secret, without []string, tell func(string, uint64, uint64) error) (*nodepb.RecoveryReport, error) {
 	start := time.Now()
 	r := newRecovery(n, without, tell)
 	if err := tell("state", 0, 0); err != nil {

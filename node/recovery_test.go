@@ -163,6 +163,9 @@ func TestRecoverWithoutKeys(t *testing.T) {
 	if err != nil || len(report.GetLost()) != 1 || !strings.Contains(report.GetLost()[0], number) {
 		t.Fatalf("Recover without keys = %v, %v; want record %s lost", report, err, number)
 	}
+	if p := c.recovery.Load(); p.GetPhase() != "done" || p.GetLost() != 1 {
+		t.Errorf("others are told %v", p)
+	}
 	other := idOf(t, c.submit(t, "two"))
 	if r := c.submit(t, "one"); r.GetExisting() || r.GetReceipt() == nil {
 		t.Errorf("answer to what was lost: %v; want a receipt for new bytes", r)

@@ -9,7 +9,6 @@ import (
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/intake"
-	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )
 
@@ -65,13 +64,8 @@ func (n *Node) agreedAt(u *registrypb.Unit) (time.Time, error) {
 // lastDelivery returns when the newest records of a unit came that are registered or on their way there; registered annual
 // reports are none. Zero: there are none.
 func (n *Node) lastDelivery(ctx context.Context, unit string) (last time.Time, err error) {
-	for _, s := range n.quarantine.List(intake.Filter{Registrant: unit}) {
-		if s.Phase != life.Returned && s.Phase != life.Refused && s.Phase != life.Registered && s.ReceivedAt.After(last) {
-			last = s.ReceivedAt
-		}
-	}
-	if !last.IsZero() {
-		return last, nil
+	if all := n.quarantine.List(intake.Filter{Registrant: unit, Phases: append(waitingPhases(), intake.Announced)}); len(all) > 0 {
+		return all[len(all)-1].ReceivedAt, nil
 	}
 	for filter := (catalogue.Filter{Registrant: unit, Limit: 10}); ; {
 		rows, _, err := n.catalogue.List(ctx, filter)

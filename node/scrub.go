@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore"
+	"dengbei/node/alarm"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/life"
@@ -52,7 +53,7 @@ func (n *Node) scrub(ctx context.Context) {
 	for ctx.Err() == nil {
 		read, err := n.scrubOldest(ctx)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) { // else the registry is being replaced
-			n.alarm("a repository cannot be read through", err)
+			n.alarm(alarm.Failure, "a repository cannot be read through", err)
 		}
 		if !read {
 			sleep(ctx, min(time.Hour, n.cfg.ScrubEvery/10))
@@ -160,7 +161,7 @@ func (n *Node) scrubFiles(ctx context.Context, k keptFiles, at scrubbed, limiter
 			sound, err = n.scrubFile(ctx, store, k.own, f)
 		}
 		if err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) && !chunkstore.Unreached(err) { // the others are to be read all the same
-			n.alarm("a damaged file cannot be replaced", fmt.Errorf("%s of repository %s: %w", f.Name, id, err))
+			n.alarm(alarm.Damaged, "a damaged file cannot be replaced", fmt.Errorf("%s of repository %s: %w", f.Name, id, err))
 			at.Left, err = at.Left || !errors.Is(err, rpc.ErrLost), nil
 		}
 		if err != nil {
@@ -177,7 +178,7 @@ func (n *Node) scrubFiles(ctx context.Context, k keptFiles, at scrubbed, limiter
 		}
 	}
 	if gap != nil {
-		n.alarm("a repository is read through only as far as its files are known", gap)
+		n.alarm(alarm.Damaged, "a repository is read through only as far as its files are known", gap)
 	} else if k.own { // the events of a repository are its centre's
 		kind := life.FixityOK
 		if at.Damaged > 0 {
@@ -216,7 +217,7 @@ func (n *Node) scrubFile(ctx context.Context, store *backupStore, own bool, f ma
 		}
 	}
 	if err == nil {
-		n.alarm("this centre's disk has spoilt a file, which is replaced", fmt.Errorf("%s of repository %s: %w", f.Name, store.id, errRot))
+		n.alarm(alarm.Healed, "this centre's disk has spoilt a file, which is replaced", fmt.Errorf("%s of repository %s: %w", f.Name, store.id, errRot))
 	}
 	return false, err
 }
@@ -253,7 +254,7 @@ type suspect struct{ repository, name string }
 // suspect has a file looked at that could not be served, and does not wait for that.
 func (n *Node) suspect(repository, name string, err error) {
 	if !errors.Is(err, fs.ErrNotExist) { // else it may never have been here
-		n.alarm("a file held here is damaged", fmt.Errorf("%s of repository %s: %w", name, repository, err))
+		n.alarm(alarm.Healed, "a file held here is damaged", fmt.Errorf("%s of repository %s: %w", name, repository, err))
 	}
 	select {
 	case n.suspects <- suspect{repository, name}:
@@ -271,7 +272,7 @@ func (n *Node) watchSuspects(ctx context.Context) {
 		case s = <-n.suspects:
 		}
 		if err := n.lookAt(ctx, s); err != nil && ctx.Err() == nil {
-			n.alarm("a damaged file cannot be replaced", fmt.Errorf("%s of repository %s: %w", s.name, s.repository, err))
+			n.alarm(alarm.Damaged, "a damaged file cannot be replaced", fmt.Errorf("%s of repository %s: %w", s.name, s.repository, err))
 		}
 		sleep(ctx, suspectPause)
 	}

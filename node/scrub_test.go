@@ -3,6 +3,7 @@ package node
 import (
 	"crypto/ed25519"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -119,8 +120,8 @@ func TestScrubComesBackForWhatItCouldNotReplace(t *testing.T) {
 	if err != nil || s.Whole.IsZero() || time.Until(s.Next) > 6*time.Minute {
 		t.Errorf("with a holder away: %+v, %v; want another round within a tenth of the time", s, err)
 	}
-	if len(o.alarms.list()) != 3 {
-		t.Errorf("alarms: %q; want one for each pack, and one for the config, which the registry has", o.alarms.list())
+	if len(o.incidents())-strings.Count(fmt.Sprint(o.incidents()), "by the copy of") != 3 {
+		t.Errorf("alarms: %q; want one for each pack, and one for the config, which the registry has", o.incidents())
 	}
 }
 

@@ -1,10 +1,12 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"syscall"
 
 	"dengbei/chunkstore"
@@ -16,6 +18,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/life"
+	"dengbei/registry/registrypb"
 )
 
 // backupsService is about repositories: what lies where, and getting it back.
@@ -62,6 +65,9 @@ func (s backupsService) List(ctx context.Context, _ *nodepb.ListBackupsRequest) 
 			x.ReadAtMillis = read.Whole.UnixMilli()
 		}
 		if !x.GetHeld() {
+			if x.History, err = s.history(r.GetId()); err != nil {
+				return nil, err
+			}
 			x.PasswordFile = repositoryPasswordPath(n.cfg, r.GetId())
 			if x.Closed, err = n.keeper.Closed(r.GetId()); err != nil {
 				return nil, err
@@ -359,4 +365,22 @@ func (s backupsService) compare(ctx context.Context, id string, sequence uint64,
 		}
 	}
 	return nil
+}
+
+// history returns the last events of each kind that say whether a repository and its copies are sound: many good ones hide no bad one.
+func (s backupsService) history(repository string) (all []*nodepb.RecordEvent, _ error) {
+	const most = 5
+	for _, kind := range []life.Event{life.FixityOK, life.FixityFailed, life.Audited, life.AuditFailed} {
+		var last []*nodepb.RecordEvent
+		err := s.n.ledger.state().RepositoryEvents(repository, kind, func(e *registrypb.Event) bool {
+			last = append(last[max(0, len(last)-most+1):], &nodepb.RecordEvent{Kind: e.GetKind(), AtMillis: e.GetAtMillis(), Centre: e.GetCentre()})
+			return true
+		})
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, last...)
+	}
+	slices.SortFunc(all, func(a, b *nodepb.RecordEvent) int { return cmp.Compare(b.GetAtMillis(), a.GetAtMillis()) })
+	return all, nil
 }

@@ -738,12 +738,18 @@ func (s submissionsService) List(ctx context.Context, req *nodepb.ListSubmission
 		return nil, err
 	}
 	place, units := (*intake.Summary).Place, newTurns(s.n.ledger)
-	after := filter.After
-	if len(filter.Phases) == 1 && slices.Contains(waitingPhases(), filter.Phases[0]) {
+	limit := int(cmp.Or(req.GetLimit(), usualListed))
+	var all []intake.Summary
+	if after := filter.After; len(filter.Phases) == 1 && slices.Contains(waitingPhases(), filter.Phases[0]) {
 		place, filter.After = units.Place, intake.Place{}
+		all = slices.DeleteFunc(s.n.quarantine.List(filter), func(x intake.Summary) bool { return place(&x).Compare(after) <= 0 })
+		slices.SortFunc(all, func(a, b intake.Summary) int { return place(&a).Compare(place(&b)) })
+	} else {
+		if filter.NewestFirst = req.GetNewestFirst(); rpc.CallerOf(ctx).Limits.None() {
+			filter.Limit = limit + 1
+		}
+		all = s.n.quarantine.List(filter)
 	}
-	all := slices.DeleteFunc(s.n.quarantine.List(filter), func(x intake.Summary) bool { return place(&x).Compare(after) <= 0 })
-	slices.SortFunc(all, func(a, b intake.Summary) int { return place(&a).Compare(place(&b)) })
 	reply := &nodepb.ListSubmissionsReply{}
 	for i, room := 0, mostListBytes; i < len(all); i++ {
 		if !s.n.submissionWithin(ctx, all[i].ID, all[i].Registrant) {
@@ -755,7 +761,7 @@ func (s submissionsService) List(ctx context.Context, req *nodepb.ListSubmission
 		}
 		v.Paths, v.Scope = nil, string(units.Scope(all[i].Registrant))
 		reply.Submissions = append(reply.Submissions, v)
-		if room -= proto.Size(v); i+1 < len(all) && (room <= 0 || i+1 == int(cmp.Or(req.GetLimit(), usualListed))) {
+		if room -= proto.Size(v); i+1 < len(all) && (room <= 0 || len(reply.GetSubmissions()) == limit) {
 			reply.NextAfter = formatPlace(place(&all[i]))
 			break
 		}
@@ -807,17 +813,19 @@ func (s submissionsService) Show(ctx context.Context, req *nodepb.ShowSubmission
 	if !req.GetPackages() {
 		return v, nil
 	}
-	v.Packages, err = s.packages(ctx, id)
+	v.Packages, v.Note, err = s.packages(ctx, id)
 	return v, err
 }
 
 // packages returns what was declared of the packages of a submission; nothing if only the registry knows it, since this centre was recovered.
-func (s submissionsService) packages(ctx context.Context, id digest.Digest) (out []*nodepb.SubmittedPackage, err error) {
+func (s submissionsService) packages(ctx context.Context, id digest.Digest) (out []*nodepb.SubmittedPackage, note string, err error) {
 	err = s.n.quarantine.Recall(ctx, id, func(sub *intake.Submission) error {
+		note = sub.Note
 		for i := range sub.Records {
 			r := &sub.Records[i]
 			sha, sm := intake.PackageDigests(r.Files)
-			p := &nodepb.SubmittedPackage{Title: r.Title, Files: uint64(len(r.Files)), Sha256: sha.Hex(), Sm3: sm.Hex()}
+			p := &nodepb.SubmittedPackage{Title: r.Title, Files: uint64(len(r.Files)), Sha256: sha.Hex(), Sm3: sm.Hex(),
+				Opening: r.Opening, Secrecy: r.Secrecy, Amends: r.Amends}
 			for j := range r.Files {
 				p.SizeBytes += uint64(r.Files[j].SizeBytes)
 			}
@@ -829,9 +837,9 @@ func (s submissionsService) packages(ctx context.Context, id digest.Digest) (out
 		return nil
 	})
 	if isNotExist(err) {
-		return nil, nil
+		return nil, "", nil
 	}
-	return out, err
+	return out, note, err
 }
 
 // reportPiece is how much of an inspection report one message carries.

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/account"
+	"dengbei/node/alarm"
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
@@ -82,7 +83,7 @@ func (s peeringService) Cosign(ctx context.Context, req *nodepb.CosignRequest) (
 			return &nodepb.CosignReply{Line: line}, nil
 		}
 		if errors.Is(err, rpc.ErrDiverged) {
-			s.n.alarm("this centre does not countersign what "+caller+" says of the log", err)
+			s.n.alarm(alarm.Diverged, "this centre does not countersign what "+caller+" says of the log", err)
 			return nil, err
 		}
 		if !errors.Is(err, errBehind) {
@@ -383,9 +384,8 @@ func (s networkService) Status(ctx context.Context, _ *nodepb.StatusRequest) (*n
 	if code := rpc.CallerOf(ctx).Subject.Code; code != n.cfg.Centre && !registry.Supervises(code, n.cfg.Centre) {
 		return reply, nil
 	}
-	reply.Alarms = n.alarms.list()
-	if !reply.GetQuorum() {
-		reply.Alarms = append(reply.Alarms, "no quorum: submissions are received, nothing is registered")
+	for _, a := range n.allAlarms(time.Now()) {
+		reply.Alarms = append(reply.Alarms, a.Text)
 	}
 	root, err := state.Root(reply.GetLogSize())
 	if err != nil {
@@ -402,43 +402,6 @@ func (s networkService) Status(ctx context.Context, _ *nodepb.StatusRequest) (*n
 	reply.WaitingSubmissions, reply.Queues = uint64(n.desk.waiting()), n.desk.queues(time.Now())
 	if reply.Recovering, err = n.keeper.Recovering(); err != nil {
 		return nil, err
-	}
-	if reply.GetRecovering() {
-		reply.Alarms = append(reply.Alarms, "this centre's repositories are not here, and nothing is registered until `dengbei recover` has run")
-	}
-	if own, err := state.MemberByServerID(n.serverID); err == nil && own.GetDrainingSinceMillis() != 0 {
-		reply.Alarms = append(reply.Alarms, fmt.Sprintf("this centre takes nothing new on: run `dengbei network drain %s --undo` if it stays", n.cfg.Centre))
-	}
-	for _, p := range n.links.Pauses() {
-		reply.Alarms = append(reply.Alarms, fmt.Sprintf("copying to and from centre %s is paused: `dengbei backup resume %s` when it may go on", p.Centre, p.Centre))
-	}
-	exposed, err := n.notEscrowed()
-	if err != nil {
-		return nil, err
-	}
-	waiting, err := n.awaitedForLogKey(time.Now())
-	if err != nil {
-		return nil, err
-	}
-	reply.Alarms = append(reply.Alarms, waiting...)
-	if holder := n.caHolder(); n.hasCA && holder != "" && holder != n.serverID {
-		reply.Alarms = append(reply.Alarms, fmt.Sprintf("centre %s has the network's CA, and a copy of it lies on this machine too: remove %s, and restart this node", holder, n.cfg.Path("ca")))
-	}
-	for _, what := range exposed {
-		reply.Alarms = append(reply.Alarms, what+"; run `dengbei escrow split`")
-	}
-	reply.Alarms = append(reply.Alarms, n.endingCredentials(time.Now())...)
-	for id, err := range n.quarantine.Damaged() {
-		reply.Alarms = append(reply.Alarms, fmt.Sprintf("submission %s in the quarantine cannot be read: %v", id.Hex(), err))
-	}
-	reply.Alarms = append(append(reply.Alarms, n.desk.Stuck()...), n.losses.Alarms()...)
-	short, err := n.fallShort()
-	if err != nil {
-		return nil, err
-	}
-	reply.Alarms = append(reply.Alarms, short...)
-	for _, h := range n.healer.Recent() {
-		reply.Alarms = append(reply.Alarms, fmt.Sprintf("damaged file %s of %s was replaced by the copy of %s", h.File, h.Repository, h.Source))
 	}
 	for _, x := range n.replicator.Status() {
 		r, err := state.Repository(x.Repository)

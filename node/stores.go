@@ -12,6 +12,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
+	"dengbei/node/space"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"
@@ -100,7 +101,7 @@ func keepFree(path string, keep int64) error {
 	if keep <= 0 {
 		return nil
 	}
-	free, err := freeBytes(path)
+	free, err := space.Free(path)
 	if err == nil && free < keep {
 		err = fmt.Errorf("%w: %d bytes are free, and reserve_bytes keeps %d for the registry", chunkstore.ErrFull, free, keep)
 	}

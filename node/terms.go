@@ -12,13 +12,11 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/chunkstore/digest"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/delivery"
 	"dengbei/registry/intake"
-	"dengbei/registry/life"
 )
 
 // Names of a record's terms beside its hidden fields: sealed with them, and no part of its leaf.
@@ -94,14 +92,10 @@ func (t tallied) items() []*nodepb.DueItem {
 
 // dueCases are cases (办件) that were handed in and are not archived yet, though they have to be soon, or had to.
 func (n *Node) dueCases(_, horizon time.Time) ([]*nodepb.DueItem, error) {
-	all := n.quarantine.List(intake.Filter{})
-	corrected := map[digest.Digest]bool{}
-	for _, sub := range all {
-		corrected[sub.Corrects] = true
-	}
+	all := n.unsettled()
 	items := tallied{}
 	for _, sub := range all {
-		if sub.Completed.IsZero() || sub.Phase == life.Registered || sub.Phase == life.Refused || corrected[sub.ID] {
+		if sub.Completed.IsZero() {
 			continue
 		}
 		if until := n.deadlines().Case(sub.Completed); until.Before(horizon) {

@@ -41,6 +41,9 @@ func TestCopiesSayWhatTheyLack(t *testing.T) {
 			t.Errorf("copy %v; want %v, since when, and that it did not answer", got, want)
 		}
 	}
+	if err := o.noteLag(time.UnixMilli(r.GetCopies()[1].GetBehindSinceMillis()).Add(time.Hour)); err != nil || o.history.Lag() != time.Hour {
+		t.Errorf("lag %s, %v; want that of the oldest record", o.history.Lag(), err)
+	}
 }
 
 func TestWhoIsNotNeededDoesNotLag(t *testing.T) {

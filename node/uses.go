@@ -298,7 +298,7 @@ func (s usesService) List(ctx context.Context, req *nodepb.ListUsesRequest) (*no
 	if err := n.own(ctx); err != nil {
 		return nil, err
 	}
-	limit, after, err := paged(req.GetLimit(), req.GetAfter(), 0)
+	limit, after, err := paged(req.GetLimit(), req.GetAfter(), req.GetSinceMillis())
 	if err == nil {
 		err = n.ledger.Await(ctx, nodepb.ReadLevel_LEADER)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -437,7 +438,7 @@ func (n *Node) findings(ctx context.Context, i inquiry) (*findings, error) {
 	switch {
 	case len(i.certificate) > 0:
 		f.report.Scope = certificate.ScopeRecord
-		err = f.certificate(i)
+		err = f.certificate(ctx, i)
 	case i.question.GetNumber() != "":
 		f.report.Scope = certificate.ScopeRecord
 		err = f.record(ctx, i)
@@ -524,6 +525,22 @@ func (f *findings) record(ctx context.Context, i inquiry) error {
 	}
 	named := []string{number}
 	f.report.Findings = append(f.report.Findings, certificate.Finding{Subject: certificate.SubjectRecord, Asked: number, Result: certificate.Yes, Numbers: named})
+	if err := f.filesOf(ctx, rec, i); err != nil || !i.question.GetRead() {
+		return err
+	}
+	content := certificate.Finding{Subject: certificate.SubjectContent, Asked: number, Result: certificate.Yes, Numbers: named}
+	if err := f.n.readAgain(ctx, rec, i.by); err != nil {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		content.Result = certificate.Unknown
+	}
+	f.report.Findings = append(f.report.Findings, content)
+	return nil
+}
+
+// filesOf looks for files in one record.
+func (f *findings) filesOf(ctx context.Context, rec *registrypb.Record, i inquiry) error {
 	for _, file := range i.question.GetFiles() {
 		d, err := digest.Parse(file)
 		if err != nil {
@@ -537,21 +554,10 @@ func (f *findings) record(ctx context.Context, i inquiry) error {
 		case err != nil: // of the one list that counts
 			f.report.Unread = 1
 		case found != nil:
-			x.Result, x.Numbers = certificate.Yes, named
+			x.Result, x.Numbers = certificate.Yes, []string{rec.GetNumber()}
 		}
 		f.report.Findings = append(f.report.Findings, x)
 	}
-	if !i.question.GetRead() {
-		return nil
-	}
-	content := certificate.Finding{Subject: certificate.SubjectContent, Asked: number, Result: certificate.Yes, Numbers: named}
-	if err := f.n.readAgain(ctx, rec, i.by); err != nil {
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		content.Result = certificate.Unknown
-	}
-	f.report.Findings = append(f.report.Findings, content)
 	return nil
 }
 
@@ -605,7 +611,7 @@ func (f *findings) files(ctx context.Context, i inquiry) error {
 }
 
 // certificate answers whether a certificate is genuine. It tells nothing about any record but whether that of a genuine one counts.
-func (f *findings) certificate(i inquiry) error {
+func (f *findings) certificate(ctx context.Context, i inquiry) error {
 	raw := certificate.FromPaper(i.certificate)
 	c, err := certificate.Parse(raw)
 	if err != nil {
@@ -635,8 +641,10 @@ func (f *findings) certificate(i inquiry) error {
 	case !i.holder: // who has no credential does not write into the history of a record with what he made up
 		f.seqs = append(f.seqs, rec.GetSeq())
 	}
-	f.report.Findings = append(f.report.Findings, x)
-	return nil
+	if f.report.Findings = append(f.report.Findings, x); !genuine {
+		return nil
+	}
+	return f.filesOf(ctx, rec, i)
 }
 
 // elsewhereError says which authority a certificate has to be shown to.
@@ -682,7 +690,7 @@ func (n *Node) readAgain(ctx context.Context, rec *registrypb.Record, by string)
 	if err == nil {
 		n.journal.Note(life.FixityOK, aboutRecord(rec), by, "read again for a verification")
 	} else if ctx.Err() == nil { // which need not be the store's fault: a check of it tells
-		n.alarm("a record that is to be verified cannot be read whole, see `dengbei backup check`", fmt.Errorf("%s: %w", rec.GetNumber(), err))
+		n.alarm(alarm.Damaged, "a record that is to be verified cannot be read whole, see `dengbei backup check`", fmt.Errorf("%s: %w", rec.GetNumber(), err))
 	}
 	return cmp.Or(ctx.Err(), err)
 }

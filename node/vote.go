@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -76,7 +77,7 @@ func (n *Node) reportLevel(ctx context.Context) {
 	for delay := 200 * time.Millisecond; ctx.Err() == nil; delay = min(2*delay, slowest) {
 		err := n.tellLevel(ctx)
 		if errors.Is(err, registry.ErrLevel) {
-			n.alarm("this node's build is too old for the network", err)
+			n.halt(alarm.Build, "this node's build is too old for the network", err)
 		}
 		if err == nil || errors.Is(err, registry.ErrLevel) {
 			return

@@ -28,6 +28,7 @@ import (
 func (n *Node) webHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", n.serveHealth)
+	mux.HandleFunc("GET /metrics", n.serveMetrics)
 	mux.HandleFunc("GET /log/checkpoint", n.serveCheckpoint)
 	mux.HandleFunc("GET /log/tile/", n.serveTile)
 	mux.HandleFunc("GET /log/witnessed", n.serveWitnessed)

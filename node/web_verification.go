@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	_ "embed"
 	"errors"
 	"fmt"
@@ -11,9 +12,12 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/chunkstore/digest"
+	"dengbei/node/console"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
+	"dengbei/registry/tlog"
 )
 
 //go:embed verify.html
@@ -51,23 +55,24 @@ func (n *Node) serveVerifyPage(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// secure keeps a page from asking for anything and from being framed.
+// secure keeps a page from asking anybody else for anything, and from being framed.
 func secure(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.Header().Set("Content-Security-Policy", "default-src 'none'; style-src 'unsafe-inline'; form-action 'self'; frame-ancestors 'none'; base-uri 'none'")
+	w.Header().Set("Content-Security-Policy", console.Policy)
 	w.Header().Set("Cache-Control", "no-store")
 }
 
 // languageOf returns the language that a browser prefers among those that there are.
 func languageOf(r *http.Request) string {
-	if strings.HasPrefix(r.Header.Get("Accept-Language"), "en") {
+	if strings.HasPrefix(cmp.Or(r.URL.Query().Get("lang"), r.Header.Get("Accept-Language")), "en") {
 		return "en"
 	}
 	return certificate.DefaultLanguage
 }
 
 // serveVerification answers whoever shows a certificate whether it is genuine and its record still counts, with a signed report: the file,
-// or its page if a form sent the certificate. He learns nothing else: no other record can be asked for, and what is wrong about a
+// or its page if a form sent the certificate. With a file's digest he learns whether the record has it, and nothing else:
+// no other record can be asked for, and what is wrong about a
 // certificate is not said.
 func (n *Node) serveVerification(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxCertificate+4<<10) // and a form around it
@@ -117,6 +122,8 @@ func (n *Node) refuseHolder(w http.ResponseWriter, r *http.Request, err error) {
 		status, text = http.StatusTooManyRequests, func(t *certificate.Texts) string { return t.Text("web.too_often") }
 	case errors.Is(err, rpc.ErrDenied):
 		status, text = http.StatusForbidden, func(t *certificate.Texts) string { return t.Text("web.officer") }
+	case errors.Is(err, errFileNotAsked):
+		status, text = http.StatusBadRequest, func(t *certificate.Texts) string { return t.Text("web.no_digest") }
 	case errors.Is(err, rpc.ErrInvalid):
 		status, text = http.StatusBadRequest, func(t *certificate.Texts) string { return t.Text("web.no_certificate") }
 	case errors.Is(err, rpc.ErrNoLeader), errors.Is(err, rpc.ErrOutcomeUnknown), r.Context().Err() != nil:
@@ -158,6 +165,10 @@ func (n *Node) verifyForHolder(r *http.Request, form bool) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
 	}
+	files, err := askedFiles(r, c)
+	if err != nil {
+		return nil, err
+	}
 	if err := n.holders.all.Ask("", now); err != nil {
 		return nil, err
 	}
@@ -166,9 +177,26 @@ func (n *Node) verifyForHolder(r *http.Request, form bool) ([]byte, error) {
 		return nil, err
 	}
 	v, err := n.verify(r.Context(), inquiry{
-		id: newVerificationID(now), by: "the holder of a certificate, from " + from, holder: true, question: &nodepb.Question{}, certificate: raw,
+		id: newVerificationID(now), by: "the holder of a certificate, from " + from, holder: true, question: &nodepb.Question{Files: files}, certificate: raw,
 	}, "")
 	return v.GetReport(), err
+}
+
+// errFileNotAsked is returned for a file that the holder of a certificate cannot ask for.
+var errFileNotAsked = errors.New("one digest, with a certificate that discloses its list of files")
+
+// askedFiles returns the digest that has come with a certificate, if any. The answer confirms a guess at the content, so it is for one file, and
+// for whoever was given the digest of the record's list of files.
+func askedFiles(r *http.Request, c *certificate.Certificate) ([]string, error) {
+	text := strings.TrimSpace(r.FormValue("files"))
+	if text == "" {
+		return nil, nil
+	}
+	d, err := digest.Parse(text)
+	if _, disclosed := c.Value(tlog.FieldManifestSHA256); err != nil || !disclosed {
+		return nil, errFileNotAsked
+	}
+	return []string{d.String()}, nil
 }
 
 // networkOf is an address as far as it tells one asker from another: of IPv6 everybody has many.

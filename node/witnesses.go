@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/witness"
 	"dengbei/registry"
@@ -30,7 +31,7 @@ func (n *Node) openWitnesses(onClose func(func() error)) (err error) {
 			return fmt.Errorf("%w: witness_for: %w", config.ErrInvalid, err)
 		}
 	}
-	w := &witnesses{path: n.cfg.Path("witnessed"), state: n.fsm.State, alarm: n.alarm, log: n.log}
+	w := &witnesses{path: n.cfg.Path("witnessed"), state: n.fsm.State, alarm: n.alarmOf(alarm.Diverged), log: n.log}
 	for _, c := range n.cfg.Witnesses {
 		a, err := witness.NewAsker(c.VKey, c.URL, n.cfg.ProxyURL())
 		if err != nil {

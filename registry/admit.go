@@ -46,7 +46,7 @@ func (s *State) Admit(c *registrypb.Command) error {
 	if !validMillis(c.GetAtMillis()) || c.GetAtMillis() == 0 {
 		return fmt.Errorf("command at %d ms: %w", c.GetAtMillis(), ErrMalformed)
 	}
-	if err := s.admitLevel(c); err != nil {
+	if err := s.AdmitLevel(c); err != nil {
 		return err
 	}
 	now := max(c.GetAtMillis(), s.NowMillis())
@@ -137,6 +137,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return admitCA(k.RotateCa)
 	case *registrypb.Command_RotateCredential, *registrypb.Command_RotateGossipKey, *registrypb.Command_PutArrival:
 		return nil // Apply checks all of it
+	case *registrypb.Command_PutStep:
+		return admitStep(k.PutStep)
 	case *registrypb.Command_PutPlan:
 		return admitPlan(k.PutPlan)
 	case *registrypb.Command_PutLogbookHead:

@@ -157,6 +157,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return unknownIn(k.PutArrival, k.PutArrival.GetReceipt())
 	case *registrypb.Command_RotateGossipKey:
 		return unknownIn(k.RotateGossipKey)
+	case *registrypb.Command_PutStep:
+		return unknownIn(k.PutStep)
 	case *registrypb.Command_PutPlan:
 		return unknownIn(k.PutPlan)
 	case *registrypb.Command_PutLogbookHead:

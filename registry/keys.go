@@ -72,6 +72,8 @@ const (
 	keyDrill = '8' // centre, ID → Drill
 	keyPlan  = '9' // centre → Plan
 
+	keyStep = 0x85 // centre, ID of a matter, number → Step
+
 	keyLogbook     = '{' // code, serial → newest LogbookHead
 	keyLogbookDay  = '|' // code, serial, seq → LogbookHead whose leaf stands there
 	keyLogbookLeaf = '}' // seq → key of that LogbookHead

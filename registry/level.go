@@ -10,7 +10,7 @@ import (
 
 // BuildLevel is how new this build is. It rises with each release that has a kind of command, or a field of one, which the release before
 // cannot read; what came with it is then named in levelOf.
-const BuildLevel = 2
+const BuildLevel = 3
 
 // levelOf returns the lowest level whose builds can read a command.
 func levelOf(c *registrypb.Command) uint32 {
@@ -30,6 +30,8 @@ func levelOf(c *registrypb.Command) uint32 {
 		*registrypb.Command_RotateCa, *registrypb.Command_RotateCredential, *registrypb.Command_RotateGossipKey,
 		*registrypb.Command_RequestUse, *registrypb.Command_DecideUse, *registrypb.Command_PutRestore:
 		return 2
+	case *registrypb.Command_PutStep:
+		return 3
 	case *registrypb.Command_PutAgreement:
 		if a := k.PutAgreement.GetAgreement(); a.GetAmends() != "" || a.GetByMedia() != nil {
 			return 2
@@ -66,8 +68,8 @@ func (s *State) Acceptable(entry []byte, latest int64) error {
 	return s.readable(commands...)
 }
 
-// admitLevel refuses what some member's build cannot read: that node would stop. Once the log has commands of a level, nobody is below it.
-func (s *State) admitLevel(c *registrypb.Command) error {
+// AdmitLevel refuses what some member's build cannot read: that node would stop. Once the log has commands of a level, nobody is below it.
+func (s *State) AdmitLevel(c *registrypb.Command) error {
 	if err := s.readable(c); err != nil {
 		return err
 	}

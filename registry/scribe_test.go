@@ -83,10 +83,11 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	add(entry(cmd(started, g.sm2.command(g.t, wenzhou)), cmd(started, plain)))
 	add(entry(cmd(started+2, testSubmission("old", 3, max(1, g.next(RepositoryID(shangcheng, "standard", 1))))), cmd(started+2, testRepository(shangcheng, 1))))
 	add(entry(cmd(started+2, testOffer("341000")), cmd(started+2, testArrival(1, "341000"))))
+	add(entry(cmd(started+2, testStep(1, "a")), cmd(started+2, testStep(3, "b")), cmd(started+2, testStep(2, "c")), cmd(started+2, testStep(2, "d"))))
 	for _, c := range testDisposal(g.s, started+3, "old") {
 		add(entry(c))
 	}
-	for most := 30 * n; n > 0 || len(reached) < outcomes; {
+	for most := 100 * n; n > 0 || len(reached) < outcomes; {
 		if n < -most {
 			g.t.Fatalf("%d commands reached only the outcomes %v", most, reached)
 		}

@@ -16,7 +16,7 @@ import (
 
 func (a *app) backupCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "backup", Short: "this centre's repositories and what it holds for others"}
-	cmd.AddCommand(a.backupListCommand(), a.backupHoldersCommand(), a.backupPlanCommand(), a.backupCheckCommand(), a.backupPauseCommand(),
+	cmd.AddCommand(a.backupSafetyCommand(), a.backupListCommand(), a.backupHoldersCommand(), a.backupPlanCommand(), a.backupCheckCommand(), a.backupPauseCommand(),
 		a.backupResumeCommand())
 	return cmd
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 
 	"github.com/spf13/cobra"
 	"software.sslmate.com/src/go-pkcs12"
@@ -13,6 +14,7 @@ import (
 	"dengbei/cmd/dengbei/loopback"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/console"
+	"dengbei/node/gateway"
 	"dengbei/node/identity"
 	"dengbei/node/rpc"
 )
@@ -34,7 +36,11 @@ allows: an operator's shows the copies too, a registrar's decides on submissions
 			if err != nil {
 				return err
 			}
-			pages := console.New(c, s.Prefix())
+			pages := http.NewServeMux()
+			pages.Handle("/", console.New(c, s.Prefix()))
+			if c.Subject.Has(identity.Registrant) { // for handing in
+				pages.Handle(gateway.Prefix, gateway.New(func(r *http.Request, _ string) (*rpc.Client, error) { return a.dial(r.Context(), asOperator) }))
+			}
 			err = a.Print(struct {
 				URL string `json:"url"`
 			}{s.URL()}, func(w io.Writer) {

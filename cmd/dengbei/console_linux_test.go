@@ -99,7 +99,7 @@ func TestOfficerAtTheConsole(t *testing.T) {
 	registrar := o.console(t, "registrar")
 	var waiting string
 	o.until(t, "both submissions wait for an officer", func() bool {
-		_, waiting = look(t, registrar+"submissions", nil, nil)
+		_, waiting = look(t, registrar+"decision", nil, nil)
 		return strings.Contains(waiting, "会议纪要") && strings.Contains(waiting, "关于年度考核的通知")
 	})
 	links := regexp.MustCompile(`href="(/[^"]+/submissions/[0-9a-f]{64})">([^<]+)<`).FindAllStringSubmatch(waiting, -1)
@@ -157,7 +157,7 @@ func TestOfficerAtTheConsole(t *testing.T) {
 		}
 	}
 	o.browser(t, "officer", []string{"--config", o.config, "--as", "registrar"}, "今天要我做什么")
-	o.browser(t, "unit", []string{"--credential", o.credential}, "会议纪要")
+	o.browser(t, "unit", []string{"--credential", o.credential}, "请补正后再移交")
 	if code, _ := look(t, strings.Replace(operator, "127.0.0.1", "localhost", 1), nil, nil); code != http.StatusForbidden {
 		t.Errorf("under another name the pages answer %d", code)
 	}

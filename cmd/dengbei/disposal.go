@@ -17,6 +17,7 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/sheet"
 	"dengbei/registry"
 	"dengbei/registry/appraisal"
 	"dengbei/registry/certificate"
@@ -235,7 +236,7 @@ func writeDueRecords(w io.Writer, records []dueRecordView) error {
 		return err
 	}
 	for _, r := range records {
-		if err := out.Write([]string{r.Number, "", "", csvCell(r.Registrant), csvCell(r.Title), strconv.Itoa(int(r.Formed)),
+		if err := out.Write([]string{r.Number, "", "", sheet.Cell(r.Registrant), sheet.Cell(r.Title), strconv.Itoa(int(r.Formed)),
 			strconv.Itoa(int(r.Retention)), r.Until}); err != nil {
 			return err
 		}

@@ -14,9 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"dengbei/cmd/dengbei/recipient"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/nodepb"
+	"dengbei/node/recipient"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
 	"dengbei/registry/timestamp"

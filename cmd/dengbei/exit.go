@@ -12,6 +12,7 @@ import (
 	"dengbei/node"
 	"dengbei/node/account"
 	"dengbei/node/identity"
+	"dengbei/node/recipient"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 )
@@ -66,7 +67,7 @@ func isRefusedThere(err error) bool {
 // tell who looked.
 func isRefusedHere(err error) bool {
 	for _, refusal := range []error{registry.ErrInvitation, registry.ErrUnknownCode, identity.ErrToken, node.ErrEnrolled, node.ErrRunning, node.ErrSnapshot,
-		rpc.ErrDenied, account.ErrSignIn, account.ErrNewPassword} {
+		rpc.ErrDenied, account.ErrSignIn, account.ErrNewPassword, recipient.ErrTarget} {
 		if errors.Is(err, refusal) {
 			return true
 		}

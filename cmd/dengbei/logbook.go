@@ -19,6 +19,7 @@ import (
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/sheet"
 	"dengbei/registry/registrypb"
 )
 
@@ -291,7 +292,7 @@ func writeEntriesCSV(w io.Writer, all entries) error {
 		for _, text := range []string{
 			e.Node, e.Action, string(e.Outcome), e.Reason, e.Actor, strings.Join(e.Roles, " "), e.Credential, e.Address, e.Object, e.Before, e.After,
 		} {
-			cells = append(cells, csvCell(text))
+			cells = append(cells, sheet.Cell(text))
 		}
 		return out.Write(append(cells, fmt.Sprint(e.Begun), fmt.Sprint(max(e.Times, 1))))
 	})

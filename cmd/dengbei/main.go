@@ -6,6 +6,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/signal"
 	"syscall"
@@ -16,6 +17,8 @@ import (
 	"dengbei/cmd/dengbei/repo"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node"
+	"dengbei/node/version"
+	"dengbei/registry"
 )
 
 func main() {
@@ -62,6 +65,8 @@ func (a *app) rootCommand() *cobra.Command {
 ` + exitHelp + `
 A command finds its node by --config FILE (on the node's own machine) or by --node HOST:PORT and --credential DIR;
 DENGBEI_CONFIG, DENGBEI_NODE and DENGBEI_CREDENTIAL stand in for the flags. Officers sign in first: "dengbei account sign-in".`,
+		Example:       "  dengbei demo\n  export DENGBEI_CONFIG=/etc/dengbei/node.yaml   # which the examples of the commands count on\n  dengbei node doctor",
+		Version:       fmt.Sprintf("%s, level %d", version.String(), registry.BuildLevel),
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          usageArgs(cobra.NoArgs),
@@ -71,7 +76,7 @@ DENGBEI_CONFIG, DENGBEI_NODE and DENGBEI_CREDENTIAL stand in for the flags. Offi
 	}
 	root.PersistentFlags().BoolVar(&a.JSON, "json", false, "print one JSON object on standard output")
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		return term.Usagef("%s: %v", cmd.CommandPath(), err)
+		return term.Usagef("%s: %v; see %[1]s --help", cmd.CommandPath(), err)
 	})
 	root.AddCommand(
 		a.nodeCommand(), a.networkCommand(), a.agreementCommand(), a.registrantCommand(), a.reportCommand(), a.accountCommand(), a.reviewCommand(),
@@ -79,10 +84,15 @@ DENGBEI_CONFIG, DENGBEI_NODE and DENGBEI_CREDENTIAL stand in for the flags. Offi
 		a.submissionCommand(), a.recordCommand(), a.certificateCommand(), a.verificationCommand(), a.backupCommand(), a.protectionCommand(),
 		a.carrierCommand(), a.shipmentCommand(),
 		a.disposalCommand(), a.useCommand(), a.restoreCommand(), a.escrowCommand(), a.recoverCommand(), a.drillCommand(),
-		a.planCommand(),
+		a.planCommand(), a.alarmCommand(), a.configCommand(), a.supervisionCommand(), a.manCommand(),
 		a.agentCommand(), a.demoCommand(), clerk.Command(a.Console), repo.Command(a.Console),
 	)
 	tidy(root, exitHelp)
+	help := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		explain(root)
+		help(cmd, args)
+	})
 	return root
 }
 
@@ -114,7 +124,7 @@ func tidy(cmd *cobra.Command, help string) {
 func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := check(cmd, args); err != nil {
-			return term.Usagef("%s: %v", cmd.CommandPath(), err)
+			return term.Usagef("%s: %v; see %[1]s --help", cmd.CommandPath(), err)
 		}
 		return nil
 	}

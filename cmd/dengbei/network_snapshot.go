@@ -111,7 +111,7 @@ that every record in it is the one in the log. This needs no node and no network
 		},
 	}
 	cmd.Flags().StringVar(&digest, "digest", "", "`DIGEST` that it must have, as export printed it")
-	cmd.Flags().StringVar(&scratch, "scratch", os.TempDir(), "`DIR` with room for the registry meanwhile")
+	cmd.Flags().StringVar(&scratch, "scratch", "", "`DIR` with room for the registry meanwhile (default: the temporary one)")
 	return cmd
 }
 

@@ -19,8 +19,8 @@ import (
 )
 
 func (a *app) nodeCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "node", Short: "run and enrol this machine's node"}
-	cmd.AddCommand(a.nodeRunCommand(), a.nodeEnrolCommand())
+	cmd := &cobra.Command{Use: "node", Short: "run, enrol and examine this machine's node"}
+	cmd.AddCommand(a.nodeRunCommand(), a.nodeEnrolCommand(), a.nodeDoctorCommand(), a.nodeSupportCommand())
 	return cmd
 }
 
@@ -125,7 +125,7 @@ list of processes. A second try after a crash goes on where the first stopped; a
 				Members  int    `json:"members"`
 			}{e.ServerID, e.Members}
 			return a.Print(v, func(w io.Writer) {
-				fmt.Fprintf(w, "enrolled as %s in a network of %d members; start it with: dengbei node run --config %s\n", v.ServerID, v.Members, file)
+				fmt.Fprintf(w, "enrolled as %s in a network of %d members; start it with: dengbei node run --config %s\n", v.ServerID, v.Members, c.File())
 				fmt.Fprintln(w, firstSignIn)
 			})
 		},

@@ -29,31 +29,31 @@ func (a *app) recordCommand() *cobra.Command {
 }
 
 type recordView struct {
-	Number     string     `json:"number"`
-	Seq        uint64     `json:"seq"`
-	Authority  string     `json:"authority"`
-	Registrant string     `json:"registrant"`
-	Submission string     `json:"submission"`
-	Ordinal    uint32     `json:"ordinal"`
-	Title      string     `json:"title,omitempty"`
-	Registered string     `json:"registered_at"`
-	Received   string     `json:"received_at"`
-	Class      string     `json:"class"`
-	Files      total      `json:"files"`
-	Bytes      total      `json:"bytes"`
-	Repository string     `json:"repository"`
-	Snapshot   string     `json:"snapshot"`
-	Path       string     `json:"path"`
-	Published  bool       `json:"published"`
-	Copies     []copyView `json:"copies"`
-	Carriers   []string   `json:"carrier_sets,omitempty"`
-	State      string     `json:"state"` // registered, certified, superseded, cancelled or destroyed
-	Amends     string     `json:"amends,omitempty"`
-	Converts   string     `json:"converts,omitempty"`    // number of the record whose content it has in other formats
-	Conversion []string   `json:"conversions,omitempty"` // numbers of those that have its content so
-	Ended      string     `json:"ended_at,omitempty"`
-	Successor  string     `json:"superseded_by,omitempty"`
-	Versions   []version  `json:"versions,omitempty"` // oldest first, this one among them
+	Number     string        `json:"number"`
+	Seq        uint64        `json:"seq"`
+	Authority  string        `json:"authority"`
+	Registrant string        `json:"registrant"`
+	Submission string        `json:"submission"`
+	Ordinal    uint32        `json:"ordinal"`
+	Title      string        `json:"title,omitempty"`
+	Registered string        `json:"registered_at"`
+	Received   string        `json:"received_at"`
+	Class      string        `json:"class"`
+	Files      total         `json:"files"`
+	Bytes      total         `json:"bytes"`
+	Repository string        `json:"repository"`
+	Snapshot   string        `json:"snapshot"`
+	Path       string        `json:"path"`
+	Published  bool          `json:"published"`
+	Copies     []copyView    `json:"copies"`
+	Carriers   []string      `json:"carrier_sets,omitempty"`
+	State      string        `json:"state"` // registered, certified, superseded, cancelled or destroyed
+	Amends     string        `json:"amends,omitempty"`
+	Converts   string        `json:"converts,omitempty"`    // number of the record whose content it has in other formats
+	Conversion []string      `json:"conversions,omitempty"` // numbers of those that have its content so
+	Ended      string        `json:"ended_at,omitempty"`
+	Successor  string        `json:"superseded_by,omitempty"`
+	Versions   []versionView `json:"versions,omitempty"` // oldest first, this one among them
 
 	Destroyed string `json:"destroyed_at,omitempty"` // its content
 	KeepUntil string `json:"keep_until,omitempty"`   // end of the term that an appraisal gave it, or permanent
@@ -84,7 +84,7 @@ func (t total) String() string {
 	return strconv.FormatUint(t.n, 10)
 }
 
-type version struct {
+type versionView struct {
 	Number     string `json:"number"`
 	Registered string `json:"registered_at"`
 	State      string `json:"state"`
@@ -111,7 +111,7 @@ func recordOf(r *nodepb.Record) recordView {
 	}
 	v.Destroyed, v.Held, v.KeepUntil = term.Instant(x.GetDestroyedAtMillis()), registry.Held(x), keptUntil(x.GetKeepUntilMillis())
 	for _, o := range r.GetVersions() {
-		v.Versions = append(v.Versions, version{o.GetNumber(), term.Instant(o.GetRegisteredAtMillis()), o.GetState()})
+		v.Versions = append(v.Versions, versionView{o.GetNumber(), term.Instant(o.GetRegisteredAtMillis()), o.GetState()})
 	}
 	for _, e := range r.GetEvents() {
 		premis, outcome := life.Event(e.GetKind()).PREMIS()

@@ -1,22 +1,17 @@
 package main
 
 import (
-	"archive/zip"
 	"context"
-	"encoding/csv"
 	"fmt"
 	"io"
-	"path/filepath"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/xuri/excelize/v2"
 
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/sheet"
 	"dengbei/registry/certificate"
 )
 
@@ -34,7 +29,7 @@ complete; one that is there is replaced.`,
 			if err != nil {
 				return err
 			}
-			write := map[string]func(io.Writer, pages) (int, error){".csv": writeCSV, ".xlsx": writeXLSX}[strings.ToLower(filepath.Ext(out))]
+			write := sheet.WriterOf(out)
 			if write == nil {
 				return term.Usagef("give -o FILE, with a name that ends with .csv or .xlsx")
 			}
@@ -48,7 +43,7 @@ complete; one that is there is replaced.`,
 					return err
 				}
 				err = streamFileDurable(out, 0o644, true, func(w io.Writer) (err error) {
-					v.Records, err = write(w, rows)
+					v.Records, err = write(rows.table(), w)
 					return err
 				})
 				if err != nil {
@@ -121,101 +116,8 @@ func exportRow(r recordView) []any {
 	return []any{r.Number, r.Registered, r.Authority, r.Registrant, r.Title, r.Class, files, sizeBytes, r.offsite(), r.State, r.Submission}
 }
 
-func writeCSV(w io.Writer, all pages) (n int, err error) {
-	if _, err := io.WriteString(w, "\ufeff"); err != nil {
-		return 0, err
-	}
-	out := csv.NewWriter(w)
-	out.UseCRLF = true // RFC 4180
-	write := func(row []any) error {
-		cells := make([]string, len(row))
-		for i, v := range row {
-			cells[i] = csvCell(v)
-		}
-		return out.Write(cells)
-	}
-	if err := write(exportHeader()); err != nil {
-		return 0, err
-	}
-	err = all(func(r recordView) error {
-		n++
-		return write(exportRow(r))
-	})
-	if err != nil {
-		return n, err
-	}
-	out.Flush()
-	return n, out.Error()
-}
-
-// csvCell keeps a spreadsheet from taking text for a formula: titles come from whoever handed in. Full-width signs count too.
-func csvCell(v any) string {
-	s, isText := v.(string)
-	if !isText {
-		return fmt.Sprint(v)
-	}
-	if strings.IndexAny(strings.TrimLeft(s, " "), "=+-@\t\r\n＝＋－＠") == 0 {
-		return "'" + s
-	}
-	return s
-}
-
-func writeXLSX(w io.Writer, all pages) (int, error) { return writeSheets(w, all, excelize.TotalRows) }
-
-// writeSheets writes rows as they come: the library keeps a sheet in a temporary file once it is large, and zips it into w. Text is
-// stored as text, never as a formula. A sheet has so many lines, then another begins.
-func writeSheets(w io.Writer, all pages, lines int) (n int, err error) {
-	book := excelize.NewFile()
-	defer func() {
-		if closeErr := book.Close(); err == nil {
-			err = closeErr
-		}
-	}()
-	book.SetZipWriter(func(io.Writer) excelize.ZipWriter { return zip.NewWriter(w) }) // not through a buffer that holds all of it
-	var sheet *excelize.StreamWriter
-	line := 0
-	write := func(row []any) error {
-		line++
-		return sheet.SetRow("A"+strconv.Itoa(line), row)
-	}
-	next := func() error {
-		if sheet != nil {
-			if err := sheet.Flush(); err != nil {
-				return err
-			}
-		}
-		name := "Sheet" + strconv.Itoa(book.SheetCount+1)
-		if sheet == nil {
-			name = book.GetSheetName(0)
-		} else if _, err := book.NewSheet(name); err != nil {
-			return err
-		}
-		if sheet, err = book.NewStreamWriter(name); err != nil {
-			return err
-		}
-		if err := sheet.SetColWidth(1, len(exportHeader()), 24); err != nil {
-			return err
-		}
-		line = 0
-		return write(exportHeader())
-	}
-	if err := next(); err != nil {
-		return 0, err
-	}
-	err = all(func(r recordView) error {
-		if line == lines {
-			if err := next(); err != nil {
-				return err
-			}
-		}
-		n++
-		return write(exportRow(r))
-	})
-	if err != nil {
-		return n, err
-	}
-	if err := sheet.Flush(); err != nil {
-		return n, err
-	}
-	return n, book.Write(w)
+func (all pages) table() sheet.Table {
+	return sheet.Table{Header: exportHeader(), Rows: func(row func([]any) error) error {
+		return all(func(r recordView) error { return row(exportRow(r)) })
+	}}
 }

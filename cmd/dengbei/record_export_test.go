@@ -68,8 +68,8 @@ func TestExport(t *testing.T) {
 
 	t.Run("CSV", func(t *testing.T) {
 		var b bytes.Buffer
-		if n, err := writeCSV(&b, records); err != nil || n != len(titles) {
-			t.Fatalf("writeCSV = %d, %v", n, err)
+		if n, err := pages(records).table().CSV(&b); err != nil || n != len(titles) {
+			t.Fatalf("CSV = %d, %v", n, err)
 		}
 		text, marked := strings.CutPrefix(b.String(), "\ufeff")
 		rows, err := csv.NewReader(strings.NewReader(text)).ReadAll()
@@ -82,8 +82,10 @@ func TestExport(t *testing.T) {
 	t.Run("XLSX", func(t *testing.T) {
 		for _, lines := range []int{excelize.TotalRows, 5} {
 			var b bytes.Buffer
-			if n, err := writeSheets(&b, records, lines); err != nil || n != len(titles) {
-				t.Fatalf("writeSheets = %d, %v", n, err)
+			table := pages(records).table()
+			table.Lines = lines
+			if n, err := table.XLSX(&b); err != nil || n != len(titles) {
+				t.Fatalf("XLSX = %d, %v", n, err)
 			}
 			book, err := excelize.OpenReader(&b)
 			if err != nil {
@@ -113,7 +115,7 @@ func TestExport(t *testing.T) {
 		gone := errors.New("gone")
 		broken := pagesOf(t.Context(), archive{titles: titles, err: gone}, &nodepb.ListRecordsRequest{})
 		for _, write := range []func(*bytes.Buffer) (int, error){
-			func(b *bytes.Buffer) (int, error) { return writeCSV(b, broken) }, func(b *bytes.Buffer) (int, error) { return writeXLSX(b, broken) },
+			func(b *bytes.Buffer) (int, error) { return pages(broken).table().CSV(b) }, func(b *bytes.Buffer) (int, error) { return pages(broken).table().XLSX(b) },
 		} {
 			if _, err := write(&bytes.Buffer{}); !errors.Is(err, gone) {
 				t.Errorf("write: %v; want %v", err, gone)

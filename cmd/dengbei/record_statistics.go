@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/knadh/koanf/parsers/yaml"
 	"github.com/spf13/cobra"
+	"go.yaml.in/yaml/v3"
 
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/nodepb"
@@ -60,8 +60,8 @@ func readTargets(path string) ([]target, error) {
 }
 
 func parseTargets(text []byte) ([]target, error) {
-	raw, err := yaml.Parser().Unmarshal(text)
-	if err != nil {
+	var raw map[string]any
+	if err := yaml.Unmarshal(text, &raw); err != nil {
 		return nil, err
 	}
 	plain, err := json.Marshal(raw)

@@ -32,7 +32,7 @@ func (a *app) registrantCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "registrant", Short: "the register of units (登记单位名册), and their credentials"}
 	cmd.AddCommand(a.registrantAddCommand(), a.registrantListCommand(), a.registrantShowCommand(), a.registrantRenameCommand(), a.registrantCorrectCommand(),
 		a.registrantEndCommand(), a.registrantApplyCommand(), a.registrantDecideCommand("approve", true), a.registrantDecideCommand("refuse", false),
-		a.unitAgreementCommand())
+		a.unitAgreementCommand(), a.registrantImportCommand())
 	return cmd
 }
 

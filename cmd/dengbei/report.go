@@ -16,6 +16,7 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/sheet"
 	"dengbei/registry"
 	"dengbei/registry/annual"
 	reader "dengbei/registry/delivery"
@@ -245,7 +246,7 @@ func writeReports(w io.Writer, all []reportView) error {
 	for _, r := range all {
 		row := []string{r.Region, r.Unit.ID, r.Unit.called(), r.Unit.Fonds, r.Number, r.Registered, r.Unit.Contact}
 		for i := range row {
-			row[i] = csvCell(row[i])
+			row[i] = sheet.Cell(row[i])
 		}
 		rows = append(rows, row)
 	}

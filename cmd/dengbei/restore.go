@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,10 +15,9 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"dengbei/chunkstore/digest"
-	"dengbei/cmd/dengbei/recipient"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/nodepb"
+	"dengbei/node/recipient"
 	"dengbei/node/rpc"
 	"dengbei/node/use"
 )
@@ -311,18 +309,10 @@ func receiveOnce(ctx context.Context, c *rpc.Client, r *restoring, to *recipient
 		case *nodepb.RestoreReply_Start:
 			r.req.Restore, v.Restore, total = part.Start.GetRestore(), part.Start.GetRestore(), int64(part.Start.GetSizeBytes())
 			err = began(part.Start.GetRestore())
-		case *nodepb.RestoreReply_File:
-			err = nextFile(to, part.File)
-		case *nodepb.RestoreReply_Data:
-			_, err = to.Write(part.Data)
-		case *nodepb.RestoreReply_Missing:
-			x := part.Missing
-			err = to.Missing(recipient.Gap{Number: x.GetNumber(), Path: x.GetPath(), Why: x.GetWhy(), Reason: x.GetReason(),
-				Ask: term.OrEmpty(x.GetAsk())})
 		case *nodepb.RestoreReply_End:
 			return part.End, nil
 		default:
-			err = errors.New("the node sent a part this build does not know: upgrade this program")
+			err = to.Take(m)
 		}
 		if err != nil {
 			return nil, err
@@ -331,21 +321,6 @@ func receiveOnce(ctx context.Context, c *rpc.Client, r *restoring, to *recipient
 		done := int64(to.SizeBytes) + have
 		p.Set(done, max(total, done))
 	}
-}
-
-func nextFile(to *recipient.Recipient, f *nodepb.RestoredFile) error {
-	it := recipient.Item{Number: f.GetNumber(), Path: f.GetPath(), SizeBytes: int64(f.GetSizeBytes()), Offset: int64(f.GetOffset()),
-		Mode: fs.FileMode(f.GetMode()), ModifiedAt: time.UnixMilli(f.GetModifiedAtMillis())}
-	var err error
-	if len(f.GetSha256())+len(f.GetSm3()) > 0 {
-		if it.SHA256, err = digest.FromBytes(digest.SHA256, f.GetSha256()); err == nil {
-			it.SM3, err = digest.FromBytes(digest.SM3, f.GetSm3())
-		}
-	}
-	if err != nil {
-		return fmt.Errorf("%w: %w", recipient.ErrNode, err)
-	}
-	return to.Next(it)
 }
 
 // compareRecords holds every record in the target to its certificate, and that to the keys of a policy file.

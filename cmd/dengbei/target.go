@@ -104,13 +104,7 @@ func credentialName(dir, as string, def role) string {
 
 // targetOf is the node that c configures, on the loopback address if it listens everywhere.
 func targetOf(c config.Config, as role) rpc.Target {
-	address := c.Peer.Listen
-	if host, port, err := net.SplitHostPort(address); err == nil {
-		if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-			address = net.JoinHostPort("127.0.0.1", port)
-		}
-	}
-	return rpc.Target{Address: address, CredentialDir: c.Path(credentials), Name: string(as)}
+	return rpc.Target{Address: c.Peer.Local(), CredentialDir: c.Path(credentials), Name: string(as)}
 }
 
 // dial opens a client to the node that the flags name.

@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"crypto"
-	"crypto/rand"
-	"encoding/hex"
 	"fmt"
 	"io"
 	"strings"
@@ -17,7 +15,6 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/use"
-	"dengbei/registry"
 )
 
 func (a *app) useCommand() *cobra.Command {
@@ -131,9 +128,7 @@ its agreement. Another officer has to approve that.`,
 			if strings.TrimSpace(r.GetPurpose()) == "" {
 				return term.Usagef("give --purpose: the archive decides by it")
 			}
-			id := make([]byte, registry.UseIDBytes)
-			_, _ = rand.Read(id[copy(id, registry.VerificationsSince(time.Now().UnixMilli())):]) // never fails
-			r.Id = hex.EncodeToString(id)
+			r.Id = use.NewID(time.Now())
 			return a.withNode(cmd.Context(), asRegistrar, func(c *rpc.Client) error {
 				if c.Subject.Has(identity.Registrant) {
 					if err := a.signUse(c, r); err != nil {

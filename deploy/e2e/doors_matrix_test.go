@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -54,6 +55,9 @@ func (d *doors) matrix(t *testing.T) {
 					allowed := access.Allowed(access.Full(w.method), []identity.Role{role})
 					if refused, said := w.refuses(p); refused == allowed || strings.Contains(said, account.ErrSession.Error()) {
 						t.Errorf("%s as %s: %.300s; the table allows it: %t", w.name, role, said, allowed)
+					}
+					if allowed && door == "Console" && d.isForm(w.name) {
+						method = nodepb.Accounts_Me_FullMethodName
 					}
 					want[fmt.Sprint(method[1:], " by ", actor, " ", !allowed)]++
 					cells++
@@ -157,15 +161,23 @@ func (d *doors) routes(t *testing.T) (ways []way) {
 	return ways
 }
 
+func (d *doors) pageLine(p console.Page) string {
+	return strings.Replace(d.fill(p.Pattern), " ", " /console", 1)
+}
+
+func (d *doors) isForm(line string) bool {
+	return slices.ContainsFunc(console.Pages(), func(p console.Page) bool { return p.Form && d.pageLine(p) == line })
+}
+
 func (d *doors) pages(t *testing.T) (ways []way) {
 	for _, page := range console.Pages() {
-		line := strings.Replace(d.fill(page.Pattern), " ", " /console", 1)
+		line := d.pageLine(page)
 		ways = append(ways, way{line, page.Method, func(p *person) (bool, string) {
 			a := p.ask(t, line, nil)
 			if a.status == 0 || a.status == http.StatusInternalServerError {
 				t.Errorf("%s: %+v", line, a)
 			}
-			return a.status == http.StatusForbidden, fmt.Sprint(a.status)
+			return a.status == http.StatusForbidden && (strings.Contains(a.text, byTable) || strings.Contains(a.text, "current-password")), fmt.Sprint(a.status)
 		}})
 	}
 	return ways

@@ -43,10 +43,15 @@ func TestDoors(t *testing.T) {
 	if os.Getenv(network.EnvRun) != "1" {
 		t.Skipf("starts two processes: set %s=1 to run it", network.EnvRun)
 	}
-	d := openDoors(t)
+	d := openDoors(t, "notifications: {rules: [{name: hook, webhook: '"+deadHook+"'}, {name: file, file: told.jsonl}]}\n")
 	t.Run("Matrix", d.matrix)
 	t.Run("API", d.api)
 	t.Run("Restic", d.restic)
+	t.Run("Alarms", d.alarms)
+	t.Run("Doctor", d.doctor)
+	t.Run("Monitoring", d.monitoring)
+	t.Run("Supervision", d.supervision)
+	t.Run("Guesses", d.guesses)
 	t.Run("Attacks", d.attacks)
 	t.Run("Scanner", d.scanner)
 	t.Run("Secrets", d.secrets)
@@ -66,6 +71,9 @@ type doors struct {
 // stranger is the role of somebody who shows nothing.
 const stranger identity.Role = "stranger"
 
+// deadHook is a webhook at which nobody listens.
+const deadHook = "http://127.0.0.1:1/hook-token-4711"
+
 // What the record says.
 const closedTitle, closedText = "某职工的退休审批", "月基本养老金 pension-4711"
 
@@ -76,9 +84,10 @@ func must(t testing.TB, errs ...error) {
 	}
 }
 
-func openDoors(t *testing.T) *doors {
+// openDoors takes more lines of the configurations.
+func openDoors(t *testing.T, more string) *doors {
 	d := &doors{roots: webCertificate(t), people: map[identity.Role]*person{}, used: map[string]string{}}
-	more := fmt.Sprintf("log_level: debug\nweb_certificate: %q\nweb_key: %[1]q\n", d.roots)
+	more += fmt.Sprintf("log_level: debug\nweb_certificate: %q\nweb_key: %[1]q\n", d.roots)
 	d.Network = network.Start(t, programs, []network.Spec{
 		{Code: "330100", Name: "杭州市", Voter: true, Longitude: 120.209, Latitude: 30.246, Holders: []string{"330200"}, More: more},
 		{Code: "330200", Name: "宁波市", Voter: true, Longitude: 121.622, Latitude: 29.860, More: more},

@@ -76,7 +76,7 @@ func table() map[string]Right {
 		"Network/Health":        watchers.and(security, centre).with(Bare | Token | Limited),
 		"Network/Policy":        officers.and(registrant, centre).with(Bare | Token | Limited),
 		"Network/PolicyHistory": officers.and(registrant, centre).with(Bare | Token | Limited),
-		"Network/Due":           watchers.and(security).with(Token),
+		"Network/Due":           watchers.and(security, registrant).with(Token),
 		"Network/Agreements":    watchers.with(Token | Limited),
 		"Network/PutAgreement":  by(operator).second(registrar, custodian),
 		"Network/AutoApprove":   by(registrar).second(registrar, security),
@@ -192,6 +192,17 @@ func table() map[string]Right {
 		"Transport/Resume":   by(operator).with(Token),
 		"Transport/Copies":   keepers.and(supervisor).with(Token | Limited),
 		"Transport/Progress": by(centre),
+
+		"Operation/Alarms":      watchers.and(security, auditor, centre).with(Token), // a centre its own: the doctor needs nobody to sign in
+		"Operation/Acknowledge": keepers.and(auditor),
+		"Operation/Notify":      by(operator),
+		"Operation/Safety":      watchers.and(security).with(Token),
+		"Operation/Settings":    by(operator, security, auditor, centre).with(Token),
+		"Operation/Metrics":     by(operator, supervisor, centre).with(Token),
+
+		"Supervision/List": by(registrar, supervisor, registrant).with(Token),
+		"Supervision/Show": by(registrar, supervisor, registrant).with(Token),
+		"Supervision/Add":  by(registrar, registrant),
 
 		"Logbooks/List": by(auditor).with(Token),
 		"Logbooks/Read": by(auditor, centre).with(Token),

@@ -54,6 +54,7 @@ func arrows() map[string][]string {
 		"registry/structure":   {"registry/timestamp"}, // the inside of files, whoever asks
 		"registry/page":        {},                     // how paper looks, whatever stands on it
 		"registry/drill":       {"chunkstore/digest", "registry/page", "registry/tlog"},
+		"registry/supervision": {"registry/page"},
 		"registry/plan":        {"registry", "registry/page", "registry/registrypb"},
 		"registry/form":        {"chunkstore/digest", "registry/fournature"},                    // prints what an inspection has found
 		"registry/reading":     {"registry/delivery", "registry/fournature", "registry/intake"}, // brings the two together
@@ -70,7 +71,6 @@ func arrows() map[string][]string {
 		"replication/replicationpb":   {},
 		"replication/replicationtest": {"chunkstore/digest", "replication", "replication/manifest"},
 
-		"node/config":    {"chunkstore/digest"},
 		"node/escrow":    {"node/identity"},       // the keys that people keep, on a node or without one
 		"node/clamd":     {"registry/fournature"}, // a scanner for it
 		"node/durable":   {},
@@ -80,7 +80,6 @@ func arrows() map[string][]string {
 		"node/gossip":    {"chunkstore/digest", "node/identity"},
 		"node/identity":  {"chunkstore/digest", "node/durable"},
 		"node/links":     {"node/config", "node/durable", "replication"}, // paces what flows for it
-		"node/metrics":   {},
 		"node/archtest":  {},
 		"node/vouch":     {"node/logbook"},
 		"node/oversight": {"node/identity", "node/logbook", "node/nodepb", "node/rpc"}, // it sees every call
@@ -90,9 +89,22 @@ func arrows() map[string][]string {
 		"node/account":   {"node/durable", "node/identity"},
 		"node/review":    {"node/durable", "node/identity"},
 		"node/staff":     {"node/account", "node/config", "node/identity", "node/nodepb", "node/rpc"},
-		"node/console":   {"node/rpc", "node/access", "node/identity", "node/nodepb", "registry", "registry/certificate", "registry/fournature", "registry/tlog"}, // it shows what these have
-		"node/dispatch":  {"chunkstore/digest"},                                                                                                                   // what it gives out comes through an interface
-		"node/use":       {"chunkstore/digest", "node/nodepb", "registry"},                                                                                        // what a unit signs and a node checks
+		"node/dispatch":  {"chunkstore/digest"},                            // what it gives out comes through an interface
+		"node/use":       {"chunkstore/digest", "node/nodepb", "registry"}, // what a unit signs and a node checks
+
+		"node/alarm":     {"node/durable", "registry/page"},
+		"node/config":    {"node/alarm", "registry/page"}, // rules name their words
+		"node/notify":    {"node/alarm", "node/config", "node/durable", "node/identity", "registry/page"},
+		"node/metrics":   {"node/access", "node/alarm", "node/nodepb", "node/rpc", "node/version"},
+		"node/doctor":    {"node/alarm", "node/config", "node/identity", "node/nodepb", "node/rpc", "node/space", "node/version", "registry"},
+		"node/space":     {},
+		"node/version":   {},
+		"node/sheet":     {"node/nodepb", "node/rpc", "registry", "registry/delivery"},
+		"node/recipient": {"chunkstore/digest", "node/durable", "node/nodepb", "registry", "registry/intake"},
+		"node/console": { // a client like the command line: it shows what these have
+			"node/rpc", "node/access", "node/alarm", "node/config", "node/gateway", "node/identity", "node/logbook", "node/nodepb", "node/recipient",
+			"node/sheet", "node/use", "chunkstore/digest", "registry", "registry/...",
+		},
 		"node/rpc": {
 			"node/access", "node/identity", "node/logbook", "node/nodepb", "chunkstore", "chunkstore/digest", "registry", "registry/...", "replication",
 			"replication/manifest", "replication/replicationpb",
@@ -109,14 +121,14 @@ func arrows() map[string][]string {
 		"cmd/dengbei/agent":    {"node/durable", "registry/intake"},                  // it hands in through an interface
 		"cmd/dengbei/repo":     {"cmd/dengbei/term", "chunkstore", "chunkstore/..."}, // works without any node
 		// The office's side: no node, no network.
-		"cmd/dengbei/packing":   {"chunkstore/digest", "node/durable", "registry/delivery", "registry/form", "registry/fournature", "registry/intake", "registry/reading", "registry/transfer"},
-		"cmd/dengbei/clerk":     {"cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/form"},
-		"cmd/dengbei-pack":      {"cmd/dengbei/clerk", "cmd/dengbei/term"},
-		"cmd/dengbei/recipient": {"chunkstore/digest", "cmd/dengbei/term", "node/durable", "registry", "registry/intake"}, // a node gives it files through its methods
+		"cmd/dengbei/packing": {"chunkstore/digest", "node/durable", "registry/delivery", "registry/form", "registry/fournature", "registry/intake", "registry/reading", "registry/transfer"},
+		"cmd/dengbei/clerk":   {"cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/form"},
+		"cmd/dengbei-pack":    {"cmd/dengbei/clerk", "cmd/dengbei/term"},
 		"cmd/dengbei": {
 			"cmd/dengbei/...", "node", "node/config", "node/console", "node/durable", "node/identity", "node/launch", "node/nodepb", "node/rpc",
 			"node/escrow", // what officers do with their shares
-			"node/logbook", "node/access", "node/account", "node/staff",
+			"node/logbook", "node/access", "node/account", "node/staff", "node/alarm", "node/doctor", "node/gateway", "node/recipient", "node/sheet",
+			"node/version",
 			"node/use", // what a unit signs
 			"chunkstore", "chunkstore/...", "registry", "registry/...",
 			"replication/carrier", "replication/manifest", // it writes and reads the medium

@@ -1,22 +1,20 @@
 // Package config is the configuration of a node. The [Config] struct is the manual: meaning, unit, default, and what
-// breaks if a value is wrong.
+// breaks if a value is wrong. A field is tagged as a "path" if it is relative to the file, and as "private" if its value is shown to nobody.
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
+	"math"
 	"net"
 	"net/url"
 	"os"
 	"path/filepath"
-	"reflect"
 	"regexp"
+	"slices"
+	"strconv"
 	"time"
-
-	"github.com/knadh/koanf/parsers/yaml"
-	"github.com/knadh/koanf/providers/file"
-	"github.com/knadh/koanf/v2"
 )
 
 // ErrInvalid is returned for a configuration that cannot work; the text names the key.
@@ -27,156 +25,162 @@ var ErrInvalid = errors.New("invalid configuration")
 type Config struct {
 	// DataDir holds everything the node owns: keys, Raft log, state, repositories, quarantine. It is created with
 	// mode 0700. Relative paths are relative to the configuration file's directory. Required.
-	DataDir string `koanf:"data_dir"`
+	DataDir string `yaml:"data_dir" is:"path"`
 
 	// Centre is this centre's GB/T 2260 code, six digits. Required; it must be the code of the invitation.
-	Centre string `koanf:"centre"`
+	Centre string `yaml:"centre"`
 
 	// Peer is the mTLS port for Raft, gRPC and the command line. Default listen 0.0.0.0:7400.
-	Peer Endpoint `koanf:"peer"`
+	Peer Endpoint `yaml:"peer"`
 
 	// Gossip is the membership port, TCP and UDP. It carries hints only. Default listen 0.0.0.0:7401.
-	Gossip Endpoint `koanf:"gossip"`
+	Gossip Endpoint `yaml:"gossip"`
 
 	// Web serves the console, health, the public log and verification. Default listen 0.0.0.0:7443.
-	Web Endpoint `koanf:"web"`
+	Web Endpoint `yaml:"web"`
 
-	// WebCertificate and WebKey are PEM files of a certificate that browsers know, with the name by which they reach the web port. Without
+	// WebCertificate and web_key are PEM files of a certificate that browsers know, with the name by which they reach the web port. Without
 	// them it shows the node's own credential, of which browsers warn. They are read when the node starts.
-	WebCertificate string `koanf:"web_certificate"`
-	WebKey         string `koanf:"web_key"`
+	WebCertificate string `yaml:"web_certificate" is:"path"`
+	WebKey         string `yaml:"web_key" is:"path"` // of web_certificate; mode 0600
 
 	// Proxy, if set, is the host:port of an HTTP CONNECT proxy through which this node dials its peers. TLS runs end
 	// to end through it. For centres behind a gateway.
-	Proxy string `koanf:"proxy"`
+	Proxy string `yaml:"proxy" is:"private"`
 
-	// Longitude and Latitude are the place of the centre's store in degrees (WGS 84). Distances between copies are
+	// Longitude and latitude are the place of the centre's store in degrees (WGS 84). Distances between copies are
 	// computed from them, so wrong values make a wrong promise.
-	Longitude float64 `koanf:"longitude"`
-	Latitude  float64 `koanf:"latitude"`
+	Longitude float64 `yaml:"longitude"`
+	Latitude  float64 `yaml:"latitude"` // see longitude
 
 	// Domain names what this node shares with others and could fail together with them.
-	Domain Domain `koanf:"failure_domain"`
+	Domain Domain `yaml:"failure_domain"`
 
 	// HazardZone (灾害区) names what one disaster could strike as a whole, such as a river basin or a fault, by a name that the centres of the
 	// network agree on. Empty (default): nobody counts on this centre's lying in another zone than theirs.
-	HazardZone string `koanf:"hazard_zone"`
+	HazardZone string `yaml:"hazard_zone"`
 
 	// Timing is "wan" (default: heartbeat and election 3 s) or "lan" (1 s, for one site or one machine). Every node
 	// of a network must use the same.
-	Timing string `koanf:"timing"`
+	Timing string `yaml:"timing"`
 
 	// LogLevel is debug, info (default), warn or error.
-	LogLevel string `koanf:"log_level"`
+	LogLevel string `yaml:"log_level"`
 
 	// StateCacheBytes bounds the block cache of the state. Default 16 MiB, enough for a small centre.
-	StateCacheBytes int64 `koanf:"state_cache_bytes"`
+	StateCacheBytes int64 `yaml:"state_cache_bytes"`
 
 	// ReserveBytes is what stays free on the disks of the data directory: a delivery that would take more is refused until
 	// there is room. Half of it is open to backups and off-site copies, so that what was received can still be registered; the
 	// other half is for the registry's state and Raft's log with its snapshots, without room for which the node stops. Default
 	// 2 GiB; take more for a registry of some GiB. 0 reserves nothing.
-	ReserveBytes int64 `koanf:"reserve_bytes"`
+	ReserveBytes int64 `yaml:"reserve_bytes"`
 
 	// KeepUnfinished is how long this centre keeps what it has of a delivery whose line broke, so that the unit goes on from there. If the
 	// room is needed it goes earlier. Default 168h; 0 keeps nothing.
-	KeepUnfinished time.Duration `koanf:"keep_unfinished"`
+	KeepUnfinished time.Duration `yaml:"keep_unfinished"`
 
 	// UnfinishedBytes is how much the deliveries of one registrant that broke off may take on disk together, each counted as if it were
 	// whole. The oldest go first. One that is larger by itself begins anew after a break. Default 512 GiB.
-	UnfinishedBytes int64 `koanf:"unfinished_bytes"`
+	UnfinishedBytes int64 `yaml:"unfinished_bytes"`
 
 	// KeepAnnounced is how long this centre waits for the next files of a delivery that was announced and is to come in parts. After that the
 	// unit gets it back, and what is here of it is removed. Default 720h.
-	KeepAnnounced time.Duration `koanf:"keep_announced"`
+	KeepAnnounced time.Duration `yaml:"keep_announced"`
 
 	// KeepTurnedDown is how long this centre keeps the files of a submission that was returned or refused. Until then the same content needs
 	// not be sent again; what was decided stays in any case. Default 2160h; 0 keeps them for an hour at most.
-	KeepTurnedDown time.Duration `koanf:"keep_turned_down"`
+	KeepTurnedDown time.Duration `yaml:"keep_turned_down"`
 
 	// CertificateCopies is how many other centres have to hold a record before its certificate is made. The centre's own copy is there in any
 	// case. No more do than its class asks for: see `dengbei backup plan`. Default 0.
-	CertificateCopies int `koanf:"certificate_copies"`
+	CertificateCopies int `yaml:"certificate_copies"`
 
 	// CancellationValid is how long a prepared cancellation, the removal of a centre, or a review waits for another officer's decision, at most 90
 	// days. Default 168h.
-	CancellationValid time.Duration `koanf:"cancellation_valid"`
+	CancellationValid time.Duration `yaml:"cancellation_valid"`
 
 	// DisposalWait is how long the content of a record stays after its destruction was approved (销毁前的等待期). While this node leads the network,
 	// no centre can have less. Default 720h.
-	DisposalWait time.Duration `koanf:"disposal_wait"`
+	DisposalWait time.Duration `yaml:"disposal_wait"`
 
 	// Level is for tests: the node behaves as an older build would. No file can set it. 0 = what it is.
-	Level uint32 `koanf:"-"`
+	Level uint32 `yaml:"-"`
 
 	// CaseDeadlineYears is how the authority reads "30 June of the second year after completion" (国办发〔2023〕26号, art. 9), by which the
 	// records of a case have to be archived: 1 (default) is the year after the one in which it was completed, 2 the next.
-	CaseDeadlineYears int `koanf:"case_deadline_years"`
+	CaseDeadlineYears int `yaml:"case_deadline_years"`
 
 	// LookBackYears (追溯年限) is how many years records are needed for administration, litigation and audit, whatever shorter retention
 	// term they have. 0 (default) = their own terms alone count. Terms only remind: nothing is deleted when one ends.
-	LookBackYears int `koanf:"look_back_years"`
+	LookBackYears int `yaml:"look_back_years"`
 
 	// AutomaticVerification lets this node sign verification reports in the authority's name where they tell the asker nothing about other
 	// records than his own: to registrants about what they have handed in, and over the web port to whoever shows a certificate about
 	// that. Default true. If false every question waits for an officer, and the web port answers none.
-	AutomaticVerification bool `koanf:"automatic_verification"`
+	AutomaticVerification bool `yaml:"automatic_verification"`
 
 	// AuthoritySM2 has the authority sign with SM2 (GB/T 32918) beside Ed25519: decisions, certificates, cancellations, verification reports. The key is made
 	// with the next start. It stays in use until the centre changes its keys, whatever is said here later: certificates name it.
-	AuthoritySM2 bool `koanf:"authority_sm2"`
+	AuthoritySM2 bool `yaml:"authority_sm2"`
 
 	// TimeStamps says which authorities outside the network confirm when its records were there. Only a voter has the log stamped, and one
 	// of them is enough for the whole network.
-	TimeStamps TimeStamps `koanf:"time_stamps"`
+	TimeStamps TimeStamps `yaml:"time_stamps"`
 
 	// Inspection says what is looked at in deliveries, and with what.
-	Inspection Inspection `koanf:"inspection"`
+	Inspection Inspection `yaml:"inspection"`
 
 	// ScrubEvery is how often the node reads every file of its repositories, and of those that it holds for others, to find and replace what the disk has
 	// spoilt. It takes up to half of the time for that, and reads no faster than it has to, or 8 MiB/s. Default 720h; 0 = never.
-	ScrubEvery time.Duration `koanf:"scrub_every"`
+	ScrubEvery time.Duration `yaml:"scrub_every"`
 
 	// AuditEvery is how often the node has every centre that holds copies of its repositories show a few pieces of them. Default 24h; 0 = never.
-	AuditEvery time.Duration `koanf:"audit_every"`
+	AuditEvery time.Duration `yaml:"audit_every"`
 
 	// DrillEvery is how often the node gets one record back from every centre that holds copies, and compares it with its certificate. Default 720h; 0 = never.
-	DrillEvery time.Duration `koanf:"drill_every"`
+	DrillEvery time.Duration `yaml:"drill_every"`
 
 	// Carriers says how often copies on media are read.
-	Carriers Carriers `koanf:"carriers"`
+	Carriers Carriers `yaml:"carriers"`
 
 	// Preservation says how often registered records are read again, and how fast.
-	Preservation Preservation `koanf:"preservation"`
+	Preservation Preservation `yaml:"preservation"`
 
 	// Accounts says what is asked of passwords and sessions.
-	Accounts Accounts `koanf:"accounts"`
+	Accounts Accounts `yaml:"accounts"`
 
 	// Logbook says what a node sounds the alarm about that stands in its logbook (审计日志).
-	Logbook Logbook `koanf:"logbook"`
+	Logbook Logbook `yaml:"logbook"`
 
 	// PullBytesPerSecond limits what this node fetches from its peers for off-site copies. 0 (default) = no limit.
-	PullBytesPerSecond int64 `koanf:"pull_bytes_per_second"`
+	PullBytesPerSecond int64 `yaml:"pull_bytes_per_second"`
 
 	// Links says how much off-site copies may take of the lines to other centres at which hours. Default: all there is, always.
-	Links []Link `koanf:"links"`
+	Links []Link `yaml:"links"`
 
 	// Quotas says how much this centre keeps for others. Default: as much as the disk takes.
-	Quotas []Quota `koanf:"quotas"`
+	Quotas []Quota `yaml:"quotas"`
 
 	// Witnesses are centres of other networks that countersign this network's log, so that it cannot show two people two histories even
 	// if all its voters agree to. None by default; one or two centres of a network are enough to ask them.
-	Witnesses []Witness `koanf:"witnesses"`
+	Witnesses []Witness `yaml:"witnesses"`
 
 	// WitnessFor are the verifier keys of other networks' logs that this centre countersigns, below /witness/ of its web port. With none
 	// (default) it is no witness.
-	WitnessFor []string `koanf:"witness_for"`
+	WitnessFor []string `yaml:"witness_for"`
+
+	// Notifications says who is told of alarms, and how. Default: nobody.
+	Notifications Notifications `yaml:"notifications"`
+
+	file, text string
+	lines      map[string]int // of the file, by key
 }
 
 // Witness is somebody who countersigns a log by C2SP tlog-witness.
 type Witness struct {
-	VKey string `koanf:"vkey"` // its verifier key
-	URL  string `koanf:"url"`  // what its call add-checkpoint stands below, such as https://192.0.2.40:7443/witness
+	VKey string `yaml:"vkey"`             // its verifier key
+	URL  string `yaml:"url" is:"private"` // what its call add-checkpoint stands below, such as https://192.0.2.40:7443/witness
 }
 
 // maxWitnesses leaves room in a signed note for the voters.
@@ -185,29 +189,29 @@ const maxWitnesses = 16
 // TimeStamps is how a voter has the log time-stamped (RFC 3161).
 type TimeStamps struct {
 	// Authorities are asked in this order until one answers. Without any, nobody is asked.
-	Authorities []TimeStamping `koanf:"authorities"`
+	Authorities []TimeStamping `yaml:"authorities"`
 
 	// Every is the time between two requests. One time-stamp covers all that was published before it, so this is how long a record may wait
 	// for its own. Nothing is asked for while nothing is new. Default 1h, at least 1s.
-	Every time.Duration `koanf:"every"`
+	Every time.Duration `yaml:"every"`
 
 	// RenewBefore is how long before a time-stamp's certificates end certificates of records carry a newer one beside it. Default 2160h.
-	RenewBefore time.Duration `koanf:"renew_before"`
+	RenewBefore time.Duration `yaml:"renew_before"`
 }
 
 // TimeStamping is a time-stamping authority.
 type TimeStamping struct {
-	URL string `koanf:"url"` // http or https
+	URL string `yaml:"url" is:"private"` // http or https
 
 	// Roots is a PEM file with the root certificates that vouch for it. Relative paths are relative to the configuration file's directory.
-	Roots string `koanf:"roots"`
+	Roots string `yaml:"roots" is:"path"`
 
-	Policy string `koanf:"policy"` // object identifier of the policy that it is asked for; empty: its own choice
-	Hash   string `koanf:"hash"`   // sha256 (default), sha384, sha512 or sm3
+	Policy string `yaml:"policy"` // object identifier of the policy that it is asked for; empty: its own choice
+	Hash   string `yaml:"hash"`   // sha256 (default), sha384, sha512 or sm3
 
 	// WeakFrom is the day, as 2030-12-31, from which its algorithm or key length counts as too weak: its time-stamps are renewed as if their
 	// certificates ended then. Default: not before they do.
-	WeakFrom time.Time `koanf:"weak_from"`
+	WeakFrom time.Time `yaml:"weak_from"`
 }
 
 // Inspection is how a centre inspects what is handed in. The files are read again with every inspection, so a new version of one counts from the next
@@ -215,17 +219,17 @@ type TimeStamping struct {
 type Inspection struct {
 	// Scheme is a YAML file with the items that are looked at, and those that hold a delivery up until somebody has. Empty: the scheme for transfer and
 	// receipt that comes with the program.
-	Scheme string `koanf:"scheme"`
+	Scheme string `yaml:"scheme" is:"path"`
 
 	// MetadataScheme is a YAML file that says what metadata have to be like. Empty: the one that comes with the program, which only warns.
-	MetadataScheme string `koanf:"metadata_scheme"`
+	MetadataScheme string `yaml:"metadata_scheme" is:"path"`
 
 	// Clamd is where a clamav-daemon listens on this machine: the path of its socket, such as /run/clamav/clamd.ctl, or 127.0.0.1:3310. Empty: nobody looks
 	// for malicious programs, and reports say so. What a daemon that is named here has not looked at holds a delivery up.
-	Clamd string `koanf:"clamd"`
+	Clamd string `yaml:"clamd"`
 
 	// SignatureRoots is a PEM file with the root certificates that vouch for signatures and seals in files. Empty: officers have to.
-	SignatureRoots string `koanf:"signature_roots"`
+	SignatureRoots string `yaml:"signature_roots" is:"path"`
 }
 
 // Carriers is how often a sample of the carriers (载体) that were written in one year is read, and how large it is. The defaults are the most
@@ -233,21 +237,21 @@ type Inspection struct {
 type Carriers struct {
 	// Loaded are directories below which carriers appear when somebody loads them, such as /media. A restore takes from there what this centre's
 	// repositories lack, before it asks other centres. None by default. Relative paths are relative to the configuration file's directory.
-	Loaded []string `koanf:"loaded"`
+	Loaded []string `yaml:"loaded" is:"path"`
 
-	OpticalEvery  time.Duration `koanf:"optical_every"`
-	MagneticEvery time.Duration `koanf:"magnetic_every"`
-	SamplePercent int           `koanf:"sample_percent"`
+	OpticalEvery  time.Duration `yaml:"optical_every"`  // for optical discs, at most four years
+	MagneticEvery time.Duration `yaml:"magnetic_every"` // for all others, at most two years
+	SamplePercent int           `yaml:"sample_percent"` // of the carriers of a year
 }
 
 const year = 365 * 24 * time.Hour
 
 func (c Carriers) validate() error {
 	if c.OpticalEvery <= 0 || c.OpticalEvery > 4*year || c.MagneticEvery <= 0 || c.MagneticEvery > 2*year {
-		return fmt.Errorf("%w: carriers: optical_every %s, magnetic_every %s; want at most %s and %s", ErrInvalid, c.OpticalEvery, c.MagneticEvery, 4*year, 2*year)
+		return invalid("optical_every", "optical_every %s, magnetic_every %s; want at most %s and %s", c.OpticalEvery, c.MagneticEvery, 4*year, 2*year)
 	}
 	if c.SamplePercent < 10 || c.SamplePercent > 100 {
-		return fmt.Errorf("%w: carriers: sample_percent %d, want 10 to 100", ErrInvalid, c.SamplePercent)
+		return invalid("sample_percent", "sample_percent %d, want 10 to 100", c.SamplePercent)
 	}
 	return nil
 }
@@ -257,17 +261,17 @@ func (c Carriers) validate() error {
 type Preservation struct {
 	// Every is how long after its last inspection a record is due for the next. Each inspection becomes an event in the registry, which every centre of
 	// the network keeps for ever. Default 8760h, at least 24h; 0: none is made unless an officer asks for it.
-	Every time.Duration `koanf:"every"`
+	Every time.Duration `yaml:"every"`
 
 	// BytesPerSecond is how fast records are read, in the mean. Default 16 MiB; 0: as fast as the disk gives them.
-	BytesPerSecond int64 `koanf:"bytes_per_second"`
+	BytesPerSecond int64 `yaml:"bytes_per_second"`
 
 	// Hours are those in which inspections begin, in UTC+8, such as 20-6 for the night. Empty (default): all.
-	Hours string `koanf:"hours"`
+	Hours string `yaml:"hours"`
 
 	// Scheme is a YAML file with the items that are looked at, and the formats that can be kept for long. Empty: the scheme for 长期保存 that comes with
 	// the program. Relative paths are relative to the configuration file's directory.
-	Scheme string `koanf:"scheme"`
+	Scheme string `yaml:"scheme" is:"path"`
 }
 
 // Open reports whether an inspection may begin at an instant.
@@ -275,10 +279,10 @@ func (p Preservation) Open(at time.Time) bool { return Link{Hours: p.Hours}.Fits
 
 func (p Preservation) validate() error {
 	if p.Every != 0 && p.Every < 24*time.Hour || p.BytesPerSecond < 0 {
-		return fmt.Errorf("%w: preservation: every %s, bytes_per_second %d; want at least 24h or 0, and nothing negative", ErrInvalid, p.Every, p.BytesPerSecond)
+		return invalid("every", "every %s, bytes_per_second %d; want at least 24h or 0, and nothing negative", p.Every, p.BytesPerSecond)
 	}
 	if _, _, err := hoursOf(p.Hours); err != nil {
-		return fmt.Errorf("%w: preservation: %w", ErrInvalid, err)
+		return invalid("hours", "%v", err)
 	}
 	return nil
 }
@@ -286,25 +290,33 @@ func (p Preservation) validate() error {
 // Logbook is how much one caller may do before a node has the auditor look.
 type Logbook struct {
 	// AlarmRefusals is how often one is refused within ten minutes. Default 20; 0 = never an alarm.
-	AlarmRefusals int `koanf:"alarm_refusals"`
+	AlarmRefusals int `yaml:"alarm_refusals"`
 
 	// AlarmReads is how many records and submissions one is shown within an hour. Default 10000; 0 = never an alarm.
-	AlarmReads int `koanf:"alarm_reads"`
+	AlarmReads int `yaml:"alarm_reads"`
 }
 
 // Endpoint is where a port listens and how others reach it.
 type Endpoint struct {
-	Listen string `koanf:"listen"` // host:port on this machine
+	Listen string `yaml:"listen"` // host:port on this machine
 	// Advertise is the host:port others dial. Default: Listen. Required when Listen has no host that others can reach.
-	Advertise string `koanf:"advertise"`
+	Advertise string `yaml:"advertise"`
+}
+
+// Local returns where the port is reached from this machine: on the loopback address if it listens everywhere.
+func (e Endpoint) Local() string {
+	if host, port, err := net.SplitHostPort(e.Listen); err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
+		return net.JoinHostPort("127.0.0.1", port)
+	}
+	return e.Listen
 }
 
 // Domain is a declared failure domain. Two copies that share any non-empty value count as one place.
 type Domain struct {
-	Site          string `koanf:"site"`          // building
-	Power         string `koanf:"power"`         // power feed
-	Array         string `koanf:"array"`         // disk array
-	Administrator string `koanf:"administrator"` // organisation or duty that holds the administrator's rights
+	Site          string `yaml:"site"`          // building
+	Power         string `yaml:"power"`         // power feed
+	Array         string `yaml:"array"`         // disk array
+	Administrator string `yaml:"administrator"` // organisation or duty that holds the administrator's rights
 }
 
 // Default returns the values that hold where a file says nothing.
@@ -337,87 +349,9 @@ func Default() Config {
 			PasswordLength: 12, PasswordAge: 90 * 24 * time.Hour, PasswordHistory: 5, LockAfter: 5, LockFor: 15 * time.Minute,
 			Idle: 30 * time.Minute, Session: 12 * time.Hour,
 		},
-		Logbook: Logbook{AlarmRefusals: 20, AlarmReads: 10_000},
+		Logbook:       Logbook{AlarmRefusals: 20, AlarmReads: 10_000},
+		Notifications: Notifications{SMTP: SMTP{TLS: "starttls"}},
 	}
-}
-
-// maxFileBytes bounds a configuration file; one is a few hundred bytes.
-const maxFileBytes = 1 << 20
-
-// Load reads the YAML file at path over [Default] and validates the result. Unknown keys are an error.
-func Load(path string) (Config, error) {
-	// The parser reads a file whole, and a device for ever.
-	if info, err := os.Stat(path); err == nil && (info.Mode()&fs.ModeDevice != 0 || info.Size() > maxFileBytes) {
-		return Config{}, fmt.Errorf("configuration %s: %w: a device or longer than %d bytes", path, ErrInvalid, maxFileBytes)
-	}
-	k := koanf.New(".")
-	if err := k.Load(file.Provider(path), yaml.Parser()); err != nil {
-		return Config{}, fmt.Errorf("read configuration %s: %w", path, err)
-	}
-	c := Default()
-	conf := koanf.UnmarshalConf{Tag: "koanf"}
-	if err := k.UnmarshalWithConf("", &c, conf); err != nil {
-		return Config{}, fmt.Errorf("configuration %s: %w: %w", path, ErrInvalid, err)
-	}
-	for _, key := range k.Keys() {
-		if !known[key] {
-			return Config{}, fmt.Errorf("configuration %s: %w: unknown key %q", path, ErrInvalid, key)
-		}
-	}
-	for list, what := range map[string]string{"time_stamps.authorities": "a time-stamping authority", "links": "a link", "quotas": "a quota"} {
-		for _, item := range k.Slices(list) {
-			for _, key := range item.Keys() {
-				if !known[list+"."+key] {
-					return Config{}, fmt.Errorf("configuration %s: %w: unknown key %q of %s", path, ErrInvalid, key, what)
-				}
-			}
-		}
-	}
-	for i, a := range c.TimeStamps.Authorities {
-		if a.Roots != "" && !filepath.IsAbs(a.Roots) {
-			c.TimeStamps.Authorities[i].Roots = filepath.Join(filepath.Dir(path), a.Roots)
-		}
-	}
-	for _, name := range []*string{&c.WebCertificate, &c.WebKey, &c.Inspection.Scheme, &c.Inspection.MetadataScheme, &c.Inspection.SignatureRoots, &c.Preservation.Scheme} {
-		if *name != "" && !filepath.IsAbs(*name) {
-			*name = filepath.Join(filepath.Dir(path), *name)
-		}
-	}
-	for i, dir := range c.Carriers.Loaded {
-		if !filepath.IsAbs(dir) {
-			c.Carriers.Loaded[i] = filepath.Join(filepath.Dir(path), dir)
-		}
-	}
-	if c.DataDir != "" && !filepath.IsAbs(c.DataDir) {
-		abs, err := filepath.Abs(filepath.Join(filepath.Dir(path), c.DataDir))
-		if err != nil {
-			return Config{}, fmt.Errorf("configuration %s: data_dir: %w", path, err)
-		}
-		c.DataDir = abs
-	}
-	if err := c.Validate(); err != nil {
-		return Config{}, fmt.Errorf("configuration %s: %w", path, err)
-	}
-	return c, nil
-}
-
-// known has every key that a file may have, as "peer.listen".
-var known = keysOf(map[string]bool{}, "", reflect.TypeFor[Config]())
-
-func keysOf(keys map[string]bool, prefix string, t reflect.Type) map[string]bool {
-	if t.Kind() == reflect.Slice {
-		t = t.Elem()
-	}
-	if t.Kind() != reflect.Struct {
-		return keys
-	}
-	for f := range t.Fields() {
-		if name := f.Tag.Get("koanf"); name != "" && name != "-" {
-			keys[prefix+name] = true
-			keysOf(keys, prefix+name+".", f.Type)
-		}
-	}
-	return keys
 }
 
 var code = regexp.MustCompile(`^[1-9][0-9]{5}$`)
@@ -425,114 +359,114 @@ var code = regexp.MustCompile(`^[1-9][0-9]{5}$`)
 // Validate reports the first value that cannot work and fills in what follows from others (advertised addresses).
 func (c *Config) Validate() error {
 	if c.DataDir == "" {
-		return fmt.Errorf("%w: data_dir is empty: name the directory that holds this node's data", ErrInvalid)
+		return invalid("data_dir", "data_dir is empty: name the directory that holds this node's data")
 	}
 	if !code.MatchString(c.Centre) {
-		return fmt.Errorf("%w: centre %q is not a six-digit GB/T 2260 code", ErrInvalid, c.Centre)
+		return invalid("centre", "centre %q is not a six-digit GB/T 2260 code", c.Centre)
 	}
 	for _, e := range []struct {
 		key string
 		ep  *Endpoint
 	}{{"peer", &c.Peer}, {"gossip", &c.Gossip}, {"web", &c.Web}} {
 		if _, _, err := net.SplitHostPort(e.ep.Listen); err != nil {
-			return fmt.Errorf("%w: %s.listen %q: %w", ErrInvalid, e.key, e.ep.Listen, err)
+			return invalid(e.key+".listen", "%s.listen %q: %v", e.key, e.ep.Listen, err)
 		}
 		if e.ep.Advertise == "" {
 			e.ep.Advertise = e.ep.Listen
 		}
 		if _, _, err := net.SplitHostPort(e.ep.Advertise); err != nil {
-			return fmt.Errorf("%w: %s.advertise %q: %w", ErrInvalid, e.key, e.ep.Advertise, err)
+			return invalid(e.key+".advertise", "%s.advertise %q: %v", e.key, e.ep.Advertise, err)
 		}
 	}
 	if (c.WebCertificate == "") != (c.WebKey == "") {
-		return fmt.Errorf("%w: web_certificate and web_key go together", ErrInvalid)
+		return invalid("web_certificate", "web_certificate and web_key go together")
 	}
-	if c.Longitude < -180 || c.Longitude > 180 || c.Latitude < -90 || c.Latitude > 90 {
-		return fmt.Errorf("%w: longitude %v, latitude %v are no place on earth", ErrInvalid, c.Longitude, c.Latitude)
+	if !(math.Abs(c.Longitude) <= 180) {
+		return invalid("longitude", "longitude %v is no place on earth", c.Longitude)
+	}
+	if !(math.Abs(c.Latitude) <= 90) {
+		return invalid("latitude", "latitude %v is no place on earth", c.Latitude)
 	}
 	switch c.Timing {
 	case "wan", "lan":
 	default:
-		return fmt.Errorf("%w: timing %q, want wan or lan", ErrInvalid, c.Timing)
+		return invalid("timing", "timing %q, want wan or lan", c.Timing)
 	}
 	switch c.LogLevel {
 	case "debug", "info", "warn", "error":
 	default:
-		return fmt.Errorf("%w: log_level %q, want debug, info, warn or error", ErrInvalid, c.LogLevel)
+		return invalid("log_level", "log_level %q, want debug, info, warn or error", c.LogLevel)
 	}
 	if c.StateCacheBytes < 1<<20 {
-		return fmt.Errorf("%w: state_cache_bytes %d, want at least 1 MiB", ErrInvalid, c.StateCacheBytes)
+		return invalid("state_cache_bytes", "state_cache_bytes %d, want at least 1 MiB", c.StateCacheBytes)
 	}
 	if c.ReserveBytes < 0 {
-		return fmt.Errorf("%w: reserve_bytes %d is negative", ErrInvalid, c.ReserveBytes)
+		return invalid("reserve_bytes", "reserve_bytes %d is negative", c.ReserveBytes)
 	}
 	if c.KeepUnfinished < 0 || c.UnfinishedBytes < 0 {
-		return fmt.Errorf("%w: keep_unfinished %s, unfinished_bytes %d: neither may be negative", ErrInvalid, c.KeepUnfinished, c.UnfinishedBytes)
+		return invalid("keep_unfinished", "keep_unfinished %s, unfinished_bytes %d: neither may be negative", c.KeepUnfinished, c.UnfinishedBytes)
 	}
 	if c.KeepAnnounced <= 0 {
-		return fmt.Errorf("%w: keep_announced %s: nothing could come in parts; give the time that units have for the next one", ErrInvalid, c.KeepAnnounced)
+		return invalid("keep_announced", "keep_announced %s: nothing could come in parts; give the time that units have for the next one", c.KeepAnnounced)
 	}
 	if c.KeepTurnedDown < 0 {
-		return fmt.Errorf("%w: keep_turned_down %s is negative", ErrInvalid, c.KeepTurnedDown)
+		return invalid("keep_turned_down", "keep_turned_down %s is negative", c.KeepTurnedDown)
 	}
 	if c.CertificateCopies < 0 {
-		return fmt.Errorf("%w: certificate_copies %d is negative", ErrInvalid, c.CertificateCopies)
+		return invalid("certificate_copies", "certificate_copies %d is negative", c.CertificateCopies)
 	}
 	if c.CancellationValid < time.Minute || c.CancellationValid > 90*24*time.Hour {
-		return fmt.Errorf("%w: cancellation_valid %s, want 1m to 2160h", ErrInvalid, c.CancellationValid)
+		return invalid("cancellation_valid", "cancellation_valid %s, want 1m to 2160h", c.CancellationValid)
 	}
 	if c.DisposalWait < 0 || c.DisposalWait > 10*366*24*time.Hour {
-		return fmt.Errorf("%w: disposal_wait %s, want 0 to ten years", ErrInvalid, c.DisposalWait)
+		return invalid("disposal_wait", "disposal_wait %s, want 0 to ten years", c.DisposalWait)
 	}
 	if len(c.Witnesses) > maxWitnesses {
-		return fmt.Errorf("%w: %d witnesses, at most %d", ErrInvalid, len(c.Witnesses), maxWitnesses)
+		return invalid("witnesses", "%d witnesses, at most %d", len(c.Witnesses), maxWitnesses)
+	}
+	if i := slices.IndexFunc(c.Witnesses, func(w Witness) bool { return w.VKey == "" || w.URL == "" }); i >= 0 {
+		return invalid(fmt.Sprint("witnesses.", i), "a witness needs vkey and url")
 	}
 	if c.CaseDeadlineYears < 1 || c.CaseDeadlineYears > 2 {
-		return fmt.Errorf("%w: case_deadline_years %d, want 1 or 2", ErrInvalid, c.CaseDeadlineYears)
+		return invalid("case_deadline_years", "case_deadline_years %d, want 1 or 2", c.CaseDeadlineYears)
 	}
 	if c.LookBackYears < 0 || c.LookBackYears > 100 {
-		return fmt.Errorf("%w: look_back_years %d, want 0 to 100", ErrInvalid, c.LookBackYears)
+		return invalid("look_back_years", "look_back_years %d, want 0 to 100", c.LookBackYears)
 	}
 	if c.Logbook.AlarmRefusals < 0 || c.Logbook.AlarmReads < 0 {
-		return fmt.Errorf("%w: logbook: alarm_refusals %d, alarm_reads %d: neither may be negative",
-			ErrInvalid, c.Logbook.AlarmRefusals, c.Logbook.AlarmReads)
+		return invalid("logbook", "logbook: alarm_refusals %d, alarm_reads %d: neither may be negative", c.Logbook.AlarmRefusals, c.Logbook.AlarmReads)
 	}
 	if c.PullBytesPerSecond < 0 {
-		return fmt.Errorf("%w: pull_bytes_per_second %d is negative", ErrInvalid, c.PullBytesPerSecond)
+		return invalid("pull_bytes_per_second", "pull_bytes_per_second %d is negative", c.PullBytesPerSecond)
 	}
-	for _, l := range c.Links {
+	for i, l := range c.Links {
 		if err := l.validate(); err != nil {
-			return err
+			return below("links."+strconv.Itoa(i), err)
 		}
 	}
 	if err := validateQuotas(c.Quotas); err != nil {
-		return err
+		return below("quotas", err)
 	}
 	for key, every := range map[string]time.Duration{"scrub_every": c.ScrubEvery, "audit_every": c.AuditEvery, "drill_every": c.DrillEvery} {
 		if every != 0 && every < time.Second {
-			return fmt.Errorf("%w: %s %s: want 0 for never, or a second at least", ErrInvalid, key, every)
+			return invalid(key, "%s %s: want 0 for never, or a second at least", key, every)
 		}
 	}
-	if err := errors.Join(c.Carriers.validate(), c.Accounts.validate()); err != nil {
-		return err
-	}
-	if err := c.Preservation.validate(); err != nil {
-		return err
-	}
-	return c.TimeStamps.validate()
+	return cmp.Or(below("carriers", c.Carriers.validate()), below("accounts", c.Accounts.validate()), below("preservation", c.Preservation.validate()),
+		below("time_stamps", c.TimeStamps.validate()), below("notifications", c.Notifications.validate()))
 }
 
 func (t TimeStamps) validate() error {
 	if len(t.Authorities) > 0 && (t.Every < time.Second || t.RenewBefore < 0) {
-		return fmt.Errorf("%w: time_stamps: every %s, renew_before %s; want at least 1s and nothing negative", ErrInvalid, t.Every, t.RenewBefore)
+		return invalid("every", "every %s, renew_before %s; want at least 1s and nothing negative", t.Every, t.RenewBefore)
 	}
-	for _, a := range t.Authorities {
+	for i, a := range t.Authorities {
 		u, err := url.Parse(a.URL)
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-			return fmt.Errorf("%w: time_stamps: url %q, want http://… or https://…", ErrInvalid, a.URL)
+			return invalid(fmt.Sprint("authorities.", i, ".url"), "url %q, want http://… or https://…", a.URL)
 		}
 		if a.Roots == "" {
-			return fmt.Errorf("%w: time_stamps: roots of %s is empty: name the file with its root certificates", ErrInvalid, a.URL)
+			return invalid(fmt.Sprint("authorities.", i, ".roots"), "roots of %s is empty: name the file with its root certificates", a.URL)
 		}
 	}
 	return nil
@@ -561,7 +495,7 @@ func (c Config) MakeDataDir() error {
 		return fmt.Errorf("data_dir: %w", err)
 	}
 	if info.Mode().Perm()&0o077 != 0 {
-		return fmt.Errorf("%w: data_dir %s has mode %04o: run chmod 0700 on it, keys lie there", ErrInvalid, c.DataDir, info.Mode().Perm())
+		return invalid("data_dir", "data_dir %s has mode %04o: run chmod 0700 on it, keys lie there", c.DataDir, info.Mode().Perm())
 	}
 	return nil
 }

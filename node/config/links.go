@@ -14,19 +14,19 @@ const slowestLink = 64 << 10
 // Of the rules without a centre, and of those for one centre, the first holds whose days and hours fit.
 type Link struct {
 	// Centre is the code of the centre at the other end. Empty: all lines together.
-	Centre string `koanf:"centre"`
+	Centre string `yaml:"centre"`
 
 	// Days are those of the week, from 1 for Monday to 7, such as 1-5. Empty: all.
-	Days string `koanf:"days"`
+	Days string `yaml:"days"`
 
 	// Hours are in UTC+8, such as 8-18. Empty: all.
-	Hours string `koanf:"hours"`
+	Hours string `yaml:"hours"`
 
 	// BytesPerSecond is the limit, at least 65536.
-	BytesPerSecond int64 `koanf:"bytes_per_second"`
+	BytesPerSecond int64 `yaml:"bytes_per_second"`
 
 	// Closed says that nothing is copied then.
-	Closed bool `koanf:"closed"`
+	Closed bool `yaml:"closed"`
 }
 
 // Fits reports whether the rule is for an instant.
@@ -82,19 +82,19 @@ func span(s string, low, high int) (from, until int, err error) {
 
 func (l Link) validate() error {
 	if l.Centre != "" && !code.MatchString(l.Centre) {
-		return fmt.Errorf("%w: links: centre %q is not a six-digit GB/T 2260 code", ErrInvalid, l.Centre)
+		return invalid("centre", "centre %q is not a six-digit GB/T 2260 code", l.Centre)
 	}
 	if _, _, err := span(l.Days, 1, 7); err != nil {
-		return fmt.Errorf("%w: links: days %q, want days of the week such as 1-5, Monday is 1", ErrInvalid, l.Days)
+		return invalid("days", "days %q, want days of the week such as 1-5, Monday is 1", l.Days)
 	}
 	if _, _, err := hoursOf(l.Hours); err != nil {
-		return fmt.Errorf("%w: links: %w", ErrInvalid, err)
+		return invalid("hours", "%v", err)
 	}
 	switch {
 	case l.Closed && l.BytesPerSecond != 0:
-		return fmt.Errorf("%w: links: closed and bytes_per_second %d: give one of them", ErrInvalid, l.BytesPerSecond)
+		return invalid("closed", "closed and bytes_per_second %d: give one of them", l.BytesPerSecond)
 	case !l.Closed && l.BytesPerSecond < slowestLink:
-		return fmt.Errorf("%w: links: bytes_per_second %d, want at least %d, or closed: true", ErrInvalid, l.BytesPerSecond, slowestLink)
+		return invalid("bytes_per_second", "bytes_per_second %d, want at least %d, or closed: true", l.BytesPerSecond, slowestLink)
 	}
 	return nil
 }
@@ -102,10 +102,10 @@ func (l Link) validate() error {
 // Quota bounds what this centre keeps for another one.
 type Quota struct {
 	// Owner is the code of the other centre. Empty: each that has no quota of its own.
-	Owner string `koanf:"owner"`
+	Owner string `yaml:"owner"`
 
 	// Bytes is how large its repositories may be here together. A backup that would make them larger is not fetched.
-	Bytes int64 `koanf:"bytes"`
+	Bytes int64 `yaml:"bytes"`
 }
 
 // QuotaOf returns how much may be kept for a centre, 0 for no limit.
@@ -124,14 +124,14 @@ func (c Config) QuotaOf(owner string) int64 {
 
 func validateQuotas(all []Quota) error {
 	seen := map[string]bool{}
-	for _, q := range all {
+	for i, q := range all {
 		switch {
 		case q.Owner != "" && !code.MatchString(q.Owner):
-			return fmt.Errorf("%w: quotas: owner %q is not a six-digit GB/T 2260 code", ErrInvalid, q.Owner)
+			return invalid(fmt.Sprint(i, ".owner"), "owner %q is not a six-digit GB/T 2260 code", q.Owner)
 		case seen[q.Owner]:
-			return fmt.Errorf("%w: quotas: owner %q has two", ErrInvalid, q.Owner)
+			return invalid(fmt.Sprint(i, ".owner"), "owner %q has two", q.Owner)
 		case q.Bytes <= 0:
-			return fmt.Errorf("%w: quotas: bytes %d of owner %q: want more than 0; end the agreement if nothing is to be kept", ErrInvalid, q.Bytes, q.Owner)
+			return invalid(fmt.Sprint(i, ".bytes"), "bytes %d of owner %q: want more than 0; end the agreement if nothing is to be kept", q.Bytes, q.Owner)
 		}
 		seen[q.Owner] = true
 	}

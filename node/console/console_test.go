@@ -1,17 +1,28 @@
 package console
 
 import (
+	"context"
+	"errors"
+	"io"
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"google.golang.org/grpc"
 
 	"dengbei/node/access"
+	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
 )
 
 // Every text that a page, or the code, asks for is there in every language, and none that nobody asks for.
@@ -22,6 +33,20 @@ func TestCatalogueIsComplete(t *testing.T) {
 		"review.expired", "account.active", "account.new", "account.unused", "account.locked", "account.suspended", "account.closed"} {
 		asked[code] = true
 	}
+	for family, codes := range map[string]string{
+		"role": "registrant", "own": "supervision correction parts", "weekday": "1 2 3 4 5 6 7", "phase": "state keys files verify done failed",
+		"outcome": "begun done failed refused", "class": "standard important critical", "lack": "copies places remote medium certificates",
+		"drill": "copies keys back failed not_run", "use": "open approved refused withdrawn expired used-up", "imported": "entered known new refused",
+	} {
+		for _, code := range strings.Fields(codes) {
+			asked[family+"."+code] = true
+		}
+	}
+	for _, g := range groups() {
+		for _, path := range g.Paths {
+			asked["menu."+path] = true
+		}
+	}
 	for _, role := range identity.OfficerRoles() {
 		asked["role."+string(role)] = true
 	}
@@ -30,7 +55,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 			asked["act."+access.Short(method)] = true
 		}
 	}
-	for pattern, key := range map[string]*regexp.Regexp{"pages/*.html": regexp.MustCompile(`\bt "([^"]+)"|"top" "([^"]+)"`), "*.go": regexp.MustCompile(`"([a-z]+\.[a-z_]+)"`)} {
+	for pattern, key := range map[string]*regexp.Regexp{"pages/*.html": regexp.MustCompile(`\bt "([^"]+)"|"([a-z]+\.[a-z_]+)"`), "*.go": regexp.MustCompile(`"([a-z]+\.[a-z_]+)"`)} {
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: %v", pattern, err)
@@ -40,7 +65,9 @@ func TestCatalogueIsComplete(t *testing.T) {
 				continue
 			}
 			for _, m := range key.FindAllStringSubmatch(read(t, file), -1) {
-				asked[strings.Join(m[1:], "")] = true
+				if key := strings.Join(m[1:], ""); !slices.Contains([]string{".js", ".css", ".txt"}, filepath.Ext(key)) {
+					asked[key] = true
+				}
 			}
 		}
 	}
@@ -96,25 +123,79 @@ func dueKinds(t *testing.T) []string {
 }
 
 func TestSafety(t *testing.T) {
-	holder := func(has uint64, fault string) *nodepb.Holder {
-		return &nodepb.Holder{Sequence: has, Newest: 3, Fault: fault}
-	}
-	for what, tt := range map[string]struct {
-		stored  uint64
-		holders []*nodepb.Holder
-		want    string
+	for _, tt := range []struct {
+		copies []uint32
+		alarm  alarm.Kind
+		want   string
 	}{
-		"nothing is registered in it":           {0, nil, "safe.nothing"},
-		"nobody holds it":                       {3, nil, "safe.alone"},
-		"the only holder lags behind":           {3, []*nodepb.Holder{holder(2, "")}, "safe.alone"},
-		"the only holder cannot show its copy":  {3, []*nodepb.Holder{holder(3, "no answer")}, "safe.alone"},
-		"one of two cannot show its copy":       {3, []*nodepb.Holder{holder(3, ""), holder(3, "no answer")}, "safe.faulty"},
-		"one has everything, another lags":      {3, []*nodepb.Holder{holder(3, ""), holder(1, "")}, "safe.all"},
-		"a holder knows of more than was asked": {3, []*nodepb.Holder{holder(4, "")}, "safe.all"},
+		{nil, alarm.Paused, "look safe.nothing"}, {[]uint32{2, 0}, alarm.Paused, "bad safe.alone"}, {[]uint32{2, 1}, alarm.Paused, "look safe.short"},
+		{[]uint32{2}, alarm.Escrow, "bad safe.alarms"}, {[]uint32{2}, alarm.Lost, "bad safe.alarms"}, {[]uint32{2}, alarm.Holder, "look safe.alarms"},
+		{[]uint32{2, 3}, alarm.Quorum, "good safe.all"},
 	} {
-		got := safety([]ownRepository{{&nodepb.Repository{Sequence: tt.stored}, tt.holders}})
-		if got.Key != tt.want {
-			t.Errorf("%s: %s; want %s", what, got.Key, tt.want)
+		s := &nodepb.SafetyReply{}
+		for _, n := range tt.copies {
+			s.Repositories = append(s.Repositories, &nodepb.RepositorySafety{Copies: n, Wanted: 2})
+		}
+		if got := safety(s, []*nodepb.Alarm{{Kind: string(tt.alarm)}}); got.Mood+" "+got.Key != tt.want {
+			t.Errorf("%v: %v", tt, got)
+		}
+	}
+}
+
+func TestYearsAreDrawnByMonths(t *testing.T) {
+	var days []*nodepb.Day
+	for i := range 730 {
+		at := time.Date(2026, 1, 1+i, 0, 0, 0, 0, time.UTC)
+		days = append(days, &nodepb.Day{Day: at.Format(time.DateOnly), SizeBytes: uint64(i), LagSeconds: uint64(40 - at.Day())})
+	}
+	growth, lag := overTime(catalogue()["en"], days)
+	if len(growth.Columns) != 24 || growth.Columns[0].Value != 30 || lag.Columns[0].Value != 39 {
+		t.Fatalf("growth %v\nlag %v", growth, lag)
+	}
+	for _, c := range []chart{growth, {Columns: make([]column, 500)}, {Columns: []column{{Value: 1, Target: 1e18}}}} {
+		right := 0
+		for _, d := range c.Drawn() {
+			if d.X <= right || d.Right > 480 || d.Width < 1 || d.TextY < 15 || d.Y+d.Height != 150 || d.Height > 0 != (d.Value > 0) {
+				t.Errorf("%+v, behind %d", d, right)
+			}
+			right = d.Right
+		}
+	}
+}
+
+func TestEveryDivisionHasAPlaceOfItsOwn(t *testing.T) {
+	taken := map[[2]int]bool{}
+	for _, d := range registry.Divisions() {
+		if s := spots()[d.Code]; d.InUse() {
+			if taken[[2]int{s.X, s.Y}] || s.X < 10 || s.X > 470 || s.Y < 10 || s.Y > 430 {
+				t.Errorf("%s lies at %d, %d", d.Code, s.X, s.Y)
+			}
+			taken[[2]int{s.X, s.Y}] = true
+		}
+	}
+}
+
+// What no test with a healthy node gets to see.
+func TestPagesInTrouble(t *testing.T) {
+	behind := &nodepb.OffsiteCopy{Newest: 2, BehindRecords: 1, Progress: &nodepb.CopyProgress{State: "fetching", LeftBytes: 600, BytesPerSecond: 2}}
+	halfway := &nodepb.RecoveryProgress{Phase: "files", Done: 1, Total: 3, SinceMillis: time.Now().Add(-119 * time.Minute).UnixMilli()}
+	for _, tt := range []struct {
+		page string
+		data any
+		want string
+	}{
+		{"copies", copiesPage{Own: []ownRepository{{&nodepb.Repository{}, []offsiteCopy{{behind, nil}, {&nodepb.OffsiteCopy{Newest: 1}, nil}}}}}, "about 5 min left"},
+		{"recovery", recoveryPage{RecoveryProgress: halfway}, "about 4 h left"},
+		{"recovery", recoveryPage{Needed: true}, "has to be recovered"},
+		{"network", networkPage{Status: &nodepb.StatusReply{}, Verdict: wholeness(nil, nil, nil), Members: []member{{&nodepb.MemberStatus{}, nil}}}, "mood bad"},
+		{"audit", auditPage{Books: []*nodepb.Logbook{{}}}, "No such entry"},
+		{"drills", map[string]any{"Rows": []drillRow{{Drill: &nodepb.Drill{}}}}, "do not open"},
+		{"use", &nodepb.Use{State: "expired"}, "expired"},
+	} {
+		w := httptest.NewRecorder()
+		(&console{me: &nodepb.MeReply{Role: "operator"}}).render(&visit{w: w, r: httptest.NewRequest("GET", "/", nil), l: catalogue()["en"]}, 200, tt.page, tt.data)
+		if w.Code != 200 || !strings.Contains(w.Body.String(), tt.want) {
+			t.Errorf("%s does not say %q:\n%s", tt.page, tt.want, w.Body)
 		}
 	}
 }
@@ -123,6 +204,51 @@ func TestSizes(t *testing.T) {
 	for n, want := range map[uint64]string{0: "0 B", 999: "999 B", 1000: "1.0 kB", 999_949: "999.9 kB", 999_999: "1.0 MB", 329_000_000_000: "329.0 GB", 1 << 62: "4611.7 PB"} {
 		if got := size(n); got != want {
 			t.Errorf("size(%d) = %s; want %s", n, got, want)
+		}
+	}
+}
+
+// failingNode sends one whole file of a restore, and then fails.
+type failingNode struct {
+	nodepb.UsesClient
+	grpc.ClientStream
+	replies []*nodepb.RestoreReply
+	end     error
+}
+
+func (n *failingNode) Restore(context.Context, *nodepb.RestoreRequest, ...grpc.CallOption) (nodepb.Uses_RestoreClient, error) {
+	return n, nil
+}
+
+func (n *failingNode) Confirm(context.Context, *nodepb.ConfirmRestoreRequest, ...grpc.CallOption) (*nodepb.Restored, error) {
+	return nil, n.end
+}
+
+func (n *failingNode) Recv() (r *nodepb.RestoreReply, _ error) {
+	if len(n.replies) == 0 {
+		return nil, n.end
+	}
+	r, n.replies = n.replies[0], n.replies[1:]
+	return r, nil
+}
+
+func TestAPartOfARestoreIsNoDownload(t *testing.T) {
+	for _, end := range []error{io.EOF, io.ErrClosedPipe} {
+		node := &failingNode{end: end, replies: []*nodepb.RestoreReply{
+			{Part: &nodepb.RestoreReply_Start{Start: &nodepb.RestoreStart{Restore: "1"}}},
+			{Part: &nodepb.RestoreReply_File{File: &nodepb.RestoredFile{Number: "330100-2026-000060-3", Path: "bagit.txt", SizeBytes: 1 << 20}}},
+			{Part: &nodepb.RestoreReply_Data{Data: make([]byte, 1<<20)}},
+		}}
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			(&console{Client: &rpc.Client{Uses: node}}).serve(w, r, (*console).restore)
+		}))
+		answer, err := s.Client().PostForm(s.URL, nil)
+		if err == nil {
+			_, err = io.ReadAll(answer.Body)
+			answer.Body.Close()
+		}
+		if s.Close(); !errors.Is(err, io.ErrUnexpectedEOF) || len(node.replies) > 0 {
+			t.Errorf("after %v the download ends with %v", end, err)
 		}
 	}
 }

@@ -4,9 +4,6 @@ import (
 	"net/http"
 	"strings"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -21,9 +18,6 @@ func Door(dial func(r *http.Request, secret string) (*rpc.Client, error), prefix
 	handler := func(page func(*console, *visit) error) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
 			(&console{prefix: prefix, door: true}).serve(w, r, func(c *console, v *visit) (err error) {
-				if err := r.ParseForm(); err != nil { // first: who sends slowly holds no connection inside
-					return status.Error(codes.InvalidArgument, "the form is too large or malformed")
-				}
 				secret := ""
 				if cookie, err := r.Cookie(sessionCookie); err == nil {
 					secret = cookie.Value
@@ -65,7 +59,7 @@ func (c *console) signIn(v *visit) error {
 	}
 	p := signInPage{Account: req.GetAccount(), Credential: c.Subject.Account != "", Change: req.GetNewPassword() != "", Problem: "signin.differ"}
 	if req.GetNewPassword() == form.Get("again") {
-		session, err := c.Accounts.SignIn(v.r.Context(), req)
+		session, err := c.Accounts.SignIn(v.ctx, req)
 		if err == nil {
 			setSession(v, session.GetSecret(), 0)
 			c.to(v)
@@ -84,7 +78,7 @@ func (c *console) signIn(v *visit) error {
 }
 
 func (c *console) signOut(v *visit) error {
-	if _, err := c.Accounts.Revoke(v.r.Context(), &nodepb.RevokeRequest{}); err != nil && !rpc.Refused(err) { // else it has ended
+	if _, err := c.Accounts.Revoke(v.ctx, &nodepb.RevokeRequest{}); err != nil && !rpc.Refused(err) { // else it has ended
 		return err
 	}
 	setSession(v, "", -1)

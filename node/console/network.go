@@ -2,42 +2,22 @@ package console
 
 import (
 	"cmp"
-	"net/http"
 	"slices"
+	"time"
 
 	"dengbei/node/nodepb"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
 )
 
-type copiesPage struct {
-	Own  []ownRepository
-	Held []*nodepb.Repository
-	Safe *verdict
-}
-
-func (c *console) copies(v *visit) error {
-	var p copiesPage
-	all, err := c.Backups.List(v.r.Context(), &nodepb.ListBackupsRequest{})
-	if err != nil {
-		return err
-	}
-	for _, r := range all.GetRepositories() {
-		if r.GetHeld() {
-			p.Held = append(p.Held, r)
-		}
-	}
-	if p.Own, err = c.repositories(v.r.Context()); err != nil {
-		return err
-	}
-	p.Safe = safety(p.Own)
-	c.render(v, http.StatusOK, "copies", p)
-	return nil
-}
-
 type networkPage struct {
-	Status  *nodepb.StatusReply
-	Health  *nodepb.HealthReply // nil if nobody leads
-	Verdict verdict
-	Members []member
+	Status     *nodepb.StatusReply
+	Health     *nodepb.HealthReply // nil if nobody leads
+	Verdict    verdict
+	Members    []member // by code, so each city has its counties behind it
+	Agreements []agreement
+	Plans      []*nodepb.RepositoryPlan
+	Map        region
 }
 
 type member struct {
@@ -45,69 +25,49 @@ type member struct {
 	Health *nodepb.MemberHealth // nil if nothing is known
 }
 
+type agreement struct{ *registrypb.Agreement }
+
+// State is the key of a text.
+func (a agreement) State() string {
+	switch now := time.Now().UnixMilli(); {
+	case registry.InForce(a.Agreement, now):
+		return "agreement.in_force"
+	case a.GetEnded() || a.GetUntilMillis() != 0 && a.GetUntilMillis() <= now:
+		return "agreement.ended"
+	}
+	return "agreement.waits"
+}
+
+// find returns the first that fits, or nil.
+func find[T any](all []*T, fits func(*T) bool) *T {
+	if i := slices.IndexFunc(all, fits); i >= 0 {
+		return all[i]
+	}
+	return nil
+}
+
 func (c *console) network(v *visit) error {
-	ctx := v.r.Context()
-	var p networkPage
-	var err error
-	if p.Status, err = c.Network.Status(ctx, &nodepb.StatusRequest{}); err != nil {
-		return err
+	g := c.gather(v)
+	p := networkPage{Status: need(g, c.Network.Status, nil), Health: g.health(), Plans: want(g, "Placement/Plan", c.Placement.Plan, nil).GetRepositories()}
+	p.Verdict = wholeness(p.Status, p.Health, want(g, "Operation/Alarms", c.Operation.Alarms, nil).GetAlarms())
+	centres, links := map[string]string{}, map[string]string{}
+	for _, m := range need(g, c.Network.Members, nil).GetMembers() {
+		h := find(p.Health.GetMembers(), func(h *nodepb.MemberHealth) bool { return h.GetServerId() == m.GetServerId() })
+		p.Members, centres[m.GetMember().GetCode()] = append(p.Members, member{m, h}), mood(h.GetHealthy())
 	}
-	if p.Health, err = c.health(ctx); err != nil {
-		return err
+	slices.SortFunc(p.Members, func(a, b member) int { return cmp.Compare(a.GetServerId(), b.GetServerId()) })
+	for _, a := range want(g, "Network/Agreements", c.Network.Agreements, nil).GetAgreements() {
+		p.Agreements = append(p.Agreements, agreement{a})
 	}
-	all, err := c.Network.Members(ctx, &nodepb.MembersRequest{})
-	if err != nil {
-		return err
-	}
-	for _, m := range all.GetMembers() {
-		x := member{MemberStatus: m}
-		if i := slices.IndexFunc(p.Health.GetMembers(), func(h *nodepb.MemberHealth) bool { return h.GetServerId() == m.GetServerId() }); i >= 0 {
-			x.Health = p.Health.GetMembers()[i]
+	for _, plan := range p.Plans {
+		for _, x := range plan.GetCopies() {
+			if x.GetRole() != "spare" && links[x.GetCentre()] != mood(false) {
+				if links[x.GetCentre()] = receipted; x.GetSequence() < plan.GetSequence() {
+					links[x.GetCentre()] = mood(false)
+				}
+			}
 		}
-		p.Members = append(p.Members, x)
 	}
-	p.Verdict = wholeness(p.Status, p.Health)
-	c.render(v, http.StatusOK, "network", p)
-	return nil
-}
-
-// year is what was registered in one, as a bar of a chart and a row of its table.
-type year struct {
-	Year           uint32
-	Records, Ended uint64
-	Files, Bytes   uint64
-	Undisclosed    bool
-	Width          uint64 // of its bar, in parts of 1,000
-}
-
-func (c *console) statistics(v *visit) error {
-	r, err := c.Records.Statistics(v.r.Context(), &nodepb.StatisticsRequest{Area: v.r.URL.Query().Get("area")})
-	if err != nil {
-		return err
-	}
-	c.render(v, http.StatusOK, "statistics", struct {
-		Area    string
-		Years   []year
-		Tallies []*nodepb.Tally
-	}{v.r.URL.Query().Get("area"), years(r.GetTallies()), r.GetTallies()})
-	return nil
-}
-
-// years adds up what divisions and classes have in common, the newest first.
-func years(tallies []*nodepb.Tally) []year {
-	sums := map[uint32]year{}
-	most := uint64(1)
-	for _, t := range tallies {
-		y := sums[t.GetYear()]
-		y.Year, y.Undisclosed = t.GetYear(), y.Undisclosed || t.GetUndisclosed()
-		y.Records, y.Ended, y.Files, y.Bytes = y.Records+t.GetRecords(), y.Ended+t.GetEnded(), y.Files+t.GetFiles(), y.Bytes+t.GetSizeBytes()
-		sums[t.GetYear()], most = y, max(most, y.Records)
-	}
-	var all []year
-	for _, y := range sums {
-		y.Width = y.Records * 1000 / most
-		all = append(all, y)
-	}
-	slices.SortFunc(all, func(a, b year) int { return cmp.Compare(b.Year, a.Year) })
-	return all
+	p.Map = regionOf(centres, p.Status.GetCode(), links)
+	return c.show(v, "network", p, g.err)
 }

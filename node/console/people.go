@@ -14,7 +14,7 @@ type reviewsPage struct {
 
 func (c *console) reviews(v *visit) error {
 	q := v.r.URL.Query()
-	r, err := c.Reviews.List(v.r.Context(), &nodepb.ListReviewsRequest{All: q.Has("all"), After: q.Get("after")})
+	r, err := c.Reviews.List(v.ctx, &nodepb.ListReviewsRequest{All: q.Has("all"), After: q.Get("after")})
 	if err != nil {
 		return err
 	}
@@ -23,18 +23,10 @@ func (c *console) reviews(v *visit) error {
 }
 
 func (c *console) decideReview(v *visit) error {
-	_, err := c.Reviews.Decide(v.r.Context(), &nodepb.DecideReviewRequest{
-		Id: v.r.PathValue("id"), Approve: v.r.PostFormValue("verdict") == "approve", Reason: v.r.PostFormValue("reason"),
+	_, err := c.Reviews.Decide(v.ctx, &nodepb.DecideReviewRequest{
+		Id: v.part("id"), Approve: v.value("verdict") == "approve", Reason: v.value("reason"),
 	})
 	return c.then(v, err, "reviews")
-}
-
-// then sends the browser to a page unless something failed.
-func (c *console) then(v *visit, err error, page string) error {
-	if err == nil {
-		c.to(v, page)
-	}
-	return err
 }
 
 type peoplePage struct {
@@ -44,10 +36,10 @@ type peoplePage struct {
 }
 
 func (c *console) people(v *visit) error {
-	sessions, err := c.Accounts.Sessions(v.r.Context(), &nodepb.SessionsRequest{})
+	sessions, err := c.Accounts.Sessions(v.ctx, &nodepb.SessionsRequest{})
 	var accounts *nodepb.ListAccountsReply
 	if err == nil && c.may("Accounts/List") {
-		accounts, err = c.Accounts.List(v.r.Context(), &nodepb.ListAccountsRequest{})
+		accounts, err = c.Accounts.List(v.ctx, &nodepb.ListAccountsRequest{})
 	}
 	if err != nil {
 		return err
@@ -57,16 +49,16 @@ func (c *console) people(v *visit) error {
 }
 
 func (c *console) suspend(v *visit) error {
-	_, err := c.Accounts.Suspend(v.r.Context(), &nodepb.AccountRequest{Account: v.r.PathValue("account")})
+	_, err := c.Accounts.Suspend(v.ctx, &nodepb.AccountRequest{Account: v.part("account")})
 	return c.then(v, err, "people")
 }
 
 func (c *console) unlock(v *visit) error {
-	_, err := c.Accounts.Unlock(v.r.Context(), &nodepb.AccountRequest{Account: v.r.PathValue("account")})
+	_, err := c.Accounts.Unlock(v.ctx, &nodepb.AccountRequest{Account: v.part("account")})
 	return c.then(v, err, "people")
 }
 
 func (c *console) revoke(v *visit) error {
-	_, err := c.Accounts.Revoke(v.r.Context(), &nodepb.RevokeRequest{Id: v.r.PathValue("id")})
+	_, err := c.Accounts.Revoke(v.ctx, &nodepb.RevokeRequest{Id: v.part("id")})
 	return c.then(v, err, "people")
 }

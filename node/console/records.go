@@ -1,12 +1,7 @@
 package console
 
 import (
-	"net/http"
-	"strconv"
-	"strings"
-
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
+	"cmp"
 
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -15,76 +10,75 @@ import (
 )
 
 type recordsPage struct {
-	Text, Registrant, State string
-	States                  []string
-	Records                 []*nodepb.Record
-	Next                    uint64
-	Files                   []string // digests that were asked for
+	*nodepb.ListRecordsReply
+	States []string
 }
 
-// recordStates are those of a registered record.
-func recordStates() []string { return []string{"registered", "certified", "superseded", "cancelled"} }
-
 func (c *console) records(v *visit) error {
-	q := v.r.URL.Query()
-	p := recordsPage{Text: strings.TrimSpace(q.Get("text")), Registrant: strings.TrimSpace(q.Get("registrant")), State: q.Get("state"), States: recordStates()}
-	if _, err := registry.ParseNumber(p.Text); err == nil {
-		c.to(v, "records", p.Text)
-		return nil
+	if _, err := registry.ParseNumber(v.value("text")); err == nil {
+		return c.then(v, nil, "records", v.value("text"))
 	}
-	req := &nodepb.ListRecordsRequest{Text: p.Text, Registrant: p.Registrant, State: p.State, Limit: shownRows}
-	if before := q.Get("before"); before != "" {
-		var err error
-		if req.BeforeSeq, err = strconv.ParseUint(before, 10, 64); err != nil {
-			return status.Errorf(codes.InvalidArgument, "before=%q is no position", before)
-		}
-	}
-	r, err := c.Records.List(v.r.Context(), req)
-	if err != nil {
+	before, err1 := v.number("before")
+	since, err2 := v.startOfDay("since")
+	until, err3 := v.endOfDay("until")
+	if err := cmp.Or(err1, err2, err3); err != nil {
 		return err
 	}
-	p.Records, p.Next = r.GetRecords(), r.GetNextBeforeSeq()
-	c.render(v, http.StatusOK, "records", p)
-	return nil
+	r, err := c.Records.List(v.ctx, &nodepb.ListRecordsRequest{Text: v.value("text"), Registrant: v.value("registrant"), State: v.value("state"),
+		Area: v.value("area"), SinceMillis: since, UntilMillis: until, BeforeSeq: before, Limit: shownRows})
+	return c.show(v, "records", recordsPage{r, []string{"registered", "certified", "superseded", "cancelled", "destroyed"}}, err)
 }
 
 // shownEvents is how much of a record's history stands on its page: the newest.
 const shownEvents = 100
 
 func (c *console) record(v *visit) error {
-	r, err := c.Records.Show(v.r.Context(), &nodepb.ShowRecordRequest{Number: v.r.PathValue("number"), Events: shownEvents})
-	if err != nil {
-		return err
+	r, err := c.Records.Show(v.ctx, &nodepb.ShowRecordRequest{Number: v.part("number"), Events: shownEvents})
+	copies := map[string]string{}
+	for _, x := range r.GetCopies() {
+		copies[x.GetCentre()] = receipted
 	}
-	c.render(v, http.StatusOK, "record", r)
-	return nil
+	return c.show(v, "record", struct {
+		Is  *nodepb.Record
+		Map region
+	}{r, regionOf(copies, r.GetRecord().GetAuthority(), copies)}, err)
 }
 
 // certificateFile gives the certificate as whoever has to keep or check it needs it.
 func (c *console) certificateFile(v *visit) error {
-	number := v.r.PathValue("number")
-	r, err := c.Records.Certificate(v.r.Context(), &nodepb.ShowRecordRequest{Number: number})
+	number := v.part("number")
+	r, err := c.Records.Certificate(v.ctx, &nodepb.ShowRecordRequest{Number: number})
 	if err != nil {
 		return err
 	}
-	v.w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	v.w.Header().Set("Content-Disposition", `attachment; filename="`+r.GetNumber()+`.tlog-proof"`)
-	_, _ = v.w.Write(r.GetCertificate())
-	return nil
+	return v.give(r.GetNumber()+".tlog-proof", r.GetCertificate())
+}
+
+// policy returns that of a record's certificate, or without a number the present one.
+func (c *console) policy(v *visit, number string) (*tlog.Policy, error) {
+	p, err := c.Network.Policy(v.ctx, &nodepb.PolicyRequest{Number: number})
+	if err != nil {
+		return nil, err
+	}
+	return tlog.ParsePolicy(p.GetPolicy())
+}
+
+// authorityName is empty for a code that nobody knows.
+func authorityName(code string) string {
+	if d, err := registry.DivisionOf(code); err == nil {
+		return d.FullName()
+	}
+	return ""
 }
 
 // certificate shows the certificate as a page to print and seal.
 func (c *console) certificate(v *visit) error {
-	number := v.r.PathValue("number")
-	r, err := c.Records.Certificate(v.r.Context(), &nodepb.ShowRecordRequest{Number: number})
+	number := v.part("number")
+	r, err := c.Records.Certificate(v.ctx, &nodepb.ShowRecordRequest{Number: number})
 	if err != nil {
 		return err
 	}
-	p, err := c.Network.Policy(v.r.Context(), &nodepb.PolicyRequest{Number: number})
-	if err != nil {
-		return err
-	}
-	policy, err := tlog.ParsePolicy(p.GetPolicy())
+	policy, err := c.policy(v, number)
 	if err != nil {
 		return err
 	}
@@ -92,13 +86,9 @@ func (c *console) certificate(v *visit) error {
 	if err != nil {
 		return err
 	}
-	page := certificate.Page{Lang: v.l.lang}
-	if d, err := registry.DivisionOf(held.Authority); err == nil {
-		page.Authority = d.FullName()
-	}
+	page := certificate.Page{Lang: v.l.lang, Authority: authorityName(held.Authority)}
 	if now, since, ok := registry.TakenOver(held.Authority); ok {
 		page.Successor, page.Since = now.Code+" "+now.FullName(), since
 	}
-	v.w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	return certificate.RenderHTML(v.w, held, page)
+	return certificate.RenderHTML(v.paper(), held, page)
 }

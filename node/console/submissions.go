@@ -3,7 +3,7 @@ package console
 import (
 	"errors"
 	"io"
-	"net/http"
+	"maps"
 	"slices"
 	"strings"
 
@@ -11,42 +11,52 @@ import (
 	"google.golang.org/grpc/status"
 
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry/fournature"
 )
 
 // shownRows is how many lines of a list stand on a page.
 const shownRows = 50
 
-// submissionStates are those that a list can be narrowed to: first the one that waits for an officer.
-func submissionStates() []string {
-	return []string{"inspected", "announced", "received", "accepted", "snapshotted", "returned", "refused", "registered"}
-}
-
-type submissionsPage struct {
-	State, Registrant, Next string
-	States                  []string
-	Submissions             []*nodepb.Submission
+// queue is submissions of one state, or of all.
+type queue struct {
+	*nodepb.ListSubmissionsReply
+	State string
 }
 
 func (c *console) submissions(v *visit) error {
-	q := v.r.URL.Query()
-	p := submissionsPage{State: q.Get("state"), Registrant: strings.TrimSpace(q.Get("registrant")), States: submissionStates()}
-	if !q.Has("state") && c.may("Submissions/Decide") { // what waits for the person
-		p.State = p.States[0]
+	r, err := c.Submissions.List(v.ctx, &nodepb.ListSubmissionsRequest{State: v.value("state"), Registrant: v.value("registrant"), After: v.value("after"),
+		Limit: shownRows, NewestFirst: true})
+	return c.show(v, "submissions", struct {
+		queue
+		States []string
+	}{queue{r, v.value("state")}, []string{"announced", "received", "inspected", "accepted", "snapshotted", "returned", "refused", "registered"}}, err)
+}
+
+func (c *console) authorityDesk(v *visit) error {
+	return c.desk(v, "menu.decision", "desk.authority", "inspected")
+}
+
+func (c *console) archiveDesk(v *visit) error {
+	return c.desk(v, "menu.inspection", "desk.archive", "inspected", "received", "announced", "accepted")
+}
+
+// desk shows the heads of some queues, which the node gives in the order of the work.
+func (c *console) desk(v *visit, title, lead string, states ...string) error {
+	g, p := c.gather(v), struct {
+		Title, Lead string
+		Queues      []queue
+	}{Title: title, Lead: lead}
+	for _, state := range states {
+		p.Queues = append(p.Queues, queue{need(g, c.Submissions.List, &nodepb.ListSubmissionsRequest{State: state, Limit: shownRows, NewestFirst: true}), state})
 	}
-	r, err := c.Submissions.List(v.r.Context(), &nodepb.ListSubmissionsRequest{State: p.State, Registrant: p.Registrant, After: q.Get("after"), Limit: shownRows})
-	if err != nil {
-		return err
-	}
-	p.Submissions, p.Next = r.GetSubmissions(), r.GetNextAfter()
-	c.render(v, http.StatusOK, "submissions", p)
-	return nil
+	return c.show(v, "desk", p, g.err)
 }
 
 type submissionPage struct {
 	*nodepb.Submission
 	Report *fournature.Report // nil before the inspection, or if it is not for the person
-	Decide bool               // the person may decide now
+	Chart  chart
 }
 
 // Unsettled are the items of the inspection that did not pass, and those that nobody has looked at.
@@ -60,24 +70,43 @@ func (p submissionPage) Unsettled() []fournature.ItemResult {
 }
 
 func (c *console) submission(v *visit) error {
-	id := v.r.PathValue("id")
-	s, err := c.Submissions.Show(v.r.Context(), &nodepb.ShowSubmissionRequest{Id: id})
+	id := v.part("id")
+	s, err := c.Submissions.Show(v.ctx, &nodepb.ShowSubmissionRequest{Id: id, Packages: v.live == nil})
+	if err != nil && !rpc.Refused(err) { // the description is too large for an answer, or damaged: the page says so
+		s, err = c.Submissions.Show(v.ctx, &nodepb.ShowSubmissionRequest{Id: id})
+	}
 	if err != nil {
 		return err
 	}
-	p := submissionPage{Submission: s, Decide: strings.EqualFold(s.GetState(), "inspected") && c.may("Submissions/Decide")}
-	if s.GetInspection() != "" && c.may("Submissions/Report") {
+	p := submissionPage{Submission: s}
+	if s.GetInspection() != "" && v.live == nil { // only the state is live
 		if p.Report, err = c.inspection(v, id); err != nil {
 			return err
 		}
 	}
-	c.render(v, http.StatusOK, "submission", p)
-	return nil
+	p.Chart = results(v.l, p.Report)
+	return c.show(v, "submission", p, nil)
+}
+
+func results(l *language, r *fournature.Report) chart {
+	c, items := chart{Title: "chart.results"}, map[string]uint64{}
+	if r == nil {
+		return c
+	}
+	for _, i := range r.Items {
+		items[string(i.Settled())]++
+	}
+	for _, x := range [][2]string{{"PASS", "good"}, {"WARN", "look"}, {"MANUAL", "look"}, {"FAIL", "bad"}, {"SKIP", ""}} {
+		bar := counted(l.word("result", x[0]), items[x[0]])
+		bar.Mood = x[1]
+		c.Columns = append(c.Columns, bar)
+	}
+	return c
 }
 
 // inspection returns the report of a submission, nil if there is none.
 func (c *console) inspection(v *visit, id string) (*fournature.Report, error) {
-	stream, err := c.Submissions.Report(v.r.Context(), &nodepb.ShowSubmissionRequest{Id: id})
+	stream, err := c.Submissions.Report(v.ctx, &nodepb.ShowSubmissionRequest{Id: id})
 	if err != nil {
 		return nil, err
 	}
@@ -99,38 +128,30 @@ func (c *console) inspection(v *visit, id string) (*fournature.Report, error) {
 
 // report shows all of the inspection, to be printed.
 func (c *console) report(v *visit) error {
-	r, err := c.inspection(v, v.r.PathValue("id"))
+	r, err := c.inspection(v, v.part("id"))
 	if err != nil {
 		return err
 	}
 	if r == nil {
 		return status.Error(codes.NotFound, "there is no inspection report of this submission")
 	}
-	v.w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	return r.RenderHTML(v.w, v.l.lang)
+	return r.RenderHTML(v.paper(), v.l.lang)
 }
 
-// decide takes an officer's decision, or his word for an item that no program can judge.
+// confirm takes an officer's word for an item that no program can judge.
+func (c *console) confirm(v *visit) error {
+	_, err := c.Submissions.Confirm(v.ctx, &nodepb.ConfirmRequest{Id: v.part("id"), Item: v.value("item"), Result: v.value("result"), Reason: v.value("reason")})
+	return c.then(v, err, "submissions", v.part("id"))
+}
+
+// decide takes a decision, with reasons item by item and others.
 func (c *console) decide(v *visit) error {
-	if err := v.r.ParseForm(); err != nil {
-		return status.Error(codes.InvalidArgument, err.Error())
-	}
-	id, form := v.r.PathValue("id"), v.r.PostForm
-	var err error
-	if item := form.Get("item"); item != "" {
-		_, err = c.Submissions.Confirm(v.r.Context(), &nodepb.ConfirmRequest{Id: id, Item: item, Result: form.Get("result"), Reason: strings.TrimSpace(form.Get("reason"))})
-	} else {
-		var reasons []string
-		for line := range strings.Lines(form.Get("reasons")) {
-			if line = strings.TrimSpace(line); line != "" {
-				reasons = append(reasons, line)
-			}
+	var reasons []string
+	for _, name := range slices.Sorted(maps.Keys(v.r.Form)) {
+		if item, ok := strings.CutPrefix(name, "item "); ok && v.value(name) != "" {
+			reasons = append(reasons, lines(item+": "+v.value(name))...)
 		}
-		_, err = c.Submissions.Decide(v.r.Context(), &nodepb.DecideRequest{Id: id, Verdict: form.Get("verdict"), Reasons: reasons})
 	}
-	if err != nil {
-		return err
-	}
-	c.to(v, "submissions", id)
-	return nil
+	_, err := c.Submissions.Decide(v.ctx, &nodepb.DecideRequest{Id: v.part("id"), Verdict: v.value("verdict"), Reasons: append(reasons, lines(v.value("reasons"))...)})
+	return c.then(v, err, "submissions", v.part("id"))
 }

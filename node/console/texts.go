@@ -4,6 +4,7 @@ import (
 	"embed"
 	"encoding/json"
 	"fmt"
+	"math"
 	"strings"
 	"sync"
 
@@ -15,8 +16,9 @@ var localeFiles embed.FS
 
 // language is the texts of one.
 type language struct {
-	lang  string
-	texts map[string]string
+	lang   string
+	texts  map[string]string
+	shared *certificate.Texts // names of states and events
 }
 
 // catalogue returns the languages by their names.
@@ -27,6 +29,9 @@ var catalogue = sync.OnceValue(func() map[string]*language {
 		b, err := localeFiles.ReadFile("locale/" + lang + ".json")
 		if err == nil {
 			err = json.Unmarshal(b, &l.texts)
+		}
+		if err == nil {
+			l.shared, err = certificate.LoadTexts(lang)
 		}
 		if err != nil {
 			panic("console: locale " + lang + ": " + err.Error()) // they are part of the program
@@ -52,4 +57,26 @@ func (l *language) text(key string, values ...any) string {
 func (l *language) has(key string) bool {
 	_, ok := l.texts[key]
 	return ok
+}
+
+// word names a code of some family, such as a class. One that has no text stands for itself.
+func (l *language) word(family, code string) string {
+	if key := family + "." + code; l.has(key) {
+		return l.text(key)
+	}
+	return certificate.Printable(code)
+}
+
+// span says how long something takes, in the largest unit of which it has two.
+func (l *language) span(seconds float64) string {
+	key, unit := "span.seconds", 1.0
+	switch {
+	case seconds >= 2*86400:
+		key, unit = "span.days", 86400
+	case seconds >= 2*3600:
+		key, unit = "span.hours", 3600
+	case seconds >= 2*60:
+		key, unit = "span.minutes", 60
+	}
+	return l.text(key, math.Ceil(seconds/unit*10)/10)
 }

@@ -1207,7 +1207,7 @@ func (x *DueReply) GetItems() []*DueItem {
 
 type DueItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// review, decision, correction, parts, appraisal, disposal, keys, protection, pause, quota, use, verification, agreement, copies, carrier, policy, removal, application, report, credential, delivery, case, transfer, retention, inspection, time-stamp
+	// review, decision, correction, parts, appraisal, disposal, keys, protection, pause, quota, use, verification, agreement, copies, carrier, policy, removal, application, report, credential, delivery, case, transfer, retention, inspection, time-stamp, supervision
 	Kind          string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Subject       string `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`                             // a registrant, an agreement, a repository, a policy, a centre or a year
 	Count         uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`                                // of what the text is about
@@ -3383,6 +3383,7 @@ type Submission struct {
 	Scope            string                 `protobuf:"bytes,80,opt,name=scope,proto3" json:"scope,omitempty"`             // of the unit; the most urgent are worked at first
 	Batch            string                 `protobuf:"bytes,90,opt,name=batch,proto3" json:"batch,omitempty"`
 	Packages         []*SubmittedPackage    `protobuf:"bytes,100,rep,name=packages,proto3" json:"packages,omitempty"` // by record, if asked for
+	Note             string                 `protobuf:"bytes,101,opt,name=note,proto3" json:"note,omitempty"`         // to the officer; with the packages
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -3585,6 +3586,13 @@ func (x *Submission) GetPackages() []*SubmittedPackage {
 	return nil
 }
 
+func (x *Submission) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
 // Outstanding is what an announced submission lacks.
 type Outstanding struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3663,6 +3671,9 @@ type SubmittedPackage struct {
 	Sha256        string                 `protobuf:"bytes,4,opt,name=sha256,proto3" json:"sha256,omitempty"` // this and the next stand for the whole package: see intake.PackageDigests
 	Sm3           string                 `protobuf:"bytes,5,opt,name=sm3,proto3" json:"sm3,omitempty"`
 	Metadata      []*MetadataElement     `protobuf:"bytes,6,rep,name=metadata,proto3" json:"metadata,omitempty"`
+	Opening       string                 `protobuf:"bytes,7,opt,name=opening,proto3" json:"opening,omitempty"` // OPEN, CONTROLLED or empty
+	Secrecy       string                 `protobuf:"bytes,8,opt,name=secrecy,proto3" json:"secrecy,omitempty"` // GK or XZ
+	Amends        string                 `protobuf:"bytes,9,opt,name=amends,proto3" json:"amends,omitempty"`   // number of the record whose place it takes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3739,6 +3750,27 @@ func (x *SubmittedPackage) GetMetadata() []*MetadataElement {
 	return nil
 }
 
+func (x *SubmittedPackage) GetOpening() string {
+	if x != nil {
+		return x.Opening
+	}
+	return ""
+}
+
+func (x *SubmittedPackage) GetSecrecy() string {
+	if x != nil {
+		return x.Secrecy
+	}
+	return ""
+}
+
+func (x *SubmittedPackage) GetAmends() string {
+	if x != nil {
+		return x.Amends
+	}
+	return ""
+}
+
 type MetadataElement struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -3799,8 +3831,9 @@ type ListSubmissionsRequest struct {
 	// continues a list, which is oldest first, or in the order of the work if the state is one in which submissions wait for some:
 	// next_after of the page before; empty = from the first
 	After         string `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
-	IdPrefix      string `protobuf:"bytes,5,opt,name=id_prefix,json=idPrefix,proto3" json:"id_prefix,omitempty"` // only submissions whose ID begins with these hex digits
-	Batch         string `protobuf:"bytes,90,opt,name=batch,proto3" json:"batch,omitempty"`                      // only those of this batch
+	IdPrefix      string `protobuf:"bytes,5,opt,name=id_prefix,json=idPrefix,proto3" json:"id_prefix,omitempty"`           // only submissions whose ID begins with these hex digits
+	Batch         string `protobuf:"bytes,90,opt,name=batch,proto3" json:"batch,omitempty"`                                // only those of this batch
+	NewestFirst   bool   `protobuf:"varint,6,opt,name=newest_first,json=newestFirst,proto3" json:"newest_first,omitempty"` // in the place of oldest first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3875,6 +3908,13 @@ func (x *ListSubmissionsRequest) GetBatch() string {
 		return x.Batch
 	}
 	return ""
+}
+
+func (x *ListSubmissionsRequest) GetNewestFirst() bool {
+	if x != nil {
+		return x.NewestFirst
+	}
+	return false
 }
 
 type ListSubmissionsReply struct {
@@ -6972,6 +7012,7 @@ type Repository struct {
 	Snapshots     uint64                 `protobuf:"varint,10,opt,name=snapshots,proto3" json:"snapshots,omitempty"`
 	Closed        string                 `protobuf:"bytes,11,opt,name=closed,proto3" json:"closed,omitempty"`                                    // why an own one is read and written no more, empty if it is written
 	ReadAtMillis  int64                  `protobuf:"varint,12,opt,name=read_at_millis,json=readAtMillis,proto3" json:"read_at_millis,omitempty"` // when the node had last read every byte of it by itself; 0 = not yet
+	History       []*RecordEvent         `protobuf:"bytes,13,rep,name=history,proto3" json:"history,omitempty"`                                  // of an own one: the last scrubs, audits and drills that were registered, the newest first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7088,6 +7129,13 @@ func (x *Repository) GetReadAtMillis() int64 {
 		return x.ReadAtMillis
 	}
 	return 0
+}
+
+func (x *Repository) GetHistory() []*RecordEvent {
+	if x != nil {
+		return x.History
+	}
+	return nil
 }
 
 type Healed struct {
@@ -10522,7 +10570,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x06 \x01(\x04R\tsizeBytes\x12,\n" +
 	"\x12received_at_millis\x18\a \x01(\x03R\x10receivedAtMillis\x12\x1c\n" +
-	"\tsignature\x18\b \x01(\fR\tsignature\"\xed\x05\n" +
+	"\tsignature\x18\b \x01(\fR\tsignature\"\x81\x06\n" +
 	"\n" +
 	"Submission\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
@@ -10558,13 +10606,14 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\voutstanding\x18< \x01(\v2\x1c.dengbei.node.v1.OutstandingR\voutstanding\x12\x14\n" +
 	"\x05scope\x18P \x01(\tR\x05scope\x12\x14\n" +
 	"\x05batch\x18Z \x01(\tR\x05batch\x12=\n" +
-	"\bpackages\x18d \x03(\v2!.dengbei.node.v1.SubmittedPackageR\bpackages\"\x99\x01\n" +
+	"\bpackages\x18d \x03(\v2!.dengbei.node.v1.SubmittedPackageR\bpackages\x12\x12\n" +
+	"\x04note\x18e \x01(\tR\x04note\"\x99\x01\n" +
 	"\vOutstanding\x12\x14\n" +
 	"\x05files\x18\x01 \x01(\x04R\x05files\x12\x1d\n" +
 	"\n" +
 	"size_bytes\x18\x02 \x01(\x04R\tsizeBytes\x12!\n" +
 	"\funtil_millis\x18\x03 \x01(\x03R\vuntilMillis\x122\n" +
-	"\x05first\x18\x04 \x03(\v2\x1c.dengbei.node.v1.LackingFileR\x05first\"\xc5\x01\n" +
+	"\x05first\x18\x04 \x03(\v2\x1c.dengbei.node.v1.LackingFileR\x05first\"\x91\x02\n" +
 	"\x10SubmittedPackage\x12\x14\n" +
 	"\x05title\x18\x01 \x01(\tR\x05title\x12\x14\n" +
 	"\x05files\x18\x02 \x01(\x04R\x05files\x12\x1d\n" +
@@ -10572,10 +10621,13 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"size_bytes\x18\x03 \x01(\x04R\tsizeBytes\x12\x16\n" +
 	"\x06sha256\x18\x04 \x01(\tR\x06sha256\x12\x10\n" +
 	"\x03sm3\x18\x05 \x01(\tR\x03sm3\x12<\n" +
-	"\bmetadata\x18\x06 \x03(\v2 .dengbei.node.v1.MetadataElementR\bmetadata\";\n" +
+	"\bmetadata\x18\x06 \x03(\v2 .dengbei.node.v1.MetadataElementR\bmetadata\x12\x18\n" +
+	"\aopening\x18\a \x01(\tR\aopening\x12\x18\n" +
+	"\asecrecy\x18\b \x01(\tR\asecrecy\x12\x16\n" +
+	"\x06amends\x18\t \x01(\tR\x06amends\";\n" +
 	"\x0fMetadataElement\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xad\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xd0\x01\n" +
 	"\x16ListSubmissionsRequest\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x1e\n" +
 	"\n" +
@@ -10584,7 +10636,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x14\n" +
 	"\x05after\x18\x04 \x01(\tR\x05after\x12\x1b\n" +
 	"\tid_prefix\x18\x05 \x01(\tR\bidPrefix\x12\x14\n" +
-	"\x05batch\x18Z \x01(\tR\x05batch\"t\n" +
+	"\x05batch\x18Z \x01(\tR\x05batch\x12!\n" +
+	"\fnewest_first\x18\x06 \x01(\bR\vnewestFirst\"t\n" +
 	"\x14ListSubmissionsReply\x12=\n" +
 	"\vsubmissions\x18\x01 \x03(\v2\x1b.dengbei.node.v1.SubmissionR\vsubmissions\x12\x1d\n" +
 	"\n" +
@@ -10824,7 +10877,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x11drilled_at_millis\x18\b \x01(\x03R\x0fdrilledAtMillis\x12#\n" +
 	"\rdrill_seconds\x18\t \x01(\x01R\fdrillSeconds\x12#\n" +
 	"\rdrill_problem\x18\n" +
-	" \x01(\tR\fdrillProblem\"\xc2\x02\n" +
+	" \x01(\tR\fdrillProblem\"\xfa\x02\n" +
 	"\n" +
 	"Repository\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
@@ -10840,7 +10893,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\tsnapshots\x18\n" +
 	" \x01(\x04R\tsnapshots\x12\x16\n" +
 	"\x06closed\x18\v \x01(\tR\x06closed\x12$\n" +
-	"\x0eread_at_millis\x18\f \x01(\x03R\freadAtMillis\"4\n" +
+	"\x0eread_at_millis\x18\f \x01(\x03R\freadAtMillis\x126\n" +
+	"\ahistory\x18\r \x03(\v2\x1c.dengbei.node.v1.RecordEventR\ahistory\"4\n" +
 	"\x06Healed\x12\x12\n" +
 	"\x04file\x18\x01 \x01(\tR\x04file\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\"H\n" +
@@ -11413,164 +11467,165 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	97,  // 53: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
 	107, // 54: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
 	106, // 55: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
-	117, // 56: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
-	118, // 57: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
-	108, // 58: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
-	123, // 59: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
-	124, // 60: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
-	125, // 61: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
-	128, // 62: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
-	129, // 63: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
-	130, // 64: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
-	131, // 65: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
-	131, // 66: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
-	135, // 67: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
-	136, // 68: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
-	143, // 69: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
-	13,  // 70: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
-	149, // 71: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
-	157, // 72: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
-	7,   // 73: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
-	9,   // 74: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
-	11,  // 75: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
-	14,  // 76: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
-	17,  // 77: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
-	21,  // 78: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
-	23,  // 79: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
-	25,  // 80: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
-	27,  // 81: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
-	34,  // 82: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
-	36,  // 83: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
-	38,  // 84: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
-	141, // 85: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
-	144, // 86: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
-	146, // 87: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
-	147, // 88: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
-	150, // 89: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
-	151, // 90: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
-	40,  // 91: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
-	42,  // 92: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
-	44,  // 93: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
-	29,  // 94: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
-	30,  // 95: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
-	29,  // 96: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
-	32,  // 97: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
-	158, // 98: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
-	46,  // 99: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
-	46,  // 100: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
-	59,  // 101: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
-	61,  // 102: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	63,  // 103: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
-	64,  // 104: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
-	65,  // 105: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
-	61,  // 106: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	66,  // 107: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
-	71,  // 108: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
-	71,  // 109: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
-	86,  // 110: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
-	90,  // 111: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
-	71,  // 112: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
-	75,  // 113: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
-	76,  // 114: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
-	71,  // 115: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
-	68,  // 116: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
-	77,  // 117: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
-	96,  // 118: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
-	98,  // 119: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
-	100, // 120: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
-	101, // 121: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
-	102, // 122: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
-	104, // 123: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
-	109, // 124: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
-	111, // 125: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
-	113, // 126: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
-	115, // 127: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
-	119, // 128: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
-	121, // 129: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
-	126, // 130: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
-	132, // 131: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
-	1,   // 132: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
-	167, // 133: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
-	133, // 134: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
-	137, // 135: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
-	139, // 136: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
-	5,   // 137: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
-	3,   // 138: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
-	153, // 139: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
-	155, // 140: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
-	8,   // 141: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
-	10,  // 142: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
-	12,  // 143: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
-	15,  // 144: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
-	18,  // 145: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
-	22,  // 146: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
-	24,  // 147: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
-	26,  // 148: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
-	28,  // 149: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
-	35,  // 150: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
-	37,  // 151: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
-	39,  // 152: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
-	142, // 153: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
-	145, // 154: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
-	13,  // 155: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
-	148, // 156: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
-	13,  // 157: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
-	152, // 158: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
-	41,  // 159: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
-	43,  // 160: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
-	45,  // 161: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
-	31,  // 162: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
-	31,  // 163: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
-	31,  // 164: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
-	33,  // 165: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
-	159, // 166: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
-	50,  // 167: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
-	50,  // 168: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
-	60,  // 169: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
-	55,  // 170: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
-	55,  // 171: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
-	55,  // 172: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
-	55,  // 173: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
-	62,  // 174: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
-	67,  // 175: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
-	72,  // 176: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
-	85,  // 177: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
-	87,  // 178: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
-	92,  // 179: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
-	82,  // 180: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
-	72,  // 181: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
-	72,  // 182: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
-	62,  // 183: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
-	69,  // 184: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
-	78,  // 185: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
-	97,  // 186: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
-	99,  // 187: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
-	97,  // 188: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
-	97,  // 189: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
-	103, // 190: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
-	105, // 191: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
-	110, // 192: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
-	112, // 193: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
-	114, // 194: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
-	116, // 195: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
-	120, // 196: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
-	122, // 197: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
-	127, // 198: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
-	123, // 199: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
-	2,   // 200: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
-	168, // 201: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
-	134, // 202: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
-	138, // 203: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
-	140, // 204: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
-	6,   // 205: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
-	4,   // 206: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
-	154, // 207: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
-	156, // 208: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
-	141, // [141:209] is the sub-list for method output_type
-	73,  // [73:141] is the sub-list for method input_type
-	73,  // [73:73] is the sub-list for extension type_name
-	73,  // [73:73] is the sub-list for extension extendee
-	0,   // [0:73] is the sub-list for field type_name
+	73,  // 56: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
+	117, // 57: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
+	118, // 58: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
+	108, // 59: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
+	123, // 60: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
+	124, // 61: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
+	125, // 62: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
+	128, // 63: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
+	129, // 64: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
+	130, // 65: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
+	131, // 66: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
+	131, // 67: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
+	135, // 68: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
+	136, // 69: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
+	143, // 70: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
+	13,  // 71: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
+	149, // 72: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
+	157, // 73: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
+	7,   // 74: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
+	9,   // 75: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
+	11,  // 76: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
+	14,  // 77: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
+	17,  // 78: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
+	21,  // 79: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
+	23,  // 80: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
+	25,  // 81: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
+	27,  // 82: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
+	34,  // 83: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
+	36,  // 84: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
+	38,  // 85: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
+	141, // 86: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
+	144, // 87: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
+	146, // 88: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
+	147, // 89: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
+	150, // 90: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
+	151, // 91: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
+	40,  // 92: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
+	42,  // 93: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
+	44,  // 94: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
+	29,  // 95: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
+	30,  // 96: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
+	29,  // 97: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
+	32,  // 98: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
+	158, // 99: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
+	46,  // 100: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
+	46,  // 101: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
+	59,  // 102: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
+	61,  // 103: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	63,  // 104: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
+	64,  // 105: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
+	65,  // 106: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
+	61,  // 107: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	66,  // 108: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
+	71,  // 109: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
+	71,  // 110: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
+	86,  // 111: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
+	90,  // 112: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
+	71,  // 113: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
+	75,  // 114: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
+	76,  // 115: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
+	71,  // 116: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
+	68,  // 117: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
+	77,  // 118: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
+	96,  // 119: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
+	98,  // 120: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
+	100, // 121: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
+	101, // 122: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
+	102, // 123: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
+	104, // 124: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
+	109, // 125: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
+	111, // 126: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
+	113, // 127: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
+	115, // 128: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
+	119, // 129: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
+	121, // 130: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
+	126, // 131: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
+	132, // 132: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
+	1,   // 133: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
+	167, // 134: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
+	133, // 135: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
+	137, // 136: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
+	139, // 137: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
+	5,   // 138: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
+	3,   // 139: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
+	153, // 140: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
+	155, // 141: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
+	8,   // 142: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
+	10,  // 143: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
+	12,  // 144: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
+	15,  // 145: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
+	18,  // 146: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
+	22,  // 147: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
+	24,  // 148: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
+	26,  // 149: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
+	28,  // 150: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
+	35,  // 151: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
+	37,  // 152: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
+	39,  // 153: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
+	142, // 154: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
+	145, // 155: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
+	13,  // 156: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
+	148, // 157: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
+	13,  // 158: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
+	152, // 159: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
+	41,  // 160: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
+	43,  // 161: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
+	45,  // 162: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
+	31,  // 163: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
+	31,  // 164: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
+	31,  // 165: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
+	33,  // 166: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
+	159, // 167: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
+	50,  // 168: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
+	50,  // 169: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
+	60,  // 170: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
+	55,  // 171: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
+	55,  // 172: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
+	55,  // 173: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
+	55,  // 174: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
+	62,  // 175: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
+	67,  // 176: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
+	72,  // 177: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
+	85,  // 178: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
+	87,  // 179: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
+	92,  // 180: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
+	82,  // 181: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
+	72,  // 182: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
+	72,  // 183: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
+	62,  // 184: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
+	69,  // 185: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
+	78,  // 186: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
+	97,  // 187: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
+	99,  // 188: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
+	97,  // 189: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
+	97,  // 190: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
+	103, // 191: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
+	105, // 192: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
+	110, // 193: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
+	112, // 194: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
+	114, // 195: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
+	116, // 196: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
+	120, // 197: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
+	122, // 198: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
+	127, // 199: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
+	123, // 200: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
+	2,   // 201: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
+	168, // 202: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
+	134, // 203: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
+	138, // 204: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
+	140, // 205: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
+	6,   // 206: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
+	4,   // 207: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
+	154, // 208: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
+	156, // 209: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
+	142, // [142:210] is the sub-list for method output_type
+	74,  // [74:142] is the sub-list for method input_type
+	74,  // [74:74] is the sub-list for extension type_name
+	74,  // [74:74] is the sub-list for extension extendee
+	0,   // [0:74] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_node_proto_init() }

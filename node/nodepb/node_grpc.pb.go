@@ -165,7 +165,7 @@ type NetworkClient interface {
 	Invite(ctx context.Context, in *InviteRequest, opts ...grpc.CallOption) (*InviteReply, error)
 	Members(ctx context.Context, in *MembersRequest, opts ...grpc.CallOption) (*MembersReply, error)
 	Status(ctx context.Context, in *StatusRequest, opts ...grpc.CallOption) (*StatusReply, error)
-	// Due says what waits for people of this centre, and what ends soon.
+	// Due says what waits for people of this centre, and what ends soon; to a unit, what waits for it.
 	Due(ctx context.Context, in *DueRequest, opts ...grpc.CallOption) (*DueReply, error)
 	PutAgreement(ctx context.Context, in *PutAgreementRequest, opts ...grpc.CallOption) (*PutAgreementReply, error)
 	Agreements(ctx context.Context, in *AgreementsRequest, opts ...grpc.CallOption) (*AgreementsReply, error)
@@ -488,7 +488,7 @@ type NetworkServer interface {
 	Invite(context.Context, *InviteRequest) (*InviteReply, error)
 	Members(context.Context, *MembersRequest) (*MembersReply, error)
 	Status(context.Context, *StatusRequest) (*StatusReply, error)
-	// Due says what waits for people of this centre, and what ends soon.
+	// Due says what waits for people of this centre, and what ends soon; to a unit, what waits for it.
 	Due(context.Context, *DueRequest) (*DueReply, error)
 	PutAgreement(context.Context, *PutAgreementRequest) (*PutAgreementReply, error)
 	Agreements(context.Context, *AgreementsRequest) (*AgreementsReply, error)

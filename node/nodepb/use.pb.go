@@ -527,9 +527,10 @@ func (x *DecideUseRequest) GetRestores() uint32 {
 
 type ListUsesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Waiting       bool                   `protobuf:"varint,1,opt,name=waiting,proto3" json:"waiting,omitempty"` // only those that wait for a decision
-	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`     // 0 = 100
-	After         string                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`      // continues a list
+	Waiting       bool                   `protobuf:"varint,1,opt,name=waiting,proto3" json:"waiting,omitempty"`                            // only those that wait for a decision
+	SinceMillis   int64                  `protobuf:"varint,4,opt,name=since_millis,json=sinceMillis,proto3" json:"since_millis,omitempty"` // made at this instant or later; 0 = from the first
+	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`                                // 0 = 100
+	After         string                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`                                 // continues a list
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -569,6 +570,13 @@ func (x *ListUsesRequest) GetWaiting() bool {
 		return x.Waiting
 	}
 	return false
+}
+
+func (x *ListUsesRequest) GetSinceMillis() int64 {
+	if x != nil {
+		return x.SinceMillis
+	}
+	return 0
 }
 
 func (x *ListUsesRequest) GetLimit() uint32 {
@@ -1602,9 +1610,10 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\aapprove\x18\x02 \x01(\bR\aapprove\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x12\n" +
 	"\x04days\x18\x04 \x01(\rR\x04days\x12\x1a\n" +
-	"\brestores\x18\x05 \x01(\rR\brestores\"W\n" +
+	"\brestores\x18\x05 \x01(\rR\brestores\"z\n" +
 	"\x0fListUsesRequest\x12\x18\n" +
-	"\awaiting\x18\x01 \x01(\bR\awaiting\x12\x14\n" +
+	"\awaiting\x18\x01 \x01(\bR\awaiting\x12!\n" +
+	"\fsince_millis\x18\x04 \x01(\x03R\vsinceMillis\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +
 	"\x05after\x18\x03 \x01(\tR\x05after\"X\n" +
 	"\rListUsesReply\x12(\n" +

@@ -139,7 +139,13 @@ func (o *Oversight) again(e logbook.Entry) {
 	}
 }
 
+// ErrStranger is matched by alarms that anybody can cause.
+var ErrStranger = errors.New("not signed in")
+
 func (o *Oversight) alarm(e logbook.Entry, reason string, err error) {
+	if e.Actor == "" {
+		err = fmt.Errorf("%w: %w", ErrStranger, err)
+	}
 	o.cfg.Alarm("the auditor should look at the logbook", err)
 	e.Action, e.Outcome, e.Reason, e.Object, e.Begun = ActionAlarm, logbook.Done, reason, "", 0
 	_ = o.Note(e) // it has sounded

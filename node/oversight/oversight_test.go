@@ -122,6 +122,8 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	})
 	nodepb.RegisterAccountsServer(server, nodepb.UnimplementedAccountsServer{})
 	nodepb.RegisterReviewsServer(server, nodepb.UnimplementedReviewsServer{})
+	nodepb.RegisterOperationServer(server, nodepb.UnimplementedOperationServer{})
+	nodepb.RegisterSupervisionServer(server, nodepb.UnimplementedSupervisionServer{})
 	nodepb.RegisterEnrolmentServer(server, nodepb.UnimplementedEnrolmentServer{})
 	nodepb.RegisterNetworkServer(server, nodepb.UnimplementedNetworkServer{})
 	nodepb.RegisterSubmissionsServer(server, nodepb.UnimplementedSubmissionsServer{})

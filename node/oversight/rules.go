@@ -190,6 +190,17 @@ func rules() map[string]rule {
 		"/dengbei.node.v1.REST/POST":   {way: noted},
 		"/dengbei.node.v1.REST/DELETE": {way: noted},
 
+		"/dengbei.node.v1.Operation/Alarms":      {way: counted},
+		"/dengbei.node.v1.Operation/Acknowledge": {way: kept, object: "id"},
+		"/dengbei.node.v1.Operation/Notify":      {way: kept},
+		"/dengbei.node.v1.Operation/Safety":      {way: counted},
+		"/dengbei.node.v1.Operation/Settings":    {way: counted},
+		"/dengbei.node.v1.Operation/Metrics":     {way: counted},
+
+		"/dengbei.node.v1.Supervision/List": {way: noted},
+		"/dengbei.node.v1.Supervision/Show": {way: noted, object: "id"},
+		"/dengbei.node.v1.Supervision/Add":  {way: kept, object: "id"},
+
 		"/dengbei.node.v1.Logbooks/List": {way: noted},
 		"/dengbei.node.v1.Logbooks/Read": {way: kept, object: "server_id"},
 

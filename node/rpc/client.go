@@ -62,6 +62,8 @@ type Client struct {
 	Logbooks      nodepb.LogbooksClient
 	Accounts      nodepb.AccountsClient
 	Reviews       nodepb.ReviewsClient
+	Operation     nodepb.OperationClient
+	Supervision   nodepb.SupervisionClient
 
 	// Subject is who the caller is, by its credential; without one, only its network and code are known.
 	Subject identity.Subject
@@ -137,6 +139,8 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Logbooks:      nodepb.NewLogbooksClient(conn),
 		Accounts:      nodepb.NewAccountsClient(conn),
 		Reviews:       nodepb.NewReviewsClient(conn),
+		Operation:     nodepb.NewOperationClient(conn),
+		Supervision:   nodepb.NewSupervisionClient(conn),
 		conn:          conn,
 	}, nil
 }

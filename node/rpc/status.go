@@ -16,6 +16,7 @@ import (
 	"dengbei/node/review"
 	"dengbei/registry"
 	"dengbei/registry/intake"
+	"dengbei/registry/supervision"
 	"dengbei/registry/tlog"
 )
 
@@ -170,6 +171,7 @@ func statusTable() []row {
 		{registry.ErrClosed, codes.Unavailable, "STATE_CLOSED"},
 		{registry.ErrCorrupt, codes.DataLoss, "STATE_CORRUPT"},
 
+		{supervision.ErrStep, codes.InvalidArgument, "STEP"},
 		{chunkstore.ErrFull, codes.ResourceExhausted, "STORE_FULL"},
 		{logbook.ErrUnwritable, codes.ResourceExhausted, "LOGBOOK_UNWRITABLE"},
 		{digest.ErrMismatch, codes.DataLoss, "DIGEST_MISMATCH"},

@@ -4,11 +4,13 @@ package use
 
 import (
 	"crypto/ed25519"
+	"crypto/rand"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -29,6 +31,13 @@ const (
 
 func invalid(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrInvalid}, args...)...)
+}
+
+// NewID draws the ID of a request.
+func NewID(now time.Time) string {
+	id := make([]byte, registry.UseIDBytes)
+	_, _ = rand.Read(id[copy(id, registry.VerificationsSince(now.UnixMilli())):]) // never fails
+	return hex.EncodeToString(id)
 }
 
 // Empty reports whether a selection says nothing at all.

@@ -105,11 +105,12 @@ func RenderReportHTML(w io.Writer, r *Report, page Page) error {
 		ReportWords
 		Style                                 template.CSS
 		Lang, Title, ID, Authority, Date, Key string
+		Answer                                Result
 		Codes                                 []pageCode
 		T                                     func(key string) string
 	}{
 		ReportWords: r.Words(t, page.Authority), Style: pageCSS, Lang: t.Lang(), Title: page.Title, ID: r.ID, Authority: page.Authority,
-		Date: r.IssuedAt.Format(time.DateOnly), Key: r.Key, T: func(key string) string { return t.Text(key) },
+		Date: r.IssuedAt.Format(time.DateOnly), Key: r.Key, Answer: r.Answer(), T: func(key string) string { return t.Text(key) },
 	}
 	if data.Title == "" {
 		data.Title = t.Text("report.title")

@@ -88,10 +88,14 @@ func (d *Delivery) Failed() bool {
 	return false
 }
 
+func newReading(ctx context.Context, t Tree, opt Options) *reading {
+	return &reading{ctx: ctx, opt: opt, tree: t, files: t.Files, out: &Delivery{}, faults: map[faultKind]int{}, checked: map[string]*Checked{}, sheetRoom: maxSheetRoom}
+}
+
 // Read reads the package in t. Whatever is wrong with the package stands in [Delivery.Faults]; an error means that it could not be read,
 // as with a disk that fails, or that ctx has ended.
 func Read(ctx context.Context, t Tree, opt Options) (*Delivery, error) {
-	r := &reading{ctx: ctx, opt: opt, tree: t, files: t.Files, out: &Delivery{}, faults: map[faultKind]int{}, checked: map[string]*Checked{}, sheetRoom: maxSheetRoom}
+	r := newReading(ctx, t, opt)
 	form, _, _ := strings.Cut(opt.Form, "+")
 	if kind := containerOf(t, form); kind != "" {
 		inside, err := r.unpack(kind)

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"bytes"
+	"context"
 	"encoding/csv"
 	"encoding/xml"
 	"errors"
@@ -73,6 +74,25 @@ func isSheet(p string) bool {
 		return true
 	}
 	return false
+}
+
+// Rows returns the first visible sheet of an XLSX or CSV file, read with the care that catalogues are. The ending of name says which it is.
+func Rows(ctx context.Context, name string, content []byte) ([][]string, error) {
+	if !isSheet(name) {
+		return nil, fmt.Errorf("%q: save it as .xlsx or .csv", name)
+	}
+	r := newReading(ctx, Tree{
+		Files: []intake.File{{Path: name, SizeBytes: int64(len(content))}},
+		Open:  func(string) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(content)), nil },
+	}, Options{})
+	all, err := r.sheets(0)
+	if i := slices.IndexFunc(r.out.Faults, func(f Fault) bool { return f.Fail }); i >= 0 {
+		err = fmt.Errorf("%q: %s", name, r.out.Faults[i].Text(LangEn))
+	}
+	if err != nil || len(all) == 0 {
+		return nil, err
+	}
+	return all[0].rows, nil
 }
 
 // sheets reads a file of tables. One that cannot be read is a fault.

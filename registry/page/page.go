@@ -14,6 +14,7 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -49,6 +50,22 @@ func Load(files fs.FS, lang string) (*Catalogue, error) {
 		return nil, fmt.Errorf("texts of a page in %s: %w", lang, err)
 	}
 	return c, nil
+}
+
+// Builtin is [Load] for texts that are part of the program: they are read once, and it panics if they cannot be. A language that there is not gets
+// the usual one.
+func Builtin(files fs.FS) func(lang string) *Catalogue {
+	all := sync.OnceValue(func() (all []*Catalogue) {
+		for _, lang := range Languages() {
+			c, err := Load(files, lang)
+			if err != nil {
+				panic("page: " + err.Error())
+			}
+			all = append(all, c)
+		}
+		return all
+	})
+	return func(lang string) *Catalogue { return all()[max(0, slices.Index(Languages(), lang))] }
 }
 
 // T returns the text of a key. pairs are names and values for its {name} places. A key without a text gives itself.

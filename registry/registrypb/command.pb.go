@@ -126,6 +126,7 @@ type Command struct {
 	//	*Command_RotateCredential
 	//	*Command_RotateGossipKey
 	//	*Command_PutArrival
+	//	*Command_PutStep
 	Kind          isCommand_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -634,6 +635,15 @@ func (x *Command) GetPutArrival() *PutArrival {
 	return nil
 }
 
+func (x *Command) GetPutStep() *Step {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_PutStep); ok {
+			return x.PutStep
+		}
+	}
+	return nil
+}
+
 type isCommand_Kind interface {
 	isCommand_Kind()
 }
@@ -842,6 +852,10 @@ type Command_PutArrival struct {
 	PutArrival *PutArrival `protobuf:"bytes,131,opt,name=put_arrival,json=putArrival,proto3,oneof"`
 }
 
+type Command_PutStep struct {
+	PutStep *Step `protobuf:"bytes,136,opt,name=put_step,json=putStep,proto3,oneof"`
+}
+
 func (*Command_FoundNetwork) isCommand_Kind() {}
 
 func (*Command_InviteMember) isCommand_Kind() {}
@@ -943,6 +957,8 @@ func (*Command_RotateCredential) isCommand_Kind() {}
 func (*Command_RotateGossipKey) isCommand_Kind() {}
 
 func (*Command_PutArrival) isCommand_Kind() {}
+
+func (*Command_PutStep) isCommand_Kind() {}
 
 // FoundNetwork is the first command of a log.
 type FoundNetwork struct {
@@ -5664,9 +5680,9 @@ var File_registry_registrypb_command_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
-	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\x1fregistry/registrypb/drill.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
+	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\x1fregistry/registrypb/drill.proto\x1a!registry/registrypb/logbook.proto\x1a%registry/registrypb/supervision.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xcd\x1d\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x86\x1e\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -5728,7 +5744,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x11rotate_credential\x18\x81\x01 \x01(\v2%.dengbei.registry.v1.RotateCredentialH\x00R\x10rotateCredential\x12S\n" +
 	"\x11rotate_gossip_key\x18\x82\x01 \x01(\v2$.dengbei.registry.v1.RotateGossipKeyH\x00R\x0frotateGossipKey\x12C\n" +
 	"\vput_arrival\x18\x83\x01 \x01(\v2\x1f.dengbei.registry.v1.PutArrivalH\x00R\n" +
-	"putArrivalB\x06\n" +
+	"putArrival\x127\n" +
+	"\bput_step\x18\x88\x01 \x01(\v2\x19.dengbei.registry.v1.StepH\x00R\aputStepB\x06\n" +
 	"\x04kindJ\x04\b\x13\x10\x14\"\xcb\x01\n" +
 	"\fFoundNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -6283,8 +6300,9 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*RotateCA)(nil),            // 72: dengbei.registry.v1.RotateCA
 	(*RotateCredential)(nil),    // 73: dengbei.registry.v1.RotateCredential
 	(*RotateGossipKey)(nil),     // 74: dengbei.registry.v1.RotateGossipKey
-	(*ReleasedRecord)(nil),      // 75: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 76: dengbei.registry.v1.MovedSnapshot
+	(*Step)(nil),                // 75: dengbei.registry.v1.Step
+	(*ReleasedRecord)(nil),      // 76: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 77: dengbei.registry.v1.MovedSnapshot
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,  // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -6339,38 +6357,39 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	73, // 49: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
 	74, // 50: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
 	16, // 51: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	3,  // 52: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	4,  // 53: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	10, // 54: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,  // 55: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	12, // 56: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	15, // 57: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	32, // 58: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	14, // 59: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	19, // 60: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	18, // 61: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	24, // 62: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	21, // 63: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	21, // 64: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	25, // 65: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	24, // 66: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	26, // 67: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	27, // 68: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	63, // 69: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	32, // 70: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	37, // 71: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,  // 72: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	50, // 73: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	5,  // 74: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	21, // 75: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	75, // 76: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	21, // 77: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	76, // 78: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	79, // [79:79] is the sub-list for method output_type
-	79, // [79:79] is the sub-list for method input_type
-	79, // [79:79] is the sub-list for extension type_name
-	79, // [79:79] is the sub-list for extension extendee
-	0,  // [0:79] is the sub-list for field type_name
+	75, // 52: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	3,  // 53: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	4,  // 54: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	10, // 55: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,  // 56: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	12, // 57: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	15, // 58: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	32, // 59: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	14, // 60: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	19, // 61: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	18, // 62: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	24, // 63: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	21, // 64: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	21, // 65: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	25, // 66: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	24, // 67: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	26, // 68: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	27, // 69: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	63, // 70: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	32, // 71: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	37, // 72: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,  // 73: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	50, // 74: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	5,  // 75: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	21, // 76: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	76, // 77: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	21, // 78: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	77, // 79: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	80, // [80:80] is the sub-list for method output_type
+	80, // [80:80] is the sub-list for method input_type
+	80, // [80:80] is the sub-list for extension type_name
+	80, // [80:80] is the sub-list for extension extendee
+	0,  // [0:80] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -6383,6 +6402,7 @@ func file_registry_registrypb_command_proto_init() {
 	file_registry_registrypb_credential_proto_init()
 	file_registry_registrypb_drill_proto_init()
 	file_registry_registrypb_logbook_proto_init()
+	file_registry_registrypb_supervision_proto_init()
 	file_registry_registrypb_unit_proto_init()
 	file_registry_registrypb_use_proto_init()
 	file_registry_registrypb_command_proto_msgTypes[1].OneofWrappers = []any{
@@ -6437,6 +6457,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_RotateCredential)(nil),
 		(*Command_RotateGossipKey)(nil),
 		(*Command_PutArrival)(nil),
+		(*Command_PutStep)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

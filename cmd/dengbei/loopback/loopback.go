@@ -49,6 +49,7 @@ func (s *Server) Quit() { s.once.Do(func() { close(s.quit) }) }
 // Serve answers with h, which gets paths without the prefix, until Quit, which gives nil, or until ctx ends.
 func (s *Server) Serve(ctx context.Context, h http.Handler) error {
 	web := &http.Server{Handler: s.guard(h), ReadHeaderTimeout: 10 * time.Second, ReadTimeout: time.Minute, MaxHeaderBytes: 64 << 10}
+	web.BaseContext = func(net.Listener) context.Context { return ctx } // streams of events end with it
 	ended := make(chan error, 1)
 	go func() { ended <- web.Serve(s.listener) }()
 	var err error

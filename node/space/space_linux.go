@@ -1,4 +1,4 @@
-package node
+package space
 
 import (
 	"fmt"
@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// freeBytes returns how much can still be written to the file system that path lies on.
-func freeBytes(path string) (int64, error) {
+// Free returns how much can still be written to the file system that path lies on.
+func Free(path string) (int64, error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(path, &st); err != nil {
 		return 0, fmt.Errorf("free space at %s: %w", path, err)

@@ -16,7 +16,6 @@ import (
 	"go.uber.org/goleak"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/cmd/dengbei/term"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 )
@@ -160,7 +159,7 @@ func TestFolderGoesOnAfterAKill(t *testing.T) {
 	if err := f.Close(); err != nil { // as a kill does
 		t.Fatal(err)
 	}
-	if _, err := open("y"); !errors.Is(err, term.ErrFalse) {
+	if _, err := open("y"); !errors.Is(err, ErrTarget) {
 		t.Errorf("another restore to the same place: %v; want ErrFalse", err)
 	}
 	if f, err = open("x"); err != nil {

@@ -20,6 +20,8 @@ import (
 var (
 	// ErrAgain is returned when a file arrived otherwise than it was certified, and nothing of it is kept: ask for it again.
 	ErrAgain = errors.New("a file did not arrive as it was certified")
+	// ErrTarget is returned for a target that has something else in it.
+	ErrTarget = errors.New("target in use")
 	// ErrNode is returned when a node says what it cannot mean.
 	ErrNode = errors.New("the node sent what makes no sense")
 )

@@ -13,7 +13,6 @@ import (
 	"path/filepath"
 	"strings"
 
-	"dengbei/cmd/dengbei/term"
 	"dengbei/node/durable"
 	"dengbei/registry/intake"
 )
@@ -88,7 +87,7 @@ func (f *Folder) takeUp(of string) (err error) {
 		if first {
 			var h header
 			if json.Unmarshal(line, &h) != nil || h.Of != of {
-				return term.Falsef("%s has what another restore left: go on with that one, remove it, or name another target", f.partial)
+				return fmt.Errorf("%w: %s has what another restore left: go on with that one, remove it, or name another target", ErrTarget, f.partial)
 			}
 			f.Restore = h.Restore
 		} else {
@@ -176,10 +175,10 @@ func (f *Folder) Remove() error { return errors.Join(f.Close(), os.RemoveAll(f.p
 // CheckTarget refuses a target that is there, unless it is an empty directory.
 func CheckTarget(target string) error {
 	if info, err := os.Lstat(target); err == nil && !info.IsDir() {
-		return term.Falsef("%s is there and is no directory: name one that does not exist", target)
+		return fmt.Errorf("%w: %s is there and is no directory: name one that does not exist", ErrTarget, target)
 	}
 	if entries, err := os.ReadDir(target); err == nil && len(entries) > 0 {
-		return term.Falsef("%s is not empty: name a directory that does not exist", target)
+		return fmt.Errorf("%w: %s is not empty: name a directory that does not exist", ErrTarget, target)
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -1,0 +1,239 @@
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	cdpbrowser "github.com/chromedp/cdproto/browser"
+	"github.com/chromedp/cdproto/dom"
+	"github.com/chromedp/cdproto/log"
+	"github.com/chromedp/cdproto/runtime"
+	"github.com/chromedp/chromedp"
+
+	"dengbei/deploy/e2e/network"
+)
+
+// Settings of the browser's tests.
+const (
+	envScreenshots = "DENGBEI_SCREENSHOTS" // directory that gets a picture of every page, in both widths and languages
+	envAxe         = "DENGBEI_AXE"         // axe.min.js
+)
+
+const browserWait = time.Minute
+
+// browser is one window of Chromium. Its methods end the test that it serves if they fail.
+type browser struct {
+	t         *testing.T
+	ctx       context.Context
+	lang      string
+	downloads string
+	axe       string
+	barriers  []string // that axe has found
+
+	mu       sync.Mutex // guards the rest
+	asked    []string   // "GET /console/…", of what has come through a site
+	sent     strings.Builder
+	breaks   bool     // the line does, in the next large file
+	troubles []string // of scripts, and what the pages' policy has blocked
+}
+
+func openBrowser(t *testing.T) *browser {
+	dir, err := os.MkdirTemp("", "b") // short: a socket lies there
+	must(t, err)
+	t.Cleanup(func() {
+		network.Until(t, time.Minute, "the browser leaves", func(context.Context) error { return os.RemoveAll(dir) })
+	})
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath("chromium"), chromedp.Env("TMPDIR="+dir), chromedp.IgnoreCertErrors,
+		chromedp.UserDataDir(filepath.Join(dir, "profile")), chromedp.Flag("disable-component-update", true), chromedp.WSURLReadTimeout(2*time.Minute),
+		chromedp.DisableGPU, chromedp.Flag("disable-back-forward-cache", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))
+	if os.Geteuid() == 0 {
+		options = append(options, chromedp.NoSandbox) // without which it does not start as root
+	}
+	ctx, stop := chromedp.NewExecAllocator(context.Background(), options...)
+	t.Cleanup(stop)
+	b := &browser{t: t, downloads: t.TempDir()}
+	b.ctx, stop = chromedp.NewContext(ctx, chromedp.WithErrorf(func(string, ...any) {})) // about events that are newer than the library
+	t.Cleanup(stop)
+	chromedp.ListenTarget(b.ctx, func(event any) {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if e, ok := event.(*runtime.EventExceptionThrown); ok {
+			b.troubles = append(b.troubles, e.ExceptionDetails.Error())
+		} else if e, ok := event.(*log.EventEntryAdded); ok && strings.Contains(e.Entry.Text, "Content Security Policy") {
+			b.troubles = append(b.troubles, e.Entry.Text)
+		}
+	})
+	must(t, chromedp.Run(b.ctx, cdpbrowser.SetDownloadBehavior(cdpbrowser.SetDownloadBehaviorBehaviorAllow).WithDownloadPath(b.downloads)))
+	t.Cleanup(func() { _ = chromedp.Cancel(b.ctx) }) // else it is killed
+	if axe, err := os.ReadFile(os.Getenv(envAxe)); err == nil {
+		b.axe = string(axe)
+	}
+	return b
+}
+
+// site returns where the browser reaches the console of the web port as a person. It stands in for a credential in the browser's own store.
+func (b *browser) site(p *person) string {
+	to, err := url.Parse(p.site)
+	must(b.t, err)
+	s := httptest.NewServer(&httputil.ReverseProxy{Transport: p.web, ErrorLog: slog.NewLogLogger(slog.DiscardHandler, 0), Rewrite: func(r *httputil.ProxyRequest) {
+		if r.SetURL(to); p.secret != "" {
+			r.Out.Header.Set("Cookie", "__Host-dengbei="+p.secret+"; "+r.In.Header.Get("Cookie"))
+		}
+		all, _ := httputil.DumpRequest(r.Out, true) // what broke off has not been sent
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.asked = append(b.asked, r.In.Method+" "+r.In.URL.Path)
+		if b.sent.Write(all); b.breaks && r.In.ContentLength > 1<<20 {
+			b.breaks, r.Out.Body = false, io.NopCloser(io.LimitReader(r.Out.Body, 1<<20))
+		}
+	}})
+	b.t.Cleanup(func() {
+		s.CloseClientConnections()
+		s.Close()
+	})
+	return s.URL + "/console/"
+}
+
+// kept wants that the browser has never sent a text.
+func (b *browser) kept(text string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if strings.Contains(b.sent.String(), text) {
+		b.t.Errorf("the browser has sent %q", text)
+	}
+}
+
+func (b *browser) try(actions ...chromedp.Action) error {
+	ctx, cancel := context.WithTimeout(b.ctx, browserWait)
+	defer cancel()
+	return chromedp.Run(ctx, actions...)
+}
+
+func (b *browser) do(actions ...chromedp.Action) *browser {
+	b.t.Helper()
+	must(b.t, b.try(actions...))
+	return b
+}
+
+// until waits for an expression to be true on a page that has loaded.
+func (b *browser) until(format string, args ...any) *browser {
+	b.t.Helper()
+	script := fmt.Sprintf(format, args...)
+	network.Until(b.t, browserWait, script, func(context.Context) error {
+		var page string
+		err := b.try(chromedp.Evaluate(`document.readyState == "complete" && (`+script+`) ? "" : location.href + "\n" + document.body?.innerText`, &page))
+		if err == nil && page != "" {
+			err = errors.New(page)
+		}
+		return err
+	})
+	return b
+}
+
+func (b *browser) text(script string) (s string) {
+	b.t.Helper()
+	b.do(chromedp.Evaluate(script, &s, func(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithAwaitPromise(true) }))
+	return s
+}
+
+func (b *browser) open(address string) *browser {
+	b.t.Helper()
+	return b.do(chromedp.Navigate(address))
+}
+
+// sees waits for a text: of two, the one in the browser's language.
+func (b *browser) sees(texts ...string) *browser {
+	b.t.Helper()
+	if b.lang == "en" {
+		texts = texts[len(texts)-1:]
+	}
+	return b.until(`(document.querySelector("main") ?? document.body).innerText.includes(%q)`, texts[0])
+}
+
+// fill sets fields, given as selectors and values.
+func (b *browser) fill(pairs ...string) *browser {
+	b.t.Helper()
+	for pair := range slices.Chunk(pairs, 2) {
+		b.until("document.querySelector(%q).value = %q", pair[0], pair[1])
+	}
+	return b
+}
+
+func (b *browser) choose(selector, path string) *browser {
+	b.t.Helper()
+	var input *runtime.RemoteObject
+	b.do(chromedp.Evaluate(fmt.Sprintf("document.querySelector(%q)", selector), &input))
+	return b.do(dom.SetFileInputFiles([]string{path}).WithObjectID(input.ObjectID))
+}
+
+// press is for what leaves the page in place, click for what leads to another.
+func (b *browser) press(selector string) *browser {
+	b.t.Helper()
+	b.until(`document.querySelector(%q)?.checkVisibility() && !document.querySelector("[aria-busy]")`, selector)
+	return b.do(chromedp.Evaluate(fmt.Sprintf("window.pressed = true; document.querySelector(%q).click()", selector), nil,
+		func(p *runtime.EvaluateParams) *runtime.EvaluateParams { return p.WithUserGesture(true) }))
+}
+
+func (b *browser) click(selector string) *browser {
+	b.t.Helper()
+	return b.press(selector).until("!window.pressed")
+}
+
+// download presses something, and returns the file that comes of it.
+func (b *browser) download(selector, pattern string) (path string) {
+	b.t.Helper()
+	b.press(selector)
+	network.Until(b.t, browserWait, "a download", func(context.Context) error {
+		files, err := filepath.Glob(filepath.Join(b.downloads, pattern))
+		if len(files) == 0 {
+			return fmt.Errorf("no %s: %v: %s", pattern, err, b.text("document.body.innerText"))
+		}
+		path = filepath.Join(b.t.TempDir(), filepath.Base(files[0]))
+		return os.Rename(files[0], path)
+	})
+	return path
+}
+
+// width is that of a desk for one language and that of a phone for the other.
+func (b *browser) width() int64 { return map[string]int64{"zh-CN": 1280, "en": 390}[b.lang] }
+
+// look holds a page to what all have to be.
+func (b *browser) look(name string) *browser {
+	b.t.Helper()
+	if wrong := b.text(fmt.Sprintf(`[
+		document.documentElement.lang != %q && "another language",
+		document.documentElement.scrollWidth > innerWidth && "too wide",
+		document.documentElement.outerHTML.match(/ZgotmplZ|no value|&lt;nil/) ?? document.body.innerText.match(/\{\}|\b(state|event|act|role)\.\w+/),
+	].filter(Boolean).join()`, b.lang)); wrong != "" {
+		b.t.Errorf("%s: %s", name, wrong)
+	}
+	if b.axe != "" {
+		b.do(chromedp.Evaluate(b.axe, nil))
+		found := b.text(`axe.run({resultTypes: ["violations"], preload: false}).then(r => r.violations.filter(v => /serious|critical/.test(v.impact))
+			.map(v => v.id + " " + v.nodes[0].html.slice(0, 200)).join("\n"))`)
+		if found != "" {
+			b.barriers = append(b.barriers, name+" in "+b.lang+": "+found)
+		}
+	}
+	if dir := os.Getenv(envScreenshots); dir != "" {
+		for _, width := range []int64{1280 + 390 - b.width(), b.width()} {
+			var png []byte
+			b.do(chromedp.EmulateViewport(width, 720), chromedp.FullScreenshot(&png, 100))
+			must(b.t, os.MkdirAll(dir, 0o755), os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%d-%s.png", b.lang, width, name)), png, 0o644))
+		}
+	}
+	return b
+}

@@ -1,0 +1,165 @@
+// Package alarm keeps what a person has to look at (告警), and knows of each kind how urgent it is and what to do.
+//
+// An alarm is an incident, which has happened and stays until somebody acknowledges it, or a condition, which ends when its cause does.
+package alarm
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"dengbei/node/durable"
+)
+
+// Alarm is one incident or condition.
+type Alarm struct {
+	Kind  Kind      `json:"kind"`
+	Text  string    `json:"text"` // English; may name records, files and accounts
+	Since time.Time `json:"since"`
+	Last  time.Time `json:"last"`  // when an incident happened last
+	Times uint64    `json:"times"` // that it did; 0 for a condition
+}
+
+// Incident reports whether the alarm stays until it is acknowledged.
+func (a Alarm) Incident() bool { return a.Times > 0 }
+
+// ID is 12 hex digits. A condition keeps it over a restart; an incident that comes again after it was acknowledged has another.
+func (a Alarm) ID() string {
+	text := fmt.Sprintln(a.Kind, a.Text)
+	if a.Incident() {
+		text += fmt.Sprint(a.Since.UnixNano())
+	}
+	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(text)))
+}
+
+const (
+	mostOfKind = 50 // incidents: a flood of one kind crowds out no other
+	maxText    = 3000
+)
+
+// Board has the alarms of a node. It is safe for concurrent use. The zero value keeps them in memory.
+type Board struct {
+	saving sync.Mutex // held while the file is written
+
+	mu        sync.Mutex // guards the rest
+	path      string
+	incidents []Alarm // by when they happened last
+	unsaved   bool
+	held      []Alarm            // conditions
+	since     map[Kind]time.Time // of conditions
+}
+
+// Load has the board keep its incidents in a file, and takes those that are there. A file that cannot be read is an incident itself.
+func (b *Board) Load(path string, now time.Time) {
+	var kept []Alarm
+	text, err := os.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(text, &kept)
+	}
+	b.mu.Lock()
+	b.path, b.incidents = path, append(slices.DeleteFunc(kept, func(a Alarm) bool { return !a.Incident() }), b.incidents...)
+	b.mu.Unlock()
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		b.Raise(Failure, fmt.Sprintf("earlier alarms are in the node's log only: %s: %v", path, err), now)
+	}
+}
+
+// Raise notes an incident, or counts one that is there. It does not wait for the disk: see [Board.Save].
+func (b *Board) Raise(kind Kind, text string, now time.Time) {
+	a := Alarm{Kind: kind, Text: bounded(text), Since: now}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	var others []int
+	gone := -1
+	for i, x := range b.incidents {
+		if x.Kind == kind && x.Text == a.Text {
+			a, gone = x, i
+		} else if x.Kind == kind {
+			others = append(others, i)
+		}
+	}
+	if gone < 0 && len(others) >= mostOfKind {
+		gone = others[mostOfKind/2] // the first ones say how it began
+	}
+	if gone >= 0 {
+		b.incidents = slices.Delete(b.incidents, gone, gone+1)
+	}
+	a.Last, a.Times = now, a.Times+1
+	b.incidents, b.unsaved = append(b.incidents, a), true
+}
+
+func bounded(text string) string {
+	if len(text) > maxText {
+		text = text[:maxText] + "…"
+	}
+	return strings.ToValidUTF8(text, "?")
+}
+
+// Hold notes a condition that lasts as long as the process does.
+func (b *Board) Hold(kind Kind, text string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if a := (Alarm{Kind: kind, Text: text}); !slices.Contains(b.held, a) && len(b.held) < mostOfKind {
+		b.held = append(b.held, a)
+	}
+}
+
+// Incidents returns those that nobody has acknowledged, the latest last.
+func (b *Board) Incidents() []Alarm {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Clone(b.incidents)
+}
+
+// With returns the incidents and the conditions that hold now, the most urgent first. Of conditions the caller gives kind and text. They date
+// from the first of the calls in a row that had their kind.
+func (b *Board) With(conditions []Alarm, now time.Time) []Alarm {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	all, since := slices.Clone(b.incidents), map[Kind]time.Time{}
+	for _, c := range slices.Concat(b.held, conditions) {
+		since[c.Kind] = cmp.Or(b.since[c.Kind], now)
+		all = append(all, Alarm{Kind: c.Kind, Text: bounded(c.Text), Since: since[c.Kind]})
+	}
+	b.since = since
+	slices.SortStableFunc(all, func(x, y Alarm) int {
+		return cmp.Or(y.Kind.Severity().Rank()-x.Kind.Severity().Rank(), cmp.Compare(x.Kind, y.Kind))
+	})
+	return all
+}
+
+// Acknowledge takes incidents off the board, by their IDs.
+func (b *Board) Acknowledge(ids ...string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.incidents, b.unsaved = slices.DeleteFunc(b.incidents, func(a Alarm) bool { return slices.Contains(ids, a.ID()) }), true
+}
+
+// Save returns when the board as it was at the call survives a loss of power. It writes only if something has changed.
+func (b *Board) Save() error {
+	b.saving.Lock()
+	defer b.saving.Unlock()
+	b.mu.Lock()
+	path, unsaved := b.path, b.unsaved
+	b.unsaved = false
+	b.mu.Unlock()
+	if !unsaved || path == "" {
+		return nil
+	}
+	text, err := json.Marshal(b.Incidents())
+	if err == nil {
+		err = durable.WriteFile(path, text, 0o600, true)
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.unsaved = b.unsaved || err != nil
+	return err
+}

@@ -1,0 +1,113 @@
+package alarm
+
+import (
+	"embed"
+	"maps"
+	"slices"
+
+	"dengbei/registry/page"
+)
+
+// Kind says what is wrong, and with that what to do. The values stand in files, metrics and messages: add, never rename.
+type Kind string
+
+// The kinds; [Kind.What] explains them.
+const (
+	Lost        Kind = "lost"
+	Damaged     Kind = "damaged"
+	Inspection  Kind = "inspection"
+	Stuck       Kind = "stuck"
+	Recovering  Kind = "recovering"
+	Holder      Kind = "holder"
+	Shortfall   Kind = "shortfall"
+	Lag         Kind = "lag"
+	Paused      Kind = "paused"
+	Escrow      Kind = "escrow"
+	Quorum      Kind = "quorum"
+	Diverged    Kind = "diverged"
+	LeftOut     Kind = "left-out"
+	Draining    Kind = "draining"
+	Keys        Kind = "keys"
+	Space       Kind = "space"
+	Healed      Kind = "healed"
+	Clock       Kind = "clock"
+	Build       Kind = "build"
+	Failure     Kind = "failure"
+	Undelivered Kind = "undelivered"
+	Forged      Kind = "forged"
+	Logbook     Kind = "logbook"
+	Strangers   Kind = "strangers"
+)
+
+// Severity says how soon somebody has to act.
+type Severity string
+
+// The severities.
+const (
+	Notice   Severity = "notice"   // somebody wanted it so, and should not forget it
+	Warning  Severity = "warning"  // on the next working day
+	Critical Severity = "critical" // now
+)
+
+// Severities returns all of them, the lowest first.
+func Severities() []Severity { return []Severity{Notice, Warning, Critical} }
+
+// Rank rises with the severity.
+func (s Severity) Rank() int { return slices.Index(Severities(), s) }
+
+// Subject says whose business an alarm is.
+type Subject string
+
+// The subjects.
+const (
+	Records  Subject = "records"
+	Copies   Subject = "copies"
+	Network  Subject = "network"
+	Node     Subject = "node"
+	Security Subject = "security"
+)
+
+// Subjects returns all of them.
+func Subjects() []Subject { return []Subject{Records, Copies, Network, Node, Security} }
+
+var kinds = map[Kind]struct {
+	severity Severity
+	subject  Subject
+}{
+	Lost: {Critical, Records}, Damaged: {Critical, Records}, Inspection: {Warning, Records}, Stuck: {Warning, Records}, Recovering: {Critical, Records},
+	Holder: {Warning, Copies}, Shortfall: {Warning, Copies}, Lag: {Warning, Copies}, Paused: {Notice, Copies}, Escrow: {Critical, Copies},
+	Quorum: {Critical, Network}, Diverged: {Critical, Network}, LeftOut: {Critical, Network}, Draining: {Notice, Network}, Keys: {Warning, Network},
+	Space: {Critical, Node}, Healed: {Warning, Node}, Clock: {Warning, Node}, Build: {Critical, Node}, Failure: {Warning, Node}, Undelivered: {Warning, Node},
+	Forged: {Critical, Security}, Logbook: {Critical, Security}, Strangers: {Notice, Security}, // anybody can cause it
+}
+
+// Kinds returns all of them, by name.
+func Kinds() []Kind { return slices.Sorted(maps.Keys(kinds)) }
+
+// known is k, or [Failure] for one of a later build.
+func (k Kind) known() Kind {
+	if _, ok := kinds[k]; ok {
+		return k
+	}
+	return Failure
+}
+
+// Severity is the same for all alarms of a kind.
+func (k Kind) Severity() Severity { return kinds[k.known()].severity }
+
+// Subject is the same for all alarms of a kind.
+func (k Kind) Subject() Subject { return kinds[k.known()].subject }
+
+//go:embed locale/*.json
+var locale embed.FS
+
+var texts = page.Builtin(locale)
+
+// What says in a language what is wrong. It names no record and no person.
+func (k Kind) What(lang string) string { return texts(lang).T(string(k.known())) }
+
+// Advice says in a language what to do.
+func (k Kind) Advice(lang string) string { return texts(lang).T(string(k.known()) + ".advice") }
+
+// In names the severity in a language.
+func (s Severity) In(lang string) string { return texts(lang).T("severity." + string(s)) }

@@ -1,0 +1,152 @@
+package console
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/grpc/status"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/gateway"
+	"dengbei/registry/certificate"
+	"dengbei/registry/delivery"
+	"dengbei/registry/intake"
+)
+
+// The browser hashes a folder and sends the list; here it is read as a package and described. The browser signs that with the unit's key,
+// which stays with it, and sends the files through the JSON API. Nothing is kept here.
+const (
+	mostFiles       = 5000     // each is a request that looks through the description
+	describingBytes = 24 << 20 // of the list, and the catalogues and manifests that have to be read
+)
+
+func (c *console) handIn(v *visit) error {
+	api := gateway.Prefix
+	if !c.door {
+		api = c.prefix + api[1:]
+	}
+	return c.show(v, "hand-in", map[string]any{"API": api, "Files": mostFiles, "Bytes": describingBytes}, nil)
+}
+
+// folder is what the browser says of one.
+type folder struct {
+	Name, Title, Note, Opening, Secrecy, Corrects string
+	Files                                         []struct {
+		Path        string
+		Size        int64
+		SHA256, SM3 digest.Digest
+	}
+}
+
+// described is the answer: one of Need, Faults, and the rest.
+type described struct {
+	Need        string   `json:"need,omitempty"`   // path of a file that has to come with the list
+	Faults      []string `json:"faults,omitempty"` // what to mend
+	Description string   `json:"description,omitempty"`
+}
+
+var errNotSent = errors.New("the file has not come with the list")
+
+// Each unit has one folder at a time in memory, and few take what their catalogues may beyond that.
+var (
+	describing sync.Map // by unit
+	reading    = make(chan struct{}, 2)
+)
+
+const readingTime = 30 * time.Second
+
+func (c *console) describe(v *visit) error {
+	d, err := c.takeFolder(v)
+	if err != nil {
+		d = described{Faults: []string{v.l.text("handin.rule", status.Convert(err).Message())}}
+	}
+	v.w.Header().Set("Content-Type", "application/json")
+	return json.NewEncoder(v).Encode(d)
+}
+
+func (c *console) takeFolder(v *visit) (described, error) {
+	if _, busy := describing.LoadOrStore(c.unit(), nil); busy {
+		return described{Faults: []string{v.l.text("handin.busy")}}, nil
+	}
+	defer describing.Delete(c.unit())
+	parts, err := v.upload(describingBytes)
+	if err != nil {
+		return described{}, err
+	}
+	var f folder
+	list := parts["folder"].content
+	if bytes.Count(list, []byte(",")) > 8*mostFiles || json.Unmarshal(list, &f) != nil || len(f.Files) > mostFiles { // first what decoding would take
+		return described{}, invalid("want a list of at most %d files", mostFiles)
+	}
+	select {
+	case reading <- struct{}{}:
+		defer func() { <-reading }()
+	case <-v.ctx.Done():
+		return described{}, v.ctx.Err()
+	}
+	return c.read(v, f, parts)
+}
+
+// inMemory can also be read as a ZIP file.
+type inMemory struct{ *bytes.Reader }
+
+// Close implements [io.Closer].
+func (inMemory) Close() error { return nil }
+
+// read has the content of the n-th file in the part of that name, if it has come.
+func (c *console) read(v *visit, f folder, parts map[string]part) (d described, err error) {
+	r, sent := intake.Record{Title: cmp.Or(f.Title, f.Name), Opening: f.Opening, Secrecy: f.Secrecy}, map[string][]byte{}
+	for i, x := range f.Files {
+		r.Files = append(r.Files, intake.File{Path: x.Path, SizeBytes: x.Size, SHA256: x.SHA256, SM3: x.SM3})
+		if p, ok := parts[strconv.Itoa(i)]; ok {
+			sent[x.Path] = p.content
+		}
+	}
+	slices.SortFunc(r.Files, func(a, b intake.File) int { return strings.Compare(a.Path, b.Path) })
+	s := &intake.Submission{Registrant: c.unit(), Authority: c.me.GetCode(), Note: f.Note, Records: []intake.Record{r}}
+	if f.Corrects != "" {
+		s.Corrects, err = digest.Parse("sha256:" + f.Corrects)
+	}
+	if err := cmp.Or(err, s.Validate(), intake.CheckSecrecy(s)); err != nil {
+		return d, err
+	}
+	ctx, cancel := context.WithTimeout(v.ctx, readingTime)
+	defer cancel()
+	var needed atomic.Value // whatever the reader makes of the error
+	found, err := delivery.Read(ctx, delivery.Tree{Files: r.Files, Open: func(path string) (io.ReadCloser, error) {
+		if content, ok := sent[path]; ok {
+			return inMemory{bytes.NewReader(content)}, nil
+		}
+		needed.CompareAndSwap(nil, path)
+		return nil, errNotSent
+	}}, delivery.Options{})
+	if d.Need, _ = needed.Load().(string); d.Need != "" {
+		return d, nil
+	} else if err != nil {
+		return d, err
+	}
+	for _, fault := range found.Faults {
+		if fault.Fail {
+			d.Faults = append(d.Faults, certificate.Printable(strings.TrimSpace(fault.Path+" "+fault.Text(v.l.lang))))
+		}
+	}
+	if found.Failed() {
+		return d, nil
+	}
+	if r.Title, r.Metadata = cmp.Or(f.Title, found.Title, f.Name), found.Metadata; found.Form != delivery.FormFolder {
+		r.Form = found.Form
+	}
+	s.Records[0] = r
+	text, err := intake.Canonical(s)
+	return described{Description: string(text)}, cmp.Or(err, intake.CheckSecrecy(s))
+}

@@ -1,0 +1,112 @@
+package console
+
+import "slices"
+
+// Page is one address of the console.
+type Page struct {
+	Pattern string // as [http.ServeMux] takes it, below the prefix
+	Method  string // of the node's services, as "Records/List": the page is for whoever may call that
+	Form    bool   // it leads up to that call, and may end without it
+
+	show func(*console, *visit) error
+}
+
+// Pages returns every page for which somebody has to be known.
+func Pages() []Page {
+	type c = console
+	page := func(pattern, method string, show func(*c, *visit) error) Page {
+		return Page{pattern, method, false, show}
+	}
+	form := func(pattern, method string, show func(*c, *visit) error) Page {
+		return Page{pattern, method, true, show}
+	}
+	return []Page{
+		page("GET /{$}", "Accounts/Me", (*c).overview),
+		page("GET /due", "Accounts/Me", (*c).due),
+		page("GET /calendar", "Network/Due", (*c).calendar),
+		page("GET /alarms", "Operation/Alarms", (*c).alarms),
+		page("POST /alarms", "Operation/Acknowledge", (*c).acknowledge),
+		page("POST /alarms/test", "Operation/Notify", (*c).testNotifications),
+		page("GET /reviews", "Reviews/List", (*c).reviews),
+		page("POST /reviews/{id}", "Reviews/Decide", (*c).decideReview),
+
+		form("GET /hand-in", "Submissions/Submit", (*c).handIn),
+		form("POST /hand-in", "Submissions/Submit", (*c).describe),
+		form("GET /inspection", "Submissions/Confirm", (*c).archiveDesk),
+		form("GET /decision", "Submissions/Decide", (*c).authorityDesk),
+		page("GET /submissions", "Submissions/List", (*c).submissions),
+		page("GET /submissions/{id}", "Submissions/Show", (*c).submission),
+		page("GET /submissions/{id}/report", "Submissions/Report", (*c).report),
+		page("POST /submissions/{id}/confirm", "Submissions/Confirm", (*c).confirm),
+		page("POST /submissions/{id}/decide", "Submissions/Decide", (*c).decide),
+		page("GET /records", "Records/List", (*c).records),
+		page("GET /records/{number}", "Records/Show", (*c).record),
+		page("GET /records/{number}/certificate", "Records/Certificate", (*c).certificate),
+		page("GET /records/{number}/certificate.txt", "Records/Certificate", (*c).certificateFile),
+
+		page("GET /uses", "Uses/List", (*c).uses),
+		form("POST /uses", "Uses/Request", (*c).requestUse),
+		page("GET /uses/{id}", "Uses/Show", (*c).use),
+		page("POST /uses/{id}", "Uses/Decide", (*c).decideUse),
+		form("GET /restore", "Uses/Plan", (*c).chooseRestore),
+		page("GET /restore/plan", "Uses/Plan", (*c).planRestore),
+		page("POST /restore", "Uses/Restore", (*c).restore),
+		page("GET /verifications", "Verifications/List", (*c).verifications),
+		page("POST /verifications", "Verifications/Ask", (*c).ask),
+		page("GET /verifications/{id}", "Verifications/Show", (*c).verification),
+		page("POST /verifications/{id}", "Verifications/Decide", (*c).decideVerification),
+
+		page("GET /copies", "Backups/List", (*c).copies),
+		page("GET /network", "Network/Status", (*c).network),
+		page("GET /drills", "Drills/List", (*c).drills),
+		page("POST /drills", "Drills/Run", (*c).runDrill),
+		page("GET /drills/{id}", "Drills/Show", (*c).drill),
+		page("GET /recovery", "Operation/Safety", (*c).recovery),
+
+		page("GET /units", "Registrants/List", (*c).units),
+		form("POST /units", "Registrants/Change", (*c).importUnits),
+		page("GET /supervision", "Supervision/List", (*c).checks),
+		page("GET /assessments", "Supervision/List", (*c).assessments),
+		page("GET /matters/{id}", "Supervision/Show", (*c).matter),
+		page("POST /matters", "Supervision/Add", (*c).addStep),
+		page("GET /statistics", "Records/Statistics", (*c).statistics),
+
+		page("GET /audit", "Logbooks/List", (*c).audit),
+		page("GET /people", "Accounts/Sessions", (*c).people),
+		page("POST /people/{account}/suspend", "Accounts/Suspend", (*c).suspend),
+		page("POST /people/{account}/unlock", "Accounts/Unlock", (*c).unlock),
+		page("POST /sessions/{id}/revoke", "Accounts/Revoke", (*c).revoke),
+		page("GET /settings", "Operation/Settings", (*c).settings),
+	}
+}
+
+// group is a part of the menu. The text of a page is "menu." and its path.
+type group struct {
+	Key   string
+	Paths []string
+}
+
+func groups() []group {
+	return []group{
+		{"group.today", []string{"due", "calendar", "alarms", "reviews"}},
+		{"group.registration", []string{"hand-in", "inspection", "decision", "submissions", "records"}},
+		{"group.use", []string{"uses", "restore", "verifications"}},
+		{"group.backup", []string{"copies", "network", "drills", "recovery"}},
+		{"group.supervision", []string{"units", "supervision", "assessments", "statistics"}},
+		{"group.system", []string{"audit", "people", "settings"}},
+	}
+}
+
+// menu has the pages that the person may see.
+func (c *console) menu() (menu []group) {
+	pages := Pages()
+	for _, g := range groups() {
+		g.Paths = slices.DeleteFunc(g.Paths, func(path string) bool {
+			return !slices.ContainsFunc(pages, func(p Page) bool { return p.Pattern == "GET /"+path && c.may(p.Method) })
+		})
+		if len(g.Paths) > 0 {
+			menu = append(menu, g)
+		}
+	}
+	return menu
+}

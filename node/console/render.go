@@ -1,0 +1,158 @@
+package console
+
+import (
+	"bytes"
+	"embed"
+	"fmt"
+	"html/template"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"dengbei/node/config"
+	"dengbei/node/nodepb"
+	"dengbei/registry"
+	"dengbei/registry/certificate"
+	"dengbei/registry/supervision"
+)
+
+//go:embed pages/*.html
+var pageFiles embed.FS
+
+// renderer is all templates, whose functions look at one visit at a time.
+type renderer struct {
+	pages *template.Template
+	c     *console
+	v     *visit
+}
+
+// renderers are kept, for parsing takes longer than any page.
+var renderers = make(chan *renderer, 4)
+
+func newRenderer() *renderer {
+	r := &renderer{}
+	r.pages = template.Must(template.New("pages").Funcs(r.functions()).ParseFS(pageFiles, "pages/*.html")) // they are part of the program
+	return r
+}
+
+func (r *renderer) functions() template.FuncMap {
+	return template.FuncMap{
+		"safe": certificate.Printable, "size": size, "time": moment, "centre": centreName, "join": strings.Join, "lines": lines,
+		"table": r.table, "again": r.again,
+
+		"t":       func(key string, values ...any) string { return r.v.l.text(key, values...) },
+		"word":    func(family string, code any) string { return r.v.l.word(family, fmt.Sprint(code)) },
+		"lang":    func() string { return r.v.l.lang },
+		"span":    func(seconds float64) string { return r.v.l.span(seconds) },
+		"state":   func(s string) string { return r.v.l.shared.Text("state." + strings.ToLower(s)) },
+		"event":   func(s string) string { return r.v.l.shared.Text("event." + strings.ToLower(s)) },
+		"step":    func(s string) string { return supervision.Words(s, r.v.l.lang) },
+		"explain": func(key string) string { return config.Explain(key, r.v.l.lang) },
+
+		"u":      func(parts ...string) string { return r.c.path(parts...) },
+		"q":      func(name string) string { return r.v.value(name) },
+		"form":   func() url.Values { return r.v.r.Form },
+		"menu":   func() []group { return r.c.menu() },
+		"may":    func(method string) bool { return r.c.may(method) },
+		"me":     func() *nodepb.MeReply { return r.c.me },
+		"leaves": func() bool { return r.c.door && r.c.me.GetSession() != "" },
+	}
+}
+
+// again returns the address of this page with another value of a parameter. What a form has led to has none: the first page stands in.
+func (r *renderer) again(name string, value any) string {
+	q := r.v.r.URL.Query()
+	if q.Set(name, fmt.Sprint(value)); r.v.r.Method == http.MethodPost {
+		return r.c.prefix + "?" + q.Encode()
+	}
+	return "?" + q.Encode()
+}
+
+// table opens one with headings by their keys. The style sheet puts them before each cell on a phone.
+func (r *renderer) table(keys ...string) template.HTML {
+	var labels, headings strings.Builder
+	for i, key := range keys {
+		text := r.v.l.text(key)
+		fmt.Fprintf(&labels, "--c%d:%q;", i+1, text)
+		fmt.Fprintf(&headings, "<th>%s</th>", template.HTMLEscapeString(text))
+	}
+	return template.HTML(fmt.Sprintf(`<table class="list" style="%s"><thead><tr>%s</tr></thead>`, template.HTMLEscapeString(labels.String()), &headings))
+}
+
+// show writes a page, unless what it is made of has failed.
+func (c *console) show(v *visit, name string, data any, failed error) error {
+	if failed == nil {
+		c.render(v, http.StatusOK, name, data)
+	}
+	return failed
+}
+
+func (c *console) render(v *visit, code int, name string, data any) {
+	var r *renderer
+	select {
+	case r = <-renderers:
+	default:
+		r = newRenderer()
+	}
+	var page bytes.Buffer
+	r.c, r.v = c, v
+	err := r.pages.ExecuteTemplate(&page, name, data)
+	r.c, r.v = nil, nil
+	select {
+	case renderers <- r:
+	default:
+	}
+	switch v.sending(); {
+	case err != nil:
+		http.Error(v.w, err.Error(), http.StatusInternalServerError)
+	case v.live != nil:
+		v.live.send(v, page.String())
+	default:
+		v.w.Header().Set("Content-Type", "text/html; charset=utf-8")
+		v.w.WriteHeader(code)
+		_, _ = v.w.Write(page.Bytes()) // whoever has gone away needs no answer
+	}
+}
+
+// centreName puts its division's name to the code or server ID of a centre.
+func centreName(id string) string {
+	if d, err := registry.DivisionOf(id[:min(len(id), 6)]); err == nil {
+		return d.Name + " " + id
+	}
+	return certificate.Printable(id)
+}
+
+// lines returns those of a text that are not empty.
+func lines(text string) (all []string) {
+	for line := range strings.Lines(strings.ToValidUTF8(text, "?")) {
+		if line = strings.TrimSpace(line); line != "" {
+			all = append(all, line)
+		}
+	}
+	return all
+}
+
+// archiveTime is the zone of the archives: UTC+8, fixed.
+var archiveTime = time.FixedZone("UTC+8", 8*3600)
+
+// moment shows milliseconds since 1970 to the minute; nothing for none.
+func moment(millis int64) string {
+	if millis == 0 {
+		return ""
+	}
+	return time.UnixMilli(millis).In(archiveTime).Format("2006-01-02 15:04")
+}
+
+// size shows bytes as the forms of a hand-over count them: in powers of ten.
+func size(n uint64) string {
+	if n < 1000 {
+		return strconv.FormatUint(n, 10) + " B"
+	}
+	v, units := float64(n)/1000, []string{"kB", "MB", "GB", "TB", "PB"}
+	for v >= 999.95 && len(units) > 1 {
+		v, units = v/1000, units[1:]
+	}
+	return fmt.Sprintf("%.1f %s", v, units[0])
+}

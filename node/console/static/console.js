@@ -1,0 +1,73 @@
+// What pages gain with JavaScript. Inputs for files have no name here, so no form sends them.
+import { digests, signer } from "./digest.js";
+
+const all = (selector) => document.querySelectorAll(selector);
+
+// Live parts are replaced, but not under somebody's hands. A window that nobody sees holds no connection.
+let events, over = !all("[data-live]").length;
+function follow() {
+  events?.close();
+  if (over || document.hidden) return;
+  events = new EventSource(location.href);
+  events.addEventListener("page", (e) => {
+    const page = new DOMParser().parseFromString(e.data, "text/html");
+    for (const part of all("[data-live]")) {
+      const next = page.getElementById(part.id);
+      if (next && next.dataset.stage !== part.dataset.stage) location.reload();
+      else if (next && !next.isEqualNode(part) && !part.contains(document.activeElement)) part.replaceChildren(...next.childNodes);
+    }
+  });
+  const end = () => {
+    events.close();
+    over = true;
+    document.getElementById("stale").hidden = false;
+  };
+  events.addEventListener("end", end);
+  events.addEventListener("error", end);
+}
+document.addEventListener("visibilitychange", follow);
+follow();
+
+// A form that is on its way says so, and is not sent twice. After a download the page stays.
+for (const form of all("form[method=post]")) {
+  const ready = () => form.removeAttribute("aria-busy");
+  form.addEventListener("submit", (e) => {
+    if (form.hasAttribute("aria-busy")) e.preventDefault();
+    form.setAttribute("aria-busy", "true");
+    if ("download" in form.dataset) setTimeout(ready, 5000);
+  });
+  addEventListener("pageshow", ready);
+}
+
+// fill has a field follow from the files of an input. Until it does, the form cannot be sent.
+function fill(input, field, make) {
+  let latest;
+  input.addEventListener("change", async (turn) => {
+    latest = turn;
+    field.value = "";
+    input.setCustomValidity("…");
+    input.form.setAttribute("aria-busy", "true");
+    const [value, problem] = await make().then((value) => [value, ""], (e) => ["", e.message]);
+    if (latest !== turn) return;
+    field.value = value;
+    input.form.removeAttribute("aria-busy");
+    input.setCustomValidity(problem);
+    input.reportValidity();
+  });
+}
+
+for (const input of all("[data-digest]")) {
+  input.parentElement.hidden = false;
+  fill(input, input.form.elements[input.dataset.digest], async () => {
+    const found = new Set();
+    for (const file of input.files) found.add((await digests(file, ["sha256"])).sha256);
+    return [...found].join(" ");
+  });
+}
+
+for (const field of all("[data-statement]")) {
+  const input = document.getElementById("key");
+  fill(input, field, async () => (await signer(input))(field.dataset.statement));
+}
+
+document.querySelector("nav [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });

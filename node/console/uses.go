@@ -1,0 +1,172 @@
+package console
+
+import (
+	"encoding/base64"
+	"math"
+	"net/http"
+	"strings"
+	"time"
+
+	"dengbei/node/identity"
+	"dengbei/node/nodepb"
+	"dengbei/node/recipient"
+	"dengbei/node/use"
+	"dengbei/registry/certificate"
+)
+
+func (v *visit) selection() *nodepb.Selection {
+	return &nodepb.Selection{Numbers: strings.Fields(v.value("numbers")), Unit: v.value("unit"), Fonds: v.value("fonds"), Case: v.value("case"),
+		All: v.value("all") != ""}
+}
+
+// since says where a list begins that has the oldest first: a month ago, unless the person says otherwise or wants all that waits.
+func (v *visit) since() (int64, error) {
+	if !v.r.Form.Has("since") && v.value("waiting") == "" {
+		v.r.Form.Set("since", time.Now().In(archiveTime).AddDate(0, -1, 0).Format(time.DateOnly))
+	}
+	return v.startOfDay("since")
+}
+
+func (c *console) uses(v *visit) error {
+	since, err := v.since()
+	if err != nil {
+		return err
+	}
+	r, err := c.Uses.List(v.ctx, &nodepb.ListUsesRequest{Waiting: v.value("waiting") != "", After: v.value("after"),
+		Limit: shownRows, SinceMillis: since})
+	return c.show(v, "uses", struct {
+		*nodepb.ListUsesReply
+		ID string // of the next request: a form that is sent twice makes one
+	}{r, use.NewID(time.Now())}, err)
+}
+
+// requestUse has a unit's browser sign first.
+func (c *console) requestUse(v *visit) (err error) {
+	r := &nodepb.UseRequest{Id: v.value("id"), Selection: v.selection(), Recipient: v.value("recipient"), Purpose: v.value("purpose"), Basis: v.value("basis")}
+	if r.Signature, err = base64.StdEncoding.DecodeString(v.value("signature")); err == nil {
+		err = use.Check(r, c.is(identity.Registrant))
+	}
+	if err != nil {
+		return invalid("%v", err)
+	}
+	if c.is(identity.Registrant) && len(r.GetSignature()) == 0 {
+		return c.show(v, "sign", struct {
+			Request   *nodepb.UseRequest
+			Statement string
+		}{r, string(use.Statement(c.me.GetCode(), c.unit(), r))}, nil)
+	}
+	u, err := c.Uses.Request(v.ctx, r)
+	return c.then(v, err, "uses", u.GetId())
+}
+
+func (c *console) use(v *visit) error {
+	u, err := c.Uses.Show(v.ctx, &nodepb.ShowUseRequest{Id: v.part("id")})
+	return c.show(v, "use", u, err)
+}
+
+func (c *console) decideUse(v *visit) error {
+	restores, err := v.number("restores")
+	if err == nil {
+		_, err = c.Uses.Decide(v.ctx, &nodepb.DecideUseRequest{Id: v.part("id"), Approve: v.value("verdict") == "approve", Reason: v.value("reason"),
+			Restores: uint32(min(restores, math.MaxUint32))})
+	}
+	return c.then(v, err, "uses", v.part("id"))
+}
+
+func (c *console) chooseRestore(v *visit) error { return c.show(v, "restore", nil, nil) }
+
+func (v *visit) restoreRequest() *nodepb.RestoreRequest {
+	return &nodepb.RestoreRequest{Use: v.value("use"), Selection: v.selection(), Reason: v.value("reason"), Payload: v.value("layout") == string(recipient.Files)}
+}
+
+func (c *console) planRestore(v *visit) error {
+	p, err := c.Uses.Plan(v.ctx, v.restoreRequest())
+	return c.show(v, "restore-plan", struct {
+		*nodepb.RestorePlan
+		Selection *nodepb.Selection
+	}{p, v.selection()}, err)
+}
+
+// restore answers with a tar archive. What fails once that has begun ends the connection, so that the browser keeps no part for the whole.
+func (c *console) restore(v *visit) error {
+	req, layout := v.restoreRequest(), recipient.Records
+	if req.GetPayload() {
+		layout = recipient.Files
+	}
+	var id string
+	var ended bool
+	to := recipient.NewTar(v, layout, "")
+	stream, err := c.Uses.Restore(v.ctx, req)
+	err = each(stream, err, func(m *nodepb.RestoreReply) error {
+		if ended = m.GetEnd() != nil; m.GetStart() != nil {
+			id = m.GetStart().GetRestore()
+			v.attach("restore-"+id+".tar", "application/x-tar")
+			v.sending()
+			return http.NewResponseController(v.w).Flush() // a browser that gets nothing at all asks again by itself
+		}
+		return to.Take(m)
+	})
+	if id == "" {
+		return err
+	}
+	if err != nil || !ended || to.Finish(time.Now()) != nil || http.NewResponseController(v.w).Flush() != nil {
+		panic(http.ErrAbortHandler)
+	}
+	// The archive is whole either way; without this the restore stands in the registry as one whose end nobody has confirmed.
+	_, _ = c.Uses.Confirm(v.ctx, &nodepb.ConfirmRestoreRequest{Restore: id, List: to.List().Hex(), Files: to.Files, SizeBytes: to.SizeBytes,
+		Missing: uint64(len(to.Gaps))})
+	return nil
+}
+
+func (c *console) verifications(v *visit) error {
+	since, err := v.since()
+	if err != nil {
+		return err
+	}
+	r, err := c.Verifications.List(v.ctx, &nodepb.ListVerificationsRequest{Waiting: v.value("waiting") != "", After: v.value("after"),
+		Limit: shownRows, SinceMillis: since})
+	return c.show(v, "verifications", r, err)
+}
+
+func (c *console) ask(v *visit) error {
+	r, err := c.Verifications.Ask(v.ctx, &nodepb.AskRequest{Question: &nodepb.Question{
+		Asker: v.value("asker"), Purpose: v.value("purpose"), Number: v.value("number"), Files: strings.Fields(v.value("files")),
+	}})
+	return c.then(v, err, "verifications", r.GetId())
+}
+
+func (c *console) verification(v *visit) error {
+	x, err := c.Verifications.Show(v.ctx, &nodepb.ShowVerificationRequest{Id: v.part("id")})
+	p := struct {
+		*nodepb.Verification
+		Words *certificate.ReportWords
+		Mood  string
+	}{Verification: x}
+	if len(x.GetReport()) == 0 {
+		return c.show(v, "verification", p, err)
+	}
+	if v.value("file") != "" {
+		return v.give("verification-"+x.GetId()+".txt", x.GetReport())
+	}
+	policy, err := c.policy(v, "")
+	if err != nil {
+		return err
+	}
+	r, err := certificate.VerifyReport(x.GetReport(), policy)
+	if err != nil {
+		return err
+	}
+	if v.value("print") != "" {
+		return certificate.RenderReportHTML(v.paper(), r, certificate.Page{Lang: v.l.lang, Authority: authorityName(r.Authority)})
+	}
+	p.Words, p.Mood = new(r.Words(v.l.shared, authorityName(r.Authority))), mood(r.Answer() == certificate.Yes)
+	return c.show(v, "verification", p, nil)
+}
+
+func (c *console) decideVerification(v *visit) error {
+	if v.r.Form.Has("refusal") && v.value("refusal") == "" { // which to the node would mean that it is to answer
+		return invalid("say why there will be no report")
+	}
+	_, err := c.Verifications.Decide(v.ctx, &nodepb.DecideVerificationRequest{Id: v.part("id"), Refusal: v.value("refusal")})
+	return c.then(v, err, "verifications", v.part("id"))
+}

@@ -1,0 +1,52 @@
+package doctor
+
+import (
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dengbei/node/config"
+)
+
+func TestANodeThatCannotStart(t *testing.T) {
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	cfg, free := config.Default(), config.Endpoint{Listen: "127.0.0.1:0"}
+	cfg.DataDir, cfg.ReserveBytes, cfg.WebCertificate = t.TempDir(), 1<<62, "absent"
+	cfg.Peer, cfg.Gossip, cfg.Web = free, free, config.Endpoint{Listen: taken.Addr().String(), Advertise: "0.0.0.0:7443"}
+	if err := os.Chmod(cfg.DataDir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	all := Examine(t.Context(), cfg)
+	for text, want := range map[string]Verdict{"dial 0.0.0.0": Bad, "mode 0755": Bad, "are free": Bad, "no credential": Bad, "absent": Bad,
+		"already in use": Bad, "nobody is told": Look, "not checked": Unknown} {
+		if !slices.ContainsFunc(all, func(f Finding) bool { return f.Verdict == want && strings.Contains(f.Text, text) }) {
+			t.Errorf("%q is not %s: %v", text, want, all)
+		}
+	}
+	if left, err := os.ReadDir(cfg.DataDir); len(left) > 0 || err != nil {
+		t.Errorf("it has left %v, %v", left, err)
+	}
+}
+
+func TestWhoseClockIsWrong(t *testing.T) {
+	for want, ahead := range map[Verdict][]time.Duration{Unknown: nil, Good: {time.Hour, 0}, Look: {-10 * time.Second}, Bad: {-time.Hour, 0, -time.Hour}} {
+		e := &examination{}
+		if e.clock(ahead); e.findings[0].Verdict != want {
+			t.Errorf("%v: %v; want %s", ahead, e.findings, want)
+		}
+	}
+}
+
+func TestOfALogOnlyOurOwnWordsStay(t *testing.T) {
+	got, err := harmless(t.Context(), strings.NewReader(`{"time":"t","level":"WARN","msg":"failed: SECRET","err":"SECRET"}`+"\npanic: SECRET\n\tnode/a.go:7 SECRET\n"))
+	if err != nil || got != "t WARN \"failed\"\n\tnode/a.go:7\n" {
+		t.Errorf("%q, %v", got, err)
+	}
+}

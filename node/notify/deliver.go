@@ -1,0 +1,146 @@
+package notify
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/wneessen/go-mail"
+
+	"dengbei/node/config"
+	"dengbei/node/durable"
+	"dengbei/node/identity"
+)
+
+func post(ctx context.Context, address string, m Message) error {
+	body, err := json.Marshal(m)
+	if err != nil {
+		return err
+	}
+	r, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
+	var answer *http.Response
+	if err == nil {
+		r.Close = true
+		r.Header.Set("Content-Type", "application/json")
+		// After a redirect nothing would be posted, and all would seem well.
+		answer, err = (&http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}).Do(r)
+	}
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		err = e.Err // the URL may be a secret
+	}
+	if err != nil {
+		return err
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode/100 != 2 {
+		return fmt.Errorf("the webhook answers with status %d", answer.StatusCode)
+	}
+	return nil
+}
+
+// appendTo opens the file each time, so that it can be rotated.
+func appendTo(path string, m Message) error {
+	line, err := json.Marshal(m)
+	if err != nil {
+		return err
+	}
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_APPEND|os.O_CREATE|syscall.O_NONBLOCK, 0o640)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil || !info.Mode().IsRegular() {
+		return errors.Join(err, fmt.Errorf("%s is no regular file", path))
+	}
+	var last [1]byte
+	if n, _ := f.ReadAt(last[:], info.Size()-1); n == 1 && last[0] != '\n' { // a full disk or a crash has cut a line
+		line = append([]byte{'\n'}, line...)
+	}
+	_, err = f.Write(append(line, '\n'))
+	return errors.Join(err, f.Sync(), durable.SyncDir(filepath.Dir(path)))
+}
+
+// errSome is matched if a message has reached some of its recipients.
+var errSome = errors.New("the others have got it")
+
+// sendMail sends each a letter of his own: a mailbox that was closed silences no other.
+func sendMail(ctx context.Context, server config.SMTP, to []string, m Message) error {
+	var failed []error
+	for i, address := range to {
+		if err := sendLetter(ctx, server, address, m); err != nil {
+			failed = append(failed, fmt.Errorf("recipient %d: %s", i+1, strings.ReplaceAll(err.Error(), address, "…")))
+		}
+	}
+	if len(failed) > 0 && len(failed) < len(to) {
+		failed = append(failed, errSome)
+	}
+	return errors.Join(failed...)
+}
+
+func sendLetter(ctx context.Context, server config.SMTP, to string, m Message) error {
+	letter := mail.NewMsg(mail.WithNoDefaultUserAgent())
+	if err := errors.Join(letter.From(server.From), letter.To(to)); err != nil {
+		return err
+	}
+	letter.Subject(m.Title)
+	letter.SetGenHeader("Auto-Submitted", "auto-generated") // RFC 3834: nobody answers that he is away
+	letter.SetBodyString(mail.TypeTextPlain, m.Text)
+	client, err := mailClient(ctx, server)
+	if err != nil {
+		return err
+	}
+	return client.DialAndSendWithContext(ctx, letter)
+}
+
+// mailClient returns one whose connections end with ctx.
+func mailClient(ctx context.Context, server config.SMTP) (*mail.Client, error) {
+	host, _, err := net.SplitHostPort(server.Server)
+	if err != nil {
+		return nil, err
+	}
+	conf := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12}
+	if server.Roots != "" {
+		pem, err := os.ReadFile(server.Roots)
+		if conf.RootCAs = x509.NewCertPool(); !conf.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, errors.Join(err, fmt.Errorf("%s has no certificate", server.Roots))
+		}
+	}
+	options := []mail.Option{mail.WithTLSConfig(conf), mail.WithDialContextFunc(func(context.Context, string, string) (net.Conn, error) {
+		conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", server.Server)
+		if err != nil {
+			return nil, err
+		}
+		context.AfterFunc(ctx, func() { conn.Close() })
+		if server.TLS == "implicit" {
+			return tls.Client(conn, conf), nil
+		}
+		return conn, nil
+	})}
+	if server.TLS != "starttls" {
+		options = append(options, mail.WithTLSPolicy(mail.NoTLS))
+	}
+	if server.User != "" {
+		password, err := identity.ReadPrivate(server.PasswordFile)
+		if err != nil {
+			return nil, err
+		}
+		way := mail.SMTPAuthAutoDiscover
+		if server.TLS == "implicit" { // the library does not see that this line is encrypted
+			way = mail.SMTPAuthPlain
+		}
+		options = append(options, mail.WithSMTPAuth(way), mail.WithUsername(server.User), mail.WithPassword(strings.TrimRight(string(password), "\r\n")))
+	}
+	return mail.NewClient(host, options...)
+}

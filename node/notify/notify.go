@@ -1,0 +1,199 @@
+// Package notify tells people of alarms: by mail, webhook or file, as the rules of the configuration say.
+//
+// Nothing is queued. Each round compares what is wrong now with what a rule has delivered, so what could not be sent, or had to wait, goes with a
+// later one. A crash repeats a message rather than lose it.
+package notify
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"dengbei/node/alarm"
+	"dengbei/node/config"
+	"dengbei/node/durable"
+)
+
+const (
+	patience = 2 * time.Minute // with a condition: an election wakes nobody
+	pause    = time.Hour       // between two messages of a rule about one kind
+	retry    = 5 * time.Minute
+	timeout  = 20 * time.Second // of a delivery
+)
+
+var archiveTime = time.FixedZone("UTC+8", 8*3600)
+
+// Facts is how a centre is at one moment.
+type Facts struct {
+	At       time.Time
+	Centre   string
+	Alarms   []alarm.Alarm // those of a kind together
+	BackedUp time.Time     // last good backup; zero: none
+	Proven   time.Time     // last proven copy; zero: none
+}
+
+// memory is what a rule has delivered.
+type memory struct {
+	Told   map[string]time.Time     `json:"told"`   // when alarms that it has told of were last seen, by ID
+	Last   map[alarm.Kind]time.Time `json:"last"`   // when it told of a kind
+	Digest string                   `json:"digest"` // day of the last one
+}
+
+// Outcome is what came of a rule's last delivery since the node has started.
+type Outcome struct {
+	Rule string
+	At   time.Time // zero: there was none
+	Err  error     // names neither URL nor password
+}
+
+func (o Outcome) reachedNobody() bool { return o.Err != nil && !errors.Is(o.Err, errSome) }
+
+// Notifier follows the rules of one centre. It is safe for concurrent use, but for [Notifier.Round].
+type Notifier struct {
+	cfg    config.Notifications
+	path   string
+	log    *slog.Logger
+	memory []memory // by rule
+
+	mu       sync.Mutex // guards outcomes
+	outcomes []Outcome
+}
+
+// Open returns a notifier that remembers in a file what it has told. Without that it tells everything once more.
+func Open(cfg config.Notifications, path string, log *slog.Logger) *Notifier {
+	var kept map[string]memory
+	text, err := os.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(text, &kept)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		log.Warn("notifications may be repeated", "err", err)
+	}
+	n := &Notifier{cfg: cfg, path: path, log: log}
+	for _, r := range cfg.Rules {
+		m := memory{map[string]time.Time{}, map[alarm.Kind]time.Time{}, kept[r.Name].Digest}
+		maps.Copy(m.Told, kept[r.Name].Told)
+		maps.Copy(m.Last, kept[r.Name].Last)
+		n.memory, n.outcomes = append(n.memory, m), append(n.outcomes, Outcome{Rule: r.Name})
+	}
+	return n
+}
+
+// Outcomes returns one for each rule. A nil notifier has none.
+func (n *Notifier) Outcomes() []Outcome {
+	if n == nil {
+		return nil
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return slices.Clone(n.outcomes)
+}
+
+// Test has every rule deliver a message, whatever the hour.
+func (n *Notifier) Test(ctx context.Context, f Facts) []Outcome {
+	var all sync.WaitGroup
+	for i, r := range n.cfg.Rules {
+		all.Go(func() { n.deliver(ctx, i, compose("test", r, f, nil)) })
+	}
+	all.Wait()
+	return n.Outcomes()
+}
+
+// Round sends what is due. One call ends before the next begins.
+func (n *Notifier) Round(ctx context.Context, f Facts) {
+	var all sync.WaitGroup
+	changed := make([]bool, len(n.cfg.Rules))
+	for i, last := range n.Outcomes() {
+		if !last.reachedNobody() || f.At.Sub(last.At).Abs() >= retry {
+			all.Go(func() { changed[i] = n.follow(ctx, i, f) })
+		}
+	}
+	if all.Wait(); !slices.Contains(changed, true) {
+		return
+	}
+	kept := map[string]memory{}
+	for i, r := range n.cfg.Rules {
+		kept[r.Name] = n.memory[i]
+	}
+	text, err := json.Marshal(kept)
+	if err == nil {
+		err = durable.WriteFile(n.path, text, 0o600, true)
+	}
+	if err != nil {
+		n.log.Warn("notifications may be repeated", "err", err)
+	}
+}
+
+func wants(r config.Rule, k alarm.Kind) bool {
+	return k.Severity().Rank() >= cmp.Or(r.Severity, alarm.Warning).Rank() && (len(r.Subjects) == 0 || slices.Contains(r.Subjects, k.Subject()))
+}
+
+// follow reports whether the rule has something new to remember.
+func (n *Notifier) follow(ctx context.Context, i int, f Facts) (changed bool) {
+	r, m := n.cfg.Rules[i], &n.memory[i]
+	var open, news []alarm.Alarm
+	for _, a := range f.Alarms {
+		if !wants(r, a.Kind) {
+			continue
+		}
+		open = append(open, a)
+		switch _, told := m.Told[a.ID()]; {
+		case told:
+			m.Told[a.ID()] = f.At
+		case !a.Incident() && f.At.Sub(a.Since) < patience, f.At.Sub(m.Last[a.Kind]).Abs() < pause:
+		case a.Kind.Severity() == alarm.Critical || !r.Quiet(f.At):
+			news = append(news, a)
+		}
+	}
+	before := len(m.Told)
+	maps.DeleteFunc(m.Told, func(_ string, seen time.Time) bool { return !seen.Equal(f.At) })
+	changed = len(m.Told) < before
+	if len(news) == 0 && n.Outcomes()[i].reachedNobody() { // so its people learn of the gap, and the rule that it works again
+		news = []alarm.Alarm{{Kind: alarm.Undelivered}}
+	}
+	if len(news) > 0 {
+		if !n.deliver(ctx, i, compose("alarm", r, f, news)) {
+			return changed
+		}
+		for _, a := range news {
+			m.Told[a.ID()], m.Last[a.Kind], changed = f.At, f.At, true
+		}
+	}
+	now := f.At.In(archiveTime)
+	day := now.Format(time.DateOnly)
+	if r.DigestAt != "" && m.Digest != day && now.Format("15:04") >= r.DigestAt && n.deliver(ctx, i, compose("digest", r, f, open)) {
+		m.Digest, changed = day, true
+	}
+	return changed
+}
+
+func (n *Notifier) deliver(ctx context.Context, i int, m Message) (ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var err error
+	switch r := n.cfg.Rules[i]; {
+	case r.Webhook != "":
+		err = post(ctx, r.Webhook, m)
+	case r.File != "":
+		err = appendTo(r.File, m)
+	default:
+		err = sendMail(ctx, n.cfg.SMTP, r.Mail, m)
+	}
+	if err != nil {
+		err = fmt.Errorf("rule %s: %w", n.cfg.Rules[i].Name, err)
+		n.log.Warn("notification not delivered", "err", err)
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.outcomes[i].At, n.outcomes[i].Err = m.At, err
+	return !n.outcomes[i].reachedNobody()
+}

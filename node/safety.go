@@ -1,0 +1,168 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"dengbei/node/alarm"
+	"dengbei/node/nodepb"
+	"dengbei/node/space"
+	"dengbei/registry"
+	"dengbei/registry/catalogue"
+)
+
+// safety answers from the registry and from what audits have found. It walks no repository.
+func (n *Node) safety(ctx context.Context) (*nodepb.SafetyReply, error) {
+	plans, err := n.plans(false)
+	if err != nil {
+		return nil, err
+	}
+	holders, err := n.holdersOfCopies()
+	if err != nil {
+		return nil, err
+	}
+	var heardSince int64
+	if n.cfg.AuditEvery > 0 {
+		heardSince = time.Now().Add(-auditSilent * n.cfg.AuditEvery).UnixMilli()
+	}
+	s := safetyOf(plans, holders, heardSince)
+	newest, _, err := n.catalogue.List(ctx, catalogue.Filter{Authorities: []string{n.cfg.Centre}, Limit: 1})
+	if err != nil {
+		return nil, err
+	}
+	for _, row := range newest {
+		rec, err := n.ledger.state().RecordBySeq(row.Seq)
+		if err != nil {
+			return nil, err
+		}
+		s.BackedUpAtMillis = rec.GetRegisteredAtMillis()
+	}
+	free, err := space.Free(n.cfg.DataDir)
+	s.FreeBytes, s.LagSeconds, s.Recovery = uint64(free), uint64(n.history.Lag().Seconds()), n.recovery.Load()
+	s.Days = n.history.With(time.Now(), s)
+	return s, err
+}
+
+// safetyOf counts no holder that has shown nothing since some time.
+func safetyOf(plans []*nodepb.RepositoryPlan, holders []*nodepb.Holder, heardSince int64) *nodepb.SafetyReply {
+	s := &nodepb.SafetyReply{}
+	for i, p := range plans {
+		r := &nodepb.RepositorySafety{Repository: p.GetRepository(), Class: p.GetClass().GetName(), SizeBytes: p.GetSizeBytes(),
+			Wanted: max(p.GetClass().GetCopies(), 1) - 1}
+		proven, whole := int64(0), map[string]bool{}
+		for _, h := range holders {
+			if h.GetRepository() == p.GetRepository() && h.GetFault() == "" && h.GetDrillProblem() == "" {
+				proven = max(proven, h.GetProvenAtMillis())
+				if h.GetSequence() >= p.GetSequence() && max(h.GetProvenAtMillis(), h.GetConfirmedAtMillis()) >= heardSince {
+					whole[h.GetCentre()] = true
+				}
+			}
+		}
+		for _, c := range p.GetCopies() {
+			if c.GetRole() == "media" && c.GetSequence() >= p.GetSequence() {
+				whole[c.GetCentre()] = true
+			}
+		}
+		r.Copies = uint32(len(whole))
+		if s.Repositories = append(s.Repositories, r); i == 0 || proven < s.GetProvenAtMillis() {
+			s.ProvenAtMillis = proven
+		}
+	}
+	return s
+}
+
+// history is how size and lag have gone, day by day. It serves pictures, and is lost with the machine.
+type history struct {
+	mu   sync.Mutex    // guards the rest
+	days []*nodepb.Day // of which none is changed
+	lag  time.Duration
+}
+
+// Lag returns the age of the oldest record that a holder lacked at the last look.
+func (h *history) Lag() time.Duration {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.lag
+}
+
+// With takes in how things are now, and returns all days.
+func (h *history) With(now time.Time, s *nodepb.SafetyReply) []*nodepb.Day {
+	const kept = 730
+	today := &nodepb.Day{Day: registry.FormatTime(now.UnixMilli())[:len(time.DateOnly)], LagSeconds: s.GetLagSeconds()}
+	for _, r := range s.GetRepositories() {
+		today.SizeBytes += r.GetSizeBytes()
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	i, found := slices.BinarySearchFunc(h.days, today, func(a, b *nodepb.Day) int { return strings.Compare(a.GetDay(), b.GetDay()) })
+	if found {
+		today.LagSeconds, h.days[i] = max(today.GetLagSeconds(), h.days[i].GetLagSeconds()), today
+	} else if today.GetSizeBytes() > 0 {
+		h.days = slices.Insert(h.days, i, today)
+	}
+	h.days = h.days[max(0, len(h.days)-kept):]
+	return slices.Clone(h.days)
+}
+
+// keepHistory looks at the lag, which may take a second, every few minutes.
+func (n *Node) keepHistory(ctx context.Context) {
+	for sleep(ctx, time.Minute); ctx.Err() == nil; sleep(ctx, 5*time.Minute) {
+		if err := n.noteDay(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) {
+			n.alarm(alarm.Failure, "size and lag are not noted", err)
+		}
+	}
+}
+
+func (n *Node) noteLag(now time.Time) error {
+	copies, err := n.copiesAskedFor()
+	if err == nil {
+		err = n.lacking(copies)
+	}
+	if err != nil {
+		return err
+	}
+	var lag time.Duration
+	for _, c := range copies {
+		if c.GetBehindMore() { // older than all that was looked at
+			state := n.ledger.state()
+			oldest, err := state.Records(state.Size()-countedEntries, 1)
+			if err != nil {
+				return err
+			}
+			for _, rec := range oldest {
+				lag = max(lag, n.history.Lag(), now.Sub(time.UnixMilli(rec.GetRegisteredAtMillis())))
+			}
+		}
+		if c.GetBehindSinceMillis() > 0 {
+			lag = max(lag, now.Sub(time.UnixMilli(c.GetBehindSinceMillis())))
+		}
+	}
+	n.history.mu.Lock()
+	defer n.history.mu.Unlock()
+	n.history.lag = lag
+	return nil
+}
+
+func (n *Node) noteDay(ctx context.Context) error {
+	if err := n.noteLag(time.Now()); err != nil {
+		return err
+	}
+	s, err := n.safety(ctx)
+	if err != nil || len(s.GetDays()) == 0 {
+		return err
+	}
+	return n.remember("history", "days", s.GetDays())
+}
+
+// noteRecovery keeps how far a recovery is, for those who have not started it.
+func (n *Node) noteRecovery(p *nodepb.RecoveryProgress) {
+	p.SinceMillis = time.Now().UnixMilli()
+	if last := n.recovery.Load(); last.GetPhase() == p.GetPhase() && last.GetDone() <= p.GetDone() {
+		p.SinceMillis = last.GetSinceMillis()
+	}
+	n.recovery.Store(p)
+}

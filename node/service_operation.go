@@ -1,0 +1,131 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"dengbei/node/alarm"
+	"dengbei/node/identity"
+	"dengbei/node/metrics"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/node/version"
+)
+
+type operationService struct {
+	nodepb.UnimplementedOperationServer
+	n *Node
+}
+
+// Alarms implements [nodepb.OperationServer].
+func (s operationService) Alarms(ctx context.Context, _ *nodepb.AlarmsRequest) (*nodepb.AlarmsReply, error) {
+	if err := s.n.own(ctx); err != nil {
+		return nil, err
+	}
+	return s.n.alarmsView(), nil
+}
+
+// Acknowledge implements [nodepb.OperationServer]. Nobody silences what may be about himself: see [alarm.Security].
+func (s operationService) Acknowledge(ctx context.Context, req *nodepb.AcknowledgeRequest) (*nodepb.AlarmsReply, error) {
+	if err := s.n.own(ctx); err != nil {
+		return nil, err
+	}
+	all := s.n.allAlarms(time.Now())
+	switch i := slices.IndexFunc(all, func(a alarm.Alarm) bool { return a.ID() == req.GetId() }); {
+	case i < 0:
+		return nil, fmt.Errorf("alarm %.40q, see `dengbei alarm list`: %w", req.GetId(), rpc.ErrNotFound)
+	case !all[i].Incident():
+		return nil, fmt.Errorf("alarm %s ends when its cause does: %w", req.GetId(), rpc.ErrState)
+	case (all[i].Kind.Subject() == alarm.Security) != rpc.CallerOf(ctx).Subject.Has(identity.Auditor):
+		return nil, fmt.Errorf("the auditor acknowledges alarms about security, operator and custodian the others: %w", rpc.ErrDenied)
+	default:
+		s.n.log.Info("alarm acknowledged", "id", req.GetId(), "alarm", all[i].Kind, "text", all[i].Text)
+	}
+	s.n.alarms.Acknowledge(req.GetId())
+	return s.n.alarmsView(), nil
+}
+
+// Notify implements [nodepb.OperationServer].
+func (s operationService) Notify(ctx context.Context, _ *nodepb.NotifyRequest) (*nodepb.AlarmsReply, error) {
+	if err := s.n.own(ctx); err != nil {
+		return nil, err
+	}
+	if len(s.n.notifier.Test(context.WithoutCancel(ctx), s.n.facts(ctx))) == 0 { // that the caller has left is no failure of a rule
+		return nil, fmt.Errorf("nobody is notified: add notifications.rules to the configuration, and restart the node: %w", rpc.ErrState)
+	}
+	return s.n.alarmsView(), nil
+}
+
+// Safety implements [nodepb.OperationServer].
+func (s operationService) Safety(ctx context.Context, _ *nodepb.SafetyRequest) (*nodepb.SafetyReply, error) {
+	if err := s.n.own(ctx); err != nil {
+		return nil, err
+	}
+	return s.n.safety(ctx)
+}
+
+// Settings implements [nodepb.OperationServer].
+func (s operationService) Settings(ctx context.Context, _ *nodepb.SettingsRequest) (*nodepb.SettingsReply, error) {
+	if err := s.n.own(ctx); err != nil {
+		return nil, err
+	}
+	reply := &nodepb.SettingsReply{File: s.n.cfg.File(), Version: version.String(), Changed: s.n.cfg.Changed()}
+	for _, x := range s.n.cfg.Settings() {
+		reply.Settings = append(reply.Settings, &nodepb.Setting{Key: x.Key, Value: x.Value, Usual: x.Default, Line: uint32(x.Line)})
+	}
+	return reply, nil
+}
+
+// Metrics implements [nodepb.OperationServer].
+func (s operationService) Metrics(ctx context.Context, _ *nodepb.MetricsRequest) (*nodepb.MetricsReply, error) {
+	if err := s.n.own(ctx); err != nil {
+		return nil, err
+	}
+	safety, err1 := s.n.safety(ctx)
+	status, err2 := networkService{n: s.n}.Status(ctx, nil)
+	if err := errors.Join(err1, err2); err != nil && ctx.Err() == nil { // alarms are wanted most now
+		s.n.alarm(alarm.Failure, "some metrics are left out", err)
+	}
+	text, err := s.n.metrics.Text(metrics.Facts{Status: status, Safety: safety, Alarms: s.n.allAlarms(time.Now()), Credential: s.n.cred.Load().NotAfter()})
+	return &nodepb.MetricsReply{Text: text}, err
+}
+
+// serveMetrics answers Prometheus, which shows an API token.
+func (n *Node) serveMetrics(w http.ResponseWriter, r *http.Request) {
+	c, err := n.dialInside(r, strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "))
+	var reply *nodepb.MetricsReply
+	if err == nil {
+		defer c.Close()
+		reply, err = c.Operation.Metrics(r.Context(), &nodepb.MetricsRequest{})
+	}
+	switch {
+	case rpc.Refused(err):
+		http.Error(w, err.Error(), http.StatusForbidden)
+	case err != nil:
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	default:
+		w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
+		_, _ = io.WriteString(w, reply.GetText()) // whoever has gone away needs no answer
+	}
+}
+
+// oversee has a call written into the logbook, and counted.
+func (n *Node) oversee(c rpc.Call, refused error) (rpc.End, error) {
+	began := time.Now()
+	end, err := n.oversight.Call(c, refused)
+	if err != nil {
+		n.metrics.Call(c.Method, err, time.Since(began))
+		return nil, err
+	}
+	return func(reply any, err error) error {
+		err = end(reply, err)
+		n.metrics.Call(c.Method, err, time.Since(began))
+		return err
+	}, nil
+}
