@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -83,6 +84,10 @@ func runs(dengbei string) []run {
 		{
 			name: "replication", program: "replication", args: []string{"--size", "4", "--files", "1000"}, rows: replicationRows(1000),
 			peers: []string{"rsync", "rclone", "restic"},
+		},
+		{
+			name: "console", program: "console", args: []string{"--records", "200", "--submissions", "1", "--times", "1", "--dengbei", dengbei},
+			rows: []string{"/", "/records", "/settings"},
 		},
 		{
 			name: "inspect", program: "inspect", args: []string{"--files", "60", "--size", "2", "--dengbei", dengbei}, rows: inspectRows,
@@ -179,7 +184,7 @@ func TestPrograms(t *testing.T) {
 			t.Errorf("no run of deploy/bench/%s: add one to runs", p)
 		}
 	}
-	for _, r := range all {
+	try := func(r run) {
 		t.Run(r.name, func(t *testing.T) {
 			work := t.TempDir()
 			cmd := exec.CommandContext(t.Context(), filepath.Join(dir, r.program), slices.Concat([]string{"--quick", "--json", "--dir", work}, r.args)...)
@@ -201,6 +206,18 @@ func TestPrograms(t *testing.T) {
 			}
 		})
 	}
+	// Those with nodes mostly wait for time to pass, and the others work meanwhile.
+	var lanes sync.WaitGroup
+	for _, nodes := range []bool{true, false} {
+		lanes.Go(func() {
+			for _, r := range all {
+				if slices.Contains([]string{"registry", "members", "console"}, r.program) == nodes {
+					try(r)
+				}
+			}
+		})
+	}
+	lanes.Wait()
 }
 
 // build puts every program below this directory and dengbei into dir. It returns the names of the former.
