@@ -4,7 +4,7 @@ TAGS ?= hashicorpmetrics
 FUZZ_SECONDS ?= 30
 BENCH_FLAGS ?= --quick
 
-.PHONY: all vuln build release test race fuzz lint generate docs e2e bench ci quick demo clean
+.PHONY: all packages screenshots vuln build release test race fuzz lint generate docs e2e bench ci quick demo clean
 
 all: build
 
@@ -15,6 +15,13 @@ build:
 # release is build with the metrics of the Raft log store, which needs the tag.
 release:
 	CGO_ENABLED=0 go build -trimpath -tags $(TAGS) -o bin/ ./cmd/...
+
+# packages puts those for Debian and RPM into dist/, screenshots a picture of every page of the console.
+packages:
+	deploy/packages/build dist
+
+screenshots:
+	DENGBEI_E2E=1 DENGBEI_SCREENSHOTS=$(CURDIR)/dist/screenshots go test -count=1 ./deploy/e2e -run TestConsole
 
 test:
 	go test ./...
@@ -51,4 +58,4 @@ quick:
 	bash .ci/run --quick
 
 clean:
-	rm -rf bin
+	rm -rf bin dist

@@ -1,12 +1,27 @@
 package config
 
 import (
+	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"dengbei/node/config"
 )
+
+func TestComposeFitsItsCentres(t *testing.T) {
+	compose, err := os.ReadFile("../container/compose.yaml")
+	centres := regexp.MustCompile(`(centres/\d+\.yaml).*\n.*ipv4_address: ([\d.]+)`).FindAllStringSubmatch(string(compose), -1)
+	if err != nil || len(centres) != 5 {
+		t.Fatal(centres, err)
+	}
+	for _, m := range centres {
+		if c, err := config.Load("../container/" + m[1]); err != nil || c.Peer.Advertise != m[2]+":7400" {
+			t.Errorf("%s advertises %q at %s: %v", m[1], c.Peer.Advertise, m[2], err)
+		}
+	}
+}
 
 func TestExamplesLoad(t *testing.T) {
 	files, err := filepath.Glob("*.yaml")

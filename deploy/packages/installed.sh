@@ -1,0 +1,11 @@
+#!/bin/sh
+# After an installation or an upgrade. A new node is not started: it has to be enrolled first.
+set -e
+getent group dengbei >/dev/null || groupadd --system dengbei
+getent passwd dengbei >/dev/null || useradd --system --gid dengbei --home-dir /var/lib/dengbei --shell /bin/false dengbei
+install -d -m 0700 -o dengbei -g dengbei /var/lib/dengbei
+[ -e /etc/dengbei/node.yaml ] || install -D -m 0640 -g dengbei /usr/share/dengbei/node.yaml /etc/dengbei/node.yaml
+if [ -d /run/systemd/system ]; then
+	systemctl daemon-reload
+	systemctl try-restart dengbei.service dengbei-agent.service
+fi
