@@ -367,38 +367,48 @@ func (n *Node) hasQuorum() bool {
 	return n.raft.Leader() != "" && time.Since(n.raft.LastContact()) < contactLimit
 }
 
+// replicaStatus fills in figures of one moment: centres are compared by them.
+func replicaStatus(state *registry.State, s *nodepb.StatusReply, whole bool) error {
+	view, err := state.View()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	s.AppliedIndex, s.LogSize = view.Applied(), view.Size()
+	if s.Registrations, err = view.Registrations(); err != nil || !whole {
+		return err
+	}
+	root, err := view.Root(s.GetLogSize())
+	if err != nil {
+		return err
+	}
+	cp, err := view.LatestCheckpoint()
+	if err != nil && !errors.Is(err, registry.ErrNotFound) {
+		return err
+	}
+	chain, _ := view.Chain()
+	s.LogRoot, s.StateChain, s.PublishedSize = root[:], chain[:], cp.GetSize()
+	return nil
+}
+
 // Status says how this node is. What it holds and what is wrong with it is for its own people and those of the centres
 // above.
 func (s networkService) Status(ctx context.Context, _ *nodepb.StatusRequest) (*nodepb.StatusReply, error) {
 	n := s.n
 	state := n.ledger.state()
-	registrations, err := state.Registrations()
+	reply := &nodepb.StatusReply{Network: n.network.GetNetwork(), ServerId: n.serverID, Code: n.cfg.Centre, Leader: n.raft.Leader(), Quorum: n.hasQuorum()}
+	code := rpc.CallerOf(ctx).Subject.Code
+	whole := code == n.cfg.Centre || registry.Supervises(code, n.cfg.Centre)
+	err := replicaStatus(state, reply, whole)
 	if err != nil {
 		return nil, err
 	}
-	reply := &nodepb.StatusReply{
-		Network: n.network.GetNetwork(), ServerId: n.serverID, Code: n.cfg.Centre, Leader: n.raft.Leader(),
-		AppliedIndex: state.Applied(), LogSize: state.Size(), Registrations: registrations,
-	}
-	reply.Quorum = n.hasQuorum()
-	if code := rpc.CallerOf(ctx).Subject.Code; code != n.cfg.Centre && !registry.Supervises(code, n.cfg.Centre) {
+	if !whole {
 		return reply, nil
 	}
 	for _, a := range n.allAlarms(time.Now()) {
 		reply.Alarms = append(reply.Alarms, a.Text)
 	}
-	root, err := state.Root(reply.GetLogSize())
-	if err != nil {
-		return nil, err
-	}
-	reply.LogRoot = root[:]
-	chain, _ := state.Chain()
-	reply.StateChain = chain[:]
-	cp, err := state.LatestCheckpoint()
-	if err != nil && !errors.Is(err, registry.ErrNotFound) {
-		return nil, err
-	}
-	reply.PublishedSize = cp.GetSize()
 	reply.WaitingSubmissions, reply.Queues = uint64(n.desk.waiting()), n.desk.queues(time.Now())
 	if reply.Recovering, err = n.keeper.Recovering(); err != nil {
 		return nil, err
