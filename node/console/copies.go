@@ -3,10 +3,8 @@ package console
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"dengbei/node/nodepb"
-	"dengbei/registry/drill"
 )
 
 type copiesPage struct {
@@ -99,58 +97,4 @@ func overTime(l *language, days []*nodepb.Day) (growth, lag chart) {
 		lag.Columns = append(lag.Columns, column{Label: label, Text: l.span(worst), Value: worst})
 	}
 	return growth, lag
-}
-
-type drillRow struct {
-	*nodepb.Drill
-	Read *drill.Report // nil if this centre cannot open it
-}
-
-func (c *console) drills(v *visit) error {
-	all, err := c.Drills.List(v.ctx, &nodepb.ListDrillsRequest{Limit: mostColumns})
-	var rows []drillRow
-	rpo, rto := chart{Title: "chart.rpo"}, chart{Title: "chart.rto"}
-	for _, d := range all.GetDrills() {
-		r, unread := drill.Parse(d.GetReport())
-		if rows = append(rows, drillRow{d, r}); unread != nil {
-			continue
-		}
-		day := r.Ended.In(archiveTime).Format(time.DateOnly)
-		if worst, ok := r.RPO(); ok {
-			rpo.Columns = slices.Insert(rpo.Columns, 0, column{Label: day, Text: v.l.span(worst.Seconds()), Value: worst.Seconds()})
-		}
-		if took, back, ok := r.RTO(); ok && back {
-			rto.Columns = slices.Insert(rto.Columns, 0, column{Label: day, Text: v.l.span(took.Seconds()), Value: took.Seconds()})
-		} else if ok {
-			rto.Columns = slices.Insert(rto.Columns, 0, column{Label: day, Text: v.l.word("drill", string(drill.Failed))})
-		}
-	}
-	return c.show(v, "drills", struct {
-		Rows   []drillRow
-		Charts []chart
-	}{rows, []chart{rpo, rto}}, err)
-}
-
-func (c *console) runDrill(v *visit) error {
-	stream, err := c.Drills.Run(v.ctx, &nodepb.RunDrillRequest{})
-	return c.then(v, each(stream, err, func(*nodepb.RunDrillReply) error { return nil }), "drills")
-}
-
-func (c *console) drill(v *visit) error {
-	d, err := c.Drills.Show(v.ctx, &nodepb.ShowDrillRequest{Id: v.part("id")})
-	if err != nil {
-		return err
-	}
-	policy, err := c.policy(v, "")
-	if err != nil {
-		return err
-	}
-	r, err := drill.Verify(d.GetReport(), policy)
-	if err != nil {
-		return err
-	}
-	if v.value("file") != "" {
-		return v.give("drill-"+r.ID+".txt", d.GetReport())
-	}
-	return drill.Render(v.paper(), d.GetReport(), r, authorityName(r.Centre), v.l.lang)
 }

@@ -1,13 +1,7 @@
 package console
 
 import (
-	"cmp"
-	"context"
 	"slices"
-
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"dengbei/node/alarm"
 	"dengbei/node/nodepb"
@@ -18,49 +12,6 @@ type verdict struct {
 	Mood  string // good, look or bad
 	Key   string // of its text
 	Count int
-}
-
-// gathering collects what a page is made of. After the first error nothing more is asked.
-type gathering struct {
-	c   *console
-	ctx context.Context
-	err error
-}
-
-func (c *console) gather(v *visit) *gathering { return &gathering{c: c, ctx: v.ctx} }
-
-type method[Q, R any] = func(context.Context, *Q, ...grpc.CallOption) (*R, error)
-
-// need makes a call; nil stands for an empty request.
-func need[Q, R any](g *gathering, call method[Q, R], request *Q) (reply *R) {
-	if g.err == nil {
-		reply, g.err = call(g.ctx, cmp.Or(request, new(Q)))
-	}
-	return reply
-}
-
-// want is [need] for a part that is left out for those who may not see it: by their role, or because they are of another centre.
-func want[Q, R any](g *gathering, name string, call method[Q, R], request *Q) *R {
-	if g.err != nil || !g.c.may(name) {
-		return nil
-	}
-	reply := need(g, call, request)
-	if status.Code(g.err) == codes.PermissionDenied {
-		g.err = nil
-	}
-	return reply
-}
-
-// health asks how the members are; nil if nobody leads who could know.
-func (g *gathering) health() *nodepb.HealthReply {
-	if g.err != nil {
-		return nil
-	}
-	h := need(g, g.c.Network.Health, nil)
-	if status.Code(g.err) == codes.Unavailable {
-		g.err = nil
-	}
-	return h
 }
 
 // overviewPage answers in one look: are the records safe, what needs me, is the network whole?

@@ -1,8 +1,6 @@
 package console
 
 import (
-	"errors"
-	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -107,23 +105,18 @@ func results(l *language, r *fournature.Report) chart {
 // inspection returns the report of a submission, nil if there is none.
 func (c *console) inspection(v *visit, id string) (*fournature.Report, error) {
 	stream, err := c.Submissions.Report(v.ctx, &nodepb.ShowSubmissionRequest{Id: id})
+	var text []byte
+	err = each(stream, err, func(r *nodepb.ReportReply) error {
+		text = append(text, r.GetReport()...)
+		return nil
+	})
+	if status.Code(err) == codes.NotFound {
+		return nil, nil
+	}
 	if err != nil {
 		return nil, err
 	}
-	var text []byte
-	for {
-		r, err := stream.Recv()
-		if errors.Is(err, io.EOF) {
-			return fournature.ParseReport(text)
-		}
-		if status.Code(err) == codes.NotFound {
-			return nil, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		text = append(text, r.GetReport()...)
-	}
+	return fournature.ParseReport(text)
 }
 
 // report shows all of the inspection, to be printed.
