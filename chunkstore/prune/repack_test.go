@@ -14,17 +14,22 @@ import (
 // halves makes a repository with a data pack of which half is needed, and some of which all is.
 func halves(t *testing.T) *chunkstore.Files {
 	t.Helper()
-	repo, files := chunktest.NewRepository(t, repository.Options{})
 	var all []string
 	for i := range 30 {
 		all = append(all, fmt.Sprint(i))
 	}
-	first := backup(t, repo, all...)
-	backup(t, open(t, files), all[:15]...)
-	backup(t, open(t, files), "x", "y")
-	forget(t, files, first)
-	prune(t, files, Options{NoGrace: true}) // whole packs only
-	return files
+	for range 20 { // blobs go to packs by chance, and a pack with none of the needed ones goes as a whole
+		repo, files := chunktest.NewRepository(t, repository.Options{})
+		first := backup(t, repo, all...)
+		backup(t, open(t, files), all[:15]...)
+		backup(t, open(t, files), "x", "y")
+		forget(t, files, first)
+		if prune(t, files, Options{NoGrace: true}).UnusedBytes >= 15*60_000 {
+			return files
+		}
+	}
+	t.Fatal("unused blobs never stayed beside needed ones")
+	return nil
 }
 
 func TestRepack(t *testing.T) {
