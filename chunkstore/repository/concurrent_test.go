@@ -2,6 +2,8 @@ package repository
 
 import (
 	"context"
+	"errors"
+	"io"
 	"iter"
 	"testing"
 	"time"
@@ -96,5 +98,66 @@ func TestIndexFilesAreReplacedWhileTheyAreRead(t *testing.T) {
 	must(t, err)
 	if !again.Has(DataBlob, id) || len(again.Unreadable()) != 0 {
 		t.Errorf("the blob is not found; unreadable: %v", again.Unreadable())
+	}
+}
+
+// cramped is files that have room for all but index files while full is set.
+type cramped struct {
+	Files
+	full bool
+}
+
+func (c *cramped) Put(ctx context.Context, name chunkstore.Name, r io.Reader) (int64, error) {
+	if c.full && name.Kind == chunkstore.Index {
+		return 0, chunkstore.ErrFull
+	}
+	return c.Files.Put(ctx, name, r)
+}
+
+// What a session has flushed is found by whoever opens the repository next, whatever became of the session that stored it first.
+func TestNothingIsBuiltOnAPackThatNoIndexFileNames(t *testing.T) {
+	content := noise("twice", 1000)
+	for _, tt := range []struct {
+		name            string
+		removed, adopts bool
+		storedAgain     bool
+	}{
+		{name: "it is adopted", adopts: true},
+		{name: "it is not adopted", storedAgain: true},
+		{name: "it is gone", removed: true, adopts: true, storedAgain: true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			_, files := newRepo(t, Options{})
+			disk := &cramped{files, true}
+			r, err := Open(t.Context(), disk, password, Options{})
+			must(t, err)
+			first := r.NewSession()
+			_, _, err = first.SaveBlob(t.Context(), DataBlob, content)
+			must(t, err)
+			if err := first.Flush(t.Context()); !errors.Is(err, chunkstore.ErrFull) {
+				t.Fatalf("Flush() = %v; want a full disk", err)
+			}
+			must(t, first.Close())
+			if tt.removed {
+				must(t, files.Remove(t.Context(), first.Added()[0].Name))
+			}
+
+			disk.full = false
+			second := r.NewSession()
+			defer second.Close()
+			if tt.adopts {
+				_, err := second.Adopt(t.Context())
+				must(t, err)
+			}
+			id, stored, err := second.SaveBlob(t.Context(), DataBlob, content)
+			if err != nil || stored != tt.storedAgain {
+				t.Errorf("SaveBlob() = %t, %v; want %t", stored, err, tt.storedAgain)
+			}
+			must(t, second.Flush(t.Context()))
+			next, err := Open(t.Context(), files, password, Options{})
+			must(t, err)
+			_, err = next.LoadBlob(t.Context(), DataBlob, id, nil)
+			must(t, err)
+		})
 	}
 }

@@ -28,7 +28,7 @@ func FuzzIndex(f *testing.F) {
 		table.addFile(f)
 		for _, p := range f.Packs {
 			for _, b := range p.Blobs {
-				if !table.has(b.Type, b.ID) {
+				if !table.find(b.Type, b.ID, true) {
 					t.Errorf("%v is not found", b)
 				}
 			}

@@ -125,7 +125,7 @@ func (r *Repository) IndexFiles(ctx context.Context) iter.Seq2[*IndexFile, error
 }
 
 // Reload brings what is known of the index up to what the index files say now: others may have added some and removed
-// some. Packs of sessions of r that no index file names yet stay known. After an error everything is as before.
+// some. Packs that a running session of r has yet to index stay known. After an error everything is as before.
 func (r *Repository) Reload(ctx context.Context) error {
 	x := r.index
 	x.mu.Lock()

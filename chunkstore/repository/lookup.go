@@ -36,7 +36,7 @@ type index struct {
 
 	mu         sync.Mutex          // serialises changes; look-ups do without
 	repo       *Repository         // reads index files
-	fresh      map[ID][]PackedBlob // packs of sessions that no index file names yet
+	fresh      map[ID][]PackedBlob // packs that the running session has yet to name in an index file
 	covered    map[ID]struct{}     // index files that view has the packs of
 	unreadable []Unreadable        // index files
 	damages    int                 // times that the table on disk turned out to be damaged while it was used
@@ -69,9 +69,14 @@ func (x *index) try(f func(v *view) error) {
 	}
 }
 
-func (x *index) has(typ BlobType, id ID) (found bool) {
+func (x *index) has(typ BlobType, id ID) bool { return x.find(typ, id, true) }
+
+// keeps is has without loose packs: whoever opens the repository next would not find their blobs.
+func (x *index) keeps(typ BlobType, id ID) bool { return x.find(typ, id, false) }
+
+func (x *index) find(typ BlobType, id ID, evenLoose bool) (found bool) {
 	x.try(func(v *view) (err error) {
-		found = v.mem.has(typ, id)
+		found = v.mem.find(typ, id, evenLoose)
 		if !found && v.file != nil {
 			found, err = v.file.has(typ, &id)
 		}
@@ -179,6 +184,16 @@ func (x *index) addPack(p IndexedPack) {
 	t := x.view.Load().mem
 	t.addPack(p.ID, p.Blobs)
 	t.markLoose(p.ID, false)
+}
+
+// loosen takes back addPack's promise of an index file: the session has ended without one.
+func (x *index) loosen(packs []IndexedPack) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for _, p := range packs {
+		delete(x.fresh, p.ID)
+		x.view.Load().mem.markLoose(p.ID, true)
+	}
 }
 
 // indexPacks writes the index file of packs that addPack entered.

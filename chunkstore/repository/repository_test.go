@@ -421,7 +421,7 @@ func TestTableAgainstMap(t *testing.T) {
 	total := 0
 	for id, want := range model {
 		got := append(table.lookup(nil, DataBlob, id), table.lookup(nil, TreeBlob, id)...)
-		if len(got) != len(want) || table.has(DataBlob, id) != slices.ContainsFunc(want, func(l Location) bool { return l.Blob.Type == DataBlob }) {
+		if len(got) != len(want) || table.find(DataBlob, id, true) != slices.ContainsFunc(want, func(l Location) bool { return l.Blob.Type == DataBlob }) {
 			t.Errorf("lookup(%s) = %v; want %v", id, got, want)
 		}
 		for _, l := range got {

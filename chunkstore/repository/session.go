@@ -138,7 +138,7 @@ func (s *Session) stored(b pendingBlob) bool {
 		return ok
 	}
 	_, ok := s.pending[b]
-	return ok || s.repo.index.has(b.typ, b.id)
+	return ok || s.repo.index.keeps(b.typ, b.id)
 }
 
 // fail makes err the session's result unless there is one, and returns the result.
@@ -444,7 +444,8 @@ func (s *Session) Stats() SessionStats {
 }
 
 // Close ends the session. Of one that was not flushed, unfinished packs are dropped, and finished ones are indexed so
-// that the next run need not store their blobs again. It may be called more than once, and after a failure.
+// that the next run need not store their blobs again. Where that fails, no later session counts on them unless it adopts
+// them. It may be called more than once, and after a failure.
 func (s *Session) Close() error {
 	for _, p := range s.packs() {
 		p.mu.Lock()
@@ -460,6 +461,12 @@ func (s *Session) Close() error {
 		return nil
 	}
 	s.fail(ErrSession)
+	defer func() {
+		s.mu.Lock()
+		left := s.unindexed
+		s.mu.Unlock()
+		s.repo.index.loosen(left)
+	}()
 	if errors.Is(err, chunkstore.ErrFull) {
 		return nil // there is no room for an index file either; Adopt finds the packs
 	}

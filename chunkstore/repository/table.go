@@ -22,7 +22,7 @@ type table struct {
 	pages [][]tableEntry
 	count uint32
 	slots []uint32    // position in pages + 1; length is a power of two
-	loose map[ID]bool // packs that are known from their headers only
+	loose map[ID]bool // packs that no index file names, and that no session is about to name
 
 	marked map[ID]time.Time // packs to be deleted, unless they are in known as well
 }
@@ -127,12 +127,12 @@ func (t *table) lookup(dst []Location, typ BlobType, id ID) []Location {
 	return dst
 }
 
-func (t *table) has(typ BlobType, id ID) bool {
+func (t *table) find(typ BlobType, id ID, evenLoose bool) bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	mask := uint32(len(t.slots) - 1)
 	for i := t.start(&id); t.slots[i] != 0; i = (i + 1) & mask {
-		if e := t.at(t.slots[i] - 1); e.id == id && e.kind == typ {
+		if e := t.at(t.slots[i] - 1); e.id == id && e.kind == typ && (evenLoose || !t.loose[t.packs[e.pack]]) {
 			return true
 		}
 	}
@@ -187,10 +187,10 @@ func (t *table) size() int {
 
 // contains reports whether a blob is known to lie at l.
 func (t *table) contains(l Location) bool {
-	return t.has(l.Blob.Type, l.Blob.ID) && slices.Contains(t.lookup(nil, l.Blob.Type, l.Blob.ID), l)
+	return t.find(l.Blob.Type, l.Blob.ID, true) && slices.Contains(t.lookup(nil, l.Blob.Type, l.Blob.ID), l)
 }
 
-// eachPack calls f with the packs that have blobs, in parts, and whether they are known from their headers only. The
+// eachPack calls f with the packs that have blobs, in parts, and whether they are loose. The
 // blobs are f's until it returns. The table must not change meanwhile.
 func (t *table) eachPack(f func(p *IndexedPack, loose bool) error) error {
 	var p IndexedPack
@@ -211,7 +211,7 @@ func (e *tableEntry) blob() PackedBlob {
 	return PackedBlob{ID: e.id, Type: e.kind, Offset: e.offset, Length: e.length, UncompressedBytes: e.plain}
 }
 
-// markLoose notes whether pack is known from its header only.
+// markLoose notes whether pack is loose.
 func (t *table) markLoose(pack ID, loose bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

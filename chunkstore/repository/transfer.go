@@ -47,7 +47,7 @@ func (s *Session) SavePayload(ctx context.Context, b PackedBlob, payload []byte)
 		defer s.mu.Unlock()
 		return false, s.err
 	}
-	if _, ok := s.pending[key]; ok || s.repo.Has(b.Type, b.ID) {
+	if _, ok := s.pending[key]; ok || s.repo.index.keeps(b.Type, b.ID) {
 		s.mu.Unlock()
 		return false, nil
 	}

@@ -112,6 +112,9 @@ func (b *badNetwork) fullRepository(t *testing.T) {
 		t.Fatalf("existing %t, numbers %q; want the number that the submission got by itself", again.Existing, again.Submission.Numbers)
 	}
 	b.restored(t, again.Submission.Numbers[0], dir)
+	// By a process that knows only what is on the disk.
+	b.dengbei(t, "repo", "check", "--no-cache", "--repo", b.county.Config.Path("repositories", repositoryID),
+		"--password-file", b.county.Config.Path("keys", "repository-"+repositoryID+".password")).want(t, 0)
 }
 
 // noRoomForRepository is a disk on which not even an empty repository of another class can be made.
