@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"math"
 	"net"
 	"os"
 	"slices"
@@ -36,10 +37,21 @@ func TestANodeThatCannotStart(t *testing.T) {
 }
 
 func TestWhoseClockIsWrong(t *testing.T) {
-	for want, ahead := range map[Verdict][]time.Duration{Unknown: nil, Good: {time.Hour, 0}, Look: {-10 * time.Second}, Bad: {-time.Hour, 0, -time.Hour}} {
+	for want, ahead := range map[Verdict][]time.Duration{Unknown: nil, Good: {time.Hour, 0}, Look: {-10 * time.Second, -time.Hour}, Bad: {-time.Hour, 0, -time.Hour}} {
 		e := &examination{}
 		if e.clock(ahead); e.findings[0].Verdict != want {
 			t.Errorf("%v: %v; want %s", ahead, e.findings, want)
+		}
+	}
+}
+
+func TestOneLiarHasNobodySetHisClock(t *testing.T) {
+	for _, lie := range []int64{0, math.MinInt64, math.MaxInt64, time.Now().Add(time.Hour).UnixMilli()} {
+		for honest, want := range []Verdict{Look, Good, Good} {
+			e := &examination{}
+			if e.clock(append(make([]time.Duration, honest), time.Since(time.UnixMilli(lie)))); e.findings[0].Verdict != want {
+				t.Errorf("%d among %d honest ones: %v; want %s", lie, honest, e.findings, want)
+			}
 		}
 	}
 }

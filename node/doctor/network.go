@@ -118,6 +118,10 @@ func (e *examination) clock(ahead []time.Duration) {
 	// Of two in the middle the nearer counts: one wrong clock among three is not this one.
 	slices.Sort(ahead)
 	off := min(ahead[len(ahead)/2].Abs(), ahead[(len(ahead)-1)/2].Abs())
+	if len(ahead) == 1 && off > patience { // its word is no better than ours
+		e.find("clock", Look, "compare both with a third before you set one", "%s off the only other centre that answers", off.Round(time.Second))
+		return
+	}
 	e.find("clock", verdict(off > 30*time.Second, off > patience), "set it, and run `timedatectl set-ntp true`", "%s off the median of the others",
 		off.Round(time.Second))
 }
