@@ -79,7 +79,7 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 	if short, err := n.fallShort(); known(err) {
 		add(alarm.Shortfall, short...)
 	}
-	if n.history.Lag() > mostLag {
+	if n.lag.Age() > mostLag {
 		add(alarm.Lag, "a holder has lacked records for more than a day: see `dengbei backup holders`")
 	}
 	if free, err := space.Free(n.cfg.DataDir); known(err) && free < n.cfg.ReserveBytes {

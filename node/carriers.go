@@ -110,7 +110,7 @@ func (n *Node) carriersOf(code string) (*carrier.Inventory, error) {
 	}
 	all := &carrier.Inventory{}
 	for _, r := range repositories {
-		err := state.RepositoryEvents(r.GetId(), life.Carried, func(e *registrypb.Event) bool {
+		err := state.RepositoryEvents(r.GetId(), []life.Event{life.Carried}, func(e *registrypb.Event) bool {
 			var report carrier.Report
 			hidden, err := n.keys.openHidden(e.GetSealed())
 			if err == nil {

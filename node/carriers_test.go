@@ -248,7 +248,7 @@ func TestCarriersThatTheCentreDidNotReport(t *testing.T) {
 		}
 	}
 	var sound *registrypb.Event
-	err = c.ledger.state().RepositoryEvents(l.written.Repository, life.Carried, func(e *registrypb.Event) bool { sound = e; return false })
+	err = c.ledger.state().RepositoryEvents(l.written.Repository, []life.Event{life.Carried}, func(e *registrypb.Event) bool { sound = e; return false })
 	if err != nil {
 		t.Fatal(err)
 	}

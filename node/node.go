@@ -39,6 +39,7 @@ import (
 	"dengbei/node/review"
 	"dengbei/node/rpc"
 	"dengbei/node/space"
+	"dengbei/node/tracing"
 	"dengbei/node/vouch"
 	"dengbei/node/witness"
 	"dengbei/registry"
@@ -105,6 +106,8 @@ type Node struct {
 	notifier   *notify.Notifier
 	metrics    *metrics.Metrics
 	history    history
+	lag        lag
+	tracer     tracing.Tracer
 	recovery   atomic.Pointer[nodepb.RecoveryProgress]
 	reception  *reception
 	titles     titles
@@ -139,6 +142,10 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Ad
 		}
 	}()
 	onClose := func(f func() error) { closers = append(closers, f) }
+	if n.tracer, err = tracing.Start(cfg.Traces, cfg.Centre, log); err != nil {
+		return err
+	}
+	onClose(func() error { n.tracer.Close(); return nil })
 	if err := n.open(onClose); err != nil {
 		return err
 	}
@@ -182,7 +189,7 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Ad
 		n.publisher().run, n.witnesses.run, n.recheck, n.consult, n.tendKeys,
 		n.replicate, n.journal.run, n.takeCA, n.tendCredentials, n.followVote, n.reportLevel, n.watchStanding, n.watchUnfinished, n.scrub,
 		n.watchSuspects, n.audit, n.drill, n.patrol, n.declare, n.watchSilence, n.followOrders, n.oversight.Run, n.voucher.Register,
-		n.voucher.Copy, n.dropUntrusted, n.followGossipKey, n.keepSessions, n.keepAlarms, n.tell, n.keepHistory,
+		n.voucher.Copy, n.dropUntrusted, n.followGossipKey, n.keepSessions, n.keepAlarms, n.tell, n.watchLag,
 	}
 	for _, loop := range loops {
 		running.Go(func() { loop(work) })
@@ -301,7 +308,7 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	if err := n.followCA(); err != nil {
 		return err
 	}
-	n.peers = rpc.NewPeers(n.cred, n.trust, n.cfg.ProxyURL(), n.members.Resolve)
+	n.peers = rpc.NewPeers(n.cred, n.trust, n.cfg.ProxyURL(), n.members.Resolve, n.tracer.Client...)
 	onClose(func() error { n.peers.Close(); return nil })
 	n.keys.registered = func() string {
 		m, err := n.members.member(n.serverID)
@@ -498,7 +505,7 @@ func (n *Node) rpcServer() (*grpc.Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := rpc.NewServer(n.guard())
+	s := rpc.NewServer(n.guard(), n.tracer.Server...)
 	nodepb.RegisterEnrolmentServer(s, enrolmentService{n: n})
 	nodepb.RegisterNetworkServer(s, networkService{n: n})
 	nodepb.RegisterSubmissionsServer(s, submissionsService{n: n})

@@ -2,13 +2,11 @@ package node
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/nodepb"
 	"dengbei/node/space"
 	"dengbei/registry"
@@ -42,7 +40,7 @@ func (n *Node) safety(ctx context.Context) (*nodepb.SafetyReply, error) {
 		s.BackedUpAtMillis = rec.GetRegisteredAtMillis()
 	}
 	free, err := space.Free(n.cfg.DataDir)
-	s.FreeBytes, s.LagSeconds, s.Recovery = uint64(free), uint64(n.history.Lag().Seconds()), n.recovery.Load()
+	s.FreeBytes, s.LagSeconds, s.Recovery = uint64(free), uint64(n.lag.Age().Seconds()), n.recovery.Load()
 	s.Days = n.history.With(time.Now(), s)
 	return s, err
 }
@@ -79,14 +77,6 @@ func safetyOf(plans []*nodepb.RepositoryPlan, holders []*nodepb.Holder, heardSin
 type history struct {
 	mu   sync.Mutex    // guards the rest
 	days []*nodepb.Day // of which none is changed
-	lag  time.Duration
-}
-
-// Lag returns the age of the oldest record that a holder lacked at the last look.
-func (h *history) Lag() time.Duration {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.lag
 }
 
 // With takes in how things are now, and returns all days.
@@ -108,49 +98,7 @@ func (h *history) With(now time.Time, s *nodepb.SafetyReply) []*nodepb.Day {
 	return slices.Clone(h.days)
 }
 
-// keepHistory looks at the lag, which may take a second, every few minutes.
-func (n *Node) keepHistory(ctx context.Context) {
-	for sleep(ctx, time.Minute); ctx.Err() == nil; sleep(ctx, 5*time.Minute) {
-		if err := n.noteDay(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) {
-			n.alarm(alarm.Failure, "size and lag are not noted", err)
-		}
-	}
-}
-
-func (n *Node) noteLag(now time.Time) error {
-	copies, err := n.copiesAskedFor()
-	if err == nil {
-		err = n.lacking(copies)
-	}
-	if err != nil {
-		return err
-	}
-	var lag time.Duration
-	for _, c := range copies {
-		if c.GetBehindMore() { // older than all that was looked at
-			state := n.ledger.state()
-			oldest, err := state.Records(state.Size()-countedEntries, 1)
-			if err != nil {
-				return err
-			}
-			for _, rec := range oldest {
-				lag = max(lag, n.history.Lag(), now.Sub(time.UnixMilli(rec.GetRegisteredAtMillis())))
-			}
-		}
-		if c.GetBehindSinceMillis() > 0 {
-			lag = max(lag, now.Sub(time.UnixMilli(c.GetBehindSinceMillis())))
-		}
-	}
-	n.history.mu.Lock()
-	defer n.history.mu.Unlock()
-	n.history.lag = lag
-	return nil
-}
-
 func (n *Node) noteDay(ctx context.Context) error {
-	if err := n.noteLag(time.Now()); err != nil {
-		return err
-	}
 	s, err := n.safety(ctx)
 	if err != nil || len(s.GetDays()) == 0 {
 		return err

@@ -28,7 +28,7 @@ type backupsService struct {
 }
 
 // List shows this centre's own repositories and those it holds for others.
-func (s backupsService) List(ctx context.Context, _ *nodepb.ListBackupsRequest) (*nodepb.ListBackupsReply, error) {
+func (s backupsService) List(ctx context.Context, req *nodepb.ListBackupsRequest) (*nodepb.ListBackupsReply, error) {
 	n := s.n
 	if err := n.own(ctx); err != nil {
 		return nil, err
@@ -56,9 +56,6 @@ func (s backupsService) List(ctx context.Context, _ *nodepb.ListBackupsRequest) 
 			return nil, err
 		}
 		x.Path = store.files.Dir()
-		if err := s.measure(ctx, store, x); err != nil {
-			return nil, err
-		}
 		if read, err := n.scrubbed(r.GetId()); err != nil {
 			return nil, err
 		} else if !read.Whole.IsZero() {
@@ -73,12 +70,21 @@ func (s backupsService) List(ctx context.Context, _ *nodepb.ListBackupsRequest) 
 				return nil, err
 			}
 			if head, err := state.Head(r.GetId()); err == nil {
-				x.Sequence = head.GetSequence()
+				x.Sequence, x.Files, x.SizeBytes = head.GetSequence(), head.GetFiles(), head.GetSizeBytes()
 			} else if !errors.Is(err, registry.ErrNotFound) {
 				return nil, err
 			}
-		} else if x.Sequence, err = s.receipted(r.GetId()); err != nil {
-			return nil, err
+		} else {
+			receipt, err := s.receipt(r.GetId())
+			if err != nil {
+				return nil, err
+			}
+			x.Sequence, x.Files, x.SizeBytes = receipt.GetManifestSequence(), receipt.GetFiles(), receipt.GetSizeBytes()
+		}
+		if !req.GetRegistered() {
+			if err := s.measure(ctx, store, x); err != nil {
+				return nil, err
+			}
 		}
 		reply.Repositories = append(reply.Repositories, x)
 	}
@@ -86,6 +92,7 @@ func (s backupsService) List(ctx context.Context, _ *nodepb.ListBackupsRequest) 
 }
 
 func (s backupsService) measure(ctx context.Context, store *backupStore, x *nodepb.Repository) error {
+	x.Files, x.SizeBytes = 0, 0
 	for _, kind := range chunkstore.Kinds() {
 		if kind == chunkstore.Lock {
 			continue
@@ -104,17 +111,20 @@ func (s backupsService) measure(ctx context.Context, store *backupStore, x *node
 	return nil
 }
 
-func (s backupsService) receipted(id string) (uint64, error) {
+// receipt returns this centre's newest one for a repository, nil if it has given none.
+func (s backupsService) receipt(id string) (*registrypb.Receipt, error) {
 	receipts, err := s.n.ledger.state().Receipts(id)
-	if err != nil {
-		return 0, err
-	}
 	for _, r := range receipts {
 		if r.GetHolder() == s.n.cfg.Centre {
-			return r.GetManifestSequence(), nil
+			return r, err
 		}
 	}
-	return 0, nil
+	return nil, err
+}
+
+func (s backupsService) receipted(id string) (uint64, error) {
+	r, err := s.receipt(id)
+	return r.GetManifestSequence(), err
 }
 
 // unreadable says of what a repository could not read that it is lost, unless nobody can tell: a centre that may have it does not answer, a recovery
@@ -370,16 +380,20 @@ func (s backupsService) compare(ctx context.Context, id string, sequence uint64,
 // history returns the last events of each kind that say whether a repository and its copies are sound: many good ones hide no bad one.
 func (s backupsService) history(repository string) (all []*nodepb.RecordEvent, _ error) {
 	const most = 5
-	for _, kind := range []life.Event{life.FixityOK, life.FixityFailed, life.Audited, life.AuditFailed} {
-		var last []*nodepb.RecordEvent
-		err := s.n.ledger.state().RepositoryEvents(repository, kind, func(e *registrypb.Event) bool {
-			last = append(last[max(0, len(last)-most+1):], &nodepb.RecordEvent{Kind: e.GetKind(), AtMillis: e.GetAtMillis(), Centre: e.GetCentre()})
-			return true
-		})
-		if err != nil {
-			return nil, err
+	last := map[string][]*registrypb.Event{}
+	kinds := []life.Event{life.FixityOK, life.FixityFailed, life.Audited, life.AuditFailed}
+	err := s.n.ledger.state().RepositoryEvents(repository, kinds, func(e *registrypb.Event) bool {
+		before := last[e.GetKind()]
+		last[e.GetKind()] = append(before[max(0, len(before)-most+1):], e)
+		return true
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, kind := range kinds {
+		for _, e := range last[string(kind)] {
+			all = append(all, &nodepb.RecordEvent{Kind: e.GetKind(), AtMillis: e.GetAtMillis(), Centre: e.GetCentre()})
 		}
-		all = append(all, last...)
 	}
 	slices.SortFunc(all, func(a, b *nodepb.RecordEvent) int { return cmp.Compare(b.GetAtMillis(), a.GetAtMillis()) })
 	return all, nil

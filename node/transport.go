@@ -143,7 +143,7 @@ func (s transportService) Progress(ctx context.Context, _ *nodepb.ProgressReques
 }
 
 // Copies implements the service.
-func (s transportService) Copies(ctx context.Context, _ *nodepb.CopiesRequest) (*nodepb.CopiesReply, error) {
+func (s transportService) Copies(ctx context.Context, req *nodepb.CopiesRequest) (*nodepb.CopiesReply, error) {
 	n := s.n
 	if err := n.own(ctx); err != nil {
 		return nil, err
@@ -152,10 +152,11 @@ func (s transportService) Copies(ctx context.Context, _ *nodepb.CopiesRequest) (
 	if err != nil {
 		return nil, err
 	}
-	if err := n.lacking(copies); err != nil {
+	if req.GetAtOnce() {
+		n.lag.Describe(copies)
+	} else if err := n.countLag(ctx, copies); err != nil {
 		return nil, err
 	}
-	n.askProgress(ctx, copies)
 	return &nodepb.CopiesReply{Copies: copies}, nil
 }
 
@@ -204,9 +205,6 @@ func (n *Node) copiesAskedFor() ([]*nodepb.OffsiteCopy, error) {
 			}
 		}
 		for _, c := range held {
-			if c.BehindBytes, err = n.addedSince(c); err != nil {
-				return nil, err
-			}
 			copies = append(copies, c)
 		}
 	}

@@ -41,8 +41,24 @@ func TestCopiesSayWhatTheyLack(t *testing.T) {
 			t.Errorf("copy %v; want %v, since when, and that it did not answer", got, want)
 		}
 	}
-	if err := o.noteLag(time.UnixMilli(r.GetCopies()[1].GetBehindSinceMillis()).Add(time.Hour)); err != nil || o.history.Lag() != time.Hour {
-		t.Errorf("lag %s, %v; want that of the oldest record", o.history.Lag(), err)
+
+	atOnce := func() []*nodepb.OffsiteCopy {
+		r, err := transportService{n: o.Node}.Copies(own, &nodepb.CopiesRequest{AtOnce: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return r.GetCopies()
+	}
+	if c := atOnce()[0]; c.GetNewest() != 3 || c.GetBehindRecords() != 0 || !o.lag.wasAsked() {
+		t.Errorf("before a count: %v; want it to lag, and a count to be asked for", c)
+	}
+	if err := o.noteLag(t.Context(), time.UnixMilli(r.GetCopies()[1].GetBehindSinceMillis()).Add(time.Hour)); err != nil || o.lag.Age() != time.Hour {
+		t.Errorf("lag %s, %v; want that of the oldest record", o.lag.Age(), err)
+	}
+	o.receipt(t, held)
+	o.backup(t, []byte("four"))
+	if c := atOnce(); c[0].GetSequence() != 3 || c[0].GetBehindRecords() != 0 || c[1].GetNewest() != 4 || c[1].GetBehindRecords() != 3 || !c[1].GetBehindMore() {
+		t.Errorf("after a count: %v; want no figures of the copy that got on, and 3 records or more of the other", c)
 	}
 }
 

@@ -112,16 +112,16 @@ func (r *Reader) NewestEvent(seq uint64, kinds ...life.Event) (newest *registryp
 	return newest, nil
 }
 
-// RepositoryEvents calls f with the events of one kind that happened to everything in a repository, oldest first, until f returns
+// RepositoryEvents calls f with the events of some kinds that happened to everything in a repository, oldest first, until f returns
 // false. f must not call the reader.
-func (r *Reader) RepositoryEvents(repository string, kind life.Event, f func(*registrypb.Event) bool) error {
+func (r *Reader) RepositoryEvents(repository string, kinds []life.Event, f func(*registrypb.Event) bool) error {
 	err := r.at(func(db pebble.Reader) error {
 		if !validID(repository) {
 			return ErrNotFound
 		}
 		return scan(db, key(keyRepositoryEvent, repository, byte(0)), nil, func(_, v []byte) (bool, error) {
 			e, err := decode("event", v, &registrypb.Event{})
-			return err == nil && (e.GetKind() != string(kind) || f(e)), err
+			return err == nil && (!slices.Contains(kinds, life.Event(e.GetKind())) || f(e)), err
 		})
 	})
 	if err != nil {

@@ -5,8 +5,11 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
+	"net/http/httptest"
 	"net/url"
 	"os"
 	"os/exec"
@@ -140,6 +143,38 @@ func (d *doors) monitoring(t *testing.T) {
 		must(t, query(strings.ReplaceAll(p.Targets[0].Expr, "$instance", ".*"), `"success"`))
 	}
 	t.Logf("%d queries of the dashboard", len(read.Panels))
+}
+
+// collect returns the address of a collector of traces, and what it has got.
+func collect(t *testing.T) (address string, got func() string) {
+	var mu sync.Mutex // guards all
+	var all strings.Builder
+	s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		mu.Lock()
+		defer mu.Unlock()
+		_, _ = io.Copy(&all, r.Body) // the node is killed now and then
+	}))
+	t.Cleanup(s.Close)
+	return s.URL + "/v1/traces", func() string {
+		mu.Lock()
+		defer mu.Unlock()
+		return all.String()
+	}
+}
+
+// traces are of all calls so far, good and bad.
+func (d *doors) traces(t *testing.T, got func() string) {
+	network.Until(t, time.Minute, "a span of the last call", func(context.Context) error {
+		if !strings.Contains(got(), "Records/Certificate") {
+			return errors.New("there is none")
+		}
+		return nil
+	})
+	for _, secret := range []string{closedText, d.record.number, d.home.Registrant.ID} {
+		if strings.Contains(got(), secret) {
+			t.Errorf("a span has %q", secret)
+		}
+	}
 }
 
 func startPrometheus(t *testing.T, dir string) (query func(expr, want string) error) {

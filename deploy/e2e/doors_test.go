@@ -43,7 +43,9 @@ func TestDoors(t *testing.T) {
 	if os.Getenv(network.EnvRun) != "1" {
 		t.Skipf("starts two processes: set %s=1 to run it", network.EnvRun)
 	}
-	d := openDoors(t, "notifications: {rules: [{name: hook, webhook: '"+deadHook+"'}, {name: file, file: told.jsonl}]}\n")
+	collector, traces := collect(t)
+	d := openDoors(t, "notifications: {rules: [{name: hook, webhook: '"+deadHook+"'}, {name: file, file: told.jsonl}]}\n"+
+		"traces: {collector: '"+collector+"', percent: 100}\n")
 	t.Run("Matrix", d.matrix)
 	t.Run("API", d.api)
 	t.Run("Restic", d.restic)
@@ -52,6 +54,7 @@ func TestDoors(t *testing.T) {
 	t.Run("Monitoring", d.monitoring)
 	t.Run("Supervision", d.supervision)
 	t.Run("Guesses", d.guesses)
+	t.Run("Traces", func(t *testing.T) { d.traces(t, traces) })
 	t.Run("Attacks", d.attacks)
 	t.Run("Scanner", d.scanner)
 	t.Run("Secrets", d.secrets)

@@ -97,6 +97,7 @@ func arrows() map[string][]string {
 		"node/notify":    {"node/alarm", "node/config", "node/durable", "node/identity", "registry/page"},
 		"node/metrics":   {"node/access", "node/alarm", "node/nodepb", "node/rpc", "node/version"},
 		"node/doctor":    {"node/alarm", "node/config", "node/identity", "node/nodepb", "node/rpc", "node/space", "node/version", "registry"},
+		"node/tracing":   {"node/config", "node/version"},
 		"node/space":     {},
 		"node/version":   {},
 		"node/sheet":     {"node/nodepb", "node/rpc", "registry", "registry/delivery"},

@@ -173,6 +173,9 @@ type Config struct {
 	// Notifications says who is told of alarms, and how. Default: nobody.
 	Notifications Notifications `yaml:"notifications"`
 
+	// Traces has the node tell a collector how long its calls take. Default: it does not.
+	Traces Traces `yaml:"traces"`
+
 	file, text string
 	lines      map[string]int // of the file, by key
 }
@@ -340,6 +343,7 @@ func Default() Config {
 
 		AutomaticVerification: true,
 		TimeStamps:            TimeStamps{Every: time.Hour, RenewBefore: 90 * 24 * time.Hour},
+		Traces:                Traces{Percent: 1},
 		ScrubEvery:            30 * 24 * time.Hour,
 		AuditEvery:            24 * time.Hour,
 		DrillEvery:            30 * 24 * time.Hour,
@@ -453,7 +457,30 @@ func (c *Config) Validate() error {
 		}
 	}
 	return cmp.Or(below("carriers", c.Carriers.validate()), below("accounts", c.Accounts.validate()), below("preservation", c.Preservation.validate()),
-		below("time_stamps", c.TimeStamps.validate()), below("notifications", c.Notifications.validate()))
+		below("time_stamps", c.TimeStamps.validate()), below("notifications", c.Notifications.validate()), below("traces", c.Traces.validate()))
+}
+
+// Traces says where OpenTelemetry spans go.
+type Traces struct {
+	// Collector is a URL that takes OTLP over HTTP, such as http://127.0.0.1:4318/v1/traces.
+	Collector string `yaml:"collector" is:"private"`
+	// Percent is how many of a hundred calls are traced. Default 1.
+	Percent int `yaml:"percent"`
+}
+
+func (t Traces) validate() error {
+	switch {
+	case t.Collector != "" && !isWebAddress(t.Collector):
+		return invalid("collector", "collector: want http://… or https://…")
+	case t.Percent < 0 || t.Percent > 100:
+		return invalid("percent", "percent %d, want 0 to 100", t.Percent)
+	}
+	return nil
+}
+
+func isWebAddress(text string) bool {
+	u, err := url.Parse(text)
+	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
 }
 
 func (t TimeStamps) validate() error {
@@ -461,8 +488,7 @@ func (t TimeStamps) validate() error {
 		return invalid("every", "every %s, renew_before %s; want at least 1s and nothing negative", t.Every, t.RenewBefore)
 	}
 	for i, a := range t.Authorities {
-		u, err := url.Parse(a.URL)
-		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
+		if !isWebAddress(a.URL) {
 			return invalid(fmt.Sprint("authorities.", i, ".url"), "url %q, want http://… or https://…", a.URL)
 		}
 		if a.Roots == "" {

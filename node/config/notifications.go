@@ -3,7 +3,6 @@ package config
 import (
 	"net"
 	"net/mail"
-	"net/url"
 	"slices"
 	"strconv"
 	"time"
@@ -90,7 +89,6 @@ func noAddress(s string) bool {
 }
 
 func (r Rule) validate() error {
-	u, noURL := url.Parse(r.Webhook)
 	_, _, noHours := hoursOf(r.QuietHours)
 	_, noTime := time.Parse("15:04", r.DigestAt)
 	switch {
@@ -100,7 +98,7 @@ func (r Rule) validate() error {
 		return invalid("name", "%s: give one of mail, webhook and file", r.Name)
 	case slices.ContainsFunc(r.Mail, noAddress):
 		return invalid("mail", "mail has something that is no address")
-	case r.Webhook != "" && (noURL != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == ""):
+	case r.Webhook != "" && !isWebAddress(r.Webhook):
 		return invalid("webhook", "webhook: want http://… or https://…")
 	case r.Severity != "" && r.Severity.Rank() < 0:
 		return invalid("severity", "severity %q, want one of %v", r.Severity, alarm.Severities())

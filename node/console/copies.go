@@ -37,7 +37,8 @@ func (c offsiteCopy) Left() float64 {
 
 func (c *console) copies(v *visit) error {
 	g := c.gather(v)
-	all, holders, asked := need(g, c.Backups.List, nil), need(g, c.Backups.Holders, nil).GetHolders(), need(g, c.Transport.Copies, nil).GetCopies()
+	all, holders := need(g, c.Backups.List, &nodepb.ListBackupsRequest{Registered: true}), need(g, c.Backups.Holders, nil).GetHolders()
+	asked := need(g, c.Transport.Copies, &nodepb.CopiesRequest{AtOnce: true}).GetCopies()
 	p := copiesPage{Safety: want(g, "Operation/Safety", c.Operation.Safety, nil)}
 	p.Safe = safety(p.Safety, want(g, "Operation/Alarms", c.Operation.Alarms, nil).GetAlarms())
 	for _, r := range all.GetRepositories() {

@@ -6723,6 +6723,7 @@ func (x *DecideVerificationRequest) GetRefusal() string {
 
 type ListBackupsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Registered    bool                   `protobuf:"varint,1,opt,name=registered,proto3" json:"registered,omitempty"` // files and bytes are those of the newest manifest or receipt, not counted on the disk; snapshots is 0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6755,6 +6756,13 @@ func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use ListBackupsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackupsRequest) Descriptor() ([]byte, []int) {
 	return file_node_nodepb_node_proto_rawDescGZIP(), []int{101}
+}
+
+func (x *ListBackupsRequest) GetRegistered() bool {
+	if x != nil {
+		return x.Registered
+	}
+	return false
 }
 
 type ListBackupsReply struct {
@@ -10857,8 +10865,11 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"E\n" +
 	"\x19DecideVerificationRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
-	"\arefusal\x18\x02 \x01(\tR\arefusal\"\x14\n" +
-	"\x12ListBackupsRequest\"S\n" +
+	"\arefusal\x18\x02 \x01(\tR\arefusal\"4\n" +
+	"\x12ListBackupsRequest\x12\x1e\n" +
+	"\n" +
+	"registered\x18\x01 \x01(\bR\n" +
+	"registered\"S\n" +
 	"\x10ListBackupsReply\x12?\n" +
 	"\frepositories\x18\x01 \x03(\v2\x1b.dengbei.node.v1.RepositoryR\frepositories\"\x14\n" +
 	"\x12ListHoldersRequest\"E\n" +

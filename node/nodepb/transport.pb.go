@@ -232,7 +232,9 @@ func (x *LinkPause) GetReason() string {
 }
 
 type CopiesRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Nothing is counted and no holder asked: what a copy lacks is from the last count, up to five minutes old, or absent. The next follows within seconds.
+	AtOnce        bool `protobuf:"varint,1,opt,name=at_once,json=atOnce,proto3" json:"at_once,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -265,6 +267,13 @@ func (x *CopiesRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use CopiesRequest.ProtoReflect.Descriptor instead.
 func (*CopiesRequest) Descriptor() ([]byte, []int) {
 	return file_node_nodepb_transport_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *CopiesRequest) GetAtOnce() bool {
+	if x != nil {
+		return x.AtOnce
+	}
+	return false
 }
 
 type CopiesReply struct {
@@ -593,8 +602,9 @@ const file_node_nodepb_transport_proto_rawDesc = "" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12!\n" +
 	"\fsince_millis\x18\x02 \x01(\x03R\vsinceMillis\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"\x0f\n" +
-	"\rCopiesRequest\"C\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\"(\n" +
+	"\rCopiesRequest\x12\x17\n" +
+	"\aat_once\x18\x01 \x01(\bR\x06atOnce\"C\n" +
 	"\vCopiesReply\x124\n" +
 	"\x06copies\x18\x01 \x03(\v2\x1c.dengbei.node.v1.OffsiteCopyR\x06copies\"\xcf\x02\n" +
 	"\vOffsiteCopy\x12\x1e\n" +

@@ -26,6 +26,7 @@ type Peers struct {
 	trust   *identity.Trust
 	proxy   string
 	resolve func(serverID string) (address string, err error)
+	options []grpc.DialOption
 
 	mu    sync.Mutex // guards conns and closed; never held while dialling
 	conns map[string]peerConn
@@ -40,8 +41,9 @@ type peerConn struct {
 }
 
 // NewPeers returns an empty pool. resolve gives the enrolled address of an active member.
-func NewPeers(cred *identity.Current, trust *identity.Trust, proxy string, resolve func(string) (string, error)) *Peers {
-	return &Peers{cred: cred, trust: trust, proxy: proxy, resolve: resolve, conns: map[string]peerConn{}, old: map[*grpc.ClientConn]time.Time{}}
+func NewPeers(cred *identity.Current, trust *identity.Trust, proxy string, resolve func(string) (string, error), options ...grpc.DialOption) *Peers {
+	return &Peers{cred: cred, trust: trust, proxy: proxy, resolve: resolve, options: options,
+		conns: map[string]peerConn{}, old: map[*grpc.ClientConn]time.Time{}}
 }
 
 // Conn returns the connection to the centre enrolled as serverID; the one who answers must show that very ID. A member
@@ -102,7 +104,7 @@ func (p *Peers) dial(address, serverID string, shown func(*tls.ConnectionState))
 			return (&identity.Dialer{Proxy: p.proxy}).DialContext(ctx, addr)
 		}))
 	}
-	conn, err := grpc.NewClient("passthrough:///"+address, opts...)
+	conn, err := grpc.NewClient("passthrough:///"+address, append(opts, p.options...)...)
 	if err != nil {
 		return nil, fmt.Errorf("reach centre %s at %s: %w", serverID, address, err)
 	}

@@ -11,26 +11,30 @@ import (
 	"fmt"
 	"iter"
 	"net/http"
+	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/deploy/e2e/network"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/use"
 	"dengbei/registry"
+	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )
 
 const county = "330102"
 
-// work gives every page something to show.
-func (c *city) work(ctx context.Context, submissions int) error {
+// handIn waits until the last of some submissions has its certificate and so many copies.
+func (c *city) handIn(ctx context.Context, name string, submissions int, copies uint32) error {
 	for i := range submissions {
-		p, err := c.home.Registrant.Pack(fmt.Sprint("婚姻登记", i), map[string][]byte{"正文.txt": fmt.Append(nil, i)})
+		p, err := c.home.Registrant.Pack(fmt.Sprint(name, i), map[string][]byte{"正文.txt": fmt.Append(nil, name, i)})
 		if err == nil {
 			_, err = c.home.Registrant.Submit(ctx, p)
 		}
@@ -39,11 +43,16 @@ func (c *city) work(ctx context.Context, submissions int) error {
 		}
 		c.ids["submissions"] = p.ID
 	}
-	err := until(ctx, func() (bool, error) {
+	return until(ctx, func() (bool, error) {
 		s, err := c.home.Registrar.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: c.ids["submissions"]})
 		c.ids["records"] = strings.Join(s.GetNumbers(), "")
-		return s.GetPublished() && s.GetOffsiteCopies() > 0, err
+		return s.GetPublished() && s.GetOffsiteCopies() >= copies, err
 	})
+}
+
+// work gives every page something to show.
+func (c *city) work(ctx context.Context, submissions int) error {
+	err := c.handIn(ctx, "婚姻登记", submissions, 1)
 	for method, page := range map[string]string{
 		"Uses/Request":      "uses?purpose=a&recipient=b&basis=c&all=1&id=" + use.NewID(time.Now()),
 		"Verifications/Ask": "verifications?purpose=a&number=" + c.ids["records"],
@@ -56,6 +65,50 @@ func (c *city) work(ctx context.Context, submissions int) error {
 	d, failed := c.home.Registrar.Drills.Show(ctx, &nodepb.ShowDrillRequest{})
 	c.ids["drills"] = d.GetId()
 	return errors.Join(err, failed, c.Centre(county).End())
+}
+
+// age gives the city's repository a backup that its holder lacks, and the packs and audits of many years.
+func (c *city) age(ctx context.Context, records int) error {
+	if err := c.handIn(ctx, "土地承包", 1, 0); err != nil {
+		return err
+	}
+	repository := registry.RepositoryID(c.home.Code, "standard", 1)
+	for i := range records / 10 {
+		name := fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, i)))
+		dir := c.home.Config.Path("repositories", repository, "data", name[:2])
+		if err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, name), nil, 0o600)); err != nil {
+			return err
+		}
+	}
+	return c.propose(ctx, c.home, func(yield func(*registrypb.Command) bool) {
+		for i := range records / 100 {
+			id := sha256.Sum256(fmt.Append(nil, i))
+			e := &registrypb.Event{Id: id[:16], Kind: string(life.Audited), Centre: c.home.Code, AtMillis: time.Now().UnixMilli(),
+				Repository: repository, ManifestSequence: 1}
+			if !yield(&registrypb.Command{Kind: &registrypb.Command_PutEvent{PutEvent: e}}) {
+				return
+			}
+		}
+	})
+}
+
+// propose has commands registered in a centre's name.
+func (c *city) propose(ctx context.Context, as *network.Centre, all iter.Seq[*registrypb.Command]) error {
+	peer, err := rpc.Dial(ctx, rpc.Target{Address: c.home.Config.Peer.Listen, CredentialDir: as.Config.Path("credentials"), Name: "node"})
+	if err != nil {
+		return err
+	}
+	defer peer.Close()
+	for command := range all {
+		b, err := proto.Marshal(command)
+		if err != nil {
+			return err
+		}
+		if r, err := peer.Peering.Propose(ctx, &nodepb.ProposeRequest{Commands: [][]byte{b}}); err != nil || r.GetOutcomes()[0].GetReason() != "" {
+			return errors.Join(err, fmt.Errorf("not registered: %v", r))
+		}
+	}
+	return nil
 }
 
 func until(ctx context.Context, done func() (bool, error)) error {
@@ -75,23 +128,12 @@ func title(i int) string {
 
 // fill registers records in the county's name, and waits until the catalogue has them and a checkpoint is published.
 func (c *city) fill(ctx context.Context, records int) error {
-	peer, err := rpc.Dial(ctx, rpc.Target{Address: c.home.Config.Peer.Listen, CredentialDir: c.Centre(county).Config.Path("credentials"), Name: "node"})
-	if err != nil {
-		return err
-	}
-	defer peer.Close()
 	own, err := c.home.Registrar.Records.Show(ctx, &nodepb.ShowRecordRequest{Number: c.ids["records"]})
 	if err != nil {
 		return err
 	}
-	for command := range commands(records, own.GetRecord().GetContent().GetSealed()) {
-		b, err := proto.Marshal(command)
-		if err != nil {
-			return err
-		}
-		if r, err := peer.Peering.Propose(ctx, &nodepb.ProposeRequest{Commands: [][]byte{b}}); err != nil || r.GetOutcomes()[0].GetReason() != "" {
-			return errors.Join(err, fmt.Errorf("not registered: %v", r))
-		}
+	if err := c.propose(ctx, c.Centre(county), commands(records, own.GetRecord().GetContent().GetSealed())); err != nil {
+		return err
 	}
 	return until(ctx, func() (bool, error) {
 		s, err := c.home.Status(ctx)

@@ -3,7 +3,8 @@
 //	go run ./deploy/bench/console [--quick] [--json] [--records N] [--submissions N] [--times N]
 //
 // The node is a city's. Some submissions are really handed in there, and copied to a holder. The other records are a county's below it: they are
-// registered through Raft and stand in the catalogue, but have no files. The county's own node is off.
+// registered through Raft and stand in the catalogue, but have no files. The county's own node is off. The city's repository has an empty
+// file that is named like a pack for every ten records, and an audit for every hundred. Its holder lags behind, and hangs.
 package main
 
 import (
@@ -20,6 +21,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"dengbei/deploy/bench/process"
@@ -71,7 +73,8 @@ func run(ctx context.Context, f *flags) (err error) {
 	}
 	n, err := network.Open(ctx, programs, []network.Spec{
 		{Code: "330100", Name: "杭州市", Timing: "wan", Voter: true, Holders: []string{"330200"}},
-		{Code: "330200", Name: "宁波市", Timing: "wan", Voter: true, Bare: true},
+		{Code: "330200", Name: "宁波市", Timing: "wan", Bare: true},
+		{Code: "330300", Name: "温州市", Timing: "wan", Voter: true, Bare: true},
 		{Code: county, Name: "上城区", Timing: "wan", Bare: true},
 	}, data)
 	if err != nil {
@@ -80,6 +83,14 @@ func run(ctx context.Context, f *flags) (err error) {
 	defer func() { err = errors.Join(err, n.Stop()) }()
 	c := &city{Network: n, home: n.Centres[0], ids: map[string]string{}, people: map[identity.Role]*http.Transport{}}
 	if err := c.work(ctx, f.submissions); err != nil {
+		return err
+	}
+	holder := n.Centres[1].PID()
+	if err := syscall.Kill(holder, syscall.SIGSTOP); err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, syscall.Kill(holder, syscall.SIGCONT)) }()
+	if err := c.age(ctx, f.records); err != nil {
 		return err
 	}
 	if err := c.fill(ctx, f.records); err != nil {
