@@ -28,7 +28,7 @@ const exposedFor = 30 * 24 * time.Hour
 
 // newDrill begins a report.
 func (n *Node) newDrill(kind drill.Kind, by string, now time.Time) drill.Report {
-	return drill.Report{ID: hex.EncodeToString(newVerificationID(now)), Centre: n.cfg.Centre, Kind: kind, By: by, Began: now.UTC().Truncate(time.Second)}
+	return drill.Report{ID: hex.EncodeToString(newDatedID(now)), Centre: n.cfg.Centre, Kind: kind, By: by, Began: now.UTC().Truncate(time.Second)}
 }
 
 // registerDrill completes a report, signs and registers it. Done again it finds what was registered the first time.

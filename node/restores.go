@@ -237,7 +237,7 @@ func (s *selection) of(g *grant) string {
 // quorum.
 func (s usesService) begin(ctx context.Context, req *nodepb.RestoreRequest, g *grant, found *selection, size uint64) (*registrypb.Restore, error) {
 	n := s.n
-	r := &registrypb.Restore{Id: newVerificationID(time.Now()), Centre: n.cfg.Centre, Drill: req.GetDrill(), BeganAtMillis: time.Now().UnixMilli()}
+	r := &registrypb.Restore{Id: newDatedID(time.Now()), Centre: n.cfg.Centre, Drill: req.GetDrill(), BeganAtMillis: time.Now().UnixMilli()}
 	if len(found.records) <= registry.MaxRestoredRecords {
 		r.Records = found.records
 	}

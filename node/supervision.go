@@ -117,7 +117,7 @@ func (s supervisionService) Add(ctx context.Context, req *nodepb.AddStepRequest)
 	if err := n.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return nil, err
 	}
-	id, m, before := newVerificationID(time.Now()), &nodepb.Matter{Unit: req.GetUnit()}, []supervision.Step(nil)
+	id, m, before := newDatedID(time.Now()), &nodepb.Matter{Unit: req.GetUnit()}, []supervision.Step(nil)
 	if req.GetId() != "" {
 		if id, m, before, err = s.find(ctx, req.GetId()); err != nil {
 			return nil, err

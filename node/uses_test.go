@@ -97,7 +97,7 @@ func (c *testCentre) restored(t *testing.T, ctx context.Context, req *nodepb.Res
 
 // asks is a request as a unit of the centre makes it.
 func (c *testCentre) asks(unit string, what *nodepb.Selection) *nodepb.UseRequest {
-	r := &nodepb.UseRequest{Id: hex.EncodeToString(newVerificationID(time.Now())), Selection: what, Purpose: "原件受潮"}
+	r := &nodepb.UseRequest{Id: hex.EncodeToString(newDatedID(time.Now())), Selection: what, Purpose: "原件受潮"}
 	r.Signature = ed25519.Sign(c.unit, use.Statement("330000", unit, r))
 	return r
 }

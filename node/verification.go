@@ -134,7 +134,7 @@ func (s verificationsService) ask(ctx context.Context, req *nodepb.AskRequest) (
 			return nil, err
 		}
 	}
-	i := inquiry{id: newVerificationID(time.Now()), by: askerOf(caller), question: q, certificate: req.GetCertificate()}
+	i := inquiry{id: newDatedID(time.Now()), by: askerOf(caller), question: q, certificate: req.GetCertificate()}
 	if !n.waits(caller, q) {
 		if caller.Has(identity.Registrant) {
 			i.registrant = registrantOf(caller)
@@ -171,8 +171,8 @@ func (n *Node) speaksFor(number string) error {
 	return nil
 }
 
-// newVerificationID returns an ID that sorts by time.
-func newVerificationID(now time.Time) []byte {
+// newDatedID returns an ID that sorts by time.
+func newDatedID(now time.Time) []byte {
 	id := make([]byte, registry.VerificationIDBytes)
 	rand.Read(id[copy(id, registry.VerificationsSince(now.UnixMilli())):])
 	return id

@@ -177,7 +177,7 @@ func (n *Node) verifyForHolder(r *http.Request, form bool) ([]byte, error) {
 		return nil, err
 	}
 	v, err := n.verify(r.Context(), inquiry{
-		id: newVerificationID(now), by: "the holder of a certificate, from " + from, holder: true, question: &nodepb.Question{Files: files}, certificate: raw,
+		id: newDatedID(now), by: "the holder of a certificate, from " + from, holder: true, question: &nodepb.Question{Files: files}, certificate: raw,
 	}, "")
 	return v.GetReport(), err
 }
