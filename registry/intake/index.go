@@ -13,11 +13,13 @@ type index struct {
 	byID      map[digest.Digest]*Summary
 	unsettled map[digest.Digest]*Summary // all but those that are registered and freed
 	corrected map[digest.Digest]bool
-	order     []*Summary // by place; nil until somebody needs it, so that filling the index sorts once
+	stuck     map[digest.Digest]bool // freed, but the payload could not be removed: they are listed as unfreed
+	order     []*Summary             // by place; nil until somebody needs it, so that filling the index sorts once
 }
 
 func newIndex() index {
-	return index{byID: map[digest.Digest]*Summary{}, unsettled: map[digest.Digest]*Summary{}, corrected: map[digest.Digest]bool{}}
+	return index{byID: map[digest.Digest]*Summary{}, unsettled: map[digest.Digest]*Summary{}, corrected: map[digest.Digest]bool{},
+		stuck: map[digest.Digest]bool{}}
 }
 
 func byPlace(a, b *Summary) int { return a.Place().Compare(b.Place()) }
@@ -29,7 +31,18 @@ func (x *index) get(id digest.Digest) (Summary, bool) {
 	return Summary{}, false
 }
 
+// freed notes whether the payload of a submission is really gone.
+func (x *index) freed(id digest.Digest, gone bool) {
+	if x.stuck[id] = true; gone {
+		delete(x.stuck, id)
+	}
+	s := *x.byID[id]
+	s.Freed = true
+	x.put(s)
+}
+
 func (x *index) put(s Summary) {
+	s.Freed = s.Freed && !x.stuck[s.ID]
 	if x.order != nil {
 		if old := x.byID[s.ID]; old != nil {
 			i, _ := slices.BinarySearchFunc(x.order, old, byPlace)

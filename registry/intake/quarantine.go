@@ -633,7 +633,7 @@ func (q *Quarantine) PutCodes(id digest.Digest, record int, codes []string) erro
 }
 
 // Free removes the payload of a submission that is registered, returned or refused, and keeps description, signature, state and report.
-// Freeing twice is not an error; any other phase gives [ErrState].
+// Freeing twice is not an error; any other phase gives [ErrState]. If the payload cannot be removed, it stays listed as unfreed.
 func (q *Quarantine) Free(id digest.Digest) error {
 	defer q.row(id)()
 	err := q.setState(id, func(s *State) error {
@@ -650,7 +650,10 @@ func (q *Quarantine) Free(id digest.Digest) error {
 	}
 	// The state came first: a crash here is finished by the next OpenQuarantine.
 	_ = q.root.Remove(filepath.Join(id.Hex(), arrivalsName)) // there is one if the submission was never whole, and nobody reads it any more
-	if err := q.root.RemoveAll(filepath.Join(id.Hex(), recordsName)); err != nil {
+	err = q.root.RemoveAll(filepath.Join(id.Hex(), recordsName))
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.index.freed(id, err == nil); err != nil {
 		return fmt.Errorf("free submission %s: %w", id.Hex(), err)
 	}
 	return nil
