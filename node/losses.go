@@ -21,19 +21,19 @@ type losses struct {
 	dir  string
 	back func(number string) // told of a record that is lost no longer
 
-	mu      sync.Mutex // guards numbers; held while a file is made or removed
-	numbers map[string]struct{}
+	mu      sync.Mutex      // guards numbers; held while a file is made or removed
+	numbers map[string]bool // whether it has its file
 }
 
 func openLosses(dir string) (*losses, error) {
-	l := &losses{dir: dir, back: func(string) {}, numbers: map[string]struct{}{}}
+	l := &losses{dir: dir, back: func(string) {}, numbers: map[string]bool{}}
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("list of lost records: %w", err)
 	}
 	for _, e := range entries {
 		if _, err := registry.ParseNumber(e.Name()); err == nil { // else what a crash left
-			l.numbers[e.Name()] = struct{}{}
+			l.numbers[e.Name()] = true
 		}
 	}
 	return l, nil
@@ -51,15 +51,15 @@ func (l *losses) Note(number string, lost bool) error {
 func (l *losses) note(number string, lost bool) (changed bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if _, known := l.numbers[number]; known == lost {
+	if written, known := l.numbers[number]; lost && written || !lost && !known {
 		return false, nil
 	}
 	path := filepath.Join(l.dir, number)
 	if lost {
-		if err := writeDurable(path, nil); err != nil {
+		err := writeDurable(path, nil)
+		if l.numbers[number] = err == nil; err != nil { // it is lost all the same
 			return false, fmt.Errorf("record %s is lost: %w", number, err)
 		}
-		l.numbers[number] = struct{}{}
 		return true, nil
 	}
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {

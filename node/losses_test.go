@@ -2,6 +2,8 @@ package node
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"testing"
 
 	"dengbei/chunkstore"
@@ -61,5 +63,23 @@ func TestNothingIsLostWhileAHolderIsAway(t *testing.T) {
 	}
 	if waiting, err := c.journal.some(t.Context()); err != nil || waiting != 2 { // that the repository was recovered, and that a restore began
 		t.Errorf("%d events, %v; want no word of a difference from the certificate", waiting, err)
+	}
+}
+
+func TestALossThatCannotBeWrittenDownCounts(t *testing.T) {
+	const number = "330100-2026-000201-2"
+	dir := filepath.Join(t.TempDir(), "lost")
+	l, err := openLosses(dir)
+	if err := errors.Join(err, os.WriteFile(dir, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	if err := l.Note(number, true); err == nil || !l.Has(number) {
+		t.Errorf("Note = %v, lost: %t; want an error, and the record lost", err, l.Has(number))
+	}
+	if err := errors.Join(os.Remove(dir), l.Note(number, true)); err != nil {
+		t.Fatal(err)
+	}
+	if l, err = openLosses(dir); err != nil || !l.Has(number) {
+		t.Errorf("after a second attempt and a restart: %v; want the record lost", err)
 	}
 }
