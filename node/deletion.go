@@ -71,9 +71,9 @@ func (k *keeper) obey(ctx context.Context, files *chunkstore.Files, r *registryp
 	return doc, nil
 }
 
-// finishDeletions obeys the orders about a repository of this centre that it has not signed for. A crash may have come between order and
-// deletion, and the next backup would take what is left for something new.
-func (k *keeper) finishDeletions(ctx context.Context, id string, files *chunkstore.Files, set manifest.Set) error {
+// finishDeletions obeys the orders about a repository of this centre that it has not signed for. A crash or an error may have come between
+// order and deletion, and the next backup would take what is left for something new. settle is that of [keeper.obey].
+func (k *keeper) finishDeletions(ctx context.Context, id string, files *chunkstore.Files, set manifest.Set, settle func(context.Context) error) error {
 	releases, err := k.ledger.state().Releases(id)
 	if err != nil {
 		return err
@@ -84,7 +84,7 @@ func (k *keeper) finishDeletions(ctx context.Context, id string, files *chunksto
 		} else if done {
 			continue
 		}
-		if _, err := k.obey(ctx, files, r, set, nil); err != nil {
+		if _, err := k.obey(ctx, files, r, set, settle); err != nil {
 			return err
 		}
 	}
@@ -202,15 +202,11 @@ func (n *Node) followAll(ctx context.Context) error {
 // follow obeys one order, if its time has come here: at once for a copy that does not count.
 func (n *Node) follow(ctx context.Context, r *registrypb.Repository, x *registrypb.Release, counts bool) error {
 	if r.GetOwner() == n.cfg.Centre {
-		own, err := n.keeper.Registered(ctx, r.GetId())
+		own, end, err := n.takeRepository(ctx, r.GetId())
 		if err != nil {
 			return err
 		}
-		own.mu.Lock()
-		defer own.mu.Unlock()
-		if newest, err := n.keeper.isNewest(own); err != nil || !newest {
-			return err // it is opened again, which deletes
-		}
+		defer end()
 		return n.followOwn(ctx, own, x)
 	}
 	sequence := x.GetManifestSequence()

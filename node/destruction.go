@@ -74,9 +74,10 @@ func (d *destruction) paths() []string {
 	return out
 }
 
-// open returns a repository of this centre with its newest set, and keeps everybody else from changing it until end is called.
-func (d *destruction) open(ctx context.Context, id string) (own *ownRepository, end func(), err error) {
-	goOn, err := d.n.desk.Pause()
+// takeRepository returns one of this centre with its newest set and without what orders have released, and keeps everybody else from
+// changing it until end is called.
+func (n *Node) takeRepository(ctx context.Context, id string) (own *ownRepository, end func(), err error) {
+	goOn, err := n.desk.Pause()
 	if err != nil {
 		return nil, nil, fmt.Errorf("repository %s: %w", id, err)
 	}
@@ -85,10 +86,10 @@ func (d *destruction) open(ctx context.Context, id string) (own *ownRepository, 
 			goOn()
 		}
 	}()
-	if err := d.n.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+	k := n.keeper
+	if err := k.CatchUp(ctx); err != nil {
 		return nil, nil, err
 	}
-	k := d.n.keeper
 	for range 3 {
 		if own, err = k.Registered(ctx, id); err != nil {
 			return nil, nil, err
@@ -96,7 +97,9 @@ func (d *destruction) open(ctx context.Context, id string) (own *ownRepository, 
 		own.mu.Lock()
 		newest, err := k.isNewest(own)
 		if newest && err == nil {
-			return own, func() { own.mu.Unlock(); goOn() }, nil
+			if err = k.finishDeletions(ctx, id, own.files, own.set, own.repo.Reload); err == nil {
+				return own, func() { own.mu.Unlock(); goOn() }, nil
+			}
 		}
 		own.mu.Unlock()
 		if err != nil {
@@ -132,7 +135,7 @@ func (d *destruction) store(own *ownRepository) (s removal.Store, done func() er
 
 // prepare has everything that is to stay of a repository registered in files of its own, and returns which centres do not have them yet.
 func (d *destruction) prepare(ctx context.Context, r *registrypb.Repository) (waits []string, err error) {
-	own, end, err := d.open(ctx, r.GetId())
+	own, end, err := d.n.takeRepository(ctx, r.GetId())
 	if err != nil {
 		return nil, err
 	}
@@ -203,28 +206,34 @@ func (d *destruction) register(ctx context.Context, own *ownRepository, snapshot
 	if err != nil {
 		return 0, fmt.Errorf("read back %s: %w", own.id, err)
 	}
-	if len(added) > 0 {
-		t, err := d.n.keeper.next(own, "", added, nil)
-		if err != nil {
-			return 0, err
-		}
-		if _, err := d.n.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_RewriteBackup{
-			RewriteBackup: &registrypb.RewriteBackup{Authority: d.n.cfg.Centre, Id: d.id, Manifest: t.manifest},
-		}}); err != nil {
-			return 0, err
-		}
-		own.Registered(t)
-		if err := own.repo.Reload(ctx); err != nil {
-			return 0, err
-		}
+	if len(added) == 0 {
+		head, err := d.n.ledger.state().Head(own.id)
+		return head.GetSequence(), err
 	}
-	head, err := d.n.ledger.state().Head(own.id)
-	return head.GetSequence(), err
+	t, err := d.n.keeper.next(own, "", added, nil)
+	if err != nil {
+		return 0, err
+	}
+	outcome, err := d.n.ledger.ProposeOne(ctx, d.rewrite(t))
+	if outcome == nil {
+		d.n.keeper.unanswered.Store(d.rewrite(t))
+	}
+	if err != nil {
+		return 0, err
+	}
+	own.Registered(t)
+	return outcome.GetSequence(), own.repo.Reload(ctx) // this replica may not have applied it yet
+}
+
+func (d *destruction) rewrite(t *taken) *registrypb.Command {
+	return &registrypb.Command{Kind: &registrypb.Command_RewriteBackup{
+		RewriteBackup: &registrypb.RewriteBackup{Authority: d.n.cfg.Centre, Id: d.id, Manifest: t.manifest},
+	}}
 }
 
 // release has the surplus of a repository released, and deletes it here.
 func (d *destruction) release(ctx context.Context, r *registrypb.Repository) error {
-	own, end, err := d.open(ctx, r.GetId())
+	own, end, err := d.n.takeRepository(ctx, r.GetId())
 	if err != nil {
 		return err
 	}
@@ -233,11 +242,15 @@ func (d *destruction) release(ctx context.Context, r *registrypb.Repository) err
 	if err != nil || !ordered {
 		return err
 	}
+	ctx = context.WithoutCancel(ctx) // if the rest fails, followOrders does it
+	if err := d.n.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		return err
+	}
 	releases, err := d.n.ledger.state().Releases(own.id)
 	if err != nil {
 		return err
 	}
-	return d.n.followOwn(context.WithoutCancel(ctx), own, releases[len(releases)-1]) // if that fails, followOrders does it
+	return d.n.followOwn(ctx, own, releases[len(releases)-1])
 }
 
 // command registers the order for a repository, if it has something of the records. What [destruction.prepare] said is found out again.

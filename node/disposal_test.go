@@ -1,6 +1,7 @@
 package node
 
 import (
+	"encoding/hex"
 	"errors"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/check"
 	"dengbei/chunkstore/digest"
+	"dengbei/chunkstore/removal"
 	"dengbei/chunkstore/repository"
 	"dengbei/node/config"
 	"dengbei/node/identity"
@@ -321,51 +323,94 @@ func TestHeldRecordStays(t *testing.T) {
 	c.sound(t)
 }
 
-// Power may go between the order and the deletion. What is left then must not come back with the next backup.
+// destructionOf returns that of a record, approved and not begun.
+func (c *testCentre) destructionOf(t *testing.T, rec *registrypb.Record) (*destruction, *registrypb.Repository) {
+	t.Helper()
+	s, d, ctx := disposalsService{n: c.Node}, c.appraised(t, rec), c.caller(t, "deputy", identity.Registrar)
+	_, refused := s.Approve(ctx, &nodepb.DecideDisposalRequest{Id: d.GetId()})
+	found, unknown := s.find(ctx, d.GetId(), true)
+	order, unseen := c.witnessed(ctx, []string{"甲", "乙"})
+	r, err := c.ledger.state().Repository(rec.GetRepository())
+	if err := errors.Join(refused, unknown, unseen, err); err != nil {
+		t.Fatal(err)
+	}
+	return &destruction{n: c.Node, id: found.GetAppraisal().GetId(), records: []*registrypb.Record{rec}, order: order}, r
+}
+
+// What an order has released goes, whatever comes between it and the deletion, and does not come back with the next backup.
 func TestCrashBetweenOrderAndDeletion(t *testing.T) {
 	t.Parallel()
+	for _, mishap := range []string{"the process ends", "the deletion fails", "the reply is lost"} {
+		t.Run(mishap, func(t *testing.T) {
+			t.Parallel()
+			c := newTestCentre(t, waiting(0))
+			records := c.expired(t, "doomed", "stays")
+			x, r := c.destructionOf(t, records[0])
+			own, end, err := c.takeRepository(t.Context(), r.GetId())
+			if err != nil {
+				t.Fatal(err)
+			}
+			before := own.set
+			ordered, err := x.command(t.Context(), r, own)
+			if end(); err != nil || !ordered {
+				t.Fatalf("the order is registered: %t, %v", ordered, err)
+			}
+			switch mishap {
+			case "the process ends":
+				c.keeper.forget(r.GetId())
+				fallthrough
+			case "the deletion fails":
+				records = append(records, c.expired(t, "comes later")...)
+			default:
+				own.set = before
+			}
+			if err := c.followAll(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			show := &nodepb.ShowDisposalRequest{Id: hex.EncodeToString(x.id)[:8]}
+			v, err := disposalsService{n: c.Node}.Show(c.caller(t, "deputy", identity.Registrar), show)
+			if err != nil || v.GetReleases()[0].GetCopies()[0].GetDeletedAtMillis() == 0 {
+				t.Errorf("Show = %v, %v; want the centre's word for the deletion", v, err)
+			}
+			if has(c.sound(t), "doomed") {
+				t.Error("the next backup brought back what was to be destroyed")
+			}
+			for _, rec := range records[1:] {
+				if err := c.restore(t, rec.GetNumber()); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+}
+
+// A rewrite without an answer may still be committed, so the next backup must not drop its snapshot as an orphan.
+func TestUnansweredRewriteIsDecidedBeforeTheNextBackup(t *testing.T) {
+	t.Parallel()
 	c := newTestCentre(t, waiting(0))
-	records := c.expired(t, "doomed", "stays")
-	s := disposalsService{n: c.Node}
-	d := c.appraised(t, records[0])
-	ctx := c.caller(t, "deputy", identity.Registrar)
-	if _, err := s.Approve(ctx, &nodepb.DecideDisposalRequest{Id: d.GetId()}); err != nil {
-		t.Fatal(err)
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
 	}
-	found, err := s.find(ctx, d.GetId(), true)
-	if err != nil {
-		t.Fatal(err)
-	}
-	x := &destruction{n: c.Node, id: found.GetAppraisal().GetId(), records: records[:1]}
-	if x.order, err = c.witnessed(ctx, []string{"甲", "乙"}); err != nil {
-		t.Fatal(err)
-	}
-	r, err := c.ledger.state().Repository(records[0].GetRepository())
-	if err != nil {
-		t.Fatal(err)
-	}
-	own, end, err := x.open(ctx, r.GetId())
-	if err != nil {
-		t.Fatal(err)
-	}
-	ordered, err := x.command(ctx, r, own)
+	x, r := c.destructionOf(t, c.expired(t, "doomed", "stays")[0])
+	own, end, err := c.takeRepository(t.Context(), r.GetId())
+	must(err)
+	s, done, err := x.store(own)
+	must(err)
+	plan, err := removal.Rewrite(t.Context(), s, x.paths())
+	must(errors.Join(err, done()))
+	added, _, err := c.keeper.added(t.Context(), own, plan.Moves[0].To)
+	must(err)
+	next, err := c.keeper.next(own, "", added, nil)
+	must(err)
+	c.keeper.unanswered.Store(x.rewrite(next))
 	end()
-	if err != nil || !ordered {
-		t.Fatalf("the order is registered: %t, %v", ordered, err)
-	}
-	c.keeper.forget(r.GetId()) // the process ends here, and another one begins
-	next := c.expired(t, "comes later")
-	if own := c.sound(t); has(own, "doomed") {
-		t.Error("the next backup brought back what was to be destroyed")
-	}
-	if err := errors.Join(c.restore(t, records[1].GetNumber()), c.restore(t, next[0].GetNumber())); err != nil {
-		t.Error(err)
-	}
-	if err := c.followAll(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	if v, err := s.Show(ctx, &nodepb.ShowDisposalRequest{Id: d.GetId()[:8]}); err != nil || v.GetReleases()[0].GetCopies()[0].GetDeletedAtMillis() == 0 {
-		t.Errorf("Show = %v, %v; want the centre's word for the deletion", v, err)
+
+	c.expired(t, "comes later")
+	if _, err := c.sound(t).repo.LoadSnapshot(t.Context(), plan.Moves[0].To); err != nil || c.keeper.unanswered.Load() != nil {
+		t.Errorf("the rewritten snapshot: %v; want it there, and answered", err)
 	}
 }
 

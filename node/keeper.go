@@ -16,6 +16,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -25,7 +26,9 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/node/config"
+	"dengbei/node/durable"
 	"dengbei/node/identity"
+	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/intake"
@@ -44,6 +47,8 @@ type keeper struct {
 	healDocument func(ctx context.Context, repository string, d digest.Digest, cause error) ([]byte, error)
 	log          *slog.Logger
 	urgent       precedence // backups and restores are under way
+	// unanswered is a rewrite that was proposed, and may still be committed.
+	unanswered atomic.Pointer[registrypb.Command]
 
 	mu   sync.Mutex // guards open; held while a repository is opened or made
 	open map[string]*ownRepository
@@ -136,6 +141,17 @@ func (k *keeper) forget(id string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	delete(k.open, id)
+}
+
+// CatchUp has this replica know every manifest that is registered or may still be: what none of them names is then dropped as an orphan.
+func (k *keeper) CatchUp(ctx context.Context) error {
+	if c := k.unanswered.Load(); c != nil {
+		if _, err := k.ledger.Propose(ctx, c); err != nil && !errors.Is(err, rpc.ErrDenied) { // a refusal is an answer too
+			return err
+		}
+		k.unanswered.Store(nil)
+	}
+	return k.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE)
 }
 
 // Class returns the centre's repository of a protection class for writing, made and registered if there is none yet.
@@ -313,7 +329,7 @@ func (k *keeper) password(id string) (string, error) {
 	path := repositoryPasswordPath(k.cfg, id)
 	b, err := identity.ReadPrivate(path)
 	if err == nil {
-		return strings.TrimSpace(string(b)), nil
+		return strings.TrimSpace(string(b)), durable.SyncDir(filepath.Dir(path)) // the attempt that wrote it may have failed there
 	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		return "", fmt.Errorf("password of repository %s: %w", id, err)
@@ -366,7 +382,7 @@ func (k *keeper) openRegistered(ctx context.Context, id, class string) (*ownRepo
 	}
 	files, err := k.openFiles(id)
 	if err == nil && gap == nil {
-		err = k.finishDeletions(ctx, id, files, set)
+		err = k.finishDeletions(ctx, id, files, set, nil)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("repository %s: %w", id, err)
@@ -520,6 +536,9 @@ type taken struct {
 // dropped: see [keeper.Kept].
 func (k *keeper) Snapshot(ctx context.Context, own *ownRepository, b batch, at time.Time) (*taken, error) {
 	defer k.urgent.Begin()()
+	if err := k.finishDeletions(ctx, own.id, own.files, own.set, own.repo.Reload); err != nil {
+		return nil, fmt.Errorf("repository %s: %w", own.id, err)
+	}
 	if err := dropOrphans(ctx, own.files, own.set); err != nil {
 		return nil, fmt.Errorf("repository %s: %w", own.id, err)
 	}

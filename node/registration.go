@@ -162,7 +162,7 @@ func (d *desk) apart(id digest.Digest) (alone, anew bool) {
 
 func (d *desk) registerBatch(ctx context.Context, class string, all []accepted) error {
 	// The manifest continues the newest registered one, so this replica must know it.
-	err := d.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE)
+	err := d.keeper.CatchUp(ctx)
 	var own *ownRepository
 	if err == nil {
 		if own, err = d.keeper.Class(ctx, class); err != nil {
