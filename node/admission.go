@@ -52,6 +52,9 @@ func (n *Node) admitOwn(a rpc.Arrival, bare bool) (identity.Peer, error) {
 	p := a.Caller
 	if p.Verified {
 		holder, err := n.accounts.Holder(p.Subject.Account, p.Subject.Roles[0], keyOf(p))
+		if a.Method == nodepb.Network_Status_FullMethodName { // which says more to who has signed in
+			p.Session = n.accounts.SessionID(account.Use{Secret: a.Secret, Key: keyOf(p), From: a.From}, time.Now())
+		}
 		if p.Limits = holder.Limits; err != nil || bare {
 			return p, err
 		}

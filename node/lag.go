@@ -64,7 +64,7 @@ func (l *lag) wasAsked() (asked bool) {
 
 // watchLag counts every few minutes for the history, and every few seconds while somebody looks.
 func (n *Node) watchLag(ctx context.Context) {
-	for next := time.Now().Add(time.Minute); ctx.Err() == nil; sleep(ctx, lagWhenAsked) {
+	for next := time.Now().Add(lagWhenAsked); ctx.Err() == nil; sleep(ctx, lagWhenAsked) {
 		due := time.Now().After(next)
 		if !n.lag.wasAsked() && !due {
 			continue

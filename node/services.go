@@ -406,7 +406,12 @@ func (s networkService) Status(ctx context.Context, _ *nodepb.StatusRequest) (*n
 	if !whole {
 		return reply, nil
 	}
+	caller := rpc.CallerOf(ctx) // the texts name records and accounts
+	detailed := code == n.cfg.Centre && caller.Limits.None() && (caller.Session != "" || !caller.Subject.Officer())
 	for _, a := range n.allAlarms(time.Now()) {
+		if !detailed {
+			a.Text = a.Kind.What("en")
+		}
 		reply.Alarms = append(reply.Alarms, a.Text)
 	}
 	reply.WaitingSubmissions, reply.Queues = uint64(n.desk.waiting()), n.desk.queues(time.Now())

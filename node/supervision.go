@@ -190,6 +190,9 @@ func (n *Node) dueMatters(_, horizon time.Time) (items []*nodepb.DueItem, _ erro
 		if steps[0].GetKind() != supervision.Plan || last.GetKind() == supervision.Closure || last.GetUntilMillis() > horizon.UnixMilli() {
 			continue
 		}
+		if _, lost := n.keys.openHidden(last.GetSealed()); lost != nil { // without its key nobody can take a step
+			continue
+		}
 		item := &nodepb.DueItem{Kind: "supervision", Subject: hex.EncodeToString(last.GetMatter()), UntilMillis: last.GetUntilMillis(),
 			Text: "a check of a unit stands at its " + last.GetKind() + ": see `dengbei supervision show`"}
 		if item.GetUntilMillis() == 0 {

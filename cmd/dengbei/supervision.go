@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -30,6 +31,7 @@ func (a *app) supervisionCommand() *cobra.Command {
 func (a *app) supervisionAddCommand() *cobra.Command {
 	var step nodepb.MatterStep
 	var until, sheet string
+	var seen uint32
 	for _, id := range supervision.Requirements() {
 		sheet += "\n  " + id + " " + supervision.Words(id, "en")
 	}
@@ -51,7 +53,7 @@ The first step names the unit, the others the ID that it has printed. No step is
 			if err != nil {
 				return err
 			}
-			req = &nodepb.AddStepRequest{Id: m.GetId(), Seen: uint32(len(m.GetSteps())), Step: &step}
+			req = &nodepb.AddStepRequest{Id: m.GetId(), Seen: cmp.Or(seen, uint32(len(m.GetSteps()))), Step: &step}
 		}
 		return a.printMatter(c.Supervision.Add(ctx, req))
 	})
@@ -60,6 +62,7 @@ The first step names the unit, the others the ID that it has printed. No step is
 	f.StringVar(&until, "until", "", "last `DAY` of a plan or a notice, as 2027-03-31")
 	f.StringVar(&step.Requirement, "requirement", "", "`NUMBER` of what a rating is about")
 	f.StringVar(&step.Result, "result", "", "`RESULT` of a rating: "+strings.Join(supervision.Results(), ", "))
+	f.Uint32Var(&seen, "seen", 0, "`NUMBER` of steps that you have read: it is refused if there are more")
 	f.StringArrayVar(&step.Evidence, "evidence", nil, "registration `NUMBER` of a record of the unit; may be repeated")
 	return cmd
 }

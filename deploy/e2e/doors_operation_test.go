@@ -22,8 +22,11 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc/metadata"
+
 	"dengbei/chunkstore/digest"
 	"dengbei/deploy/e2e/network"
+	"dengbei/node/alarm"
 	"dengbei/node/doctor"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
@@ -68,6 +71,12 @@ func (d *doors) alarms(t *testing.T) {
 	operator.form(t, "alarms", "ids="+ids["undelivered"]).want(t, http.StatusConflict, "ends when its cause does")
 	operator.form(t, "alarms", "ids="+ids["logbook"]).want(t, http.StatusForbidden)
 	auditor.ask(t, "GET /console/alarms", nil).want(t, http.StatusOK, ids["logbook"], "未登录的访问者")
+	away := *operator
+	away.secret = ""
+	operator.json(t, "GET Network/Status", "").want(t, http.StatusOK, "rule hook")
+	if a := away.json(t, "GET Network/Status", "").want(t, http.StatusOK, alarm.Undelivered.What("en")); strings.Contains(a.text, "rule hook") {
+		t.Errorf("who has not signed in reads alarms: %s", a.text)
+	}
 	auditor.form(t, "alarms", "ids="+ids["logbook"]).want(t, http.StatusSeeOther)
 	auditor.form(t, "alarms", "ids="+ids["logbook"]).want(t, http.StatusNotFound)
 	for _, method := range []string{"Operation/Alarms", "Operation/Settings", "Operation/Metrics"} {
@@ -95,7 +104,7 @@ func (d *doors) doctor(t *testing.T) {
 	must(t, err)
 	must(t, os.CopyFS(d.Path("logs", "support"), bundle), bundle.Close())
 	for name, want := range map[string]string{"doctor": "escrow", "settings": "hook", "metrics": "dengbei_quorum", "log": "node is up"} {
-		if text := textOf(t, d.Path("logs", "support", name+".txt")); !strings.Contains(text, want) || strings.Contains(text, "4711\"") {
+		if text := textOf(t, d.Path("logs", "support", name+".txt")); !strings.Contains(text, want) || strings.Contains(text, "hook-token") {
 			t.Errorf("%s has no %q, or the webhook:\n%s", name, want, text)
 		}
 	}
@@ -164,8 +173,11 @@ func collect(t *testing.T) (address string, got func() string) {
 
 // traces are of all calls so far, good and bad.
 func (d *doors) traces(t *testing.T, got func() string) {
+	const id = "the very last ID"
+	_, err := d.home.Status(metadata.AppendToOutgoingContext(t.Context(), "traceparent", fmt.Sprintf("00-%x-%x-01", id, id[:8])))
+	must(t, err)
 	network.Until(t, time.Minute, "a span of the last call", func(context.Context) error {
-		if !strings.Contains(got(), "Records/Certificate") {
+		if !strings.Contains(got(), id) {
 			return errors.New("there is none")
 		}
 		return nil
@@ -231,6 +243,9 @@ func (d *doors) supervision(t *testing.T) {
 	}
 	add(unit, own, 4, "closure").want(t, http.StatusForbidden)
 	add(d.people[identity.Registrar], own, 3, "closure").want(t, http.StatusConflict, "not seen")
+	if d.CLI(t.Context(), nil, "supervision", "add", "closure", own, "--seen", "3", "--text", "x", "--config", d.home.File) == nil {
+		t.Error("the command closes it over a reply that was not read")
+	}
 }
 
 // guesses at a record's content are confirmed only to whoever has all of its certificate.

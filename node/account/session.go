@@ -177,3 +177,13 @@ func (s *Store) Revoke(name, id string) error {
 		return nil
 	})
 }
+
+// SessionID returns that of a person's session, "" if it does not count. Unlike [Store.Admit] it does not keep it from ending.
+func (s *Store) SessionID(u Use, now time.Time) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if x, ok := s.content.Sessions[hashOf(u.Secret)]; ok && x.Token == nil && !s.ended(x, now) && x.takes(u) {
+		return x.ID
+	}
+	return ""
+}

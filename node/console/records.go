@@ -29,11 +29,15 @@ func (c *console) records(v *visit) error {
 	return c.show(v, "records", recordsPage{r, []string{"registered", "certified", "superseded", "cancelled", "destroyed"}}, err)
 }
 
-// shownEvents is how much of a record's history stands on its page: the newest.
-const shownEvents = 100
+// How much of a record's history stands on its page, the newest: at first, and for who wants more.
+const shownEvents, mostEvents = 100, 1000
 
 func (c *console) record(v *visit) error {
-	r, err := c.Records.Show(v.ctx, &nodepb.ShowRecordRequest{Number: v.part("number"), Events: shownEvents})
+	events := shownEvents
+	if v.value("more") != "" {
+		events = mostEvents
+	}
+	r, err := c.Records.Show(v.ctx, &nodepb.ShowRecordRequest{Number: v.part("number"), Events: uint32(events)})
 	copies := map[string]string{}
 	for _, x := range r.GetCopies() {
 		copies[x.GetCentre()] = receipted
@@ -41,7 +45,8 @@ func (c *console) record(v *visit) error {
 	return c.show(v, "record", struct {
 		Is  *nodepb.Record
 		Map region
-	}{r, regionOf(copies, r.GetRecord().GetAuthority(), copies)}, err)
+		Cut bool
+	}{r, regionOf(copies, r.GetRecord().GetAuthority(), copies), len(r.GetEvents()) >= events}, err)
 }
 
 // certificateFile gives the certificate as whoever has to keep or check it needs it.

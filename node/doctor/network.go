@@ -49,7 +49,7 @@ func (e *examination) node(ctx context.Context) {
 		}
 		return err
 	})
-	if err != nil {
+	if members == nil {
 		e.stopped(err)
 		return
 	}
@@ -63,6 +63,11 @@ func (e *examination) node(ctx context.Context) {
 		e.find("ports", Good, "", "%s takes connections", ep.Advertise)
 	}
 	e.clock(e.peers(ctx, members.GetMembers()))
+	if err != nil {
+		e.find("versions", Look, "restart the node: it may be older than this program", "it does not tell its alarms and settings: %v", err)
+		e.find("alarms", Unknown, "", "not checked")
+		return
+	}
 	e.versions(running, members.GetMembers())
 	e.alarms(alarms.GetAlarms())
 }

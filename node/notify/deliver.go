@@ -72,18 +72,21 @@ func appendTo(path string, m Message) error {
 	return errors.Join(err, f.Sync(), durable.SyncDir(filepath.Dir(path)))
 }
 
-// errSome is matched if a message has reached some of its recipients.
+// errSome is matched if a message has reached some of its recipients, and the server refuses the others for good.
 var errSome = errors.New("the others have got it")
 
 // sendMail sends each a letter of his own: a mailbox that was closed silences no other.
 func sendMail(ctx context.Context, server config.SMTP, to []string, m Message) error {
 	var failed []error
+	final := true
 	for i, address := range to {
 		if err := sendLetter(ctx, server, address, m); err != nil {
 			failed = append(failed, fmt.Errorf("recipient %d: %s", i+1, strings.ReplaceAll(err.Error(), address, "…")))
+			var refusal *mail.SendError
+			final = final && errors.As(err, &refusal) && refusal.ErrorCode() >= 500 // RFC 5321 4.2.1
 		}
 	}
-	if len(failed) > 0 && len(failed) < len(to) {
+	if len(failed) > 0 && len(failed) < len(to) && final {
 		failed = append(failed, errSome)
 	}
 	return errors.Join(failed...)

@@ -55,7 +55,7 @@ type Outcome struct {
 	Err  error     // names neither URL nor password
 }
 
-func (o Outcome) reachedNobody() bool { return o.Err != nil && !errors.Is(o.Err, errSome) }
+func (o Outcome) undelivered() bool { return o.Err != nil && !errors.Is(o.Err, errSome) }
 
 // Notifier follows the rules of one centre. It is safe for concurrent use, but for [Notifier.Round].
 type Notifier struct {
@@ -113,7 +113,7 @@ func (n *Notifier) Round(ctx context.Context, f Facts) {
 	var all sync.WaitGroup
 	changed := make([]bool, len(n.cfg.Rules))
 	for i, last := range n.Outcomes() {
-		if !last.reachedNobody() || f.At.Sub(last.At).Abs() >= retry {
+		if !last.undelivered() || f.At.Sub(last.At).Abs() >= retry {
 			all.Go(func() { changed[i] = n.follow(ctx, i, f) })
 		}
 	}
@@ -157,7 +157,7 @@ func (n *Notifier) follow(ctx context.Context, i int, f Facts) (changed bool) {
 	before := len(m.Told)
 	maps.DeleteFunc(m.Told, func(_ string, seen time.Time) bool { return !seen.Equal(f.At) })
 	changed = len(m.Told) < before
-	if len(news) == 0 && n.Outcomes()[i].reachedNobody() { // so its people learn of the gap, and the rule that it works again
+	if len(news) == 0 && n.Outcomes()[i].undelivered() { // so its people learn of the gap, and the rule that it works again
 		news = []alarm.Alarm{{Kind: alarm.Undelivered}}
 	}
 	if len(news) > 0 {
@@ -195,5 +195,5 @@ func (n *Notifier) deliver(ctx context.Context, i int, m Message) (ok bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.outcomes[i].At, n.outcomes[i].Err = m.At, err
-	return !n.outcomes[i].reachedNobody()
+	return !n.outcomes[i].undelivered()
 }

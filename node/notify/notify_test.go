@@ -118,7 +118,7 @@ func (mailbox) Reset()                               {}
 func (mailbox) Logout() error                        { return nil }
 func (mailbox) Mail(string, *smtp.MailOptions) error { return nil }
 func (mailbox) Rcpt(to string, _ *smtp.RcptOptions) error {
-	return map[string]error{"gone@archive.example": errors.New("no " + to)}[to]
+	return map[string]error{"gone@archive.example": &smtp.SMTPError{Code: 550, Message: "no " + to}, "busy@archive.example": errors.New("later")}[to]
 }
 func (mailbox) AuthMechanisms() []string { return []string{sasl.Plain} }
 
@@ -180,6 +180,12 @@ func TestMail(t *testing.T) {
 			config.Rule{Mail: []string{"gone@archive.example", "duty@archive.example"}}).Test(ctx, Facts{Centre: "330102"})[0].Err
 		if errors.Is(err, errSome) != tt.arrives || strings.Contains(err.Error(), "gone@") || (len(box) == 1) != tt.arrives || tt.arrives && <-box != "登备 330102 测试通知" {
 			t.Errorf("%+v: %v", tt, err)
+		}
+		if tt.client == "none" && tt.arrives {
+			server := config.SMTP{Server: l.Addr().String(), From: "node@archive.example", TLS: tt.client}
+			if err := sendMail(ctx, server, []string{"busy@archive.example", "duty@archive.example"}, Message{}); !(Outcome{Err: err}).undelivered() {
+				t.Errorf("with a mailbox that takes it later: %v; want it tried again", err)
+			}
 		}
 		cancel()
 		s.Close()
