@@ -2,11 +2,15 @@ package node
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/alarm"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
@@ -40,7 +44,7 @@ func (d *desk) noteConversions(id digest.Digest, numbers []string) error {
 func (n *Node) noteConversion(original, number, by string, at time.Time) {
 	rec, err := n.ledger.state().RecordByNumber(original)
 	if err != nil {
-		n.log.Error("a conversion is not kept with the original", "number", original, "err", err)
+		n.alarm(alarm.Failure, "a conversion is not kept with the original", err)
 		return
 	}
 	if !n.isOwn(rec) { // of a centre that this one succeeds: what is registered about it is closed
@@ -65,6 +69,19 @@ func (s recordsService) conversions(ctx context.Context, rec *registrypb.Record,
 	rows, _, err := s.n.catalogue.List(ctx, catalogue.Filter{Converts: rec.GetNumber(), AfterSeq: &first, Limit: maxConversions})
 	for _, row := range rows {
 		v.Conversions = append(v.Conversions, row.Number)
+	}
+	return err
+}
+
+// keptAsOriginal returns an error while a record has to stay, for a fault of its conversion may still show.
+func (n *Node) keptAsOriginal(rec *registrypb.Record) error {
+	e, err := n.ledger.state().NewestEvent(rec.GetSeq(), life.Converted)
+	if errors.Is(err, registry.ErrNotFound) {
+		return nil
+	}
+	if until := time.UnixMilli(e.GetAtMillis()).Add(n.cfg.KeepConverted); err == nil && until.After(time.Now()) {
+		err = fmt.Errorf("record %s was converted, and stays as the original until %s (keep_converted): %w", rec.GetNumber(),
+			registry.FormatTime(until.UnixMilli()), rpc.ErrState)
 	}
 	return err
 }

@@ -4,10 +4,13 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/appraisal"
 	"dengbei/registry/life"
 )
 
@@ -59,5 +62,20 @@ func TestConversionLeavesTheOriginal(t *testing.T) {
 	_, signature := c.sign(t, sub)
 	if _, err := (submissionsService{n: c.Node}).admit(ctx, sub, signature); !errors.Is(err, registry.ErrUnknownRecord) {
 		t.Errorf("admit of what was converted from nothing = %v; want ErrUnknownRecord", err)
+	}
+}
+
+func TestAnOriginalOutlivesItsTermAfterAConversion(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	records := c.expired(t, "lately", "long ago")
+	for i, want := range []error{rpc.ErrState, nil} {
+		c.noteConversion(records[i].GetNumber(), "another", "330000/unit", time.Now().AddDate(-2-2*i, 0, 0))
+		if _, err := c.journal.some(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.Node.appraised(appraisal.Verdict{Number: records[i].GetNumber()}); !errors.Is(err, want) {
+			t.Errorf("converted %d years ago: %v; want %v", 2+2*i, err, want)
+		}
 	}
 }

@@ -412,6 +412,7 @@ func (d *desk) inspect(ctx context.Context, id digest.Digest) error {
 		}
 		err = d.setState(id, func(s *intake.State) error {
 			s.Phase, s.Report, s.Inspection = intake.Inspected, sum, string(report.Overall)
+			s.OfficerOnly = s.OfficerOnly || report.Doubted()
 			return nil
 		})
 		if err != nil {
@@ -429,13 +430,18 @@ func (d *desk) inspect(ctx context.Context, id digest.Digest) error {
 
 // report inspects a submission.
 func (d *desk) report(ctx context.Context, id digest.Digest, sub *intake.Submission) (*fournature.Report, error) {
-	scheme, options, err := InspectionOf(d.cfg.Inspection)
+	scheme, options, err := InspectionOf(d.cfg.Inspection.For(sub.Registrant))
 	if err != nil {
 		return nil, err
 	}
 	p, codes, err := d.read(ctx, id, sub)
 	if err != nil {
 		return nil, err
+	}
+	if state, err := d.quarantine.Load(id); err != nil {
+		return nil, err
+	} else if len(state.Carriers) > 0 {
+		p.Readings = append(p.Readings, fournature.CarrierReading(state.Carriers))
 	}
 	p.Registered = d.registeredCodes(ctx, sub)
 	options.Now, options.Workers, options.Formats = time.Now().UTC(), 1, d.useFormats()

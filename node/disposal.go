@@ -207,6 +207,9 @@ func (n *Node) appraised(v appraisal.Verdict) (*registrypb.Appraised, error) {
 			return nil, fmt.Errorf("record %s: its retention term ends on %s, and nothing is destroyed before: %w", v.Number,
 				registry.FormatTime(until.UnixMilli()), rpc.ErrState)
 		}
+		if err := n.keptAsOriginal(rec); err != nil {
+			return nil, err
+		}
 	default:
 		until := registry.EndOfYear(v.KeepUntil)
 		if !until.After(time.Now()) {

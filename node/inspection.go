@@ -61,6 +61,17 @@ func InspectionOf(c config.Inspection) (scheme fournature.Scheme, options fourna
 	return scheme, options, nil
 }
 
+// checkInspection reads all that is set up, also for single units.
+func checkInspection(c config.Inspection) error {
+	_, _, err := InspectionOf(c)
+	for _, u := range c.Units {
+		if err == nil {
+			_, _, err = InspectionOf(c.For(u.Registrant))
+		}
+	}
+	return err
+}
+
 // confirmations are what an officer can say about an item.
 var confirmations = map[string]fournature.Result{"pass": fournature.Pass, "fail": fournature.Fail}
 

@@ -22,7 +22,7 @@ func TestInspectionOf(t *testing.T) {
 	}
 	own := write("yj.yaml", "link: YJ\nversion: own\nblocking: [4-2]\n")
 	broken := write("broken.yaml", "link: YJ\n")
-	unit := write("unit.yaml", "name: unit\nversion: \"1\"\n")
+	unit := write("unit.yaml", "name: unit\nversion: \"1\"\napproval: 档案局\n")
 	for name, row := range map[string]struct {
 		c       config.Inspection
 		version string // of the scheme
@@ -41,6 +41,38 @@ func TestInspectionOf(t *testing.T) {
 		scheme, o, err := InspectionOf(row.c)
 		if !errors.Is(err, row.want) || err == nil && (scheme.Version != row.version || (o.Scanner != nil) != (row.c.Clamd != "") || (o.Metadata != nil) != (row.c.MetadataScheme != "")) {
 			t.Errorf("%s: InspectionOf = %s, %+v, %v; want %s, %v", name, scheme.Version, o, err, row.version, row.want)
+		}
+	}
+}
+
+func TestAUnitIsHeldToItsOwnScheme(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "unit.yaml")
+	if err := os.WriteFile(file, []byte("{name: unit, version: a, approval: 档案局, formats: [ofd]}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for registrant, fails := range map[string]bool{"330000/unit": true, "330000/other": false} {
+		c := newTestCentre(t, func(c *config.Config) {
+			c.Inspection.Units = []config.UnitScheme{{Registrant: registrant, MetadataScheme: file}}
+		})
+		id := c.received(t, "text\n")
+		if err := c.desk.inspect(t.Context(), id); err != nil || c.state(t, id).Inspection == "FAIL" != fails {
+			t.Errorf("with a scheme for %s: %s, %v", registrant, c.state(t, id).Inspection, err)
+		}
+	}
+}
+
+func TestNoPolicyDecidesOnABrokenSeal(t *testing.T) {
+	t.Parallel()
+	sealed, err := os.ReadFile("../registry/fournature/testdata/发票示例.ofd")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := newTestCentre(t)
+	for content, want := range map[string]bool{string(sealed): true, "text\n": false} {
+		id := c.received(t, content)
+		if err := c.desk.inspect(t.Context(), id); err != nil || c.state(t, id).OfficerOnly != want {
+			t.Errorf("%.4q: %v; want it left to officers: %t", content, err, want)
 		}
 	}
 }

@@ -414,7 +414,7 @@ func (n *Node) assemble(onClose func(func() error)) (err error) {
 	n.holdings = newHoldings(n.cfg, n.ledger, n.keys, n.docs, conn, serial)
 	n.healer = &healer{keeper: n.keeper, holdings: n.holdings, alarm: n.alarm, log: n.log}
 	n.keeper.heal, n.keeper.healDocument = n.healer.Heal, n.healer.Document
-	if _, _, err := InspectionOf(n.cfg.Inspection); err != nil {
+	if err := checkInspection(n.cfg.Inspection); err != nil {
 		return fmt.Errorf("%w: inspection: %w", config.ErrInvalid, err)
 	}
 	if _, _, err := inspectionOfKept(n.cfg); err != nil {

@@ -120,6 +120,11 @@ func (s submissionsService) part(stream *attended, v *visit, id digest.Digest, c
 		return nil, err
 	}
 	defer in.Suspend()
+	if c.GetCarrier() != nil {
+		if err := s.brought(stream.Context(), id, c.GetCarrier()); err != nil {
+			return nil, err
+		}
+	}
 	gaps := in.Lacking()
 	if c.GetBrief() {
 		err = sendRuns(stream, gaps)
@@ -148,6 +153,26 @@ func (s submissionsService) part(stream *attended, v *visit, id digest.Digest, c
 	}
 	reply, rerr := s.received(id)
 	return reply, errors.Join(err, rerr)
+}
+
+// brought keeps what an officer's machine has seen of a carrier.
+func (s submissionsService) brought(ctx context.Context, id digest.Digest, c *nodepb.BroughtCarrier) error {
+	const mostCarriers, mostLabelBytes = 1000, 100
+	if !rpc.CallerOf(ctx).Subject.Officer() {
+		return fmt.Errorf("a carrier is examined by an officer of the centre; leave it out: %w", rpc.ErrDenied)
+	}
+	return s.n.quarantine.SetState(id, func(state *intake.State) error {
+		if slices.ContainsFunc(state.Carriers, func(o intake.Carrier) bool { return o.Label == c.GetLabel() }) {
+			return nil // after a break, when what has come would count as extra
+		}
+		if c.GetLabel() == "" || len(c.GetLabel()) > mostLabelBytes || min(c.GetReadBytes(), c.GetReadMillis()) < 0 || len(state.Carriers) == mostCarriers {
+			return fmt.Errorf("carrier %.100q: want a label of 1 to %d bytes, no negative figure, and at most %d carriers: %w", c.GetLabel(),
+				mostLabelBytes, mostCarriers, rpc.ErrInvalid)
+		}
+		state.Carriers = append(state.Carriers, intake.Carrier{Label: c.GetLabel(), Extra: int64(c.GetExtra()), Unreadable: int64(c.GetUnreadable()),
+			ReadBytes: c.GetReadBytes(), ReadMillis: c.GetReadMillis()})
+		return nil
+	})
 }
 
 // lackingPageBytes is about how much of a list one message carries.

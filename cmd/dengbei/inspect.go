@@ -31,6 +31,7 @@ type inspectOptions struct {
 	lang, page string
 	form       string
 	columns    string
+	open       bool
 }
 
 func (a *app) inspectCommand() *cobra.Command {
@@ -68,6 +69,7 @@ Exit status 0: passed, perhaps with warnings; 1: an item failed, or one that blo
 	f.StringVar(&o.with.Clamd, "clamd", "", "`ADDRESS` of a clamav-daemon on this machine: the path of its socket, or 127.0.0.1:3310")
 	f.StringVar(&o.with.SignatureRoots, "signature-roots", "", "`FILE` with the root certificates (PEM) to believe in signatures and seals")
 	f.StringVar(&o.form, "form", "", "`FORM` to read PATH as: "+strings.Join(reader.Forms(), ", ")+" (default: recognised)")
+	f.BoolVar(&o.open, "open", false, "as a record with the opening opinion OPEN, which may have no personal numbers")
 	columnsVar(cmd, &o.columns)
 	f.StringVar(&o.lang, "lang", certificate.DefaultLanguage, "`LANGUAGE`: zh-CN or en")
 	f.StringVarP(&o.page, "output", "o", "", "also write a page for printing to `PAGE.html`")
@@ -107,6 +109,9 @@ func (a *app) inspect(ctx context.Context, path string, o inspectOptions) (*four
 	record, err := from.record(found, nil)
 	if err != nil {
 		return nil, err
+	}
+	if o.open {
+		record.Opening = intake.OpeningOpen
 	}
 	p := fournature.Package{
 		Submission: &intake.Submission{Records: []intake.Record{*record}},

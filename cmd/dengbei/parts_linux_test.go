@@ -103,7 +103,17 @@ func TestDeliveryInParts(t *testing.T) {
 	if s.Submission.State != "announced" || s.Submission.Lacking.Files != 2 {
 		t.Errorf("by its catalogue it is %+v", s)
 	}
-	if whole := submit(0, "--config", o.config, "--continue", s.ID, filepath.Join(packed, "盘01")); whole.Receipt.Files != 7 {
+	disc := []string{"--continue", s.ID, filepath.Join(packed, "盘01"), "--carrier", "D1"}
+	write(t, filepath.Join(packed, "盘01", "autorun.inf"), []byte("nobody asks for it"))
+	submit(1, append(disc, unit...)...) // which examines no carrier of its own
+	if whole := submit(0, append(disc, "--config", o.config)...); whole.Receipt.Files != 7 {
 		t.Errorf("with its disc it is %+v", whole)
+	}
+	if err := until(t.Context(), time.Minute, "its report", func(ctx context.Context) (bool, error) {
+		shown.Reset()
+		run(ctx, append([]string{"submission", "report", s.ID, "--json"}, unit...), &term.Console{Out: &shown, Err: io.Discard, Env: os.Getenv})
+		return strings.Contains(shown.String(), "overall"), nil
+	}); err != nil || !strings.Contains(shown.String(), "PENDING") || !strings.Contains(shown.String(), `"1 files on carrier D1`) {
+		t.Errorf("%v; want it to wait for one file too many: %s", err, &shown)
 	}
 }

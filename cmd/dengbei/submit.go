@@ -35,6 +35,7 @@ type submitOptions struct {
 
 	announce  bool   // only the catalogue is handed in
 	continues string // submission that was announced
+	carrier   string
 }
 
 func (a *app) submitCommand() *cobra.Command {
@@ -73,6 +74,9 @@ means that the centre has what was handed in; there is a receipt once all files 
 			if o.continues != "" {
 				return a.supplyParts(cmd.Context(), o)
 			}
+			if o.carrier != "" {
+				return term.Usagef("--carrier goes with --continue")
+			}
 			if o.stdin == "" {
 				return a.submit(cmd.Context(), o)
 			}
@@ -109,6 +113,7 @@ means that the centre has what was handed in; there is a receipt once all files 
 	f.StringVar(&o.receipt, "receipt", "", "`FILE` to write the receipt to")
 	f.BoolVar(&o.announce, "announce", false, "hand in only the catalogue (先报目录); the files follow with --continue")
 	f.StringVar(&o.continues, "continue", "", "`ID` of the announced submission to hand files in for (分次移交)")
+	f.StringVar(&o.carrier, "carrier", "", "with --continue, by an officer: `LABEL` of the carrier (载体) that PATH is, which is inspected too")
 	return cmd
 }
 

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -30,11 +31,12 @@ type place struct{ root, path string }
 // not among them stays here, whatever it is called.
 type supply struct {
 	line
-	id     string // of the submission
-	sender []byte
-	known  []*nodepb.LackingFile // what may be lacking, in the order of the description
-	here   map[digest.Digest]place
-	sent   func(n int)
+	id      string // of the submission
+	sender  []byte
+	known   []*nodepb.LackingFile // what may be lacking, in the order of the description
+	here    map[digest.Digest]place
+	sent    func(n int)
+	carrier *nodepb.BroughtCarrier // nil if none was named
 }
 
 func newSupply(id string, known []*nodepb.LackingFile, here map[digest.Digest]place, sent func(int)) *supply {
@@ -66,7 +68,7 @@ func (s *supply) run(ctx context.Context, c *rpc.Client) (*nodepb.SubmitReply, e
 	return s.hold(ctx, func(ctx context.Context) (*nodepb.SubmitReply, error) {
 		var runs []uint32
 		begun := map[[2]uint32]uint64{}
-		stream, r, err := s.ask(ctx, c, &nodepb.Continuation{Brief: true}, func(l *nodepb.Lacking) {
+		stream, r, err := s.ask(ctx, c, &nodepb.Continuation{Brief: true, Carrier: s.carrier}, func(l *nodepb.Lacking) {
 			runs = append(runs, l.GetRuns()...)
 			for _, f := range l.GetFiles() {
 				begun[[2]uint32{f.GetRecord(), f.GetFile()}] = f.GetOffset()
@@ -184,6 +186,7 @@ type search struct {
 	found     []place                        // files that have one of the sizes
 	sizeBytes int64                          // of those
 	named     map[*nodepb.LackingFile]string // files that are called like one that is lacking
+	seen      nodepb.BroughtCarrier
 }
 
 func newSearch(lacking []*nodepb.LackingFile, note func(format string, args ...any)) *search {
@@ -206,7 +209,7 @@ func (s *search) below(path string) error {
 			info, err = e.Info()
 		}
 		if err != nil {
-			s.note("warning: passed over: %v", err)
+			s.passOver(err)
 			return nil
 		}
 		if info != nil {
@@ -220,12 +223,32 @@ func (s *search) look(path string, sizeBytes int64) {
 	if s.sizes[sizeBytes] {
 		s.found = append(s.found, place{filepath.Dir(path), filepath.Base(path)})
 		s.sizeBytes += sizeBytes
+	} else {
+		s.extra(path)
 	}
 	for name, more := filepath.ToSlash(path), true; more; _, name, more = strings.Cut(name, "/") {
 		if f := s.names[name]; f != nil {
 			s.named[f] = path
 			return
 		}
+	}
+}
+
+func (s *search) passOver(err error) {
+	s.seen.Unreadable++
+	s.note("warning: passed over: %v", err)
+}
+
+// tagFile matches what makes a disc a bag (RFC 8493 2.1, 2.2).
+var tagFile = regexp.MustCompile(`^(bagit|bag-info|(tag)?manifest-\w+)\.txt$`)
+
+// extra counts a file that is not lacking, and names the first ones of a carrier.
+func (s *search) extra(path string) {
+	if s.seen.GetLabel() == "" || tagFile.MatchString(filepath.Base(path)) {
+		return
+	}
+	if s.seen.Extra++; s.seen.GetExtra() <= maxMisfits {
+		s.note("warning: %s is on the carrier, and none of the files that are lacking", term.Safe(path))
 	}
 }
 
@@ -250,8 +273,7 @@ func (s *search) misfits(lacking []*nodepb.LackingFile, here map[digest.Digest]p
 }
 
 // gather returns where each content lies that is lacking and is found below paths.
-func (a *app) gather(ctx context.Context, paths []string, lacking []*nodepb.LackingFile) (map[digest.Digest]place, error) {
-	s := newSearch(lacking, a.Note)
+func (a *app) gather(ctx context.Context, s *search, paths []string, lacking []*nodepb.LackingFile) (map[digest.Digest]place, error) {
 	for _, path := range paths {
 		if err := s.below(path); err != nil {
 			return nil, err
@@ -263,18 +285,21 @@ func (a *app) gather(ctx context.Context, paths []string, lacking []*nodepb.Lack
 	}
 	reading := a.NewProgress("reading", s.sizeBytes, true)
 	defer reading.End()
-	here := map[digest.Digest]place{}
+	here, began := map[digest.Digest]place{}, time.Now()
 	for _, at := range s.found {
 		sum, err := hashFile(ctx, at, func(n int) { reading.Add(int64(n)) })
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 		if err != nil {
-			a.Note("warning: passed over: %v", err)
+			s.passOver(err)
 		} else if wanted[string(sum.Bytes())] {
 			here[sum] = at
+		} else {
+			s.extra(filepath.Join(at.root, at.path))
 		}
 	}
+	s.seen.ReadBytes, s.seen.ReadMillis = s.sizeBytes, time.Since(began).Milliseconds()
 	s.misfits(lacking, here)
 	return here, nil
 }
@@ -311,7 +336,7 @@ func (a *app) supplyParts(ctx context.Context, o submitOptions) error {
 		if err != nil {
 			return err
 		}
-		r, err := a.supplyOnce(ctx, c, id, o.delivery.folders)
+		r, err := a.supplyOnce(ctx, c, id, o.carrier, o.delivery.folders)
 		if err != nil {
 			return err
 		}
@@ -330,7 +355,7 @@ func (a *app) supplyParts(ctx context.Context, o submitOptions) error {
 const waitingNote = 3 * time.Second
 
 // supplyOnce asks what is lacking, looks for it, and hands it in. The centre would not wait while a disc is read.
-func (a *app) supplyOnce(ctx context.Context, c *rpc.Client, id string, paths []string) (*nodepb.SubmitReply, error) {
+func (a *app) supplyOnce(ctx context.Context, c *rpc.Client, id, carrier string, paths []string) (*nodepb.SubmitReply, error) {
 	slow := time.AfterFunc(waitingNote, func() {
 		a.Note("the centre has not answered yet: while another part of submission %.16s… is handed in, this one waits", id)
 	})
@@ -342,7 +367,9 @@ func (a *app) supplyOnce(ctx context.Context, c *rpc.Client, id string, paths []
 		return r, err
 	}
 	lacking := listing.known
-	here, err := a.gather(ctx, paths, lacking)
+	search := newSearch(lacking, a.Note)
+	search.seen.Label = carrier
+	here, err := a.gather(ctx, search, paths, lacking)
 	if err != nil {
 		return nil, err
 	}
@@ -357,5 +384,9 @@ func (a *app) supplyOnce(ctx context.Context, c *rpc.Client, id string, paths []
 	}
 	sending := a.NewProgress("sending", sizeBytes, true)
 	defer sending.End()
-	return newSupply(id, lacking, here, func(n int) { sending.Add(int64(n)) }).run(ctx, c)
+	part := newSupply(id, lacking, here, func(n int) { sending.Add(int64(n)) })
+	if carrier != "" {
+		part.carrier = &search.seen
+	}
+	return part.run(ctx, c)
 }

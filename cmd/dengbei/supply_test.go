@@ -26,7 +26,7 @@ func TestGather(t *testing.T) {
 	}
 	var said bytes.Buffer
 	a := &app{Console: &term.Console{Err: &said, JSON: true}}
-	here, err := a.gather(t.Context(), []string{disc}, lacking)
+	here, err := a.gather(t.Context(), newSearch(lacking, a.Note), []string{disc}, lacking)
 	if err != nil || len(here) != 2 || here[digest.Of([]byte("fourth"))].path != "name.bin" {
 		t.Errorf("gather = %v, %v; want the first and the fourth", here, err)
 	}

@@ -11,11 +11,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"dengbei/registry/fournature"
+	"dengbei/registry/intake"
 )
 
 // eicar is the file that every scanner reports and that does nothing. It is put together here so that none reports this source.
@@ -108,6 +110,15 @@ func TestRealDaemon(t *testing.T) {
 		if !strings.HasPrefix(got, row.want) || (got == "") != (row.want == "") || !errors.Is(err, row.err) {
 			t.Errorf("%s: scan = %q, %v; want %q, %v", name, got, err, row.want, row.err)
 		}
+	}
+
+	record := intake.Record{Files: []intake.File{{Path: "a.txt", SizeBytes: int64(len(eicar()))}}}
+	report, err := fournature.Inspect(t.Context(), fournature.Package{
+		Submission: &intake.Submission{Records: []intake.Record{record}},
+		Open:       func(int, string) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(eicar())), nil },
+	}, fournature.Scheme{Link: fournature.Transfer, Version: "1", Others: []string{"4-2"}}, fournature.Options{Scanner: d})
+	if err != nil || report.Overall != fournature.Fail || !slices.Contains(report.Tools, tool) {
+		t.Errorf("an inspection of the test file: %+v, %v; want it failed, by this engine", report, err)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -103,6 +104,9 @@ type Config struct {
 	// DisposalWait is how long the content of a record stays after its destruction was approved (销毁前的等待期). While this node leads the network,
 	// no centre can have less. Default 720h.
 	DisposalWait time.Duration `yaml:"disposal_wait"`
+
+	// KeepConverted is how long after a conversion the original cannot be appraised for destruction, though its term has ended. Default three years.
+	KeepConverted time.Duration `yaml:"keep_converted"`
 
 	// Level is for tests: the node behaves as an older build would. No file can set it. 0 = what it is.
 	Level uint32 `yaml:"-"`
@@ -227,12 +231,41 @@ type Inspection struct {
 	// MetadataScheme is a YAML file that says what metadata have to be like. Empty: the one that comes with the program, which only warns.
 	MetadataScheme string `yaml:"metadata_scheme" is:"path"`
 
+	// Units have metadata schemes of their own, which take the place of that one.
+	Units []UnitScheme `yaml:"units"`
+
 	// Clamd is where a clamav-daemon listens on this machine: the path of its socket, such as /run/clamav/clamd.ctl, or 127.0.0.1:3310. Empty: nobody looks
 	// for malicious programs, and reports say so. What a daemon that is named here has not looked at holds a delivery up.
 	Clamd string `yaml:"clamd"`
 
 	// SignatureRoots is a PEM file with the root certificates that vouch for signatures and seals in files. Empty: officers have to.
 	SignatureRoots string `yaml:"signature_roots" is:"path"`
+}
+
+// UnitScheme is the metadata scheme of one unit.
+type UnitScheme struct {
+	Registrant     string `yaml:"registrant"`                // such as 330102/minzheng
+	MetadataScheme string `yaml:"metadata_scheme" is:"path"` // a YAML file
+}
+
+// For returns how what a registrant hands in is inspected.
+func (i Inspection) For(registrant string) Inspection {
+	for _, u := range i.Units {
+		if u.Registrant == registrant {
+			i.MetadataScheme = u.MetadataScheme
+		}
+	}
+	return i
+}
+
+func (i Inspection) validate() error {
+	for n, u := range i.Units {
+		twice := slices.ContainsFunc(i.Units[:n], func(o UnitScheme) bool { return o.Registrant == u.Registrant })
+		if twice || !strings.Contains(u.Registrant, "/") || u.MetadataScheme == "" {
+			return invalid(fmt.Sprint("units.", n, ".registrant"), "registrant %q: want each once, as CODE/NAME, with a metadata_scheme", u.Registrant)
+		}
+	}
+	return nil
 }
 
 // Carriers is how often a sample of the carriers (载体) that were written in one year is read, and how large it is. The defaults are the most
@@ -338,6 +371,7 @@ func Default() Config {
 		KeepAnnounced:     30 * 24 * time.Hour,
 		KeepTurnedDown:    90 * 24 * time.Hour,
 		CancellationValid: 7 * 24 * time.Hour,
+		KeepConverted:     3*year + 24*time.Hour,
 		DisposalWait:      30 * 24 * time.Hour,
 		CaseDeadlineYears: 1,
 
@@ -422,6 +456,9 @@ func (c *Config) Validate() error {
 	if c.CancellationValid < time.Minute || c.CancellationValid > 90*24*time.Hour {
 		return invalid("cancellation_valid", "cancellation_valid %s, want 1m to 2160h", c.CancellationValid)
 	}
+	if c.KeepConverted < 0 {
+		return invalid("keep_converted", "keep_converted %s is negative", c.KeepConverted)
+	}
 	if c.DisposalWait < 0 || c.DisposalWait > 10*366*24*time.Hour {
 		return invalid("disposal_wait", "disposal_wait %s, want 0 to ten years", c.DisposalWait)
 	}
@@ -457,7 +494,8 @@ func (c *Config) Validate() error {
 		}
 	}
 	return cmp.Or(below("carriers", c.Carriers.validate()), below("accounts", c.Accounts.validate()), below("preservation", c.Preservation.validate()),
-		below("time_stamps", c.TimeStamps.validate()), below("notifications", c.Notifications.validate()), below("traces", c.Traces.validate()))
+		below("time_stamps", c.TimeStamps.validate()), below("notifications", c.Notifications.validate()), below("traces", c.Traces.validate()),
+		below("inspection", c.Inspection.validate()))
 }
 
 // Traces says where OpenTelemetry spans go.

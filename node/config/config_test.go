@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strconv"
 	"strings"
 	"testing"
@@ -39,7 +40,7 @@ func TestLoadFillsDefaults(t *testing.T) {
 func TestLoadFindsFilesOfTheInspection(t *testing.T) {
 	p := write(t, "data_dir: d\ncentre: \"330102\"\ninspection:\n  scheme: yj.yaml\n  metadata_scheme: /etc/m.yaml\n  clamd: /run/clamav/clamd.ctl\n")
 	c, err := Load(p)
-	if want := (Inspection{Scheme: filepath.Join(filepath.Dir(p), "yj.yaml"), MetadataScheme: "/etc/m.yaml", Clamd: "/run/clamav/clamd.ctl"}); err != nil || c.Inspection != want {
+	if want := (Inspection{Scheme: filepath.Join(filepath.Dir(p), "yj.yaml"), MetadataScheme: "/etc/m.yaml", Clamd: "/run/clamav/clamd.ctl"}); err != nil || !reflect.DeepEqual(c.Inspection, want) {
 		t.Fatalf("Load = %+v, %v; want %+v", c.Inspection, err, want)
 	}
 }

@@ -2742,6 +2742,7 @@ type Continuation struct {
 	Brief         bool                   `protobuf:"varint,3,opt,name=brief,proto3" json:"brief,omitempty"`          // the sender knows the files: tell which are lacking, not what they are
 	Record        uint32                 `protobuf:"varint,4,opt,name=record,proto3" json:"record,omitempty"`        // unless brief: name only those from this one on, after a break of the list
 	File          uint32                 `protobuf:"varint,5,opt,name=file,proto3" json:"file,omitempty"`
+	Carrier       *BroughtCarrier        `protobuf:"bytes,6,opt,name=carrier,proto3" json:"carrier,omitempty"` // that the files are read from; only an officer says so
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2811,6 +2812,90 @@ func (x *Continuation) GetFile() uint32 {
 	return 0
 }
 
+func (x *Continuation) GetCarrier() *BroughtCarrier {
+	if x != nil {
+		return x.Carrier
+	}
+	return nil
+}
+
+// BroughtCarrier is what was seen of one, for items 4-3 to 4-6 of the inspection. The first word about a label stays.
+type BroughtCarrier struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Label         string                 `protobuf:"bytes,1,opt,name=label,proto3" json:"label,omitempty"`            // at most 100 bytes
+	Extra         uint32                 `protobuf:"varint,2,opt,name=extra,proto3" json:"extra,omitempty"`           // files that are not lacking, beside those that make it a bag
+	Unreadable    uint32                 `protobuf:"varint,3,opt,name=unreadable,proto3" json:"unreadable,omitempty"` // files and folders
+	ReadBytes     int64                  `protobuf:"varint,4,opt,name=read_bytes,json=readBytes,proto3" json:"read_bytes,omitempty"`
+	ReadMillis    int64                  `protobuf:"varint,5,opt,name=read_millis,json=readMillis,proto3" json:"read_millis,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BroughtCarrier) Reset() {
+	*x = BroughtCarrier{}
+	mi := &file_node_nodepb_node_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BroughtCarrier) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BroughtCarrier) ProtoMessage() {}
+
+func (x *BroughtCarrier) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_node_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BroughtCarrier.ProtoReflect.Descriptor instead.
+func (*BroughtCarrier) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *BroughtCarrier) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *BroughtCarrier) GetExtra() uint32 {
+	if x != nil {
+		return x.Extra
+	}
+	return 0
+}
+
+func (x *BroughtCarrier) GetUnreadable() uint32 {
+	if x != nil {
+		return x.Unreadable
+	}
+	return 0
+}
+
+func (x *BroughtCarrier) GetReadBytes() int64 {
+	if x != nil {
+		return x.ReadBytes
+	}
+	return 0
+}
+
+func (x *BroughtCarrier) GetReadMillis() int64 {
+	if x != nil {
+		return x.ReadMillis
+	}
+	return 0
+}
+
 // Announcement carries the description of a delivery, in as many pieces as it takes.
 type Announcement struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2825,7 +2910,7 @@ type Announcement struct {
 
 func (x *Announcement) Reset() {
 	*x = Announcement{}
-	mi := &file_node_nodepb_node_proto_msgTypes[47]
+	mi := &file_node_nodepb_node_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2837,7 +2922,7 @@ func (x *Announcement) String() string {
 func (*Announcement) ProtoMessage() {}
 
 func (x *Announcement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[47]
+	mi := &file_node_nodepb_node_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2850,7 +2935,7 @@ func (x *Announcement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Announcement.ProtoReflect.Descriptor instead.
 func (*Announcement) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{47}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Announcement) GetSubmission() []byte {
@@ -2902,7 +2987,7 @@ type FileData struct {
 
 func (x *FileData) Reset() {
 	*x = FileData{}
-	mi := &file_node_nodepb_node_proto_msgTypes[48]
+	mi := &file_node_nodepb_node_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2914,7 +2999,7 @@ func (x *FileData) String() string {
 func (*FileData) ProtoMessage() {}
 
 func (x *FileData) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[48]
+	mi := &file_node_nodepb_node_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2927,7 +3012,7 @@ func (x *FileData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileData.ProtoReflect.Descriptor instead.
 func (*FileData) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{48}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *FileData) GetRecord() uint32 {
@@ -2972,7 +3057,7 @@ type SubmitReply struct {
 
 func (x *SubmitReply) Reset() {
 	*x = SubmitReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[49]
+	mi := &file_node_nodepb_node_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2984,7 +3069,7 @@ func (x *SubmitReply) String() string {
 func (*SubmitReply) ProtoMessage() {}
 
 func (x *SubmitReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[49]
+	mi := &file_node_nodepb_node_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2997,7 +3082,7 @@ func (x *SubmitReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitReply.ProtoReflect.Descriptor instead.
 func (*SubmitReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{49}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SubmitReply) GetId() string {
@@ -3054,7 +3139,7 @@ type Lacking struct {
 
 func (x *Lacking) Reset() {
 	*x = Lacking{}
-	mi := &file_node_nodepb_node_proto_msgTypes[50]
+	mi := &file_node_nodepb_node_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3066,7 +3151,7 @@ func (x *Lacking) String() string {
 func (*Lacking) ProtoMessage() {}
 
 func (x *Lacking) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[50]
+	mi := &file_node_nodepb_node_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3079,7 +3164,7 @@ func (x *Lacking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lacking.ProtoReflect.Descriptor instead.
 func (*Lacking) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{50}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *Lacking) GetFiles() []*LackingFile {
@@ -3117,7 +3202,7 @@ type LackingFile struct {
 
 func (x *LackingFile) Reset() {
 	*x = LackingFile{}
-	mi := &file_node_nodepb_node_proto_msgTypes[51]
+	mi := &file_node_nodepb_node_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3129,7 +3214,7 @@ func (x *LackingFile) String() string {
 func (*LackingFile) ProtoMessage() {}
 
 func (x *LackingFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[51]
+	mi := &file_node_nodepb_node_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3142,7 +3227,7 @@ func (x *LackingFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LackingFile.ProtoReflect.Descriptor instead.
 func (*LackingFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{51}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *LackingFile) GetRecord() uint32 {
@@ -3200,7 +3285,7 @@ type Wanted struct {
 
 func (x *Wanted) Reset() {
 	*x = Wanted{}
-	mi := &file_node_nodepb_node_proto_msgTypes[52]
+	mi := &file_node_nodepb_node_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3212,7 +3297,7 @@ func (x *Wanted) String() string {
 func (*Wanted) ProtoMessage() {}
 
 func (x *Wanted) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[52]
+	mi := &file_node_nodepb_node_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3225,7 +3310,7 @@ func (x *Wanted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wanted.ProtoReflect.Descriptor instead.
 func (*Wanted) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{52}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Wanted) GetDescription() uint64 {
@@ -3273,7 +3358,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_node_nodepb_node_proto_msgTypes[53]
+	mi := &file_node_nodepb_node_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3285,7 +3370,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[53]
+	mi := &file_node_nodepb_node_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3298,7 +3383,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{53}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Receipt) GetSubmission() string {
@@ -3390,7 +3475,7 @@ type Submission struct {
 
 func (x *Submission) Reset() {
 	*x = Submission{}
-	mi := &file_node_nodepb_node_proto_msgTypes[54]
+	mi := &file_node_nodepb_node_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3402,7 +3487,7 @@ func (x *Submission) String() string {
 func (*Submission) ProtoMessage() {}
 
 func (x *Submission) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[54]
+	mi := &file_node_nodepb_node_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3415,7 +3500,7 @@ func (x *Submission) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submission.ProtoReflect.Descriptor instead.
 func (*Submission) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{54}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Submission) GetId() string {
@@ -3606,7 +3691,7 @@ type Outstanding struct {
 
 func (x *Outstanding) Reset() {
 	*x = Outstanding{}
-	mi := &file_node_nodepb_node_proto_msgTypes[55]
+	mi := &file_node_nodepb_node_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3618,7 +3703,7 @@ func (x *Outstanding) String() string {
 func (*Outstanding) ProtoMessage() {}
 
 func (x *Outstanding) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[55]
+	mi := &file_node_nodepb_node_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3631,7 +3716,7 @@ func (x *Outstanding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outstanding.ProtoReflect.Descriptor instead.
 func (*Outstanding) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{55}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Outstanding) GetFiles() uint64 {
@@ -3680,7 +3765,7 @@ type SubmittedPackage struct {
 
 func (x *SubmittedPackage) Reset() {
 	*x = SubmittedPackage{}
-	mi := &file_node_nodepb_node_proto_msgTypes[56]
+	mi := &file_node_nodepb_node_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3692,7 +3777,7 @@ func (x *SubmittedPackage) String() string {
 func (*SubmittedPackage) ProtoMessage() {}
 
 func (x *SubmittedPackage) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[56]
+	mi := &file_node_nodepb_node_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3705,7 +3790,7 @@ func (x *SubmittedPackage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmittedPackage.ProtoReflect.Descriptor instead.
 func (*SubmittedPackage) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{56}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SubmittedPackage) GetTitle() string {
@@ -3781,7 +3866,7 @@ type MetadataElement struct {
 
 func (x *MetadataElement) Reset() {
 	*x = MetadataElement{}
-	mi := &file_node_nodepb_node_proto_msgTypes[57]
+	mi := &file_node_nodepb_node_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3793,7 +3878,7 @@ func (x *MetadataElement) String() string {
 func (*MetadataElement) ProtoMessage() {}
 
 func (x *MetadataElement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[57]
+	mi := &file_node_nodepb_node_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3806,7 +3891,7 @@ func (x *MetadataElement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetadataElement.ProtoReflect.Descriptor instead.
 func (*MetadataElement) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{57}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *MetadataElement) GetName() string {
@@ -3840,7 +3925,7 @@ type ListSubmissionsRequest struct {
 
 func (x *ListSubmissionsRequest) Reset() {
 	*x = ListSubmissionsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[58]
+	mi := &file_node_nodepb_node_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3852,7 +3937,7 @@ func (x *ListSubmissionsRequest) String() string {
 func (*ListSubmissionsRequest) ProtoMessage() {}
 
 func (x *ListSubmissionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[58]
+	mi := &file_node_nodepb_node_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3865,7 +3950,7 @@ func (x *ListSubmissionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubmissionsRequest.ProtoReflect.Descriptor instead.
 func (*ListSubmissionsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{58}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ListSubmissionsRequest) GetState() string {
@@ -3927,7 +4012,7 @@ type ListSubmissionsReply struct {
 
 func (x *ListSubmissionsReply) Reset() {
 	*x = ListSubmissionsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[59]
+	mi := &file_node_nodepb_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3939,7 +4024,7 @@ func (x *ListSubmissionsReply) String() string {
 func (*ListSubmissionsReply) ProtoMessage() {}
 
 func (x *ListSubmissionsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[59]
+	mi := &file_node_nodepb_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3952,7 +4037,7 @@ func (x *ListSubmissionsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubmissionsReply.ProtoReflect.Descriptor instead.
 func (*ListSubmissionsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{59}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ListSubmissionsReply) GetSubmissions() []*Submission {
@@ -3979,7 +4064,7 @@ type ShowSubmissionRequest struct {
 
 func (x *ShowSubmissionRequest) Reset() {
 	*x = ShowSubmissionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[60]
+	mi := &file_node_nodepb_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3991,7 +4076,7 @@ func (x *ShowSubmissionRequest) String() string {
 func (*ShowSubmissionRequest) ProtoMessage() {}
 
 func (x *ShowSubmissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[60]
+	mi := &file_node_nodepb_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4004,7 +4089,7 @@ func (x *ShowSubmissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowSubmissionRequest.ProtoReflect.Descriptor instead.
 func (*ShowSubmissionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{60}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ShowSubmissionRequest) GetId() string {
@@ -4030,7 +4115,7 @@ type ReportReply struct {
 
 func (x *ReportReply) Reset() {
 	*x = ReportReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[61]
+	mi := &file_node_nodepb_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4042,7 +4127,7 @@ func (x *ReportReply) String() string {
 func (*ReportReply) ProtoMessage() {}
 
 func (x *ReportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[61]
+	mi := &file_node_nodepb_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4055,7 +4140,7 @@ func (x *ReportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportReply.ProtoReflect.Descriptor instead.
 func (*ReportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{61}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ReportReply) GetReport() []byte {
@@ -4076,7 +4161,7 @@ type WatchSubmissionRequest struct {
 
 func (x *WatchSubmissionRequest) Reset() {
 	*x = WatchSubmissionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[62]
+	mi := &file_node_nodepb_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4088,7 +4173,7 @@ func (x *WatchSubmissionRequest) String() string {
 func (*WatchSubmissionRequest) ProtoMessage() {}
 
 func (x *WatchSubmissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[62]
+	mi := &file_node_nodepb_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4101,7 +4186,7 @@ func (x *WatchSubmissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchSubmissionRequest.ProtoReflect.Descriptor instead.
 func (*WatchSubmissionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{62}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *WatchSubmissionRequest) GetId() string {
@@ -4136,7 +4221,7 @@ type DecideRequest struct {
 
 func (x *DecideRequest) Reset() {
 	*x = DecideRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[63]
+	mi := &file_node_nodepb_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4148,7 +4233,7 @@ func (x *DecideRequest) String() string {
 func (*DecideRequest) ProtoMessage() {}
 
 func (x *DecideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[63]
+	mi := &file_node_nodepb_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4161,7 +4246,7 @@ func (x *DecideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideRequest.ProtoReflect.Descriptor instead.
 func (*DecideRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{63}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *DecideRequest) GetId() string {
@@ -4197,7 +4282,7 @@ type ConfirmRequest struct {
 
 func (x *ConfirmRequest) Reset() {
 	*x = ConfirmRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[64]
+	mi := &file_node_nodepb_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4209,7 +4294,7 @@ func (x *ConfirmRequest) String() string {
 func (*ConfirmRequest) ProtoMessage() {}
 
 func (x *ConfirmRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[64]
+	mi := &file_node_nodepb_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4222,7 +4307,7 @@ func (x *ConfirmRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{64}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ConfirmRequest) GetId() string {
@@ -4276,7 +4361,7 @@ type ListRecordsRequest struct {
 
 func (x *ListRecordsRequest) Reset() {
 	*x = ListRecordsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[65]
+	mi := &file_node_nodepb_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4288,7 +4373,7 @@ func (x *ListRecordsRequest) String() string {
 func (*ListRecordsRequest) ProtoMessage() {}
 
 func (x *ListRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[65]
+	mi := &file_node_nodepb_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4301,7 +4386,7 @@ func (x *ListRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecordsRequest.ProtoReflect.Descriptor instead.
 func (*ListRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{65}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ListRecordsRequest) GetAuthority() string {
@@ -4420,7 +4505,7 @@ type ListRecordsReply struct {
 
 func (x *ListRecordsReply) Reset() {
 	*x = ListRecordsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[66]
+	mi := &file_node_nodepb_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4432,7 +4517,7 @@ func (x *ListRecordsReply) String() string {
 func (*ListRecordsReply) ProtoMessage() {}
 
 func (x *ListRecordsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[66]
+	mi := &file_node_nodepb_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4445,7 +4530,7 @@ func (x *ListRecordsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecordsReply.ProtoReflect.Descriptor instead.
 func (*ListRecordsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{66}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ListRecordsReply) GetRecords() []*Record {
@@ -4477,7 +4562,7 @@ type FormatsRequest struct {
 
 func (x *FormatsRequest) Reset() {
 	*x = FormatsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[67]
+	mi := &file_node_nodepb_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4489,7 +4574,7 @@ func (x *FormatsRequest) String() string {
 func (*FormatsRequest) ProtoMessage() {}
 
 func (x *FormatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[67]
+	mi := &file_node_nodepb_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4502,7 +4587,7 @@ func (x *FormatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormatsRequest.ProtoReflect.Descriptor instead.
 func (*FormatsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{67}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{68}
 }
 
 type FormatsReply struct {
@@ -4515,7 +4600,7 @@ type FormatsReply struct {
 
 func (x *FormatsReply) Reset() {
 	*x = FormatsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[68]
+	mi := &file_node_nodepb_node_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4527,7 +4612,7 @@ func (x *FormatsReply) String() string {
 func (*FormatsReply) ProtoMessage() {}
 
 func (x *FormatsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[68]
+	mi := &file_node_nodepb_node_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4540,7 +4625,7 @@ func (x *FormatsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormatsReply.ProtoReflect.Descriptor instead.
 func (*FormatsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{68}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *FormatsReply) GetFormats() []*StoredFormat {
@@ -4570,7 +4655,7 @@ type StoredFormat struct {
 
 func (x *StoredFormat) Reset() {
 	*x = StoredFormat{}
-	mi := &file_node_nodepb_node_proto_msgTypes[69]
+	mi := &file_node_nodepb_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4582,7 +4667,7 @@ func (x *StoredFormat) String() string {
 func (*StoredFormat) ProtoMessage() {}
 
 func (x *StoredFormat) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[69]
+	mi := &file_node_nodepb_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4595,7 +4680,7 @@ func (x *StoredFormat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredFormat.ProtoReflect.Descriptor instead.
 func (*StoredFormat) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{69}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *StoredFormat) GetId() string {
@@ -4644,7 +4729,7 @@ type ShowRecordRequest struct {
 
 func (x *ShowRecordRequest) Reset() {
 	*x = ShowRecordRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[70]
+	mi := &file_node_nodepb_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4656,7 +4741,7 @@ func (x *ShowRecordRequest) String() string {
 func (*ShowRecordRequest) ProtoMessage() {}
 
 func (x *ShowRecordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[70]
+	mi := &file_node_nodepb_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4669,7 +4754,7 @@ func (x *ShowRecordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowRecordRequest.ProtoReflect.Descriptor instead.
 func (*ShowRecordRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{70}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ShowRecordRequest) GetNumber() string {
@@ -4716,7 +4801,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_node_nodepb_node_proto_msgTypes[71]
+	mi := &file_node_nodepb_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4728,7 +4813,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[71]
+	mi := &file_node_nodepb_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4741,7 +4826,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{71}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *Record) GetRecord() *registrypb.Record {
@@ -4864,7 +4949,7 @@ type RecordEvent struct {
 
 func (x *RecordEvent) Reset() {
 	*x = RecordEvent{}
-	mi := &file_node_nodepb_node_proto_msgTypes[72]
+	mi := &file_node_nodepb_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4876,7 +4961,7 @@ func (x *RecordEvent) String() string {
 func (*RecordEvent) ProtoMessage() {}
 
 func (x *RecordEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[72]
+	mi := &file_node_nodepb_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4889,7 +4974,7 @@ func (x *RecordEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordEvent.ProtoReflect.Descriptor instead.
 func (*RecordEvent) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{72}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *RecordEvent) GetKind() string {
@@ -4948,7 +5033,7 @@ type Cancellation struct {
 
 func (x *Cancellation) Reset() {
 	*x = Cancellation{}
-	mi := &file_node_nodepb_node_proto_msgTypes[73]
+	mi := &file_node_nodepb_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4960,7 +5045,7 @@ func (x *Cancellation) String() string {
 func (*Cancellation) ProtoMessage() {}
 
 func (x *Cancellation) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[73]
+	mi := &file_node_nodepb_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4973,7 +5058,7 @@ func (x *Cancellation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancellation.ProtoReflect.Descriptor instead.
 func (*Cancellation) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{73}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Cancellation) GetReason() string {
@@ -5021,7 +5106,7 @@ type PrepareCancellationRequest struct {
 
 func (x *PrepareCancellationRequest) Reset() {
 	*x = PrepareCancellationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[74]
+	mi := &file_node_nodepb_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5033,7 +5118,7 @@ func (x *PrepareCancellationRequest) String() string {
 func (*PrepareCancellationRequest) ProtoMessage() {}
 
 func (x *PrepareCancellationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[74]
+	mi := &file_node_nodepb_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5046,7 +5131,7 @@ func (x *PrepareCancellationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareCancellationRequest.ProtoReflect.Descriptor instead.
 func (*PrepareCancellationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{74}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *PrepareCancellationRequest) GetNumber() string {
@@ -5073,7 +5158,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[75]
+	mi := &file_node_nodepb_node_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5085,7 +5170,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[75]
+	mi := &file_node_nodepb_node_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5098,7 +5183,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{75}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *CancelRequest) GetNumber() string {
@@ -5125,7 +5210,7 @@ type CaseRequest struct {
 
 func (x *CaseRequest) Reset() {
 	*x = CaseRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[76]
+	mi := &file_node_nodepb_node_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5137,7 +5222,7 @@ func (x *CaseRequest) String() string {
 func (*CaseRequest) ProtoMessage() {}
 
 func (x *CaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[76]
+	mi := &file_node_nodepb_node_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5150,7 +5235,7 @@ func (x *CaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaseRequest.ProtoReflect.Descriptor instead.
 func (*CaseRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{76}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *CaseRequest) GetId() string {
@@ -5176,7 +5261,7 @@ type CaseReply struct {
 
 func (x *CaseReply) Reset() {
 	*x = CaseReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[77]
+	mi := &file_node_nodepb_node_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5188,7 +5273,7 @@ func (x *CaseReply) String() string {
 func (*CaseReply) ProtoMessage() {}
 
 func (x *CaseReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[77]
+	mi := &file_node_nodepb_node_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5201,7 +5286,7 @@ func (x *CaseReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaseReply.ProtoReflect.Descriptor instead.
 func (*CaseReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{77}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *CaseReply) GetCases() []*JointCase {
@@ -5220,7 +5305,7 @@ type JointCase struct {
 
 func (x *JointCase) Reset() {
 	*x = JointCase{}
-	mi := &file_node_nodepb_node_proto_msgTypes[78]
+	mi := &file_node_nodepb_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5232,7 +5317,7 @@ func (x *JointCase) String() string {
 func (*JointCase) ProtoMessage() {}
 
 func (x *JointCase) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[78]
+	mi := &file_node_nodepb_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5245,7 +5330,7 @@ func (x *JointCase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JointCase.ProtoReflect.Descriptor instead.
 func (*JointCase) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{78}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *JointCase) GetAgencies() []*Agency {
@@ -5267,7 +5352,7 @@ type Agency struct {
 
 func (x *Agency) Reset() {
 	*x = Agency{}
-	mi := &file_node_nodepb_node_proto_msgTypes[79]
+	mi := &file_node_nodepb_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5279,7 +5364,7 @@ func (x *Agency) String() string {
 func (*Agency) ProtoMessage() {}
 
 func (x *Agency) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[79]
+	mi := &file_node_nodepb_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5292,7 +5377,7 @@ func (x *Agency) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agency.ProtoReflect.Descriptor instead.
 func (*Agency) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{79}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Agency) GetRegistrant() string {
@@ -5334,7 +5419,7 @@ type CasePart struct {
 
 func (x *CasePart) Reset() {
 	*x = CasePart{}
-	mi := &file_node_nodepb_node_proto_msgTypes[80]
+	mi := &file_node_nodepb_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5346,7 +5431,7 @@ func (x *CasePart) String() string {
 func (*CasePart) ProtoMessage() {}
 
 func (x *CasePart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[80]
+	mi := &file_node_nodepb_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5359,7 +5444,7 @@ func (x *CasePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CasePart.ProtoReflect.Descriptor instead.
 func (*CasePart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{80}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *CasePart) GetNumber() string {
@@ -5397,7 +5482,7 @@ type RecordStatus struct {
 
 func (x *RecordStatus) Reset() {
 	*x = RecordStatus{}
-	mi := &file_node_nodepb_node_proto_msgTypes[81]
+	mi := &file_node_nodepb_node_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5409,7 +5494,7 @@ func (x *RecordStatus) String() string {
 func (*RecordStatus) ProtoMessage() {}
 
 func (x *RecordStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[81]
+	mi := &file_node_nodepb_node_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5422,7 +5507,7 @@ func (x *RecordStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordStatus.ProtoReflect.Descriptor instead.
 func (*RecordStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{81}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *RecordStatus) GetNumber() string {
@@ -5479,7 +5564,7 @@ type Version struct {
 
 func (x *Version) Reset() {
 	*x = Version{}
-	mi := &file_node_nodepb_node_proto_msgTypes[82]
+	mi := &file_node_nodepb_node_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5491,7 +5576,7 @@ func (x *Version) String() string {
 func (*Version) ProtoMessage() {}
 
 func (x *Version) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[82]
+	mi := &file_node_nodepb_node_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5504,7 +5589,7 @@ func (x *Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Version.ProtoReflect.Descriptor instead.
 func (*Version) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{82}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *Version) GetNumber() string {
@@ -5541,7 +5626,7 @@ type Copy struct {
 
 func (x *Copy) Reset() {
 	*x = Copy{}
-	mi := &file_node_nodepb_node_proto_msgTypes[83]
+	mi := &file_node_nodepb_node_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5553,7 +5638,7 @@ func (x *Copy) String() string {
 func (*Copy) ProtoMessage() {}
 
 func (x *Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[83]
+	mi := &file_node_nodepb_node_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5566,7 +5651,7 @@ func (x *Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copy.ProtoReflect.Descriptor instead.
 func (*Copy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{83}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Copy) GetCentre() string {
@@ -5615,7 +5700,7 @@ type CertificateReply struct {
 
 func (x *CertificateReply) Reset() {
 	*x = CertificateReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[84]
+	mi := &file_node_nodepb_node_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5627,7 +5712,7 @@ func (x *CertificateReply) String() string {
 func (*CertificateReply) ProtoMessage() {}
 
 func (x *CertificateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[84]
+	mi := &file_node_nodepb_node_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5640,7 +5725,7 @@ func (x *CertificateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateReply.ProtoReflect.Descriptor instead.
 func (*CertificateReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{84}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *CertificateReply) GetCertificate() []byte {
@@ -5674,7 +5759,7 @@ type FindRecordsRequest struct {
 
 func (x *FindRecordsRequest) Reset() {
 	*x = FindRecordsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[85]
+	mi := &file_node_nodepb_node_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5686,7 +5771,7 @@ func (x *FindRecordsRequest) String() string {
 func (*FindRecordsRequest) ProtoMessage() {}
 
 func (x *FindRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[85]
+	mi := &file_node_nodepb_node_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5699,7 +5784,7 @@ func (x *FindRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRecordsRequest.ProtoReflect.Descriptor instead.
 func (*FindRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{85}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *FindRecordsRequest) GetDigest() string {
@@ -5727,7 +5812,7 @@ type FindRecordsReply struct {
 
 func (x *FindRecordsReply) Reset() {
 	*x = FindRecordsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[86]
+	mi := &file_node_nodepb_node_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5739,7 +5824,7 @@ func (x *FindRecordsReply) String() string {
 func (*FindRecordsReply) ProtoMessage() {}
 
 func (x *FindRecordsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[86]
+	mi := &file_node_nodepb_node_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5752,7 +5837,7 @@ func (x *FindRecordsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRecordsReply.ProtoReflect.Descriptor instead.
 func (*FindRecordsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{86}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *FindRecordsReply) GetFound() []*FoundRecord {
@@ -5788,7 +5873,7 @@ type FoundRecord struct {
 
 func (x *FoundRecord) Reset() {
 	*x = FoundRecord{}
-	mi := &file_node_nodepb_node_proto_msgTypes[87]
+	mi := &file_node_nodepb_node_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5800,7 +5885,7 @@ func (x *FoundRecord) String() string {
 func (*FoundRecord) ProtoMessage() {}
 
 func (x *FoundRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[87]
+	mi := &file_node_nodepb_node_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5813,7 +5898,7 @@ func (x *FoundRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundRecord.ProtoReflect.Descriptor instead.
 func (*FoundRecord) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{87}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *FoundRecord) GetRecord() *Record {
@@ -5855,7 +5940,7 @@ type SearchedCentre struct {
 
 func (x *SearchedCentre) Reset() {
 	*x = SearchedCentre{}
-	mi := &file_node_nodepb_node_proto_msgTypes[88]
+	mi := &file_node_nodepb_node_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5867,7 +5952,7 @@ func (x *SearchedCentre) String() string {
 func (*SearchedCentre) ProtoMessage() {}
 
 func (x *SearchedCentre) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[88]
+	mi := &file_node_nodepb_node_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5880,7 +5965,7 @@ func (x *SearchedCentre) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchedCentre.ProtoReflect.Descriptor instead.
 func (*SearchedCentre) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{88}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *SearchedCentre) GetCentre() string {
@@ -5916,7 +6001,7 @@ type StatisticsRequest struct {
 
 func (x *StatisticsRequest) Reset() {
 	*x = StatisticsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[89]
+	mi := &file_node_nodepb_node_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5928,7 +6013,7 @@ func (x *StatisticsRequest) String() string {
 func (*StatisticsRequest) ProtoMessage() {}
 
 func (x *StatisticsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[89]
+	mi := &file_node_nodepb_node_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5941,7 +6026,7 @@ func (x *StatisticsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatisticsRequest.ProtoReflect.Descriptor instead.
 func (*StatisticsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{89}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *StatisticsRequest) GetArea() string {
@@ -5982,7 +6067,7 @@ type CoverageQuestion struct {
 
 func (x *CoverageQuestion) Reset() {
 	*x = CoverageQuestion{}
-	mi := &file_node_nodepb_node_proto_msgTypes[90]
+	mi := &file_node_nodepb_node_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5994,7 +6079,7 @@ func (x *CoverageQuestion) String() string {
 func (*CoverageQuestion) ProtoMessage() {}
 
 func (x *CoverageQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[90]
+	mi := &file_node_nodepb_node_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6007,7 +6092,7 @@ func (x *CoverageQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoverageQuestion.ProtoReflect.Descriptor instead.
 func (*CoverageQuestion) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{90}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *CoverageQuestion) GetArea() string {
@@ -6035,7 +6120,7 @@ type StatisticsReply struct {
 
 func (x *StatisticsReply) Reset() {
 	*x = StatisticsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[91]
+	mi := &file_node_nodepb_node_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6047,7 +6132,7 @@ func (x *StatisticsReply) String() string {
 func (*StatisticsReply) ProtoMessage() {}
 
 func (x *StatisticsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[91]
+	mi := &file_node_nodepb_node_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6060,7 +6145,7 @@ func (x *StatisticsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatisticsReply.ProtoReflect.Descriptor instead.
 func (*StatisticsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{91}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *StatisticsReply) GetTallies() []*Tally {
@@ -6101,7 +6186,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_node_nodepb_node_proto_msgTypes[92]
+	mi := &file_node_nodepb_node_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6113,7 +6198,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[92]
+	mi := &file_node_nodepb_node_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6126,7 +6211,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{92}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *Tally) GetCode() string {
@@ -6202,7 +6287,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_node_nodepb_node_proto_msgTypes[93]
+	mi := &file_node_nodepb_node_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6214,7 +6299,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[93]
+	mi := &file_node_nodepb_node_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6227,7 +6312,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{93}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Coverage) GetUnits() uint64 {
@@ -6260,7 +6345,7 @@ type Question struct {
 
 func (x *Question) Reset() {
 	*x = Question{}
-	mi := &file_node_nodepb_node_proto_msgTypes[94]
+	mi := &file_node_nodepb_node_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6272,7 +6357,7 @@ func (x *Question) String() string {
 func (*Question) ProtoMessage() {}
 
 func (x *Question) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[94]
+	mi := &file_node_nodepb_node_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6285,7 +6370,7 @@ func (x *Question) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Question.ProtoReflect.Descriptor instead.
 func (*Question) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{94}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Question) GetAsker() string {
@@ -6347,7 +6432,7 @@ type AskRequest struct {
 
 func (x *AskRequest) Reset() {
 	*x = AskRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	mi := &file_node_nodepb_node_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6359,7 +6444,7 @@ func (x *AskRequest) String() string {
 func (*AskRequest) ProtoMessage() {}
 
 func (x *AskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	mi := &file_node_nodepb_node_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6372,7 +6457,7 @@ func (x *AskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskRequest.ProtoReflect.Descriptor instead.
 func (*AskRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{95}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *AskRequest) GetQuestion() *Question {
@@ -6406,7 +6491,7 @@ type Verification struct {
 
 func (x *Verification) Reset() {
 	*x = Verification{}
-	mi := &file_node_nodepb_node_proto_msgTypes[96]
+	mi := &file_node_nodepb_node_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6418,7 +6503,7 @@ func (x *Verification) String() string {
 func (*Verification) ProtoMessage() {}
 
 func (x *Verification) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[96]
+	mi := &file_node_nodepb_node_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6431,7 +6516,7 @@ func (x *Verification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verification.ProtoReflect.Descriptor instead.
 func (*Verification) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{96}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Verification) GetId() string {
@@ -6510,7 +6595,7 @@ type ListVerificationsRequest struct {
 
 func (x *ListVerificationsRequest) Reset() {
 	*x = ListVerificationsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[97]
+	mi := &file_node_nodepb_node_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6522,7 +6607,7 @@ func (x *ListVerificationsRequest) String() string {
 func (*ListVerificationsRequest) ProtoMessage() {}
 
 func (x *ListVerificationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[97]
+	mi := &file_node_nodepb_node_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6535,7 +6620,7 @@ func (x *ListVerificationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVerificationsRequest.ProtoReflect.Descriptor instead.
 func (*ListVerificationsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{97}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ListVerificationsRequest) GetWaiting() bool {
@@ -6583,7 +6668,7 @@ type ListVerificationsReply struct {
 
 func (x *ListVerificationsReply) Reset() {
 	*x = ListVerificationsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[98]
+	mi := &file_node_nodepb_node_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6595,7 +6680,7 @@ func (x *ListVerificationsReply) String() string {
 func (*ListVerificationsReply) ProtoMessage() {}
 
 func (x *ListVerificationsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[98]
+	mi := &file_node_nodepb_node_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6608,7 +6693,7 @@ func (x *ListVerificationsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVerificationsReply.ProtoReflect.Descriptor instead.
 func (*ListVerificationsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{98}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ListVerificationsReply) GetVerifications() []*Verification {
@@ -6634,7 +6719,7 @@ type ShowVerificationRequest struct {
 
 func (x *ShowVerificationRequest) Reset() {
 	*x = ShowVerificationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[99]
+	mi := &file_node_nodepb_node_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6646,7 +6731,7 @@ func (x *ShowVerificationRequest) String() string {
 func (*ShowVerificationRequest) ProtoMessage() {}
 
 func (x *ShowVerificationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[99]
+	mi := &file_node_nodepb_node_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6659,7 +6744,7 @@ func (x *ShowVerificationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowVerificationRequest.ProtoReflect.Descriptor instead.
 func (*ShowVerificationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{99}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *ShowVerificationRequest) GetId() string {
@@ -6679,7 +6764,7 @@ type DecideVerificationRequest struct {
 
 func (x *DecideVerificationRequest) Reset() {
 	*x = DecideVerificationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[100]
+	mi := &file_node_nodepb_node_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6691,7 +6776,7 @@ func (x *DecideVerificationRequest) String() string {
 func (*DecideVerificationRequest) ProtoMessage() {}
 
 func (x *DecideVerificationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[100]
+	mi := &file_node_nodepb_node_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6704,7 +6789,7 @@ func (x *DecideVerificationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideVerificationRequest.ProtoReflect.Descriptor instead.
 func (*DecideVerificationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{100}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *DecideVerificationRequest) GetId() string {
@@ -6730,7 +6815,7 @@ type ListBackupsRequest struct {
 
 func (x *ListBackupsRequest) Reset() {
 	*x = ListBackupsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[101]
+	mi := &file_node_nodepb_node_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6742,7 +6827,7 @@ func (x *ListBackupsRequest) String() string {
 func (*ListBackupsRequest) ProtoMessage() {}
 
 func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[101]
+	mi := &file_node_nodepb_node_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6755,7 +6840,7 @@ func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackupsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{101}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ListBackupsRequest) GetRegistered() bool {
@@ -6774,7 +6859,7 @@ type ListBackupsReply struct {
 
 func (x *ListBackupsReply) Reset() {
 	*x = ListBackupsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[102]
+	mi := &file_node_nodepb_node_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6786,7 +6871,7 @@ func (x *ListBackupsReply) String() string {
 func (*ListBackupsReply) ProtoMessage() {}
 
 func (x *ListBackupsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[102]
+	mi := &file_node_nodepb_node_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6799,7 +6884,7 @@ func (x *ListBackupsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsReply.ProtoReflect.Descriptor instead.
 func (*ListBackupsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{102}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ListBackupsReply) GetRepositories() []*Repository {
@@ -6817,7 +6902,7 @@ type ListHoldersRequest struct {
 
 func (x *ListHoldersRequest) Reset() {
 	*x = ListHoldersRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[103]
+	mi := &file_node_nodepb_node_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6829,7 +6914,7 @@ func (x *ListHoldersRequest) String() string {
 func (*ListHoldersRequest) ProtoMessage() {}
 
 func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[103]
+	mi := &file_node_nodepb_node_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6842,7 +6927,7 @@ func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersRequest.ProtoReflect.Descriptor instead.
 func (*ListHoldersRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{103}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{104}
 }
 
 type ListHoldersReply struct {
@@ -6854,7 +6939,7 @@ type ListHoldersReply struct {
 
 func (x *ListHoldersReply) Reset() {
 	*x = ListHoldersReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[104]
+	mi := &file_node_nodepb_node_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6866,7 +6951,7 @@ func (x *ListHoldersReply) String() string {
 func (*ListHoldersReply) ProtoMessage() {}
 
 func (x *ListHoldersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[104]
+	mi := &file_node_nodepb_node_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6879,7 +6964,7 @@ func (x *ListHoldersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersReply.ProtoReflect.Descriptor instead.
 func (*ListHoldersReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{104}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ListHoldersReply) GetHolders() []*Holder {
@@ -6908,7 +6993,7 @@ type Holder struct {
 
 func (x *Holder) Reset() {
 	*x = Holder{}
-	mi := &file_node_nodepb_node_proto_msgTypes[105]
+	mi := &file_node_nodepb_node_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6920,7 +7005,7 @@ func (x *Holder) String() string {
 func (*Holder) ProtoMessage() {}
 
 func (x *Holder) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[105]
+	mi := &file_node_nodepb_node_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6933,7 +7018,7 @@ func (x *Holder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holder.ProtoReflect.Descriptor instead.
 func (*Holder) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{105}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *Holder) GetRepository() string {
@@ -7027,7 +7112,7 @@ type Repository struct {
 
 func (x *Repository) Reset() {
 	*x = Repository{}
-	mi := &file_node_nodepb_node_proto_msgTypes[106]
+	mi := &file_node_nodepb_node_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7039,7 +7124,7 @@ func (x *Repository) String() string {
 func (*Repository) ProtoMessage() {}
 
 func (x *Repository) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[106]
+	mi := &file_node_nodepb_node_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7052,7 +7137,7 @@ func (x *Repository) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repository.ProtoReflect.Descriptor instead.
 func (*Repository) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{106}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Repository) GetId() string {
@@ -7156,7 +7241,7 @@ type Healed struct {
 
 func (x *Healed) Reset() {
 	*x = Healed{}
-	mi := &file_node_nodepb_node_proto_msgTypes[107]
+	mi := &file_node_nodepb_node_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7168,7 +7253,7 @@ func (x *Healed) String() string {
 func (*Healed) ProtoMessage() {}
 
 func (x *Healed) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[107]
+	mi := &file_node_nodepb_node_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7181,7 +7266,7 @@ func (x *Healed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Healed.ProtoReflect.Descriptor instead.
 func (*Healed) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{107}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Healed) GetFile() string {
@@ -7208,7 +7293,7 @@ type SplitRequest struct {
 
 func (x *SplitRequest) Reset() {
 	*x = SplitRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[108]
+	mi := &file_node_nodepb_node_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7220,7 +7305,7 @@ func (x *SplitRequest) String() string {
 func (*SplitRequest) ProtoMessage() {}
 
 func (x *SplitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[108]
+	mi := &file_node_nodepb_node_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7233,7 +7318,7 @@ func (x *SplitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitRequest.ProtoReflect.Descriptor instead.
 func (*SplitRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{108}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *SplitRequest) GetThreshold() uint32 {
@@ -7260,7 +7345,7 @@ type SplitReply struct {
 
 func (x *SplitReply) Reset() {
 	*x = SplitReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[109]
+	mi := &file_node_nodepb_node_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7272,7 +7357,7 @@ func (x *SplitReply) String() string {
 func (*SplitReply) ProtoMessage() {}
 
 func (x *SplitReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[109]
+	mi := &file_node_nodepb_node_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7285,7 +7370,7 @@ func (x *SplitReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitReply.ProtoReflect.Descriptor instead.
 func (*SplitReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{109}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *SplitReply) GetSplit() string {
@@ -7311,7 +7396,7 @@ type EscrowRequest struct {
 
 func (x *EscrowRequest) Reset() {
 	*x = EscrowRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[110]
+	mi := &file_node_nodepb_node_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7323,7 +7408,7 @@ func (x *EscrowRequest) String() string {
 func (*EscrowRequest) ProtoMessage() {}
 
 func (x *EscrowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[110]
+	mi := &file_node_nodepb_node_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7336,7 +7421,7 @@ func (x *EscrowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowRequest.ProtoReflect.Descriptor instead.
 func (*EscrowRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{110}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *EscrowRequest) GetSplit() string {
@@ -7356,7 +7441,7 @@ type EscrowReply struct {
 
 func (x *EscrowReply) Reset() {
 	*x = EscrowReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[111]
+	mi := &file_node_nodepb_node_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7368,7 +7453,7 @@ func (x *EscrowReply) String() string {
 func (*EscrowReply) ProtoMessage() {}
 
 func (x *EscrowReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[111]
+	mi := &file_node_nodepb_node_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7381,7 +7466,7 @@ func (x *EscrowReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowReply.ProtoReflect.Descriptor instead.
 func (*EscrowReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{111}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *EscrowReply) GetNetwork() string {
@@ -7407,7 +7492,7 @@ type PresentRequest struct {
 
 func (x *PresentRequest) Reset() {
 	*x = PresentRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[112]
+	mi := &file_node_nodepb_node_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7419,7 +7504,7 @@ func (x *PresentRequest) String() string {
 func (*PresentRequest) ProtoMessage() {}
 
 func (x *PresentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[112]
+	mi := &file_node_nodepb_node_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7432,7 +7517,7 @@ func (x *PresentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentRequest.ProtoReflect.Descriptor instead.
 func (*PresentRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{112}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *PresentRequest) GetShare() []byte {
@@ -7451,7 +7536,7 @@ type PresentReply struct {
 
 func (x *PresentReply) Reset() {
 	*x = PresentReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[113]
+	mi := &file_node_nodepb_node_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7463,7 +7548,7 @@ func (x *PresentReply) String() string {
 func (*PresentReply) ProtoMessage() {}
 
 func (x *PresentReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[113]
+	mi := &file_node_nodepb_node_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7476,7 +7561,7 @@ func (x *PresentReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentReply.ProtoReflect.Descriptor instead.
 func (*PresentReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{113}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *PresentReply) GetAccounts() []string {
@@ -7496,7 +7581,7 @@ type RecoverRequest struct {
 
 func (x *RecoverRequest) Reset() {
 	*x = RecoverRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[114]
+	mi := &file_node_nodepb_node_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7508,7 +7593,7 @@ func (x *RecoverRequest) String() string {
 func (*RecoverRequest) ProtoMessage() {}
 
 func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[114]
+	mi := &file_node_nodepb_node_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7521,7 +7606,7 @@ func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverRequest.ProtoReflect.Descriptor instead.
 func (*RecoverRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{114}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *RecoverRequest) GetWithout() []string {
@@ -7550,7 +7635,7 @@ type RecoverReply struct {
 
 func (x *RecoverReply) Reset() {
 	*x = RecoverReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[115]
+	mi := &file_node_nodepb_node_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7562,7 +7647,7 @@ func (x *RecoverReply) String() string {
 func (*RecoverReply) ProtoMessage() {}
 
 func (x *RecoverReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[115]
+	mi := &file_node_nodepb_node_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7575,7 +7660,7 @@ func (x *RecoverReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverReply.ProtoReflect.Descriptor instead.
 func (*RecoverReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{115}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *RecoverReply) GetPhase() string {
@@ -7629,7 +7714,7 @@ type RecoveryReport struct {
 
 func (x *RecoveryReport) Reset() {
 	*x = RecoveryReport{}
-	mi := &file_node_nodepb_node_proto_msgTypes[116]
+	mi := &file_node_nodepb_node_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7641,7 +7726,7 @@ func (x *RecoveryReport) String() string {
 func (*RecoveryReport) ProtoMessage() {}
 
 func (x *RecoveryReport) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[116]
+	mi := &file_node_nodepb_node_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7654,7 +7739,7 @@ func (x *RecoveryReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoveryReport.ProtoReflect.Descriptor instead.
 func (*RecoveryReport) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{116}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *RecoveryReport) GetFiles() uint64 {
@@ -7773,7 +7858,7 @@ type RecoverySource struct {
 
 func (x *RecoverySource) Reset() {
 	*x = RecoverySource{}
-	mi := &file_node_nodepb_node_proto_msgTypes[117]
+	mi := &file_node_nodepb_node_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7785,7 +7870,7 @@ func (x *RecoverySource) String() string {
 func (*RecoverySource) ProtoMessage() {}
 
 func (x *RecoverySource) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[117]
+	mi := &file_node_nodepb_node_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7798,7 +7883,7 @@ func (x *RecoverySource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverySource.ProtoReflect.Descriptor instead.
 func (*RecoverySource) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{117}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *RecoverySource) GetServerId() string {
@@ -7831,7 +7916,7 @@ type CheckRequest struct {
 
 func (x *CheckRequest) Reset() {
 	*x = CheckRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[118]
+	mi := &file_node_nodepb_node_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7843,7 +7928,7 @@ func (x *CheckRequest) String() string {
 func (*CheckRequest) ProtoMessage() {}
 
 func (x *CheckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[118]
+	mi := &file_node_nodepb_node_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7856,7 +7941,7 @@ func (x *CheckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRequest.ProtoReflect.Descriptor instead.
 func (*CheckRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{118}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *CheckRequest) GetReadData() bool {
@@ -7878,7 +7963,7 @@ type CheckReply struct {
 
 func (x *CheckReply) Reset() {
 	*x = CheckReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[119]
+	mi := &file_node_nodepb_node_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7890,7 +7975,7 @@ func (x *CheckReply) String() string {
 func (*CheckReply) ProtoMessage() {}
 
 func (x *CheckReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[119]
+	mi := &file_node_nodepb_node_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7903,7 +7988,7 @@ func (x *CheckReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckReply.ProtoReflect.Descriptor instead.
 func (*CheckReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{119}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *CheckReply) GetRepository() string {
@@ -7942,7 +8027,7 @@ type ListCarriersRequest struct {
 
 func (x *ListCarriersRequest) Reset() {
 	*x = ListCarriersRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[120]
+	mi := &file_node_nodepb_node_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7954,7 +8039,7 @@ func (x *ListCarriersRequest) String() string {
 func (*ListCarriersRequest) ProtoMessage() {}
 
 func (x *ListCarriersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[120]
+	mi := &file_node_nodepb_node_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7967,7 +8052,7 @@ func (x *ListCarriersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCarriersRequest.ProtoReflect.Descriptor instead.
 func (*ListCarriersRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{120}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{121}
 }
 
 type ListCarriersReply struct {
@@ -7981,7 +8066,7 @@ type ListCarriersReply struct {
 
 func (x *ListCarriersReply) Reset() {
 	*x = ListCarriersReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[121]
+	mi := &file_node_nodepb_node_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7993,7 +8078,7 @@ func (x *ListCarriersReply) String() string {
 func (*ListCarriersReply) ProtoMessage() {}
 
 func (x *ListCarriersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[121]
+	mi := &file_node_nodepb_node_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8006,7 +8091,7 @@ func (x *ListCarriersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCarriersReply.ProtoReflect.Descriptor instead.
 func (*ListCarriersReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{121}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *ListCarriersReply) GetCarriers() []*Carrier {
@@ -8044,7 +8129,7 @@ type Carrier struct {
 
 func (x *Carrier) Reset() {
 	*x = Carrier{}
-	mi := &file_node_nodepb_node_proto_msgTypes[122]
+	mi := &file_node_nodepb_node_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8056,7 +8141,7 @@ func (x *Carrier) String() string {
 func (*Carrier) ProtoMessage() {}
 
 func (x *Carrier) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[122]
+	mi := &file_node_nodepb_node_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8069,7 +8154,7 @@ func (x *Carrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Carrier.ProtoReflect.Descriptor instead.
 func (*Carrier) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{122}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *Carrier) GetDescription() []byte {
@@ -8119,7 +8204,7 @@ type Unwritten struct {
 
 func (x *Unwritten) Reset() {
 	*x = Unwritten{}
-	mi := &file_node_nodepb_node_proto_msgTypes[123]
+	mi := &file_node_nodepb_node_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8131,7 +8216,7 @@ func (x *Unwritten) String() string {
 func (*Unwritten) ProtoMessage() {}
 
 func (x *Unwritten) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[123]
+	mi := &file_node_nodepb_node_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8144,7 +8229,7 @@ func (x *Unwritten) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unwritten.ProtoReflect.Descriptor instead.
 func (*Unwritten) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{123}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Unwritten) GetRepository() string {
@@ -8183,7 +8268,7 @@ type Sampling struct {
 
 func (x *Sampling) Reset() {
 	*x = Sampling{}
-	mi := &file_node_nodepb_node_proto_msgTypes[124]
+	mi := &file_node_nodepb_node_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8195,7 +8280,7 @@ func (x *Sampling) String() string {
 func (*Sampling) ProtoMessage() {}
 
 func (x *Sampling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[124]
+	mi := &file_node_nodepb_node_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8208,7 +8293,7 @@ func (x *Sampling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sampling.ProtoReflect.Descriptor instead.
 func (*Sampling) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{124}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Sampling) GetMedium() string {
@@ -8265,7 +8350,7 @@ type LoadRequest struct {
 
 func (x *LoadRequest) Reset() {
 	*x = LoadRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[125]
+	mi := &file_node_nodepb_node_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8277,7 +8362,7 @@ func (x *LoadRequest) String() string {
 func (*LoadRequest) ProtoMessage() {}
 
 func (x *LoadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[125]
+	mi := &file_node_nodepb_node_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8290,7 +8375,7 @@ func (x *LoadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadRequest.ProtoReflect.Descriptor instead.
 func (*LoadRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{125}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *LoadRequest) GetSet() string {
@@ -8336,7 +8421,7 @@ type LoadReply struct {
 
 func (x *LoadReply) Reset() {
 	*x = LoadReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[126]
+	mi := &file_node_nodepb_node_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8348,7 +8433,7 @@ func (x *LoadReply) String() string {
 func (*LoadReply) ProtoMessage() {}
 
 func (x *LoadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[126]
+	mi := &file_node_nodepb_node_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8361,7 +8446,7 @@ func (x *LoadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadReply.ProtoReflect.Descriptor instead.
 func (*LoadReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{126}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *LoadReply) GetPart() isLoadReply_Part {
@@ -8446,7 +8531,7 @@ type LoadStart struct {
 
 func (x *LoadStart) Reset() {
 	*x = LoadStart{}
-	mi := &file_node_nodepb_node_proto_msgTypes[127]
+	mi := &file_node_nodepb_node_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8458,7 +8543,7 @@ func (x *LoadStart) String() string {
 func (*LoadStart) ProtoMessage() {}
 
 func (x *LoadStart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[127]
+	mi := &file_node_nodepb_node_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8471,7 +8556,7 @@ func (x *LoadStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadStart.ProtoReflect.Descriptor instead.
 func (*LoadStart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{127}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *LoadStart) GetRepository() string {
@@ -8506,7 +8591,7 @@ type LoadedFile struct {
 
 func (x *LoadedFile) Reset() {
 	*x = LoadedFile{}
-	mi := &file_node_nodepb_node_proto_msgTypes[128]
+	mi := &file_node_nodepb_node_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8518,7 +8603,7 @@ func (x *LoadedFile) String() string {
 func (*LoadedFile) ProtoMessage() {}
 
 func (x *LoadedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[128]
+	mi := &file_node_nodepb_node_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8531,7 +8616,7 @@ func (x *LoadedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadedFile.ProtoReflect.Descriptor instead.
 func (*LoadedFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{128}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *LoadedFile) GetName() string {
@@ -8566,7 +8651,7 @@ type LoadEnd struct {
 
 func (x *LoadEnd) Reset() {
 	*x = LoadEnd{}
-	mi := &file_node_nodepb_node_proto_msgTypes[129]
+	mi := &file_node_nodepb_node_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8578,7 +8663,7 @@ func (x *LoadEnd) String() string {
 func (*LoadEnd) ProtoMessage() {}
 
 func (x *LoadEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[129]
+	mi := &file_node_nodepb_node_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8591,7 +8676,7 @@ func (x *LoadEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadEnd.ProtoReflect.Descriptor instead.
 func (*LoadEnd) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{129}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *LoadEnd) GetFrom() *Mark {
@@ -8626,7 +8711,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_node_nodepb_node_proto_msgTypes[130]
+	mi := &file_node_nodepb_node_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8638,7 +8723,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[130]
+	mi := &file_node_nodepb_node_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8651,7 +8736,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{130}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Mark) GetManifest() uint64 {
@@ -8682,7 +8767,7 @@ type ReportCarrierRequest struct {
 
 func (x *ReportCarrierRequest) Reset() {
 	*x = ReportCarrierRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[131]
+	mi := &file_node_nodepb_node_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8694,7 +8779,7 @@ func (x *ReportCarrierRequest) String() string {
 func (*ReportCarrierRequest) ProtoMessage() {}
 
 func (x *ReportCarrierRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[131]
+	mi := &file_node_nodepb_node_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8707,7 +8792,7 @@ func (x *ReportCarrierRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportCarrierRequest.ProtoReflect.Descriptor instead.
 func (*ReportCarrierRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{131}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *ReportCarrierRequest) GetDescription() []byte {
@@ -8761,7 +8846,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[132]
+	mi := &file_node_nodepb_node_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8773,7 +8858,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[132]
+	mi := &file_node_nodepb_node_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8786,7 +8871,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{132}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ProposeRequest) GetCommands() [][]byte {
@@ -8806,7 +8891,7 @@ type ProposeReply struct {
 
 func (x *ProposeReply) Reset() {
 	*x = ProposeReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[133]
+	mi := &file_node_nodepb_node_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8818,7 +8903,7 @@ func (x *ProposeReply) String() string {
 func (*ProposeReply) ProtoMessage() {}
 
 func (x *ProposeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[133]
+	mi := &file_node_nodepb_node_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8831,7 +8916,7 @@ func (x *ProposeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeReply.ProtoReflect.Descriptor instead.
 func (*ProposeReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{133}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *ProposeReply) GetOutcomes() []*Outcome {
@@ -8863,7 +8948,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_node_nodepb_node_proto_msgTypes[134]
+	mi := &file_node_nodepb_node_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8875,7 +8960,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[134]
+	mi := &file_node_nodepb_node_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8888,7 +8973,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{134}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *Outcome) GetReason() string {
@@ -8943,7 +9028,7 @@ type Registered struct {
 
 func (x *Registered) Reset() {
 	*x = Registered{}
-	mi := &file_node_nodepb_node_proto_msgTypes[135]
+	mi := &file_node_nodepb_node_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8955,7 +9040,7 @@ func (x *Registered) String() string {
 func (*Registered) ProtoMessage() {}
 
 func (x *Registered) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[135]
+	mi := &file_node_nodepb_node_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8968,7 +9053,7 @@ func (x *Registered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Registered.ProtoReflect.Descriptor instead.
 func (*Registered) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{135}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Registered) GetSeq() uint64 {
@@ -8993,7 +9078,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[136]
+	mi := &file_node_nodepb_node_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9005,7 +9090,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[136]
+	mi := &file_node_nodepb_node_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9018,7 +9103,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{136}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{137}
 }
 
 type ReadIndexReply struct {
@@ -9030,7 +9115,7 @@ type ReadIndexReply struct {
 
 func (x *ReadIndexReply) Reset() {
 	*x = ReadIndexReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[137]
+	mi := &file_node_nodepb_node_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9042,7 +9127,7 @@ func (x *ReadIndexReply) String() string {
 func (*ReadIndexReply) ProtoMessage() {}
 
 func (x *ReadIndexReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[137]
+	mi := &file_node_nodepb_node_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9055,7 +9140,7 @@ func (x *ReadIndexReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexReply.ProtoReflect.Descriptor instead.
 func (*ReadIndexReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{137}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *ReadIndexReply) GetIndex() uint64 {
@@ -9076,7 +9161,7 @@ type CosignRequest struct {
 
 func (x *CosignRequest) Reset() {
 	*x = CosignRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[138]
+	mi := &file_node_nodepb_node_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9088,7 +9173,7 @@ func (x *CosignRequest) String() string {
 func (*CosignRequest) ProtoMessage() {}
 
 func (x *CosignRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[138]
+	mi := &file_node_nodepb_node_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9101,7 +9186,7 @@ func (x *CosignRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignRequest.ProtoReflect.Descriptor instead.
 func (*CosignRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{138}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *CosignRequest) GetSize() uint64 {
@@ -9134,7 +9219,7 @@ type CosignReply struct {
 
 func (x *CosignReply) Reset() {
 	*x = CosignReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[139]
+	mi := &file_node_nodepb_node_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9146,7 +9231,7 @@ func (x *CosignReply) String() string {
 func (*CosignReply) ProtoMessage() {}
 
 func (x *CosignReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[139]
+	mi := &file_node_nodepb_node_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9159,7 +9244,7 @@ func (x *CosignReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignReply.ProtoReflect.Descriptor instead.
 func (*CosignReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{139}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *CosignReply) GetLine() string {
@@ -9177,7 +9262,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[140]
+	mi := &file_node_nodepb_node_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9189,7 +9274,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[140]
+	mi := &file_node_nodepb_node_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9202,7 +9287,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{140}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{141}
 }
 
 type HealthReply struct {
@@ -9217,7 +9302,7 @@ type HealthReply struct {
 
 func (x *HealthReply) Reset() {
 	*x = HealthReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[141]
+	mi := &file_node_nodepb_node_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9229,7 +9314,7 @@ func (x *HealthReply) String() string {
 func (*HealthReply) ProtoMessage() {}
 
 func (x *HealthReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[141]
+	mi := &file_node_nodepb_node_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9242,7 +9327,7 @@ func (x *HealthReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthReply.ProtoReflect.Descriptor instead.
 func (*HealthReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{141}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *HealthReply) GetLeader() string {
@@ -9289,7 +9374,7 @@ type MemberHealth struct {
 
 func (x *MemberHealth) Reset() {
 	*x = MemberHealth{}
-	mi := &file_node_nodepb_node_proto_msgTypes[142]
+	mi := &file_node_nodepb_node_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9301,7 +9386,7 @@ func (x *MemberHealth) String() string {
 func (*MemberHealth) ProtoMessage() {}
 
 func (x *MemberHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[142]
+	mi := &file_node_nodepb_node_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9314,7 +9399,7 @@ func (x *MemberHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberHealth.ProtoReflect.Descriptor instead.
 func (*MemberHealth) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{142}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *MemberHealth) GetServerId() string {
@@ -9382,7 +9467,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[143]
+	mi := &file_node_nodepb_node_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9394,7 +9479,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[143]
+	mi := &file_node_nodepb_node_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9407,7 +9492,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{143}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *TransferLeadershipRequest) GetCode() string {
@@ -9426,7 +9511,7 @@ type TransferLeadershipReply struct {
 
 func (x *TransferLeadershipReply) Reset() {
 	*x = TransferLeadershipReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[144]
+	mi := &file_node_nodepb_node_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9438,7 +9523,7 @@ func (x *TransferLeadershipReply) String() string {
 func (*TransferLeadershipReply) ProtoMessage() {}
 
 func (x *TransferLeadershipReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[144]
+	mi := &file_node_nodepb_node_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9451,7 +9536,7 @@ func (x *TransferLeadershipReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipReply.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{144}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *TransferLeadershipReply) GetLeader() string {
@@ -9471,7 +9556,7 @@ type ChangeVoteRequest struct {
 
 func (x *ChangeVoteRequest) Reset() {
 	*x = ChangeVoteRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[145]
+	mi := &file_node_nodepb_node_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9483,7 +9568,7 @@ func (x *ChangeVoteRequest) String() string {
 func (*ChangeVoteRequest) ProtoMessage() {}
 
 func (x *ChangeVoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[145]
+	mi := &file_node_nodepb_node_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9496,7 +9581,7 @@ func (x *ChangeVoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeVoteRequest.ProtoReflect.Descriptor instead.
 func (*ChangeVoteRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{145}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *ChangeVoteRequest) GetCode() string {
@@ -9524,7 +9609,7 @@ type PrepareRemovalRequest struct {
 
 func (x *PrepareRemovalRequest) Reset() {
 	*x = PrepareRemovalRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[146]
+	mi := &file_node_nodepb_node_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9536,7 +9621,7 @@ func (x *PrepareRemovalRequest) String() string {
 func (*PrepareRemovalRequest) ProtoMessage() {}
 
 func (x *PrepareRemovalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[146]
+	mi := &file_node_nodepb_node_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9549,7 +9634,7 @@ func (x *PrepareRemovalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRemovalRequest.ProtoReflect.Descriptor instead.
 func (*PrepareRemovalRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{146}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *PrepareRemovalRequest) GetCode() string {
@@ -9584,7 +9669,7 @@ type PrepareRemovalReply struct {
 
 func (x *PrepareRemovalReply) Reset() {
 	*x = PrepareRemovalReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[147]
+	mi := &file_node_nodepb_node_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9596,7 +9681,7 @@ func (x *PrepareRemovalReply) String() string {
 func (*PrepareRemovalReply) ProtoMessage() {}
 
 func (x *PrepareRemovalReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[147]
+	mi := &file_node_nodepb_node_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9609,7 +9694,7 @@ func (x *PrepareRemovalReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRemovalReply.ProtoReflect.Descriptor instead.
 func (*PrepareRemovalReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{147}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *PrepareRemovalReply) GetMember() *MemberStatus {
@@ -9644,7 +9729,7 @@ type HeldCopy struct {
 
 func (x *HeldCopy) Reset() {
 	*x = HeldCopy{}
-	mi := &file_node_nodepb_node_proto_msgTypes[148]
+	mi := &file_node_nodepb_node_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9656,7 +9741,7 @@ func (x *HeldCopy) String() string {
 func (*HeldCopy) ProtoMessage() {}
 
 func (x *HeldCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[148]
+	mi := &file_node_nodepb_node_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9669,7 +9754,7 @@ func (x *HeldCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldCopy.ProtoReflect.Descriptor instead.
 func (*HeldCopy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{148}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *HeldCopy) GetRepository() string {
@@ -9703,7 +9788,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[149]
+	mi := &file_node_nodepb_node_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9715,7 +9800,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[149]
+	mi := &file_node_nodepb_node_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9728,7 +9813,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{149}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *RemoveRequest) GetCode() string {
@@ -9755,7 +9840,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[150]
+	mi := &file_node_nodepb_node_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9767,7 +9852,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[150]
+	mi := &file_node_nodepb_node_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9780,7 +9865,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{150}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *DrainRequest) GetCode() string {
@@ -9808,7 +9893,7 @@ type DrainReply struct {
 
 func (x *DrainReply) Reset() {
 	*x = DrainReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[151]
+	mi := &file_node_nodepb_node_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9820,7 +9905,7 @@ func (x *DrainReply) String() string {
 func (*DrainReply) ProtoMessage() {}
 
 func (x *DrainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[151]
+	mi := &file_node_nodepb_node_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9833,7 +9918,7 @@ func (x *DrainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainReply.ProtoReflect.Descriptor instead.
 func (*DrainReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{151}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *DrainReply) GetSinceMillis() int64 {
@@ -9865,7 +9950,7 @@ type PositionRequest struct {
 
 func (x *PositionRequest) Reset() {
 	*x = PositionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[152]
+	mi := &file_node_nodepb_node_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9877,7 +9962,7 @@ func (x *PositionRequest) String() string {
 func (*PositionRequest) ProtoMessage() {}
 
 func (x *PositionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[152]
+	mi := &file_node_nodepb_node_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9890,7 +9975,7 @@ func (x *PositionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionRequest.ProtoReflect.Descriptor instead.
 func (*PositionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{152}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{153}
 }
 
 type PositionReply struct {
@@ -9914,7 +9999,7 @@ type PositionReply struct {
 
 func (x *PositionReply) Reset() {
 	*x = PositionReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[153]
+	mi := &file_node_nodepb_node_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9926,7 +10011,7 @@ func (x *PositionReply) String() string {
 func (*PositionReply) ProtoMessage() {}
 
 func (x *PositionReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[153]
+	mi := &file_node_nodepb_node_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9939,7 +10024,7 @@ func (x *PositionReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionReply.ProtoReflect.Descriptor instead.
 func (*PositionReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{153}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *PositionReply) GetNowMillis() int64 {
@@ -10043,7 +10128,7 @@ type EntriesRequest struct {
 
 func (x *EntriesRequest) Reset() {
 	*x = EntriesRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[154]
+	mi := &file_node_nodepb_node_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10055,7 +10140,7 @@ func (x *EntriesRequest) String() string {
 func (*EntriesRequest) ProtoMessage() {}
 
 func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[154]
+	mi := &file_node_nodepb_node_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10068,7 +10153,7 @@ func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesRequest.ProtoReflect.Descriptor instead.
 func (*EntriesRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{154}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *EntriesRequest) GetAfterIndex() uint64 {
@@ -10094,7 +10179,7 @@ type EntriesReply struct {
 
 func (x *EntriesReply) Reset() {
 	*x = EntriesReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[155]
+	mi := &file_node_nodepb_node_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10106,7 +10191,7 @@ func (x *EntriesReply) String() string {
 func (*EntriesReply) ProtoMessage() {}
 
 func (x *EntriesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[155]
+	mi := &file_node_nodepb_node_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10119,7 +10204,7 @@ func (x *EntriesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesReply.ProtoReflect.Descriptor instead.
 func (*EntriesReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{155}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *EntriesReply) GetEntries() []*LogEntry {
@@ -10141,7 +10226,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_node_nodepb_node_proto_msgTypes[156]
+	mi := &file_node_nodepb_node_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10153,7 +10238,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[156]
+	mi := &file_node_nodepb_node_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10166,7 +10251,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{156}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -10205,7 +10290,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[157]
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10217,7 +10302,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[157]
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10230,7 +10315,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{157}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{158}
 }
 
 type ExportReply struct {
@@ -10246,7 +10331,7 @@ type ExportReply struct {
 
 func (x *ExportReply) Reset() {
 	*x = ExportReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	mi := &file_node_nodepb_node_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10258,7 +10343,7 @@ func (x *ExportReply) String() string {
 func (*ExportReply) ProtoMessage() {}
 
 func (x *ExportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	mi := &file_node_nodepb_node_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10271,7 +10356,7 @@ func (x *ExportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportReply.ProtoReflect.Descriptor instead.
 func (*ExportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{158}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *ExportReply) GetDescription() []byte {
@@ -10516,7 +10601,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\fannouncement\x18\x01 \x01(\v2\x1d.dengbei.node.v1.AnnouncementH\x00R\fannouncement\x12/\n" +
 	"\x04file\x18\x02 \x01(\v2\x19.dengbei.node.v1.FileDataH\x00R\x04file\x12C\n" +
 	"\fcontinuation\x18< \x01(\v2\x1d.dengbei.node.v1.ContinuationH\x00R\fcontinuationB\x06\n" +
-	"\x04part\"\x88\x01\n" +
+	"\x04part\"\xc3\x01\n" +
 	"\fContinuation\x12\x1e\n" +
 	"\n" +
 	"submission\x18\x01 \x01(\tR\n" +
@@ -10524,7 +10609,18 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x06sender\x18\x02 \x01(\fR\x06sender\x12\x14\n" +
 	"\x05brief\x18\x03 \x01(\bR\x05brief\x12\x16\n" +
 	"\x06record\x18\x04 \x01(\rR\x06record\x12\x12\n" +
-	"\x04file\x18\x05 \x01(\rR\x04file\"\x99\x01\n" +
+	"\x04file\x18\x05 \x01(\rR\x04file\x129\n" +
+	"\acarrier\x18\x06 \x01(\v2\x1f.dengbei.node.v1.BroughtCarrierR\acarrier\"\x9c\x01\n" +
+	"\x0eBroughtCarrier\x12\x14\n" +
+	"\x05label\x18\x01 \x01(\tR\x05label\x12\x14\n" +
+	"\x05extra\x18\x02 \x01(\rR\x05extra\x12\x1e\n" +
+	"\n" +
+	"unreadable\x18\x03 \x01(\rR\n" +
+	"unreadable\x12\x1d\n" +
+	"\n" +
+	"read_bytes\x18\x04 \x01(\x03R\treadBytes\x12\x1f\n" +
+	"\vread_millis\x18\x05 \x01(\x03R\n" +
+	"readMillis\"\x99\x01\n" +
 	"\fAnnouncement\x12\x1e\n" +
 	"\n" +
 	"submission\x18\x01 \x01(\fR\n" +
@@ -11249,7 +11345,7 @@ func file_node_nodepb_node_proto_rawDescGZIP() []byte {
 }
 
 var file_node_nodepb_node_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 162)
+var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 163)
 var file_node_nodepb_node_proto_goTypes = []any{
 	(ReadLevel)(0),                     // 0: dengbei.node.v1.ReadLevel
 	(*ShipRequest)(nil),                // 1: dengbei.node.v1.ShipRequest
@@ -11299,344 +11395,346 @@ var file_node_nodepb_node_proto_goTypes = []any{
 	(*RotateLogKeyReply)(nil),          // 45: dengbei.node.v1.RotateLogKeyReply
 	(*SubmitRequest)(nil),              // 46: dengbei.node.v1.SubmitRequest
 	(*Continuation)(nil),               // 47: dengbei.node.v1.Continuation
-	(*Announcement)(nil),               // 48: dengbei.node.v1.Announcement
-	(*FileData)(nil),                   // 49: dengbei.node.v1.FileData
-	(*SubmitReply)(nil),                // 50: dengbei.node.v1.SubmitReply
-	(*Lacking)(nil),                    // 51: dengbei.node.v1.Lacking
-	(*LackingFile)(nil),                // 52: dengbei.node.v1.LackingFile
-	(*Wanted)(nil),                     // 53: dengbei.node.v1.Wanted
-	(*Receipt)(nil),                    // 54: dengbei.node.v1.Receipt
-	(*Submission)(nil),                 // 55: dengbei.node.v1.Submission
-	(*Outstanding)(nil),                // 56: dengbei.node.v1.Outstanding
-	(*SubmittedPackage)(nil),           // 57: dengbei.node.v1.SubmittedPackage
-	(*MetadataElement)(nil),            // 58: dengbei.node.v1.MetadataElement
-	(*ListSubmissionsRequest)(nil),     // 59: dengbei.node.v1.ListSubmissionsRequest
-	(*ListSubmissionsReply)(nil),       // 60: dengbei.node.v1.ListSubmissionsReply
-	(*ShowSubmissionRequest)(nil),      // 61: dengbei.node.v1.ShowSubmissionRequest
-	(*ReportReply)(nil),                // 62: dengbei.node.v1.ReportReply
-	(*WatchSubmissionRequest)(nil),     // 63: dengbei.node.v1.WatchSubmissionRequest
-	(*DecideRequest)(nil),              // 64: dengbei.node.v1.DecideRequest
-	(*ConfirmRequest)(nil),             // 65: dengbei.node.v1.ConfirmRequest
-	(*ListRecordsRequest)(nil),         // 66: dengbei.node.v1.ListRecordsRequest
-	(*ListRecordsReply)(nil),           // 67: dengbei.node.v1.ListRecordsReply
-	(*FormatsRequest)(nil),             // 68: dengbei.node.v1.FormatsRequest
-	(*FormatsReply)(nil),               // 69: dengbei.node.v1.FormatsReply
-	(*StoredFormat)(nil),               // 70: dengbei.node.v1.StoredFormat
-	(*ShowRecordRequest)(nil),          // 71: dengbei.node.v1.ShowRecordRequest
-	(*Record)(nil),                     // 72: dengbei.node.v1.Record
-	(*RecordEvent)(nil),                // 73: dengbei.node.v1.RecordEvent
-	(*Cancellation)(nil),               // 74: dengbei.node.v1.Cancellation
-	(*PrepareCancellationRequest)(nil), // 75: dengbei.node.v1.PrepareCancellationRequest
-	(*CancelRequest)(nil),              // 76: dengbei.node.v1.CancelRequest
-	(*CaseRequest)(nil),                // 77: dengbei.node.v1.CaseRequest
-	(*CaseReply)(nil),                  // 78: dengbei.node.v1.CaseReply
-	(*JointCase)(nil),                  // 79: dengbei.node.v1.JointCase
-	(*Agency)(nil),                     // 80: dengbei.node.v1.Agency
-	(*CasePart)(nil),                   // 81: dengbei.node.v1.CasePart
-	(*RecordStatus)(nil),               // 82: dengbei.node.v1.RecordStatus
-	(*Version)(nil),                    // 83: dengbei.node.v1.Version
-	(*Copy)(nil),                       // 84: dengbei.node.v1.Copy
-	(*CertificateReply)(nil),           // 85: dengbei.node.v1.CertificateReply
-	(*FindRecordsRequest)(nil),         // 86: dengbei.node.v1.FindRecordsRequest
-	(*FindRecordsReply)(nil),           // 87: dengbei.node.v1.FindRecordsReply
-	(*FoundRecord)(nil),                // 88: dengbei.node.v1.FoundRecord
-	(*SearchedCentre)(nil),             // 89: dengbei.node.v1.SearchedCentre
-	(*StatisticsRequest)(nil),          // 90: dengbei.node.v1.StatisticsRequest
-	(*CoverageQuestion)(nil),           // 91: dengbei.node.v1.CoverageQuestion
-	(*StatisticsReply)(nil),            // 92: dengbei.node.v1.StatisticsReply
-	(*Tally)(nil),                      // 93: dengbei.node.v1.Tally
-	(*Coverage)(nil),                   // 94: dengbei.node.v1.Coverage
-	(*Question)(nil),                   // 95: dengbei.node.v1.Question
-	(*AskRequest)(nil),                 // 96: dengbei.node.v1.AskRequest
-	(*Verification)(nil),               // 97: dengbei.node.v1.Verification
-	(*ListVerificationsRequest)(nil),   // 98: dengbei.node.v1.ListVerificationsRequest
-	(*ListVerificationsReply)(nil),     // 99: dengbei.node.v1.ListVerificationsReply
-	(*ShowVerificationRequest)(nil),    // 100: dengbei.node.v1.ShowVerificationRequest
-	(*DecideVerificationRequest)(nil),  // 101: dengbei.node.v1.DecideVerificationRequest
-	(*ListBackupsRequest)(nil),         // 102: dengbei.node.v1.ListBackupsRequest
-	(*ListBackupsReply)(nil),           // 103: dengbei.node.v1.ListBackupsReply
-	(*ListHoldersRequest)(nil),         // 104: dengbei.node.v1.ListHoldersRequest
-	(*ListHoldersReply)(nil),           // 105: dengbei.node.v1.ListHoldersReply
-	(*Holder)(nil),                     // 106: dengbei.node.v1.Holder
-	(*Repository)(nil),                 // 107: dengbei.node.v1.Repository
-	(*Healed)(nil),                     // 108: dengbei.node.v1.Healed
-	(*SplitRequest)(nil),               // 109: dengbei.node.v1.SplitRequest
-	(*SplitReply)(nil),                 // 110: dengbei.node.v1.SplitReply
-	(*EscrowRequest)(nil),              // 111: dengbei.node.v1.EscrowRequest
-	(*EscrowReply)(nil),                // 112: dengbei.node.v1.EscrowReply
-	(*PresentRequest)(nil),             // 113: dengbei.node.v1.PresentRequest
-	(*PresentReply)(nil),               // 114: dengbei.node.v1.PresentReply
-	(*RecoverRequest)(nil),             // 115: dengbei.node.v1.RecoverRequest
-	(*RecoverReply)(nil),               // 116: dengbei.node.v1.RecoverReply
-	(*RecoveryReport)(nil),             // 117: dengbei.node.v1.RecoveryReport
-	(*RecoverySource)(nil),             // 118: dengbei.node.v1.RecoverySource
-	(*CheckRequest)(nil),               // 119: dengbei.node.v1.CheckRequest
-	(*CheckReply)(nil),                 // 120: dengbei.node.v1.CheckReply
-	(*ListCarriersRequest)(nil),        // 121: dengbei.node.v1.ListCarriersRequest
-	(*ListCarriersReply)(nil),          // 122: dengbei.node.v1.ListCarriersReply
-	(*Carrier)(nil),                    // 123: dengbei.node.v1.Carrier
-	(*Unwritten)(nil),                  // 124: dengbei.node.v1.Unwritten
-	(*Sampling)(nil),                   // 125: dengbei.node.v1.Sampling
-	(*LoadRequest)(nil),                // 126: dengbei.node.v1.LoadRequest
-	(*LoadReply)(nil),                  // 127: dengbei.node.v1.LoadReply
-	(*LoadStart)(nil),                  // 128: dengbei.node.v1.LoadStart
-	(*LoadedFile)(nil),                 // 129: dengbei.node.v1.LoadedFile
-	(*LoadEnd)(nil),                    // 130: dengbei.node.v1.LoadEnd
-	(*Mark)(nil),                       // 131: dengbei.node.v1.Mark
-	(*ReportCarrierRequest)(nil),       // 132: dengbei.node.v1.ReportCarrierRequest
-	(*ProposeRequest)(nil),             // 133: dengbei.node.v1.ProposeRequest
-	(*ProposeReply)(nil),               // 134: dengbei.node.v1.ProposeReply
-	(*Outcome)(nil),                    // 135: dengbei.node.v1.Outcome
-	(*Registered)(nil),                 // 136: dengbei.node.v1.Registered
-	(*ReadIndexRequest)(nil),           // 137: dengbei.node.v1.ReadIndexRequest
-	(*ReadIndexReply)(nil),             // 138: dengbei.node.v1.ReadIndexReply
-	(*CosignRequest)(nil),              // 139: dengbei.node.v1.CosignRequest
-	(*CosignReply)(nil),                // 140: dengbei.node.v1.CosignReply
-	(*HealthRequest)(nil),              // 141: dengbei.node.v1.HealthRequest
-	(*HealthReply)(nil),                // 142: dengbei.node.v1.HealthReply
-	(*MemberHealth)(nil),               // 143: dengbei.node.v1.MemberHealth
-	(*TransferLeadershipRequest)(nil),  // 144: dengbei.node.v1.TransferLeadershipRequest
-	(*TransferLeadershipReply)(nil),    // 145: dengbei.node.v1.TransferLeadershipReply
-	(*ChangeVoteRequest)(nil),          // 146: dengbei.node.v1.ChangeVoteRequest
-	(*PrepareRemovalRequest)(nil),      // 147: dengbei.node.v1.PrepareRemovalRequest
-	(*PrepareRemovalReply)(nil),        // 148: dengbei.node.v1.PrepareRemovalReply
-	(*HeldCopy)(nil),                   // 149: dengbei.node.v1.HeldCopy
-	(*RemoveRequest)(nil),              // 150: dengbei.node.v1.RemoveRequest
-	(*DrainRequest)(nil),               // 151: dengbei.node.v1.DrainRequest
-	(*DrainReply)(nil),                 // 152: dengbei.node.v1.DrainReply
-	(*PositionRequest)(nil),            // 153: dengbei.node.v1.PositionRequest
-	(*PositionReply)(nil),              // 154: dengbei.node.v1.PositionReply
-	(*EntriesRequest)(nil),             // 155: dengbei.node.v1.EntriesRequest
-	(*EntriesReply)(nil),               // 156: dengbei.node.v1.EntriesReply
-	(*LogEntry)(nil),                   // 157: dengbei.node.v1.LogEntry
-	(*ExportRequest)(nil),              // 158: dengbei.node.v1.ExportRequest
-	(*ExportReply)(nil),                // 159: dengbei.node.v1.ExportReply
-	nil,                                // 160: dengbei.node.v1.ShipReply.ListsEntry
-	nil,                                // 161: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	nil,                                // 162: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	(*registrypb.Member)(nil),          // 163: dengbei.registry.v1.Member
-	(*registrypb.Agreement)(nil),       // 164: dengbei.registry.v1.Agreement
-	(*registrypb.Record)(nil),          // 165: dengbei.registry.v1.Record
-	(*registrypb.FailureDomain)(nil),   // 166: dengbei.registry.v1.FailureDomain
-	(*registrypb.PutArrival)(nil),      // 167: dengbei.registry.v1.PutArrival
-	(*registrypb.Receipt)(nil),         // 168: dengbei.registry.v1.Receipt
+	(*BroughtCarrier)(nil),             // 48: dengbei.node.v1.BroughtCarrier
+	(*Announcement)(nil),               // 49: dengbei.node.v1.Announcement
+	(*FileData)(nil),                   // 50: dengbei.node.v1.FileData
+	(*SubmitReply)(nil),                // 51: dengbei.node.v1.SubmitReply
+	(*Lacking)(nil),                    // 52: dengbei.node.v1.Lacking
+	(*LackingFile)(nil),                // 53: dengbei.node.v1.LackingFile
+	(*Wanted)(nil),                     // 54: dengbei.node.v1.Wanted
+	(*Receipt)(nil),                    // 55: dengbei.node.v1.Receipt
+	(*Submission)(nil),                 // 56: dengbei.node.v1.Submission
+	(*Outstanding)(nil),                // 57: dengbei.node.v1.Outstanding
+	(*SubmittedPackage)(nil),           // 58: dengbei.node.v1.SubmittedPackage
+	(*MetadataElement)(nil),            // 59: dengbei.node.v1.MetadataElement
+	(*ListSubmissionsRequest)(nil),     // 60: dengbei.node.v1.ListSubmissionsRequest
+	(*ListSubmissionsReply)(nil),       // 61: dengbei.node.v1.ListSubmissionsReply
+	(*ShowSubmissionRequest)(nil),      // 62: dengbei.node.v1.ShowSubmissionRequest
+	(*ReportReply)(nil),                // 63: dengbei.node.v1.ReportReply
+	(*WatchSubmissionRequest)(nil),     // 64: dengbei.node.v1.WatchSubmissionRequest
+	(*DecideRequest)(nil),              // 65: dengbei.node.v1.DecideRequest
+	(*ConfirmRequest)(nil),             // 66: dengbei.node.v1.ConfirmRequest
+	(*ListRecordsRequest)(nil),         // 67: dengbei.node.v1.ListRecordsRequest
+	(*ListRecordsReply)(nil),           // 68: dengbei.node.v1.ListRecordsReply
+	(*FormatsRequest)(nil),             // 69: dengbei.node.v1.FormatsRequest
+	(*FormatsReply)(nil),               // 70: dengbei.node.v1.FormatsReply
+	(*StoredFormat)(nil),               // 71: dengbei.node.v1.StoredFormat
+	(*ShowRecordRequest)(nil),          // 72: dengbei.node.v1.ShowRecordRequest
+	(*Record)(nil),                     // 73: dengbei.node.v1.Record
+	(*RecordEvent)(nil),                // 74: dengbei.node.v1.RecordEvent
+	(*Cancellation)(nil),               // 75: dengbei.node.v1.Cancellation
+	(*PrepareCancellationRequest)(nil), // 76: dengbei.node.v1.PrepareCancellationRequest
+	(*CancelRequest)(nil),              // 77: dengbei.node.v1.CancelRequest
+	(*CaseRequest)(nil),                // 78: dengbei.node.v1.CaseRequest
+	(*CaseReply)(nil),                  // 79: dengbei.node.v1.CaseReply
+	(*JointCase)(nil),                  // 80: dengbei.node.v1.JointCase
+	(*Agency)(nil),                     // 81: dengbei.node.v1.Agency
+	(*CasePart)(nil),                   // 82: dengbei.node.v1.CasePart
+	(*RecordStatus)(nil),               // 83: dengbei.node.v1.RecordStatus
+	(*Version)(nil),                    // 84: dengbei.node.v1.Version
+	(*Copy)(nil),                       // 85: dengbei.node.v1.Copy
+	(*CertificateReply)(nil),           // 86: dengbei.node.v1.CertificateReply
+	(*FindRecordsRequest)(nil),         // 87: dengbei.node.v1.FindRecordsRequest
+	(*FindRecordsReply)(nil),           // 88: dengbei.node.v1.FindRecordsReply
+	(*FoundRecord)(nil),                // 89: dengbei.node.v1.FoundRecord
+	(*SearchedCentre)(nil),             // 90: dengbei.node.v1.SearchedCentre
+	(*StatisticsRequest)(nil),          // 91: dengbei.node.v1.StatisticsRequest
+	(*CoverageQuestion)(nil),           // 92: dengbei.node.v1.CoverageQuestion
+	(*StatisticsReply)(nil),            // 93: dengbei.node.v1.StatisticsReply
+	(*Tally)(nil),                      // 94: dengbei.node.v1.Tally
+	(*Coverage)(nil),                   // 95: dengbei.node.v1.Coverage
+	(*Question)(nil),                   // 96: dengbei.node.v1.Question
+	(*AskRequest)(nil),                 // 97: dengbei.node.v1.AskRequest
+	(*Verification)(nil),               // 98: dengbei.node.v1.Verification
+	(*ListVerificationsRequest)(nil),   // 99: dengbei.node.v1.ListVerificationsRequest
+	(*ListVerificationsReply)(nil),     // 100: dengbei.node.v1.ListVerificationsReply
+	(*ShowVerificationRequest)(nil),    // 101: dengbei.node.v1.ShowVerificationRequest
+	(*DecideVerificationRequest)(nil),  // 102: dengbei.node.v1.DecideVerificationRequest
+	(*ListBackupsRequest)(nil),         // 103: dengbei.node.v1.ListBackupsRequest
+	(*ListBackupsReply)(nil),           // 104: dengbei.node.v1.ListBackupsReply
+	(*ListHoldersRequest)(nil),         // 105: dengbei.node.v1.ListHoldersRequest
+	(*ListHoldersReply)(nil),           // 106: dengbei.node.v1.ListHoldersReply
+	(*Holder)(nil),                     // 107: dengbei.node.v1.Holder
+	(*Repository)(nil),                 // 108: dengbei.node.v1.Repository
+	(*Healed)(nil),                     // 109: dengbei.node.v1.Healed
+	(*SplitRequest)(nil),               // 110: dengbei.node.v1.SplitRequest
+	(*SplitReply)(nil),                 // 111: dengbei.node.v1.SplitReply
+	(*EscrowRequest)(nil),              // 112: dengbei.node.v1.EscrowRequest
+	(*EscrowReply)(nil),                // 113: dengbei.node.v1.EscrowReply
+	(*PresentRequest)(nil),             // 114: dengbei.node.v1.PresentRequest
+	(*PresentReply)(nil),               // 115: dengbei.node.v1.PresentReply
+	(*RecoverRequest)(nil),             // 116: dengbei.node.v1.RecoverRequest
+	(*RecoverReply)(nil),               // 117: dengbei.node.v1.RecoverReply
+	(*RecoveryReport)(nil),             // 118: dengbei.node.v1.RecoveryReport
+	(*RecoverySource)(nil),             // 119: dengbei.node.v1.RecoverySource
+	(*CheckRequest)(nil),               // 120: dengbei.node.v1.CheckRequest
+	(*CheckReply)(nil),                 // 121: dengbei.node.v1.CheckReply
+	(*ListCarriersRequest)(nil),        // 122: dengbei.node.v1.ListCarriersRequest
+	(*ListCarriersReply)(nil),          // 123: dengbei.node.v1.ListCarriersReply
+	(*Carrier)(nil),                    // 124: dengbei.node.v1.Carrier
+	(*Unwritten)(nil),                  // 125: dengbei.node.v1.Unwritten
+	(*Sampling)(nil),                   // 126: dengbei.node.v1.Sampling
+	(*LoadRequest)(nil),                // 127: dengbei.node.v1.LoadRequest
+	(*LoadReply)(nil),                  // 128: dengbei.node.v1.LoadReply
+	(*LoadStart)(nil),                  // 129: dengbei.node.v1.LoadStart
+	(*LoadedFile)(nil),                 // 130: dengbei.node.v1.LoadedFile
+	(*LoadEnd)(nil),                    // 131: dengbei.node.v1.LoadEnd
+	(*Mark)(nil),                       // 132: dengbei.node.v1.Mark
+	(*ReportCarrierRequest)(nil),       // 133: dengbei.node.v1.ReportCarrierRequest
+	(*ProposeRequest)(nil),             // 134: dengbei.node.v1.ProposeRequest
+	(*ProposeReply)(nil),               // 135: dengbei.node.v1.ProposeReply
+	(*Outcome)(nil),                    // 136: dengbei.node.v1.Outcome
+	(*Registered)(nil),                 // 137: dengbei.node.v1.Registered
+	(*ReadIndexRequest)(nil),           // 138: dengbei.node.v1.ReadIndexRequest
+	(*ReadIndexReply)(nil),             // 139: dengbei.node.v1.ReadIndexReply
+	(*CosignRequest)(nil),              // 140: dengbei.node.v1.CosignRequest
+	(*CosignReply)(nil),                // 141: dengbei.node.v1.CosignReply
+	(*HealthRequest)(nil),              // 142: dengbei.node.v1.HealthRequest
+	(*HealthReply)(nil),                // 143: dengbei.node.v1.HealthReply
+	(*MemberHealth)(nil),               // 144: dengbei.node.v1.MemberHealth
+	(*TransferLeadershipRequest)(nil),  // 145: dengbei.node.v1.TransferLeadershipRequest
+	(*TransferLeadershipReply)(nil),    // 146: dengbei.node.v1.TransferLeadershipReply
+	(*ChangeVoteRequest)(nil),          // 147: dengbei.node.v1.ChangeVoteRequest
+	(*PrepareRemovalRequest)(nil),      // 148: dengbei.node.v1.PrepareRemovalRequest
+	(*PrepareRemovalReply)(nil),        // 149: dengbei.node.v1.PrepareRemovalReply
+	(*HeldCopy)(nil),                   // 150: dengbei.node.v1.HeldCopy
+	(*RemoveRequest)(nil),              // 151: dengbei.node.v1.RemoveRequest
+	(*DrainRequest)(nil),               // 152: dengbei.node.v1.DrainRequest
+	(*DrainReply)(nil),                 // 153: dengbei.node.v1.DrainReply
+	(*PositionRequest)(nil),            // 154: dengbei.node.v1.PositionRequest
+	(*PositionReply)(nil),              // 155: dengbei.node.v1.PositionReply
+	(*EntriesRequest)(nil),             // 156: dengbei.node.v1.EntriesRequest
+	(*EntriesReply)(nil),               // 157: dengbei.node.v1.EntriesReply
+	(*LogEntry)(nil),                   // 158: dengbei.node.v1.LogEntry
+	(*ExportRequest)(nil),              // 159: dengbei.node.v1.ExportRequest
+	(*ExportReply)(nil),                // 160: dengbei.node.v1.ExportReply
+	nil,                                // 161: dengbei.node.v1.ShipReply.ListsEntry
+	nil,                                // 162: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	nil,                                // 163: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	(*registrypb.Member)(nil),          // 164: dengbei.registry.v1.Member
+	(*registrypb.Agreement)(nil),       // 165: dengbei.registry.v1.Agreement
+	(*registrypb.Record)(nil),          // 166: dengbei.registry.v1.Record
+	(*registrypb.FailureDomain)(nil),   // 167: dengbei.registry.v1.FailureDomain
+	(*registrypb.PutArrival)(nil),      // 168: dengbei.registry.v1.PutArrival
+	(*registrypb.Receipt)(nil),         // 169: dengbei.registry.v1.Receipt
 }
 var file_node_nodepb_node_proto_depIdxs = []int32{
-	160, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
-	163, // 1: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
-	161, // 2: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	163, // 3: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
-	162, // 4: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	163, // 5: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
+	161, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
+	164, // 1: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
+	162, // 2: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	164, // 3: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
+	163, // 4: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	164, // 5: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
 	0,   // 6: dengbei.node.v1.MembersRequest.level:type_name -> dengbei.node.v1.ReadLevel
 	13,  // 7: dengbei.node.v1.MembersReply.members:type_name -> dengbei.node.v1.MemberStatus
-	163, // 8: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
+	164, // 8: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
 	20,  // 9: dengbei.node.v1.StatusReply.holdings:type_name -> dengbei.node.v1.HoldingStatus
 	16,  // 10: dengbei.node.v1.StatusReply.queues:type_name -> dengbei.node.v1.QueueStatus
 	19,  // 11: dengbei.node.v1.DueReply.items:type_name -> dengbei.node.v1.DueItem
-	164, // 12: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
-	164, // 13: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
+	165, // 12: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
+	165, // 13: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
 	0,   // 14: dengbei.node.v1.AgreementsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	164, // 15: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
-	48,  // 16: dengbei.node.v1.SubmitRequest.announcement:type_name -> dengbei.node.v1.Announcement
-	49,  // 17: dengbei.node.v1.SubmitRequest.file:type_name -> dengbei.node.v1.FileData
+	165, // 15: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
+	49,  // 16: dengbei.node.v1.SubmitRequest.announcement:type_name -> dengbei.node.v1.Announcement
+	50,  // 17: dengbei.node.v1.SubmitRequest.file:type_name -> dengbei.node.v1.FileData
 	47,  // 18: dengbei.node.v1.SubmitRequest.continuation:type_name -> dengbei.node.v1.Continuation
-	54,  // 19: dengbei.node.v1.SubmitReply.receipt:type_name -> dengbei.node.v1.Receipt
-	55,  // 20: dengbei.node.v1.SubmitReply.submission:type_name -> dengbei.node.v1.Submission
-	53,  // 21: dengbei.node.v1.SubmitReply.wanted:type_name -> dengbei.node.v1.Wanted
-	51,  // 22: dengbei.node.v1.SubmitReply.lacking:type_name -> dengbei.node.v1.Lacking
-	52,  // 23: dengbei.node.v1.Lacking.files:type_name -> dengbei.node.v1.LackingFile
-	56,  // 24: dengbei.node.v1.Submission.outstanding:type_name -> dengbei.node.v1.Outstanding
-	57,  // 25: dengbei.node.v1.Submission.packages:type_name -> dengbei.node.v1.SubmittedPackage
-	52,  // 26: dengbei.node.v1.Outstanding.first:type_name -> dengbei.node.v1.LackingFile
-	58,  // 27: dengbei.node.v1.SubmittedPackage.metadata:type_name -> dengbei.node.v1.MetadataElement
-	55,  // 28: dengbei.node.v1.ListSubmissionsReply.submissions:type_name -> dengbei.node.v1.Submission
-	0,   // 29: dengbei.node.v1.ListRecordsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	72,  // 30: dengbei.node.v1.ListRecordsReply.records:type_name -> dengbei.node.v1.Record
-	70,  // 31: dengbei.node.v1.FormatsReply.formats:type_name -> dengbei.node.v1.StoredFormat
-	0,   // 32: dengbei.node.v1.ShowRecordRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	165, // 33: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
-	84,  // 34: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
-	83,  // 35: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
-	74,  // 36: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
-	73,  // 37: dengbei.node.v1.Record.events:type_name -> dengbei.node.v1.RecordEvent
-	0,   // 38: dengbei.node.v1.CaseRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	79,  // 39: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
-	80,  // 40: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
-	81,  // 41: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
-	166, // 42: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
-	82,  // 43: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
-	88,  // 44: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
-	89,  // 45: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
-	72,  // 46: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
-	91,  // 47: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
-	0,   // 48: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	93,  // 49: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
-	94,  // 50: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
-	95,  // 51: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
-	95,  // 52: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
-	97,  // 53: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
-	107, // 54: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
-	106, // 55: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
-	73,  // 56: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
-	117, // 57: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
-	118, // 58: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
-	108, // 59: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
-	123, // 60: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
-	124, // 61: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
-	125, // 62: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
-	128, // 63: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
-	129, // 64: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
-	130, // 65: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
-	131, // 66: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
-	131, // 67: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
-	135, // 68: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
-	136, // 69: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
-	143, // 70: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
-	13,  // 71: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
-	149, // 72: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
-	157, // 73: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
-	7,   // 74: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
-	9,   // 75: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
-	11,  // 76: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
-	14,  // 77: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
-	17,  // 78: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
-	21,  // 79: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
-	23,  // 80: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
-	25,  // 81: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
-	27,  // 82: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
-	34,  // 83: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
-	36,  // 84: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
-	38,  // 85: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
-	141, // 86: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
-	144, // 87: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
-	146, // 88: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
-	147, // 89: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
-	150, // 90: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
-	151, // 91: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
-	40,  // 92: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
-	42,  // 93: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
-	44,  // 94: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
-	29,  // 95: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
-	30,  // 96: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
-	29,  // 97: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
-	32,  // 98: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
-	158, // 99: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
-	46,  // 100: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
-	46,  // 101: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
-	59,  // 102: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
-	61,  // 103: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	63,  // 104: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
-	64,  // 105: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
-	65,  // 106: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
-	61,  // 107: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	66,  // 108: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
-	71,  // 109: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
-	71,  // 110: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
-	86,  // 111: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
-	90,  // 112: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
-	71,  // 113: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
-	75,  // 114: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
-	76,  // 115: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
-	71,  // 116: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
-	68,  // 117: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
-	77,  // 118: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
-	96,  // 119: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
-	98,  // 120: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
-	100, // 121: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
-	101, // 122: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
-	102, // 123: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
-	104, // 124: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
-	109, // 125: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
-	111, // 126: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
-	113, // 127: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
-	115, // 128: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
-	119, // 129: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
-	121, // 130: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
-	126, // 131: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
-	132, // 132: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
-	1,   // 133: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
-	167, // 134: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
-	133, // 135: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
-	137, // 136: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
-	139, // 137: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
-	5,   // 138: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
-	3,   // 139: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
-	153, // 140: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
-	155, // 141: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
-	8,   // 142: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
-	10,  // 143: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
-	12,  // 144: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
-	15,  // 145: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
-	18,  // 146: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
-	22,  // 147: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
-	24,  // 148: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
-	26,  // 149: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
-	28,  // 150: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
-	35,  // 151: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
-	37,  // 152: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
-	39,  // 153: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
-	142, // 154: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
-	145, // 155: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
-	13,  // 156: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
-	148, // 157: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
-	13,  // 158: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
-	152, // 159: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
-	41,  // 160: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
-	43,  // 161: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
-	45,  // 162: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
-	31,  // 163: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
-	31,  // 164: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
-	31,  // 165: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
-	33,  // 166: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
-	159, // 167: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
-	50,  // 168: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
-	50,  // 169: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
-	60,  // 170: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
-	55,  // 171: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
-	55,  // 172: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
-	55,  // 173: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
-	55,  // 174: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
-	62,  // 175: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
-	67,  // 176: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
-	72,  // 177: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
-	85,  // 178: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
-	87,  // 179: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
-	92,  // 180: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
-	82,  // 181: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
-	72,  // 182: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
-	72,  // 183: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
-	62,  // 184: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
-	69,  // 185: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
-	78,  // 186: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
-	97,  // 187: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
-	99,  // 188: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
-	97,  // 189: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
-	97,  // 190: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
-	103, // 191: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
-	105, // 192: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
-	110, // 193: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
-	112, // 194: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
-	114, // 195: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
-	116, // 196: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
-	120, // 197: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
-	122, // 198: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
-	127, // 199: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
-	123, // 200: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
-	2,   // 201: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
-	168, // 202: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
-	134, // 203: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
-	138, // 204: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
-	140, // 205: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
-	6,   // 206: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
-	4,   // 207: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
-	154, // 208: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
-	156, // 209: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
-	142, // [142:210] is the sub-list for method output_type
-	74,  // [74:142] is the sub-list for method input_type
-	74,  // [74:74] is the sub-list for extension type_name
-	74,  // [74:74] is the sub-list for extension extendee
-	0,   // [0:74] is the sub-list for field type_name
+	48,  // 19: dengbei.node.v1.Continuation.carrier:type_name -> dengbei.node.v1.BroughtCarrier
+	55,  // 20: dengbei.node.v1.SubmitReply.receipt:type_name -> dengbei.node.v1.Receipt
+	56,  // 21: dengbei.node.v1.SubmitReply.submission:type_name -> dengbei.node.v1.Submission
+	54,  // 22: dengbei.node.v1.SubmitReply.wanted:type_name -> dengbei.node.v1.Wanted
+	52,  // 23: dengbei.node.v1.SubmitReply.lacking:type_name -> dengbei.node.v1.Lacking
+	53,  // 24: dengbei.node.v1.Lacking.files:type_name -> dengbei.node.v1.LackingFile
+	57,  // 25: dengbei.node.v1.Submission.outstanding:type_name -> dengbei.node.v1.Outstanding
+	58,  // 26: dengbei.node.v1.Submission.packages:type_name -> dengbei.node.v1.SubmittedPackage
+	53,  // 27: dengbei.node.v1.Outstanding.first:type_name -> dengbei.node.v1.LackingFile
+	59,  // 28: dengbei.node.v1.SubmittedPackage.metadata:type_name -> dengbei.node.v1.MetadataElement
+	56,  // 29: dengbei.node.v1.ListSubmissionsReply.submissions:type_name -> dengbei.node.v1.Submission
+	0,   // 30: dengbei.node.v1.ListRecordsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	73,  // 31: dengbei.node.v1.ListRecordsReply.records:type_name -> dengbei.node.v1.Record
+	71,  // 32: dengbei.node.v1.FormatsReply.formats:type_name -> dengbei.node.v1.StoredFormat
+	0,   // 33: dengbei.node.v1.ShowRecordRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	166, // 34: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
+	85,  // 35: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
+	84,  // 36: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
+	75,  // 37: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
+	74,  // 38: dengbei.node.v1.Record.events:type_name -> dengbei.node.v1.RecordEvent
+	0,   // 39: dengbei.node.v1.CaseRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	80,  // 40: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
+	81,  // 41: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
+	82,  // 42: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
+	167, // 43: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
+	83,  // 44: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
+	89,  // 45: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
+	90,  // 46: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
+	73,  // 47: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
+	92,  // 48: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
+	0,   // 49: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	94,  // 50: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
+	95,  // 51: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
+	96,  // 52: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
+	96,  // 53: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
+	98,  // 54: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
+	108, // 55: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
+	107, // 56: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
+	74,  // 57: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
+	118, // 58: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
+	119, // 59: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
+	109, // 60: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
+	124, // 61: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
+	125, // 62: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
+	126, // 63: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
+	129, // 64: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
+	130, // 65: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
+	131, // 66: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
+	132, // 67: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
+	132, // 68: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
+	136, // 69: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
+	137, // 70: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
+	144, // 71: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
+	13,  // 72: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
+	150, // 73: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
+	158, // 74: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
+	7,   // 75: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
+	9,   // 76: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
+	11,  // 77: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
+	14,  // 78: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
+	17,  // 79: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
+	21,  // 80: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
+	23,  // 81: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
+	25,  // 82: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
+	27,  // 83: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
+	34,  // 84: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
+	36,  // 85: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
+	38,  // 86: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
+	142, // 87: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
+	145, // 88: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
+	147, // 89: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
+	148, // 90: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
+	151, // 91: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
+	152, // 92: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
+	40,  // 93: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
+	42,  // 94: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
+	44,  // 95: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
+	29,  // 96: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
+	30,  // 97: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
+	29,  // 98: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
+	32,  // 99: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
+	159, // 100: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
+	46,  // 101: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
+	46,  // 102: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
+	60,  // 103: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
+	62,  // 104: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	64,  // 105: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
+	65,  // 106: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
+	66,  // 107: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
+	62,  // 108: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	67,  // 109: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
+	72,  // 110: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
+	72,  // 111: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
+	87,  // 112: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
+	91,  // 113: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
+	72,  // 114: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
+	76,  // 115: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
+	77,  // 116: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
+	72,  // 117: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
+	69,  // 118: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
+	78,  // 119: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
+	97,  // 120: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
+	99,  // 121: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
+	101, // 122: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
+	102, // 123: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
+	103, // 124: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
+	105, // 125: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
+	110, // 126: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
+	112, // 127: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
+	114, // 128: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
+	116, // 129: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
+	120, // 130: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
+	122, // 131: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
+	127, // 132: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
+	133, // 133: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
+	1,   // 134: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
+	168, // 135: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
+	134, // 136: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
+	138, // 137: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
+	140, // 138: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
+	5,   // 139: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
+	3,   // 140: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
+	154, // 141: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
+	156, // 142: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
+	8,   // 143: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
+	10,  // 144: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
+	12,  // 145: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
+	15,  // 146: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
+	18,  // 147: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
+	22,  // 148: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
+	24,  // 149: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
+	26,  // 150: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
+	28,  // 151: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
+	35,  // 152: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
+	37,  // 153: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
+	39,  // 154: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
+	143, // 155: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
+	146, // 156: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
+	13,  // 157: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
+	149, // 158: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
+	13,  // 159: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
+	153, // 160: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
+	41,  // 161: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
+	43,  // 162: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
+	45,  // 163: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
+	31,  // 164: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
+	31,  // 165: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
+	31,  // 166: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
+	33,  // 167: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
+	160, // 168: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
+	51,  // 169: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
+	51,  // 170: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
+	61,  // 171: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
+	56,  // 172: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
+	56,  // 173: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
+	56,  // 174: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
+	56,  // 175: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
+	63,  // 176: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
+	68,  // 177: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
+	73,  // 178: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
+	86,  // 179: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
+	88,  // 180: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
+	93,  // 181: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
+	83,  // 182: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
+	73,  // 183: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
+	73,  // 184: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
+	63,  // 185: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
+	70,  // 186: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
+	79,  // 187: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
+	98,  // 188: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
+	100, // 189: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
+	98,  // 190: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
+	98,  // 191: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
+	104, // 192: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
+	106, // 193: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
+	111, // 194: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
+	113, // 195: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
+	115, // 196: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
+	117, // 197: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
+	121, // 198: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
+	123, // 199: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
+	128, // 200: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
+	124, // 201: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
+	2,   // 202: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
+	169, // 203: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
+	135, // 204: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
+	139, // 205: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
+	141, // 206: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
+	6,   // 207: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
+	4,   // 208: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
+	155, // 209: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
+	157, // 210: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
+	143, // [143:211] is the sub-list for method output_type
+	75,  // [75:143] is the sub-list for method input_type
+	75,  // [75:75] is the sub-list for extension type_name
+	75,  // [75:75] is the sub-list for extension extendee
+	0,   // [0:75] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_node_proto_init() }
@@ -11649,7 +11747,7 @@ func file_node_nodepb_node_proto_init() {
 		(*SubmitRequest_File)(nil),
 		(*SubmitRequest_Continuation)(nil),
 	}
-	file_node_nodepb_node_proto_msgTypes[126].OneofWrappers = []any{
+	file_node_nodepb_node_proto_msgTypes[127].OneofWrappers = []any{
 		(*LoadReply_Start)(nil),
 		(*LoadReply_File)(nil),
 		(*LoadReply_Data)(nil),
@@ -11661,7 +11759,7 @@ func file_node_nodepb_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_node_proto_rawDesc), len(file_node_nodepb_node_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   162,
+			NumMessages:   163,
 			NumExtensions: 0,
 			NumServices:   8,
 		},

@@ -44,6 +44,8 @@ type Options struct {
 	Columns map[string]string
 	// Item, if set, is told every item (件) in the order of the package. Its error ends the reading and is returned.
 	Item func(*Item) error
+	// Embedded, if set, is told every document that stands inside an encapsulated package. Its error ends the reading and is returned.
+	Embedded func(Embedded) error
 	// Claim, if set, is given each digest that the package states of a file, in place of a comparison here. Digests of files in a ZIP or TAR file
 	// are always compared.
 	Claim func(path, algorithm string, sum []byte)
@@ -62,6 +64,8 @@ type Delivery struct {
 	Checked  []Checked        // items of the inspection that were looked into, in the order of their numbers
 	Faults   []Fault          // at most [MaxFaults] failures and as many warnings of one code, in the order of the package
 	Omitted  map[string]int   // faults beyond that, by item of the inspection
+	// Signed counts the encapsulated packages with signatures of their own, which nobody here checks.
+	Signed int
 }
 
 // Item is one 件, or a volume (案卷) if its 聚合层次 says so.

@@ -86,25 +86,24 @@ type encoded struct {
 	data                *content
 }
 
+func (e encoded) beside() bool {
+	return strings.Contains(strings.ReplaceAll(strings.ToLower(e.keyword), "-", ""), "sha256")
+}
+
 func (r *reading) encapsulated(i int, used map[int]bool) error {
 	file := r.files[i].Path
 	r.look("3-1", 1, r.files[i].SizeBytes)
 	r.look("2-10", 1, 0)
-	f, err := r.open(i)
-	if err != nil {
+	text := &eepText{open: func() (io.ReadCloser, error) { return r.open(i) }}
+	defer text.close()
+	if err := text.seek(0); err != nil {
 		return r.unreadable(i, err)
 	}
-	defer f.Close()
-	in := bufio.NewReaderSize(f, 64<<10)
-	head, err := in.Peek(4 << 10)
-	if err != nil && err != io.EOF {
-		return r.unreadable(i, err)
-	}
-	contents := &contentFilter{in: bufio.NewReaderSize(encodingOf(head).NewDecoder().Reader(in), 64<<10)}
+	contents := &contentFilter{in: bufio.NewReaderSize(text, 64<<10)}
 	it := Item{Path: file}
 	var all []encoded
 	var now encoded
-	taken := 0
+	taken, signed := 0, false
 	ok, err := r.walkXML(file, contents, visitor{
 		leaf: func(_ []string, name, v string) {
 			switch name {
@@ -125,6 +124,7 @@ func (r *reading) encapsulated(i int, used map[int]bool) error {
 					r.warn("eep_signature_id", file, "value", v)
 				}
 			case "签名结果", "证书": // kept in the package; no description of a record
+				signed = true
 				return
 			}
 			if e, ok := r.element(file, name, v); ok && e.Value != "" {
@@ -163,6 +163,12 @@ func (r *reading) encapsulated(i int, used map[int]bool) error {
 	for _, e := range all {
 		r.document(i, &it, e, used)
 	}
+	if signed {
+		r.out.Signed++
+	}
+	if err := r.embedded(i, all); err != nil {
+		return err
+	}
 	return r.item(&it)
 }
 
@@ -173,7 +179,7 @@ func (r *reading) document(i int, it *Item, e encoded, used map[int]bool) {
 		r.fail("eep_content_missing", file, "name", e.name)
 		return
 	}
-	if !strings.Contains(strings.ReplaceAll(strings.ToLower(e.keyword), "-", ""), "sha256") {
+	if !e.beside() {
 		r.look("1-10", 1, e.data.size)
 		if e.data.wrong {
 			r.fail("eep_content_damaged", file, "name", e.name)
@@ -223,6 +229,8 @@ func (r *reading) claim(c claim) {
 
 // content is what stood in one 编码数据.
 type content struct {
+	from, length int64 // in the package as UTF-8
+
 	size  int64  // decoded from Base64
 	text  string // as it stood there, without blanks, if that is no longer than a digest in hex
 	wrong bool   // no Base64
@@ -260,6 +268,7 @@ type contentFilter struct {
 	tag    []byte // since the last "<", as much as a name takes
 	inside bool
 	passed int
+	at     int64 // how much of in was taken
 	found  []*content
 }
 
@@ -291,6 +300,8 @@ func (c *contentFilter) next() error {
 				return err
 			}
 		}
+		c.at += int64(len(data))
+		now.length = c.at - now.from
 		now.write(data)
 		if !c.inside || err != nil && !errors.Is(err, bufio.ErrBufferFull) {
 			now.wrong = now.wrong || len(now.rest) > 0
@@ -307,7 +318,7 @@ func (c *contentFilter) next() error {
 	if err != nil && len(data) == 0 {
 		return err
 	}
-	c.out = data
+	c.out, c.at = data, c.at+int64(len(data))
 	if at := bytes.LastIndexByte(data, '<'); at >= 0 {
 		c.tag = append(c.tag[:0], data[at:min(len(data), at+256)]...)
 	} else if room := 256 - len(c.tag); room > 0 {
@@ -316,7 +327,7 @@ func (c *contentFilter) next() error {
 	if bytes.HasSuffix(data, []byte(">")) {
 		name, empty := tagName(c.tag, data)
 		if name == eepData {
-			c.found = append(c.found, &content{})
+			c.found = append(c.found, &content{from: c.at})
 			c.inside = !empty
 		}
 		c.tag = c.tag[:0]

@@ -15,19 +15,39 @@ func (in *inspection) secrecy(i *ItemResult) {
 	}
 }
 
-// marks is X-2: no secrecy marks in titles and names, nor in the text with which files begin.
+// marks is X-2: no secrecy marks in titles and names, nor in the text with which files begin. The word alone warns. A printed mark holds the
+// delivery up until a person has looked, whatever the scheme says: what is registered is copied to other centres for good.
 func (in *inspection) marks(i *ItemResult) {
 	in.contents(i)
-	i.Files = len(in.formats)
+	i.Files, i.Blocking = len(in.formats), i.Blocking || in.marked.Load()
+	look := func(text string) (Result, map[string]string) {
+		if mark := markIn(text); mark != "" {
+			i.Blocking = true
+			return Open, map[string]string{"word": clip(mark)}
+		}
+		if word := markWord(text); word != "" {
+			return Warn, map[string]string{"word": word}
+		}
+		return Pass, nil
+	}
 	for n := range in.p.Submission.Records {
-		if word := markWord(in.p.Submission.Records[n].Title); word != "" {
-			i.find("secrecy_mark_title", Warn, n, "", map[string]string{"word": word})
+		if result, params := look(in.p.Submission.Records[n].Title); result != Pass {
+			i.find("secrecy_mark_title", result, n, "", params)
 		}
 	}
 	for n := range in.formats {
-		if f := &in.formats[n]; markWord(f.Path) != "" {
-			i.find("secrecy_mark_path", Warn, f.Record, f.Path, map[string]string{"word": markWord(f.Path)})
+		f := &in.formats[n]
+		if result, params := look(f.Path); result != Pass {
+			i.find("secrecy_mark_path", result, f.Record, f.Path, params)
 		}
+	}
+	unread(i, in.textless.Load())
+}
+
+// unread keeps an item about texts from passing if some were not read.
+func unread(i *ItemResult, some bool) {
+	if some && i.Result == Pass {
+		i.leave(Open, "text_unread")
 	}
 }
 
@@ -51,6 +71,7 @@ func (in *inspection) opening(i *ItemResult) {
 // persons is X-3: what is open to everybody names nobody by the number of a card.
 func (in *inspection) persons(i *ItemResult) {
 	in.contents(i)
+	unread(i, in.textlessOpen.Load())
 	for n := range in.p.Submission.Records {
 		r := &in.p.Submission.Records[n]
 		if r.Opening != intake.OpeningOpen {
@@ -76,7 +97,8 @@ func (in *inspection) persons(i *ItemResult) {
 func (in *inspection) inText(e *examined, text string) []problem {
 	var found []problem
 	if mark := markIn(text); mark != "" {
-		found = append(found, problem{item: "X-2", code: "secrecy_mark_text", result: Warn, params: map[string]string{"mark": clip(mark)}})
+		in.marked.Store(true)
+		found = append(found, problem{item: "X-2", code: "secrecy_mark_text", result: Open, params: map[string]string{"mark": clip(mark)}})
 	}
 	if in.p.Submission.Records[e.record].Opening == intake.OpeningOpen {
 		if kind := personal(text); kind != "" {

@@ -61,6 +61,8 @@ type Inner struct {
 	SizeBytes int64
 	// Open opens it for reading, until all were visited. An error of reading means that the container is damaged, which others report.
 	Open func() (io.ReadCloser, error)
+	// Encoded says that a scanner cannot see it in its container, and has to be shown it.
+	Encoded bool
 }
 
 // Options tunes [Inspect].
@@ -151,6 +153,9 @@ type inspection struct {
 
 	described *describing
 
+	marked                 atomic.Bool // a text has a secrecy mark
+	textless, textlessOpen atomic.Bool // there is a file whose text only a person can read; one that is open to everybody
+
 	engineTool   Tool
 	engineFrom   time.Time
 	engineErr    error
@@ -179,6 +184,11 @@ func (in *inspection) run(item Item, blocking bool) ItemResult {
 			}
 		}
 		res.Omitted += reading.Omitted[item.ID]
+		for _, e := range reading.Extents {
+			if e.Item == item.ID && item.check == nil {
+				res.Files, res.Bytes = res.Files+e.Files, res.Bytes+e.Bytes
+			}
+		}
 	}
 	if !looked {
 		res.leave(item.needs.without(), string(item.needs))
@@ -360,7 +370,13 @@ func (in *inspection) lookWithin(ctx context.Context, e *examined, f Inner, r *r
 	defer file.Close()
 	again, _ := file.(io.ReaderAt)
 	r.held = r.held[:0]
+	var scan *watch
+	if f.Encoded {
+		scan = in.watch(in.looking)
+		defer scan.close()
+	}
 	err = r.read(ctx, file, func(b []byte) {
+		scan.write(b)
 		if again == nil && f.SizeBytes <= maxHeld {
 			r.held = append(r.held, b...)
 		}
@@ -373,6 +389,7 @@ func (in *inspection) lookWithin(ctx context.Context, e *examined, f Inner, r *r
 	}
 	e.size = r.capture.size
 	in.look(e, r, again)
+	e.problems = append(e.problems, scan.end()...)
 	return nil
 }
 
@@ -384,6 +401,12 @@ func (in *inspection) look(e *examined, r *reader, again io.ReaderAt) {
 	var text string
 	*e.format, e.problems, text = lookInside(in.looking, e.file.Path, r.capture, again, in.opt.Formats, in.opt.Roots)
 	e.problems = append(e.problems, in.inText(e, text)...)
+	if head := r.capture.head; bytes.HasPrefix(head, []byte("%PDF-")) || isOLE(head) || strings.HasPrefix(e.format.MIME, "image/") {
+		in.textless.Store(true)
+		if in.p.Submission.Records[e.record].Opening == intake.OpeningOpen {
+			in.textlessOpen.Store(true)
+		}
+	}
 }
 
 // list notes what is stored beyond the description.

@@ -113,7 +113,7 @@ func Items() []Item {
 
 		{"3-1", Automatic, needForm, nil},
 		{"3-2", Automatic, needStore, nil},
-		{"3-3", Automatic, needNothing, (*inspection).contents},
+		{"3-3", Automatic, needNothing, (*inspection).allowed},
 		{"3-4", Automatic, needNothing, (*inspection).contents},
 		{"3-5", Automatic, needNothing, (*inspection).longTerm},
 		{"3-6", Manual, needPerson, nil},

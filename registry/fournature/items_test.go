@@ -2,6 +2,7 @@ package fournature
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -171,7 +172,7 @@ func TestEveryItemPassesAndFails(t *testing.T) {
 				o := e.options
 				o.Now, o.Formats = at(), sharedFormats()
 				if e.scheme != "" {
-					if o.Metadata, err = ParseMetadataScheme([]byte("name: unit\nversion: \"1\"\n" + e.scheme)); err != nil {
+					if o.Metadata, err = ParseMetadataScheme([]byte("name: unit\nversion: \"1\"\napproval: 档案局\n" + e.scheme)); err != nil {
 						t.Fatal(err)
 					}
 				}
@@ -179,7 +180,7 @@ func TestEveryItemPassesAndFails(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if got := r.Items[0].Result; (got == Pass) != (i == 0) || i == 1 && got != Fail && got != Warn {
+				if got := r.Items[0].Result; (got == Pass) != (i == 0) || i == 1 && got != Fail && got != Warn && (item.ID != "X-2" || got != Open) {
 					t.Fatalf("item %s = %s (%s), %v", item.ID, got, r.Items[0].Code, r.Items[0].Findings)
 				}
 				for _, f := range r.Items[0].Findings {
@@ -203,7 +204,9 @@ func TestStandardsPageListsEveryItem(t *testing.T) {
 		rows[m[1]] = m[2] + " " + m[3]
 	}
 	for _, item := range Items() {
-		want := "– –"
+		want := cmp.Or(map[input]string{
+			needStore: "`Stored.Reading` `TestStoredRecord`", needMedium: "`CarrierReading` `TestDeliveryOnCarriers`",
+		}[item.needs], "– –")
 		if item.check != nil {
 			name := runtime.FuncForPC(reflect.ValueOf(item.check).Pointer()).Name()
 			want = "`" + name[strings.LastIndexByte(name, '.')+1:] + "` `TestEveryItemPassesAndFails`"

@@ -23,7 +23,7 @@ var ErrMetadataScheme = errors.New("malformed metadata scheme")
 type MetadataScheme struct {
 	Name     string `yaml:"name"`
 	Version  string `yaml:"version"`  // who changes anything else changes it
-	Approval string `yaml:"approval"` // who approved it, and when
+	Approval string `yaml:"approval"` // who approved it, and when; required unless it is advisory
 	// Advisory schemes warn where others fail.
 	Advisory bool          `yaml:"advisory"`
 	Elements []ElementRule `yaml:"elements"`
@@ -37,6 +37,8 @@ type MetadataScheme struct {
 	Process []string `yaml:"process"`
 	// Attachments is the element that names the files attached to a record, one in each, or separated by semicolons.
 	Attachments string `yaml:"attachments"`
+	// Formats are the PUIDs, or "ofd", of all that the unit may hand in, with those of catalogues and containers. Empty: any.
+	Formats []string `yaml:"formats"`
 
 	digest digest.Digest
 	code   *regexp.Regexp
@@ -102,6 +104,9 @@ func ParseMetadataScheme(b []byte) (*MetadataScheme, error) {
 		if rule.Retention != "" && retention(rule.Retention) == 0 {
 			return nil, fmt.Errorf("%w: scope: retention %q: want 永久 or a number of years, such as 30年", ErrMetadataScheme, rule.Retention)
 		}
+	}
+	if !m.Advisory && strings.TrimSpace(m.Approval) == "" {
+		return nil, fmt.Errorf("%w: it turns records away, and says not who approved it: add approval, or advisory: true", ErrMetadataScheme)
 	}
 	return m, nil
 }

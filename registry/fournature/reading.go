@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"hash"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -20,12 +21,32 @@ type Reading struct {
 	// Items are those that were looked at, by ID. Each passes unless a fault says otherwise. An item that this package looks at too
 	// has the findings of both.
 	Items []string
+	// Extents say how much was looked at, for items that this package does not look at itself.
+	Extents []Extent
 	// Faults are what was found, in an order that the same delivery always gives.
 	Faults []Fault
 	// Omitted counts by item what was found beyond Faults, which have [MaxFindings] of it with the same result, here or in readings before.
 	Omitted map[string]int
 	// Digests are what the delivery itself says of its files. They are held against the bytes in the one pass that reads them (1-1a).
 	Digests []DeclaredDigest
+}
+
+// Extent is how much was looked at for an item.
+type Extent struct {
+	Item  string
+	Files int
+	Bytes int64
+}
+
+// Unverified leaves it to a person that so many encapsulated packages of a record have signatures (1-1b).
+func (r *Reading) Unverified(record, packages int) {
+	r.Items = append(r.Items, "1-1b")
+	r.note(record, problem{item: "1-1b", code: "signature_encapsulated", result: Open, params: map[string]string{"count": strconv.Itoa(packages)}})
+}
+
+func (r *Reading) note(record int, p problem) {
+	r.Faults = append(r.Faults, Fault{Item: p.item, Finding: Finding{Code: p.code, Result: p.result, Record: record, Params: p.params,
+		Message: message("finding."+p.code, p.params)}})
 }
 
 // Fault is one thing that was found. The finding's message must be filled in; its code must be stable.

@@ -45,7 +45,7 @@ type Report struct {
 	Tools      []Tool        `json:"tools"`
 	Overall    Result        `json:"overall"`
 	Items      []ItemResult  `json:"items"`
-	Files      []FileFormat  `json:"files"` // every described file, by record and path, then every file in a package that is a ZIP or TAR file
+	Files      []FileFormat  `json:"files"` // every described file, by record and path, then every file in a package that is a ZIP or TAR file or an EEP
 }
 
 // SchemeName is which scheme was used.
@@ -111,6 +111,14 @@ func (r *Report) Confirm(item string, c Confirmation) error {
 	r.Items[i].Confirmations = append(r.Items[i].Confirmations, c)
 	r.Overall = overall(r.Items)
 	return nil
+}
+
+// Doubted reports whether a signature, seal or time-stamp does not hold for all of its file. An archive may have to take a record so, but
+// that is for an officer to decide.
+func (r *Report) Doubted() bool {
+	return slices.ContainsFunc(r.Items, func(i ItemResult) bool {
+		return slices.Contains([]string{"1-1b", "1-1c", "1-1d"}, i.ID) && (i.Result == Warn || i.Result == Open && i.warns())
+	})
 }
 
 // Settled returns the result that counts: what an officer confirmed, and else what was found.

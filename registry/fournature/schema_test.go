@@ -3,12 +3,14 @@ package fournature
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"flag"
 	"os"
 	"reflect"
 	"testing"
 
 	"github.com/google/jsonschema-go/jsonschema"
+	"go.yaml.in/yaml/v3"
 
 	"dengbei/chunkstore/digest"
 )
@@ -69,5 +71,26 @@ func TestPublishedSchema(t *testing.T) {
 	report["overall"] = "GOOD"
 	if rules.Validate(report) == nil {
 		t.Error("the schema takes a result that there is not")
+	}
+}
+
+// The published schema takes a metadata scheme with every field that the program knows, and has no other.
+func TestPublishedSchemaOfMetadataSchemes(t *testing.T) {
+	var schema jsonschema.Schema
+	published, err := os.ReadFile("../../docs/formats/metadata-scheme.schema.json")
+	if err := errors.Join(err, json.Unmarshal(published, &schema)); err != nil {
+		t.Fatal(err)
+	}
+	rules, unresolved := schema.Resolve(nil)
+	var all map[string]any
+	text, err := yaml.Marshal(MetadataScheme{Name: "unit", Version: "1", Elements: []ElementRule{{Type: typeDate}}, Scope: []ScopeRule{{}}})
+	if err := errors.Join(unresolved, err, yaml.Unmarshal(text, &all)); err != nil {
+		t.Fatal(err)
+	}
+	if err := rules.Validate(all); err != nil || len(all) != len(schema.Properties) {
+		t.Errorf("%d fields, of %d in the schema: %v", len(all), len(schema.Properties), err)
+	}
+	if delete(all, "approval"); rules.Validate(all) == nil {
+		t.Error("it takes a scheme that nobody has approved")
 	}
 }

@@ -43,8 +43,7 @@ func (s Stored) Reading(now time.Time) Reading {
 		{!s.Reported, problem{item: "X-11", code: "report_lost", result: Warn}},
 	} {
 		if f.is {
-			r.Faults = append(r.Faults, Fault{Item: f.item, Finding: Finding{Code: f.code, Result: f.result, Params: f.params,
-				Message: message("finding."+f.code, f.params)}})
+			r.note(0, f.problem)
 		}
 	}
 	return r

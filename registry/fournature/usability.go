@@ -1,6 +1,9 @@
 package fournature
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // longTerm is 3-5: the content is in a format that the scheme counts on for long.
 func (in *inspection) longTerm(i *ItemResult) {
@@ -24,6 +27,20 @@ func (in *inspection) packing(i *ItemResult) {
 	for n := range in.formats {
 		if f := &in.formats[n]; f.ID != "" && slices.Contains(in.scheme.Refused, f.ID) {
 			i.find("format_refused", Fail, f.Record, f.Path, map[string]string{"format": f.Name, "id": f.ID})
+		}
+	}
+}
+
+// allowed is 3-3: files are what their names say, and of the formats that the unit archives, if it has a list.
+func (in *inspection) allowed(i *ItemResult) {
+	in.contents(i)
+	m, result := in.opt.Metadata, Fail
+	if m.Advisory {
+		result = Warn
+	}
+	for n := range in.formats {
+		if f := &in.formats[n]; len(m.Formats) > 0 && f.Size > 0 && !slices.Contains(m.Formats, f.ID) {
+			i.find("format_unlisted", result, f.Record, f.Path, map[string]string{"id": cmp.Or(f.ID, "?")})
 		}
 	}
 }

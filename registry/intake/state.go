@@ -62,7 +62,7 @@ type State struct {
 	DecidedBy  string `json:"decided_by,omitempty"` // policy or account that accepted, returned or refused it
 
 	// OfficerOnly leaves the decision to officers, whatever a policy says: one has turned the same bytes down, or had something to say about
-	// them that was lost. It outlives another delivery of them.
+	// them that was lost, or a signature in them does not hold. It outlives another delivery of them.
 	OfficerOnly bool `json:"officer_only,omitempty"`
 
 	Receipt  []byte        `json:"receipt,omitempty"`  // the signed receipt once issued, so that a repeated delivery gets the same
@@ -70,6 +70,16 @@ type State struct {
 	Reasons  []Reason      `json:"reasons,omitempty"`  // why returned or refused
 	Snapshot *Snapshot     `json:"snapshot,omitempty"` // set from SNAPSHOTTED on
 	Numbers  []string      `json:"numbers,omitempty"`  // registration numbers by ordinal, from REGISTERED on
+	Carriers []Carrier     `json:"carriers,omitempty"` // that officers have read its files from
+}
+
+// Carrier (载体) is what was seen of one when files were handed in from it.
+type Carrier struct {
+	Label      string `json:"label"`
+	Extra      int64  `json:"extra"`      // files that were not lacking, beside those that make it a bag
+	Unreadable int64  `json:"unreadable"` // files and folders
+	ReadBytes  int64  `json:"read_bytes"`
+	ReadMillis int64  `json:"read_millis"`
 }
 
 // Reason is one ground of a decision.

@@ -85,12 +85,14 @@ func Observations() []Event {
 	return []Event{Verified, Restored, Drilled, FixityOK, FixityFailed, Carried, Audited, AuditFailed, Converted}
 }
 
-// PREMIS returns what an observation is in the vocabulary of event types of PREMIS 3.0, and its outcome; nothing for other events. A comparison
-// whose answer was no did not fail.
+// PREMIS returns what an event is in the vocabulary of event types of PREMIS 3.0, and its outcome; nothing for steps of the office work. An
+// inspection or a comparison whose answer was no did not fail.
 func (e Event) PREMIS() (eventType, outcome string) {
 	eventType = map[Event]string{
 		Verified: "fixity check", Restored: "dissemination", Drilled: "dissemination", FixityOK: "fixity check", FixityFailed: "fixity check",
 		Carried: "replication", Audited: "fixity check", AuditFailed: "fixity check", Converted: "migration",
+		Submit: "transfer", Inspect: "validation", Accept: "accession", BackUp: "replication", Register: "ingestion",
+		Certify: "digital signature generation", Amend: "modification", Cancel: "deaccession", Appraise: "appraisal", Destroy: "deletion",
 	}[e]
 	switch {
 	case eventType == "":

@@ -186,3 +186,11 @@ func TestTableIsPlain(t *testing.T) {
 		t.Error("a state follows that cannot")
 	}
 }
+
+func TestWhatIsDoneToARecordHasANameInPREMIS(t *testing.T) {
+	for e, want := range map[Event]string{Inspect: "validation", Register: "ingestion", Destroy: "deletion", Prepare: ""} {
+		if got, _ := e.PREMIS(); got != want {
+			t.Errorf("%s is %q; want %q", e, got, want)
+		}
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"dengbei/registry/delivery"
 	"dengbei/registry/fournature"
@@ -17,7 +18,7 @@ import (
 )
 
 // version changes when readers find other things in the same package.
-const version = "1"
+const version = "2"
 
 // Add reads every record of p that has a form of its own, and adds what was found to p's readings; p.Items then visits what such records
 // describe. p needs its Submission and Open. An error means that the bytes could not be read.
@@ -49,7 +50,7 @@ func Add(ctx context.Context, p *fournature.Package) error {
 	return nil
 }
 
-// inside visits what lies in a record that is handed in as one ZIP or TAR file.
+// inside visits what lies in a record that is handed in as one ZIP or TAR file, and then what is embedded in encapsulated packages.
 func inside(ctx context.Context, t delivery.Tree, form string, visit func(fournature.Inner) error) (err error) {
 	if form == "" {
 		return nil
@@ -65,7 +66,16 @@ func inside(ctx context.Context, t delivery.Tree, form string, visit func(fourna
 			return err
 		}
 	}
-	return nil
+	if own, _, _ := strings.Cut(form, "+"); own != delivery.FormEEP {
+		return nil
+	}
+	_, err = delivery.Read(ctx, t, delivery.Options{Form: form, Skim: true, Embedded: func(e delivery.Embedded) error {
+		if len(inner.Files) > 0 {
+			e.Path = t.Files[0].Path + "/" + e.Path
+		}
+		return visit(fournature.Inner{Path: e.Path, SizeBytes: e.SizeBytes, Open: e.Open, Encoded: true})
+	}})
+	return err
 }
 
 func tree(ordinal int, r *intake.Record, open func(int, string) (io.ReadCloser, error)) delivery.Tree {
@@ -89,6 +99,10 @@ func of(ctx context.Context, ordinal int, r *intake.Record, open func(int, strin
 	}
 	for _, c := range found.Checked {
 		out.Items = append(out.Items, c.Rule)
+		out.Extents = append(out.Extents, fournature.Extent{Item: c.Rule, Files: c.Files, Bytes: c.Bytes})
+	}
+	if found.Signed > 0 {
+		out.Unverified(ordinal, found.Signed)
 	}
 	for i := range found.Faults {
 		f := &found.Faults[i]

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/text/encoding/ianaindex"
 	"golang.org/x/text/encoding/simplifiedchinese"
+	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
 
@@ -91,14 +92,18 @@ func lookXML(r io.Reader, sizeBytes int64) ([]Remark, string) {
 	return nil, text
 }
 
-// plainText returns the beginning of a text file in UTF-8 or GB 18030, and nothing of other files.
+// plainText returns the beginning of a text file in UTF-8, GB 18030 or, with a byte order mark, UTF-16, and nothing of other files.
 func plainText(f File, head []byte) string {
-	if bytes.IndexByte(head, 0) >= 0 {
+	wide := bytes.HasPrefix(head, []byte("\xff\xfe")) || bytes.HasPrefix(head, []byte("\xfe\xff"))
+	if !wide && bytes.IndexByte(head, 0) >= 0 {
 		return ""
 	}
 	b := make([]byte, min(f.Size, maxTextBytes))
 	n, _ := f.Content.ReadAt(b, 0) // what cannot be read is reported by whoever hashes the file
-	b = b[:n]
+	if b = b[:n]; wide {
+		decoded, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Bytes(b) // what is no character is replaced
+		return string(decoded)
+	}
 	for cut := 0; cut < utf8.UTFMax && cut < len(b); cut++ { // the end may fall into a character
 		if utf8.Valid(b[:len(b)-cut]) {
 			return string(b[:len(b)-cut])
