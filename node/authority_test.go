@@ -73,7 +73,9 @@ func TestTakeCA(t *testing.T) {
 	if _, err := c.authority(t.Context()); !errors.Is(err, rpc.ErrElsewhere) {
 		t.Errorf("authority of another member = %v; want ErrElsewhere", err)
 	}
-	s, err := networkService{n: c.Node}.Status(ctx, &nodepb.StatusRequest{})
+	operator := rpc.CallerOf(ctx)
+	operator.Session = "signed in"
+	s, err := networkService{n: c.Node}.Status(rpc.WithCaller(ctx, operator), &nodepb.StatusRequest{})
 	if alarms := strings.Join(s.GetAlarms(), "\n"); err != nil || !strings.Contains(alarms, c.cfg.Path("ca")) {
 		t.Errorf("alarms %q, %v; want one about the copy that lies here", alarms, err)
 	}
