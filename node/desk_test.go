@@ -195,6 +195,7 @@ func TestFittingAgreesWithTheCommand(t *testing.T) {
 			hidden.Fields[tlog.FieldRegistrant.String()] = hiddenRegistrant(sub.Registrant, "某单位")
 			hidden.Fields[tlog.FieldTitle.String()] = rec.Title
 			hidden.Fields[tlog.FieldPayload.String()] = hiddenPayload(rec)
+			hidden.Fields[hiddenEndorsement] = strings.Repeat("A", 88) + " " + strings.Repeat("A", 96)
 			plain, err := hidden.encode()
 			if err != nil {
 				t.Fatal(err)
@@ -209,7 +210,7 @@ func TestFittingAgreesWithTheCommand(t *testing.T) {
 			if n.Hidden, err = hidden.digests(); err != nil {
 				t.Fatal(err)
 			}
-			n.DecisionSignature = strings.Repeat("A", 88) + " " + strings.Repeat("A", 96)
+			n.DecisionSignature = hidden.Fields[hiddenEndorsement]
 			if rec.Amends != "" {
 				n.Amendment = &registrypb.Amendment{Number: rec.Amends, Seq: 1 << 40, Seed: make([]byte, tlog.SeedSize), Signature: n.DecisionSignature}
 			}

@@ -10,6 +10,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"path"
 	"slices"
@@ -105,6 +106,25 @@ func (k *keys) openRecord(r *registrypb.Record) (hiddenValues, error) {
 // hiddenBatch is the batch among a record's sealed values. The leaf does not commit to it by itself: the submission's ID does.
 const hiddenBatch = "batch"
 
+// hiddenEndorsement is the authority's signature over [hiddenValues.endorsed] among a record's sealed values.
+const hiddenEndorsement = "endorsement"
+
+// endorsed is all that this centre says of a record before it has a number. The decision is about files and report alone, and a leader who is
+// above this centre can open what is sealed and seal something else.
+func (h hiddenValues) endorsed(r *registrypb.Record) []byte {
+	lines := [][2]string{
+		{"authority", r.GetAuthority()}, {"submission", fmt.Sprintf("%x/%d", r.GetSubmission(), r.GetOrdinal())}, {"registrant", r.GetRegistrant()},
+		{"received", strconv.FormatInt(r.GetReceivedAtMillis(), 10)}, {"class", r.GetClass()}, {"path", r.GetContent().GetPath()},
+		{"title", r.GetContent().GetTitle()}, {"seeds", fmt.Sprintf("%x %x", r.GetContent().GetOpenSeed(), h.Seed)},
+	}
+	for _, name := range slices.Sorted(maps.Keys(h.Fields)) {
+		if name != hiddenEndorsement {
+			lines = append(lines, [2]string{"field", name}, [2]string{"value", h.Fields[name]})
+		}
+	}
+	return registry.Lines("dengbei/endorsement/v1", lines...)
+}
+
 // readers lists the recipients of what centres may know: their own keys and those of their superiors that are members.
 func readers(state *registry.State, codes ...string) ([]age.Recipient, error) {
 	members, err := state.Members()
@@ -194,15 +214,11 @@ func (d *desk) prepare(ctx context.Context, own *ownRepository, a *accepted) ([]
 		return nil, err
 	}
 	for i := range a.sub.Records {
-		rec := &a.sub.Records[i]
-		n, bag, err := d.prepareRecord(a, i, name, recipients)
+		n, bag, err := d.prepareRecord(a, i, own.class, name, recipients)
 		if err != nil {
 			return nil, fmt.Errorf("record %d: %w", i, err)
 		}
 		n.Report, n.ReportBytes, n.SealedReport = a.state.Report.Bytes(), uint64(len(sealed)), document.Bytes()
-		if rec.Open() {
-			n.Title = rec.Title
-		}
 		command.Records = append(command.Records, n)
 		bags = append(bags, bagged{submission: a.id, path: bagPath(a.id, i), dir: d.quarantine.RecordDir(a.id, i), digests: bag})
 	}
@@ -230,7 +246,7 @@ func (d *desk) writeBag(a *accepted, ordinal int, receivedAt time.Time, report d
 	})
 }
 
-func (d *desk) prepareRecord(a *accepted, ordinal int, registrantName string, recipients []age.Recipient) (*registrypb.NewRecord, intake.BagDigests, error) {
+func (d *desk) prepareRecord(a *accepted, ordinal int, class, registrantName string, recipients []age.Recipient) (*registrypb.NewRecord, intake.BagDigests, error) {
 	rec := &a.sub.Records[ordinal]
 	openSeed, hiddenSeed := make([]byte, tlog.SeedSize), make([]byte, tlog.SeedSize)
 	rand.Read(openSeed)
@@ -263,11 +279,22 @@ func (d *desk) prepareRecord(a *accepted, ordinal int, registrantName string, re
 		}
 		hidden.Fields[sealedForm] = string(form.Encode())
 	}
+	n := &registrypb.NewRecord{OpenSeed: openSeed, Path: bagPath(a.id, ordinal)[1:], ReportYear: uint32(rec.Report)}
+	if rec.Open() {
+		n.Title = rec.Title
+	}
+	state := d.ledger.state()
+	hidden.Fields[hiddenEndorsement], err = a.keys.signFor(state, state.Size(), hidden.endorsed(&registrypb.Record{
+		Authority: d.cfg.Centre, Submission: a.id.Bytes(), Ordinal: uint32(ordinal), Registrant: a.sub.Registrant,
+		ReceivedAtMillis: a.state.ReceivedAt.UnixMilli(), Class: class, Content: n,
+	}))
+	if err != nil {
+		return nil, bag, err
+	}
 	plain, err := hidden.encode()
 	if err != nil {
 		return nil, bag, err
 	}
-	n := &registrypb.NewRecord{OpenSeed: openSeed, Path: bagPath(a.id, ordinal)[1:], ReportYear: uint32(rec.Report)}
 	if n.Sealed, err = identity.Seal(plain, recipients...); err != nil {
 		return nil, bag, err
 	}
@@ -275,7 +302,6 @@ func (d *desk) prepareRecord(a *accepted, ordinal int, registrantName string, re
 		return nil, bag, err
 	}
 	statement := registry.DecisionStatement(d.cfg.Centre, a.id.Bytes(), uint32(ordinal), bag.ManifestSHA256.Hex(), bag.ManifestSM3.Hex(), a.state.Report.Hex())
-	state := d.ledger.state()
 	if n.DecisionSignature, err = a.keys.signFor(state, state.Size(), statement); err != nil {
 		return nil, bag, err
 	}
@@ -340,7 +366,7 @@ func fitting(sub *intake.Submission, registrantName string, recipients []age.Rec
 	if n.Hidden, err = hidden.digests(); err != nil {
 		return 0, err
 	}
-	hidden.Fields[hiddenBatch] = sub.Batch
+	hidden.Fields[hiddenBatch], hidden.Fields[hiddenEndorsement] = sub.Batch, n.GetDecisionSignature()
 	left := registry.MaxCommandBytes - commandReserve - len(sealedCase)
 	for i := range sub.Records {
 		rec := &sub.Records[i]

@@ -131,7 +131,8 @@ func (s *signatory) decided(authorities tlog.PolicySpec, r *registrypb.Record) e
 	statement := registry.DecisionStatement(r.GetAuthority(), r.GetSubmission(), r.GetOrdinal(),
 		field(tlog.FieldManifestSHA256), field(tlog.FieldManifestSM3), field(tlog.FieldReport))
 	for _, key := range authorities.AuthorityKeys(s.centre, r.GetSeq()) {
-		if key.Verify(r.GetSeq(), statement, r.GetContent().GetDecisionSignature()) == nil {
+		if key.Verify(r.GetSeq(), statement, r.GetContent().GetDecisionSignature()) == nil &&
+			key.Verify(r.GetSeq(), hidden.endorsed(r), hidden.Fields[hiddenEndorsement]) == nil {
 			return nil
 		}
 	}

@@ -3,6 +3,7 @@ package node
 import (
 	"crypto/ed25519"
 	"encoding/base64"
+	"errors"
 	"strings"
 	"testing"
 
@@ -86,6 +87,48 @@ func TestSignatorySignsWhatWasDecided(t *testing.T) {
 	}
 	if len(records) != 6 {
 		t.Errorf("%d records; want 6", len(records))
+	}
+}
+
+// A leader sees a registration before the log does, and one above the centre can open what is sealed in it.
+func TestNoCertificateForWhatALeaderHasChanged(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	c.accepted(t, "one")
+	c.register(t)
+	genuine, err := c.ledger.state().RecordBySeq(0)
+	authorities, unknown := c.ledger.state().Authorities()
+	recipients, unread := readers(c.ledger.state(), "330000")
+	if err := errors.Join(err, unknown, unread); err != nil {
+		t.Fatal(err)
+	}
+	for name, change := range map[string]func(*registrypb.Record, map[string]string){
+		"nothing":     func(*registrypb.Record, map[string]string) {},
+		"the class":   func(r *registrypb.Record, _ map[string]string) { r.Class = "critical" },
+		"the day":     func(r *registrypb.Record, _ map[string]string) { r.ReceivedAtMillis = 1 },
+		"the title":   func(_ *registrypb.Record, f map[string]string) { f["title"] = "another" },
+		"the term":    func(_ *registrypb.Record, f map[string]string) { f[sealedRetention] = "1" },
+		"its absence": func(_ *registrypb.Record, f map[string]string) { delete(f, hiddenEndorsement) },
+	} {
+		r := proto.CloneOf(genuine)
+		hidden, err := c.keys.openRecord(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		change(r, hidden.Fields)
+		plain, err := hidden.encode()
+		if err == nil {
+			r.Content.Sealed, err = identity.Seal(plain, recipients...)
+		}
+		if err == nil {
+			r.Content.Hidden, err = hidden.digests()
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := c.signatory.decided(authorities, r); errors.Is(err, registry.ErrSignature) == (name == "nothing") {
+			t.Errorf("with %s changed: %v", name, err)
+		}
 	}
 }
 
