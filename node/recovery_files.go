@@ -134,7 +134,7 @@ func (r *recovery) fetch(ctx context.Context, store replication.Store, repo *reg
 	if err != nil {
 		return "", fmt.Errorf("manifests of %s: %w", id, err)
 	}
-	missing, err := r.gather(ctx, store, repo, slices.Collect(set.Files()))
+	missing, err := r.gather(ctx, store, repo, slices.Collect(set.Files()), priorities(chain, docs))
 	if err != nil {
 		return "", err
 	}
@@ -147,6 +147,19 @@ func (r *recovery) fetch(ctx context.Context, store replication.Store, repo *reg
 		lost = fmt.Sprintf("no centre has %d of its %d files", len(missing), set.Len())
 	}
 	return lost, nil
+}
+
+// priorities ranks each pack by the most urgent records that came with it. What tells where things are in packs comes before all of them.
+func priorities(chain []*registrypb.Manifest, docs []manifest.Document) map[string]int {
+	out := map[string]int{}
+	for i, doc := range docs {
+		for _, f := range doc.Added {
+			if strings.HasPrefix(f.Name, "data/") {
+				out[f.Name] = registry.Scope(chain[i].GetScope()).Priority()
+			}
+		}
+	}
+	return out
 }
 
 // manifests returns the documents of a chain up to the first that no centre has.
@@ -180,7 +193,8 @@ func (r *recovery) manifests(ctx context.Context, repo *registrypb.Repository, c
 }
 
 // gather fetches files into store and returns those that no centre has.
-func (r *recovery) gather(ctx context.Context, store replication.Store, repo *registrypb.Repository, files []manifest.File) (lost []manifest.File, err error) {
+func (r *recovery) gather(ctx context.Context, store replication.Store, repo *registrypb.Repository, files []manifest.File, priority map[string]int) (
+	lost []manifest.File, err error) {
 	if files, err = absent(ctx, store, files); err != nil || len(files) == 0 {
 		return nil, err
 	}
@@ -200,7 +214,7 @@ func (r *recovery) gather(ctx context.Context, store replication.Store, repo *re
 	}()
 	err = r.ask(ctx, repo, func(sources []replication.Source) error {
 		report, err := replication.Gather(ctx, replication.GatherConfig{
-			Repository: repo.GetId(), Files: files, Sources: sources, Store: store, Streams: 2 * len(sources), Logger: r.n.log,
+			Repository: repo.GetId(), Files: files, Priority: priority, Sources: sources, Store: store, Streams: 2 * len(sources), Logger: r.n.log,
 			OnFile: func(string, manifest.File) { progress <- struct{}{} },
 		})
 		r.count(report)

@@ -38,6 +38,9 @@ type GatherConfig struct {
 	Sources    []Source        // all are asked at once
 	Store      Store
 
+	// Priority orders the files: lower ones are begun first, equal ones by [manifest.Urgency]. Nil: all are equal.
+	Priority map[string]int
+
 	// Streams is how many streams are open at once over all sources; there is at least one for each source. Default 4.
 	Streams int
 

@@ -101,6 +101,22 @@ func TestGatherStripes(t *testing.T) {
 }
 
 // TestGatherFaults: one good source, one that fails in some way; everything arrives and the bad one is named.
+func TestGatherBeginsWithWhatIsUrgent(t *testing.T) {
+	a := newCentre(t, "a-1", nil)
+	files := newBackup().add(t, a, sized(20, 1000))
+	priority := map[string]int{}
+	for i, f := range files {
+		priority[f.Name] = -i
+	}
+	var mu sync.Mutex
+	var came []manifest.File
+	_, _, err := gather(t, replication.GatherConfig{Files: files, Priority: priority, Sources: sources(a), Streams: 1,
+		OnFile: func(_ string, f manifest.File) { mu.Lock(); came = append(came, f); mu.Unlock() }})
+	if slices.Reverse(came); err != nil || !slices.Equal(came, files) {
+		t.Errorf("Gather = %v; want the last file first, and got them, from the last on, as %v", err, came)
+	}
+}
+
 func TestGatherFaults(t *testing.T) {
 	for _, tt := range []struct {
 		name  string

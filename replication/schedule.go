@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -102,7 +103,9 @@ func newSchedule(c *GatherConfig, cancel context.CancelFunc) *schedule {
 	for _, f := range c.Files {
 		s.jobs = append(s.jobs, &job{file: f, from: fromNobody, last: fromNobody})
 	}
-	slices.SortFunc(s.jobs, func(a, b *job) int { return manifest.Urgency(a.file.Name, b.file.Name) })
+	slices.SortFunc(s.jobs, func(a, b *job) int {
+		return cmp.Or(cmp.Compare(c.Priority[a.file.Name], c.Priority[b.file.Name]), manifest.Urgency(a.file.Name, b.file.Name))
+	})
 	s.fresh = slices.Clone(s.jobs)
 	return s
 }
