@@ -10,6 +10,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/notify"
 	"dengbei/node/space"
+	"dengbei/replication"
 )
 
 // alarm logs an incident and keeps it until somebody has acknowledged it.
@@ -81,6 +82,11 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 	}
 	if n.lag.Age() > mostLag {
 		add(alarm.Lag, "a holder has lacked records for more than a day: see `dengbei backup holders`")
+	}
+	for _, x := range n.replicator.Status() {
+		if x.State == replication.StateFull {
+			add(alarm.Lag, fmt.Sprintf("there is no room here for the copy of %s: enlarge the disk or raise quotas, or tell its owner", x.Repository))
+		}
 	}
 	if free, err := space.Free(n.cfg.DataDir); known(err) && free < n.cfg.ReserveBytes {
 		add(alarm.Space, "less than reserve_bytes is free on the disk of "+n.cfg.DataDir+": deliveries are refused")

@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"crypto/ed25519"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"slices"
@@ -20,9 +22,10 @@ import (
 )
 
 const (
-	auditLeaves = 8 // are asked for of each copy in a round
+	auditLeaves = 8 // are asked for of each copy in a round by the public log, and as many by chance
 	auditAnswer = time.Minute
 	auditSilent = 7 // rounds without an answer until people are told
+	auditFaults = 2 // rounds in a row that a copy fails until it is in doubt: after the first its holder mends it
 )
 
 // audited is what a holder has shown of one repository.
@@ -32,10 +35,14 @@ type audited struct {
 	Since  time.Time `json:"since"`           // when it was asked first
 	Fault  string    `json:"fault,omitempty"` // what it could not show in the last one
 	Told   time.Time `json:"told,omitzero"`   // when people were told that it does not answer
+
+	Faults int    `json:"faults,omitempty"` // rounds in a row that it has failed
+	Owed   string `json:"owed,omitempty"`   // the file that it could not show, and is asked for until it does
 }
 
-// audit asks every holder of this centre's repositories once in each AuditEvery for a few pieces of its copy. Which ones follows from the public
-// log as it stood when the round began, so that neither side can choose them.
+// audit asks every holder of this centre's repositories once in each AuditEvery for a few pieces of its copy. Half of them follow from the
+// public log as it stood when the round began, so that the owner cannot spare a holder; half from a nonce, so that the holder foresees nothing even
+// while the log stands still.
 func (n *Node) audit(ctx context.Context) {
 	if n.cfg.AuditEvery == 0 {
 		return
@@ -113,7 +120,7 @@ func (n *Node) auditRepository(ctx context.Context, r *registrypb.Repository, ro
 			}
 			sets[upTo] = set
 		}
-		fault, err := n.auditCopy(ctx, x, set, seed)
+		fault, owed, err := n.auditCopy(ctx, x, challenge(set, x, a.Owed, round, seed))
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -123,11 +130,11 @@ func (n *Node) auditRepository(ctx context.Context, r *registrypb.Repository, ro
 				n.alarm(alarm.Holder, "a centre has not shown for long that it still has its copy", fmt.Errorf("repository %s: %w", r.GetId(), err))
 			}
 		case fault != "":
-			a.Round, a.Fault = round, fault
+			a.Round, a.Fault, a.Faults, a.Owed = round, fault, a.Faults+1, owed
 			n.alarm(alarm.Holder, "a centre cannot show what it has confirmed to have", fmt.Errorf("%s of repository %s: %s", x.GetHolder(), r.GetId(), fault))
 			said[upTo], failed[upTo] = append(said[upTo], x.GetHolder()+": "+fault), true
 		default:
-			a.Round, a.Proven, a.Fault = round, time.Now(), ""
+			a.Round, a.Proven, a.Fault, a.Faults, a.Owed = round, time.Now(), "", 0, ""
 			said[upTo] = append(said[upTo], x.GetHolder()+": as registered")
 		}
 		known[x.GetHolder()] = a
@@ -142,7 +149,76 @@ func (n *Node) auditRepository(ctx context.Context, r *registrypb.Repository, ro
 		}
 		n.journal.Note(kind, &registrypb.Event{Repository: r.GetId(), ManifestSequence: upTo}, nobody, strings.Join(words, "; "))
 	}
-	return n.remember("audited", r.GetId(), known)
+	if err := n.remember("audited", r.GetId(), known); err != nil {
+		return err
+	}
+	n.doubt(ctx, r, copies, known)
+	return nil
+}
+
+// challenge returns what a copy is asked for in a round.
+func challenge(set manifest.Set, x *registrypb.Receipt, owed string, round time.Time, seed []byte) (leaves []manifest.Leaf) {
+	if f, ok := set.File(owed); ok {
+		leaves = append(leaves, manifest.Leaf{File: f}) // the path of any leaf takes the whole file
+	}
+	public := fmt.Appendf(nil, "%x %d %s %s ", seed, round.Unix(), x.GetRepository(), x.GetHolder())
+	return slices.Concat(leaves, set.Draw(public, auditLeaves), set.Draw([]byte(rand.Text()), auditLeaves))
+}
+
+// doubt tells the network which copies have stopped counting, and which count again, so that every centre plans without them. What the registry does not
+// take now is said with the next look.
+func (n *Node) doubt(ctx context.Context, r *registrypb.Repository, copies []*registrypb.Receipt, known map[string]audited) {
+	for _, x := range copies {
+		if err := n.doubtCopy(ctx, x, known[x.GetHolder()]); err != nil && ctx.Err() == nil {
+			n.log.Warn("the network does not know yet whether a copy counts", "repository", r.GetId(), "peer", x.GetHolder(), "err", err)
+		}
+	}
+}
+
+func (n *Node) doubtCopy(ctx context.Context, x *registrypb.Receipt, a audited) error {
+	state := n.ledger.state()
+	doubts, err := state.Doubts(x.GetRepository())
+	if err != nil {
+		return err
+	}
+	rules, err := state.Protection()
+	if err != nil {
+		return err
+	}
+	silences, err := state.Silences()
+	if err != nil {
+		return err
+	}
+	// Who is there and answers no audit has as long as who is away.
+	patience := max(time.Duration(rules.GetPatienceSeconds())*time.Second, auditSilent*n.cfg.AuditEvery)
+	evades := silences[x.GetHolder()] == nil && time.Since(latest(a.Proven, a.Since)) > patience
+	fails := a.Faults >= auditFaults || evades
+	passes := !fails && a.Faults == 0 && !a.Proven.IsZero()
+	was := registry.Doubted(doubts, x.GetHolder(), x.GetHolderSerial())
+	if was && !passes || !was && !fails {
+		return nil
+	}
+	d := &registrypb.Doubt{Repository: x.GetRepository(), Holder: x.GetHolder(), HolderSerial: x.GetHolderSerial(), Lifted: was, AtMillis: time.Now().UnixMilli()}
+	for _, before := range doubts {
+		if before.GetHolder() != d.GetHolder() {
+			continue
+		}
+		if was && a.Proven.UnixMilli() < before.GetAtMillis() { // it has shown nothing since
+			return nil
+		}
+		d.AtMillis = max(d.GetAtMillis(), before.GetAtMillis()+1)
+	}
+	network, err := state.Network()
+	if err != nil {
+		return err
+	}
+	now, err := n.keys.Signing()
+	if err != nil {
+		return err
+	}
+	d.Signature = ed25519.Sign(now.Receipt, registry.DoubtStatement(network.GetOrigin(), d))
+	_, err = n.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutDoubt{PutDoubt: d}})
+	return err
 }
 
 func latest(all ...time.Time) time.Time {
@@ -164,25 +240,25 @@ func (n *Node) copiesOf(r *registrypb.Repository) ([]*registrypb.Receipt, error)
 	return slices.DeleteFunc(copies, func(x *registrypb.Receipt) bool { return plan.Of(x.GetHolder()) == placement.Spare }), err
 }
 
-// auditCopy returns what a holder could not show, empty if it had everything; an error if it did not answer.
-func (n *Node) auditCopy(ctx context.Context, x *registrypb.Receipt, set manifest.Set, seed []byte) (fault string, err error) {
+// auditCopy returns what a holder could not show and which file that was, nothing if it had everything; an error if it did not answer.
+func (n *Node) auditCopy(ctx context.Context, x *registrypb.Receipt, leaves []manifest.Leaf) (fault, file string, err error) {
 	id := registry.ServerID(x.GetHolder(), x.GetHolderSerial())
 	client, err := n.holdings.Dial(ctx, id)
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
-	for _, leaf := range set.Draw(fmt.Appendf(nil, "%x %s %s ", seed, x.GetRepository(), x.GetHolder()), auditLeaves) {
+	for _, leaf := range leaves {
 		ctx, cancel := context.WithTimeout(ctx, auditAnswer)
 		err := replication.Audit(ctx, replication.Source{ServerID: id, Client: client}, x.GetRepository(), leaf)
 		cancel()
 		if errors.Is(err, manifest.ErrUnproven) {
-			return err.Error(), nil
+			return err.Error(), leaf.File.Name, nil
 		}
 		if err != nil {
-			return "", err
+			return "", "", err
 		}
 	}
-	return "", nil
+	return "", "", nil
 }
 
 // Holders lists the copies of this centre's repositories at other centres.

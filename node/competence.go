@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"dengbei/node/identity"
 	"dengbei/node/rpc"
@@ -58,6 +59,8 @@ func competent(caller identity.Subject, caHolder func() string, c *registrypb.Co
 		code = k.ReleaseRecords.GetAuthority()
 	case *registrypb.Command_PutDeletion:
 		code = k.PutDeletion.GetHolder()
+	case *registrypb.Command_PutDoubt:
+		code, _, _ = strings.Cut(k.PutDoubt.GetRepository(), "-")
 	case *registrypb.Command_PutDrill:
 		code = k.PutDrill.GetCentre()
 	case *registrypb.Command_PutStep:

@@ -291,6 +291,9 @@ func (d *destruction) command(ctx context.Context, r *registrypb.Repository, own
 		return false, err
 	}
 	c.Manifest = t.manifest
+	if c.Signature, err = d.n.signNow(func(origin string) []byte { return registry.OrderStatement(origin, c) }); err != nil {
+		return false, err
+	}
 	if _, err := d.n.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_ReleaseRecords{ReleaseRecords: c}}); err != nil {
 		return false, err
 	}
@@ -300,26 +303,31 @@ func (d *destruction) command(ctx context.Context, r *registrypb.Repository, own
 
 // signed returns the authority's word for each record whose backup is in a repository.
 func (d *destruction) signed(repository string) (out []*registrypb.ReleasedRecord, err error) {
-	state := d.n.ledger.state()
-	network, err := state.Network()
-	if err != nil {
-		return nil, err
-	}
-	now, err := d.n.keys.Signing()
-	if err != nil {
-		return nil, err
-	}
 	for _, r := range d.records {
 		if r.GetRepository() != repository {
 			continue
 		}
-		signature, err := now.signFor(state, state.Size(), tlog.DestructionStatement(network.GetOrigin(), r.GetNumber(), r.GetSeq()))
+		signature, err := d.n.signNow(func(origin string) []byte { return tlog.DestructionStatement(origin, r.GetNumber(), r.GetSeq()) })
 		if err != nil {
 			return nil, err
 		}
 		out = append(out, &registrypb.ReleasedRecord{Seq: r.GetSeq(), Signature: signature})
 	}
 	return out, nil
+}
+
+// signNow signs a statement of the authority with all keys that the end of the log wants.
+func (n *Node) signNow(statement func(origin string) []byte) (string, error) {
+	state := n.ledger.state()
+	network, err := state.Network()
+	if err != nil {
+		return "", err
+	}
+	now, err := n.keys.Signing()
+	if err != nil {
+		return "", err
+	}
+	return now.signFor(state, state.Size(), statement(network.GetOrigin()))
 }
 
 // run destroys the content of the records, or returns which centres first have to fetch something.

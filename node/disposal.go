@@ -193,31 +193,56 @@ func (n *Node) appraised(v appraisal.Verdict) (*registrypb.Appraised, error) {
 	case appraisal.Permanent:
 		x.KeepUntilMillis = registry.KeptForEver
 	case appraisal.Destroy:
-		until, known, err := n.termOf(rec)
-		if err != nil {
-			return nil, err
-		}
-		if !known {
-			return nil, fmt.Errorf("record %s has no retention term: give it one first, in an appraisal like this: %w", v.Number, rpc.ErrState)
-		}
-		if until.IsZero() {
-			return nil, fmt.Errorf("record %s is kept for ever (永久), and is never destroyed: %w", v.Number, rpc.ErrState)
-		}
-		if until.After(time.Now()) {
-			return nil, fmt.Errorf("record %s: its retention term ends on %s, and nothing is destroyed before: %w", v.Number,
-				registry.FormatTime(until.UnixMilli()), rpc.ErrState)
-		}
-		if err := n.keptAsOriginal(rec); err != nil {
-			return nil, err
-		}
+		err = n.mayGo(rec)
 	default:
 		until := registry.EndOfYear(v.KeepUntil)
-		if !until.After(time.Now()) {
-			return nil, fmt.Errorf("record %s is to be kept until %d, which is over: %w", v.Number, v.KeepUntil, rpc.ErrInvalid)
-		}
-		x.KeepUntilMillis = until.UnixMilli()
+		x.KeepUntilMillis, err = until.UnixMilli(), n.mayEnd(rec, until)
+	}
+	if err != nil {
+		return nil, err
 	}
 	return x, nil
+}
+
+// mayGo returns why a record has to stay. It is asked again before the order: a term may have been given, or a conversion made, since the appraisal.
+func (n *Node) mayGo(rec *registrypb.Record) error {
+	switch until, known, err := n.termOf(rec); {
+	case err != nil:
+		return err
+	case !known:
+		return fmt.Errorf("record %s has no retention term: give it one first, in an appraisal: %w", rec.GetNumber(), rpc.ErrState)
+	case until.IsZero():
+		return fmt.Errorf("record %s is kept for ever (永久), and is never destroyed: %w", rec.GetNumber(), rpc.ErrState)
+	case until.After(time.Now()):
+		return fmt.Errorf("record %s: its retention term ends on %s, and nothing is destroyed before: %w", rec.GetNumber(),
+			registry.FormatTime(until.UnixMilli()), rpc.ErrState)
+	}
+	return n.keptAsOriginal(rec)
+}
+
+// mayEnd returns why a record cannot get a term that ends then: a shorter one would be a way around [Node.mayGo].
+func (n *Node) mayEnd(rec *registrypb.Record, end time.Time) error {
+	if !end.After(time.Now()) {
+		return fmt.Errorf("record %s is to be kept until %d, which is over: %w", rec.GetNumber(), end.Year(), rpc.ErrInvalid)
+	}
+	until, known, err := n.termOf(rec)
+	if err != nil {
+		return err
+	}
+	if !known { // the look-back period is a floor for it too
+		hidden, err := n.keys.openHidden(rec.GetContent().GetSealed())
+		if err != nil {
+			return fmt.Errorf("record %s: %w", rec.GetNumber(), err)
+		}
+		until = n.deadlines().Retention(cmp.Or(hidden.terms().Formed, registry.Year(rec.GetRegisteredAtMillis())), 0)
+	}
+	switch {
+	case until.IsZero():
+		return fmt.Errorf("record %s is kept for ever (永久), and gets no other term: %w", rec.GetNumber(), rpc.ErrState)
+	case end.Before(until):
+		return fmt.Errorf("record %s is kept until %s, and no term is cut short: %w", rec.GetNumber(), registry.FormatTime(until.UnixMilli()), rpc.ErrState)
+	}
+	return nil
 }
 
 // propose proposes a step of an appraisal and returns what there is after it.
@@ -292,16 +317,7 @@ func (s disposalsService) Approve(ctx context.Context, req *nodepb.DecideDisposa
 	if c.Sealed, err = n.sealHidden(hidden); err != nil {
 		return nil, err
 	}
-	state := n.ledger.state()
-	network, err := state.Network()
-	if err != nil {
-		return nil, err
-	}
-	now, err := n.keys.Signing()
-	if err != nil {
-		return nil, err
-	}
-	if c.Signature, err = now.signFor(state, state.Size(), registry.AppraisalStatement(network.GetOrigin(), a)); err != nil {
+	if c.Signature, err = n.signNow(func(origin string) []byte { return registry.AppraisalStatement(origin, a) }); err != nil {
 		return nil, err
 	}
 	return s.propose(ctx, a.GetId(), &registrypb.Command{Kind: &registrypb.Command_DecideAppraisal{DecideAppraisal: c}})
@@ -370,6 +386,9 @@ func (s disposalsService) Release(ctx context.Context, req *nodepb.ReleaseDispos
 		case registry.Held(rec):
 			held++
 		default:
+			if err := n.mayGo(rec); err != nil {
+				return nil, fmt.Errorf("appraisal %.12s does not hold any more; stop it, and appraise the other records again: %w", req.GetId(), err)
+			}
 			x.records = append(x.records, rec)
 		}
 	}

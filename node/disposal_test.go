@@ -56,9 +56,14 @@ func (c *testCentre) appraised(t *testing.T, records ...*registrypb.Record) *nod
 
 func reportOn(t *testing.T, records ...*registrypb.Record) string {
 	t.Helper()
+	return reportUntil(t, appraisal.Destroy, records...)
+}
+
+func reportUntil(t *testing.T, year int, records ...*registrypb.Record) string {
+	t.Helper()
 	var verdicts []appraisal.Verdict
 	for _, r := range records {
-		verdicts = append(verdicts, appraisal.Verdict{Number: r.GetNumber()})
+		verdicts = append(verdicts, appraisal.Verdict{Number: r.GetNumber(), KeepUntil: year})
 	}
 	r, err := appraisal.New([]appraisal.Member{{Name: "鉴定员甲", Of: "省档案馆", Side: appraisal.Archive}, {Name: "鉴定员乙", Of: "某单位", Side: appraisal.Unit}},
 		"保管期限已满，无继续保存价值", verdicts)
@@ -105,7 +110,7 @@ func (c *testCentre) carry(t *testing.T, number string) {
 }
 
 // sound fails unless the centre's repository is whole, reads back, and is what the registry says.
-func (c *testCentre) sound(t *testing.T) *ownRepository {
+func (c *testCentre) sound(t *testing.T, expected ...error) *ownRepository {
 	t.Helper()
 	c.keeper.forget("330000-standard-1")
 	own, err := c.keeper.Registered(t.Context(), "330000-standard-1")
@@ -117,7 +122,9 @@ func (c *testCentre) sound(t *testing.T) *ownRepository {
 		t.Fatal(err)
 	}
 	for _, f := range findings {
-		t.Errorf("the repository is damaged: %v", f)
+		if !slices.ContainsFunc(expected, func(err error) bool { return errors.Is(f.Err, err) }) {
+			t.Errorf("the repository is damaged: %v", f)
+		}
 	}
 	if newest, err := c.keeper.isNewest(own); err != nil || !newest {
 		t.Errorf("its set is the newest: %t, %v", newest, err)
@@ -267,6 +274,46 @@ func TestDisposalTakesTwoAndTime(t *testing.T) {
 	c.tooEarly(t)
 }
 
+// What happens to a record between its appraisal and the order counts.
+func TestARecordThatHasToStayAfterAllIsNotDestroyed(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t, waiting(0))
+	records := c.expired(t, "kept", "converted")
+	s, first, second := disposalsService{n: c.Node}, c.caller(t, "registrar", identity.Registrar), c.caller(t, "deputy", identity.Registrar)
+	approved := func(year int, rec *registrypb.Record) (string, error) {
+		d, err := s.Appraise(first, &nodepb.AppraiseRequest{Report: reportUntil(t, year, rec)})
+		if err == nil {
+			_, err = s.Approve(second, &nodepb.DecideDisposalRequest{Id: d.GetId()})
+		}
+		return d.GetId(), err
+	}
+	next := time.Now().Year() + 1
+	for i, meanwhile := range []func() error{
+		func() error { _, err := approved(next+1, records[0]); return err },
+		func() error {
+			c.noteConversion(records[1].GetNumber(), "another", "330000/unit", time.Now())
+			_, err := c.journal.some(t.Context())
+			return err
+		},
+	} {
+		id, err := approved(appraisal.Destroy, records[i])
+		if err := errors.Join(err, meanwhile()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := s.Release(second, &nodepb.ReleaseDisposalRequest{Id: id, Witnesses: []string{"甲", "乙"}}); !errors.Is(err, rpc.ErrState) {
+			t.Errorf("Release of record %d = %v; want ErrState", i, err)
+		}
+	}
+	for _, tt := range []struct {
+		year int
+		want error
+	}{{next, rpc.ErrState}, {appraisal.Permanent, nil}, {next + 50, rpc.ErrState}} {
+		if _, err := approved(tt.year, records[0]); !errors.Is(err, tt.want) {
+			t.Errorf("then a term until %d = %v; want %v", tt.year, err, tt.want)
+		}
+	}
+}
+
 // One officer holds a record, two let it go, and nothing of it is destroyed in between, whatever else is.
 func TestHeldRecordStays(t *testing.T) {
 	t.Parallel()
@@ -409,7 +456,8 @@ func TestUnansweredRewriteIsDecidedBeforeTheNextBackup(t *testing.T) {
 	end()
 
 	c.expired(t, "comes later")
-	if _, err := c.sound(t).repo.LoadSnapshot(t.Context(), plan.Moves[0].To); err != nil || c.keeper.unanswered.Load() != nil {
+	// Until the order the old index is there beside the new one, and chance may have put all that stays of a pack into it alone.
+	if _, err := c.sound(t, check.ErrRepeated).repo.LoadSnapshot(t.Context(), plan.Moves[0].To); err != nil || c.keeper.unanswered.Load() != nil {
 		t.Errorf("the rewritten snapshot: %v; want it there, and answered", err)
 	}
 }

@@ -184,7 +184,7 @@ func (n *Node) tryCopy(ctx context.Context, r *drill.Report, x *registrypb.Recei
 		if err != nil {
 			return t, err
 		}
-		rec, err := n.drawRecord(x, seed)
+		rec, err := n.drawRecord(x, seed, r.Began)
 		if err != nil {
 			return t, err
 		}
@@ -277,8 +277,8 @@ func (n *Node) recordsAt(x *registrypb.Receipt) iter.Seq2[*registrypb.Record, er
 	}
 }
 
-// drawRecord returns a record of this centre that a holder has, nil if none was drawn.
-func (n *Node) drawRecord(x *registrypb.Receipt, seed []byte) (*registrypb.Record, error) {
+// drawRecord returns a record of this centre that a holder has, nil if none was drawn. The month counts, for the log may stand still for longer.
+func (n *Node) drawRecord(x *registrypb.Receipt, seed []byte, began time.Time) (*registrypb.Record, error) {
 	state := n.ledger.state()
 	network, err := state.Network()
 	if err != nil {
@@ -301,7 +301,8 @@ func (n *Node) drawRecord(x *registrypb.Receipt, seed []byte) (*registrypb.Recor
 		if total == 0 {
 			return nil, nil
 		}
-		sum := sha256.Sum256(binary.BigEndian.AppendUint64(fmt.Appendf(nil, "%x %s %s ", seed, x.GetRepository(), x.GetHolder()), i))
+		lot := fmt.Appendf(nil, "%x %s %s %s ", seed, began.UTC().Format("2006-01"), x.GetRepository(), x.GetHolder())
+		sum := sha256.Sum256(binary.BigEndian.AppendUint64(lot, i))
 		at := binary.BigEndian.Uint64(sum[:]) % total
 		for _, s := range all {
 			if at >= s.count {

@@ -19,7 +19,6 @@ import (
 )
 
 const (
-	scrubPace = 8 << 20     // bytes a second that are read at least while a repository is
 	scrubSave = time.Minute // of reading is done again after a crash, at most
 
 	suspectPause = 500 * time.Millisecond // so that a peer who asks for what never was keeps nobody busy
@@ -85,7 +84,7 @@ func (n *Node) scrubOldest(ctx context.Context) (bool, error) {
 	}
 	slices.SortStableFunc(due, func(a, b turn) int { return a.at.Next.Compare(b.at.Next) })
 	// Half of the time is enough for all of them, so that a machine that was off catches up.
-	limiter := replication.NewLimiter(max(int64(float64(total)/(n.cfg.ScrubEvery/2).Seconds()), scrubPace))
+	limiter := replication.NewLimiter(max(int64(float64(total)/(n.cfg.ScrubEvery/2).Seconds()), n.cfg.ScrubRate, 1))
 	var failed error
 	for _, next := range due {
 		err := n.scrubFiles(ctx, next.keptFiles, next.at, limiter)
@@ -179,12 +178,13 @@ func (n *Node) scrubFiles(ctx context.Context, k keptFiles, at scrubbed, limiter
 	}
 	if gap != nil {
 		n.alarm(alarm.Damaged, "a repository is read through only as far as its files are known", gap)
-	} else if k.own { // the events of a repository are its centre's
-		kind := life.FixityOK
+	} else if k.own || at.Damaged > 0 { // that a copy is sound is for the owner's audits to say
+		kind, about := life.FixityOK, aboutRepository(k.upTo)
+		about.Held = !k.own
 		if at.Damaged > 0 {
 			kind = life.FixityFailed
 		}
-		n.journal.Note(kind, aboutRepository(k.upTo), nobody, fmt.Sprintf("%d files read, %d were damaged or missing", set.Len(), at.Damaged))
+		n.journal.Note(kind, about, nobody, fmt.Sprintf("%d files read, %d were damaged or missing", set.Len(), at.Damaged))
 	}
 	n.log.Info("repository read through", "repository", id, "files", set.Len(), "bytes", set.SizeBytes(), "damaged", at.Damaged)
 	if soon := time.Now().Add(n.cfg.ScrubEvery / 10); at.Left && soon.Before(at.Next) {

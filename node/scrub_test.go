@@ -103,6 +103,23 @@ func TestScrub(t *testing.T) {
 	}
 }
 
+// The owner learns from the registry what a holder's round has found.
+func TestDamageInAHeldCopyIsAnEvent(t *testing.T) {
+	o, _, _ := newScrubbed(t, "one")
+	head, err := o.state.Head(owned)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for damaged := range 2 {
+		if err := o.scrubFiles(t.Context(), keptFiles{upTo: head}, scrubbed{Reading: true, After: "~", Damaged: damaged}, nil); err != nil {
+			t.Fatal(err)
+		}
+		if noted, err := os.ReadDir(o.journal.dir); err != nil || len(noted) != damaged {
+			t.Errorf("%d damaged files: events %v, %v", damaged, noted, err)
+		}
+	}
+}
+
 // While whoever has a file does not answer, the others are read all the same, and the next round comes sooner.
 func TestScrubComesBackForWhatItCouldNotReplace(t *testing.T) {
 	o, h, _ := newScrubbed(t, "one", "two")

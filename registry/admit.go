@@ -117,6 +117,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return nil // Apply checks all of it
 	case *registrypb.Command_NoteSilence:
 		return admitCode(k.NoteSilence.GetCode())
+	case *registrypb.Command_PutDoubt:
+		return first(admitCode(k.PutDoubt.GetHolder()), admitID("repository", k.PutDoubt.GetRepository()))
 	case *registrypb.Command_PutAppraisal:
 		return s.admitAppraisal(k.PutAppraisal)
 	case *registrypb.Command_DecideAppraisal:

@@ -146,6 +146,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.decideProtection(k.DecideProtection)
 	case *registrypb.Command_NoteSilence:
 		return t.noteSilence(k.NoteSilence)
+	case *registrypb.Command_PutDoubt:
+		return t.putDoubt(k.PutDoubt)
 	case *registrypb.Command_PutAppraisal:
 		return t.putAppraisal(k.PutAppraisal)
 	case *registrypb.Command_DecideAppraisal:

@@ -106,3 +106,30 @@ func (t *tx) noteSilence(c *registrypb.NoteSilence) Result {
 	t.store(k, next)
 	return Result{Member: MemberID(m)}
 }
+
+// putDoubt takes an owner's word about a copy. It is signed, and cannot be said again after a later one: a copy is let go for it.
+func (t *tx) putDoubt(d *registrypb.Doubt) Result {
+	if !validID(d.GetRepository()) || !validCode(d.GetHolder()) || !validMillis(d.GetAtMillis()) {
+		return refuse(RejectMalformed, "doubt about the copy of %q at %q", d.GetRepository(), d.GetHolder())
+	}
+	r, ok := load(t, key(keyRepository, d.GetRepository()), &registrypb.Repository{})
+	if !ok {
+		return refuse(RejectUnknownRepository, "doubt about a copy of %q", d.GetRepository())
+	}
+	owner, ok := t.member(r.GetOwner())
+	if !ok {
+		return refuse(RejectNotMember, "doubt of %s", r.GetOwner())
+	}
+	if _, refused := t.enrolled(d.GetHolder(), d.GetHolderSerial()); refused.Reject != RejectNone {
+		return refused
+	}
+	if len(owner.GetReceiptKey()) != ed25519.PublicKeySize || !ed25519.Verify(owner.GetReceiptKey(), DoubtStatement(t.net.GetOrigin(), d), d.GetSignature()) {
+		return refuse(RejectSignature, "doubt about the copy of %s at %s", d.GetRepository(), d.GetHolder())
+	}
+	k := key(keyDoubt, d.GetRepository(), byte(0), d.GetHolder())
+	if known, ok := load(t, k, &registrypb.Doubt{}); ok && known.GetAtMillis() >= d.GetAtMillis() {
+		return Result{Existing: true}
+	}
+	t.store(k, proto.CloneOf(d))
+	return Result{}
+}

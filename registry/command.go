@@ -132,6 +132,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return unknownIn(k.DecideProtection)
 	case *registrypb.Command_NoteSilence:
 		return unknownIn(k.NoteSilence)
+	case *registrypb.Command_PutDoubt:
+		return unknownIn(k.PutDoubt)
 	case *registrypb.Command_PutAppraisal:
 		return max(unknownIn(k.PutAppraisal), unknownInEach(k.PutAppraisal.GetRecords()))
 	case *registrypb.Command_DecideAppraisal:

@@ -30,6 +30,16 @@ const (
 	witnesses          = 2
 )
 
+// strictDisposals is the level of a log from which on orders are signed as a whole, and no term is cut short.
+const strictDisposals = 3
+
+func (t *tx) strict() bool { return t.net.GetLevel() >= strictDisposals }
+
+// keptBeyond reports whether an appraisal has given a record a term that is not over at an instant.
+func keptBeyond(r *registrypb.Record, millis int64) bool {
+	return r.GetKeepUntilMillis() == KeptForEver || r.GetKeepUntilMillis() > millis
+}
+
 func disposalKey(authority string, id []byte) []byte { return key(keyDisposal, authority, id) }
 
 func releaseKey(repository string, sequence uint64) []byte {
@@ -117,7 +127,9 @@ func (t *tx) decideAppraisal(c *registrypb.DecideAppraisal) Result {
 		if StateOf(r) == life.Destroyed { // by another appraisal, meanwhile
 			continue
 		}
-		if r.KeepUntilMillis = x.GetKeepUntilMillis(); x.GetKeepUntilMillis() != 0 {
+		shorter := x.GetKeepUntilMillis() != KeptForEver && keptBeyond(r, x.GetKeepUntilMillis()) // than another appraisal has said meanwhile
+		if !doomed(x) && !(shorter && t.strict()) {
+			r.KeepUntilMillis = x.GetKeepUntilMillis()
 			t.set(seqKey(keyRecord, r.GetSeq()), marshal(r))
 		}
 		t.addEvent(&registrypb.Event{Id: a.GetId()[:eventIDBytes], Kind: string(life.Appraise), Centre: a.GetAuthority(), AtMillis: t.meta.now,
@@ -255,6 +267,9 @@ func (t *tx) releaseRecords(c *registrypb.ReleaseRecords) Result {
 		len(c.GetSealed()) == 0 {
 		return refuse(RejectMalformed, "disposal %x of %s: it takes %d witnesses", c.GetId(), c.GetAuthority(), witnesses)
 	}
+	if refused := t.ordersFiles(d, c); refused.Reject != RejectNone {
+		return refused
+	}
 	records := make([]*registrypb.Record, len(c.GetRecords()))
 	for i, x := range c.GetRecords() {
 		if records[i], refused = t.toDestroy(d, c, i); refused.Reject != RejectNone {
@@ -287,6 +302,25 @@ func (t *tx) releaseRecords(c *registrypb.ReleaseRecords) Result {
 	return Result{Sequence: release.GetManifestSequence()}
 }
 
+// ordersFiles checks that it is the authority that wants just these files deleted, under an appraisal that is not spent. An order may name no
+// record: their content can lie in other repositories too.
+func (t *tx) ordersFiles(d *registrypb.Disposal, c *registrypb.ReleaseRecords) Result {
+	if !t.strict() {
+		return Result{}
+	}
+	left := func(x *registrypb.Appraised) bool {
+		r := t.record(x.GetSeq())
+		return doomed(x) && StateOf(r) != life.Destroyed && !Held(r) && !keptBeyond(r, t.meta.now)
+	}
+	if len(c.GetRecords()) == 0 && !slices.ContainsFunc(d.GetAppraisal().GetRecords(), left) {
+		return refuse(RejectNotAppraised, "disposal %x of %s has nothing to destroy", c.GetId(), c.GetAuthority())
+	}
+	if !t.signed(c.GetAuthority(), t.meta.size, OrderStatement(t.net.GetOrigin(), c), c.GetSignature()) {
+		return refuse(RejectSignature, "order under disposal %x by %s", c.GetId(), c.GetAuthority())
+	}
+	return Result{}
+}
+
 // toDestroy returns record i of an order if its content may be destroyed now.
 func (t *tx) toDestroy(d *registrypb.Disposal, c *registrypb.ReleaseRecords, i int) (*registrypb.Record, Result) {
 	seq := c.GetRecords()[i].GetSeq()
@@ -299,6 +333,7 @@ func (t *tx) toDestroy(d *registrypb.Disposal, c *registrypb.ReleaseRecords, i i
 			c.GetManifest().GetRepository())
 	}
 	listed := slices.ContainsFunc(d.GetAppraisal().GetRecords(), func(x *registrypb.Appraised) bool { return x.GetSeq() == seq && doomed(x) })
+	listed = listed && !(t.strict() && keptBeyond(r, t.meta.now))
 	return r, step(r, life.Destroy, life.Holds{life.Appraised: listed, life.Waited: true, life.Free: !Held(r)})
 }
 
@@ -432,6 +467,9 @@ func (s *State) admitAppraisalDecision(c *registrypb.DecideAppraisal) error {
 }
 
 func (s *State) admitRelease(c *registrypb.ReleaseRecords) error {
+	if c.GetSignature() == "" {
+		return fmt.Errorf("order of %.12q that its authority has not signed: upgrade that node: %w", c.GetAuthority(), ErrSignature)
+	}
 	return first(admitCode(c.GetAuthority()), admitID("repository", c.GetManifest().GetRepository()), admitSealed(c.GetSealed()))
 }
 

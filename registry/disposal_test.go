@@ -60,6 +60,11 @@ func testRelease(s *State, a *registrypb.Appraisal, repository string, n int, re
 			c.Moved = []*registrypb.MovedSnapshot{{From: rec.GetSnapshot(), To: hex.EncodeToString(digestOf("after", n))}}
 		}
 	}
+	return signOrder(c)
+}
+
+func signOrder(c *registrypb.ReleaseRecords) *registrypb.ReleaseRecords {
+	c.Signature = sayAs(c.Authority, OrderStatement(testOrigin, c))
 	return c
 }
 
@@ -171,7 +176,7 @@ func TestWhatAnOrderMayNotDo(t *testing.T) {
 	} {
 		c := testRelease(l.s, a, repository, 2, seq(0))
 		tt.change(c)
-		if err := l.apply(cmd(started+3, c))[0].Err(); !errors.Is(err, tt.want) {
+		if err := l.apply(cmd(started+3, signOrder(c)))[0].Err(); !errors.Is(err, tt.want) {
 			t.Errorf("%s: %v; want %v", tt.name, err, tt.want)
 		}
 	}
@@ -196,6 +201,52 @@ func TestWhatAnOrderMayNotDo(t *testing.T) {
 	l.done(cmd(started+7, b), cmd(started+7, testDecision(b, "b")), cmd(started+7, testRelease(l.s, b, repository, 2, seq(1))))
 	if r := must(l.s.RecordBySeq(seq(1).Seq))(t); StateOf(r) != life.Destroyed || r.GetEnded().GetKind() != uint32(tlog.LeafCancellation) {
 		t.Errorf("a cancelled record is %s after it, ended by %v", StateOf(r), r.GetEnded())
+	}
+}
+
+// Holders delete what an order releases. Neither a leader nor who has the node's credential alone decides what that is.
+func TestFilesAreDeletedOnTheAuthoritysWordAlone(t *testing.T) {
+	l := newLog(t, append(testNetwork(), cmd(started+1, testSubmission("old", 2, 1)))...)
+	r := must(l.s.RecordBySeq(0))(t)
+	a, repository, old := testAppraisal("a", 0, 0), r.GetRepository(), Registered{0, r.GetNumber()}
+	l.done(cmd(started+2, a), cmd(started+2, testDecision(a, "b")), cmd(started+2, testRelease(l.s, a, repository, 2))) // which brings level 3
+	for name, change := range map[string]func(*registrypb.ReleaseRecords){
+		"no record, and no signature": func(c *registrypb.ReleaseRecords) { c.Records, c.Signature = nil, "" },
+		"other files":                 func(c *registrypb.ReleaseRecords) { c.Manifest.Digest = digestOf("everything") },
+		"another snapshot":            func(c *registrypb.ReleaseRecords) { c.Moved[0].To = hex.EncodeToString(digestOf("nothing")) },
+	} {
+		c := testRelease(l.s, a, repository, 3, old)
+		change(c)
+		if err := l.apply(cmd(started+3, c))[0].Err(); !errors.Is(err, ErrSignature) {
+			t.Errorf("%s: %v; want ErrSignature", name, err)
+		}
+	}
+	unsigned := testRelease(l.s, a, repository, 3, old)
+	unsigned.Signature = ""
+	if err := l.s.Admit(cmd(started+3, unsigned)); !errors.Is(err, ErrSignature) {
+		t.Errorf("Admit of an order as older builds gave it = %v; want ErrSignature", err)
+	}
+	l.done(cmd(started+3, testRelease(l.s, a, repository, 3, old)))
+	if err := l.apply(cmd(started+4, testRelease(l.s, a, repository, 4)))[0].Err(); !errors.Is(err, ErrNotAppraised) {
+		t.Errorf("more files under an appraisal that is spent = %v; want ErrNotAppraised", err)
+	}
+}
+
+func TestALaterTermStands(t *testing.T) {
+	l := newLog(t, append(testNetwork(), cmd(started+1, testSubmission("old", 1, 1)), cmd(started+1, testStep(1, "a")))...)
+	doom, year, ever := testAppraisal("doom", 0, 0), testAppraisal("year", 0, 0), testAppraisal("ever", 0, 0)
+	year.Records[0].KeepUntilMillis, ever.Records[0].KeepUntilMillis = started+365*day, KeptForEver
+	for _, a := range []*registrypb.Appraisal{doom, ever, year} {
+		l.done(cmd(started+2, a), cmd(started+2, testDecision(a, "b")))
+	}
+	r := must(l.s.RecordBySeq(0))(t)
+	if r.GetKeepUntilMillis() != KeptForEver {
+		t.Errorf("it is kept until %d; want for ever", r.GetKeepUntilMillis())
+	}
+	for _, records := range [][]Registered{{{0, r.GetNumber()}}, nil} {
+		if err := l.apply(cmd(started+3, testRelease(l.s, doom, r.GetRepository(), 2, records...)))[0].Err(); !errors.Is(err, ErrNotAppraised) {
+			t.Errorf("an order for %v under the earlier appraisal = %v; want ErrNotAppraised", records, err)
+		}
 	}
 }
 

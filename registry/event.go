@@ -25,7 +25,11 @@ func (t *tx) putEvent(e *registrypb.Event) Result {
 	if _, ok := t.member(e.GetCentre()); !ok {
 		return refuse(RejectNotMember, "event of %s", e.GetCentre())
 	}
-	if e.GetRepository() == "" {
+	if e.GetHeld() {
+		if e.GetKind() != string(life.FixityFailed) || !validID(e.GetRepository()) || !t.has(key(keyReceipt, e.GetRepository(), byte(0), e.GetCentre())) {
+			return refuse(RejectUnknownRepository, "event of %s about its copy of %q", e.GetCentre(), e.GetRepository())
+		}
+	} else if e.GetRepository() == "" {
 		if r, ok := t.findRecord(e.GetSeq()); !ok || r.GetAuthority() != e.GetCentre() {
 			return refuse(RejectUnknownRecord, "event of %s about position %d", e.GetCentre(), e.GetSeq())
 		}

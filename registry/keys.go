@@ -58,6 +58,7 @@ const (
 	keyProtectionOrder = 0x82 // one value: PrepareProtection, the newest
 	keySilence         = 0x83 // code → Silence
 	keyArrival         = 0x84 // repository, 0, holder by media → its newest PutArrival
+	keyDoubt           = 0x86 // repository, 0, holder → the newest Doubt
 
 	keyRecordEvent     = 'v' // seq, time, ID → Event
 	keyRepositoryEvent = 'w' // repository, 0, time, ID → Event

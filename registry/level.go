@@ -24,14 +24,23 @@ func levelOf(c *registrypb.Command) uint32 {
 		*registrypb.Command_PutDeclaration, *registrypb.Command_NoteSilence,
 		*registrypb.Command_PrepareProtection, *registrypb.Command_DecideProtection,
 		*registrypb.Command_PutAppraisal, *registrypb.Command_DecideAppraisal, *registrypb.Command_HoldRecord, *registrypb.Command_LiftHold,
-		*registrypb.Command_RewriteBackup, *registrypb.Command_ReleaseRecords, *registrypb.Command_PutDeletion,
+		*registrypb.Command_RewriteBackup, *registrypb.Command_PutDeletion,
 		*registrypb.Command_PutDrill, *registrypb.Command_PutPlan,
 		*registrypb.Command_PutLogbookHead, *registrypb.Command_PutArrival,
 		*registrypb.Command_RotateCa, *registrypb.Command_RotateCredential, *registrypb.Command_RotateGossipKey,
 		*registrypb.Command_RequestUse, *registrypb.Command_DecideUse, *registrypb.Command_PutRestore:
 		return 2
-	case *registrypb.Command_PutStep:
+	case *registrypb.Command_PutStep, *registrypb.Command_PutDoubt:
 		return 3
+	case *registrypb.Command_ReleaseRecords:
+		if k.ReleaseRecords.GetSignature() != "" {
+			return 3
+		}
+		return 2
+	case *registrypb.Command_PutEvent:
+		if k.PutEvent.GetHeld() {
+			return 3
+		}
 	case *registrypb.Command_PutAgreement:
 		if a := k.PutAgreement.GetAgreement(); a.GetAmends() != "" || a.GetByMedia() != nil {
 			return 2

@@ -114,6 +114,18 @@ func (r *Reader) Silences() (map[string]*registrypb.Silence, error) {
 	return out, nil
 }
 
+// Doubts returns the owner's newest word about each copy of a repository that it has ever doubted, by holder.
+func (r *Reader) Doubts(repository string) ([]*registrypb.Doubt, error) {
+	return list(r, "doubts about "+repository, key(keyDoubt, repository, byte(0)), func() *registrypb.Doubt { return &registrypb.Doubt{} }, nil)
+}
+
+// Doubted reports whether the copy of a member is in doubt, by what [Reader.Doubts] has returned.
+func Doubted(doubts []*registrypb.Doubt, code string, serial uint64) bool {
+	return slices.ContainsFunc(doubts, func(d *registrypb.Doubt) bool {
+		return d.GetHolder() == code && d.GetHolderSerial() == serial && !d.GetLifted()
+	})
+}
+
 func admitDeclaration(d *registrypb.Declaration) error {
 	if d.GetLongitudeE6() < -180e6 || d.GetLongitudeE6() > 180e6 || d.GetLatitudeE6() < -90e6 || d.GetLatitudeE6() > 90e6 {
 		return fmt.Errorf("coordinates of %.12q: want micro-degrees: %w", d.GetCode(), ErrMalformed)

@@ -1,11 +1,13 @@
 package registry
 
 import (
+	"crypto/ed25519"
 	"errors"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )
 
@@ -131,6 +133,50 @@ func TestCheckProtection(t *testing.T) {
 		p := ShippedProtection()
 		if change(p); !errors.Is(CheckProtection(p), ErrMalformed) {
 			t.Errorf("%s: %v; want ErrMalformed", name, CheckProtection(p))
+		}
+	}
+}
+
+// testDoubt is the word of a centre about the copy that wenzhou has of shangcheng's repository.
+func testDoubt(by string, serial uint64, lifted bool, at int64) *registrypb.Doubt {
+	d := &registrypb.Doubt{Repository: RepositoryID(shangcheng, "standard", 1), Holder: wenzhou, HolderSerial: serial, Lifted: lifted, AtMillis: at}
+	d.Signature = ed25519.Sign(testKey("receipt", by), DoubtStatement(testOrigin, d))
+	return d
+}
+
+func TestOnlyTheOwnersNewestWordPutsACopyInDoubt(t *testing.T) {
+	l := newLog(t, testNetwork()...)
+	for _, tt := range []struct {
+		name    string
+		give    *registrypb.Doubt
+		err     error
+		doubted bool
+	}{
+		{"another centre's", testDoubt(hangzhou, 3, false, 1), ErrSignature, false},
+		{"the owner's", testDoubt(shangcheng, 3, false, 1), nil, true},
+		{"the holder's own", testDoubt(wenzhou, 3, true, 2), ErrSignature, true},
+		{"the owner takes it back", testDoubt(shangcheng, 3, true, 2), nil, false},
+		{"the first once more", testDoubt(shangcheng, 3, false, 1), nil, false},
+		{"about a holder that never was", testDoubt(shangcheng, 9, false, 3), ErrNotMember, false},
+	} {
+		err := l.apply(cmd(started+1, tt.give))[0].Err()
+		if got := Doubted(must(l.s.Doubts(tt.give.GetRepository()))(t), wenzhou, 3); !errors.Is(err, tt.err) || got != tt.doubted {
+			t.Errorf("%s: %v, in doubt: %t; want %v, %t", tt.name, err, got, tt.err, tt.doubted)
+		}
+	}
+}
+
+func TestAHolderTellsOfDamageInItsOwnCopyAlone(t *testing.T) {
+	l := newLog(t, append(testNetwork(), cmd(started+1, testSubmission("s", 1, 1)), cmd(started+1, testReceipt(1, 3)))...)
+	for _, tt := range []struct {
+		centre string
+		kind   life.Event
+		want   error
+	}{{wenzhou, life.FixityFailed, nil}, {wenzhou, life.FixityOK, ErrUnknownRepository}, {hangzhou, life.FixityFailed, ErrUnknownRepository}} {
+		e := testEvent(tt.kind, 1)
+		e.Centre, e.Held, e.Repository = tt.centre, true, RepositoryID(shangcheng, "standard", 1)
+		if err := l.apply(cmd(started+2, e))[0].Err(); !errors.Is(err, tt.want) {
+			t.Errorf("%s by %s = %v; want %v", tt.kind, tt.centre, err, tt.want)
 		}
 	}
 }

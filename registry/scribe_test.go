@@ -267,6 +267,8 @@ func (g *scribe) kind() proto.Message {
 		e.Centre, e.Seq = code, g.record(code).Seq
 		if g.seldom(3) {
 			e.Repository, e.ManifestSequence = RepositoryID(code, "standard", 1), g.random.Uint64N(9)
+		} else if g.seldom(5) {
+			e.Kind, e.Held, e.Repository = string(life.FixityFailed), true, RepositoryID(shangcheng, "standard", 1)
 		}
 		return e
 	}
@@ -317,7 +319,9 @@ func (g *scribe) stamp(code string) proto.Message {
 func (g *scribe) placement(code string) proto.Message {
 	prepared, officer := pick(g, "a", "b"), pick(g, "a", "b")
 	const patience = 60 * 60
-	switch g.random.IntN(4) {
+	switch g.random.IntN(5) {
+	case 4:
+		return testDoubt(pick(g, shangcheng, shangcheng, code), g.serial(wenzhou), g.seldom(2), g.at-g.random.Int64N(day))
 	case 0:
 		return testDeclaration(code, g.serial(code), g.random.Uint64N(3))
 	case 1:

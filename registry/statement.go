@@ -333,6 +333,41 @@ func AppraisalStatement(origin string, c *registrypb.Appraisal) []byte {
 	return b
 }
 
+// OrderStatement is what an authority signs when it orders files deleted:
+//
+//	dengbei/order/v1
+//	network <name of the log>
+//	appraisal <ID, hex>
+//	repository <ID>
+//	manifest <digest of the one that releases the files, hex>
+//	rewritten <number of the manifest that brought the snapshots which take the place of others>
+//	moved <snapshot> <the one that takes its place>, once for each
+func OrderStatement(origin string, c *registrypb.ReleaseRecords) []byte {
+	b := appendLine([]byte("dengbei/order/v1\n"), "network", origin)
+	b = appendLine(b, "appraisal", hex.EncodeToString(c.GetId()))
+	b = appendLine(b, "repository", c.GetManifest().GetRepository())
+	b = appendLine(b, "manifest", hex.EncodeToString(c.GetManifest().GetDigest()))
+	b = appendLine(b, "rewritten", strconv.FormatUint(c.GetRewritten(), 10))
+	for _, x := range c.GetMoved() {
+		b = appendLine(b, "moved", x.GetFrom()+" "+x.GetTo())
+	}
+	return b
+}
+
+// DoubtStatement is what an owner signs (Ed25519, receipt key) about a copy that has failed its audits, or passes them again:
+//
+//	dengbei/doubt/v1
+//	network <name of the log>
+//	repository <ID>
+//	holder <server ID>
+//	lifted <true or false>
+//	at <milliseconds since 1970-01-01 UTC, the owner's clock>
+func DoubtStatement(origin string, d *registrypb.Doubt) []byte {
+	return Lines("dengbei/doubt/v1", [2]string{"network", origin}, [2]string{"repository", d.GetRepository()},
+		[2]string{"holder", ServerID(d.GetHolder(), d.GetHolderSerial())}, [2]string{"lifted", strconv.FormatBool(d.GetLifted())},
+		[2]string{"at", strconv.FormatInt(d.GetAtMillis(), 10)})
+}
+
 // DeletionStatement is what a centre signs (Ed25519, receipt key) once it has deleted what an order released:
 //
 //	dengbei/deletion/v1

@@ -34,7 +34,7 @@ func TestFaults(t *testing.T) {
 		run  func(*testing.T)
 	}{
 		{"kills", f.kills}, {"partition", f.partition}, {"slow line", f.slowLine}, {"full disk", f.fullDisk},
-		{"lying holder", f.lyingHolder}, {"bit flips", f.bitFlips}, {"lost key", f.lostKey},
+		{"borrowing holder", f.borrowingHolder}, {"bit flips", f.bitFlips}, {"lost key", f.lostKey}, {"lying holder", f.lyingHolder},
 	} {
 		ok := t.Run(row.name, func(t *testing.T) {
 			before := len(f.all)
@@ -65,7 +65,7 @@ func startFaults(t *testing.T) *faults {
 		{Code: "330000", Name: "浙江省", Voter: true, Longitude: 120.153, Latitude: 30.267, Bare: true},
 		{Code: "330100", Name: "杭州市", Voter: true, Longitude: 120.209, Latitude: 30.246, Bare: true},
 		{Code: "330300", Name: "温州市", Longitude: 120.672, Latitude: 28.001, Bare: true, Cuttable: true, More: "scrub_every: 5s\n"},
-		{Code: "330282", Name: "慈溪市", Longitude: 121.266, Latitude: 30.170, Holders: []string{"330000", "330300"}},
+		{Code: "330282", Name: "慈溪市", Longitude: 121.266, Latitude: 30.170, Holders: []string{"330000", "330300"}, More: "audit_every: 2s\n"},
 	})
 	f := &faults{Network: n, other: n.Centres[0], holder: n.Centres[2], owner: n.Centres[3]}
 	f.volume = mountVolume(t, f.holder.Config.Path("held"))
@@ -205,10 +205,49 @@ func (f *faults) fullDisk(t *testing.T) {
 	defer resize(t, f.holder.Config.Path("held"), volumeBytes)
 	f.handIn(t, 1<<20).wait(t)
 	f.lags(t, "full")
+	alarmed(t, f.holder, "no room here", f.owner.Code)
 }
 
-// lyingHolder is a program with the holder's credential that keeps nothing, and passes the question of an audit on to the other holder.
+// lyingHolder throws away what it has confirmed, fetches nothing, and says nothing. The row ends with another centre in its place.
 func (f *faults) lyingHolder(t *testing.T) {
+	spare := f.Centres[1]
+	cli := func(c *network.Centre, args ...string) {
+		must(t, f.CLI(t.Context(), nil, append(args, "--config", c.File)...))
+	}
+	plan := func(what, want string) {
+		network.Until(t, time.Minute, what, func(ctx context.Context) error {
+			r, err := f.owner.Operator.Placement.Plan(ctx, &nodepb.PlanRequest{})
+			if err == nil && !strings.Contains(r.String(), want) {
+				err = fmt.Errorf("%v", r)
+			}
+			return err
+		})
+	}
+	lie := func() {
+		for _, c := range []*network.Centre{f.owner, f.other} {
+			cli(f.holder, "backup", "pause", c.Code, "--reason", "it keeps nothing")
+		}
+		for _, p := range packs(t, f.Network, f.holder, f.owner.Code) {
+			must(t, os.Remove(p.path))
+		}
+		alarmed(t, f.owner, f.holder.Code, "cannot show what it has confirmed")
+		plan("its copy does not count", "has failed its audits")
+		alarmed(t, f.owner, "is not met")
+	}
+	lie()
+	cli(f.holder, "backup", "resume", f.owner.Code)
+	atClass(t, f.owner, time.Minute) // it has fetched all of it again, and shown that
+
+	lie()
+	cli(f.owner, "agreement", "propose", "in-its-place", "--owner", f.owner.Code, "--holder", spare.Code, "--class", "standard")
+	cli(spare, "agreement", "approve", "in-its-place")
+	plan("it is let go", "others have made up for it")
+	f.holder = spare
+	atClass(t, f.owner, time.Minute)
+}
+
+// borrowingHolder is a program with the holder's credential that keeps nothing, and passes the question of an audit on to the other holder.
+func (f *faults) borrowingHolder(t *testing.T) {
 	f.handIn(t, 100<<10).wait(t)
 	awaitOffsite(t, f.newest(), 2)
 	agreed(t, f.Network)

@@ -91,7 +91,12 @@ func (f *Facts) Situation(r *registrypb.Repository) (placement.Situation, error)
 		}
 		found[a.GetHolder()].Agreed = true
 	}
+	doubts, err := f.registry.Doubts(r.GetId())
+	if err != nil {
+		return s, err
+	}
 	for _, c := range found {
+		c.Doubted = registry.Doubted(doubts, c.Code, f.newest[c.Code].GetSerial())
 		s.Candidates = append(s.Candidates, *c)
 	}
 	slices.SortFunc(s.Candidates, func(a, b placement.Candidate) int { return cmp.Compare(a.Code, b.Code) })

@@ -136,8 +136,11 @@ type Config struct {
 	Inspection Inspection `yaml:"inspection"`
 
 	// ScrubEvery is how often the node reads every file of its repositories, and of those that it holds for others, to find and replace what the disk has
-	// spoilt. It takes up to half of the time for that, and reads no faster than it has to, or 8 MiB/s. Default 720h; 0 = never.
+	// spoilt. It takes up to half of the time for that, and reads no faster than it has to, or than scrub_rate. Default 720h; 0 = never.
 	ScrubEvery time.Duration `yaml:"scrub_every"`
+
+	// ScrubRate is how many bytes a second that reading may take when it need not hurry. Default 8388608 (8 MiB/s); 0 = as tranquil as scrub_every allows.
+	ScrubRate int64 `yaml:"scrub_rate"`
 
 	// AuditEvery is how often the node has every centre that holds copies of its repositories show a few pieces of them. Default 24h; 0 = never.
 	AuditEvery time.Duration `yaml:"audit_every"`
@@ -379,6 +382,7 @@ func Default() Config {
 		TimeStamps:            TimeStamps{Every: time.Hour, RenewBefore: 90 * 24 * time.Hour},
 		Traces:                Traces{Percent: 1},
 		ScrubEvery:            30 * 24 * time.Hour,
+		ScrubRate:             8 << 20,
 		AuditEvery:            24 * time.Hour,
 		DrillEvery:            30 * 24 * time.Hour,
 		Carriers:              Carriers{OpticalEvery: 4 * year, MagneticEvery: 2 * year, SamplePercent: 10},
@@ -455,6 +459,9 @@ func (c *Config) Validate() error {
 	}
 	if c.CancellationValid < time.Minute || c.CancellationValid > 90*24*time.Hour {
 		return invalid("cancellation_valid", "cancellation_valid %s, want 1m to 2160h", c.CancellationValid)
+	}
+	if c.ScrubRate < 0 {
+		return invalid("scrub_rate", "scrub_rate %d is negative", c.ScrubRate)
 	}
 	if c.KeepConverted < 0 {
 		return invalid("keep_converted", "keep_converted %s is negative", c.KeepConverted)

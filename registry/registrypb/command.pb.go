@@ -127,6 +127,7 @@ type Command struct {
 	//	*Command_RotateGossipKey
 	//	*Command_PutArrival
 	//	*Command_PutStep
+	//	*Command_PutDoubt
 	Kind          isCommand_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -644,6 +645,15 @@ func (x *Command) GetPutStep() *Step {
 	return nil
 }
 
+func (x *Command) GetPutDoubt() *Doubt {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_PutDoubt); ok {
+			return x.PutDoubt
+		}
+	}
+	return nil
+}
+
 type isCommand_Kind interface {
 	isCommand_Kind()
 }
@@ -856,6 +866,10 @@ type Command_PutStep struct {
 	PutStep *Step `protobuf:"bytes,136,opt,name=put_step,json=putStep,proto3,oneof"`
 }
 
+type Command_PutDoubt struct {
+	PutDoubt *Doubt `protobuf:"bytes,137,opt,name=put_doubt,json=putDoubt,proto3,oneof"`
+}
+
 func (*Command_FoundNetwork) isCommand_Kind() {}
 
 func (*Command_InviteMember) isCommand_Kind() {}
@@ -959,6 +973,8 @@ func (*Command_RotateGossipKey) isCommand_Kind() {}
 func (*Command_PutArrival) isCommand_Kind() {}
 
 func (*Command_PutStep) isCommand_Kind() {}
+
+func (*Command_PutDoubt) isCommand_Kind() {}
 
 // FoundNetwork is the first command of a log.
 type FoundNetwork struct {
@@ -3441,12 +3457,13 @@ type Event struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	Id               []byte                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`                              // 16 random bytes: an event that comes again is the same one
 	Kind             string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`                          // VERIFIED, RESTORED, DRILLED, FIXITY_OK, FIXITY_FAILED, CARRIED, AUDITED, AUDIT_FAILED, CONVERTED; Apply adds PREPARE, APPRAISE, HOLD, LIFT and DESTROY
-	Centre           string                 `protobuf:"bytes,3,opt,name=centre,proto3" json:"centre,omitempty"`                      // at which it happened; the owner's
+	Centre           string                 `protobuf:"bytes,3,opt,name=centre,proto3" json:"centre,omitempty"`                      // at which it happened; the owner's, unless held
 	AtMillis         int64                  `protobuf:"varint,4,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"` // by that centre's clock
 	Seq              uint64                 `protobuf:"varint,5,opt,name=seq,proto3" json:"seq,omitempty"`                           // position of the record; without a repository
 	Repository       string                 `protobuf:"bytes,6,opt,name=repository,proto3" json:"repository,omitempty"`              // all records in it, up to this manifest
 	ManifestSequence uint64                 `protobuf:"varint,7,opt,name=manifest_sequence,json=manifestSequence,proto3" json:"manifest_sequence,omitempty"`
 	Sealed           []byte                 `protobuf:"bytes,8,opt,name=sealed,proto3" json:"sealed,omitempty"` // age: who did it and details, to the authority and its superiors
+	Held             bool                   `protobuf:"varint,9,opt,name=held,proto3" json:"held,omitempty"`    // a FIXITY_FAILED of the copy of the repository that the centre holds for the owner
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -3535,6 +3552,13 @@ func (x *Event) GetSealed() []byte {
 		return x.Sealed
 	}
 	return nil
+}
+
+func (x *Event) GetHeld() bool {
+	if x != nil {
+		return x.Held
+	}
+	return false
 }
 
 // Verification (查验) is a question whether files, a record or a certificate are as registered, and what its authority answered. It
@@ -5586,6 +5610,7 @@ type ReleaseRecords struct {
 	Rewritten     uint64                 `protobuf:"varint,6,opt,name=rewritten,proto3" json:"rewritten,omitempty"` // number of the manifest with which the snapshots came that take the place of others
 	Sealed        []byte                 `protobuf:"bytes,7,opt,name=sealed,proto3" json:"sealed,omitempty"`        // age: the witnesses (监销人) and who released, to the authority and its superiors
 	Witnesses     [][]byte               `protobuf:"bytes,8,rep,name=witnesses,proto3" json:"witnesses,omitempty"`  // digests of their names under one salt: two, and not the same
+	Signature     string                 `protobuf:"bytes,9,opt,name=signature,proto3" json:"signature,omitempty"`  // base64 of the authority's signature over the order statement; from level 3 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5676,13 +5701,20 @@ func (x *ReleaseRecords) GetWitnesses() [][]byte {
 	return nil
 }
 
+func (x *ReleaseRecords) GetSignature() string {
+	if x != nil {
+		return x.Signature
+	}
+	return ""
+}
+
 var File_registry_registrypb_command_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\x1fregistry/registrypb/drill.proto\x1a!registry/registrypb/logbook.proto\x1a%registry/registrypb/supervision.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x86\x1e\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xc2\x1e\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -5745,7 +5777,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x11rotate_gossip_key\x18\x82\x01 \x01(\v2$.dengbei.registry.v1.RotateGossipKeyH\x00R\x0frotateGossipKey\x12C\n" +
 	"\vput_arrival\x18\x83\x01 \x01(\v2\x1f.dengbei.registry.v1.PutArrivalH\x00R\n" +
 	"putArrival\x127\n" +
-	"\bput_step\x18\x88\x01 \x01(\v2\x19.dengbei.registry.v1.StepH\x00R\aputStepB\x06\n" +
+	"\bput_step\x18\x88\x01 \x01(\v2\x19.dengbei.registry.v1.StepH\x00R\aputStep\x12:\n" +
+	"\tput_doubt\x18\x89\x01 \x01(\v2\x1a.dengbei.registry.v1.DoubtH\x00R\bputDoubtB\x06\n" +
 	"\x04kindJ\x04\b\x13\x10\x14\"\xcb\x01\n" +
 	"\fFoundNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -5998,7 +6031,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"decided_by\x18\x05 \x01(\fR\tdecidedBy\x12\x16\n" +
 	"\x06sealed\x18\x06 \x01(\fR\x06sealed\x12\x1c\n" +
-	"\tsignature\x18\a \x01(\tR\tsignature\"\xd7\x01\n" +
+	"\tsignature\x18\a \x01(\tR\tsignature\"\xeb\x01\n" +
 	"\x05Event\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x16\n" +
@@ -6009,7 +6042,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"repository\x18\x06 \x01(\tR\n" +
 	"repository\x12+\n" +
 	"\x11manifest_sequence\x18\a \x01(\x04R\x10manifestSequence\x12\x16\n" +
-	"\x06sealed\x18\b \x01(\fR\x06sealed\"\xe0\x01\n" +
+	"\x06sealed\x18\b \x01(\fR\x06sealed\x12\x12\n" +
+	"\x04held\x18\t \x01(\bR\x04held\"\xe0\x01\n" +
 	"\fVerification\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x1c\n" +
 	"\tauthority\x18\x02 \x01(\tR\tauthority\x12\x1a\n" +
@@ -6200,7 +6234,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\rRewriteBackup\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x129\n" +
-	"\bmanifest\x18\x03 \x01(\v2\x1d.dengbei.registry.v1.ManifestR\bmanifest\"\xc6\x02\n" +
+	"\bmanifest\x18\x03 \x01(\v2\x1d.dengbei.registry.v1.ManifestR\bmanifest\"\xe4\x02\n" +
 	"\x0eReleaseRecords\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12=\n" +
@@ -6209,7 +6243,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x05moved\x18\x05 \x03(\v2\".dengbei.registry.v1.MovedSnapshotR\x05moved\x12\x1c\n" +
 	"\trewritten\x18\x06 \x01(\x04R\trewritten\x12\x16\n" +
 	"\x06sealed\x18\a \x01(\fR\x06sealed\x12\x1c\n" +
-	"\twitnesses\x18\b \x03(\fR\twitnessesB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
+	"\twitnesses\x18\b \x03(\fR\twitnesses\x12\x1c\n" +
+	"\tsignature\x18\t \x01(\tR\tsignatureB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
 
 var (
 	file_registry_registrypb_command_proto_rawDescOnce sync.Once
@@ -6301,8 +6336,9 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*RotateCredential)(nil),    // 73: dengbei.registry.v1.RotateCredential
 	(*RotateGossipKey)(nil),     // 74: dengbei.registry.v1.RotateGossipKey
 	(*Step)(nil),                // 75: dengbei.registry.v1.Step
-	(*ReleasedRecord)(nil),      // 76: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 77: dengbei.registry.v1.MovedSnapshot
+	(*Doubt)(nil),               // 76: dengbei.registry.v1.Doubt
+	(*ReleasedRecord)(nil),      // 77: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 78: dengbei.registry.v1.MovedSnapshot
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,  // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -6358,38 +6394,39 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	74, // 50: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
 	16, // 51: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
 	75, // 52: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	3,  // 53: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	4,  // 54: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	10, // 55: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,  // 56: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	12, // 57: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	15, // 58: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	32, // 59: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	14, // 60: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	19, // 61: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	18, // 62: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	24, // 63: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	21, // 64: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	21, // 65: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	25, // 66: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	24, // 67: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	26, // 68: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	27, // 69: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	63, // 70: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	32, // 71: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	37, // 72: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,  // 73: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	50, // 74: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	5,  // 75: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	21, // 76: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	76, // 77: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	21, // 78: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	77, // 79: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	80, // [80:80] is the sub-list for method output_type
-	80, // [80:80] is the sub-list for method input_type
-	80, // [80:80] is the sub-list for extension type_name
-	80, // [80:80] is the sub-list for extension extendee
-	0,  // [0:80] is the sub-list for field type_name
+	76, // 53: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	3,  // 54: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	4,  // 55: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	10, // 56: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,  // 57: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	12, // 58: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	15, // 59: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	32, // 60: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	14, // 61: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	19, // 62: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	18, // 63: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	24, // 64: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	21, // 65: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	21, // 66: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	25, // 67: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	24, // 68: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	26, // 69: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	27, // 70: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	63, // 71: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	32, // 72: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	37, // 73: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,  // 74: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	50, // 75: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	5,  // 76: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	21, // 77: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	77, // 78: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	21, // 79: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	78, // 80: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	81, // [81:81] is the sub-list for method output_type
+	81, // [81:81] is the sub-list for method input_type
+	81, // [81:81] is the sub-list for extension type_name
+	81, // [81:81] is the sub-list for extension extendee
+	0,  // [0:81] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -6458,6 +6495,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_RotateGossipKey)(nil),
 		(*Command_PutArrival)(nil),
 		(*Command_PutStep)(nil),
+		(*Command_PutDoubt)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -660,6 +660,91 @@ func (x *Silence) GetGivenUpAtMillis() int64 {
 	return 0
 }
 
+// Doubt is an owner's word that a holder cannot show its copy of a repository, or that it can again. A copy in doubt does not count.
+type Doubt struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Repository    string                 `protobuf:"bytes,1,opt,name=repository,proto3" json:"repository,omitempty"`
+	Holder        string                 `protobuf:"bytes,2,opt,name=holder,proto3" json:"holder,omitempty"`
+	HolderSerial  uint64                 `protobuf:"varint,3,opt,name=holder_serial,json=holderSerial,proto3" json:"holder_serial,omitempty"`
+	Lifted        bool                   `protobuf:"varint,4,opt,name=lifted,proto3" json:"lifted,omitempty"`
+	AtMillis      int64                  `protobuf:"varint,5,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"` // by the owner's clock; later than that of the word before
+	Signature     []byte                 `protobuf:"bytes,6,opt,name=signature,proto3" json:"signature,omitempty"`                // Ed25519 with the owner's receipt key over the doubt statement
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Doubt) Reset() {
+	*x = Doubt{}
+	mi := &file_registry_registrypb_placement_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Doubt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Doubt) ProtoMessage() {}
+
+func (x *Doubt) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_placement_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Doubt.ProtoReflect.Descriptor instead.
+func (*Doubt) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_placement_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Doubt) GetRepository() string {
+	if x != nil {
+		return x.Repository
+	}
+	return ""
+}
+
+func (x *Doubt) GetHolder() string {
+	if x != nil {
+		return x.Holder
+	}
+	return ""
+}
+
+func (x *Doubt) GetHolderSerial() uint64 {
+	if x != nil {
+		return x.HolderSerial
+	}
+	return 0
+}
+
+func (x *Doubt) GetLifted() bool {
+	if x != nil {
+		return x.Lifted
+	}
+	return false
+}
+
+func (x *Doubt) GetAtMillis() int64 {
+	if x != nil {
+		return x.AtMillis
+	}
+	return 0
+}
+
+func (x *Doubt) GetSignature() []byte {
+	if x != nil {
+		return x.Signature
+	}
+	return nil
+}
+
 var File_registry_registrypb_placement_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_placement_proto_rawDesc = "" +
@@ -731,7 +816,16 @@ const file_registry_registrypb_placement_proto_rawDesc = "" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12!\n" +
 	"\fsince_millis\x18\x03 \x01(\x03R\vsinceMillis\x12+\n" +
-	"\x12given_up_at_millis\x18\x04 \x01(\x03R\x0fgivenUpAtMillisB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
+	"\x12given_up_at_millis\x18\x04 \x01(\x03R\x0fgivenUpAtMillis\"\xb7\x01\n" +
+	"\x05Doubt\x12\x1e\n" +
+	"\n" +
+	"repository\x18\x01 \x01(\tR\n" +
+	"repository\x12\x16\n" +
+	"\x06holder\x18\x02 \x01(\tR\x06holder\x12#\n" +
+	"\rholder_serial\x18\x03 \x01(\x04R\fholderSerial\x12\x16\n" +
+	"\x06lifted\x18\x04 \x01(\bR\x06lifted\x12\x1b\n" +
+	"\tat_millis\x18\x05 \x01(\x03R\batMillis\x12\x1c\n" +
+	"\tsignature\x18\x06 \x01(\fR\tsignatureB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
 
 var (
 	file_registry_registrypb_placement_proto_rawDescOnce sync.Once
@@ -745,7 +839,7 @@ func file_registry_registrypb_placement_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_placement_proto_rawDescData
 }
 
-var file_registry_registrypb_placement_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_registry_registrypb_placement_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_registry_registrypb_placement_proto_goTypes = []any{
 	(*Declaration)(nil),       // 0: dengbei.registry.v1.Declaration
 	(*ProtectionClass)(nil),   // 1: dengbei.registry.v1.ProtectionClass
@@ -754,6 +848,7 @@ var file_registry_registrypb_placement_proto_goTypes = []any{
 	(*DecideProtection)(nil),  // 4: dengbei.registry.v1.DecideProtection
 	(*NoteSilence)(nil),       // 5: dengbei.registry.v1.NoteSilence
 	(*Silence)(nil),           // 6: dengbei.registry.v1.Silence
+	(*Doubt)(nil),             // 7: dengbei.registry.v1.Doubt
 }
 var file_registry_registrypb_placement_proto_depIdxs = []int32{
 	1, // 0: dengbei.registry.v1.Protection.classes:type_name -> dengbei.registry.v1.ProtectionClass
@@ -776,7 +871,7 @@ func file_registry_registrypb_placement_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_placement_proto_rawDesc), len(file_registry_registrypb_placement_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -64,6 +64,7 @@ type Candidate struct {
 	SizeBytes int64  // of the set then
 	Room      int64  // for more; negative = not known
 	Silent    bool   // nobody has heard of it for so long that it is given up, until it is back
+	Doubted   bool   // it cannot show its copy: that counts for nothing, and is kept until others have all of it
 	Draining  bool   // it takes nothing new on
 }
 
@@ -165,6 +166,8 @@ func Make(s Situation) Plan {
 		case holds[c.Code]:
 			x.Role, x.MoveBytes, x.Reason = Holds, s.missing(c), s.whyChosen(c)
 			p.MoveBytes += x.MoveBytes
+		case c.Doubted && !c.Silent && !s.madeUp(c, chosen):
+			x.Role, x.Reason = Stays, "it has failed its audits: its copy does not count, and is audited on until others make up for it"
 		case stays[c.Code]:
 			x.Role, x.Reason = Stays, "its copy counts until others make up for it"
 		default:
@@ -240,7 +243,7 @@ func (s *Situation) missing(c Candidate) int64 {
 
 // fits reports whether a candidate can be chosen.
 func (s *Situation) fits(c Candidate) bool {
-	return c.Agreed && !c.Silent && (!c.Draining || c.Sequence > 0) && (c.Room < 0 || s.missing(c) <= c.Room)
+	return c.Agreed && !c.Silent && !c.Doubted && (!c.Draining || c.Sequence > 0) && (c.Room < 0 || s.missing(c) <= c.Room)
 }
 
 // order sorts by what has to move, then by a lot that is drawn once for each repository and centre: so the load is spread, and who has begun
@@ -347,7 +350,7 @@ func (s *Situation) staying(chosen []Candidate) map[string]bool {
 	var kept []Candidate // everything that is there
 	var old []Candidate
 	for _, c := range s.Candidates {
-		if c.Sequence == 0 || c.Silent {
+		if c.Sequence == 0 || c.Silent || c.Doubted {
 			continue
 		}
 		kept = append(kept, c)
@@ -366,6 +369,12 @@ func (s *Situation) staying(chosen []Candidate) map[string]bool {
 		}
 	}
 	return out
+}
+
+// madeUp reports whether the chosen ones have all that a doubted copy should have, and would gain nothing by it if it were sound.
+func (s *Situation) madeUp(c Candidate, chosen []Candidate) bool {
+	whole := slices.DeleteFunc(slices.Clone(chosen), func(x Candidate) bool { return x.Sequence < c.Sequence })
+	return s.quality(append(slices.Clone(whole), c)).compare(s.quality(whole)) <= 0
 }
 
 // needed reports whether a backup that c has would have less of its class without it.
@@ -431,6 +440,8 @@ func (s *Situation) whyNot(c Candidate, chosen []Candidate) string {
 	switch {
 	case c.Silent:
 		return "it is silent and given up until it is back"
+	case c.Doubted:
+		return "it has failed its audits, and others have made up for it"
 	case !c.Agreed:
 		return "its agreement has ended"
 	case c.Draining && c.Sequence == 0:

@@ -60,6 +60,7 @@ func said(p Plan) string {
 func TestPlans(t *testing.T) {
 	ended := func(c *Candidate) { c.Agreed = false }
 	silent := func(c *Candidate) { c.Silent = true }
+	doubted := func(c *Candidate) { c.Doubted = true }
 	draining := func(c *Candidate) { c.Draining = true }
 	for _, tt := range []struct {
 		name       string
@@ -68,6 +69,13 @@ func TestPlans(t *testing.T) {
 		want       string
 	}{
 		{"who has it already goes on", nil, []Candidate{has("330100", 10), has("330200", 10), has("330300", 0)}, "330100 holds, 330200 holds, 0"},
+		{"who fails its audits is made up for", nil, []Candidate{has("330100", 10), but(has("330200", 10), doubted), has("330300", 0)},
+			"330100 holds, 330300 holds, 330200 stays, 1000"},
+		{"and then let go", nil, []Candidate{has("330100", 10), but(has("330200", 10), doubted), has("330300", 10)}, "330100 holds, 330300 holds, 0"},
+		{"without another it stays, and does not count", nil, []Candidate{has("330200", 10), but(has("330300", 10), doubted)},
+			"330200 holds, 330300 stays, copies 2/3, 0"},
+		{"nobody is let go for it", nil, []Candidate{but(has("330100", 10), ended), has("330200", 10), but(has("330300", 10), doubted)},
+			"330200 holds, 330100 stays, 330300 stays, copies 2/3, 0"},
 		{"who lacks least is first", nil, []Candidate{has("330100", 7), has("330200", 9), has("330300", 2)}, "330100 holds, 330200 holds, 400"},
 		{"one has to be remote, whatever it costs", nil, []Candidate{has("330000", 10), has("330100", 10), has("330300", 0)},
 			"330100 holds, 330300 holds, 330000 stays, 1000"},
