@@ -472,7 +472,8 @@ type MeReply struct {
 	Code          string                 `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`      // of the caller's centre
 	Serial        uint64                 `protobuf:"varint,4,opt,name=serial,proto3" json:"serial,omitempty"` // of its enrolment
 	Limits        *Limits                `protobuf:"bytes,5,opt,name=limits,proto3" json:"limits,omitempty"`
-	Session       string                 `protobuf:"bytes,6,opt,name=session,proto3" json:"session,omitempty"` // ID; empty for a registrant
+	Session       string                 `protobuf:"bytes,6,opt,name=session,proto3" json:"session,omitempty"`  // ID; empty for a registrant
+	Visitor       bool                   `protobuf:"varint,7,opt,name=visitor,proto3" json:"visitor,omitempty"` // of another centre than the one that answers
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -547,6 +548,13 @@ func (x *MeReply) GetSession() string {
 		return x.Session
 	}
 	return ""
+}
+
+func (x *MeReply) GetVisitor() bool {
+	if x != nil {
+		return x.Visitor
+	}
+	return false
 }
 
 type SessionsRequest struct {
@@ -1581,14 +1589,15 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x06secret\x18\x01 \x01(\tR\x06secret\x122\n" +
 	"\asession\x18\x02 \x01(\v2\x18.dengbei.node.v1.SessionR\asession\x12%\n" +
 	"\x0eca_certificate\x18\x03 \x01(\fR\rcaCertificate\"\v\n" +
-	"\tMeRequest\"\xae\x01\n" +
+	"\tMeRequest\"\xc8\x01\n" +
 	"\aMeReply\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
 	"\x04code\x18\x03 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x04 \x01(\x04R\x06serial\x12/\n" +
 	"\x06limits\x18\x05 \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limits\x12\x18\n" +
-	"\asession\x18\x06 \x01(\tR\asession\"\x11\n" +
+	"\asession\x18\x06 \x01(\tR\asession\x12\x18\n" +
+	"\avisitor\x18\a \x01(\bR\avisitor\"\x11\n" +
 	"\x0fSessionsRequest\"E\n" +
 	"\rSessionsReply\x124\n" +
 	"\bsessions\x18\x01 \x03(\v2\x18.dengbei.node.v1.SessionR\bsessions\"\x1f\n" +

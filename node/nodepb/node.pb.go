@@ -1207,7 +1207,7 @@ func (x *DueReply) GetItems() []*DueItem {
 
 type DueItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// review, decision, correction, parts, appraisal, disposal, keys, protection, pause, quota, use, verification, agreement, copies, carrier, policy, removal, application, report, credential, delivery, case, transfer, retention, inspection, time-stamp, supervision
+	// review, decision, correction, parts, appraisal, disposal, keys, protection, pause, quota, use, verification, agreement, copies, carrier, policy, removal, application, report, credential, delivery, case, transfer, retention, inspection, time-stamp, supervision, failure
 	Kind          string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Subject       string `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`                             // a registrant, an agreement, a repository, a policy, a centre or a year
 	Count         uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`                                // of what the text is about
@@ -5694,6 +5694,7 @@ type CertificateReply struct {
 	Certificate   []byte                 `protobuf:"bytes,1,opt,name=certificate,proto3" json:"certificate,omitempty"`
 	Number        string                 `protobuf:"bytes,2,opt,name=number,proto3" json:"number,omitempty"`
 	Status        *RecordStatus          `protobuf:"bytes,24,opt,name=status,proto3" json:"status,omitempty"` // without the file
+	Title         string                 `protobuf:"bytes,3,opt,name=title,proto3" json:"title,omitempty"`    // heading that its authority prints in Chinese; empty = the usual one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5747,6 +5748,13 @@ func (x *CertificateReply) GetStatus() *RecordStatus {
 		return x.Status
 	}
 	return nil
+}
+
+func (x *CertificateReply) GetTitle() string {
+	if x != nil {
+		return x.Title
+	}
+	return ""
 }
 
 type FindRecordsRequest struct {
@@ -5995,6 +6003,7 @@ type StatisticsRequest struct {
 	Per           string                 `protobuf:"bytes,2,opt,name=per,proto3" json:"per,omitempty"`   // province, city or county: what one row is about; empty = county, and what is no county's
 	Coverage      []*CoverageQuestion    `protobuf:"bytes,3,rep,name=coverage,proto3" json:"coverage,omitempty"`
 	Level         ReadLevel              `protobuf:"varint,4,opt,name=level,proto3,enum=dengbei.node.v1.ReadLevel" json:"level,omitempty"`
+	Targets       bool                   `protobuf:"varint,5,opt,name=targets,proto3" json:"targets,omitempty"` // those of the centre's coverage_targets are wanted too; only its own people get them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6057,6 +6066,13 @@ func (x *StatisticsRequest) GetLevel() ReadLevel {
 	return ReadLevel_LOCAL
 }
 
+func (x *StatisticsRequest) GetTargets() bool {
+	if x != nil {
+		return x.Targets
+	}
+	return false
+}
+
 type CoverageQuestion struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Area          string                 `protobuf:"bytes,1,opt,name=area,proto3" json:"area,omitempty"`
@@ -6110,12 +6126,14 @@ func (x *CoverageQuestion) GetUntilMillis() int64 {
 }
 
 type StatisticsReply struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Tallies       []*Tally               `protobuf:"bytes,1,rep,name=tallies,proto3" json:"tallies,omitempty"`      // by division, year and class
-	Coverage      []*Coverage            `protobuf:"bytes,2,rep,name=coverage,proto3" json:"coverage,omitempty"`    // in the order of the questions
-	Watermark     uint64                 `protobuf:"varint,3,opt,name=watermark,proto3" json:"watermark,omitempty"` // of the log, up to which all this is true
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Tallies        []*Tally               `protobuf:"bytes,1,rep,name=tallies,proto3" json:"tallies,omitempty"`                                     // by division, year and class
+	Coverage       []*Coverage            `protobuf:"bytes,2,rep,name=coverage,proto3" json:"coverage,omitempty"`                                   // in the order of the questions
+	Watermark      uint64                 `protobuf:"varint,3,opt,name=watermark,proto3" json:"watermark,omitempty"`                                // of the log, up to which all this is true
+	Targets        []*Target              `protobuf:"bytes,4,rep,name=targets,proto3" json:"targets,omitempty"`                                     // within the area
+	TargetsProblem string                 `protobuf:"bytes,5,opt,name=targets_problem,json=targetsProblem,proto3" json:"targets_problem,omitempty"` // why they cannot be told
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *StatisticsReply) Reset() {
@@ -6167,6 +6185,20 @@ func (x *StatisticsReply) GetWatermark() uint64 {
 		return x.Watermark
 	}
 	return 0
+}
+
+func (x *StatisticsReply) GetTargets() []*Target {
+	if x != nil {
+		return x.Targets
+	}
+	return nil
+}
+
+func (x *StatisticsReply) GetTargetsProblem() string {
+	if x != nil {
+		return x.TargetsProblem
+	}
+	return ""
 }
 
 type Tally struct {
@@ -6279,8 +6311,9 @@ func (x *Tally) GetUndisclosed() bool {
 
 type Coverage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Units         uint64                 `protobuf:"varint,1,opt,name=units,proto3" json:"units,omitempty"`       // that had a record registered
-	Enrolled      uint64                 `protobuf:"varint,2,opt,name=enrolled,proto3" json:"enrolled,omitempty"` // that may hand records in
+	Units         uint64                 `protobuf:"varint,1,opt,name=units,proto3" json:"units,omitempty"`                    // of those in scope, that had a record registered
+	Enrolled      uint64                 `protobuf:"varint,2,opt,name=enrolled,proto3" json:"enrolled,omitempty"`              // that may hand records in
+	InScope       uint64                 `protobuf:"varint,3,opt,name=in_scope,json=inScope,proto3" json:"in_scope,omitempty"` // in the register of units at that instant, with a credential or without
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6329,6 +6362,106 @@ func (x *Coverage) GetEnrolled() uint64 {
 	return 0
 }
 
+func (x *Coverage) GetInScope() uint64 {
+	if x != nil {
+		return x.InScope
+	}
+	return 0
+}
+
+// Target is a coverage that an authority has to reach by a day.
+type Target struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Area          string                 `protobuf:"bytes,2,opt,name=area,proto3" json:"area,omitempty"`
+	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`                                       // the day, as 2027-12-31
+	UntilMillis   int64                  `protobuf:"varint,4,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"` // its end
+	Percent       float64                `protobuf:"fixed64,5,opt,name=percent,proto3" json:"percent,omitempty"`
+	Units         uint64                 `protobuf:"varint,6,opt,name=units,proto3" json:"units,omitempty"`      // of how many; 0 = of those in scope
+	Coverage      *Coverage              `protobuf:"bytes,7,opt,name=coverage,proto3" json:"coverage,omitempty"` // that was reached by then
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Target) Reset() {
+	*x = Target{}
+	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Target) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Target) ProtoMessage() {}
+
+func (x *Target) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Target.ProtoReflect.Descriptor instead.
+func (*Target) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{95}
+}
+
+func (x *Target) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Target) GetArea() string {
+	if x != nil {
+		return x.Area
+	}
+	return ""
+}
+
+func (x *Target) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *Target) GetUntilMillis() int64 {
+	if x != nil {
+		return x.UntilMillis
+	}
+	return 0
+}
+
+func (x *Target) GetPercent() float64 {
+	if x != nil {
+		return x.Percent
+	}
+	return 0
+}
+
+func (x *Target) GetUnits() uint64 {
+	if x != nil {
+		return x.Units
+	}
+	return 0
+}
+
+func (x *Target) GetCoverage() *Coverage {
+	if x != nil {
+		return x.Coverage
+	}
+	return nil
+}
+
 // Question is what is to be verified: a certificate, or files, a record, or both. Who asks and why is sealed.
 type Question struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6345,7 +6478,7 @@ type Question struct {
 
 func (x *Question) Reset() {
 	*x = Question{}
-	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	mi := &file_node_nodepb_node_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6357,7 +6490,7 @@ func (x *Question) String() string {
 func (*Question) ProtoMessage() {}
 
 func (x *Question) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	mi := &file_node_nodepb_node_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6370,7 +6503,7 @@ func (x *Question) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Question.ProtoReflect.Descriptor instead.
 func (*Question) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{95}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Question) GetAsker() string {
@@ -6432,7 +6565,7 @@ type AskRequest struct {
 
 func (x *AskRequest) Reset() {
 	*x = AskRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[96]
+	mi := &file_node_nodepb_node_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6444,7 +6577,7 @@ func (x *AskRequest) String() string {
 func (*AskRequest) ProtoMessage() {}
 
 func (x *AskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[96]
+	mi := &file_node_nodepb_node_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6457,7 +6590,7 @@ func (x *AskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskRequest.ProtoReflect.Descriptor instead.
 func (*AskRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{96}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *AskRequest) GetQuestion() *Question {
@@ -6491,7 +6624,7 @@ type Verification struct {
 
 func (x *Verification) Reset() {
 	*x = Verification{}
-	mi := &file_node_nodepb_node_proto_msgTypes[97]
+	mi := &file_node_nodepb_node_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6503,7 +6636,7 @@ func (x *Verification) String() string {
 func (*Verification) ProtoMessage() {}
 
 func (x *Verification) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[97]
+	mi := &file_node_nodepb_node_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6516,7 +6649,7 @@ func (x *Verification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verification.ProtoReflect.Descriptor instead.
 func (*Verification) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{97}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *Verification) GetId() string {
@@ -6595,7 +6728,7 @@ type ListVerificationsRequest struct {
 
 func (x *ListVerificationsRequest) Reset() {
 	*x = ListVerificationsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[98]
+	mi := &file_node_nodepb_node_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6607,7 +6740,7 @@ func (x *ListVerificationsRequest) String() string {
 func (*ListVerificationsRequest) ProtoMessage() {}
 
 func (x *ListVerificationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[98]
+	mi := &file_node_nodepb_node_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6620,7 +6753,7 @@ func (x *ListVerificationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVerificationsRequest.ProtoReflect.Descriptor instead.
 func (*ListVerificationsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{98}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ListVerificationsRequest) GetWaiting() bool {
@@ -6668,7 +6801,7 @@ type ListVerificationsReply struct {
 
 func (x *ListVerificationsReply) Reset() {
 	*x = ListVerificationsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[99]
+	mi := &file_node_nodepb_node_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6680,7 +6813,7 @@ func (x *ListVerificationsReply) String() string {
 func (*ListVerificationsReply) ProtoMessage() {}
 
 func (x *ListVerificationsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[99]
+	mi := &file_node_nodepb_node_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6693,7 +6826,7 @@ func (x *ListVerificationsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVerificationsReply.ProtoReflect.Descriptor instead.
 func (*ListVerificationsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{99}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *ListVerificationsReply) GetVerifications() []*Verification {
@@ -6719,7 +6852,7 @@ type ShowVerificationRequest struct {
 
 func (x *ShowVerificationRequest) Reset() {
 	*x = ShowVerificationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[100]
+	mi := &file_node_nodepb_node_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6731,7 +6864,7 @@ func (x *ShowVerificationRequest) String() string {
 func (*ShowVerificationRequest) ProtoMessage() {}
 
 func (x *ShowVerificationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[100]
+	mi := &file_node_nodepb_node_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6744,7 +6877,7 @@ func (x *ShowVerificationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowVerificationRequest.ProtoReflect.Descriptor instead.
 func (*ShowVerificationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{100}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *ShowVerificationRequest) GetId() string {
@@ -6764,7 +6897,7 @@ type DecideVerificationRequest struct {
 
 func (x *DecideVerificationRequest) Reset() {
 	*x = DecideVerificationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[101]
+	mi := &file_node_nodepb_node_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6776,7 +6909,7 @@ func (x *DecideVerificationRequest) String() string {
 func (*DecideVerificationRequest) ProtoMessage() {}
 
 func (x *DecideVerificationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[101]
+	mi := &file_node_nodepb_node_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6789,7 +6922,7 @@ func (x *DecideVerificationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideVerificationRequest.ProtoReflect.Descriptor instead.
 func (*DecideVerificationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{101}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *DecideVerificationRequest) GetId() string {
@@ -6815,7 +6948,7 @@ type ListBackupsRequest struct {
 
 func (x *ListBackupsRequest) Reset() {
 	*x = ListBackupsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[102]
+	mi := &file_node_nodepb_node_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6827,7 +6960,7 @@ func (x *ListBackupsRequest) String() string {
 func (*ListBackupsRequest) ProtoMessage() {}
 
 func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[102]
+	mi := &file_node_nodepb_node_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6840,7 +6973,7 @@ func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackupsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{102}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ListBackupsRequest) GetRegistered() bool {
@@ -6859,7 +6992,7 @@ type ListBackupsReply struct {
 
 func (x *ListBackupsReply) Reset() {
 	*x = ListBackupsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[103]
+	mi := &file_node_nodepb_node_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6871,7 +7004,7 @@ func (x *ListBackupsReply) String() string {
 func (*ListBackupsReply) ProtoMessage() {}
 
 func (x *ListBackupsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[103]
+	mi := &file_node_nodepb_node_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6884,7 +7017,7 @@ func (x *ListBackupsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsReply.ProtoReflect.Descriptor instead.
 func (*ListBackupsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{103}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *ListBackupsReply) GetRepositories() []*Repository {
@@ -6902,7 +7035,7 @@ type ListHoldersRequest struct {
 
 func (x *ListHoldersRequest) Reset() {
 	*x = ListHoldersRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[104]
+	mi := &file_node_nodepb_node_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6914,7 +7047,7 @@ func (x *ListHoldersRequest) String() string {
 func (*ListHoldersRequest) ProtoMessage() {}
 
 func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[104]
+	mi := &file_node_nodepb_node_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6927,7 +7060,7 @@ func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersRequest.ProtoReflect.Descriptor instead.
 func (*ListHoldersRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{104}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{105}
 }
 
 type ListHoldersReply struct {
@@ -6939,7 +7072,7 @@ type ListHoldersReply struct {
 
 func (x *ListHoldersReply) Reset() {
 	*x = ListHoldersReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[105]
+	mi := &file_node_nodepb_node_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6951,7 +7084,7 @@ func (x *ListHoldersReply) String() string {
 func (*ListHoldersReply) ProtoMessage() {}
 
 func (x *ListHoldersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[105]
+	mi := &file_node_nodepb_node_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6964,7 +7097,7 @@ func (x *ListHoldersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersReply.ProtoReflect.Descriptor instead.
 func (*ListHoldersReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{105}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ListHoldersReply) GetHolders() []*Holder {
@@ -6993,7 +7126,7 @@ type Holder struct {
 
 func (x *Holder) Reset() {
 	*x = Holder{}
-	mi := &file_node_nodepb_node_proto_msgTypes[106]
+	mi := &file_node_nodepb_node_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7005,7 +7138,7 @@ func (x *Holder) String() string {
 func (*Holder) ProtoMessage() {}
 
 func (x *Holder) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[106]
+	mi := &file_node_nodepb_node_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7018,7 +7151,7 @@ func (x *Holder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holder.ProtoReflect.Descriptor instead.
 func (*Holder) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{106}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *Holder) GetRepository() string {
@@ -7112,7 +7245,7 @@ type Repository struct {
 
 func (x *Repository) Reset() {
 	*x = Repository{}
-	mi := &file_node_nodepb_node_proto_msgTypes[107]
+	mi := &file_node_nodepb_node_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7124,7 +7257,7 @@ func (x *Repository) String() string {
 func (*Repository) ProtoMessage() {}
 
 func (x *Repository) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[107]
+	mi := &file_node_nodepb_node_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7137,7 +7270,7 @@ func (x *Repository) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repository.ProtoReflect.Descriptor instead.
 func (*Repository) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{107}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Repository) GetId() string {
@@ -7241,7 +7374,7 @@ type Healed struct {
 
 func (x *Healed) Reset() {
 	*x = Healed{}
-	mi := &file_node_nodepb_node_proto_msgTypes[108]
+	mi := &file_node_nodepb_node_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7253,7 +7386,7 @@ func (x *Healed) String() string {
 func (*Healed) ProtoMessage() {}
 
 func (x *Healed) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[108]
+	mi := &file_node_nodepb_node_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7266,7 +7399,7 @@ func (x *Healed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Healed.ProtoReflect.Descriptor instead.
 func (*Healed) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{108}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Healed) GetFile() string {
@@ -7293,7 +7426,7 @@ type SplitRequest struct {
 
 func (x *SplitRequest) Reset() {
 	*x = SplitRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[109]
+	mi := &file_node_nodepb_node_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7305,7 +7438,7 @@ func (x *SplitRequest) String() string {
 func (*SplitRequest) ProtoMessage() {}
 
 func (x *SplitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[109]
+	mi := &file_node_nodepb_node_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7318,7 +7451,7 @@ func (x *SplitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitRequest.ProtoReflect.Descriptor instead.
 func (*SplitRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{109}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *SplitRequest) GetThreshold() uint32 {
@@ -7345,7 +7478,7 @@ type SplitReply struct {
 
 func (x *SplitReply) Reset() {
 	*x = SplitReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[110]
+	mi := &file_node_nodepb_node_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7357,7 +7490,7 @@ func (x *SplitReply) String() string {
 func (*SplitReply) ProtoMessage() {}
 
 func (x *SplitReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[110]
+	mi := &file_node_nodepb_node_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7370,7 +7503,7 @@ func (x *SplitReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitReply.ProtoReflect.Descriptor instead.
 func (*SplitReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{110}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *SplitReply) GetSplit() string {
@@ -7396,7 +7529,7 @@ type EscrowRequest struct {
 
 func (x *EscrowRequest) Reset() {
 	*x = EscrowRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[111]
+	mi := &file_node_nodepb_node_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7408,7 +7541,7 @@ func (x *EscrowRequest) String() string {
 func (*EscrowRequest) ProtoMessage() {}
 
 func (x *EscrowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[111]
+	mi := &file_node_nodepb_node_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7421,7 +7554,7 @@ func (x *EscrowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowRequest.ProtoReflect.Descriptor instead.
 func (*EscrowRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{111}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *EscrowRequest) GetSplit() string {
@@ -7441,7 +7574,7 @@ type EscrowReply struct {
 
 func (x *EscrowReply) Reset() {
 	*x = EscrowReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[112]
+	mi := &file_node_nodepb_node_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7453,7 +7586,7 @@ func (x *EscrowReply) String() string {
 func (*EscrowReply) ProtoMessage() {}
 
 func (x *EscrowReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[112]
+	mi := &file_node_nodepb_node_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7466,7 +7599,7 @@ func (x *EscrowReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowReply.ProtoReflect.Descriptor instead.
 func (*EscrowReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{112}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *EscrowReply) GetNetwork() string {
@@ -7492,7 +7625,7 @@ type PresentRequest struct {
 
 func (x *PresentRequest) Reset() {
 	*x = PresentRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[113]
+	mi := &file_node_nodepb_node_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7504,7 +7637,7 @@ func (x *PresentRequest) String() string {
 func (*PresentRequest) ProtoMessage() {}
 
 func (x *PresentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[113]
+	mi := &file_node_nodepb_node_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7517,7 +7650,7 @@ func (x *PresentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentRequest.ProtoReflect.Descriptor instead.
 func (*PresentRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{113}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *PresentRequest) GetShare() []byte {
@@ -7536,7 +7669,7 @@ type PresentReply struct {
 
 func (x *PresentReply) Reset() {
 	*x = PresentReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[114]
+	mi := &file_node_nodepb_node_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7548,7 +7681,7 @@ func (x *PresentReply) String() string {
 func (*PresentReply) ProtoMessage() {}
 
 func (x *PresentReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[114]
+	mi := &file_node_nodepb_node_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7561,7 +7694,7 @@ func (x *PresentReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentReply.ProtoReflect.Descriptor instead.
 func (*PresentReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{114}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *PresentReply) GetAccounts() []string {
@@ -7581,7 +7714,7 @@ type RecoverRequest struct {
 
 func (x *RecoverRequest) Reset() {
 	*x = RecoverRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[115]
+	mi := &file_node_nodepb_node_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7593,7 +7726,7 @@ func (x *RecoverRequest) String() string {
 func (*RecoverRequest) ProtoMessage() {}
 
 func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[115]
+	mi := &file_node_nodepb_node_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7606,7 +7739,7 @@ func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverRequest.ProtoReflect.Descriptor instead.
 func (*RecoverRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{115}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *RecoverRequest) GetWithout() []string {
@@ -7635,7 +7768,7 @@ type RecoverReply struct {
 
 func (x *RecoverReply) Reset() {
 	*x = RecoverReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[116]
+	mi := &file_node_nodepb_node_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7647,7 +7780,7 @@ func (x *RecoverReply) String() string {
 func (*RecoverReply) ProtoMessage() {}
 
 func (x *RecoverReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[116]
+	mi := &file_node_nodepb_node_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7660,7 +7793,7 @@ func (x *RecoverReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverReply.ProtoReflect.Descriptor instead.
 func (*RecoverReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{116}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *RecoverReply) GetPhase() string {
@@ -7714,7 +7847,7 @@ type RecoveryReport struct {
 
 func (x *RecoveryReport) Reset() {
 	*x = RecoveryReport{}
-	mi := &file_node_nodepb_node_proto_msgTypes[117]
+	mi := &file_node_nodepb_node_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7726,7 +7859,7 @@ func (x *RecoveryReport) String() string {
 func (*RecoveryReport) ProtoMessage() {}
 
 func (x *RecoveryReport) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[117]
+	mi := &file_node_nodepb_node_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7739,7 +7872,7 @@ func (x *RecoveryReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoveryReport.ProtoReflect.Descriptor instead.
 func (*RecoveryReport) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{117}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *RecoveryReport) GetFiles() uint64 {
@@ -7858,7 +7991,7 @@ type RecoverySource struct {
 
 func (x *RecoverySource) Reset() {
 	*x = RecoverySource{}
-	mi := &file_node_nodepb_node_proto_msgTypes[118]
+	mi := &file_node_nodepb_node_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7870,7 +8003,7 @@ func (x *RecoverySource) String() string {
 func (*RecoverySource) ProtoMessage() {}
 
 func (x *RecoverySource) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[118]
+	mi := &file_node_nodepb_node_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7883,7 +8016,7 @@ func (x *RecoverySource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverySource.ProtoReflect.Descriptor instead.
 func (*RecoverySource) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{118}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RecoverySource) GetServerId() string {
@@ -7916,7 +8049,7 @@ type CheckRequest struct {
 
 func (x *CheckRequest) Reset() {
 	*x = CheckRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[119]
+	mi := &file_node_nodepb_node_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7928,7 +8061,7 @@ func (x *CheckRequest) String() string {
 func (*CheckRequest) ProtoMessage() {}
 
 func (x *CheckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[119]
+	mi := &file_node_nodepb_node_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7941,7 +8074,7 @@ func (x *CheckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRequest.ProtoReflect.Descriptor instead.
 func (*CheckRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{119}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *CheckRequest) GetReadData() bool {
@@ -7963,7 +8096,7 @@ type CheckReply struct {
 
 func (x *CheckReply) Reset() {
 	*x = CheckReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[120]
+	mi := &file_node_nodepb_node_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7975,7 +8108,7 @@ func (x *CheckReply) String() string {
 func (*CheckReply) ProtoMessage() {}
 
 func (x *CheckReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[120]
+	mi := &file_node_nodepb_node_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7988,7 +8121,7 @@ func (x *CheckReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckReply.ProtoReflect.Descriptor instead.
 func (*CheckReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{120}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *CheckReply) GetRepository() string {
@@ -8027,7 +8160,7 @@ type ListCarriersRequest struct {
 
 func (x *ListCarriersRequest) Reset() {
 	*x = ListCarriersRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[121]
+	mi := &file_node_nodepb_node_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8039,7 +8172,7 @@ func (x *ListCarriersRequest) String() string {
 func (*ListCarriersRequest) ProtoMessage() {}
 
 func (x *ListCarriersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[121]
+	mi := &file_node_nodepb_node_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8052,7 +8185,7 @@ func (x *ListCarriersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCarriersRequest.ProtoReflect.Descriptor instead.
 func (*ListCarriersRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{121}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{122}
 }
 
 type ListCarriersReply struct {
@@ -8066,7 +8199,7 @@ type ListCarriersReply struct {
 
 func (x *ListCarriersReply) Reset() {
 	*x = ListCarriersReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[122]
+	mi := &file_node_nodepb_node_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8078,7 +8211,7 @@ func (x *ListCarriersReply) String() string {
 func (*ListCarriersReply) ProtoMessage() {}
 
 func (x *ListCarriersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[122]
+	mi := &file_node_nodepb_node_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8091,7 +8224,7 @@ func (x *ListCarriersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCarriersReply.ProtoReflect.Descriptor instead.
 func (*ListCarriersReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{122}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *ListCarriersReply) GetCarriers() []*Carrier {
@@ -8129,7 +8262,7 @@ type Carrier struct {
 
 func (x *Carrier) Reset() {
 	*x = Carrier{}
-	mi := &file_node_nodepb_node_proto_msgTypes[123]
+	mi := &file_node_nodepb_node_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8141,7 +8274,7 @@ func (x *Carrier) String() string {
 func (*Carrier) ProtoMessage() {}
 
 func (x *Carrier) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[123]
+	mi := &file_node_nodepb_node_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8154,7 +8287,7 @@ func (x *Carrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Carrier.ProtoReflect.Descriptor instead.
 func (*Carrier) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{123}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *Carrier) GetDescription() []byte {
@@ -8204,7 +8337,7 @@ type Unwritten struct {
 
 func (x *Unwritten) Reset() {
 	*x = Unwritten{}
-	mi := &file_node_nodepb_node_proto_msgTypes[124]
+	mi := &file_node_nodepb_node_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8216,7 +8349,7 @@ func (x *Unwritten) String() string {
 func (*Unwritten) ProtoMessage() {}
 
 func (x *Unwritten) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[124]
+	mi := &file_node_nodepb_node_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8229,7 +8362,7 @@ func (x *Unwritten) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unwritten.ProtoReflect.Descriptor instead.
 func (*Unwritten) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{124}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Unwritten) GetRepository() string {
@@ -8268,7 +8401,7 @@ type Sampling struct {
 
 func (x *Sampling) Reset() {
 	*x = Sampling{}
-	mi := &file_node_nodepb_node_proto_msgTypes[125]
+	mi := &file_node_nodepb_node_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8280,7 +8413,7 @@ func (x *Sampling) String() string {
 func (*Sampling) ProtoMessage() {}
 
 func (x *Sampling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[125]
+	mi := &file_node_nodepb_node_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8293,7 +8426,7 @@ func (x *Sampling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sampling.ProtoReflect.Descriptor instead.
 func (*Sampling) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{125}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Sampling) GetMedium() string {
@@ -8350,7 +8483,7 @@ type LoadRequest struct {
 
 func (x *LoadRequest) Reset() {
 	*x = LoadRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[126]
+	mi := &file_node_nodepb_node_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8362,7 +8495,7 @@ func (x *LoadRequest) String() string {
 func (*LoadRequest) ProtoMessage() {}
 
 func (x *LoadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[126]
+	mi := &file_node_nodepb_node_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8375,7 +8508,7 @@ func (x *LoadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadRequest.ProtoReflect.Descriptor instead.
 func (*LoadRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{126}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *LoadRequest) GetSet() string {
@@ -8421,7 +8554,7 @@ type LoadReply struct {
 
 func (x *LoadReply) Reset() {
 	*x = LoadReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[127]
+	mi := &file_node_nodepb_node_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8433,7 +8566,7 @@ func (x *LoadReply) String() string {
 func (*LoadReply) ProtoMessage() {}
 
 func (x *LoadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[127]
+	mi := &file_node_nodepb_node_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8446,7 +8579,7 @@ func (x *LoadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadReply.ProtoReflect.Descriptor instead.
 func (*LoadReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{127}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *LoadReply) GetPart() isLoadReply_Part {
@@ -8531,7 +8664,7 @@ type LoadStart struct {
 
 func (x *LoadStart) Reset() {
 	*x = LoadStart{}
-	mi := &file_node_nodepb_node_proto_msgTypes[128]
+	mi := &file_node_nodepb_node_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8543,7 +8676,7 @@ func (x *LoadStart) String() string {
 func (*LoadStart) ProtoMessage() {}
 
 func (x *LoadStart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[128]
+	mi := &file_node_nodepb_node_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8556,7 +8689,7 @@ func (x *LoadStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadStart.ProtoReflect.Descriptor instead.
 func (*LoadStart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{128}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *LoadStart) GetRepository() string {
@@ -8591,7 +8724,7 @@ type LoadedFile struct {
 
 func (x *LoadedFile) Reset() {
 	*x = LoadedFile{}
-	mi := &file_node_nodepb_node_proto_msgTypes[129]
+	mi := &file_node_nodepb_node_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8603,7 +8736,7 @@ func (x *LoadedFile) String() string {
 func (*LoadedFile) ProtoMessage() {}
 
 func (x *LoadedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[129]
+	mi := &file_node_nodepb_node_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8616,7 +8749,7 @@ func (x *LoadedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadedFile.ProtoReflect.Descriptor instead.
 func (*LoadedFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{129}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *LoadedFile) GetName() string {
@@ -8651,7 +8784,7 @@ type LoadEnd struct {
 
 func (x *LoadEnd) Reset() {
 	*x = LoadEnd{}
-	mi := &file_node_nodepb_node_proto_msgTypes[130]
+	mi := &file_node_nodepb_node_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8663,7 +8796,7 @@ func (x *LoadEnd) String() string {
 func (*LoadEnd) ProtoMessage() {}
 
 func (x *LoadEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[130]
+	mi := &file_node_nodepb_node_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8676,7 +8809,7 @@ func (x *LoadEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadEnd.ProtoReflect.Descriptor instead.
 func (*LoadEnd) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{130}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *LoadEnd) GetFrom() *Mark {
@@ -8711,7 +8844,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_node_nodepb_node_proto_msgTypes[131]
+	mi := &file_node_nodepb_node_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8723,7 +8856,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[131]
+	mi := &file_node_nodepb_node_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8736,7 +8869,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{131}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Mark) GetManifest() uint64 {
@@ -8767,7 +8900,7 @@ type ReportCarrierRequest struct {
 
 func (x *ReportCarrierRequest) Reset() {
 	*x = ReportCarrierRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[132]
+	mi := &file_node_nodepb_node_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8779,7 +8912,7 @@ func (x *ReportCarrierRequest) String() string {
 func (*ReportCarrierRequest) ProtoMessage() {}
 
 func (x *ReportCarrierRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[132]
+	mi := &file_node_nodepb_node_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8792,7 +8925,7 @@ func (x *ReportCarrierRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportCarrierRequest.ProtoReflect.Descriptor instead.
 func (*ReportCarrierRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{132}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *ReportCarrierRequest) GetDescription() []byte {
@@ -8846,7 +8979,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[133]
+	mi := &file_node_nodepb_node_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8858,7 +8991,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[133]
+	mi := &file_node_nodepb_node_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8871,7 +9004,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{133}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *ProposeRequest) GetCommands() [][]byte {
@@ -8891,7 +9024,7 @@ type ProposeReply struct {
 
 func (x *ProposeReply) Reset() {
 	*x = ProposeReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[134]
+	mi := &file_node_nodepb_node_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8903,7 +9036,7 @@ func (x *ProposeReply) String() string {
 func (*ProposeReply) ProtoMessage() {}
 
 func (x *ProposeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[134]
+	mi := &file_node_nodepb_node_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8916,7 +9049,7 @@ func (x *ProposeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeReply.ProtoReflect.Descriptor instead.
 func (*ProposeReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{134}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *ProposeReply) GetOutcomes() []*Outcome {
@@ -8948,7 +9081,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_node_nodepb_node_proto_msgTypes[135]
+	mi := &file_node_nodepb_node_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8960,7 +9093,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[135]
+	mi := &file_node_nodepb_node_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8973,7 +9106,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{135}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *Outcome) GetReason() string {
@@ -9028,7 +9161,7 @@ type Registered struct {
 
 func (x *Registered) Reset() {
 	*x = Registered{}
-	mi := &file_node_nodepb_node_proto_msgTypes[136]
+	mi := &file_node_nodepb_node_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9040,7 +9173,7 @@ func (x *Registered) String() string {
 func (*Registered) ProtoMessage() {}
 
 func (x *Registered) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[136]
+	mi := &file_node_nodepb_node_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9053,7 +9186,7 @@ func (x *Registered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Registered.ProtoReflect.Descriptor instead.
 func (*Registered) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{136}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Registered) GetSeq() uint64 {
@@ -9078,7 +9211,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[137]
+	mi := &file_node_nodepb_node_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9090,7 +9223,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[137]
+	mi := &file_node_nodepb_node_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9103,7 +9236,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{137}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{138}
 }
 
 type ReadIndexReply struct {
@@ -9115,7 +9248,7 @@ type ReadIndexReply struct {
 
 func (x *ReadIndexReply) Reset() {
 	*x = ReadIndexReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[138]
+	mi := &file_node_nodepb_node_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9127,7 +9260,7 @@ func (x *ReadIndexReply) String() string {
 func (*ReadIndexReply) ProtoMessage() {}
 
 func (x *ReadIndexReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[138]
+	mi := &file_node_nodepb_node_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9140,7 +9273,7 @@ func (x *ReadIndexReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexReply.ProtoReflect.Descriptor instead.
 func (*ReadIndexReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{138}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *ReadIndexReply) GetIndex() uint64 {
@@ -9161,7 +9294,7 @@ type CosignRequest struct {
 
 func (x *CosignRequest) Reset() {
 	*x = CosignRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[139]
+	mi := &file_node_nodepb_node_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9173,7 +9306,7 @@ func (x *CosignRequest) String() string {
 func (*CosignRequest) ProtoMessage() {}
 
 func (x *CosignRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[139]
+	mi := &file_node_nodepb_node_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9186,7 +9319,7 @@ func (x *CosignRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignRequest.ProtoReflect.Descriptor instead.
 func (*CosignRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{139}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *CosignRequest) GetSize() uint64 {
@@ -9219,7 +9352,7 @@ type CosignReply struct {
 
 func (x *CosignReply) Reset() {
 	*x = CosignReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[140]
+	mi := &file_node_nodepb_node_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9231,7 +9364,7 @@ func (x *CosignReply) String() string {
 func (*CosignReply) ProtoMessage() {}
 
 func (x *CosignReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[140]
+	mi := &file_node_nodepb_node_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9244,7 +9377,7 @@ func (x *CosignReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignReply.ProtoReflect.Descriptor instead.
 func (*CosignReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{140}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *CosignReply) GetLine() string {
@@ -9262,7 +9395,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[141]
+	mi := &file_node_nodepb_node_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9274,7 +9407,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[141]
+	mi := &file_node_nodepb_node_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9287,7 +9420,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{141}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{142}
 }
 
 type HealthReply struct {
@@ -9302,7 +9435,7 @@ type HealthReply struct {
 
 func (x *HealthReply) Reset() {
 	*x = HealthReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[142]
+	mi := &file_node_nodepb_node_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9314,7 +9447,7 @@ func (x *HealthReply) String() string {
 func (*HealthReply) ProtoMessage() {}
 
 func (x *HealthReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[142]
+	mi := &file_node_nodepb_node_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9327,7 +9460,7 @@ func (x *HealthReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthReply.ProtoReflect.Descriptor instead.
 func (*HealthReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{142}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *HealthReply) GetLeader() string {
@@ -9374,7 +9507,7 @@ type MemberHealth struct {
 
 func (x *MemberHealth) Reset() {
 	*x = MemberHealth{}
-	mi := &file_node_nodepb_node_proto_msgTypes[143]
+	mi := &file_node_nodepb_node_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9386,7 +9519,7 @@ func (x *MemberHealth) String() string {
 func (*MemberHealth) ProtoMessage() {}
 
 func (x *MemberHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[143]
+	mi := &file_node_nodepb_node_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9399,7 +9532,7 @@ func (x *MemberHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberHealth.ProtoReflect.Descriptor instead.
 func (*MemberHealth) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{143}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *MemberHealth) GetServerId() string {
@@ -9467,7 +9600,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[144]
+	mi := &file_node_nodepb_node_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9479,7 +9612,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[144]
+	mi := &file_node_nodepb_node_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9492,7 +9625,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{144}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *TransferLeadershipRequest) GetCode() string {
@@ -9511,7 +9644,7 @@ type TransferLeadershipReply struct {
 
 func (x *TransferLeadershipReply) Reset() {
 	*x = TransferLeadershipReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[145]
+	mi := &file_node_nodepb_node_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9523,7 +9656,7 @@ func (x *TransferLeadershipReply) String() string {
 func (*TransferLeadershipReply) ProtoMessage() {}
 
 func (x *TransferLeadershipReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[145]
+	mi := &file_node_nodepb_node_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9536,7 +9669,7 @@ func (x *TransferLeadershipReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipReply.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{145}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *TransferLeadershipReply) GetLeader() string {
@@ -9556,7 +9689,7 @@ type ChangeVoteRequest struct {
 
 func (x *ChangeVoteRequest) Reset() {
 	*x = ChangeVoteRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[146]
+	mi := &file_node_nodepb_node_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9568,7 +9701,7 @@ func (x *ChangeVoteRequest) String() string {
 func (*ChangeVoteRequest) ProtoMessage() {}
 
 func (x *ChangeVoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[146]
+	mi := &file_node_nodepb_node_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9581,7 +9714,7 @@ func (x *ChangeVoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeVoteRequest.ProtoReflect.Descriptor instead.
 func (*ChangeVoteRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{146}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *ChangeVoteRequest) GetCode() string {
@@ -9609,7 +9742,7 @@ type PrepareRemovalRequest struct {
 
 func (x *PrepareRemovalRequest) Reset() {
 	*x = PrepareRemovalRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[147]
+	mi := &file_node_nodepb_node_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9621,7 +9754,7 @@ func (x *PrepareRemovalRequest) String() string {
 func (*PrepareRemovalRequest) ProtoMessage() {}
 
 func (x *PrepareRemovalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[147]
+	mi := &file_node_nodepb_node_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9634,7 +9767,7 @@ func (x *PrepareRemovalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRemovalRequest.ProtoReflect.Descriptor instead.
 func (*PrepareRemovalRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{147}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *PrepareRemovalRequest) GetCode() string {
@@ -9669,7 +9802,7 @@ type PrepareRemovalReply struct {
 
 func (x *PrepareRemovalReply) Reset() {
 	*x = PrepareRemovalReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[148]
+	mi := &file_node_nodepb_node_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9681,7 +9814,7 @@ func (x *PrepareRemovalReply) String() string {
 func (*PrepareRemovalReply) ProtoMessage() {}
 
 func (x *PrepareRemovalReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[148]
+	mi := &file_node_nodepb_node_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9694,7 +9827,7 @@ func (x *PrepareRemovalReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRemovalReply.ProtoReflect.Descriptor instead.
 func (*PrepareRemovalReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{148}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *PrepareRemovalReply) GetMember() *MemberStatus {
@@ -9729,7 +9862,7 @@ type HeldCopy struct {
 
 func (x *HeldCopy) Reset() {
 	*x = HeldCopy{}
-	mi := &file_node_nodepb_node_proto_msgTypes[149]
+	mi := &file_node_nodepb_node_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9741,7 +9874,7 @@ func (x *HeldCopy) String() string {
 func (*HeldCopy) ProtoMessage() {}
 
 func (x *HeldCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[149]
+	mi := &file_node_nodepb_node_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9754,7 +9887,7 @@ func (x *HeldCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldCopy.ProtoReflect.Descriptor instead.
 func (*HeldCopy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{149}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *HeldCopy) GetRepository() string {
@@ -9788,7 +9921,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[150]
+	mi := &file_node_nodepb_node_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9800,7 +9933,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[150]
+	mi := &file_node_nodepb_node_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9813,7 +9946,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{150}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *RemoveRequest) GetCode() string {
@@ -9840,7 +9973,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[151]
+	mi := &file_node_nodepb_node_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9852,7 +9985,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[151]
+	mi := &file_node_nodepb_node_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9865,7 +9998,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{151}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *DrainRequest) GetCode() string {
@@ -9893,7 +10026,7 @@ type DrainReply struct {
 
 func (x *DrainReply) Reset() {
 	*x = DrainReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[152]
+	mi := &file_node_nodepb_node_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9905,7 +10038,7 @@ func (x *DrainReply) String() string {
 func (*DrainReply) ProtoMessage() {}
 
 func (x *DrainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[152]
+	mi := &file_node_nodepb_node_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9918,7 +10051,7 @@ func (x *DrainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainReply.ProtoReflect.Descriptor instead.
 func (*DrainReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{152}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *DrainReply) GetSinceMillis() int64 {
@@ -9950,7 +10083,7 @@ type PositionRequest struct {
 
 func (x *PositionRequest) Reset() {
 	*x = PositionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[153]
+	mi := &file_node_nodepb_node_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9962,7 +10095,7 @@ func (x *PositionRequest) String() string {
 func (*PositionRequest) ProtoMessage() {}
 
 func (x *PositionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[153]
+	mi := &file_node_nodepb_node_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9975,7 +10108,7 @@ func (x *PositionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionRequest.ProtoReflect.Descriptor instead.
 func (*PositionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{153}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{154}
 }
 
 type PositionReply struct {
@@ -9999,7 +10132,7 @@ type PositionReply struct {
 
 func (x *PositionReply) Reset() {
 	*x = PositionReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[154]
+	mi := &file_node_nodepb_node_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10011,7 +10144,7 @@ func (x *PositionReply) String() string {
 func (*PositionReply) ProtoMessage() {}
 
 func (x *PositionReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[154]
+	mi := &file_node_nodepb_node_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10024,7 +10157,7 @@ func (x *PositionReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionReply.ProtoReflect.Descriptor instead.
 func (*PositionReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{154}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *PositionReply) GetNowMillis() int64 {
@@ -10128,7 +10261,7 @@ type EntriesRequest struct {
 
 func (x *EntriesRequest) Reset() {
 	*x = EntriesRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[155]
+	mi := &file_node_nodepb_node_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10140,7 +10273,7 @@ func (x *EntriesRequest) String() string {
 func (*EntriesRequest) ProtoMessage() {}
 
 func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[155]
+	mi := &file_node_nodepb_node_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10153,7 +10286,7 @@ func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesRequest.ProtoReflect.Descriptor instead.
 func (*EntriesRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{155}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *EntriesRequest) GetAfterIndex() uint64 {
@@ -10179,7 +10312,7 @@ type EntriesReply struct {
 
 func (x *EntriesReply) Reset() {
 	*x = EntriesReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[156]
+	mi := &file_node_nodepb_node_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10191,7 +10324,7 @@ func (x *EntriesReply) String() string {
 func (*EntriesReply) ProtoMessage() {}
 
 func (x *EntriesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[156]
+	mi := &file_node_nodepb_node_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10204,7 +10337,7 @@ func (x *EntriesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesReply.ProtoReflect.Descriptor instead.
 func (*EntriesReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{156}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *EntriesReply) GetEntries() []*LogEntry {
@@ -10226,7 +10359,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_node_nodepb_node_proto_msgTypes[157]
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10238,7 +10371,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[157]
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10251,7 +10384,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{157}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -10290,7 +10423,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	mi := &file_node_nodepb_node_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10302,7 +10435,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	mi := &file_node_nodepb_node_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10315,7 +10448,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{158}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{159}
 }
 
 type ExportReply struct {
@@ -10331,7 +10464,7 @@ type ExportReply struct {
 
 func (x *ExportReply) Reset() {
 	*x = ExportReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[159]
+	mi := &file_node_nodepb_node_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10343,7 +10476,7 @@ func (x *ExportReply) String() string {
 func (*ExportReply) ProtoMessage() {}
 
 func (x *ExportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[159]
+	mi := &file_node_nodepb_node_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10356,7 +10489,7 @@ func (x *ExportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportReply.ProtoReflect.Descriptor instead.
 func (*ExportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{159}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *ExportReply) GetDescription() []byte {
@@ -10877,11 +11010,12 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\tserver_id\x18\x02 \x01(\tR\bserverId\x12\x14\n" +
 	"\x05owner\x18\x03 \x01(\bR\x05owner\x12,\n" +
 	"\x12verified_at_millis\x18\x04 \x01(\x03R\x10verifiedAtMillis\x12:\n" +
-	"\x06domain\x18\x05 \x01(\v2\".dengbei.registry.v1.FailureDomainR\x06domain\"\x83\x01\n" +
+	"\x06domain\x18\x05 \x01(\v2\".dengbei.registry.v1.FailureDomainR\x06domain\"\x99\x01\n" +
 	"\x10CertificateReply\x12 \n" +
 	"\vcertificate\x18\x01 \x01(\fR\vcertificate\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x125\n" +
-	"\x06status\x18\x18 \x01(\v2\x1d.dengbei.node.v1.RecordStatusR\x06status\"@\n" +
+	"\x06status\x18\x18 \x01(\v2\x1d.dengbei.node.v1.RecordStatusR\x06status\x12\x14\n" +
+	"\x05title\x18\x03 \x01(\tR\x05title\"@\n" +
 	"\x12FindRecordsRequest\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\tR\x06digest\x12\x12\n" +
 	"\x04here\x18\x02 \x01(\bR\x04here\"\x97\x01\n" +
@@ -10897,19 +11031,22 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x0eSearchedCentre\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x16\n" +
 	"\x06unread\x18\x02 \x01(\x04R\x06unread\x12\x18\n" +
-	"\afailure\x18\x03 \x01(\tR\afailure\"\xaa\x01\n" +
+	"\afailure\x18\x03 \x01(\tR\afailure\"\xc4\x01\n" +
 	"\x11StatisticsRequest\x12\x12\n" +
 	"\x04area\x18\x01 \x01(\tR\x04area\x12\x10\n" +
 	"\x03per\x18\x02 \x01(\tR\x03per\x12=\n" +
 	"\bcoverage\x18\x03 \x03(\v2!.dengbei.node.v1.CoverageQuestionR\bcoverage\x120\n" +
-	"\x05level\x18\x04 \x01(\x0e2\x1a.dengbei.node.v1.ReadLevelR\x05level\"I\n" +
+	"\x05level\x18\x04 \x01(\x0e2\x1a.dengbei.node.v1.ReadLevelR\x05level\x12\x18\n" +
+	"\atargets\x18\x05 \x01(\bR\atargets\"I\n" +
 	"\x10CoverageQuestion\x12\x12\n" +
 	"\x04area\x18\x01 \x01(\tR\x04area\x12!\n" +
-	"\funtil_millis\x18\x02 \x01(\x03R\vuntilMillis\"\x98\x01\n" +
+	"\funtil_millis\x18\x02 \x01(\x03R\vuntilMillis\"\xf4\x01\n" +
 	"\x0fStatisticsReply\x120\n" +
 	"\atallies\x18\x01 \x03(\v2\x16.dengbei.node.v1.TallyR\atallies\x125\n" +
 	"\bcoverage\x18\x02 \x03(\v2\x19.dengbei.node.v1.CoverageR\bcoverage\x12\x1c\n" +
-	"\twatermark\x18\x03 \x01(\x04R\twatermark\"\xe0\x01\n" +
+	"\twatermark\x18\x03 \x01(\x04R\twatermark\x121\n" +
+	"\atargets\x18\x04 \x03(\v2\x17.dengbei.node.v1.TargetR\atargets\x12'\n" +
+	"\x0ftargets_problem\x18\x05 \x01(\tR\x0etargetsProblem\"\xe0\x01\n" +
 	"\x05Tally\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -10920,10 +11057,19 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\a \x01(\x04R\tsizeBytes\x12\x14\n" +
 	"\x05ended\x18\b \x01(\x04R\x05ended\x12 \n" +
-	"\vundisclosed\x18\t \x01(\bR\vundisclosed\"<\n" +
+	"\vundisclosed\x18\t \x01(\bR\vundisclosed\"W\n" +
 	"\bCoverage\x12\x14\n" +
 	"\x05units\x18\x01 \x01(\x04R\x05units\x12\x1a\n" +
-	"\benrolled\x18\x02 \x01(\x04R\benrolled\"\xb6\x01\n" +
+	"\benrolled\x18\x02 \x01(\x04R\benrolled\x12\x19\n" +
+	"\bin_scope\x18\x03 \x01(\x04R\ainScope\"\xca\x01\n" +
+	"\x06Target\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04area\x18\x02 \x01(\tR\x04area\x12\x0e\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\x12!\n" +
+	"\funtil_millis\x18\x04 \x01(\x03R\vuntilMillis\x12\x18\n" +
+	"\apercent\x18\x05 \x01(\x01R\apercent\x12\x14\n" +
+	"\x05units\x18\x06 \x01(\x04R\x05units\x125\n" +
+	"\bcoverage\x18\a \x01(\v2\x19.dengbei.node.v1.CoverageR\bcoverage\"\xb6\x01\n" +
 	"\bQuestion\x12\x14\n" +
 	"\x05asker\x18\x01 \x01(\tR\x05asker\x12\x18\n" +
 	"\apurpose\x18\x02 \x01(\tR\apurpose\x12\x16\n" +
@@ -11345,7 +11491,7 @@ func file_node_nodepb_node_proto_rawDescGZIP() []byte {
 }
 
 var file_node_nodepb_node_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 163)
+var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 164)
 var file_node_nodepb_node_proto_goTypes = []any{
 	(ReadLevel)(0),                     // 0: dengbei.node.v1.ReadLevel
 	(*ShipRequest)(nil),                // 1: dengbei.node.v1.ShipRequest
@@ -11443,98 +11589,99 @@ var file_node_nodepb_node_proto_goTypes = []any{
 	(*StatisticsReply)(nil),            // 93: dengbei.node.v1.StatisticsReply
 	(*Tally)(nil),                      // 94: dengbei.node.v1.Tally
 	(*Coverage)(nil),                   // 95: dengbei.node.v1.Coverage
-	(*Question)(nil),                   // 96: dengbei.node.v1.Question
-	(*AskRequest)(nil),                 // 97: dengbei.node.v1.AskRequest
-	(*Verification)(nil),               // 98: dengbei.node.v1.Verification
-	(*ListVerificationsRequest)(nil),   // 99: dengbei.node.v1.ListVerificationsRequest
-	(*ListVerificationsReply)(nil),     // 100: dengbei.node.v1.ListVerificationsReply
-	(*ShowVerificationRequest)(nil),    // 101: dengbei.node.v1.ShowVerificationRequest
-	(*DecideVerificationRequest)(nil),  // 102: dengbei.node.v1.DecideVerificationRequest
-	(*ListBackupsRequest)(nil),         // 103: dengbei.node.v1.ListBackupsRequest
-	(*ListBackupsReply)(nil),           // 104: dengbei.node.v1.ListBackupsReply
-	(*ListHoldersRequest)(nil),         // 105: dengbei.node.v1.ListHoldersRequest
-	(*ListHoldersReply)(nil),           // 106: dengbei.node.v1.ListHoldersReply
-	(*Holder)(nil),                     // 107: dengbei.node.v1.Holder
-	(*Repository)(nil),                 // 108: dengbei.node.v1.Repository
-	(*Healed)(nil),                     // 109: dengbei.node.v1.Healed
-	(*SplitRequest)(nil),               // 110: dengbei.node.v1.SplitRequest
-	(*SplitReply)(nil),                 // 111: dengbei.node.v1.SplitReply
-	(*EscrowRequest)(nil),              // 112: dengbei.node.v1.EscrowRequest
-	(*EscrowReply)(nil),                // 113: dengbei.node.v1.EscrowReply
-	(*PresentRequest)(nil),             // 114: dengbei.node.v1.PresentRequest
-	(*PresentReply)(nil),               // 115: dengbei.node.v1.PresentReply
-	(*RecoverRequest)(nil),             // 116: dengbei.node.v1.RecoverRequest
-	(*RecoverReply)(nil),               // 117: dengbei.node.v1.RecoverReply
-	(*RecoveryReport)(nil),             // 118: dengbei.node.v1.RecoveryReport
-	(*RecoverySource)(nil),             // 119: dengbei.node.v1.RecoverySource
-	(*CheckRequest)(nil),               // 120: dengbei.node.v1.CheckRequest
-	(*CheckReply)(nil),                 // 121: dengbei.node.v1.CheckReply
-	(*ListCarriersRequest)(nil),        // 122: dengbei.node.v1.ListCarriersRequest
-	(*ListCarriersReply)(nil),          // 123: dengbei.node.v1.ListCarriersReply
-	(*Carrier)(nil),                    // 124: dengbei.node.v1.Carrier
-	(*Unwritten)(nil),                  // 125: dengbei.node.v1.Unwritten
-	(*Sampling)(nil),                   // 126: dengbei.node.v1.Sampling
-	(*LoadRequest)(nil),                // 127: dengbei.node.v1.LoadRequest
-	(*LoadReply)(nil),                  // 128: dengbei.node.v1.LoadReply
-	(*LoadStart)(nil),                  // 129: dengbei.node.v1.LoadStart
-	(*LoadedFile)(nil),                 // 130: dengbei.node.v1.LoadedFile
-	(*LoadEnd)(nil),                    // 131: dengbei.node.v1.LoadEnd
-	(*Mark)(nil),                       // 132: dengbei.node.v1.Mark
-	(*ReportCarrierRequest)(nil),       // 133: dengbei.node.v1.ReportCarrierRequest
-	(*ProposeRequest)(nil),             // 134: dengbei.node.v1.ProposeRequest
-	(*ProposeReply)(nil),               // 135: dengbei.node.v1.ProposeReply
-	(*Outcome)(nil),                    // 136: dengbei.node.v1.Outcome
-	(*Registered)(nil),                 // 137: dengbei.node.v1.Registered
-	(*ReadIndexRequest)(nil),           // 138: dengbei.node.v1.ReadIndexRequest
-	(*ReadIndexReply)(nil),             // 139: dengbei.node.v1.ReadIndexReply
-	(*CosignRequest)(nil),              // 140: dengbei.node.v1.CosignRequest
-	(*CosignReply)(nil),                // 141: dengbei.node.v1.CosignReply
-	(*HealthRequest)(nil),              // 142: dengbei.node.v1.HealthRequest
-	(*HealthReply)(nil),                // 143: dengbei.node.v1.HealthReply
-	(*MemberHealth)(nil),               // 144: dengbei.node.v1.MemberHealth
-	(*TransferLeadershipRequest)(nil),  // 145: dengbei.node.v1.TransferLeadershipRequest
-	(*TransferLeadershipReply)(nil),    // 146: dengbei.node.v1.TransferLeadershipReply
-	(*ChangeVoteRequest)(nil),          // 147: dengbei.node.v1.ChangeVoteRequest
-	(*PrepareRemovalRequest)(nil),      // 148: dengbei.node.v1.PrepareRemovalRequest
-	(*PrepareRemovalReply)(nil),        // 149: dengbei.node.v1.PrepareRemovalReply
-	(*HeldCopy)(nil),                   // 150: dengbei.node.v1.HeldCopy
-	(*RemoveRequest)(nil),              // 151: dengbei.node.v1.RemoveRequest
-	(*DrainRequest)(nil),               // 152: dengbei.node.v1.DrainRequest
-	(*DrainReply)(nil),                 // 153: dengbei.node.v1.DrainReply
-	(*PositionRequest)(nil),            // 154: dengbei.node.v1.PositionRequest
-	(*PositionReply)(nil),              // 155: dengbei.node.v1.PositionReply
-	(*EntriesRequest)(nil),             // 156: dengbei.node.v1.EntriesRequest
-	(*EntriesReply)(nil),               // 157: dengbei.node.v1.EntriesReply
-	(*LogEntry)(nil),                   // 158: dengbei.node.v1.LogEntry
-	(*ExportRequest)(nil),              // 159: dengbei.node.v1.ExportRequest
-	(*ExportReply)(nil),                // 160: dengbei.node.v1.ExportReply
-	nil,                                // 161: dengbei.node.v1.ShipReply.ListsEntry
-	nil,                                // 162: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	nil,                                // 163: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	(*registrypb.Member)(nil),          // 164: dengbei.registry.v1.Member
-	(*registrypb.Agreement)(nil),       // 165: dengbei.registry.v1.Agreement
-	(*registrypb.Record)(nil),          // 166: dengbei.registry.v1.Record
-	(*registrypb.FailureDomain)(nil),   // 167: dengbei.registry.v1.FailureDomain
-	(*registrypb.PutArrival)(nil),      // 168: dengbei.registry.v1.PutArrival
-	(*registrypb.Receipt)(nil),         // 169: dengbei.registry.v1.Receipt
+	(*Target)(nil),                     // 96: dengbei.node.v1.Target
+	(*Question)(nil),                   // 97: dengbei.node.v1.Question
+	(*AskRequest)(nil),                 // 98: dengbei.node.v1.AskRequest
+	(*Verification)(nil),               // 99: dengbei.node.v1.Verification
+	(*ListVerificationsRequest)(nil),   // 100: dengbei.node.v1.ListVerificationsRequest
+	(*ListVerificationsReply)(nil),     // 101: dengbei.node.v1.ListVerificationsReply
+	(*ShowVerificationRequest)(nil),    // 102: dengbei.node.v1.ShowVerificationRequest
+	(*DecideVerificationRequest)(nil),  // 103: dengbei.node.v1.DecideVerificationRequest
+	(*ListBackupsRequest)(nil),         // 104: dengbei.node.v1.ListBackupsRequest
+	(*ListBackupsReply)(nil),           // 105: dengbei.node.v1.ListBackupsReply
+	(*ListHoldersRequest)(nil),         // 106: dengbei.node.v1.ListHoldersRequest
+	(*ListHoldersReply)(nil),           // 107: dengbei.node.v1.ListHoldersReply
+	(*Holder)(nil),                     // 108: dengbei.node.v1.Holder
+	(*Repository)(nil),                 // 109: dengbei.node.v1.Repository
+	(*Healed)(nil),                     // 110: dengbei.node.v1.Healed
+	(*SplitRequest)(nil),               // 111: dengbei.node.v1.SplitRequest
+	(*SplitReply)(nil),                 // 112: dengbei.node.v1.SplitReply
+	(*EscrowRequest)(nil),              // 113: dengbei.node.v1.EscrowRequest
+	(*EscrowReply)(nil),                // 114: dengbei.node.v1.EscrowReply
+	(*PresentRequest)(nil),             // 115: dengbei.node.v1.PresentRequest
+	(*PresentReply)(nil),               // 116: dengbei.node.v1.PresentReply
+	(*RecoverRequest)(nil),             // 117: dengbei.node.v1.RecoverRequest
+	(*RecoverReply)(nil),               // 118: dengbei.node.v1.RecoverReply
+	(*RecoveryReport)(nil),             // 119: dengbei.node.v1.RecoveryReport
+	(*RecoverySource)(nil),             // 120: dengbei.node.v1.RecoverySource
+	(*CheckRequest)(nil),               // 121: dengbei.node.v1.CheckRequest
+	(*CheckReply)(nil),                 // 122: dengbei.node.v1.CheckReply
+	(*ListCarriersRequest)(nil),        // 123: dengbei.node.v1.ListCarriersRequest
+	(*ListCarriersReply)(nil),          // 124: dengbei.node.v1.ListCarriersReply
+	(*Carrier)(nil),                    // 125: dengbei.node.v1.Carrier
+	(*Unwritten)(nil),                  // 126: dengbei.node.v1.Unwritten
+	(*Sampling)(nil),                   // 127: dengbei.node.v1.Sampling
+	(*LoadRequest)(nil),                // 128: dengbei.node.v1.LoadRequest
+	(*LoadReply)(nil),                  // 129: dengbei.node.v1.LoadReply
+	(*LoadStart)(nil),                  // 130: dengbei.node.v1.LoadStart
+	(*LoadedFile)(nil),                 // 131: dengbei.node.v1.LoadedFile
+	(*LoadEnd)(nil),                    // 132: dengbei.node.v1.LoadEnd
+	(*Mark)(nil),                       // 133: dengbei.node.v1.Mark
+	(*ReportCarrierRequest)(nil),       // 134: dengbei.node.v1.ReportCarrierRequest
+	(*ProposeRequest)(nil),             // 135: dengbei.node.v1.ProposeRequest
+	(*ProposeReply)(nil),               // 136: dengbei.node.v1.ProposeReply
+	(*Outcome)(nil),                    // 137: dengbei.node.v1.Outcome
+	(*Registered)(nil),                 // 138: dengbei.node.v1.Registered
+	(*ReadIndexRequest)(nil),           // 139: dengbei.node.v1.ReadIndexRequest
+	(*ReadIndexReply)(nil),             // 140: dengbei.node.v1.ReadIndexReply
+	(*CosignRequest)(nil),              // 141: dengbei.node.v1.CosignRequest
+	(*CosignReply)(nil),                // 142: dengbei.node.v1.CosignReply
+	(*HealthRequest)(nil),              // 143: dengbei.node.v1.HealthRequest
+	(*HealthReply)(nil),                // 144: dengbei.node.v1.HealthReply
+	(*MemberHealth)(nil),               // 145: dengbei.node.v1.MemberHealth
+	(*TransferLeadershipRequest)(nil),  // 146: dengbei.node.v1.TransferLeadershipRequest
+	(*TransferLeadershipReply)(nil),    // 147: dengbei.node.v1.TransferLeadershipReply
+	(*ChangeVoteRequest)(nil),          // 148: dengbei.node.v1.ChangeVoteRequest
+	(*PrepareRemovalRequest)(nil),      // 149: dengbei.node.v1.PrepareRemovalRequest
+	(*PrepareRemovalReply)(nil),        // 150: dengbei.node.v1.PrepareRemovalReply
+	(*HeldCopy)(nil),                   // 151: dengbei.node.v1.HeldCopy
+	(*RemoveRequest)(nil),              // 152: dengbei.node.v1.RemoveRequest
+	(*DrainRequest)(nil),               // 153: dengbei.node.v1.DrainRequest
+	(*DrainReply)(nil),                 // 154: dengbei.node.v1.DrainReply
+	(*PositionRequest)(nil),            // 155: dengbei.node.v1.PositionRequest
+	(*PositionReply)(nil),              // 156: dengbei.node.v1.PositionReply
+	(*EntriesRequest)(nil),             // 157: dengbei.node.v1.EntriesRequest
+	(*EntriesReply)(nil),               // 158: dengbei.node.v1.EntriesReply
+	(*LogEntry)(nil),                   // 159: dengbei.node.v1.LogEntry
+	(*ExportRequest)(nil),              // 160: dengbei.node.v1.ExportRequest
+	(*ExportReply)(nil),                // 161: dengbei.node.v1.ExportReply
+	nil,                                // 162: dengbei.node.v1.ShipReply.ListsEntry
+	nil,                                // 163: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	nil,                                // 164: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	(*registrypb.Member)(nil),          // 165: dengbei.registry.v1.Member
+	(*registrypb.Agreement)(nil),       // 166: dengbei.registry.v1.Agreement
+	(*registrypb.Record)(nil),          // 167: dengbei.registry.v1.Record
+	(*registrypb.FailureDomain)(nil),   // 168: dengbei.registry.v1.FailureDomain
+	(*registrypb.PutArrival)(nil),      // 169: dengbei.registry.v1.PutArrival
+	(*registrypb.Receipt)(nil),         // 170: dengbei.registry.v1.Receipt
 }
 var file_node_nodepb_node_proto_depIdxs = []int32{
-	161, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
-	164, // 1: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
-	162, // 2: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	164, // 3: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
-	163, // 4: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	164, // 5: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
+	162, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
+	165, // 1: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
+	163, // 2: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	165, // 3: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
+	164, // 4: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	165, // 5: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
 	0,   // 6: dengbei.node.v1.MembersRequest.level:type_name -> dengbei.node.v1.ReadLevel
 	13,  // 7: dengbei.node.v1.MembersReply.members:type_name -> dengbei.node.v1.MemberStatus
-	164, // 8: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
+	165, // 8: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
 	20,  // 9: dengbei.node.v1.StatusReply.holdings:type_name -> dengbei.node.v1.HoldingStatus
 	16,  // 10: dengbei.node.v1.StatusReply.queues:type_name -> dengbei.node.v1.QueueStatus
 	19,  // 11: dengbei.node.v1.DueReply.items:type_name -> dengbei.node.v1.DueItem
-	165, // 12: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
-	165, // 13: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
+	166, // 12: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
+	166, // 13: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
 	0,   // 14: dengbei.node.v1.AgreementsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	165, // 15: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
+	166, // 15: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
 	49,  // 16: dengbei.node.v1.SubmitRequest.announcement:type_name -> dengbei.node.v1.Announcement
 	50,  // 17: dengbei.node.v1.SubmitRequest.file:type_name -> dengbei.node.v1.FileData
 	47,  // 18: dengbei.node.v1.SubmitRequest.continuation:type_name -> dengbei.node.v1.Continuation
@@ -11553,7 +11700,7 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	73,  // 31: dengbei.node.v1.ListRecordsReply.records:type_name -> dengbei.node.v1.Record
 	71,  // 32: dengbei.node.v1.FormatsReply.formats:type_name -> dengbei.node.v1.StoredFormat
 	0,   // 33: dengbei.node.v1.ShowRecordRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	166, // 34: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
+	167, // 34: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
 	85,  // 35: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
 	84,  // 36: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
 	75,  // 37: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
@@ -11562,7 +11709,7 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	80,  // 40: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
 	81,  // 41: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
 	82,  // 42: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
-	167, // 43: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
+	168, // 43: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
 	83,  // 44: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
 	89,  // 45: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
 	90,  // 46: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
@@ -11571,170 +11718,172 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	0,   // 49: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
 	94,  // 50: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
 	95,  // 51: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
-	96,  // 52: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
-	96,  // 53: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
-	98,  // 54: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
-	108, // 55: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
-	107, // 56: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
-	74,  // 57: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
-	118, // 58: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
-	119, // 59: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
-	109, // 60: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
-	124, // 61: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
-	125, // 62: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
-	126, // 63: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
-	129, // 64: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
-	130, // 65: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
-	131, // 66: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
-	132, // 67: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
-	132, // 68: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
-	136, // 69: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
-	137, // 70: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
-	144, // 71: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
-	13,  // 72: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
-	150, // 73: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
-	158, // 74: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
-	7,   // 75: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
-	9,   // 76: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
-	11,  // 77: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
-	14,  // 78: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
-	17,  // 79: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
-	21,  // 80: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
-	23,  // 81: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
-	25,  // 82: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
-	27,  // 83: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
-	34,  // 84: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
-	36,  // 85: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
-	38,  // 86: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
-	142, // 87: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
-	145, // 88: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
-	147, // 89: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
-	148, // 90: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
-	151, // 91: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
-	152, // 92: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
-	40,  // 93: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
-	42,  // 94: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
-	44,  // 95: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
-	29,  // 96: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
-	30,  // 97: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
-	29,  // 98: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
-	32,  // 99: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
-	159, // 100: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
-	46,  // 101: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
-	46,  // 102: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
-	60,  // 103: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
-	62,  // 104: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	64,  // 105: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
-	65,  // 106: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
-	66,  // 107: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
-	62,  // 108: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	67,  // 109: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
-	72,  // 110: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
-	72,  // 111: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
-	87,  // 112: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
-	91,  // 113: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
-	72,  // 114: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
-	76,  // 115: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
-	77,  // 116: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
-	72,  // 117: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
-	69,  // 118: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
-	78,  // 119: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
-	97,  // 120: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
-	99,  // 121: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
-	101, // 122: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
-	102, // 123: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
-	103, // 124: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
-	105, // 125: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
-	110, // 126: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
-	112, // 127: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
-	114, // 128: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
-	116, // 129: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
-	120, // 130: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
-	122, // 131: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
-	127, // 132: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
-	133, // 133: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
-	1,   // 134: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
-	168, // 135: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
-	134, // 136: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
-	138, // 137: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
-	140, // 138: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
-	5,   // 139: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
-	3,   // 140: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
-	154, // 141: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
-	156, // 142: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
-	8,   // 143: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
-	10,  // 144: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
-	12,  // 145: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
-	15,  // 146: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
-	18,  // 147: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
-	22,  // 148: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
-	24,  // 149: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
-	26,  // 150: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
-	28,  // 151: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
-	35,  // 152: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
-	37,  // 153: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
-	39,  // 154: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
-	143, // 155: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
-	146, // 156: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
-	13,  // 157: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
-	149, // 158: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
-	13,  // 159: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
-	153, // 160: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
-	41,  // 161: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
-	43,  // 162: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
-	45,  // 163: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
-	31,  // 164: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
-	31,  // 165: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
-	31,  // 166: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
-	33,  // 167: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
-	160, // 168: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
-	51,  // 169: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
-	51,  // 170: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
-	61,  // 171: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
-	56,  // 172: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
-	56,  // 173: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
-	56,  // 174: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
-	56,  // 175: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
-	63,  // 176: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
-	68,  // 177: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
-	73,  // 178: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
-	86,  // 179: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
-	88,  // 180: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
-	93,  // 181: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
-	83,  // 182: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
-	73,  // 183: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
-	73,  // 184: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
-	63,  // 185: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
-	70,  // 186: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
-	79,  // 187: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
-	98,  // 188: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
-	100, // 189: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
-	98,  // 190: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
-	98,  // 191: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
-	104, // 192: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
-	106, // 193: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
-	111, // 194: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
-	113, // 195: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
-	115, // 196: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
-	117, // 197: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
-	121, // 198: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
-	123, // 199: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
-	128, // 200: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
-	124, // 201: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
-	2,   // 202: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
-	169, // 203: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
-	135, // 204: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
-	139, // 205: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
-	141, // 206: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
-	6,   // 207: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
-	4,   // 208: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
-	155, // 209: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
-	157, // 210: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
-	143, // [143:211] is the sub-list for method output_type
-	75,  // [75:143] is the sub-list for method input_type
-	75,  // [75:75] is the sub-list for extension type_name
-	75,  // [75:75] is the sub-list for extension extendee
-	0,   // [0:75] is the sub-list for field type_name
+	96,  // 52: dengbei.node.v1.StatisticsReply.targets:type_name -> dengbei.node.v1.Target
+	95,  // 53: dengbei.node.v1.Target.coverage:type_name -> dengbei.node.v1.Coverage
+	97,  // 54: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
+	97,  // 55: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
+	99,  // 56: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
+	109, // 57: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
+	108, // 58: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
+	74,  // 59: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
+	119, // 60: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
+	120, // 61: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
+	110, // 62: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
+	125, // 63: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
+	126, // 64: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
+	127, // 65: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
+	130, // 66: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
+	131, // 67: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
+	132, // 68: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
+	133, // 69: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
+	133, // 70: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
+	137, // 71: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
+	138, // 72: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
+	145, // 73: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
+	13,  // 74: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
+	151, // 75: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
+	159, // 76: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
+	7,   // 77: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
+	9,   // 78: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
+	11,  // 79: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
+	14,  // 80: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
+	17,  // 81: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
+	21,  // 82: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
+	23,  // 83: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
+	25,  // 84: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
+	27,  // 85: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
+	34,  // 86: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
+	36,  // 87: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
+	38,  // 88: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
+	143, // 89: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
+	146, // 90: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
+	148, // 91: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
+	149, // 92: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
+	152, // 93: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
+	153, // 94: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
+	40,  // 95: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
+	42,  // 96: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
+	44,  // 97: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
+	29,  // 98: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
+	30,  // 99: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
+	29,  // 100: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
+	32,  // 101: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
+	160, // 102: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
+	46,  // 103: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
+	46,  // 104: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
+	60,  // 105: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
+	62,  // 106: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	64,  // 107: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
+	65,  // 108: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
+	66,  // 109: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
+	62,  // 110: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	67,  // 111: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
+	72,  // 112: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
+	72,  // 113: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
+	87,  // 114: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
+	91,  // 115: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
+	72,  // 116: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
+	76,  // 117: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
+	77,  // 118: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
+	72,  // 119: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
+	69,  // 120: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
+	78,  // 121: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
+	98,  // 122: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
+	100, // 123: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
+	102, // 124: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
+	103, // 125: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
+	104, // 126: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
+	106, // 127: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
+	111, // 128: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
+	113, // 129: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
+	115, // 130: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
+	117, // 131: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
+	121, // 132: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
+	123, // 133: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
+	128, // 134: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
+	134, // 135: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
+	1,   // 136: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
+	169, // 137: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
+	135, // 138: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
+	139, // 139: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
+	141, // 140: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
+	5,   // 141: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
+	3,   // 142: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
+	155, // 143: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
+	157, // 144: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
+	8,   // 145: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
+	10,  // 146: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
+	12,  // 147: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
+	15,  // 148: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
+	18,  // 149: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
+	22,  // 150: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
+	24,  // 151: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
+	26,  // 152: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
+	28,  // 153: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
+	35,  // 154: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
+	37,  // 155: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
+	39,  // 156: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
+	144, // 157: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
+	147, // 158: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
+	13,  // 159: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
+	150, // 160: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
+	13,  // 161: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
+	154, // 162: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
+	41,  // 163: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
+	43,  // 164: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
+	45,  // 165: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
+	31,  // 166: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
+	31,  // 167: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
+	31,  // 168: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
+	33,  // 169: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
+	161, // 170: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
+	51,  // 171: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
+	51,  // 172: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
+	61,  // 173: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
+	56,  // 174: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
+	56,  // 175: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
+	56,  // 176: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
+	56,  // 177: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
+	63,  // 178: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
+	68,  // 179: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
+	73,  // 180: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
+	86,  // 181: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
+	88,  // 182: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
+	93,  // 183: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
+	83,  // 184: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
+	73,  // 185: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
+	73,  // 186: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
+	63,  // 187: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
+	70,  // 188: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
+	79,  // 189: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
+	99,  // 190: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
+	101, // 191: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
+	99,  // 192: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
+	99,  // 193: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
+	105, // 194: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
+	107, // 195: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
+	112, // 196: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
+	114, // 197: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
+	116, // 198: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
+	118, // 199: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
+	122, // 200: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
+	124, // 201: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
+	129, // 202: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
+	125, // 203: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
+	2,   // 204: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
+	170, // 205: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
+	136, // 206: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
+	140, // 207: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
+	142, // 208: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
+	6,   // 209: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
+	4,   // 210: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
+	156, // 211: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
+	158, // 212: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
+	145, // [145:213] is the sub-list for method output_type
+	77,  // [77:145] is the sub-list for method input_type
+	77,  // [77:77] is the sub-list for extension type_name
+	77,  // [77:77] is the sub-list for extension extendee
+	0,   // [0:77] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_node_proto_init() }
@@ -11747,7 +11896,7 @@ func file_node_nodepb_node_proto_init() {
 		(*SubmitRequest_File)(nil),
 		(*SubmitRequest_Continuation)(nil),
 	}
-	file_node_nodepb_node_proto_msgTypes[127].OneofWrappers = []any{
+	file_node_nodepb_node_proto_msgTypes[128].OneofWrappers = []any{
 		(*LoadReply_Start)(nil),
 		(*LoadReply_File)(nil),
 		(*LoadReply_Data)(nil),
@@ -11759,7 +11908,7 @@ func file_node_nodepb_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_node_proto_rawDesc), len(file_node_nodepb_node_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   163,
+			NumMessages:   164,
 			NumExtensions: 0,
 			NumServices:   8,
 		},
