@@ -65,11 +65,11 @@ func sessionView(x account.Session) *nodepb.Session {
 }
 
 // Me says who the caller is.
-func (accountsService) Me(ctx context.Context, _ *nodepb.MeRequest) (*nodepb.MeReply, error) {
+func (s accountsService) Me(ctx context.Context, _ *nodepb.MeRequest) (*nodepb.MeReply, error) {
 	p := rpc.CallerOf(ctx)
 	return &nodepb.MeReply{
 		Account: p.Subject.Account, Role: string(p.Subject.Roles[0]), Code: p.Subject.Code, Serial: p.Subject.Serial,
-		Limits: rpc.LimitsMessage(p.Limits), Session: p.Session,
+		Limits: rpc.LimitsMessage(p.Limits), Session: p.Session, Visitor: p.Subject.Code != s.n.cfg.Centre,
 	}, nil
 }
 

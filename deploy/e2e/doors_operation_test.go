@@ -29,6 +29,7 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/doctor"
 	"dengbei/node/identity"
+	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/registry/certificate"
 	"dengbei/registry/tlog"
@@ -39,6 +40,21 @@ func textOf(t *testing.T, path ...string) string {
 	text, err := os.ReadFile(filepath.Join(path...))
 	must(t, err)
 	return string(text)
+}
+
+// visitor looks at the pages that keep themselves fresh: each refusal on them would be repeated until it is an alarm about him.
+func (d *doors) visitor(t *testing.T) {
+	p, from := d.load(t, d.holder.Config.Path("credentials"), "operator"), len(d.entries(t))
+	for _, page := range []string{"", "due", "network"} {
+		p.ask(t, "GET /console/"+page, nil).want(t, http.StatusOK, "宁波市")
+	}
+	d.home.Stop(t) // which writes what was only counted
+	for _, e := range d.entries(t)[from:] {
+		if e.Actor == p.cred.Subject.String() && e.Outcome == logbook.Refused {
+			t.Errorf("he was refused %s", e.Action)
+		}
+	}
+	d.home.Start(t)
 }
 
 // alarms follows one from its cause over its notification and a kill to its end.

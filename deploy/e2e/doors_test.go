@@ -49,6 +49,7 @@ func TestDoors(t *testing.T) {
 	t.Run("Matrix", d.matrix)
 	t.Run("API", d.api)
 	t.Run("Restic", d.restic)
+	t.Run("Visitor", d.visitor)
 	t.Run("Alarms", d.alarms)
 	t.Run("Doctor", d.doctor)
 	t.Run("Monitoring", d.monitoring)

@@ -32,16 +32,12 @@ func need[Q, R any](g *gathering, call method[Q, R], request *Q) (reply *R) {
 	return reply
 }
 
-// want is [need] for a part that is left out for those who may not see it: by their role, or because they are of another centre.
+// want is [need] for a part that is for the centre's own people in some roles. For others it is not even asked for: a refusal counts against them.
 func want[Q, R any](g *gathering, name string, call method[Q, R], request *Q) *R {
-	if g.err != nil || !g.c.may(name) {
+	if !g.c.may(name) || g.c.me.GetVisitor() {
 		return nil
 	}
-	reply := need(g, call, request)
-	if status.Code(g.err) == codes.PermissionDenied {
-		g.err = nil
-	}
-	return reply
+	return need(g, call, request)
 }
 
 // health asks how the members are; nil if nobody leads who could know.
