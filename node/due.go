@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"dengbei/node/identity"
@@ -37,7 +38,7 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 		for _, i := range items {
 			i.Text = "the centre waits for you: see `dengbei submission list`"
 		}
-		return &nodepb.DueReply{Items: append(notices, items...)}, err
+		return &nodepb.DueReply{Items: append(n.orFailure(notices, err), items...)}, ctx.Err()
 	}
 	deliveries := func(now, _ time.Time) ([]*nodepb.DueItem, error) { return n.dueDeliveries(ctx, now) }
 	terms := func(now, horizon time.Time) ([]*nodepb.DueItem, error) { return n.dueTerms(ctx, now, horizon) }
@@ -47,17 +48,22 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 		n.dueProtection, n.dueDisposals, n.dueUnits, deliveries, n.dueCases, terms, n.dueTimestamps, inspections, n.dueShipments, n.dueUnitAgreements,
 		n.dueMatters,
 	} {
-		found, err := more(now, horizon)
-		if err != nil {
-			return nil, err
-		}
-		items = append(items, found...)
+		items = append(items, n.orFailure(more(now, horizon))...)
 	}
 	slices.SortStableFunc(items, func(a, b *nodepb.DueItem) int {
 		waits := func(i *nodepb.DueItem) int64 { return cmp.Or(i.GetSinceMillis(), i.GetUntilMillis()) }
 		return cmp.Or(cmp.Compare(min(a.GetUntilMillis(), 1), min(b.GetUntilMillis(), 1)), cmp.Compare(waits(a), waits(b)))
 	})
-	return &nodepb.DueReply{Items: items}, nil
+	return &nodepb.DueReply{Items: items}, ctx.Err()
+}
+
+// orFailure makes an item of an error: what cannot be found out is for a person too, and hides nothing else.
+func (n *Node) orFailure(found []*nodepb.DueItem, err error) []*nodepb.DueItem {
+	if err == nil {
+		return found
+	}
+	text := "not all that is due can be found out: " + strings.ToValidUTF8(err.Error(), "?")
+	return append(found, &nodepb.DueItem{Kind: "failure", Subject: n.cfg.Centre, Text: text})
 }
 
 // unsettled returns the submissions that are on their way, and those that were returned and not handed in again.

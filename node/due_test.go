@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"os"
 	"testing"
 	"time"
 
@@ -23,7 +24,8 @@ func TestDue(t *testing.T) {
 		all := ""
 		for _, i := range r.GetItems() {
 			all += fmt.Sprintf("%s %s %d; ", i.GetKind(), i.GetSubject(), i.GetCount())
-			if i.GetKind() != "copies" && (i.GetSinceMillis() == 0) == (i.GetUntilMillis() == 0) || i.GetText() == "" {
+			if timeless := i.GetKind() == "copies" || i.GetKind() == "failure"; !timeless && (i.GetSinceMillis() == 0) == (i.GetUntilMillis() == 0) ||
+				i.GetText() == "" {
 				t.Errorf("%v: want one instant and a text", i)
 			}
 		}
@@ -87,4 +89,11 @@ func TestDue(t *testing.T) {
 		t.Fatal(err)
 	}
 	want(0, "policy summer 0; ")
+
+	// What cannot be read hides nothing else.
+	agree("third", 300*24*time.Hour, "330100")
+	if err := os.WriteFile(approvalPath(c.cfg), []byte("{"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	want(0, "failure 330000 0; agreement third 0; ")
 }

@@ -33,8 +33,9 @@ func (c *console) dueItems(v *visit, g *gathering, alarms []*nodepb.Alarm) (item
 }
 
 func (c *console) dueItem(v *visit, i *nodepb.DueItem) dueItem {
-	x := dueItem{DueItem: i, What: v.l.word("due", i.GetKind()), Urgent: i.GetUntilMillis() > 0 && i.GetUntilMillis() < time.Now().UnixMilli()}
-	if c.is(identity.Registrant) {
+	over := i.GetUntilMillis() > 0 && i.GetUntilMillis() < time.Now().UnixMilli()
+	x := dueItem{DueItem: i, What: v.l.word("due", i.GetKind()), Urgent: over || i.GetKind() == "failure"} // which may hide anything
+	if c.is(identity.Registrant) && v.l.has("own."+i.GetKind()) {
 		x.What = v.l.word("own", i.GetKind())
 	}
 	where := map[string][2]string{
