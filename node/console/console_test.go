@@ -200,6 +200,31 @@ func TestPagesInTrouble(t *testing.T) {
 	}
 }
 
+type dueNode struct {
+	nodepb.NetworkClient
+	items []*nodepb.DueItem
+}
+
+func (n dueNode) Due(context.Context, *nodepb.DueRequest, ...grpc.CallOption) (*nodepb.DueReply, error) {
+	return &nodepb.DueReply{Items: n.items}, nil
+}
+
+// The calendar too says that it is incomplete.
+func TestWhatHasNoPageIsSaidInEveryLanguage(t *testing.T) {
+	node := dueNode{items: []*nodepb.DueItem{
+		{Kind: "inspection", UntilMillis: 1, Text: "such as 330100-2026-000060-3: see `dengbei record inspect`"}, {Kind: "failure", Text: "no policy"},
+	}}
+	for lang := range catalogue() {
+		w, c := httptest.NewRecorder(), &console{Client: &rpc.Client{Network: node}, me: &nodepb.MeReply{Role: "operator"}}
+		c.serve(w, httptest.NewRequest("GET", "/?lang="+lang, nil), (*console).calendar)
+		for _, i := range node.items {
+			if !strings.Contains(w.Body.String(), i.GetText()) {
+				t.Errorf("%s does not say %q", lang, i.GetText())
+			}
+		}
+	}
+}
+
 func TestSizes(t *testing.T) {
 	for n, want := range map[uint64]string{0: "0 B", 999: "999 B", 1000: "1.0 kB", 999_949: "999.9 kB", 999_999: "1.0 MB", 329_000_000_000: "329.0 GB", 1 << 62: "4611.7 PB"} {
 		if got := size(n); got != want {
