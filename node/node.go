@@ -66,6 +66,7 @@ type Node struct {
 	cred       *identity.Current
 	trust      *identity.Trust
 	inside     *rpc.Inside // for people at the console
+	webEnds    time.Time   // of the web_certificate that is shown; zero: there is none
 	members    *membership
 	accounts   *account.Store
 	reviews    *review.Store

@@ -202,6 +202,7 @@ func (n *Node) webServer() (*http.Server, net.Listener, error) {
 		if err != nil {
 			return nil, nil, fmt.Errorf("web_certificate: %w", err)
 		}
+		n.webEnds = own.Leaf.NotAfter
 		conf.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &own, nil }
 	}
 	l, err := net.Listen("tcp", n.cfg.Web.Listen)

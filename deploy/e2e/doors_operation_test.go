@@ -84,6 +84,9 @@ func (d *doors) alarms(t *testing.T) {
 	for _, a := range listed.Alarms {
 		ids[a.Kind] = a.ID
 	}
+	if ids["web"] == "" {
+		t.Errorf("web_certificate ends within the hour, and nobody is told: %v", ids)
+	}
 	operator.form(t, "alarms", "ids="+ids["undelivered"]).want(t, http.StatusConflict, "ends when its cause does")
 	operator.form(t, "alarms", "ids="+ids["logbook"]).want(t, http.StatusForbidden)
 	auditor.ask(t, "GET /console/alarms", nil).want(t, http.StatusOK, ids["logbook"], "未登录的访问者")

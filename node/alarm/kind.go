@@ -28,6 +28,7 @@ const (
 	LeftOut     Kind = "left-out"
 	Draining    Kind = "draining"
 	Keys        Kind = "keys"
+	Web         Kind = "web"
 	Space       Kind = "space"
 	Healed      Kind = "healed"
 	Clock       Kind = "clock"
@@ -77,6 +78,7 @@ var kinds = map[Kind]struct {
 	Lost: {Critical, Records}, Damaged: {Critical, Records}, Inspection: {Warning, Records}, Stuck: {Warning, Records}, Recovering: {Critical, Records},
 	Holder: {Warning, Copies}, Shortfall: {Warning, Copies}, Lag: {Warning, Copies}, Paused: {Notice, Copies}, Escrow: {Critical, Copies},
 	Quorum: {Critical, Network}, Diverged: {Critical, Network}, LeftOut: {Critical, Network}, Draining: {Notice, Network}, Keys: {Warning, Network},
+	Web:   {Warning, Network}, // not the node's: it casts no doubt on records
 	Space: {Critical, Node}, Healed: {Warning, Node}, Clock: {Warning, Node}, Build: {Critical, Node}, Failure: {Warning, Node}, Undelivered: {Warning, Node},
 	Forged: {Critical, Security}, Logbook: {Critical, Security}, Strangers: {Notice, Security}, // anybody can cause it
 }
