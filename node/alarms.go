@@ -128,7 +128,8 @@ func (n *Node) facts(ctx context.Context) notify.Facts {
 		n.log.Warn("notifications cannot say when the last backup was", "err", err)
 	}
 	now := time.Now()
-	return notify.Facts{At: now, Centre: n.cfg.Centre, Alarms: n.allAlarms(now), BackedUp: timeOf(s.GetBackedUpAtMillis()), Proven: timeOf(s.GetProvenAtMillis())}
+	return notify.Facts{At: now, Centre: n.cfg.Centre, Alarms: n.allAlarms(now),
+		BackedUp: timeOf(s.GetBackedUpAtMillis()), Proven: timeOf(s.GetProvenAtMillis()), Unknown: s == nil}
 }
 
 // timeOf is the reverse of [millisOf].

@@ -1,10 +1,16 @@
 package node
 
 import (
+	"context"
+	"os"
+	"path/filepath"
+	"regexp"
 	"testing"
 	"time"
 
+	"dengbei/node/config"
 	"dengbei/node/nodepb"
+	"dengbei/node/notify"
 	"dengbei/registry/registrypb"
 )
 
@@ -13,6 +19,22 @@ func (n *Node) incidents() (texts []string) {
 		texts = append(texts, a.Text)
 	}
 	return texts
+}
+
+func TestABackupThatIsUnknownIsNotNone(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "told")
+	c := newTestCentre(t)
+	told := notify.Open(config.Notifications{Rules: []config.Rule{{Name: "duty", File: file, Language: "en"}}}, file+".json", c.log)
+	ended, cancel := context.WithCancel(t.Context())
+	cancel() // so the catalogue does not answer
+	for _, ctx := range []context.Context{t.Context(), ended} {
+		told.Test(t.Context(), c.facts(ctx))
+	}
+	text, err := os.ReadFile(file)
+	if !regexp.MustCompile(`backup: none.*\n+.*backup: unknown.*"dates_unknown":true`).Match(text) {
+		t.Errorf("%s, %v; want none at first, and then that it is unknown", text, err)
+	}
 }
 
 func TestOnlySoundCopiesCount(t *testing.T) {

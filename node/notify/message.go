@@ -27,6 +27,7 @@ type Message struct {
 	Alarms   []Item    `json:"alarms"`
 	BackedUp time.Time `json:"last_good_backup,omitzero"`
 	Proven   time.Time `json:"last_proven_copy,omitzero"`
+	Unknown  bool      `json:"dates_unknown,omitzero"` // these two could not be found out
 }
 
 // Item stands for the alarms of one kind.
@@ -40,7 +41,7 @@ type Item struct {
 
 func compose(what string, r config.Rule, f Facts, alarms []alarm.Alarm) Message {
 	t := texts(r.Language)
-	m := Message{Type: what, Centre: f.Centre, At: f.At, Alarms: []Item{}, BackedUp: f.BackedUp, Proven: f.Proven}
+	m := Message{Type: what, Centre: f.Centre, At: f.At, Alarms: []Item{}, BackedUp: f.BackedUp, Proven: f.Proven, Unknown: f.Unknown}
 	for i, a := range alarms {
 		if i == 0 || a.Kind != alarms[i-1].Kind {
 			m.Alarms = append(m.Alarms, Item{Kind: a.Kind, Severity: a.Kind.Severity(), Subject: a.Kind.Subject()})
@@ -64,8 +65,12 @@ func compose(what string, r config.Rule, f Facts, alarms []alarm.Alarm) Message 
 		}
 		fmt.Fprintf(&b, "%s\n\n", item.Kind.Advice(t.Lang))
 	}
-	fmt.Fprintln(&b, t.T("backed_up", "at", cmp.Or(t.At(f.BackedUp), t.T("never"))))
-	fmt.Fprintln(&b, t.T("proven", "at", cmp.Or(t.At(f.Proven), t.T("never"))))
+	none := t.T("never")
+	if f.Unknown {
+		none = t.T("unknown")
+	}
+	fmt.Fprintln(&b, t.T("backed_up", "at", cmp.Or(t.At(f.BackedUp), none)))
+	fmt.Fprintln(&b, t.T("proven", "at", cmp.Or(t.At(f.Proven), none)))
 	fmt.Fprintln(&b, t.T("more"))
 	m.Text = b.String()
 	return m

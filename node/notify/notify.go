@@ -39,6 +39,7 @@ type Facts struct {
 	Alarms   []alarm.Alarm // those of a kind together
 	BackedUp time.Time     // last good backup; zero: none
 	Proven   time.Time     // last proven copy; zero: none
+	Unknown  bool          // these two could not be found out
 }
 
 // memory is what a rule has delivered.
