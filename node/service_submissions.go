@@ -1140,5 +1140,9 @@ func (s recordsService) Certificate(ctx context.Context, req *nodepb.ShowRecordR
 	if err != nil {
 		return nil, err
 	}
-	return &nodepb.CertificateReply{Certificate: b, Number: rec.GetNumber(), Status: s.standing(rec, true)}, nil
+	reply := &nodepb.CertificateReply{Certificate: b, Number: rec.GetNumber(), Status: s.standing(rec, true)}
+	if rec.GetAuthority() == s.n.cfg.Centre {
+		reply.Title = s.n.cfg.CertificateTitle
+	}
+	return reply, nil
 }

@@ -37,7 +37,7 @@ func TestConsole(t *testing.T) {
 		t.Skipf("starts two nodes and a browser: set %s=1 to run it", network.EnvRun)
 	}
 	needs(t, "chromium")
-	d := openDoors(t, "audit_every: 5s\nnotifications: {rules: [{name: 值班室, file: told.jsonl}]}\n")
+	d := openDoors(t, "audit_every: 5s\ncertificate_title: 登记证明\nnotifications: {rules: [{name: 值班室, file: told.jsonl}]}\n")
 	s := &shift{doors: d, b: openBrowser(t), sites: map[identity.Role]string{}, credential: d.Path("registrants", d.home.Code)}
 	for role, p := range d.people {
 		s.sites[role] = s.b.site(p)
@@ -179,7 +179,7 @@ func (s *shift) handIn(t *testing.T) {
 	b.click("#state a[href*=records]").sees("已发证", "certified")
 	s.number = s.here()
 	s.certificate = textOf(t, b.download("[href$='.txt']", "*.tlog-proof"))
-	b.click(".main").sees(s.number).look("certificate")
+	b.click(".main").sees(s.number).until(`(document.querySelector("h1").innerText == "登记证明") == %t`, b.lang != "en").look("certificate")
 	s.as(identity.Registrant, "records/"+s.number).click("[href$=report]").look("inspection-report")
 	b.kept(strings.Split(textOf(t, key), "\n")[1])
 }

@@ -97,6 +97,10 @@ type Config struct {
 	// case. No more do than its class asks for: see `dengbei backup plan`. Default 0.
 	CertificateCopies int `yaml:"certificate_copies"`
 
+	// CertificateTitle is the heading of this authority's certificates where they are printed in Chinese, such as 登记证明. What they say is
+	// proven stays the same. Empty (default): 登记证书.
+	CertificateTitle string `yaml:"certificate_title"`
+
 	// CancellationValid is how long a prepared cancellation, the removal of a centre, or a review waits for another officer's decision, at most 90
 	// days. Default 168h.
 	CancellationValid time.Duration `yaml:"cancellation_valid"`

@@ -92,6 +92,9 @@ func (c *console) certificate(v *visit) error {
 		return err
 	}
 	page := certificate.Page{Lang: v.l.lang, Authority: authorityName(held.Authority)}
+	if page.Lang == certificate.DefaultLanguage {
+		page.Title = r.GetTitle()
+	}
 	if now, since, ok := registry.TakenOver(held.Authority); ok {
 		page.Successor, page.Since = now.Code+" "+now.FullName(), since
 	}
