@@ -2,23 +2,20 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"dengbei/chunkstore/digest"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/handover"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
 	"dengbei/registry/form"
 	"dengbei/registry/fournature"
-	"dengbei/registry/transfer"
 )
 
 func (a *app) submissionFormCommand() *cobra.Command {
@@ -69,7 +66,7 @@ node does not know stays blank.`,
 	return cmd
 }
 
-// handoverOf puts together what a node knows of a submission.
+// handoverOf asks a node what it knows of a submission.
 func handoverOf(ctx context.Context, c *rpc.Client, given string, texts *certificate.Texts) (*form.Handover, error) {
 	id, err := wholeID(ctx, c.Submissions, given)
 	if err != nil {
@@ -79,104 +76,19 @@ func handoverOf(ctx context.Context, c *rpc.Client, given string, texts *certifi
 	if err != nil {
 		return nil, fmt.Errorf("submission %s: %w", given, err)
 	}
-	h := &form.Handover{
-		Name: s.GetBatch(), Bytes: int64(s.GetSizeBytes()), Numbers: s.GetNumbers(),
-		Sender: form.Party{Unit: s.GetRegistrant()}, Receiver: form.Party{Unit: strings.TrimSpace(s.GetCentre() + " " + areaOf(s.GetCentre()))},
-	}
-	if h.Name == "" {
-		h.Name = s.GetTitle()
-	}
-	if s.GetDecidedBy() != "" {
-		h.Receiver.Conclusion = texts.Text("state." + strings.ToLower(s.GetState()))
-		if reasons := s.GetReasons(); len(reasons) > 0 {
-			h.Receiver.Conclusion += ": " + strings.Join(reasons, "; ")
-		}
-	}
 	unit, err := c.Registrants.Show(ctx, &nodepb.ShowUnitRequest{Id: s.GetRegistrant()})
 	if err != nil {
 		return nil, fmt.Errorf("unit %s: %w", s.GetRegistrant(), err)
 	}
-	v := unitViewOf(unit)
-	h.Sender.Unit, h.Fonds = v.called(), v.Fonds
-	if err := addPackages(h, s.GetPackages()); err != nil {
-		return nil, err
-	}
-	if s.GetInspection() == "" {
-		return h, nil
-	}
-	text, err := readReport(ctx, c.Submissions, id)
-	if err != nil {
-		return nil, fmt.Errorf("inspection report of %s: %w", given, err)
-	}
-	report, err := fournature.ParseReport(text)
-	if err != nil {
-		return nil, fmt.Errorf("inspection report of %s: %w", given, err)
-	}
-	h.Receiver.Checks = form.ChecksOf(report)
-	return h, nil
-}
-
-// addPackages adds what the unit has declared. Of what differs from package to package the forms have room for none.
-func addPackages(h *form.Handover, packages []*nodepb.SubmittedPackage) error {
-	said := map[string]string{}
-	itemsKnown, filesKnown := true, true
-	for i, p := range packages {
-		row := form.Package{Number: strconv.Itoa(i + 1), Content: p.GetTitle(), Bytes: int64(p.GetSizeBytes())}
-		sha, err := digest.Parse(digest.SHA256.String() + ":" + p.GetSha256())
-		sm, smErr := digest.Parse(digest.SM3.String() + ":" + p.GetSm3())
-		if err := errors.Join(err, smErr); err != nil {
-			return fmt.Errorf("digests of package %d: %w", i+1, err)
+	var report *fournature.Report
+	if s.GetInspection() != "" {
+		text, err := readReport(ctx, c.Submissions, id)
+		if err == nil {
+			report, err = fournature.ParseReport(text)
 		}
-		row.Digests = []digest.Digest{sha, sm}
-		h.Packages = append(h.Packages, row)
-		items, files := countsOf(p.GetMetadata())
-		h.Items += items
-		h.Files += files
-		itemsKnown, filesKnown = itemsKnown && items > 0, filesKnown && files > 0
-		content := form.Content{Title: p.GetTitle(), Files: files, Bytes: int64(p.GetSizeBytes())}
-		for _, e := range p.GetMetadata() {
-			if e.GetName() == "档号" {
-				content.Code = e.GetValue()
-			}
-			if before, known := said[e.GetName()]; known && before != e.GetValue() {
-				said[e.GetName()] = ""
-			} else {
-				said[e.GetName()] = e.GetValue()
-			}
-		}
-		h.Contents = append(h.Contents, content)
-	}
-	if !itemsKnown {
-		h.Items = 0
-	}
-	if !filesKnown {
-		h.Files = 0
-	}
-	for name, to := range map[string]*string{
-		"内容描述": &h.Content, "年度": &h.Years, "保管期限": &h.Retention, "密级": &h.Secrecy, "载体起止顺序号": &h.Carriers, "载体类型": &h.Medium, "备注": &h.Remarks,
-	} {
-		*to = said[name]
-	}
-	if name := said["交接工作名称"]; name != "" {
-		h.Name = name
-	}
-	if n, err := strconv.Atoi(said["案卷数"]); err == nil {
-		h.Volumes = n
-	}
-	return nil
-}
-
-// countsOf returns how many items and files a package says that it holds, 0 if it does not. What describes the package is none of them, so nobody else
-// can count.
-func countsOf(metadata []*nodepb.MetadataElement) (items, files int) {
-	for _, e := range metadata {
-		switch e.GetName() {
-		case transfer.Count:
-			items, _ = strconv.Atoi(e.GetValue())
-		case "Payload-Oxum": // bytes.files
-			_, n, _ := strings.Cut(e.GetValue(), ".")
-			files, _ = strconv.Atoi(n)
+		if err != nil {
+			return nil, fmt.Errorf("inspection report of %s: %w", given, err)
 		}
 	}
-	return items, files
+	return handover.Of(s, unit, report, texts)
 }

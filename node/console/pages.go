@@ -37,6 +37,7 @@ func Pages() []Page {
 		page("GET /submissions", "Submissions/List", (*c).submissions),
 		page("GET /submissions/{id}", "Submissions/Show", (*c).submission),
 		page("GET /submissions/{id}/report", "Submissions/Report", (*c).report),
+		page("GET /submissions/{id}/forms", "Submissions/Show", (*c).forms),
 		page("POST /submissions/{id}/confirm", "Submissions/Confirm", (*c).confirm),
 		page("POST /submissions/{id}/decide", "Submissions/Decide", (*c).decide),
 		page("GET /records", "Records/List", (*c).records),

@@ -8,8 +8,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"dengbei/node/handover"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry/form"
 	"dengbei/registry/fournature"
 )
 
@@ -129,6 +131,28 @@ func (c *console) report(v *visit) error {
 		return status.Error(codes.NotFound, "there is no inspection report of this submission")
 	}
 	return r.RenderHTML(v.paper(), v.l.lang)
+}
+
+// forms shows those of the hand-over, to be printed, signed and stamped by both parties.
+func (c *console) forms(v *visit) error {
+	g := c.gather(v)
+	s := need(g, c.Submissions.Show, &nodepb.ShowSubmissionRequest{Id: v.part("id"), Packages: true})
+	var unit *nodepb.UnitEntry
+	if c.may("Registrants/Show") { // else its ID stands for its name
+		unit = need(g, c.Registrants.Show, &nodepb.ShowUnitRequest{Id: s.GetRegistrant()})
+	}
+	var report *fournature.Report
+	if g.err == nil && s.GetInspection() != "" {
+		report, g.err = c.inspection(v, s.GetId())
+	}
+	if g.err != nil {
+		return g.err
+	}
+	h, err := handover.Of(s, unit, report, v.l.shared)
+	if err != nil {
+		return err
+	}
+	return form.Render(v.paper(), h, v.l.lang, form.Kinds()...)
 }
 
 // confirm takes an officer's word for an item that no program can judge.
