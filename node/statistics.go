@@ -5,11 +5,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
+	"dengbei/node/coverage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
+	"dengbei/registry/registrypb"
 )
 
 // maxCoverageQuestions bounds one call.
@@ -43,27 +46,81 @@ func (s recordsService) Statistics(ctx context.Context, req *nodepb.StatisticsRe
 	if reply.Tallies, err = sumTallies(all, area, level, func(authority string) bool { return n.mayKnow(caller, authority) }); err != nil {
 		return nil, err
 	}
-	enrolled, err := n.ledger.state().Registrants("")
-	if err != nil {
+	count := &census{n: n, units: map[string][]*registrypb.Unit{}}
+	if count.enrolled, err = n.ledger.state().Registrants(""); err != nil {
 		return nil, err
 	}
 	for _, q := range req.GetCoverage() {
-		codes, err := registry.Area(q.GetArea())
+		c, err := count.coverage(ctx, q.GetArea(), q.GetUntilMillis())
 		if err != nil {
 			return nil, err
 		}
-		c := &nodepb.Coverage{}
-		if c.Units, err = n.catalogue.Units(ctx, codes, q.GetUntilMillis()); err != nil {
-			return nil, err
-		}
-		for _, r := range enrolled {
-			if slices.Contains(codes, r.GetAuthority()) {
-				c.Enrolled++
-			}
-		}
 		reply.Coverage = append(reply.Coverage, c)
 	}
+	if req.GetTargets() && n.cfg.CoverageTargets != "" && caller.Code == n.cfg.Centre {
+		if reply.Targets, err = count.targets(ctx, area); err != nil { // a slip in that file takes no figure away
+			reply.TargetsProblem = strings.ToValidUTF8(err.Error(), "?")
+		}
+	}
 	return reply, nil
+}
+
+// census counts units for one call.
+type census struct {
+	n        *Node
+	enrolled []*registrypb.Registrant
+	units    map[string][]*registrypb.Unit // by code, as far as they were read: areas overlap
+}
+
+// coverage counts the units that the register has in an area at an instant, and those of them that had a record by then.
+func (c *census) coverage(ctx context.Context, area string, until int64) (*nodepb.Coverage, error) {
+	codes, err := registry.Area(area)
+	if err != nil {
+		return nil, err
+	}
+	begun, err := c.n.catalogue.Units(ctx, codes, until)
+	if err != nil {
+		return nil, err
+	}
+	sum := &nodepb.Coverage{}
+	for _, code := range codes {
+		if _, read := c.units[code]; !read {
+			if c.units[code], err = c.n.ledger.state().Units([]string{code}); err != nil {
+				return nil, err
+			}
+		}
+		for _, u := range c.units[code] {
+			admitted := u.GetApplication() == "" || u.GetApplication() == registry.ApplicationApproved
+			switch {
+			case u.GetUntilMillis() != 0 && u.GetUntilMillis() < until:
+			case begun[u.GetId()]: // also if it was entered only later
+				sum.Units++
+				sum.InScope++
+			case admitted && u.GetFromMillis() < until:
+				sum.InScope++
+			}
+		}
+	}
+	for _, r := range c.enrolled {
+		if slices.Contains(codes, r.GetAuthority()) {
+			sum.Enrolled++
+		}
+	}
+	return sum, nil
+}
+
+// targets returns those of the configuration that lie within an area, nil for all, with what was reached.
+func (c *census) targets(ctx context.Context, area []string) ([]*nodepb.Target, error) {
+	all, err := coverage.Read(c.n.cfg.CoverageTargets)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range all {
+		if t.Coverage, err = c.coverage(ctx, t.GetArea(), t.GetUntilMillis()); err != nil {
+			return nil, fmt.Errorf("target %q: %w", t.GetName(), err)
+		}
+	}
+	return slices.DeleteFunc(all, func(t *nodepb.Target) bool { return area != nil && !slices.Contains(area, t.GetArea()) }), nil
 }
 
 func levelOf(per string) (registry.Level, error) {

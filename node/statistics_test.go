@@ -3,6 +3,9 @@ package node
 import (
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
 	"testing"
 
 	"dengbei/node/config"
@@ -117,4 +120,48 @@ func TestStatistics(t *testing.T) {
 			t.Errorf("Statistics(%v): %v; want %v", tt.give, err, tt.want)
 		}
 	}
+}
+
+func TestCoverageIsOfTheRegister(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "targets.yaml")
+	c := newTestCentre(t, func(cfg *config.Config) { cfg.CoverageTargets = file })
+	units, officer := registrantsService{n: c.Node}, c.caller(t, "registrar", identity.Registrar)
+	c.accepted(t, "one")
+	c.register(t)
+	c.catalogued(t)
+	change := func(id, what string) {
+		t.Helper()
+		req := &nodepb.ChangeUnitRequest{Id: "330000/" + id, Change: what, Reason: "机构改革"}
+		if what == registry.UnitEntered {
+			req.Name = &id
+		}
+		if _, err := units.Change(officer, req); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := func(area, targets, want string) {
+		t.Helper()
+		if err := os.WriteFile(file, []byte(targets), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		r, err := recordsService{n: c.Node}.Statistics(officer, &nodepb.StatisticsRequest{Area: area, Targets: true})
+		got := r.GetTargetsProblem()
+		for _, x := range r.GetTargets() {
+			got += fmt.Sprintf("%s %d of %d; ", x.GetName(), x.GetCoverage().GetUnits(), x.GetCoverage().GetInScope())
+		}
+		if err != nil || !regexp.MustCompile("^"+want+"$").MatchString(got) {
+			t.Errorf("in %q: %q, %v; want %q", area, got, err, want)
+		}
+	}
+	const targets = "targets: [{name: a, area: 330000, by: 2999-01-01, percent: 9}, {name: b, area: 330100, by: 2999-01-01, percent: 9}]"
+	change("without-credential", registry.UnitEntered)
+	change("gone", registry.UnitEntered)
+	change("gone", registry.UnitEnded)
+	want("", targets, "a 1 of 2; b 0 of 0; ")
+	want("330100", targets, "b 0 of 0; ")
+	change("unit", registry.UnitEntered)
+	change("unit", registry.UnitEnded)
+	want("", targets, "a 0 of 1; b 0 of 0; ")
+	want("", "targets: []", ".*names no targets")
 }

@@ -37,7 +37,9 @@ func TestConsole(t *testing.T) {
 		t.Skipf("starts two nodes and a browser: set %s=1 to run it", network.EnvRun)
 	}
 	needs(t, "chromium")
-	d := openDoors(t, "audit_every: 5s\ncertificate_title: 登记证明\nnotifications: {rules: [{name: 值班室, file: told.jsonl}]}\n")
+	targets := filepath.Join(lay(t, map[string]string{"a": "targets: [{name: 进馆单位登记备份, area: 330100, by: 2099-12-31, percent: 80}]"}), "a")
+	d := openDoors(t, "audit_every: 5s\ncertificate_title: 登记证明\ncoverage_targets: "+targets+"\n"+
+		"notifications: {rules: [{name: 值班室, file: told.jsonl}]}\n")
 	s := &shift{doors: d, b: openBrowser(t), sites: map[identity.Role]string{}, credential: d.Path("registrants", d.home.Code)}
 	for role, p := range d.people {
 		s.sites[role] = s.b.site(p)
@@ -257,7 +259,13 @@ func (s *shift) units(t *testing.T) {
 	s.as(identity.Registrar, "units").choose("[name=file]", file).click("[name=dry]").sees("新单位", "new;").choose("[name=file]", file).click(".main").
 		sees("已列入名册", "entered").sees("未改动", "left as it is").until(`document.querySelectorAll("td .bad:not(:empty)").length == 2`).look("imported")
 	s.as(identity.Registrar, "units?text="+id).sees("市水利局").sees("民生", "livelihood").look("units")
-	book, err := excelize.OpenFile(s.as(identity.Supervisor, "statistics?target=80").sees("100%").look("statistics").download("[href*=xlsx]", "*.xlsx"))
+	// The new unit has no credential, and counts. Only a target makes a figure good or bad.
+	b := s.as(identity.Supervisor, "statistics").sees("尚未达到", "not yet reached").until(`!document.querySelector("main .good")`).look("statistics")
+	got := textOf(t, b.download("#coverage [href*=csv]", "*.csv"))
+	if want := map[string]string{"zh-CN": "1,2,50", "en": "1,3,33.3"}[b.lang] + ",进馆单位登记备份,80,"; !strings.Contains(got, want) {
+		t.Errorf("the coverage has no %s:\n%s", want, got)
+	}
+	book, err := excelize.OpenFile(b.download("#tallies [href*=xlsx]", "*.xlsx"))
 	must(t, err)
 	if cell, err := book.GetCellValue("Sheet1", "A2"); cell != "杭州市 330100" {
 		t.Errorf("the statistics have %q, %v", cell, err)

@@ -92,22 +92,23 @@ func arrows() map[string][]string {
 		"node/dispatch":  {"chunkstore/digest"},                            // what it gives out comes through an interface
 		"node/use":       {"chunkstore/digest", "node/nodepb", "registry"}, // what a unit signs and a node checks
 
-		"node/alarm":   {"node/durable", "registry/page"},
-		"node/config":  {"node/alarm", "registry/page"}, // rules name their words
-		"node/notify":  {"node/alarm", "node/config", "node/durable", "node/identity", "registry/page"},
-		"node/metrics": {"node/access", "node/alarm", "node/nodepb", "node/rpc", "node/version"},
-		"node/doctor":  {"node/alarm", "node/config", "node/identity", "node/nodepb", "node/rpc", "node/space", "node/version", "registry"},
-		"node/tracing": {"node/config", "node/version"},
-		"node/space":   {},
-		"node/version": {},
-		"node/sheet":   {"node/nodepb", "node/rpc", "registry", "registry/delivery"},
+		"node/alarm":    {"node/durable", "registry/page"},
+		"node/config":   {"node/alarm", "registry/page"}, // rules name their words
+		"node/notify":   {"node/alarm", "node/config", "node/durable", "node/identity", "registry/page"},
+		"node/metrics":  {"node/access", "node/alarm", "node/nodepb", "node/rpc", "node/version"},
+		"node/doctor":   {"node/alarm", "node/config", "node/identity", "node/nodepb", "node/rpc", "node/space", "node/version", "registry"},
+		"node/tracing":  {"node/config", "node/version"},
+		"node/space":    {},
+		"node/version":  {},
+		"node/sheet":    {"node/nodepb", "node/rpc", "registry", "registry/delivery"},
+		"node/coverage": {"node/nodepb"},
 		"node/handover": {
 			"chunkstore/digest", "node/nodepb", "registry", "registry/certificate", "registry/form", "registry/fournature", "registry/transfer",
 		},
 		"node/recipient": {"chunkstore/digest", "node/durable", "node/nodepb", "registry", "registry/intake"},
 		"node/console": { // a client like the command line: it shows what these have
 			"node/rpc", "node/access", "node/alarm", "node/config", "node/gateway", "node/identity", "node/logbook", "node/nodepb", "node/recipient",
-			"node/handover", "node/sheet", "node/use", "chunkstore/digest", "registry", "registry/...",
+			"node/coverage", "node/handover", "node/sheet", "node/use", "chunkstore/digest", "registry", "registry/...",
 		},
 		"node/rpc": {
 			"node/access", "node/identity", "node/logbook", "node/nodepb", "chunkstore", "chunkstore/digest", "registry", "registry/...", "replication",
@@ -132,7 +133,7 @@ func arrows() map[string][]string {
 			"cmd/dengbei/...", "node", "node/config", "node/console", "node/durable", "node/identity", "node/launch", "node/nodepb", "node/rpc",
 			"node/escrow", // what officers do with their shares
 			"node/logbook", "node/access", "node/account", "node/staff", "node/alarm", "node/doctor", "node/gateway", "node/recipient", "node/sheet",
-			"node/handover", "node/version",
+			"node/coverage", "node/handover", "node/version",
 			"node/use", // what a unit signs
 			"chunkstore", "chunkstore/...", "registry", "registry/...",
 			"replication/carrier", "replication/manifest", // it writes and reads the medium

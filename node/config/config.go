@@ -123,6 +123,10 @@ type Config struct {
 	// term they have. 0 (default) = their own terms alone count. Terms only remind: nothing is deleted when one ends.
 	LookBackYears int `yaml:"look_back_years"`
 
+	// CoverageTargets is a YAML file with the coverage (覆盖率) that this authority has to reach; `dengbei record statistics --help` shows one. It is
+	// read whenever statistics are shown. Empty (default): coverage is counted, and not judged.
+	CoverageTargets string `yaml:"coverage_targets" is:"path"`
+
 	// AutomaticVerification lets this node sign verification reports in the authority's name where they tell the asker nothing about other
 	// records than his own: to registrants about what they have handed in, and over the web port to whoever shows a certificate about
 	// that. Default true. If false every question waits for an officer, and the web port answers none.

@@ -15,7 +15,6 @@ import (
 type chart struct {
 	Title   string // key
 	Columns []column
-	Listed  bool // its table is open: each label matters, and not all may have room
 }
 
 type column struct {

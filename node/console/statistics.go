@@ -4,51 +4,84 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
+	"dengbei/node/coverage"
 	"dengbei/node/nodepb"
 	"dengbei/node/sheet"
 	"dengbei/registry"
 )
 
 type statisticsPage struct {
-	Area    string
-	Tallies []*nodepb.Tally
-	Charts  []chart
+	*nodepb.StatisticsReply
+	Area     string
+	Coverage []coverage.Standing // the targets, and then each division as it is today
+	Charts   []chart
 }
 
 func (c *console) statistics(v *visit) error {
-	area, err1 := registry.CurrentDivision(cmp.Or(v.value("area"), c.me.GetCode()))
-	target, err2 := v.number("target")
-	by, err3 := v.endOfDay("by")
-	if err := cmp.Or(err1, err2, err3); err != nil {
+	area, err := registry.CurrentDivision(cmp.Or(v.value("area"), c.me.GetCode()))
+	if err != nil {
 		return invalid("%v", err)
 	}
-	req := &nodepb.StatisticsRequest{Area: area.Code}
+	req, now := &nodepb.StatisticsRequest{Area: area.Code, Targets: true}, time.Now()
 	if area.Level == registry.LevelProvince {
 		req.Per = registry.LevelCity.String()
 	}
 	parts := slices.DeleteFunc(slices.Clone(registry.Divisions()), func(d registry.Division) bool { return !d.InUse() || d.Parent != area.Code && d != area })
 	for _, d := range parts {
-		req.Coverage = append(req.Coverage, &nodepb.CoverageQuestion{Area: d.Code, UntilMillis: cmp.Or(by, time.Now().UnixMilli())})
+		req.Coverage = append(req.Coverage, &nodepb.CoverageQuestion{Area: d.Code, UntilMillis: now.UnixMilli()})
 	}
 	r, err := c.Records.Statistics(v.ctx, req)
 	if err != nil {
 		return err
 	}
-	if v.value("file") != "" {
-		return v.giveTable("statistics-"+area.Code, tallyTable(v.l, r.GetTallies()))
+	p, today := statisticsPage{StatisticsReply: r, Area: area.Code}, chart{Title: "chart.coverage"}
+	for _, t := range r.GetTargets() {
+		p.Coverage = append(p.Coverage, coverage.Of(t, now))
 	}
-	coverage := chart{Title: "chart.coverage", Listed: true}
 	for i, x := range r.GetCoverage() {
-		if x.GetEnrolled() > 0 {
-			percent := 100 * x.GetUnits() / x.GetEnrolled()
-			coverage.Columns = append(coverage.Columns, column{parts[i].Name, fmt.Sprintf("%d%% (%d/%d)", percent, x.GetUnits(), x.GetEnrolled()),
-				float64(percent), float64(min(target, 100)), mood(percent >= target)})
+		if x.GetInScope() > 0 {
+			s := coverage.Of(&nodepb.Target{Area: parts[i].Code, By: now.In(archiveTime).Format(time.DateOnly), Coverage: x}, now)
+			p.Coverage = append(p.Coverage, s)
+			today.Columns = append(today.Columns, column{Label: parts[i].Name, Text: fmt.Sprint(tenths(s.Percent), "%"), Value: s.Percent})
 		}
 	}
-	return c.show(v, "statistics", statisticsPage{area.Code, r.GetTallies(), []chart{byYear(r.GetTallies()), coverage}}, nil)
+	switch {
+	case v.value("file") == "":
+		p.Charts = []chart{byYear(r.GetTallies()), today}
+		return c.show(v, "statistics", p, nil)
+	case v.value("of") != "coverage":
+		return v.giveTable("statistics-"+area.Code, tallyTable(v.l, r.GetTallies()))
+	case r.GetTargetsProblem() != "": // the file would not say that they are lacking
+		return invalid("coverage_targets: %s", r.GetTargetsProblem())
+	}
+	return v.giveTable("coverage-"+area.Code, coverageTable(v.l, p.Coverage))
+}
+
+// tenths rounds down: what falls short of a target does not look as if it were there.
+func tenths(percent float64) float64 { return math.Floor(percent*10+1e-9) / 10 }
+
+func coverageTable(l *language, all []coverage.Standing) sheet.Table {
+	table := sheet.Table{Rows: func(row func([]any) error) error {
+		for _, s := range all {
+			cells := []any{centreName(s.Area), s.By, s.Units, s.InScope, tenths(s.Percent), "", "", ""}
+			if s.State != "" {
+				copy(cells[5:], []any{s.Name, s.Target, l.word("target", s.State)})
+			}
+			if err := row(cells); err != nil {
+				return err
+			}
+		}
+		return nil
+	}}
+	for _, key := range []string{"statistics.division", "coverage.by", "coverage.units", "coverage.scope", "coverage.percent", "coverage.target",
+		"coverage.wanted", "column.result"} {
+		table.Header = append(table.Header, l.text(key))
+	}
+	return table
 }
 
 func byYear(tallies []*nodepb.Tally) chart {

@@ -129,16 +129,24 @@ func (c *Catalogue) Statistics(ctx context.Context) (all []Tally, watermark uint
 	return all, uint64(w), rows.Err()
 }
 
-// Units returns how many registrants of some authorities had a record registered before an instant, in milliseconds since 1970.
-func (c *Catalogue) Units(ctx context.Context, authorities []string, before int64) (uint64, error) {
+// Units returns the registrants of some authorities that had a record registered before an instant, in milliseconds since 1970.
+func (c *Catalogue) Units(ctx context.Context, authorities []string, before int64) (map[string]bool, error) {
 	if len(authorities) == 0 {
-		return 0, nil
+		return nil, nil
 	}
-	var n int64
-	err := c.read.QueryRowContext(ctx, "SELECT count(*) FROM unit WHERE first_at < ? AND authority IN (?"+strings.Repeat(", ?", len(authorities)-1)+")",
-		append([]any{before}, anys(authorities)...)...).Scan(&n)
+	query := "SELECT registrant FROM unit WHERE first_at < ? AND authority IN (?" + strings.Repeat(", ?", len(authorities)-1) + ")"
+	rows, err := c.read.QueryContext(ctx, query, append([]any{before}, anys(authorities)...)...)
 	if err != nil {
-		return 0, fmt.Errorf("count units: %w", err)
+		return nil, fmt.Errorf("list units: %w", err)
 	}
-	return uint64(n), nil
+	defer rows.Close()
+	all := map[string]bool{}
+	for rows.Next() {
+		var id string
+		if err := rows.Scan(&id); err != nil {
+			return nil, fmt.Errorf("list units: %w", err)
+		}
+		all[id] = true
+	}
+	return all, rows.Err()
 }

@@ -41,13 +41,13 @@ func TestStatisticsAreKept(t *testing.T) {
 		for _, tt := range []struct {
 			authorities []string
 			before      int64
-			want        uint64
+			want        int
 		}{
 			{[]string{"330102", "330300"}, newYear + 10, 2}, {[]string{"330102", "330300"}, newYear - 1, 1},
 			{[]string{"330300"}, newYear - 1, 0}, {[]string{"330105"}, newYear, 0}, {nil, newYear, 0},
 		} {
-			if n, err := c.Units(t.Context(), tt.authorities, tt.before); err != nil || n != tt.want {
-				t.Errorf("Units(%v, %d) = %d, %v; want %d", tt.authorities, tt.before, n, err, tt.want)
+			if n, err := c.Units(t.Context(), tt.authorities, tt.before); err != nil || len(n) != tt.want {
+				t.Errorf("Units(%v, %d) = %v, %v; want %d", tt.authorities, tt.before, n, err, tt.want)
 			}
 		}
 	}

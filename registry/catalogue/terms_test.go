@@ -47,8 +47,8 @@ func TestReportsAreNotCountedAsRecords(t *testing.T) {
 	if all, _, err := c.Statistics(t.Context()); err != nil || fmt.Sprint(all) != "[{330102 1970 STANDARD 1 0 0 0}]" {
 		t.Errorf("Statistics = %v, %v; want the record alone", all, err)
 	}
-	if n, err := c.Units(t.Context(), []string{"330102", "330300"}, 2000); err != nil || n != 1 {
-		t.Errorf("Units = %d, %v; want the one that had a record registered", n, err)
+	if n, err := c.Units(t.Context(), []string{"330102", "330300"}, 2000); err != nil || len(n) != 1 {
+		t.Errorf("Units = %v, %v; want the one that had a record registered", n, err)
 	}
 	if got := seqs(t, c, Filter{}); got != "[1 0]" {
 		t.Errorf("List = %s; want both", got)
