@@ -19,11 +19,14 @@ const (
 	FormCase     = "case"     // an e-government case (办件)
 	FormDocument = "document" // an official document (电子公文) with drafts and process sheet
 	FormStream   = "stream"   // what a program wrote to its end, as a dump of a database
+
+	// FormCatalogue is a catalogue in XLSX or CSV by itself, without what it lists. It is never recognised: files may have been forgotten.
+	FormCatalogue = "catalogue"
 )
 
 // Forms lists the forms that [Options.Form] can name.
 func Forms() []string {
-	return []string{FormFolder, FormBag, FormTransfer, FormTable, FormEEP, FormCase, FormDocument, FormStream}
+	return []string{FormFolder, FormBag, FormTransfer, FormTable, FormEEP, FormCase, FormDocument, FormStream, FormCatalogue}
 }
 
 // Tree is the files of one package, wherever they lie.
@@ -149,7 +152,10 @@ func (r *reading) read(form string) error {
 	case FormTransfer:
 		return r.transfer()
 	case FormTable:
-		return r.table()
+		return r.table(false)
+	case FormCatalogue:
+		r.opt.Item = nil // no item is here: its 档号 stays free for the delivery that brings it
+		return r.table(true)
 	case FormEEP:
 		return r.eep()
 	case FormCase, FormDocument:

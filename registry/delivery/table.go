@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"fmt"
 	"maps"
 	"path"
 	"regexp"
@@ -81,6 +82,7 @@ type catalogued struct {
 // table is the state of reading a folder with a catalogue.
 type table struct {
 	*reading
+	alone      bool // the catalogue has come without what it lists
 	codes      map[string]bool
 	volumes    map[string]bool // by 档号 and 案卷号
 	drawings   map[string]bool
@@ -110,17 +112,18 @@ func (r *reading) catalogueFiles() (named, tables []int) {
 }
 
 // table reads a folder with a catalogue in XLSX or CSV: of items, or of volumes (案卷目录) and what is in them (卷内目录).
-func (r *reading) table() error {
+func (r *reading) table(alone bool) error {
 	r.look("1-12", 0, 0)
 	files, tables := r.catalogueFiles()
-	if len(files) == 0 && len(tables) == 1 {
+	if alone || len(files) == 0 && len(tables) == 1 {
 		files = tables
 	}
 	if len(files) == 0 {
 		r.fail("table_missing", "")
 		return nil
 	}
-	t := &table{reading: r, codes: map[string]bool{}, volumes: map[string]bool{}, drawings: map[string]bool{}, referenced: map[int]bool{}}
+	t := &table{reading: r, alone: alone, codes: map[string]bool{}, volumes: map[string]bool{}, drawings: map[string]bool{},
+		referenced: map[int]bool{}}
 	var all []catalogued
 	for _, i := range files {
 		r.look("1-12", 1, r.files[i].SizeBytes)
@@ -158,9 +161,21 @@ func (r *reading) table() error {
 		}
 	}
 	for i := range r.files {
-		if !t.referenced[i] && !isSystemFile(r.files[i].Path) {
+		switch {
+		case t.referenced[i] || isSystemFile(r.files[i].Path):
+		case alone:
+			r.fail("catalogue_not_alone", r.files[i].Path)
+		default:
 			r.warn("table_file_unlisted", r.files[i].Path)
 		}
+	}
+	if alone {
+		if r.out.Items == 0 && len(all) > 0 {
+			r.fail("catalogue_empty", all[0].path)
+		}
+		// Title, code and terms are those of what is not here, and must not seem to be registered. Its secrecy holds for its entry too.
+		r.common = append(slices.DeleteFunc(r.common, func(e intake.Element) bool { return e.Name != "密级" }),
+			intake.Element{Name: "内容描述", Value: fmt.Sprintf("仅目录，不含原文（%d 条）", r.out.Items)})
 	}
 	elements := slices.Clone(r.common)
 	for _, column := range slices.Sorted(maps.Keys(r.opt.Columns)) {
@@ -243,7 +258,7 @@ func (t *table) read(c *catalogued) error {
 		}
 		t.values(c, row, &it)
 		t.belongs(c, row, &it)
-		if !c.volumes {
+		if !c.volumes && !t.alone {
 			t.content(c, row, &it)
 		}
 		if err := t.item(&it); err != nil {

@@ -215,6 +215,25 @@ func TestBrokenCatalogues(t *testing.T) {
 	}
 }
 
+func TestACatalogueByItself(t *testing.T) {
+	alone := Options{Form: FormCatalogue, Item: func(it *Item) error { return fmt.Errorf("%s is told as an item, which takes its 档号", it.Path) }}
+	d := read(t, map[string]string{"1998.xlsx": xlsx(t, map[string][][]string{"一": {{"档号", "题名", "密级", "原文"}, {"J1", "通知", "限制", "1.pdf"}}})}, alone)
+	if got := fmt.Sprint(d.Metadata); codes(d) != "" || d.Form != FormCatalogue || d.Title != "" || got != "[{密级 限制} {内容描述 仅目录，不含原文（1 条）}]" {
+		t.Errorf("%s %q with %s%s; want nothing of the item but its secrecy", d.Form, d.Title, got, faults(d))
+	}
+	for want, files := range map[string]map[string]string{
+		"row 3, 日期 (C3)":           {"a.csv": "档号,题名,日期\n1,x,1998\n2,y,昨天\n"},
+		"row 2, 题名 (B2)":           {"a.csv": "档号,题名\n1,\n", "目录.csv": list},
+		"item_classified true":     {"a.csv": "档号,题名,密级\n1,x,绝密\n"},
+		"catalogue_empty true":     {"a.csv": "档号,题名\n"},
+		"catalogue_not_alone true": {"a.csv": list, "0001.pdf": ""},
+	} {
+		if d := read(t, files, alone); !strings.Contains(faults(d), want) || len(d.Faults) != 1 {
+			t.Errorf("want only %s:%s", want, faults(d))
+		}
+	}
+}
+
 // TestCostlyWorkbooks: a small file can have rows that take gigabytes, or hours.
 func TestCostlyWorkbooks(t *testing.T) {
 	wide := make([]string, maxCells)
