@@ -216,7 +216,8 @@ func (b *browser) look(name string) *browser {
 	if wrong := b.text(fmt.Sprintf(`[
 		document.documentElement.lang != %q && "another language",
 		document.documentElement.scrollWidth > innerWidth && "too wide",
-		document.documentElement.outerHTML.match(/ZgotmplZ|no value|&lt;nil/) ?? document.body.innerText.match(/\{\}|\b(state|event|act|role)\.\w+/),
+		document.documentElement.outerHTML.match(/ZgotmplZ|(<|&lt;)no value|&lt;nil/) ??
+			document.body.innerText.match(/\{\}|\b(state|event|act|role)\.\w+/),
 	].filter(Boolean).join()`, b.lang)); wrong != "" {
 		b.t.Errorf("%s: %s", name, wrong)
 	}

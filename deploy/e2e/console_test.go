@@ -52,8 +52,8 @@ func TestConsole(t *testing.T) {
 			name string
 			do   func(*testing.T)
 		}{
-			{"SignIn", s.signIn}, {"HandIn", s.handIn}, {"Verify", s.verify}, {"Restore", s.restore}, {"Drill", s.drill}, {"Units", s.units},
-			{"Supervision", s.supervise}, {"Pages", s.pages},
+			{"SignIn", s.signIn}, {"Catalogue", s.catalogue}, {"HandIn", s.handIn}, {"Verify", s.verify}, {"Restore", s.restore}, {"Drill", s.drill},
+			{"Units", s.units}, {"Supervision", s.supervise}, {"Pages", s.pages},
 		} {
 			t.Run(s.b.lang+"/"+part.name, func(t *testing.T) {
 				s.b.t = t
@@ -138,6 +138,19 @@ func (s *shift) ownConsole(t *testing.T) string {
 	var said struct{ URL string }
 	must(t, json.NewDecoder(out).Decode(&said))
 	return said.URL
+}
+
+// catalogue lists the item that handIn brings later.
+func (s *shift) catalogue(t *testing.T) {
+	choose := func(day string) *browser {
+		book := workbook(t, []any{"档号", "题名", "日期"}, []any{"J001-2026-" + s.b.lang, "结婚登记审查处理表", day})
+		return s.b.choose("#catalogue", filepath.Join(lay(t, map[string]string{"文书目录.xlsx": book}), "文书目录.xlsx"))
+	}
+	s.as(identity.Registrant, "hand-in").fill("[name=secrecy]", "GK").choose("#key", filepath.Join(s.credential, "signing.key"))
+	choose("昨天").press(".main").sees("第 2 行“日期”（C2", "row 2, 日期 (C2").look("catalogue-faults")
+	choose("2026-03-01").click(".main").sees("完整检测报告", "whole report").sees("仅目录，不含原文（1 条）").look("catalogue")
+	s.people[identity.Registrar].form(t, "submissions/"+s.here()+"/decide", "verdict=accept").want(t, http.StatusSeeOther)
+	s.b.click("#state a[href*=records]").sees("文书目录（仅目录）", "文书目录 (catalogue only)")
 }
 
 func (s *shift) handIn(t *testing.T) {

@@ -41,6 +41,7 @@ func (c *console) handIn(v *visit) error {
 // folder is what the browser says of one.
 type folder struct {
 	Name, Title, Note, Opening, Secrecy, Corrects string
+	Form                                          string // to read it as; empty: it is recognised
 	Files                                         []struct {
 		Path        string
 		Size        int64
@@ -129,7 +130,7 @@ func (c *console) read(v *visit, f folder, parts map[string]part) (d described, 
 		}
 		needed.CompareAndSwap(nil, path)
 		return nil, errNotSent
-	}}, delivery.Options{})
+	}}, delivery.Options{Form: f.Form})
 	if d.Need, _ = needed.Load().(string); d.Need != "" {
 		return d, nil
 	} else if err != nil {

@@ -24,6 +24,7 @@ function choose(files) {
   const name = files[0]?.path.split("/")[0] ?? "";
   if (files.every((f) => f.path.startsWith(name + "/"))) files.forEach((f) => (f.path = f.path.slice(name.length + 1)));
   chosen = { name, files };
+  $("catalogue").value = "";
   $("chosen").textContent = say(texts.chosen, name, files.length);
 }
 
@@ -34,9 +35,15 @@ async function* walk(entry) {
 }
 
 $("folder").addEventListener("change", (e) => choose(Array.from(e.target.files, (blob) => ({ path: blob.webkitRelativePath, blob }))));
+$("catalogue").addEventListener("change", (e) => {
+  const files = Array.from(e.target.files, (blob) => ({ path: blob.name, blob }));
+  chosen = { name: say(texts.alone, files[0]?.path.replace(/\.\w+$/, "")), files, kind: "catalogue" };
+  $("folder").value = "";
+  $("chosen").textContent = files.length ? say(texts.chosen, chosen.name, files.length) : "";
+});
 addEventListener("dragover", (e) => e.preventDefault());
 addEventListener("drop", async (e) => {
-  if (e.target === $("key")) return;
+  if (e.target === $("key") || e.target === $("catalogue")) return;
   e.preventDefault();
   const entries = Array.from(e.dataTransfer.items, (item) => item.webkitGetAsEntry()).filter(Boolean), files = [];
   choose([]);
@@ -84,8 +91,9 @@ function ask(verb, address, body, headers = {}, progress = () => {}) {
 }
 
 // describe sends the list, and those files that the node has to read to understand the folder. If it wants many, it gets all of their kind.
-async function describe(name, files) {
-  const list = JSON.stringify({ ...Object.fromEntries(new FormData(form)), name, files: files.map((f) => ({ path: f.path, size: f.blob.size, ...f.sums })) });
+async function describe(name, files, kind) {
+  const listed = files.map((f) => ({ path: f.path, size: f.blob.size, ...f.sums }));
+  const list = JSON.stringify({ ...Object.fromEntries(new FormData(form)), name, form: kind, files: listed });
   const needed = new Set();
   for (let round = 0; round < 100; round++) {
     const body = new FormData();
@@ -101,7 +109,7 @@ async function describe(name, files) {
   throw new Error(texts.large);
 }
 
-async function handIn({ name, files }) {
+async function handIn({ name, files, kind }) {
   if (!files.length) throw new Error(texts.empty);
   if (files.length > texts.files) throw new Error(texts.large);
   const sign = await signer($("key")), key = await digests($("key").files[0], ["sha256"]);
@@ -110,7 +118,7 @@ async function handIn({ name, files }) {
     f.sums ??= await digests(f.blob, ["sha256", "sm3"], progress).catch(() => Promise.reject(new Error(say(texts.unread, f.path))));
     if (f.sums.sha256 === key.sha256) throw new Error(say(texts.secret, f.path));
   }
-  const description = new Blob([await describe(name, files)]);
+  const description = new Blob([await describe(name, files, kind)]);
   const id = (await digests(description, ["sha256"])).sha256.split(":")[1];
   const bytes = { "Content-Type": "application/octet-stream" }, uploads = texts.api + "uploads";
   let answer = await ask("POST", uploads, description, { ...bytes, "Dengbei-Signature": await sign(`dengbei/submission/v1\n${id}\n`) });
