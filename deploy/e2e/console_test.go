@@ -217,7 +217,7 @@ func (s *shift) verify(t *testing.T) {
 	s.as(identity.Verifier, "verifications").fill("[name=purpose]", "诉讼举证")
 	hashed("good").click(".main").sees("待答复", "waits for an answer")
 	s.as(identity.Registrar, "verifications?waiting=1").look("verifications").click("td a").click(".main").sees(s.number).look("verification").
-		click(".main").sees(s.number)
+		click(".main").sees(s.number).look("verification-report")
 }
 
 // wantRestored compares a tar archive with what was handed in.
@@ -256,6 +256,7 @@ func (s *shift) restore(t *testing.T) {
 		return s.as(identity.Custodian, "restore").fill("[name=numbers]", s.number, "[name=reason]", "原件损毁").click(".main")
 	}
 	plan().click(".main").sees("等待双人复核", "A second officer").click(".main").sees("等待双人复核", "A second officer")
+	b.do(emulation.SetScriptExecutionDisabled(false)).look("second-officer").do(emulation.SetScriptExecutionDisabled(true)) // axe is a script
 	s.as(identity.Custodian, "reviews").sees("原件损毁").until(`!document.querySelector("[value=approve]")`)
 	s.as(identity.Registrar, "reviews").click("[value=approve]")
 	s.wantRestored(t, plan().download(".main", "*.tar"), s.number+"/data/")
@@ -320,6 +321,9 @@ func (s *shift) pages(*testing.T) {
 	} {
 		name, _, _ := strings.Cut(p[1], "?")
 		s.as(identity.Role(p[0]), p[1]).sees(p[2]).look(name)
+	}
+	if s.b.lang == "en" { // it has no other
+		s.as(identity.Operator, "../api/v1/").press("summary").sees("openapi.json").look("api")
 	}
 }
 
