@@ -11,25 +11,48 @@ import (
 	"testing"
 )
 
+func catalogue(t *testing.T, file string) (texts map[string]string) {
+	text, err := os.ReadFile(filepath.Join(root(t), file))
+	if err := errors.Join(err, json.Unmarshal(text, &texts)); err != nil {
+		t.Fatal(file, err)
+	}
+	return texts
+}
+
+// unusedWords returns those of the glossary's last table, each with the term that stands in its place.
+func unusedWords(t *testing.T) map[string]string {
+	page, err := os.ReadFile(filepath.Join(root(t), "docs", "glossary.md"))
+	terms, table, _ := strings.Cut(string(page), "| not | but |")
+	instead := map[string]string{}
+	for _, row := range regexp.MustCompile(`(?m)^\| (.+) \| (.+) \|$`).FindAllStringSubmatch(table, -1) {
+		for word := range strings.SplitSeq(row[1], "、") {
+			if instead[word] = row[2]; strings.Contains(terms, word) || !strings.Contains(terms, row[2]) {
+				t.Errorf("the glossary itself has %s, or no term with %s", word, row[2])
+			}
+		}
+	}
+	if len(instead) == 0 {
+		t.Fatalf("the glossary names no words that are not used: %v", err)
+	}
+	return instead
+}
+
 // Every catalogue has the same keys and places in both languages, and its Chinese has the glossary's word for a thing.
 func TestCataloguesAgree(t *testing.T) {
-	instead := map[string]string{"仓库": "备份库", "登记编号": "登记号", "警报": "告警", "报警": "告警", "帐户": "账户", "账号": "账户", "还原": "恢复", "密钥托管": "密钥分存",
-		"驳回": "不予受理", "哈希值": "数字摘要", "隔离区": "待检区", "投票": "表决", "演习": "演练"}
+	instead := unusedWords(t)
 	places, seen := regexp.MustCompile(`\{\w*\}`), 0
 	placesOf := func(text string) []string {
 		return slices.Compact(slices.Sorted(slices.Values(places.FindAllString(strings.ReplaceAll(text, "{zh}", "{en}"), -1))))
 	}
 	for _, file := range files(t) {
-		if !strings.HasSuffix(file, "locale/zh-CN.json") {
+		if !strings.HasSuffix(file, "/zh-CN.json") {
 			continue
 		}
 		seen++
-		var chinese, english map[string]string
-		for name, into := range map[string]*map[string]string{file: &chinese, strings.Replace(file, "zh-CN", "en", 1): &english} {
-			text, err := os.ReadFile(filepath.Join(root(t), name))
-			if err := errors.Join(err, json.Unmarshal(text, into)); err != nil {
-				t.Fatal(name, err)
-			}
+		chinese := catalogue(t, file)
+		english := chinese // that of the configuration is its comments, which its own test compares
+		if file != "node/config/zh-CN.json" {
+			english = catalogue(t, strings.Replace(file, "zh-CN", "en", 1))
 		}
 		if len(chinese) != len(english) {
 			t.Errorf("%s has %d texts, English %d", file, len(chinese), len(english))
