@@ -213,7 +213,7 @@ func (n dueNode) Due(context.Context, *nodepb.DueRequest, ...grpc.CallOption) (*
 // The calendar too says that it is incomplete.
 func TestWhatHasNoPageIsSaidInEveryLanguage(t *testing.T) {
 	node := dueNode{items: []*nodepb.DueItem{
-		{Kind: "inspection", UntilMillis: 1, Text: "such as 330100-2026-000060-3: see `dengbei record inspect`"}, {Kind: "failure", Text: "no policy"},
+		{Kind: "inspection", UntilMillis: 1, Text: "such as 330100-2026-000060-3: see dengbei record inspect"}, {Kind: "failure", Text: "no policy"},
 	}}
 	for lang := range catalogue() {
 		w, c := httptest.NewRecorder(), &console{Client: &rpc.Client{Network: node}, me: &nodepb.MeReply{Role: "operator"}}
@@ -223,6 +223,18 @@ func TestWhatHasNoPageIsSaidInEveryLanguage(t *testing.T) {
 				t.Errorf("%s does not say %q", lang, i.GetText())
 			}
 		}
+	}
+}
+
+func TestCommandsAreSetOff(t *testing.T) {
+	if got := commands("see `dengbei <b>`, or `"); got != "see <code>dengbei &lt;b&gt;</code>, or <code></code>" {
+		t.Error(got)
+	}
+}
+
+func TestAPercentageIsDrawnOfAHundred(t *testing.T) {
+	if d := (chart{Top: 100, Columns: []column{{Value: 20}}}).Drawn()[0]; d.Height != 25 {
+		t.Errorf("%+v; want a fifth of the height", d)
 	}
 }
 

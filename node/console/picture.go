@@ -15,6 +15,7 @@ import (
 type chart struct {
 	Title   string // key
 	Columns []column
+	Top     float64 // that its scale reaches at least
 }
 
 type column struct {
@@ -36,7 +37,7 @@ const mostColumns = 60
 
 // Drawn lays the columns out between x = 45 and 435, standing on y = 150.
 func (c chart) Drawn() (all []drawn) {
-	columns, top, tallest := c.Columns[max(0, len(c.Columns)-mostColumns):], math.SmallestNonzeroFloat64, 0
+	columns, top, tallest := c.Columns[max(0, len(c.Columns)-mostColumns):], max(c.Top, math.SmallestNonzeroFloat64), 0
 	for i, x := range columns {
 		if top = max(top, x.Value, x.Target); x.Value >= columns[tallest].Value {
 			tallest = i

@@ -40,7 +40,7 @@ func newRenderer() *renderer {
 func (r *renderer) functions() template.FuncMap {
 	return template.FuncMap{
 		"safe": certificate.Printable, "size": size, "time": moment, "centre": centreName, "join": strings.Join, "lines": lines,
-		"tenths": tenths, "table": r.table, "again": r.again,
+		"commands": commands, "tenths": tenths, "table": r.table, "again": r.again,
 
 		"t":       func(key string, values ...any) string { return r.v.l.text(key, values...) },
 		"word":    func(family string, code any) string { return r.v.l.word(family, fmt.Sprint(code)) },
@@ -122,6 +122,15 @@ func centreName(id string) string {
 		return d.Name + " " + id
 	}
 	return certificate.Printable(id)
+}
+
+// commands shows a text of the node's, in which they stand in backquotes.
+func commands(text string) template.HTML {
+	parts := strings.Split(template.HTMLEscapeString(certificate.Printable(text)), "`")
+	for i := 1; i < len(parts); i += 2 {
+		parts[i] = "<code>" + parts[i] + "</code>"
+	}
+	return template.HTML(strings.Join(parts, ""))
 }
 
 // lines returns those of a text that are not empty.

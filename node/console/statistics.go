@@ -38,7 +38,7 @@ func (c *console) statistics(v *visit) error {
 	if err != nil {
 		return err
 	}
-	p, today := statisticsPage{StatisticsReply: r, Area: area.Code}, chart{Title: "chart.coverage"}
+	p, today := statisticsPage{StatisticsReply: r, Area: area.Code}, chart{Title: "chart.coverage", Top: 100}
 	for _, t := range r.GetTargets() {
 		p.Coverage = append(p.Coverage, coverage.Of(t, now))
 	}
