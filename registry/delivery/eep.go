@@ -103,11 +103,12 @@ func (r *reading) encapsulated(i int, used map[int]bool) error {
 	it := Item{Path: file}
 	var all []encoded
 	var now encoded
-	taken, signed := 0, false
+	taken, signed, stray := 0, false, false
 	ok, err := r.walkXML(file, contents, visitor{
-		leaf: func(_ []string, name, v string) {
+		leaf: func(around []string, name, v string) {
 			switch name {
 			case eepData:
+				stray = stray || now.data != nil || !slices.Contains(around, eepEncoding) || strings.TrimSpace(v) != ""
 				if taken < len(contents.found) {
 					now.data = contents.found[taken]
 					taken++
@@ -132,6 +133,7 @@ func (r *reading) encapsulated(i int, used map[int]bool) error {
 			}
 		},
 		end: func(_ []string, name string) {
+			stray = stray || name == eepData
 			if name == eepEncoding {
 				all = append(all, now)
 				now = encoded{}
@@ -147,6 +149,9 @@ func (r *reading) encapsulated(i int, used map[int]bool) error {
 	}
 	if !ok {
 		return nil
+	}
+	if stray || taken != len(contents.found) { // the filter knows no comments, and may have taken other bytes than a parser would
+		r.fail("eep_content_stray", file)
 	}
 	for _, name := range eepRequired() {
 		if value(it.Metadata, name) == "" {
@@ -232,7 +237,7 @@ type content struct {
 	from, length int64 // in the package as UTF-8
 
 	size  int64  // decoded from Base64
-	text  string // as it stood there, without blanks, if that is no longer than a digest in hex
+	text  string // as it stood there, without blanks, up to one sign more than a digest in hex has
 	wrong bool   // no Base64
 	rest  []byte // less than four signs
 	ended bool   // behind padding
@@ -246,9 +251,8 @@ func (c *content) write(b []byte) {
 			signs = append(signs, s)
 		}
 	}
-	if len(c.text)+len(signs)-len(c.rest) <= 2*sha256.Size && c.size <= sha256.Size {
-		c.text += string(signs[len(c.rest):])
-	}
+	fresh := signs[len(c.rest):]
+	c.text += string(fresh[:min(len(fresh), 2*sha256.Size+1-len(c.text))])
 	whole := len(signs) &^ 3
 	if whole > 0 && c.ended {
 		c.wrong = true

@@ -73,6 +73,26 @@ func TestEEP(t *testing.T) {
 	}
 }
 
+// Whatever another reader could take for content belongs to one document, which is looked at.
+func TestNoContentIsHidden(t *testing.T) {
+	const hidden = "aGlkZGVu"
+	inside := func(data string) string { return eepOf("base64", "x", "3", data) }
+	before := func(s string) string { return strings.Replace(inside(hidden), "<编码数据 ", s+"<编码数据 ", 1) }
+	for name, eep := range map[string]string{
+		"two in one document":     inside(hidden + "</编码数据><编码数据>YWJj"),
+		"a decoy in a comment":    before("<!-- <编码数据>YWJj< -->"),
+		"a decoy in CDATA":        before("<a><![CDATA[<编码数据>YWJj<]]></a>"),
+		"a comment in the middle": inside("YWJj<!-- -->" + hidden),
+		"an element around it":    inside("YWJj<a>" + hidden + "</a>"),
+		"outside of any document": strings.Replace(inside("YWJj"), "</编码>", "</编码><编码数据>"+hidden+"</编码数据>", 1),
+		"far behind a digest":     eepOf("sha256", "x", "3", digest.Of([]byte("abc")).Hex()+strings.Repeat(" ", 1<<17)+hidden),
+	} {
+		if d := read(t, map[string]string{"a.xml": eep, "x": "abc"}, Options{}); !d.Failed() {
+			t.Errorf("%s passes: %s", name, codes(d))
+		}
+	}
+}
+
 // TestClaimsAgain: so do not encapsulated packages that state a digest again and again.
 func TestClaimsAgain(t *testing.T) {
 	sum, other := digest.Of([]byte("x")).Hex(), digest.Of([]byte("y")).Hex()

@@ -126,6 +126,7 @@ var rules = map[string]rule{
 	"eep_signature_id":         {"1-3", "DA/T 48"},
 	"eep_content_missing":      {"2-11", "DA/T 48"},
 	"eep_content_damaged":      {"3-7", "DA/T 48"},
+	"eep_content_stray":        {"3-7", "DA/T 48"},
 	"eep_digest":               {"1-1a", "DA/T 48"},
 	"eep_file_differs":         {"1-1a", "DA/T 48"},
 	"parts_metadata_missing":   {"1-12", ""},
