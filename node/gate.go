@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"sync"
 	"time"
 
@@ -29,8 +28,8 @@ type gate struct {
 
 // Check is an [intake.Gate].
 func (g *gate) Check(ctx context.Context, id digest.Digest, sub *intake.Submission, open func(int, string) (io.ReadCloser, error)) error {
-	if !slices.ContainsFunc(sub.Records, func(r intake.Record) bool { return r.Form != "" }) {
-		return nil
+	if reading.Plain(sub) {
+		return nil // and waits for nobody
 	}
 	if _, err := g.state().Outcome(sub.Authority, id.Bytes()); err == nil {
 		return nil // it was registered and lost, and comes back however strict readers have become since

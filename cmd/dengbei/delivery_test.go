@@ -223,3 +223,15 @@ func TestParcelOfAFile(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestWhatIsClassifiedStaysHereAsAFolderToo(t *testing.T) {
+	dir := t.TempDir()
+	write(t, filepath.Join(dir, "目录.csv"), []byte("题名,密级\n通知,机密\n"))
+	from, err := readSource(t.Context(), dir, sender{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := (delivery{form: "folder"}).record(t.Context(), 0, from, sender{}); !errors.Is(err, intake.ErrRule) {
+		t.Errorf("record = %v; want a refusal", err)
+	}
+}

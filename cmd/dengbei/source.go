@@ -69,7 +69,13 @@ func (s *source) examine(ctx context.Context, opt reader.Options) (*reader.Deliv
 	}
 	defer root.Close()
 	open := func(p string) (io.ReadCloser, error) { return root.Open(p) }
-	found, err := reader.Read(ctx, reader.Tree{Files: s.files, Open: open}, opt)
+	tree := reader.Tree{Files: s.files, Open: open}
+	found, err := reader.Read(ctx, tree, opt)
+	if err == nil && !opt.Skim && !found.Failed() { // who skims has the inspection look for them
+		var secrets []reader.Fault
+		secrets, err = reader.Classified(ctx, tree, opt.Columns)
+		found.Faults = append(found.Faults, secrets...)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", s.path, err)
 	}
@@ -137,7 +143,8 @@ func (e *faultsError) Error() string {
 	} else if more > 0 {
 		fmt.Fprintf(&s, "\n  and %d more", more)
 	}
-	if e.found.Form != reader.FormFolder {
+	secret := slices.ContainsFunc(e.found.Faults, func(f reader.Fault) bool { return f.Rule == string(intake.RuleSecrecy) })
+	if e.found.Form != reader.FormFolder && !secret {
 		s.WriteString("\n  If it is no such package, hand its files in as they are with --form folder")
 	}
 	return s.String()

@@ -47,8 +47,6 @@ type Options struct {
 	Columns map[string]string
 	// Item, if set, is told every item (件) in the order of the package. Its error ends the reading and is returned.
 	Item func(*Item) error
-	// Embedded, if set, is told every document that stands inside an encapsulated package. Its error ends the reading and is returned.
-	Embedded func(Embedded) error
 	// Claim, if set, is given each digest that the package states of a file, in place of a comparison here. Digests of files in a ZIP or TAR file
 	// are always compared.
 	Claim func(path, algorithm string, sum []byte)

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -111,7 +112,23 @@ func FuzzEEP(f *testing.F) {
 	f.Add([]byte(eepOf("base64", "x", "3", "YWJj")))
 	f.Add([]byte(eepOf("sha256", "x", "3", "<a><编码数据/>")))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		read(t, map[string]string{"a.xml": string(b) + "<!--电子文件封装包-->", "x": "abc"}, Options{Form: FormEEP})
+		files := map[string]string{"a.xml": string(b) + "<!--电子文件封装包-->", "x": "abc"}
+		d := read(t, files, Options{Form: FormEEP})
+		_, err := Classified(t.Context(), tree(files), nil)
+		err = errors.Join(err, Documents(t.Context(), tree(files), func(e Embedded) error {
+			size := int64(0)
+			content, err := e.Open()
+			if err == nil {
+				size, err = io.Copy(io.Discard, content)
+			}
+			if !d.Failed() && (err != nil || size != e.SizeBytes) {
+				t.Errorf("the package passes, and %s gives %d bytes of %d, %v", e.Path, size, e.SizeBytes, err)
+			}
+			return nil
+		}))
+		if err != nil {
+			t.Error(err)
+		}
 	})
 }
 

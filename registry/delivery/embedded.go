@@ -2,7 +2,9 @@ package delivery
 
 import (
 	"bufio"
+	"context"
 	"encoding/base64"
+	"errors"
 	"io"
 	"path"
 	"slices"
@@ -20,9 +22,43 @@ type Embedded struct {
 	Open func() (io.ReadCloser, error)
 }
 
+var errUndecoded = errors.New("the documents of an encapsulated package cannot be decoded")
+
+// Documents visits what stands inside the encapsulated packages among the files of t, whatever form they are part of, and ends with the error of
+// visit. For content that cannot be decoded there is one document that does not open.
+func Documents(ctx context.Context, t Tree, visit func(Embedded) error) error {
+	r := newReading(ctx, t, Options{})
+	r.visit = visit
+	for i := range r.files {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if !r.isEEP(i) {
+			continue
+		}
+		r.out.Faults = nil
+		clear(r.faults)
+		if err := r.encapsulated(i, map[int]bool{}); err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(r.out.Faults, hidesContent) {
+			continue
+		}
+		if err := visit(Embedded{Path: r.files[i].Path + "/" + eepData, Open: func() (io.ReadCloser, error) { return nil, errUndecoded }}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// hidesContent reports a fault of an encapsulated package behind which a document may stand that was not visited.
+func hidesContent(f Fault) bool {
+	return slices.Contains([]string{"xml_syntax", "xml_dtd", "xml_deep", "document_large", "eep_content_stray", "eep_content_damaged", "eep_digest"}, f.Code)
+}
+
 // embedded visits the documents inside package i.
 func (r *reading) embedded(i int, all []encoded) error {
-	if r.opt.Embedded == nil {
+	if r.visit == nil {
 		return nil
 	}
 	text := &eepText{open: func() (io.ReadCloser, error) { return r.open(i) }}
@@ -35,7 +71,7 @@ func (r *reading) embedded(i int, all []encoded) error {
 		if intake.CheckPath(name) != nil {
 			name = strconv.Itoa(n + 1)
 		}
-		err := r.opt.Embedded(Embedded{Path: r.files[i].Path + "/" + name, SizeBytes: e.data.size, Open: func() (io.ReadCloser, error) {
+		err := r.visit(Embedded{Path: r.files[i].Path + "/" + name, SizeBytes: e.data.size, Open: func() (io.ReadCloser, error) {
 			if err := text.seek(e.data.from); err != nil {
 				return nil, err
 			}

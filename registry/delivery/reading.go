@@ -32,11 +32,12 @@ type reading struct {
 	faults    map[faultKind]int
 	checked   map[string]*Checked
 	claims    []claim
-	folded    map[string]int32 // see fold: path → place in the tree
-	common    []intake.Element // that every item has
-	stated    map[int][]string // sums of claims by file; see claim
-	bySum     map[string]int   // SHA-256 → place in files; see withSum
-	sheetRoom int64            // what sheets may still take; see afford
+	folded    map[string]int32     // see fold: path → place in the tree
+	common    []intake.Element     // that every item has
+	stated    map[int][]string     // sums of claims by file; see claim
+	bySum     map[string]int       // SHA-256 → place in files; see withSum
+	visit     func(Embedded) error // see [Documents]; nil if nobody asks
+	sheetRoom int64                // what sheets may still take; see afford
 }
 
 // withSum returns the index of the first file with a SHA-256, or -1.

@@ -186,9 +186,12 @@ func (r *reading) table(alone bool) error {
 	return nil
 }
 
+// maxHeadingRow is how far down in a sheet its headings may stand.
+const maxHeadingRow = 20
+
 // headings finds the row that names the columns: the first that has 档号 or 题名 and something else. Above it stands what the table is called.
 func (t *table) headings(s *sheet) (catalogued, bool) {
-	for row := range min(len(s.rows), 20) {
+	for row := range min(len(s.rows), maxHeadingRow) {
 		c := catalogued{sheet: s, first: row + 1}
 		known, filled := false, 0
 		for _, cell := range s.rows[row] {

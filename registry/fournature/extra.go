@@ -1,6 +1,9 @@
 package fournature
 
 import (
+	"context"
+	"fmt"
+	"slices"
 	"strings"
 
 	"dengbei/registry/intake"
@@ -8,11 +11,29 @@ import (
 
 // secrecy is X-1: nothing above the highest level that this network takes.
 func (in *inspection) secrecy(i *ItemResult) {
+	i.take(in.contained[i.ID])
 	for n := range in.p.Submission.Records {
 		if intake.CheckRecordSecrecy(n, &in.p.Submission.Records[n]) != nil {
 			i.find("secrecy_refused", Fail, n, "", nil)
 		}
 	}
+}
+
+// search notes for X-1 what files say of secrecy levels.
+func (in *inspection) search(ctx context.Context) error {
+	if in.p.Classified == nil || !slices.Contains(slices.Concat(in.scheme.Blocking, in.scheme.Others), "X-1") {
+		return nil
+	}
+	for n := range in.p.Submission.Records {
+		paths, err := in.p.Classified(ctx, n)
+		if err != nil {
+			return fmt.Errorf("secrecy levels of record %d: %w", n, err)
+		}
+		for _, path := range paths {
+			in.contained.on("X-1").find("secrecy_refused", Fail, n, path, nil)
+		}
+	}
+	return nil
 }
 
 // marks is X-2: no secrecy marks in titles and names, nor in the text with which files begin. The word alone warns. A printed mark holds the

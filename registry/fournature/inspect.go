@@ -46,6 +46,8 @@ type Package struct {
 	// Items visits what is described inside a record's package, in an order that the same package always gives, and ends with the error of
 	// visit. Nil, or none: the record's own metadata describe it.
 	Items func(record int, visit func(Described) error) error
+	// Classified returns the paths of a record's files that say of something that it is classified. It is asked if the scheme has X-1. Nil: none do.
+	Classified func(ctx context.Context, record int) ([]string, error)
 	// Registered returns the number of the record in force, but for one that the given record amends, that has an archival code (档号) without
 	// blanks; "" if there is none. With it may come an error matching [ErrUnread], which is a finding; any other ends the inspection. Nil: nobody
 	// here has a registry.
@@ -107,6 +109,9 @@ func Inspect(ctx context.Context, p Package, scheme Scheme, opt Options) (*Repor
 		return nil, fmt.Errorf("inspect submission %s: %w", p.ID.Hex(), err)
 	}
 	if err := in.describe(); err != nil {
+		return nil, fmt.Errorf("inspect submission %s: %w", p.ID.Hex(), err)
+	}
+	if err := in.search(ctx); err != nil {
 		return nil, fmt.Errorf("inspect submission %s: %w", p.ID.Hex(), err)
 	}
 	if p.Afterwards != nil {
@@ -340,7 +345,7 @@ func (in *inspection) within(ctx context.Context, r *reader) error {
 			}
 			e := examined{record: n, file: &intake.File{Path: f.Path}, format: new(FileFormat)}
 			if err := in.lookWithin(ctx, &e, f, r); err != nil {
-				e.problems = []problem{problemOf(structure.Remark{Code: structure.Unopened, Params: map[string]string{"reason": "its content cannot be read again"}})}
+				e.problems = in.unopened(f)
 			}
 			e.problems = append(e.problems, files.look(in.looking, original{path: f.Path, open: f.Open}, in.opt.Roots)...)
 			in.note(&e)
@@ -357,6 +362,18 @@ func (in *inspection) within(ctx context.Context, r *reader) error {
 		}
 	}
 	return nil
+}
+
+// unopened is what it means that a file within another cannot be read. Of an encoded one nobody else says so, and no scanner has seen it.
+func (in *inspection) unopened(f Inner) []problem {
+	left := problemOf(structure.Remark{Code: structure.Unopened, Params: map[string]string{"reason": "its content cannot be read again"}})
+	found := []problem{left}
+	if f.Encoded {
+		for _, left.item = range []string{"3-8", "4-2"} {
+			found = append(found, left)
+		}
+	}
+	return found
 }
 
 // maxHeld is how much of a file within a container is held in memory, where it cannot be read twice.

@@ -102,7 +102,7 @@ func TestEmbeddedDocumentsAreLookedAt(t *testing.T) {
 func TestAPlainFolderIsNoWayAroundTheGate(t *testing.T) {
 	var rule *intake.RuleError
 	p := oneFile("", "a.xml", encapsulate("机密", "a.txt", "text"))
-	if err := Bar(t.Context(), p.Submission, p.Open); !errors.As(err, &rule) || rule.Rule != secrecy {
+	if err := Bar(t.Context(), p.Submission, p.Open); !errors.As(err, &rule) || rule.Rule != intake.RuleSecrecy {
 		t.Errorf("Bar of a classified item = %v", err)
 	}
 	p = oneFile("", "a.xml", strings.Replace(encapsulate("公开", "a.txt", "text"), "?>", "?><!DOCTYPE a>", 1))

@@ -5,14 +5,17 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"dengbei/registry/delivery"
 	"dengbei/registry/intake"
 )
 
-// secrecy is the item that holds also for a package that is handed in as a plain folder.
-const secrecy = "X-1"
+// Plain reports that sub is folders of files none of which [Bar] would open.
+func Plain(sub *intake.Submission) bool {
+	return !slices.ContainsFunc(sub.Records, func(r intake.Record) bool { return r.Form != "" || slices.ContainsFunc(r.Files, delivery.MayDescribe) })
+}
 
 // Bar returns an [*intake.RuleError] for the first fault in the packages of sub that [delivery.Fault.Bars] them. It reads what
 // describes a package and not all of its content; every other fault is left to the inspection. Any other error means that the bytes
@@ -20,12 +23,19 @@ const secrecy = "X-1"
 func Bar(ctx context.Context, sub *intake.Submission, open func(record int, path string) (io.ReadCloser, error)) error {
 	for i := range sub.Records {
 		r := &sub.Records[i]
-		found, err := delivery.Read(ctx, tree(i, r, open), delivery.Options{Form: r.Form, Columns: delivery.Columns(r.Metadata), Skim: true})
+		t, columns := tree(i, r, open), delivery.Columns(r.Metadata)
+		faults, err := delivery.Classified(ctx, t, columns)
+		if err == nil && len(faults) == 0 && r.Form != "" {
+			var found *delivery.Delivery
+			if found, err = delivery.Read(ctx, t, delivery.Options{Form: r.Form, Columns: columns, Skim: true}); err == nil {
+				faults = found.Faults
+			}
+		}
 		if err != nil {
 			return fmt.Errorf("read record %d as %s: %w", i, cmp.Or(r.Form, delivery.FormFolder), err)
 		}
-		for _, f := range found.Faults {
-			if f.Bars() && (r.Form != "" || f.Rule == secrecy) {
+		for _, f := range faults {
+			if f.Bars() {
 				what, way, _ := strings.Cut(f.Text(delivery.LangEn), "; ")
 				return &intake.RuleError{Rule: intake.Rule(f.Rule), Item: cmp.Or(f.Path, fmt.Sprint("record ", i)), What: what, Way: way}
 			}

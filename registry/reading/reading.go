@@ -5,12 +5,13 @@
 package reading
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
-	"strings"
+	"slices"
 
 	"dengbei/registry/delivery"
 	"dengbei/registry/fournature"
@@ -18,12 +19,14 @@ import (
 )
 
 // version changes when readers find other things in the same package.
-const version = "2"
+const version = "3"
 
 // Add reads every record of p that has a form of its own, and adds what was found to p's readings; p.Items then visits what such records
-// describe. p needs its Submission and Open. An error means that the bytes could not be read.
+// describe. Secrecy levels and embedded documents are looked for in every record. p needs its Submission and Open.
+// An error means that the bytes could not be read.
 func Add(ctx context.Context, p *fournature.Package) error {
 	records, open, kept := p.Submission.Records, p.Open, map[string]int{}
+	classified := map[int]bool{} // records whose reader has said so
 	for i := range records {
 		if records[i].Form == "" {
 			continue
@@ -33,6 +36,19 @@ func Add(ctx context.Context, p *fournature.Package) error {
 			return fmt.Errorf("read record %d as %s: %w", i, records[i].Form, err)
 		}
 		p.Readings = append(p.Readings, *found)
+		if slices.ContainsFunc(found.Faults, func(f fournature.Fault) bool { return f.Item == string(intake.RuleSecrecy) }) {
+			classified[i] = true
+		}
+	}
+	p.Classified = func(ctx context.Context, record int) (paths []string, err error) {
+		if classified[record] {
+			return nil, nil
+		}
+		faults, err := delivery.Classified(ctx, tree(record, &records[record], open), delivery.Columns(records[record].Metadata))
+		for i := range faults {
+			paths = append(paths, faults[i].Path)
+		}
+		return paths, err
 	}
 	p.Items = func(record int, visit func(fournature.Described) error) error {
 		r := &records[record]
@@ -52,10 +68,7 @@ func Add(ctx context.Context, p *fournature.Package) error {
 
 // inside visits what lies in a record that is handed in as one ZIP or TAR file, and then what is embedded in encapsulated packages.
 func inside(ctx context.Context, t delivery.Tree, form string, visit func(fournature.Inner) error) (err error) {
-	if form == "" {
-		return nil
-	}
-	inner, end, err := delivery.Inside(ctx, t, form)
+	inner, end, err := delivery.Inside(ctx, t, cmp.Or(form, delivery.FormFolder))
 	if err != nil {
 		return err
 	}
@@ -66,16 +79,13 @@ func inside(ctx context.Context, t delivery.Tree, form string, visit func(fourna
 			return err
 		}
 	}
-	if own, _, _ := strings.Cut(form, "+"); own != delivery.FormEEP {
-		return nil
+	within := ""
+	if len(inner.Files) > 0 {
+		within, t = t.Files[0].Path+"/", inner
 	}
-	_, err = delivery.Read(ctx, t, delivery.Options{Form: form, Skim: true, Embedded: func(e delivery.Embedded) error {
-		if len(inner.Files) > 0 {
-			e.Path = t.Files[0].Path + "/" + e.Path
-		}
-		return visit(fournature.Inner{Path: e.Path, SizeBytes: e.SizeBytes, Open: e.Open, Encoded: true})
-	}})
-	return err
+	return delivery.Documents(ctx, t, func(e delivery.Embedded) error {
+		return visit(fournature.Inner{Path: within + e.Path, SizeBytes: e.SizeBytes, Open: e.Open, Encoded: true})
+	})
 }
 
 func tree(ordinal int, r *intake.Record, open func(int, string) (io.ReadCloser, error)) delivery.Tree {

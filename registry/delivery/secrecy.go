@@ -1,0 +1,137 @@
+package delivery
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"path"
+	"slices"
+	"strings"
+
+	"dengbei/registry/intake"
+	"dengbei/registry/transfer"
+)
+
+// Classified returns a fault for each file in t that says of something that it is classified. It reads what describes in any form, in whatever
+// folder it lies, and in ZIP and TAR files: the form is the sender's to name, and one package can lie in another. columns are as in [Options].
+func Classified(ctx context.Context, t Tree, columns map[string]string) ([]Fault, error) {
+	found := newReading(ctx, t, Options{})
+	err := newReading(ctx, t, Options{Columns: columns}).search(func(path string) { found.fail("item_classified", path) })
+	return found.out.Faults, err
+}
+
+// MayDescribe reports by its name alone whether [Classified] opens a file.
+func MayDescribe(f intake.File) bool {
+	name := strings.ToLower(path.Base(f.Path))
+	switch path.Ext(name) {
+	case ".xml", ".eep", ".zip", ".tar":
+		return true
+	}
+	return isSheet(name) && strings.Contains(name, "目录") || name == bagInfo || name == bagInfoBefore ||
+		strings.EqualFold(name, transfer.ExplanationFile)
+}
+
+// search tells found of the files that [Classified] is about. What else is wrong with them is noted in r, and for the reader of a form to say.
+func (r *reading) search(found func(path string)) error {
+	for i, f := range r.files {
+		if !MayDescribe(f) {
+			continue
+		}
+		if err := r.ctx.Err(); err != nil {
+			return err
+		}
+		one := Tree{Files: r.files[i : i+1], Open: r.tree.Open}
+		if kind := containerOf(one, ""); kind != "" {
+			if r.container != "" {
+				continue
+			}
+			if err := newReading(r.ctx, one, r.opt).searchWithin(kind, func(path string) { found(f.Path + "/" + path) }); err != nil {
+				return err
+			}
+			continue
+		}
+		secret := false
+		err := r.levels(i, func(name, value string) { secret = secret || isClassified(intake.Element{Name: name, Value: value}) })
+		if err != nil {
+			return err
+		}
+		if secret {
+			found(f.Path)
+		}
+	}
+	return nil
+}
+
+func (r *reading) searchWithin(kind string, found func(path string)) error {
+	end, err := r.unpack(kind)
+	if err != nil {
+		return err
+	}
+	defer end.Close()
+	if r.container == "" {
+		return nil
+	}
+	return r.search(found)
+}
+
+// levels tells see the elements of a file that may be secrecy levels, as far as it can be read.
+func (r *reading) levels(i int, see func(name, value string)) error {
+	name := strings.ToLower(path.Base(r.files[i].Path))
+	v := visitor{leaf: func(_ []string, name, value string) { see(name, value) }}
+	switch {
+	case isSheet(name):
+		r.sheetRoom = maxSheetRoom // one is held at a time
+		sheets, err := r.sheets(i)
+		for j := range sheets {
+			sheets[j].levels(r.opt.Columns, see)
+		}
+		return err
+	case path.Ext(name) == ".txt":
+		b, _, err := r.whole(i, maxExplanationBytes)
+		text, _ := Text(b)
+		for line := range strings.FieldsFuncSeq(text, func(c rune) bool { return c == '\r' || c == '\n' }) {
+			if name, value, ok := label(line); ok {
+				see(name, value)
+			}
+		}
+		return err
+	case r.isEEP(i):
+		text := &eepText{open: func() (io.ReadCloser, error) { return r.open(i) }}
+		defer text.close()
+		err := text.seek(0)
+		if err == nil {
+			_, err = r.walkXML(r.files[i].Path, &contentFilter{in: bufio.NewReaderSize(text, 64<<10)}, v)
+		}
+		if err == nil || errors.Is(err, errMetadata) {
+			return nil
+		}
+		return r.unreadable(i, err)
+	case slices.ContainsFunc([]string{"目录", "元数据", "办件", "公文"}, func(word string) bool { return strings.Contains(name, word) }):
+		_, err := r.xml(i, maxCatalogueBytes, v)
+		return err
+	}
+	return nil
+}
+
+// levels tells see the cells below a heading that means the secrecy level, by itself or by what a unit says of it.
+func (s *sheet) levels(columns map[string]string, see func(name, value string)) {
+	headed := map[int]string{}
+	for row, cells := range s.rows {
+		for column, name := range headed {
+			if column < len(cells) {
+				see(name, cells[column])
+			}
+		}
+		if row >= maxHeadingRow {
+			continue
+		}
+		for column, cell := range cells {
+			for _, name := range []string{cell, columns[heading(cell)]} {
+				if isClassified(intake.Element{Name: name, Value: intake.SecrecySecret}) {
+					headed[column] = name
+				}
+			}
+		}
+	}
+}
