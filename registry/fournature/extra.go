@@ -40,29 +40,49 @@ func (in *inspection) search(ctx context.Context) error {
 // delivery up until a person has looked, whatever the scheme says: what is registered is copied to other centres for good.
 func (in *inspection) marks(i *ItemResult) {
 	in.contents(i)
-	i.Files, i.Blocking = len(in.formats), i.Blocking || in.marked.Load()
-	look := func(text string) (Result, map[string]string) {
-		if mark := markIn(text); mark != "" {
-			i.Blocking = true
-			return Open, map[string]string{"word": clip(mark)}
-		}
-		if word := markWord(text); word != "" {
-			return Warn, map[string]string{"word": word}
-		}
-		return Pass, nil
-	}
 	for n := range in.p.Submission.Records {
-		if result, params := look(in.p.Submission.Records[n].Title); result != Pass {
+		if result, params := in.markOf(in.p.Submission.Records[n].Title); result != Pass {
 			i.find("secrecy_mark_title", result, n, "", params)
 		}
 	}
 	for n := range in.formats {
 		f := &in.formats[n]
-		if result, params := look(f.Path); result != Pass {
+		if result, params := in.markOf(f.Path); result != Pass {
 			i.find("secrecy_mark_path", result, f.Record, f.Path, params)
 		}
 	}
-	unread(i, in.textless.Load())
+	i.Files, i.Blocking = len(in.formats), i.Blocking || in.marked.Load()
+	unread(i, in.textless)
+}
+
+// markOf is what a title or a name means for X-2.
+func (in *inspection) markOf(name string) (Result, map[string]string) {
+	if mark := markIn(name); mark != "" {
+		in.marked.Store(true)
+		return Open, map[string]string{"word": clip(mark)}
+	}
+	if word := markWord(name); word != "" {
+		return Warn, map[string]string{"word": word}
+	}
+	return Pass, nil
+}
+
+// inItem notes what find in the metadata of an item: of its catalogue only the beginning is read as a text.
+func (in *inspection) inItem(o *Described) {
+	r := &in.p.Submission.Records[o.Record]
+	for _, e := range o.Elements {
+		if e.Name == elementTitle && e.Value != r.Title {
+			if result, params := in.markOf(e.Value); result != Pass {
+				in.contained.on("X-2").find("secrecy_mark_title", result, o.Record, o.Path, params)
+			}
+		}
+		if r.Opening != intake.OpeningOpen {
+			continue
+		}
+		if kind := personal(e.Value); kind != "" {
+			in.contained.on("X-3").find("personal_open", Fail, o.Record, o.Path, map[string]string{"kind": kind})
+		}
+	}
 }
 
 // unread keeps an item about texts from passing if some were not read.
@@ -92,7 +112,7 @@ func (in *inspection) opening(i *ItemResult) {
 // persons is X-3: what is open to everybody names nobody by the number of a card.
 func (in *inspection) persons(i *ItemResult) {
 	in.contents(i)
-	unread(i, in.textlessOpen.Load())
+	unread(i, in.textlessOpen)
 	for n := range in.p.Submission.Records {
 		r := &in.p.Submission.Records[n]
 		if r.Opening != intake.OpeningOpen {

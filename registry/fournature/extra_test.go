@@ -2,8 +2,10 @@ package fournature
 
 import (
 	"errors"
+	"io"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"golang.org/x/text/encoding/unicode"
@@ -55,6 +57,58 @@ func TestTextThatWasNotReadDoesNotPass(t *testing.T) {
 			if _, i := inspectOne(t, p, nil, item); i.Result != Open || i.Code != "text_unread" || i.Blocking {
 				t.Errorf("%s: %+v; want it left to a person, without blocking", name, i)
 			}
+		}
+	}
+}
+
+func TestNoTextPassesUnread(t *testing.T) {
+	const mark, plain, head = "<p>机密★10年</p>", "<p>正文</p>", `<?xml version="1.0"?><a>`
+	container := func(entries ...string) []byte {
+		all := map[string]io.Reader{}
+		for e := range slices.Chunk(entries, 2) {
+			all[e[0]] = strings.NewReader(e[1])
+		}
+		return zipped(t, all)
+	}
+	office := func(entries ...string) []byte {
+		return container(append(entries, "[Content_Types].xml", "<Types/>")...)
+	}
+	for name, row := range map[string]struct {
+		content []byte
+		want    string
+	}{
+		"plain.docx":    {office("word/document.xml", plain), "PASS "},
+		"header.docx":   {office("word/document.xml", "<p>"+strings.Repeat("正文", 20_000)+"</p>", "word/header1.xml", mark), "MANUAL secrecy_mark_text"},
+		"picture.docx":  {office("word/document.xml", "<p/>"), "MANUAL text_unread"},
+		"slides.pptx":   {office("ppt/slides/slide1.xml", mark), "MANUAL secrecy_mark_text"},
+		"inline.xlsx":   {office("xl/worksheets/sheet1.xml", mark), "MANUAL text_unread"},
+		"ordinary.zip":  {container("a.txt", mark, "content.xml", plain), "MANUAL text_unread"},
+		"cut.xml":       {[]byte(head + "<p>&#x673A;&#x5BC6;★</p>"), "MANUAL secrecy_mark_text"},
+		"malformed.xml": {[]byte(head + plain + "<<" + mark + "</a>"), "MANUAL secrecy_mark_text"},
+		"escaped.rtf":   {[]byte(`{\rtf1\ansicpg936 \'bb\'fa\'c3\'dc\'a1\'ef}`), "MANUAL text_unread"},
+		"unknown.bin":   {[]byte("\x00\x01" + mark), "MANUAL text_unread"},
+	} {
+		_, i := inspectOne(t, pack(t, map[string][]byte{name: row.content}), nil, "X-2")
+		got := string(i.Result) + " " + i.Code
+		for _, f := range i.Findings {
+			got += f.Code
+		}
+		if got != row.want {
+			t.Errorf("%s: %s; want %s", name, got, row.want)
+		}
+	}
+}
+
+func TestItemsOfACatalogueAreSearched(t *testing.T) {
+	p := pack(t, map[string][]byte{"a.txt": []byte("正文\n")})
+	p.Submission.Records[0].Opening = intake.OpeningOpen
+	p.Items = func(_ int, visit func(Described) error) error {
+		return visit(Described{Path: "目录.csv:5000", Elements: []intake.Element{
+			{Name: "题名", Value: "机密★10年 通知"}, {Name: "备注", Value: "11010519491231002X"}}})
+	}
+	for item, want := range map[string]Result{"X-2": Open, "X-3": Fail} {
+		if _, i := inspectOne(t, p, nil, item); i.Result != want || i.Findings[0].Path != "目录.csv:5000" || want == Open && !i.Blocking {
+			t.Errorf("%+v; want %s for the row", i, want)
 		}
 	}
 }

@@ -158,8 +158,9 @@ type inspection struct {
 
 	described *describing
 
-	marked                 atomic.Bool // a text has a secrecy mark
-	textless, textlessOpen atomic.Bool // there is a file whose text only a person can read; one that is open to everybody
+	marked                 atomic.Bool  // a text has a secrecy mark
+	unpacked               map[int]bool // records that are one container whose files were looked at
+	textless, textlessOpen bool         // there is a file whose text only a person can read; one that is open to everybody
 
 	engineTool   Tool
 	engineFrom   time.Time
@@ -217,6 +218,7 @@ type examined struct {
 	others      map[string]string // further digests in hex, by algorithm
 	format      *FileFormat
 	problems    []problem // until they are noted
+	textless    bool      // none of its text was read
 	read        bool
 }
 
@@ -314,6 +316,11 @@ func (in *inspection) read(ctx context.Context) error {
 	if err := in.within(ctx, pool.Get().(*reader)); err != nil {
 		return err
 	}
+	for i := range in.seen {
+		if e := &in.seen[i]; e.textless && !in.unpacked[e.record] {
+			in.noteTextless(e.record)
+		}
+	}
 	if in.looking.Err() != nil {
 		in.left = "this delivery takes too long to look at"
 	}
@@ -334,6 +341,7 @@ func (in *inspection) within(ctx context.Context, r *reader) error {
 	if in.p.Inside == nil {
 		return nil
 	}
+	in.unpacked = map[int]bool{}
 	for n := range in.p.Submission.Records {
 		var files besides
 		err := in.p.Inside(ctx, n, func(f Inner) error {
@@ -345,7 +353,13 @@ func (in *inspection) within(ctx context.Context, r *reader) error {
 			}
 			e := examined{record: n, file: &intake.File{Path: f.Path}, format: new(FileFormat)}
 			if err := in.lookWithin(ctx, &e, f, r); err != nil {
-				e.problems = in.unopened(f)
+				e.problems, e.textless = in.unopened(f), true
+			}
+			if e.textless {
+				in.noteTextless(n)
+			}
+			if !f.Encoded {
+				in.unpacked[n] = true
 			}
 			e.problems = append(e.problems, files.look(in.looking, original{path: f.Path, open: f.Open}, in.opt.Roots)...)
 			in.note(&e)
@@ -418,12 +432,13 @@ func (in *inspection) look(e *examined, r *reader, again io.ReaderAt) {
 	var text string
 	*e.format, e.problems, text = lookInside(in.looking, e.file.Path, r.capture, again, in.opt.Formats, in.opt.Roots)
 	e.problems = append(e.problems, in.inText(e, text)...)
-	if head := r.capture.head; bytes.HasPrefix(head, []byte("%PDF-")) || isOLE(head) || strings.HasPrefix(e.format.MIME, "image/") {
-		in.textless.Store(true)
-		if in.p.Submission.Records[e.record].Opening == intake.OpeningOpen {
-			in.textlessOpen.Store(true)
-		}
-	}
+	e.textless = text == "" || strings.HasPrefix(e.format.MIME, "image/") || bytes.HasPrefix(r.capture.head, []byte(`{\rtf`)) // which escapes 中文
+}
+
+// noteTextless notes a file of a record whose text only a person can read.
+func (in *inspection) noteTextless(record int) {
+	in.textless = true
+	in.textlessOpen = in.textlessOpen || in.p.Submission.Records[record].Opening == intake.OpeningOpen
 }
 
 // list notes what is stored beyond the description.

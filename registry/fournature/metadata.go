@@ -455,6 +455,7 @@ func (in *inspection) describe() error {
 			err := in.p.Items(n, func(o Described) error {
 				items++
 				o.Record = n
+				in.inItem(&o)
 				return in.described.add(&o)
 			})
 			if err != nil {

@@ -135,3 +135,11 @@ func TestEmbeddedDocumentsInAnyForm(t *testing.T) {
 		}
 	}
 }
+
+func TestTextsOfAPackageInAZIPFileAreRead(t *testing.T) {
+	for form, want := range map[string]fournature.Result{"zip": fournature.Pass, "": fournature.Open} {
+		if i := inspected(t, packageOf(form, files{"a.zip": zipped(t, files{"a.txt": "正文"})}))["X-2"]; i.Result != want {
+			t.Errorf("as %q: X-2 is %s; want %s", form, i.Result, want)
+		}
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"io"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -69,7 +70,7 @@ func onlyFonts(encryption []byte) bool {
 // unpack reads every entry, so that its check sum is compared, and collects the text of documents.
 func unpack(ctx context.Context, z *zip.Reader) (string, *Remark) {
 	var text strings.Builder
-	left := int64(maxUnpackedBytes)
+	left, document := int64(maxUnpackedBytes), isDocument(z)
 	for _, e := range z.File {
 		if ctx.Err() != nil || int64(e.UncompressedSize64) > left || int64(e.UncompressedSize64) < 0 {
 			r := unopened("the container is too large to unpack all of it")
@@ -81,7 +82,7 @@ func unpack(ctx context.Context, z *zip.Reader) (string, *Remark) {
 			d := damaged("container: " + clip(e.Name) + ": " + clip(err.Error()))
 			return text.String(), &d
 		}
-		if isText(e.Name) && text.Len() < maxTextBytes {
+		if document && text.Len() < textRoom(e.Name) {
 			s, _ := readXML(io.LimitReader(r, 4*maxTextBytes)) // the beginning of a document is none; the rest is read below
 			text.WriteString(s)
 		}
@@ -95,13 +96,25 @@ func unpack(ctx context.Context, z *zip.Reader) (string, *Remark) {
 	return text.String(), nil
 }
 
-// isText names the entries in which OFD, OOXML and OpenDocument keep what a reader sees.
-func isText(name string) bool {
-	switch path.Base(name) {
-	case "Content.xml", "document.xml", "content.xml", "sharedStrings.xml":
-		return true
+// isDocument tells OFD, OOXML and OpenDocument from containers of any files.
+func isDocument(z *zip.Reader) bool {
+	return slices.ContainsFunc([]string{"OFD.xml", "[Content_Types].xml", "word/document.xml", "META-INF/manifest.xml"}, func(name string) bool {
+		_, err := entry(z, name)
+		return err == nil
+	})
+}
+
+// textRoom is up to how much text an entry is still read, if a document keeps there what a reader sees. Marks stand in headers, which come after
+// the body.
+func textRoom(name string) int {
+	stem, ok := strings.CutSuffix(path.Base(name), ".xml")
+	switch stem = strings.TrimRight(stem, "0123456789"); {
+	case ok && slices.Contains([]string{"Content", "document", "content", "sharedStrings", "slide"}, stem):
+		return maxTextBytes
+	case ok && (stem == "header" || stem == "footer"), name == "styles.xml": // where OpenDocument has them
+		return 4 * maxTextBytes
 	default:
-		return false
+		return 0
 	}
 }
 

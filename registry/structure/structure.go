@@ -110,7 +110,10 @@ func Look(ctx context.Context, f File) (remarks []Remark, text string) {
 	case isImage(head):
 		return lookImage(f, head), ""
 	case looksLikeXML(head):
-		return lookXML(io.NewSectionReader(f.Content, 0, f.Size), f.Size)
+		if remarks, text = lookXML(io.NewSectionReader(f.Content, 0, f.Size), f.Size); len(remarks) > 0 || text == "" {
+			text += plainText(f, head) // a person sees what the parser did not get to
+		}
+		return remarks, text
 	default:
 		return nil, plainText(f, head)
 	}

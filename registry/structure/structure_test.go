@@ -520,3 +520,11 @@ func FuzzLook(f *testing.F) {
 		}
 	})
 }
+
+func TestTextOfALargeXMLDocument(t *testing.T) {
+	const begins = `<?xml version="1.0"?><a><p>机密★</p>`
+	_, text := Look(t.Context(), File{Content: strings.NewReader(begins + strings.Repeat(" ", 4096)), Size: maxXMLBytes + 1})
+	if !strings.Contains(text, "机密★") {
+		t.Errorf("text = %.40q", text)
+	}
+}

@@ -80,14 +80,15 @@ func readXML(r io.Reader) (text string, err error) {
 
 func lookXML(r io.Reader, sizeBytes int64) ([]Remark, string) {
 	if sizeBytes > maxXMLBytes {
-		return []Remark{unopened("an XML document this large is not read here")}, ""
+		text, _ := readXML(io.LimitReader(r, 4*maxTextBytes)) // the beginning of a document is none
+		return []Remark{unopened("an XML document this large is not read here")}, text
 	}
 	text, err := readXML(r)
 	switch {
 	case errors.Is(err, errEntities):
-		return []Remark{{Code: Entities}}, ""
+		return []Remark{{Code: Entities}}, text
 	case err != nil:
-		return []Remark{damaged("XML: " + clip(err.Error()))}, ""
+		return []Remark{damaged("XML: " + clip(err.Error()))}, text
 	}
 	return nil, text
 }
