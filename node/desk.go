@@ -508,7 +508,9 @@ func (d *desk) Decide(id digest.Digest, verdict string, officer identity.Subject
 	if !ok {
 		return fmt.Errorf("verdict %q: want accept, return or refuse: %w", verdict, rpc.ErrInvalid)
 	}
-	incomplete := false
+	d.confirming.Lock() // the report stays as it is
+	defer d.confirming.Unlock()
+	incomplete, secret := false, event != life.Accept && d.secret(id)
 	err := d.setState(id, func(s *intake.State) error {
 		incomplete = s.Phase == intake.Announced
 		if s.Phase != intake.Inspected && !incomplete { // what is on its way otherwise, the desk itself turns back
@@ -526,10 +528,20 @@ func (d *desk) Decide(id digest.Digest, verdict string, officer identity.Subject
 		}
 		return nil
 	})
-	if err == nil && incomplete {
-		err = d.quarantine.Free(id) // half a delivery is of no use to anybody
+	if err == nil && (incomplete || secret) {
+		err = d.quarantine.Free(id) // half a delivery is of no use to anybody, and a secret must not lie here
 	}
 	return err
+}
+
+// secret reports whether a submission has a report by which it may be classified.
+func (d *desk) secret(id digest.Digest) bool {
+	text, err := d.quarantine.Report(id)
+	if err != nil {
+		return false
+	}
+	report, err := fournature.ParseReport(text)
+	return err == nil && report.Secret()
 }
 
 // sound reports whether what was inspected with this result may be accepted.

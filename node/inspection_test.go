@@ -9,6 +9,7 @@ import (
 	"dengbei/node/clamd"
 	"dengbei/node/config"
 	"dengbei/registry/fournature"
+	"dengbei/registry/intake"
 )
 
 func TestInspectionOf(t *testing.T) {
@@ -74,5 +75,40 @@ func TestNoPolicyDecidesOnABrokenSeal(t *testing.T) {
 		if err := c.desk.inspect(t.Context(), id); err != nil || c.state(t, id).OfficerOnly != want {
 			t.Errorf("%.4q: %v; want it left to officers: %t", content, err, want)
 		}
+	}
+}
+
+func TestWhatAnOfficerFindsClassifiedIsNotKept(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	registrar := c.officer("registrar")
+	for _, row := range []struct {
+		text, word, verdict string
+		freed               bool
+	}{
+		{"机密★10年 一\n", "fail", "refuse", true}, {"机密★10年 二\n", "fail", "return", true}, {"机密★10年 三\n", "", "refuse", true},
+		{"机密★10年 已解密\n", "pass", "return", false}, {"正文\n", "", "refuse", false},
+	} {
+		id := c.received(t, row.text)
+		err := c.desk.inspect(t.Context(), id)
+		if row.word != "" {
+			err = errors.Join(err, c.desk.Confirm(id, "X-2", row.word, registrar, "已核对"))
+		}
+		if err := errors.Join(err, c.desk.Decide(id, row.verdict, registrar, []string{"X-2"})); err != nil {
+			t.Fatal(err)
+		}
+		_, err = os.Stat(c.cfg.Path("quarantine", id.Hex(), "records"))
+		if s := c.state(t, id); s.Freed != row.freed || errors.Is(err, os.ErrNotExist) != row.freed || len(s.Reasons) != 1 {
+			t.Errorf("%+v: freed %t, its files: %v, reasons %v", row, s.Freed, err, s.Reasons)
+		}
+	}
+
+	torn := c.received(t, "机密★10年 断电\n") // a crash comes right after the decision
+	err := errors.Join(c.desk.inspect(t.Context(), torn), c.desk.setState(torn, func(s *intake.State) error {
+		s.Phase, s.DecidedBy, s.Reasons = intake.Refused, registrar.String(), []intake.Reason{{Record: -1, Text: "X-2"}}
+		return nil
+	}))
+	if c.freeSecret(); err != nil || !c.state(t, torn).Freed {
+		t.Errorf("its files stay after a start: %v", err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 func (n *Node) watchUnfinished(ctx context.Context) {
 	tick := time.NewTicker(time.Hour)
 	defer tick.Stop()
+	n.freeSecret()
 	for {
 		n.tidyUnfinished()
 		n.tidyAnnounced(ctx, time.Now())
@@ -48,6 +49,18 @@ func (n *Node) freeTurnedDown() {
 		}
 		if err := n.quarantine.Free(s.ID); err != nil { // perhaps it was handed in just now
 			n.log.Warn("the files of a submission that was turned down stay", "submission", s.ID.Hex(), "err", err)
+		}
+	}
+}
+
+// freeSecret removes the files of what was turned down for its secrecy, if a crash came between the two.
+func (n *Node) freeSecret() {
+	for _, s := range n.quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Returned, intake.Refused}, Unfreed: true}) {
+		if !n.desk.secret(s.ID) {
+			continue
+		}
+		if err := n.quarantine.Free(s.ID); err != nil {
+			n.log.Error("the files of a submission that may be classified stay", "submission", s.ID.Hex(), "err", err)
 		}
 	}
 }

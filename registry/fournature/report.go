@@ -121,6 +121,14 @@ func (r *Report) Doubted() bool {
 	})
 }
 
+// Secret reports whether something is classified, or has a printed secrecy mark that no officer has found harmless.
+func (r *Report) Secret() bool {
+	return slices.ContainsFunc(r.Items, func(i ItemResult) bool {
+		marked := slices.ContainsFunc(i.Findings, func(f Finding) bool { return f.Result == Open && strings.HasPrefix(f.Code, "secrecy_mark") })
+		return (i.ID == "X-1" || i.ID == "X-2") && (i.Settled() == Fail || i.Settled() == Open && marked)
+	})
+}
+
 // Settled returns the result that counts: what an officer confirmed, and else what was found.
 func (i *ItemResult) Settled() Result {
 	if n := len(i.Confirmations); n > 0 {
