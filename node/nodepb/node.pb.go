@@ -2819,7 +2819,8 @@ func (x *Continuation) GetCarrier() *BroughtCarrier {
 	return nil
 }
 
-// BroughtCarrier is what was seen of one, for items 4-3 to 4-6 of the inspection. The first word about a label stays.
+// BroughtCarrier is what was seen of one, for items 4-3 to 4-6 of the inspection. The first word about a label stays; one more is
+// taken if it gave nothing then and does now.
 type BroughtCarrier struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Label         string                 `protobuf:"bytes,1,opt,name=label,proto3" json:"label,omitempty"`            // at most 100 bytes
@@ -2827,6 +2828,7 @@ type BroughtCarrier struct {
 	Unreadable    uint32                 `protobuf:"varint,3,opt,name=unreadable,proto3" json:"unreadable,omitempty"` // files and folders
 	ReadBytes     int64                  `protobuf:"varint,4,opt,name=read_bytes,json=readBytes,proto3" json:"read_bytes,omitempty"`
 	ReadMillis    int64                  `protobuf:"varint,5,opt,name=read_millis,json=readMillis,proto3" json:"read_millis,omitempty"`
+	Useless       bool                   `protobuf:"varint,6,opt,name=useless,proto3" json:"useless,omitempty"` // none of the files that are lacking could be read from it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2894,6 +2896,13 @@ func (x *BroughtCarrier) GetReadMillis() int64 {
 		return x.ReadMillis
 	}
 	return 0
+}
+
+func (x *BroughtCarrier) GetUseless() bool {
+	if x != nil {
+		return x.Useless
+	}
+	return false
 }
 
 // Announcement carries the description of a delivery, in as many pieces as it takes.
@@ -10743,7 +10752,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x05brief\x18\x03 \x01(\bR\x05brief\x12\x16\n" +
 	"\x06record\x18\x04 \x01(\rR\x06record\x12\x12\n" +
 	"\x04file\x18\x05 \x01(\rR\x04file\x129\n" +
-	"\acarrier\x18\x06 \x01(\v2\x1f.dengbei.node.v1.BroughtCarrierR\acarrier\"\x9c\x01\n" +
+	"\acarrier\x18\x06 \x01(\v2\x1f.dengbei.node.v1.BroughtCarrierR\acarrier\"\xb6\x01\n" +
 	"\x0eBroughtCarrier\x12\x14\n" +
 	"\x05label\x18\x01 \x01(\tR\x05label\x12\x14\n" +
 	"\x05extra\x18\x02 \x01(\rR\x05extra\x12\x1e\n" +
@@ -10753,7 +10762,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
 	"read_bytes\x18\x04 \x01(\x03R\treadBytes\x12\x1f\n" +
 	"\vread_millis\x18\x05 \x01(\x03R\n" +
-	"readMillis\"\x99\x01\n" +
+	"readMillis\x12\x18\n" +
+	"\auseless\x18\x06 \x01(\bR\auseless\"\x99\x01\n" +
 	"\fAnnouncement\x12\x1e\n" +
 	"\n" +
 	"submission\x18\x01 \x01(\fR\n" +
