@@ -162,7 +162,7 @@ func (s submissionsService) brought(ctx context.Context, id digest.Digest, c *no
 		return fmt.Errorf("a carrier is examined by an officer of the centre; leave it out: %w", rpc.ErrDenied)
 	}
 	return s.n.quarantine.SetState(id, func(state *intake.State) error {
-		if slices.ContainsFunc(state.Carriers, func(o intake.Carrier) bool { return o.Label == c.GetLabel() }) {
+		if slices.ContainsFunc(state.Carriers, func(o intake.Carrier) bool { return o.Label == c.GetLabel() && (!o.Useless || c.GetUseless()) }) {
 			return nil // after a break, when what has come would count as extra
 		}
 		if c.GetLabel() == "" || len(c.GetLabel()) > mostLabelBytes || min(c.GetReadBytes(), c.GetReadMillis()) < 0 || len(state.Carriers) == mostCarriers {
@@ -170,7 +170,7 @@ func (s submissionsService) brought(ctx context.Context, id digest.Digest, c *no
 				mostLabelBytes, mostCarriers, rpc.ErrInvalid)
 		}
 		state.Carriers = append(state.Carriers, intake.Carrier{Label: c.GetLabel(), Extra: int64(c.GetExtra()), Unreadable: int64(c.GetUnreadable()),
-			ReadBytes: c.GetReadBytes(), ReadMillis: c.GetReadMillis()})
+			ReadBytes: c.GetReadBytes(), ReadMillis: c.GetReadMillis(), Useless: c.GetUseless()})
 		return nil
 	})
 }

@@ -105,7 +105,8 @@ func TestDeliveryInParts(t *testing.T) {
 	}
 	disc := []string{"--continue", s.ID, filepath.Join(packed, "盘01"), "--carrier", "D1"}
 	write(t, filepath.Join(packed, "盘01", "autorun.inf"), []byte("nobody asks for it"))
-	submit(1, append(disc, unit...)...) // which examines no carrier of its own
+	submit(1, append(disc, unit...)...)                                                 // which examines no carrier of its own
+	submit(1, "--continue", s.ID, t.TempDir(), "--carrier", "D1", "--config", o.config) // the drive shows nothing at first
 	if whole := submit(0, append(disc, "--config", o.config)...); whole.Receipt.Files != 7 {
 		t.Errorf("with its disc it is %+v", whole)
 	}
@@ -115,5 +116,8 @@ func TestDeliveryInParts(t *testing.T) {
 		return strings.Contains(shown.String(), "overall"), nil
 	}); err != nil || !strings.Contains(shown.String(), "PENDING") || !strings.Contains(shown.String(), `"1 files on carrier D1`) {
 		t.Errorf("%v; want it to wait for one file too many: %s", err, &shown)
+	}
+	if !strings.Contains(shown.String(), "carrier_useless") {
+		t.Error("the report does not say that the carrier gave nothing at first")
 	}
 }

@@ -183,6 +183,7 @@ type search struct {
 	names map[string]*nodepb.LackingFile // by their paths
 	note  func(format string, args ...any)
 
+	tops      map[string]bool                // the paths that were given
 	found     []place                        // files that have one of the sizes
 	sizeBytes int64                          // of those
 	named     map[*nodepb.LackingFile]string // files that are called like one that is lacking
@@ -190,7 +191,8 @@ type search struct {
 }
 
 func newSearch(lacking []*nodepb.LackingFile, note func(format string, args ...any)) *search {
-	s := &search{sizes: map[int64]bool{}, names: map[string]*nodepb.LackingFile{}, note: note, named: map[*nodepb.LackingFile]string{}}
+	s := &search{sizes: map[int64]bool{}, names: map[string]*nodepb.LackingFile{}, note: note, named: map[*nodepb.LackingFile]string{},
+		tops: map[string]bool{}}
 	for _, f := range lacking {
 		s.sizes[int64(min(f.GetSizeBytes(), intake.MaxFileBytes))] = true
 		s.names[f.GetPath()] = f
@@ -200,9 +202,10 @@ func newSearch(lacking []*nodepb.LackingFile, note func(format string, args ...a
 
 // below looks through the files below a path. What cannot be listed is told, and passed over: a disc may be damaged in one place.
 func (s *search) below(path string) error {
-	if _, err := os.Stat(path); err != nil {
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err != nil && s.seen.GetLabel() == "" {
 		return err
 	}
+	s.tops[filepath.Clean(path)] = true
 	return filepath.WalkDir(path, func(p string, e fs.DirEntry, err error) error {
 		var info fs.FileInfo
 		if err == nil && e.Type().IsRegular() {
@@ -239,12 +242,12 @@ func (s *search) passOver(err error) {
 	s.note("warning: passed over: %v", err)
 }
 
-// tagFile matches what makes a disc a bag (RFC 8493 2.1, 2.2).
-var tagFile = regexp.MustCompile(`^(bagit|bag-info|(tag)?manifest-\w+)\.txt$`)
+// tagFile matches what makes a disc a bag, at its top (RFC 8493 2.1, 2.2).
+var tagFile = regexp.MustCompile(`^(bagit|bag-info|(tag)?manifest-(sha256|sm3))\.txt$`)
 
 // extra counts a file that is not lacking, and names the first ones of a carrier.
 func (s *search) extra(path string) {
-	if s.seen.GetLabel() == "" || tagFile.MatchString(filepath.Base(path)) {
+	if s.seen.GetLabel() == "" || s.tops[filepath.Dir(path)] && tagFile.MatchString(filepath.Base(path)) {
 		return
 	}
 	if s.seen.Extra++; s.seen.GetExtra() <= maxMisfits {
@@ -373,8 +376,9 @@ func (a *app) supplyOnce(ctx context.Context, c *rpc.Client, id, carrier string,
 	if err != nil {
 		return nil, err
 	}
-	if len(here) == 0 {
-		return nil, term.Falsef("none of the %d files that submission %s lacks is there; see `dengbei submission show`", len(lacking), id)
+	none := term.Falsef("none of the %d files that submission %s lacks is there; see `dengbei submission show`", len(lacking), id)
+	if search.seen.Useless = len(here) == 0; len(here) == 0 && carrier == "" {
+		return nil, none
 	}
 	sizeBytes := int64(0)
 	for _, f := range lacking {
@@ -388,5 +392,8 @@ func (a *app) supplyOnce(ctx context.Context, c *rpc.Client, id, carrier string,
 	if carrier != "" {
 		part.carrier = &search.seen
 	}
-	return part.run(ctx, c)
+	if r, err = part.run(ctx, c); err == nil && len(here) == 0 { // the centre has noted the carrier all the same
+		return nil, none
+	}
+	return r, err
 }

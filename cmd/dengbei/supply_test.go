@@ -48,3 +48,15 @@ func TestGather(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyTheTagFilesOfADiscAreNoExtraFiles(t *testing.T) {
+	disc := t.TempDir()
+	for _, path := range []string{"bagit.txt", "manifest-sm3.txt", "tagmanifest-sha256.txt", "manifest-private.txt", "data/manifest-sm3.txt"} {
+		write(t, filepath.Join(disc, path), []byte("text"))
+	}
+	s := newSearch(nil, func(string, ...any) {})
+	s.seen.Label = "D1"
+	if err := s.below(disc + string(filepath.Separator)); err != nil || s.seen.GetExtra() != 2 {
+		t.Errorf("%d extra files, %v; want 2", s.seen.GetExtra(), err)
+	}
+}

@@ -27,6 +27,9 @@ func CarrierReading(carriers []intake.Carrier) Reading {
 		if c.Unreadable > 0 {
 			r.note(-1, problem{item: "4-4", code: "carrier_unreadable", result: Warn, params: with(c.Unreadable)})
 		}
+		if c.Useless {
+			r.note(-1, problem{item: "4-4", code: "carrier_useless", result: Warn, params: map[string]string{"carrier": c.Label}})
+		}
 		if c.ReadMillis > startMillis && rate < slowestBytesPerSecond {
 			r.note(-1, problem{item: "4-4", code: "carrier_slow", result: Warn, params: with(rate / 1000)})
 		}

@@ -13,6 +13,7 @@ func TestDeliveryOnCarriers(t *testing.T) {
 		{ReadBytes: 100, ReadMillis: 2000}:      "[PASS PASS MANUAL MANUAL]",
 		{ReadBytes: 4e9, ReadMillis: 6_000_000}: "[PASS WARN MANUAL MANUAL]",
 		{Unreadable: 1}:                         "[PASS WARN MANUAL MANUAL]",
+		{Useless: true}:                         "[PASS WARN MANUAL MANUAL]",
 		{Extra: 1}:                              "[MANUAL PASS MANUAL MANUAL]",
 	} {
 		p := pack(t, map[string][]byte{"a.txt": []byte("正文\n")})

@@ -80,6 +80,7 @@ type Carrier struct {
 	Unreadable int64  `json:"unreadable"` // files and folders
 	ReadBytes  int64  `json:"read_bytes"`
 	ReadMillis int64  `json:"read_millis"`
+	Useless    bool   `json:"useless,omitempty"` // it gave none of the files that were lacking
 }
 
 // Reason is one ground of a decision.
