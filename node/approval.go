@@ -25,7 +25,7 @@ type AutoApproval struct {
 	Name       string `json:"name"`
 	Authority  string `json:"authority"`  // code of the deciding authority
 	Registrant string `json:"registrant"` // a registrant's ID, or "*" for all of the authority
-	// Results are the inspection results that are accepted: PASS, or PASS and WARN.
+	// Results are the inspection results that are accepted: PASS, MANUAL or WARN. WARN takes MANUAL too, for a report that warns may have open items.
 	Results []string `json:"results"`
 	// ExceptBatch is the batch name with which a registrant asks for an officer's look. Empty = none.
 	ExceptBatch string `json:"except_batch,omitempty"`
@@ -49,9 +49,10 @@ func (a AutoApproval) statement() ([]byte, error) {
 // left to an officer: a stolen credential must not be enough for it. So are an annual report and converted files: what they say is for people to judge.
 func (a AutoApproval) covers(s *intake.Submission, result string, now time.Time) bool {
 	left := slices.ContainsFunc(s.Records, func(r intake.Record) bool { return r.Amends != "" || r.Converts != "" || r.Report != 0 })
+	taken := slices.Contains(a.Results, result) || result == "MANUAL" && slices.Contains(a.Results, "WARN")
 	return !left && s.Authority == a.Authority && now.Before(a.ValidUntil) &&
 		(a.Registrant == "*" || a.Registrant == s.Registrant) &&
-		slices.Contains(a.Results, result) && (a.ExceptBatch == "" || a.ExceptBatch != s.Batch)
+		taken && (a.ExceptBatch == "" || a.ExceptBatch != s.Batch)
 }
 
 func approvalPath(cfg config.Config) string { return cfg.Path("policies", "auto-approval.json") }
@@ -69,8 +70,8 @@ func (s networkService) AutoApprove(ctx context.Context, req *nodepb.AutoApprove
 }
 
 func (n *Node) signApproval(a AutoApproval) error {
-	if a.Name == "" || slices.ContainsFunc(a.Results, func(r string) bool { return r != "PASS" && r != "WARN" }) {
-		return fmt.Errorf("an auto-approval policy has a name, and accepts no other results than PASS and WARN: %w", rpc.ErrInvalid)
+	if a.Name == "" || slices.ContainsFunc(a.Results, func(r string) bool { return r != "PASS" && r != "MANUAL" && r != "WARN" }) {
+		return fmt.Errorf("an auto-approval policy has a name, and accepts no other results than PASS, MANUAL and WARN: %w", rpc.ErrInvalid)
 	}
 	n.rotateMu.Lock() // which signs the policy before anew
 	defer n.rotateMu.Unlock()

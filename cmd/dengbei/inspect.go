@@ -41,7 +41,8 @@ func (a *app) inspectCommand() *cobra.Command {
 		Short: "inspect a file or folder (四性检测) before it is handed in; needs no node and no network",
 		Long: `Look at everything that a centre's inspection looks at, in a file or in a folder that is one record, and show every item: what was found, or why
 nobody looked. Nothing is changed or sent. What the centre's own scheme adds stands in its files: give them with --scheme and --metadata-scheme.
-Exit status 0: passed, perhaps with warnings; 1: an item failed, or one that blocks waits for a person. With --json the report as centres keep it.`,
+Exit status 0: nothing failed (PASS, MANUAL or WARN); 1: an item failed, or one that blocks waits for a person.
+With --json the report as centres keep it.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			term.SaveMemory()

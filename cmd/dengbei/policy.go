@@ -162,7 +162,8 @@ node takes it up with the next submission. A new policy replaces the one before;
 	a.targetFlagsOf(cmd)
 	f.StringVar(&p.Name, "name", "", "`NAME` of the policy (required)")
 	f.StringVar(&p.Registrant, "registrant", "*", "only this registrant's `ID`; * = all of this authority")
-	f.StringSliceVar(&p.Results, "accept", []string{"PASS"}, "inspection results that are accepted: PASS, WARN")
+	f.StringSliceVar(&p.Results, "accept", []string{"PASS", "MANUAL"},
+		"inspection results that are accepted: PASS; MANUAL (nothing was found, and not all was looked at); WARN, which takes MANUAL too")
 	f.StringVar(&p.ExceptBatch, "except-batch", "", "batch `NAME` that is left to an officer")
 	f.DurationVar(&valid, "valid", 365*24*time.Hour, "how long the policy is in force")
 	return cmd

@@ -113,7 +113,7 @@ func TestLifeOfARecord(t *testing.T) {
 		Overall string `json:"overall"`
 	}
 	run(&inspection, "record", "inspect", first, "--config", c.File)
-	if inspection.Overall != "PASS" && inspection.Overall != "WARN" {
+	if inspection.Overall != "MANUAL" && inspection.Overall != "WARN" {
 		t.Errorf("the inspection of %s ends with %q", first, inspection.Overall)
 	}
 	var formats struct {

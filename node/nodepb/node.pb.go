@@ -1747,7 +1747,7 @@ type AutoApproveRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Registrant    string                 `protobuf:"bytes,2,opt,name=registrant,proto3" json:"registrant,omitempty"` // an ID, or "*" for all of the authority
-	Results       []string               `protobuf:"bytes,3,rep,name=results,proto3" json:"results,omitempty"`       // of the inspection that are accepted: PASS, WARN
+	Results       []string               `protobuf:"bytes,3,rep,name=results,proto3" json:"results,omitempty"`       // of the inspection that are accepted: PASS, MANUAL, WARN
 	ExceptBatch   string                 `protobuf:"bytes,4,opt,name=except_batch,json=exceptBatch,proto3" json:"except_batch,omitempty"`
 	ValidSeconds  int64                  `protobuf:"varint,5,opt,name=valid_seconds,json=validSeconds,proto3" json:"valid_seconds,omitempty"` // 0 ends the policy
 	unknownFields protoimpl.UnknownFields

@@ -25,7 +25,7 @@ type BatchItem struct {
 	ID         string // of the submission
 	Title      string
 	State      string // in lower case, as in the catalogue: registered
-	Inspection string // PASS, WARN, PENDING or FAIL; empty before it
+	Inspection string // PASS, MANUAL, WARN, PENDING or FAIL; empty before it
 	ReceivedAt time.Time
 	Records    uint64
 	Files      uint64
@@ -36,7 +36,7 @@ type BatchItem struct {
 
 // Inspection returns the worst result of any delivery, empty if none was inspected.
 func (b *Batch) Inspection() string {
-	order := []string{"", "PASS", "WARN", "PENDING", "FAIL"}
+	order := []string{"", "PASS", "MANUAL", "WARN", "PENDING", "FAIL"}
 	worst := 0
 	for _, item := range b.Items {
 		for i, result := range order {

@@ -37,3 +37,9 @@ func TestBatchReport(t *testing.T) {
 		t.Errorf("RenderBatchHTML in French = %v; want ErrLanguage", err)
 	}
 }
+
+func TestBatchDoesNotPassWithWhatWasNotLookedAt(t *testing.T) {
+	if b := (certificate.Batch{Items: []certificate.BatchItem{{Inspection: "PASS"}, {Inspection: "MANUAL"}}}); b.Inspection() != "MANUAL" {
+		t.Errorf("inspection %s; want MANUAL", b.Inspection())
+	}
+}

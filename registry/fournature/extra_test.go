@@ -33,7 +33,7 @@ func TestAPrintedMarkWaitsForAPerson(t *testing.T) {
 		want       Result
 	}{
 		{"a.txt", mark, Pending}, {"wide.txt", wide, Pending}, {"机密★10年.txt", "正文\n", Pending}, {"保守秘密.txt", "正文\n", Warn},
-		{"trade.txt", "商业秘密★3年\n", Pass},
+		{"trade.txt", "商业秘密★3年\n", Open},
 	} {
 		r, _ := inspectOne(t, pack(t, map[string][]byte{tt.name: []byte(tt.text)}), nil, "X-2")
 		if r.Overall != tt.want {

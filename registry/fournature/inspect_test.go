@@ -180,7 +180,7 @@ func TestInspectFindings(t *testing.T) {
 		"a PDF cut off":           {map[string][]byte{"a.pdf": sample(t, "text_only_pdfa1b.pdf")[:30000]}, nil, Warn, []string{"3-4 structure_damaged WARN a.pdf"}},
 		"a PNG cut off":           {map[string][]byte{"b.png": png[:len(png)-500]}, nil, Warn, []string{"3-3 format_unknown WARN b.png", "3-4 structure_damaged WARN b.png"}},
 		"an ODT cut off":          {map[string][]byte{"a.odt": odt[:len(odt)-100]}, nil, Pending, []string{"3-4 structure_damaged WARN a.odt", "3-8 structure_left MANUAL a.odt"}},
-		"a container that is one": {map[string][]byte{"a.odt": odt}, nil, Pass, nil},
+		"a container that is one": {map[string][]byte{"a.odt": odt}, nil, Open, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := pack(t, row.files)
@@ -235,7 +235,9 @@ func TestOverall(t *testing.T) {
 	}{
 		"nothing":                {nil, Pending},
 		"nothing looked at":      {[]ItemResult{{Result: Skip}, {Result: Open}}, Pending},
-		"open without blocking":  {[]ItemResult{{Result: Pass}, {Result: Open}}, Pass},
+		"open without blocking":  {[]ItemResult{{Result: Pass}, {Result: Open}}, Open},
+		"open beside a warning":  {[]ItemResult{{Result: Warn}, {Result: Open}}, Warn},
+		"confirmed":              {[]ItemResult{{Result: Pass}, {Result: Open, Confirmations: []Confirmation{{Result: Pass}}}}, Pass},
 		"open, with a warning":   {[]ItemResult{{Result: Pass}, {Result: Open, Findings: []Finding{{Result: Open}, {Result: Warn}}}}, Warn},
 		"blocking open":          {[]ItemResult{{Result: Warn}, {Result: Open, Blocking: true}}, Pending},
 		"fail above all":         {[]ItemResult{{Result: Open, Blocking: true}, {Result: Fail}, {Result: Warn}}, Fail},

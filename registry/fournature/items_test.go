@@ -244,8 +244,8 @@ func TestScannerThatFails(t *testing.T) {
 			if r.Overall != Pending || i.Result != Open || len(i.Findings) != len(text) || i.Findings[0].Code != row.want {
 				t.Fatalf("overall %s, item %+v; want every file open and the report pending", r.Overall, i)
 			}
-			if err := r.Confirm("4-2", Confirmation{Result: Pass, Officer: "330102/chen", Role: "registrar", Reason: "用备用引擎检测", At: at()}); err != nil || r.Overall != Pass {
-				t.Fatalf("Confirm = %v, overall %s; want PASS", err, r.Overall)
+			if err := r.Confirm("4-2", Confirmation{Result: Pass, Officer: "330102/chen", Role: "registrar", Reason: "用备用引擎检测", At: at()}); err != nil || r.Overall != Open {
+				t.Fatalf("Confirm = %v, overall %s; want MANUAL, for 4-7", err, r.Overall)
 			}
 			if err := r.Confirm("4-2", Confirmation{Result: Fail, Officer: "330102/chen", Role: "registrar", Reason: "有误", At: at()}); err != nil || r.Overall != Fail {
 				t.Fatalf("Confirm = %v, overall %s; want FAIL", err, r.Overall)

@@ -22,7 +22,7 @@ func TestReadingsOfOthers(t *testing.T) {
 		want    []string
 		passed  []string
 	}{
-		"what was looked at passes": {Reading{Tool: tool, Items: []string{"1-12", "3-7"}}, Pass, nil, []string{"1-12", "3-7"}},
+		"what was looked at passes": {Reading{Tool: tool, Items: []string{"1-12", "3-7"}}, Open, nil, []string{"1-12", "3-7"}},
 		"a fault": {Reading{Tool: tool, Items: []string{"1-12", "1-13"}, Faults: []Fault{{"1-12", fault}}}, Warn,
 			[]string{"1-12 bag_extra WARN a.txt"}, []string{"1-13"}},
 		"a fault of an item that is checked here too": {Reading{Tool: tool, Items: []string{"2-1"}, Faults: []Fault{{"2-1", fault}}}, Warn,
@@ -32,7 +32,7 @@ func TestReadingsOfOthers(t *testing.T) {
 		"an old digest that holds": {Reading{Tool: tool, Digests: []DeclaredDigest{{0, "a.txt", "md5", "6536920F263E977244F5711003C75AE6"}}}, Warn,
 			[]string{"X-6 digest_legacy WARN a.txt"}, []string{"1-1a"}},
 		"a new digest that holds": {Reading{Tool: tool, Digests: []DeclaredDigest{{0, "a.txt", "sha256", digest.Of(text).Hex()}, {0, "a.txt", "sm3", digest.OfSM3(text).Hex()}}},
-			Pass, nil, []string{"1-1a", "X-6"}},
+			Open, nil, []string{"1-1a", "X-6"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := pack(t, map[string][]byte{"a.txt": text})

@@ -31,7 +31,7 @@ const (
 	Warn    Result = "WARN"
 	Fail    Result = "FAIL"
 	Skip    Result = "SKIP"    // there was nothing to look at
-	Open    Result = "MANUAL"  // a person has to say
+	Open    Result = "MANUAL"  // a person has to say; overall: nothing was found, and items that do not block are open
 	Pending Result = "PENDING" // overall only: a blocking item is open
 )
 
@@ -248,9 +248,10 @@ func (i *ItemResult) warns() bool {
 	return i.Omitted > 0 || slices.ContainsFunc(i.Findings, func(f Finding) bool { return f.Result == Warn })
 }
 
-// overall is FAIL if any item failed, PENDING if a blocking one is open or none was looked at, WARN if one warns, else PASS.
+// overall is FAIL if any item failed, PENDING if a blocking one is open or none was looked at, WARN if one warns, MANUAL if one is open,
+// else PASS.
 func overall(items []ItemResult) Result {
-	out := Skip
+	out, open := Skip, false
 	for i := range items {
 		r := items[i].Settled()
 		switch {
@@ -259,14 +260,18 @@ func overall(items []ItemResult) Result {
 		case r == Open && items[i].warns():
 			r = Warn
 		case r == Open:
+			open = true
 			continue
 		}
 		if r.rank() > out.rank() {
 			out = r
 		}
 	}
-	if out == Skip {
+	switch {
+	case out == Skip:
 		return Pending
+	case out == Pass && open:
+		return Open
 	}
 	return out
 }

@@ -36,7 +36,7 @@ func TestStoredRecord(t *testing.T) {
 		want    []string
 		overall Result
 	}{
-		{"nothing is wrong", func(*Stored) {}, nil, nil, Pass},
+		{"nothing is wrong", func(*Stored) {}, nil, nil, Open},
 		{"a damaged file of the repository was replaced", func(s *Stored) { s.Replaced = 1 }, nil, []string{"X-8 blocks_replaced WARN"}, Warn},
 		{"a holder is missing", func(s *Stored) { s.Copies = 1 }, nil, []string{"X-9 copies_missing WARN"}, Warn},
 		{"nobody has looked for long", func(s *Stored) { s.LookedAt = at().Add(-3 * time.Hour) }, nil, []string{"X-10 look_late WARN"}, Warn},
