@@ -74,7 +74,11 @@ type Item struct {
 	Path     string           // where it is described: its folder or file, or the catalogue with a colon and the row
 	Metadata []intake.Element // in the order of the package; unknown names are kept
 	Files    []string         // its content, as paths of the tree
+	Formats  []Format         // of those files, and of embedded documents, as far as it states them
 }
+
+// Format is what metadata say of a file's format (格式信息), in their own words.
+type Format struct{ Path, Declared string }
 
 // Checked says that an item of the inspection was looked into, and over how much. Without a [Fault] of the same rule it has passed.
 type Checked struct {

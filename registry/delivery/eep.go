@@ -82,8 +82,8 @@ func (r *reading) eep() error {
 
 // encoded is one 编码 of a document: the bytes themselves, or the digest of a file beside the package.
 type encoded struct {
-	keyword, name, size string
-	data                *content
+	keyword, name, size, format string
+	data                        *content
 }
 
 func (e encoded) beside() bool {
@@ -120,6 +120,8 @@ func (r *reading) encapsulated(i int, used map[int]bool) error {
 				now.name = strings.TrimSpace(v)
 			case elementFileSize:
 				now.size = strings.TrimSpace(v)
+			case elementFormat:
+				now.format = strings.TrimSpace(v)
 			case eepSignID:
 				if !eepSignature.MatchString(strings.TrimSpace(v)) {
 					r.warn("eep_signature_id", file, "value", v)
@@ -165,7 +167,10 @@ func (r *reading) encapsulated(i int, used map[int]bool) error {
 	if len(all) == 0 {
 		r.fail("eep_content_missing", file, "name", "")
 	}
-	for _, e := range all {
+	for n, e := range all {
+		if !e.beside() {
+			it.declare(e.path(file, n), e.format)
+		}
 		r.document(i, &it, e, used)
 	}
 	if signed {
@@ -215,6 +220,7 @@ func (r *reading) document(i int, it *Item, e encoded, used map[int]bool) {
 	}
 	used[at] = true
 	it.Files = append(it.Files, r.files[at].Path)
+	it.declare(r.files[at].Path, e.format)
 	r.claim(claim{file: at, algorithm: "sha256", sum: string(sum), code: "eep_file_differs", source: file})
 }
 

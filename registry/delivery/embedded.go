@@ -53,7 +53,11 @@ func Documents(ctx context.Context, t Tree, visit func(Embedded) error) error {
 
 // hidesContent reports a fault of an encapsulated package behind which a document may stand that was not visited.
 func hidesContent(f Fault) bool {
-	return slices.Contains([]string{"xml_syntax", "xml_dtd", "xml_deep", "document_large", "eep_content_stray", "eep_content_damaged", "eep_digest"}, f.Code)
+	switch f.Code {
+	case "xml_syntax", "xml_dtd", "xml_deep", "document_large", "eep_content_stray", "eep_content_damaged", "eep_digest":
+		return true
+	}
+	return false
 }
 
 // embedded visits the documents inside package i.
@@ -67,11 +71,7 @@ func (r *reading) embedded(i int, all []encoded) error {
 		if e.data == nil || e.data.size == 0 || e.data.wrong || e.beside() {
 			continue
 		}
-		name := path.Base(strings.ReplaceAll(e.name, `\`, "/"))
-		if intake.CheckPath(name) != nil {
-			name = strconv.Itoa(n + 1)
-		}
-		err := r.visit(Embedded{Path: r.files[i].Path + "/" + name, SizeBytes: e.data.size, Open: func() (io.ReadCloser, error) {
+		err := r.visit(Embedded{Path: e.path(r.files[i].Path, n), SizeBytes: e.data.size, Open: func() (io.ReadCloser, error) {
 			if err := text.seek(e.data.from); err != nil {
 				return nil, err
 			}
@@ -82,6 +82,15 @@ func (r *reading) embedded(i int, all []encoded) error {
 		}
 	}
 	return nil
+}
+
+// path is [Embedded.Path] of the n-th document of a package.
+func (e encoded) path(file string, n int) string {
+	name := path.Base(strings.ReplaceAll(e.name, `\`, "/"))
+	if intake.CheckPath(name) != nil {
+		name = strconv.Itoa(n + 1)
+	}
+	return file + "/" + name
 }
 
 // eepText reads a package as UTF-8. It begins again only to go back, so that all documents in their order cost one pass.

@@ -16,6 +16,7 @@ const (
 	elementTitle    = "题名"
 	elementFileName = "计算机文件名"
 	elementFileSize = "计算机文件大小"
+	elementFormat   = "格式信息"
 )
 
 // value returns the first element of a name, without blanks around it.
@@ -73,15 +74,18 @@ func (r *reading) item(it *Item) error {
 }
 
 // attributes compares the file names and sizes that an item's metadata state with its files: M48 and M49 of DA/T 46, which stand in the same
-// order. folder is where names start from, with a slash at its end.
+// order. It notes the formats (M47), which take the files' content to compare.
+// folder is where names start from, with a slash at its end.
 func (r *reading) attributes(it *Item, folder string, files []int) {
-	var names, sizes []string
+	var names, sizes, formats []string
 	for _, e := range it.Metadata {
 		switch e.Name {
 		case elementFileName:
 			names = append(names, e.Value)
 		case elementFileSize:
 			sizes = append(sizes, e.Value)
+		case elementFormat:
+			formats = append(formats, e.Value)
 		}
 	}
 	if len(names) == 0 {
@@ -98,6 +102,9 @@ func (r *reading) attributes(it *Item, folder string, files []int) {
 			continue
 		}
 		described[i] = true
+		if len(formats) == len(names) {
+			it.declare(r.files[i].Path, formats[n])
+		}
 		if len(sizes) != len(names) {
 			continue
 		}
@@ -109,6 +116,13 @@ func (r *reading) attributes(it *Item, folder string, files []int) {
 		if !described[i] && !isSystemFile(r.files[i].Path) {
 			r.warn("item_file_undescribed", r.files[i].Path)
 		}
+	}
+}
+
+// declare notes what an item says of a file's format, if anything.
+func (it *Item) declare(path, format string) {
+	if format != "" {
+		it.Formats = append(it.Formats, Format{path, format})
 	}
 }
 

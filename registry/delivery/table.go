@@ -61,7 +61,7 @@ var elementNames = map[string]string{
 	"文号": "文件编号", "发文字号": "文件编号",
 	"成文日期": "日期", "文件日期": "日期", "形成日期": "日期", "归档年度": "年度",
 	"文件名": elementFileName, "电子文件名": elementFileName, "原文": elementFileName, "原文路径": elementFileName, "文件路径": elementFileName,
-	"文件大小": elementFileSize, "序号": transfer.Sequence,
+	"文件大小": elementFileSize, "文件格式": elementFormat, "序号": transfer.Sequence,
 }
 
 // Levels of aggregation (DA/T 46 M1).
@@ -264,6 +264,9 @@ func (t *table) read(c *catalogued) error {
 		if !c.volumes && !t.alone {
 			t.content(c, row, &it)
 		}
+		if len(it.Files) == 1 { // of several, a cell does not say which it means
+			it.declare(it.Files[0], value(it.Metadata, elementFormat))
+		}
 		if err := t.item(&it); err != nil {
 			return err
 		}
@@ -390,9 +393,11 @@ func (t *table) content(c *catalogued, row int, it *Item) {
 			t.take(it, s)
 		}
 		i := s.first
-		if size := value(it.Metadata, elementFileSize); len(names) == 1 && s.end == i+1 && wholeCount.MatchString(size) && size != strconv.FormatInt(t.files[i].SizeBytes, 10) {
+		if size := value(it.Metadata, elementFileSize); len(names) == 1 && s.end == i+1 && wholeCount.MatchString(size) {
 			t.look("1-10", 1, 0)
-			t.cell("cell_size", c, row, elementFileSize, "value", size, "actual", strconv.FormatInt(t.files[i].SizeBytes, 10))
+			if actual := strconv.FormatInt(t.files[i].SizeBytes, 10); size != actual {
+				t.cell("cell_size", c, row, elementFileSize, "value", size, "actual", actual)
+			}
 		}
 	}
 	code := value(it.Metadata, elementCode)

@@ -157,6 +157,7 @@ type inspection struct {
 	beyond    [][]string      // by record, what is stored and not described
 
 	described *describing
+	byPath    map[fileOf]*FileFormat // nil until a format is declared
 
 	marked                 atomic.Bool  // a text has a secrecy mark
 	unpacked               map[int]bool // records that are one container whose files were looked at
@@ -191,7 +192,7 @@ func (in *inspection) run(item Item, blocking bool) ItemResult {
 		}
 		res.Omitted += reading.Omitted[item.ID]
 		for _, e := range reading.Extents {
-			if e.Item == item.ID && item.check == nil {
+			if e.Item == item.ID && item.needs != needNothing {
 				res.Files, res.Bytes = res.Files+e.Files, res.Bytes+e.Bytes
 			}
 		}

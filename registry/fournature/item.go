@@ -93,7 +93,7 @@ func Items() []Item {
 		{"1-6", Automatic, needNothing, (*inspection).metadata},
 		{"1-7", Automatic, needNothing, (*inspection).metadata},
 		{"1-8", Automatic, needNothing, (*inspection).metadata},
-		{"1-10", Automatic, needForm, nil},
+		{"1-10", Automatic, needForm, (*inspection).attributes},
 		{"1-11", Automatic, needForm, nil},
 		{"1-12", Automatic, needForm, nil},
 		{"1-13", Automatic, needForm, nil},

@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"os"
+	"path/filepath"
 	"reflect"
 	"regexp"
 	"runtime"
@@ -97,6 +98,13 @@ func examples(t *testing.T) map[string][2]example {
 	}
 	moved := func(b []byte) []byte { return bytes.Replace(b, []byte("[0 0 200 200]"), []byte("[0 0 200 201]"), 1) }
 	pdf, png := sample(t, "text_only_pdfa1b.pdf"), sample(t, "lorem-ipsum.im.png")
+	declared := func(format string) example {
+		return example{files: text, change: func(p *Package) {
+			p.Items = func(_ int, visit func(Described) error) error {
+				return visit(Described{Formats: []DeclaredFormat{{"a.txt", format}}})
+			}
+		}}
+	}
 	const id = "11010519491231002X" // the example of GB 11643-1999
 	return map[string][2]example{
 		"1-1a": changed(func(p *Package) { p.Submission.Records[0].Files[0].SM3 = digest.OfSM3(nil) }),
@@ -110,7 +118,8 @@ func examples(t *testing.T) map[string][2]example {
 		"1-6":  one("", elements("责任者", "民政局"), elements("责任者", "民政\u202e局")),
 		"1-7": one("archival_code: '[A-Z][0-9]{3}-WS·[0-9]{4}·(Y|D[0-9]+)-[0-9]{4}'",
 			elements("档号", "J019-WS·2023·D30- 0005", "年度", "2023", "保管期限", "30年"), elements("档号", "J019-WS·2023·D30-0005", "年度", "2022", "保管期限", "永久")),
-		"1-8": {{files: text, metadata: elements("档号", "A-1")}, {files: text, metadata: elements("档号", "A-1"), change: twice}},
+		"1-8":  {{files: text, metadata: elements("档号", "A-1")}, {files: text, metadata: elements("档号", "A-1"), change: twice}},
+		"1-10": {declared("TXT"), declared("PDF")},
 		"1-14": changed(func(p *Package) {
 			p.Submission.Records[0].Title = "other"
 			p.ID = digest.Of(nil)
@@ -203,15 +212,30 @@ func TestStandardsPageListsEveryItem(t *testing.T) {
 	for _, m := range regexp.MustCompile(`(?m)^\| ([1-4X]-[0-9]+[a-d]?) \| [^|]+ \| ([^|]+) \| ([^|]+) \|$`).FindAllStringSubmatch(string(page), -1) {
 		rows[m[1]] = m[2] + " " + m[3]
 	}
+	var readers []byte
+	sources, _ := filepath.Glob("../delivery/*.go")
+	for _, name := range sources {
+		b, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		readers = append(readers, b...)
+	}
 	for _, item := range Items() {
 		want := cmp.Or(map[input]string{
 			needStore: "`Stored.Reading` `TestStoredRecord`", needMedium: "`CarrierReading` `TestDeliveryOnCarriers`",
 		}[item.needs], "– –")
-		if item.check != nil {
+		if item.needs == needForm { // that test wants examples for each of them
+			reader, _, _ := strings.Cut(strings.TrimPrefix(rows[item.ID], "`"), "`")
+			if !bytes.Contains(readers, []byte(") "+reader+"(")) {
+				t.Errorf("item %s: registry/delivery has no method %q", item.ID, reader)
+			}
+			want = "`" + reader + "` `TestEveryItemOfAFormPassesAndFails`"
+		} else if item.check != nil {
 			name := runtime.FuncForPC(reflect.ValueOf(item.check).Pointer()).Name()
 			want = "`" + name[strings.LastIndexByte(name, '.')+1:] + "` `TestEveryItemPassesAndFails`"
 		}
-		if rows[item.ID] != want {
+		if rows[item.ID] != want || item.Kind == Automatic && want == "– –" {
 			t.Errorf("item %s: the page has %q; want %q", item.ID, rows[item.ID], want)
 		}
 		delete(rows, item.ID)
@@ -244,7 +268,8 @@ func TestScannerThatFails(t *testing.T) {
 			if r.Overall != Pending || i.Result != Open || len(i.Findings) != len(text) || i.Findings[0].Code != row.want {
 				t.Fatalf("overall %s, item %+v; want every file open and the report pending", r.Overall, i)
 			}
-			if err := r.Confirm("4-2", Confirmation{Result: Pass, Officer: "330102/chen", Role: "registrar", Reason: "用备用引擎检测", At: at()}); err != nil || r.Overall != Open {
+			err = r.Confirm("4-2", Confirmation{Result: Pass, Officer: "330102/chen", Role: "registrar", Reason: "用备用引擎检测", At: at()})
+			if err != nil || r.Overall != Open {
 				t.Fatalf("Confirm = %v, overall %s; want MANUAL, for 4-7", err, r.Overall)
 			}
 			if err := r.Confirm("4-2", Confirmation{Result: Fail, Officer: "330102/chen", Role: "registrar", Reason: "有误", At: at()}); err != nil || r.Overall != Fail {

@@ -147,6 +147,7 @@ type Described struct {
 	Path     string // of the item inside the package; empty for the record itself
 	Elements []intake.Element
 	Files    []string // paths of its files in the record
+	Formats  []DeclaredFormat
 }
 
 // describing holds metadata against a scheme, one description after the other. What items found is in items.
@@ -456,6 +457,7 @@ func (in *inspection) describe() error {
 				items++
 				o.Record = n
 				in.inItem(&o)
+				in.compareFormats(&o)
 				return in.described.add(&o)
 			})
 			if err != nil {

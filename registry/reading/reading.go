@@ -56,7 +56,11 @@ func Add(ctx context.Context, p *fournature.Package) error {
 			return nil
 		}
 		_, err := delivery.Read(ctx, tree(record, r, open), delivery.Options{Form: r.Form, Columns: delivery.Columns(r.Metadata), Skim: true, Item: func(it *delivery.Item) error {
-			return visit(fournature.Described{Path: it.Path, Elements: it.Metadata, Files: it.Files})
+			o := fournature.Described{Path: it.Path, Elements: it.Metadata, Files: it.Files}
+			for _, f := range it.Formats {
+				o.Formats = append(o.Formats, fournature.DeclaredFormat{Path: f.Path, Format: f.Declared})
+			}
+			return visit(o)
 		}})
 		return err
 	}
