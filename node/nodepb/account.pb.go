@@ -431,6 +431,7 @@ func (x *NewSession) GetCaCertificate() []byte {
 
 type MeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	WithColumns   bool                   `protobuf:"varint,1,opt,name=with_columns,json=withColumns,proto3" json:"with_columns,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -465,6 +466,13 @@ func (*MeRequest) Descriptor() ([]byte, []int) {
 	return file_node_nodepb_account_proto_rawDescGZIP(), []int{5}
 }
 
+func (x *MeRequest) GetWithColumns() bool {
+	if x != nil {
+		return x.WithColumns
+	}
+	return false
+}
+
 type MeReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Account       string                 `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
@@ -472,8 +480,9 @@ type MeReply struct {
 	Code          string                 `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`      // of the caller's centre
 	Serial        uint64                 `protobuf:"varint,4,opt,name=serial,proto3" json:"serial,omitempty"` // of its enrolment
 	Limits        *Limits                `protobuf:"bytes,5,opt,name=limits,proto3" json:"limits,omitempty"`
-	Session       string                 `protobuf:"bytes,6,opt,name=session,proto3" json:"session,omitempty"`  // ID; empty for a registrant
-	Visitor       bool                   `protobuf:"varint,7,opt,name=visitor,proto3" json:"visitor,omitempty"` // of another centre than the one that answers
+	Session       string                 `protobuf:"bytes,6,opt,name=session,proto3" json:"session,omitempty"`                                                                           // ID; empty for a registrant
+	Visitor       bool                   `protobuf:"varint,7,opt,name=visitor,proto3" json:"visitor,omitempty"`                                                                          // of another centre than the one that answers
+	Columns       map[string]string      `protobuf:"bytes,8,rep,name=columns,proto3" json:"columns,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // if asked for: what headings of a unit's catalogues stand for, as its centre has saved it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -555,6 +564,13 @@ func (x *MeReply) GetVisitor() bool {
 		return x.Visitor
 	}
 	return false
+}
+
+func (x *MeReply) GetColumns() map[string]string {
+	if x != nil {
+		return x.Columns
+	}
+	return nil
 }
 
 type SessionsRequest struct {
@@ -1588,8 +1604,9 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"NewSession\x12\x16\n" +
 	"\x06secret\x18\x01 \x01(\tR\x06secret\x122\n" +
 	"\asession\x18\x02 \x01(\v2\x18.dengbei.node.v1.SessionR\asession\x12%\n" +
-	"\x0eca_certificate\x18\x03 \x01(\fR\rcaCertificate\"\v\n" +
-	"\tMeRequest\"\xc8\x01\n" +
+	"\x0eca_certificate\x18\x03 \x01(\fR\rcaCertificate\".\n" +
+	"\tMeRequest\x12!\n" +
+	"\fwith_columns\x18\x01 \x01(\bR\vwithColumns\"\xc5\x02\n" +
 	"\aMeReply\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
@@ -1597,7 +1614,11 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x06serial\x18\x04 \x01(\x04R\x06serial\x12/\n" +
 	"\x06limits\x18\x05 \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limits\x12\x18\n" +
 	"\asession\x18\x06 \x01(\tR\asession\x12\x18\n" +
-	"\avisitor\x18\a \x01(\bR\avisitor\"\x11\n" +
+	"\avisitor\x18\a \x01(\bR\avisitor\x12?\n" +
+	"\acolumns\x18\b \x03(\v2%.dengbei.node.v1.MeReply.ColumnsEntryR\acolumns\x1a:\n" +
+	"\fColumnsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x11\n" +
 	"\x0fSessionsRequest\"E\n" +
 	"\rSessionsReply\x124\n" +
 	"\bsessions\x18\x01 \x03(\v2\x18.dengbei.node.v1.SessionR\bsessions\"\x1f\n" +
@@ -1694,7 +1715,7 @@ func file_node_nodepb_account_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_account_proto_rawDescData
 }
 
-var file_node_nodepb_account_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_node_nodepb_account_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_node_nodepb_account_proto_goTypes = []any{
 	(*Account)(nil),             // 0: dengbei.node.v1.Account
 	(*Limits)(nil),              // 1: dengbei.node.v1.Limits
@@ -1721,51 +1742,53 @@ var file_node_nodepb_account_proto_goTypes = []any{
 	(*ListReviewsRequest)(nil),  // 22: dengbei.node.v1.ListReviewsRequest
 	(*ListReviewsReply)(nil),    // 23: dengbei.node.v1.ListReviewsReply
 	(*DecideReviewRequest)(nil), // 24: dengbei.node.v1.DecideReviewRequest
+	nil,                         // 25: dengbei.node.v1.MeReply.ColumnsEntry
 }
 var file_node_nodepb_account_proto_depIdxs = []int32{
 	1,  // 0: dengbei.node.v1.Account.limits:type_name -> dengbei.node.v1.Limits
 	2,  // 1: dengbei.node.v1.NewSession.session:type_name -> dengbei.node.v1.Session
 	1,  // 2: dengbei.node.v1.MeReply.limits:type_name -> dengbei.node.v1.Limits
-	2,  // 3: dengbei.node.v1.SessionsReply.sessions:type_name -> dengbei.node.v1.Session
-	0,  // 4: dengbei.node.v1.ListAccountsReply.accounts:type_name -> dengbei.node.v1.Account
-	1,  // 5: dengbei.node.v1.LimitRequest.limits:type_name -> dengbei.node.v1.Limits
-	1,  // 6: dengbei.node.v1.VisitorReply.limits:type_name -> dengbei.node.v1.Limits
-	21, // 7: dengbei.node.v1.ListReviewsReply.reviews:type_name -> dengbei.node.v1.Review
-	3,  // 8: dengbei.node.v1.Accounts.SignIn:input_type -> dengbei.node.v1.SignInRequest
-	5,  // 9: dengbei.node.v1.Accounts.Me:input_type -> dengbei.node.v1.MeRequest
-	7,  // 10: dengbei.node.v1.Accounts.Sessions:input_type -> dengbei.node.v1.SessionsRequest
-	9,  // 11: dengbei.node.v1.Accounts.Revoke:input_type -> dengbei.node.v1.RevokeRequest
-	11, // 12: dengbei.node.v1.Accounts.AddToken:input_type -> dengbei.node.v1.AddTokenRequest
-	12, // 13: dengbei.node.v1.Accounts.List:input_type -> dengbei.node.v1.ListAccountsRequest
-	14, // 14: dengbei.node.v1.Accounts.Add:input_type -> dengbei.node.v1.AddAccountRequest
-	16, // 15: dengbei.node.v1.Accounts.Reset:input_type -> dengbei.node.v1.AccountRequest
-	18, // 16: dengbei.node.v1.Accounts.Limit:input_type -> dengbei.node.v1.LimitRequest
-	16, // 17: dengbei.node.v1.Accounts.Suspend:input_type -> dengbei.node.v1.AccountRequest
-	16, // 18: dengbei.node.v1.Accounts.Unlock:input_type -> dengbei.node.v1.AccountRequest
-	16, // 19: dengbei.node.v1.Accounts.Close:input_type -> dengbei.node.v1.AccountRequest
-	19, // 20: dengbei.node.v1.Accounts.Visitor:input_type -> dengbei.node.v1.VisitorRequest
-	22, // 21: dengbei.node.v1.Reviews.List:input_type -> dengbei.node.v1.ListReviewsRequest
-	24, // 22: dengbei.node.v1.Reviews.Decide:input_type -> dengbei.node.v1.DecideReviewRequest
-	4,  // 23: dengbei.node.v1.Accounts.SignIn:output_type -> dengbei.node.v1.NewSession
-	6,  // 24: dengbei.node.v1.Accounts.Me:output_type -> dengbei.node.v1.MeReply
-	8,  // 25: dengbei.node.v1.Accounts.Sessions:output_type -> dengbei.node.v1.SessionsReply
-	10, // 26: dengbei.node.v1.Accounts.Revoke:output_type -> dengbei.node.v1.RevokeReply
-	4,  // 27: dengbei.node.v1.Accounts.AddToken:output_type -> dengbei.node.v1.NewSession
-	13, // 28: dengbei.node.v1.Accounts.List:output_type -> dengbei.node.v1.ListAccountsReply
-	15, // 29: dengbei.node.v1.Accounts.Add:output_type -> dengbei.node.v1.AddAccountReply
-	17, // 30: dengbei.node.v1.Accounts.Reset:output_type -> dengbei.node.v1.ResetReply
-	0,  // 31: dengbei.node.v1.Accounts.Limit:output_type -> dengbei.node.v1.Account
-	0,  // 32: dengbei.node.v1.Accounts.Suspend:output_type -> dengbei.node.v1.Account
-	0,  // 33: dengbei.node.v1.Accounts.Unlock:output_type -> dengbei.node.v1.Account
-	0,  // 34: dengbei.node.v1.Accounts.Close:output_type -> dengbei.node.v1.Account
-	20, // 35: dengbei.node.v1.Accounts.Visitor:output_type -> dengbei.node.v1.VisitorReply
-	23, // 36: dengbei.node.v1.Reviews.List:output_type -> dengbei.node.v1.ListReviewsReply
-	21, // 37: dengbei.node.v1.Reviews.Decide:output_type -> dengbei.node.v1.Review
-	23, // [23:38] is the sub-list for method output_type
-	8,  // [8:23] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	25, // 3: dengbei.node.v1.MeReply.columns:type_name -> dengbei.node.v1.MeReply.ColumnsEntry
+	2,  // 4: dengbei.node.v1.SessionsReply.sessions:type_name -> dengbei.node.v1.Session
+	0,  // 5: dengbei.node.v1.ListAccountsReply.accounts:type_name -> dengbei.node.v1.Account
+	1,  // 6: dengbei.node.v1.LimitRequest.limits:type_name -> dengbei.node.v1.Limits
+	1,  // 7: dengbei.node.v1.VisitorReply.limits:type_name -> dengbei.node.v1.Limits
+	21, // 8: dengbei.node.v1.ListReviewsReply.reviews:type_name -> dengbei.node.v1.Review
+	3,  // 9: dengbei.node.v1.Accounts.SignIn:input_type -> dengbei.node.v1.SignInRequest
+	5,  // 10: dengbei.node.v1.Accounts.Me:input_type -> dengbei.node.v1.MeRequest
+	7,  // 11: dengbei.node.v1.Accounts.Sessions:input_type -> dengbei.node.v1.SessionsRequest
+	9,  // 12: dengbei.node.v1.Accounts.Revoke:input_type -> dengbei.node.v1.RevokeRequest
+	11, // 13: dengbei.node.v1.Accounts.AddToken:input_type -> dengbei.node.v1.AddTokenRequest
+	12, // 14: dengbei.node.v1.Accounts.List:input_type -> dengbei.node.v1.ListAccountsRequest
+	14, // 15: dengbei.node.v1.Accounts.Add:input_type -> dengbei.node.v1.AddAccountRequest
+	16, // 16: dengbei.node.v1.Accounts.Reset:input_type -> dengbei.node.v1.AccountRequest
+	18, // 17: dengbei.node.v1.Accounts.Limit:input_type -> dengbei.node.v1.LimitRequest
+	16, // 18: dengbei.node.v1.Accounts.Suspend:input_type -> dengbei.node.v1.AccountRequest
+	16, // 19: dengbei.node.v1.Accounts.Unlock:input_type -> dengbei.node.v1.AccountRequest
+	16, // 20: dengbei.node.v1.Accounts.Close:input_type -> dengbei.node.v1.AccountRequest
+	19, // 21: dengbei.node.v1.Accounts.Visitor:input_type -> dengbei.node.v1.VisitorRequest
+	22, // 22: dengbei.node.v1.Reviews.List:input_type -> dengbei.node.v1.ListReviewsRequest
+	24, // 23: dengbei.node.v1.Reviews.Decide:input_type -> dengbei.node.v1.DecideReviewRequest
+	4,  // 24: dengbei.node.v1.Accounts.SignIn:output_type -> dengbei.node.v1.NewSession
+	6,  // 25: dengbei.node.v1.Accounts.Me:output_type -> dengbei.node.v1.MeReply
+	8,  // 26: dengbei.node.v1.Accounts.Sessions:output_type -> dengbei.node.v1.SessionsReply
+	10, // 27: dengbei.node.v1.Accounts.Revoke:output_type -> dengbei.node.v1.RevokeReply
+	4,  // 28: dengbei.node.v1.Accounts.AddToken:output_type -> dengbei.node.v1.NewSession
+	13, // 29: dengbei.node.v1.Accounts.List:output_type -> dengbei.node.v1.ListAccountsReply
+	15, // 30: dengbei.node.v1.Accounts.Add:output_type -> dengbei.node.v1.AddAccountReply
+	17, // 31: dengbei.node.v1.Accounts.Reset:output_type -> dengbei.node.v1.ResetReply
+	0,  // 32: dengbei.node.v1.Accounts.Limit:output_type -> dengbei.node.v1.Account
+	0,  // 33: dengbei.node.v1.Accounts.Suspend:output_type -> dengbei.node.v1.Account
+	0,  // 34: dengbei.node.v1.Accounts.Unlock:output_type -> dengbei.node.v1.Account
+	0,  // 35: dengbei.node.v1.Accounts.Close:output_type -> dengbei.node.v1.Account
+	20, // 36: dengbei.node.v1.Accounts.Visitor:output_type -> dengbei.node.v1.VisitorReply
+	23, // 37: dengbei.node.v1.Reviews.List:output_type -> dengbei.node.v1.ListReviewsReply
+	21, // 38: dengbei.node.v1.Reviews.Decide:output_type -> dengbei.node.v1.Review
+	24, // [24:39] is the sub-list for method output_type
+	9,  // [9:24] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_account_proto_init() }
@@ -1779,7 +1802,7 @@ func file_node_nodepb_account_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_account_proto_rawDesc), len(file_node_nodepb_account_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   25,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   2,
 		},
