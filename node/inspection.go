@@ -15,6 +15,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/rpc"
+	"dengbei/registry/delivery"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
@@ -61,12 +62,34 @@ func InspectionOf(c config.Inspection) (scheme fournature.Scheme, options fourna
 	return scheme, options, nil
 }
 
+// columnsOf reads what the columns of a unit's catalogues stand for; nil if nothing is saved for it.
+func columnsOf(c config.Inspection, registrant string) (map[string]string, error) {
+	for _, u := range c.Units {
+		if u.Registrant != registrant || u.Columns == "" {
+			continue
+		}
+		b, err := os.ReadFile(u.Columns)
+		if err != nil {
+			return nil, fmt.Errorf("columns of %s: %w", registrant, err)
+		}
+		columns, line, ok := delivery.ParseColumns(b)
+		if !ok {
+			return nil, fmt.Errorf("columns %s: line %d is not COLUMN=ELEMENT", u.Columns, line)
+		}
+		return columns, nil
+	}
+	return nil, nil
+}
+
 // checkInspection reads all that is set up, also for single units.
 func checkInspection(c config.Inspection) error {
 	_, _, err := InspectionOf(c)
 	for _, u := range c.Units {
 		if err == nil {
 			_, _, err = InspectionOf(c.For(u.Registrant))
+		}
+		if err == nil {
+			_, err = columnsOf(c, u.Registrant)
 		}
 	}
 	return err

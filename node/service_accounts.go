@@ -65,12 +65,16 @@ func sessionView(x account.Session) *nodepb.Session {
 }
 
 // Me says who the caller is.
-func (s accountsService) Me(ctx context.Context, _ *nodepb.MeRequest) (*nodepb.MeReply, error) {
+func (s accountsService) Me(ctx context.Context, req *nodepb.MeRequest) (me *nodepb.MeReply, err error) {
 	p := rpc.CallerOf(ctx)
-	return &nodepb.MeReply{
+	me = &nodepb.MeReply{
 		Account: p.Subject.Account, Role: string(p.Subject.Roles[0]), Code: p.Subject.Code, Serial: p.Subject.Serial,
 		Limits: rpc.LimitsMessage(p.Limits), Session: p.Session, Visitor: p.Subject.Code != s.n.cfg.Centre,
-	}, nil
+	}
+	if req.GetWithColumns() {
+		me.Columns, err = columnsOf(s.n.cfg.Inspection, registrantOf(p.Subject))
+	}
+	return me, err
 }
 
 // whose returns the account of the caller, or nothing if he has a role that is about all.

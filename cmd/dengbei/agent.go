@@ -243,6 +243,9 @@ func (c *agentCentre) Pack(ctx context.Context, r agent.Request) (*agent.Parcel,
 	for _, name := range slices.Sorted(maps.Keys(r.Job.Metadata)) {
 		d.metadata = append(d.metadata, intake.Element{Name: name, Value: r.Job.Metadata[name]})
 	}
+	if d.columns, err = readColumns(r.Job.Columns); err != nil {
+		return nil, err
+	}
 	if r.Corrects != "" {
 		if d.corrects, err = parseID(r.Corrects); err != nil {
 			return nil, err

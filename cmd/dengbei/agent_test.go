@@ -2,11 +2,14 @@ package main
 
 import (
 	"errors"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"google.golang.org/grpc/codes"
 
 	"dengbei/cmd/dengbei/agent"
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
@@ -32,5 +35,25 @@ func TestWhatTheAgentMakesOfAnAnswer(t *testing.T) {
 		if errors.Is(err, agent.ErrRefused) != tt.refused || !errors.Is(err, tt.err) || (receipt != nil) != tt.receipt {
 			t.Errorf("%s: %q, %v", tt.name, receipt, err)
 		}
+	}
+}
+
+func TestAJobHasItsColumns(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "agent.yaml")
+	write(t, file, []byte("{node: 'centre:7400', credential: ., state: state, jobs: [{name: a, folder: out, columns: 列.txt}]}"))
+	write(t, filepath.Join(dir, "列.txt"), []byte("事由=题名\n"))
+	write(t, filepath.Join(dir, "out", "收文", "目录.csv"), []byte("事由,责任者\n通知,民政局\n"))
+	cfg, err := agent.Load(file)
+	if err == nil {
+		_, err = identity.LoadOrCreateSigningKey(filepath.Join(dir, signingFile))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &agentCentre{client: &rpc.Client{Subject: identity.Subject{Code: "330102", Account: "minzheng"}}, credential: dir}
+	p, err := c.Pack(t.Context(), agent.Request{Job: &cfg.Jobs[0], Folder: filepath.Join(dir, "out", "收文")})
+	if err != nil || !strings.Contains(string(p.Description), "事由=题名") {
+		t.Errorf("Pack = %v; want a description that keeps the mapping", err)
 	}
 }

@@ -271,11 +271,11 @@ func readColumns(file string) (map[string]string, error) {
 	}
 	b, err := os.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("--columns: %w", err)
+		return nil, fmt.Errorf("columns: %w", err)
 	}
 	columns, line, ok := reader.ParseColumns(b)
 	if !ok {
-		return nil, term.Usagef("--columns %s: line %d is not COLUMN=ELEMENT", file, line)
+		return nil, term.Usagef("columns %s: line %d is not COLUMN=ELEMENT", file, line)
 	}
 	return columns, nil
 }

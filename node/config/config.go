@@ -242,7 +242,7 @@ type Inspection struct {
 	// MetadataScheme is a YAML file that says what metadata have to be like. Empty: the one that comes with the program, which only warns.
 	MetadataScheme string `yaml:"metadata_scheme" is:"path"`
 
-	// Units have metadata schemes of their own, which take the place of that one.
+	// Units have metadata schemes of their own, which take the place of that one, and their own names for columns of catalogues.
 	Units []UnitScheme `yaml:"units"`
 
 	// Clamd is where a clamav-daemon listens on this machine: the path of its socket, such as /run/clamav/clamd.ctl, or 127.0.0.1:3310. Empty: nobody looks
@@ -253,16 +253,17 @@ type Inspection struct {
 	SignatureRoots string `yaml:"signature_roots" is:"path"`
 }
 
-// UnitScheme is the metadata scheme of one unit.
+// UnitScheme is how one unit describes what it hands in.
 type UnitScheme struct {
 	Registrant     string `yaml:"registrant"`                // such as 330102/minzheng
-	MetadataScheme string `yaml:"metadata_scheme" is:"path"` // a YAML file
+	MetadataScheme string `yaml:"metadata_scheme" is:"path"` // a YAML file; empty: the centre's
+	Columns        string `yaml:"columns" is:"path"`         // a file that says for the console what columns of its catalogues stand for
 }
 
 // For returns how what a registrant hands in is inspected.
 func (i Inspection) For(registrant string) Inspection {
 	for _, u := range i.Units {
-		if u.Registrant == registrant {
+		if u.Registrant == registrant && u.MetadataScheme != "" {
 			i.MetadataScheme = u.MetadataScheme
 		}
 	}
@@ -272,8 +273,9 @@ func (i Inspection) For(registrant string) Inspection {
 func (i Inspection) validate() error {
 	for n, u := range i.Units {
 		twice := slices.ContainsFunc(i.Units[:n], func(o UnitScheme) bool { return o.Registrant == u.Registrant })
-		if twice || !strings.Contains(u.Registrant, "/") || u.MetadataScheme == "" {
-			return invalid(fmt.Sprint("units.", n, ".registrant"), "registrant %q: want each once, as CODE/NAME, with a metadata_scheme", u.Registrant)
+		if twice || !strings.Contains(u.Registrant, "/") || u.MetadataScheme == "" && u.Columns == "" {
+			return invalid(fmt.Sprint("units.", n, ".registrant"), "registrant %q: want each once, as CODE/NAME, with metadata_scheme or columns",
+				u.Registrant)
 		}
 	}
 	return nil

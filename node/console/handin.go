@@ -18,6 +18,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/gateway"
+	"dengbei/node/nodepb"
 	"dengbei/registry/certificate"
 	"dengbei/registry/delivery"
 	"dengbei/registry/intake"
@@ -123,6 +124,10 @@ func (c *console) read(v *visit, f folder, parts map[string]part) (d described, 
 	}
 	ctx, cancel := context.WithTimeout(v.ctx, readingTime)
 	defer cancel()
+	me, err := c.Accounts.Me(ctx, &nodepb.MeRequest{WithColumns: true})
+	if err != nil {
+		return d, err
+	}
 	var needed atomic.Value // whatever the reader makes of the error
 	found, err := delivery.Read(ctx, delivery.Tree{Files: r.Files, Open: func(path string) (io.ReadCloser, error) {
 		if content, ok := sent[path]; ok {
@@ -130,7 +135,7 @@ func (c *console) read(v *visit, f folder, parts map[string]part) (d described, 
 		}
 		needed.CompareAndSwap(nil, path)
 		return nil, errNotSent
-	}}, delivery.Options{Form: f.Form})
+	}}, delivery.Options{Form: f.Form, Columns: me.GetColumns()})
 	if d.Need, _ = needed.Load().(string); d.Need != "" {
 		return d, nil
 	} else if err != nil {

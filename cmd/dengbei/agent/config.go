@@ -59,6 +59,7 @@ type Job struct {
 	Daily string `yaml:"daily"`
 
 	// As the flags of "dengbei submit" have them.
+	Columns  string            `yaml:"columns"`
 	Class    string            `yaml:"class"`
 	Opening  string            `yaml:"opening"`
 	Secrecy  string            `yaml:"secrecy"`
@@ -93,7 +94,7 @@ func Load(path string) (*Config, error) {
 	paths := []*string{&c.Credential, &c.State}
 	for i := range c.Jobs {
 		j := &c.Jobs[i]
-		paths = append(paths, &j.Folder)
+		paths = append(paths, &j.Folder, &j.Columns)
 		if j.Postgres != nil {
 			paths = append(paths, &j.Postgres.Passfile)
 		}

@@ -1,0 +1,39 @@
+package console
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+)
+
+// savedColumns is a node that has a mapping for whoever asks.
+type savedColumns struct{ nodepb.AccountsClient }
+
+func (savedColumns) Me(_ context.Context, req *nodepb.MeRequest, _ ...grpc.CallOption) (*nodepb.MeReply, error) {
+	if !req.GetWithColumns() {
+		return &nodepb.MeReply{}, nil
+	}
+	return &nodepb.MeReply{Columns: map[string]string{"事由": "题名"}}, nil
+}
+
+func TestHandingInUsesTheUnitsColumns(t *testing.T) {
+	table := []byte("事由,责任者\n通知,民政局\n")
+	var f folder
+	list := fmt.Sprintf(`{"Name":"收文","Files":[{"Path":"目录.csv","Size":%d,"SHA256":%q,"SM3":%q}]}`, len(table), digest.Of(table), digest.OfSM3(table))
+	if err := json.Unmarshal([]byte(list), &f); err != nil {
+		t.Fatal(err)
+	}
+	c := &console{Client: &rpc.Client{Accounts: savedColumns{}}, me: &nodepb.MeReply{Code: "330102", Account: "minzheng"}}
+	d, err := c.read(&visit{ctx: t.Context(), l: catalogue()["en"]}, f, map[string]part{"0": {content: table}})
+	if err != nil || !strings.Contains(d.Description, "事由=题名") {
+		t.Errorf("read = %+v, %v; want a description that keeps the mapping", d, err)
+	}
+}
