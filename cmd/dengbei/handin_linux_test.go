@@ -500,8 +500,8 @@ $$;`)
 			number := strings.TrimSuffix(filepath.Base(certificates[0]), ".cert")
 
 			back := filepath.Join(o.dir, "back-"+format)
-			o.run(t, 0, "restore", number, "--target", back, "--config", o.config)
 			p.sql(t, "postgres", "DROP DATABASE shebao")
+			o.run(t, 0, "restore", number, "--target", back, "--config", o.config)
 			p.sql(t, "postgres", "CREATE DATABASE shebao")
 			o.run(t, 0, "agent", "verify-reload", filepath.Join(back, "data"), "--connect", p.connect("shebao"))
 			if after := p.sql(t, "shebao", proof); after != before {

@@ -4,14 +4,16 @@ import (
 	"archive/zip"
 	"bytes"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 
+	"dengbei/node/logbook"
 	"dengbei/registry/intake"
 )
 
 // atTheGate are packages with a harmless description, sent by a program that does not look into them. They get no receipt, and nothing
-// of them stays.
+// of them stays but the refusal in the logbook.
 func atTheGate(t *testing.T, b *badNetwork) {
 	zipped := func(h zip.FileHeader) map[string][]byte {
 		var packed bytes.Buffer
@@ -21,6 +23,14 @@ func atTheGate(t *testing.T, b *badNetwork) {
 			t.Fatal(err)
 		}
 		return map[string][]byte{"移交.zip": packed.Bytes()}
+	}
+	refusals := func(t *testing.T) int {
+		var book struct{ Entries []logbook.Entry }
+		err := b.CLI(t.Context(), &book, "audit", "list", "--action", "Submissions/Submit", "--outcome", "failed", "--config", b.county.File)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return len(slices.DeleteFunc(book.Entries, func(e logbook.Entry) bool { return e.Reason != "RULE" || !strings.HasPrefix(e.Actor, "danwei@") }))
 	}
 	for _, tt := range []struct {
 		name, form string
@@ -44,12 +54,16 @@ func atTheGate(t *testing.T, b *badNetwork) {
 			if err != nil {
 				t.Fatal(err)
 			}
+			before := refusals(t)
 			b.refused(t, func() {
 				_, err := b.county.Registrant.Submit(t.Context(), p)
 				if !errors.Is(err, intake.ErrRule) || !strings.Contains(err.Error(), tt.rule) || !strings.Contains(err.Error(), tt.way) {
 					t.Errorf("Submit = %v; want a refusal by rule %s that says %q", err, tt.rule, tt.way)
 				}
 			})
+			if now := refusals(t); now != before+1 {
+				t.Errorf("the logbook has %d refusals of the unit; before it had %d", now, before)
+			}
 		})
 	}
 }

@@ -60,10 +60,12 @@ func returned(t *testing.T, b *badNetwork) {
 		}
 		return json.Unmarshal([]byte(r.stdout), &report)
 	})
+	found := false
 	for _, i := range report.Items {
-		if i.ID == "1-1a" && (i.Result != "FAIL" || len(i.Findings) == 0 || i.Findings[0].Path != changed) {
-			t.Errorf("item 1-1a = %+v; want it to fail for %s", i, changed)
-		}
+		found = found || i.ID == "1-1a" && i.Result == "FAIL" && len(i.Findings) > 0 && i.Findings[0].Path == changed
+	}
+	if !found {
+		t.Errorf("items = %+v; want 1-1a to fail for %s", report.Items, changed)
 	}
 	if report.Overall != "FAIL" {
 		t.Errorf("the inspection is %s; want FAIL", report.Overall)

@@ -168,6 +168,19 @@ func TestParts(t *testing.T) {
 	}
 }
 
+func FuzzParts(f *testing.F) {
+	f.Add([]byte("<办件><题名>许可</题名><格式信息>OFD</格式信息><计算机文件名>正本.ofd</计算机文件名><计算机文件大小>1</计算机文件大小></办件>"), true)
+	f.Add([]byte(`<?xml version="1.0" encoding="GBK"?><公文><稿本代码>F</稿本代码><密级>公开</密级></公文>`), false)
+	f.Fuzz(func(t *testing.T, b []byte, isCase bool) {
+		name := map[bool]string{true: "办件.xml", false: "公文.xml"}[isCase]
+		files := map[string]string{name: string(b), "正本.ofd": "a", "电子证照/许可证.ofd": "b"}
+		read(t, files, Options{})
+		if _, err := Classified(t.Context(), tree(files), nil); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // TestContentFilterMeasures: what is left out is measured, however the reader below cuts it.
 func TestContentFilterMeasures(t *testing.T) {
 	c := &contentFilter{in: bufio.NewReaderSize(strings.NewReader(`<a><p:编码数据 x="1">YWJj`+"\n"+`ZGU=</p:编码数据><编码数据/></a>`), 16)}
