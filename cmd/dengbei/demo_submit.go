@@ -111,7 +111,13 @@ func (d *demo) follow(ctx context.Context, s *demoDelivery, p *term.Progress) er
 	var err error
 	switch {
 	case !s.manual:
-		err = s.registered(ctx)
+		if err = s.registered(ctx); errors.Is(err, errPending) && d.input.sources { // tests and pages quote secrecy marks
+			err = d.cli(ctx, nil, "submission", "confirm", s.parcel.id.Hex(), "X-2", "--result", "pass", "--reason", "测试和文档中的示例，不涉密",
+				"--config", s.registrant.centre.file)
+			if err == nil {
+				err = s.registered(ctx)
+			}
+		}
 	case s == d.cases.held:
 		err = d.decide(ctx, s, "accept", "")
 		if err == nil {
@@ -131,13 +137,18 @@ func (d *demo) follow(ctx context.Context, s *demoDelivery, p *term.Progress) er
 	return err
 }
 
-// registered waits for the number, unless the inspection has failed: no policy accepts that.
+var errPending = errors.New("its inspection waits for an officer: `dengbei inspect` on the folder of --input tells why")
+
+// registered waits for the number, unless the inspection has failed or is pending: no policy accepts that.
 func (s *demoDelivery) registered(ctx context.Context) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	last, err := watch(ctx, s.registrant.client, s.parcel.id.Hex(), stage{name: stageRegistered}, func(r *nodepb.Submission) {
 		if strings.EqualFold(r.GetState(), "inspected") && r.GetInspection() == "FAIL" {
 			stop(errors.New("its inspection failed: `dengbei inspect` on the folder of --input tells which file, and what to do"))
+		}
+		if strings.EqualFold(r.GetState(), "inspected") && r.GetInspection() == "PENDING" {
+			stop(errPending)
 		}
 	})
 	if last != nil {
