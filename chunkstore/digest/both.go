@@ -10,3 +10,10 @@ func WriteBoth(a hash.Hash, p []byte, b hash.Hash, q []byte) {
 	a.Write(p[n:])
 	b.Write(q[m:])
 }
+
+// OfBoth is [Of] for two contents, by [WriteBoth].
+func OfBoth(p, q []byte) (Digest, Digest) {
+	a, b := SHA256.New(), SHA256.New()
+	WriteBoth(a, p, b, q)
+	return FromHash(SHA256, a), FromHash(SHA256, b)
+}

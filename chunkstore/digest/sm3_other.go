@@ -1,0 +1,5 @@
+//go:build !amd64
+
+package digest
+
+func sumsSM3(contents [][]byte) []Digest { return eachSM3(contents) }
