@@ -48,11 +48,12 @@ func arrows() map[string][]string {
 		"registry/appraisal":   {}, // what people write down, whatever a registry is
 		"registry/annual":      {}, // a form that people fill in, whatever a registry is
 		"registry/intake":      {"chunkstore/digest", "registry/life"},
-		"registry/delivery":    {"chunkstore/digest", "registry/intake", "registry/transfer"},
+		"registry/delivery":    {"chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer"},
+		"registry/plainxml":    {},
 		"registry/transfer":    {}, // names that whoever packs and whoever reads share
 		"registry/fournature":  {"chunkstore/digest", "registry/intake", "registry/structure"},
-		"registry/structure":   {"registry/timestamp"}, // the inside of files, whoever asks
-		"registry/page":        {},                     // how paper looks, whatever stands on it
+		"registry/structure":   {"registry/plainxml", "registry/timestamp"}, // the inside of files, whoever asks
+		"registry/page":        {},                                          // how paper looks, whatever stands on it
 		"registry/drill":       {"chunkstore/digest", "registry/page", "registry/tlog"},
 		"registry/supervision": {"registry/page"},
 		"registry/plan":        {"registry", "registry/page", "registry/registrypb"},

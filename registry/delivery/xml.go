@@ -9,6 +9,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/simplifiedchinese"
+
+	"dengbei/registry/plainxml"
 )
 
 // Limits of an XML document.
@@ -49,19 +51,50 @@ func (r *reading) xml(i int, limit int64, v visitor) (bool, error) {
 		r.fail("document_encoding", r.files[i].Path)
 		return false, nil
 	}
+	// v is told nothing until it is known who reads the document.
+	if b = []byte(text[:min(len(text), maxPlainBytes)]); len(b) == len(text) && plainxml.Walk(b, maxXMLDepth, plainxml.Visitor{}) {
+		w := &walk{visitor: v}
+		return plainxml.Walk(b, maxXMLDepth, plainxml.Visitor{Start: func(name []byte) { w.start(string(name)) }, End: w.close, Text: w.characters}), r.ctx.Err()
+	}
 	return r.walkXML(r.files[i].Path, strings.NewReader(text), v)
+}
+
+// maxPlainBytes is how much is read without a look at the context.
+const maxPlainBytes = 1 << 20
+
+// walk turns the tokens of a document into calls of a visitor.
+type walk struct {
+	visitor
+	names  []string
+	text   []byte
+	inLeaf bool
+}
+
+func (w *walk) start(name string) {
+	w.names, w.text, w.inLeaf = append(w.names, name), w.text[:0], true
+}
+
+func (w *walk) characters(data []byte) {
+	if w.inLeaf {
+		w.text = append(w.text, data...)
+	}
+}
+
+func (w *walk) close() {
+	last := len(w.names) - 1
+	if w.inLeaf {
+		w.leaf(w.names[:last], w.names[last], string(w.text))
+	} else if w.end != nil {
+		w.end(w.names[:last], w.names[last])
+	}
+	w.names, w.inLeaf = w.names[:last], false
 }
 
 func (r *reading) walkXML(path string, in io.Reader, v visitor) (bool, error) {
 	source := &remembering{in: in}
 	d := xml.NewDecoder(source)
 	d.CharsetReader = func(_ string, in io.Reader) (io.Reader, error) { return in, nil } // it is UTF-8 by now, whatever it says
-	var (
-		names []string
-		text  strings.Builder
-		leaf  bool
-		seen  bool
-	)
+	w, seen := &walk{visitor: v}, false
 	for {
 		if err := r.ctx.Err(); err != nil {
 			return false, err
@@ -83,25 +116,16 @@ func (r *reading) walkXML(path string, in io.Reader, v visitor) (bool, error) {
 			r.fail("xml_dtd", path)
 			return false, nil
 		case xml.StartElement:
-			if len(names) == maxXMLDepth {
+			if len(w.names) == maxXMLDepth {
 				r.fail("xml_deep", path, "limit", strconv.Itoa(maxXMLDepth))
 				return false, nil
 			}
-			names = append(names, t.Name.Local)
-			text.Reset()
-			leaf, seen = true, true
+			w.start(t.Name.Local)
+			seen = true
 		case xml.CharData:
-			if leaf {
-				text.Write(t)
-			}
+			w.characters(t)
 		case xml.EndElement:
-			last := len(names) - 1
-			if leaf {
-				v.leaf(names[:last], names[last], text.String())
-			} else if v.end != nil {
-				v.end(names[:last], names[last])
-			}
-			names, leaf = names[:last], false
+			w.close()
 		}
 	}
 }

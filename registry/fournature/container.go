@@ -10,6 +10,9 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"sync"
+
+	"github.com/klauspost/compress/flate"
 )
 
 // Limits of a ZIP container that is opened to recognise its format.
@@ -56,6 +59,7 @@ func openZip(w *window) (*zip.Reader, *problem) {
 		return nil, damaged("the ZIP container's directory cannot be read")
 	}
 	r.left = math.MaxInt64
+	z.RegisterDecompressor(zip.Deflate, inflate)
 	bomb := func(entry string, unpacked uint64) *problem {
 		return &problem{item: "3-3", code: "container_bomb", result: Warn, params: map[string]string{"entry": strconv.Quote(clip(entry)), "size": strconv.FormatUint(unpacked, 10)}}
 	}
@@ -73,6 +77,29 @@ func openZip(w *window) (*zip.Reader, *problem) {
 		}
 	}
 	return z, nil
+}
+
+// inflaters are of a library that takes half of the standard one's time.
+var inflaters sync.Pool
+
+// inflater goes back to them when it is closed.
+type inflater struct{ io.ReadCloser }
+
+func inflate(r io.Reader) io.ReadCloser {
+	if f, ok := inflaters.Get().(io.ReadCloser); ok && f.(flate.Resetter).Reset(r, nil) == nil {
+		return &inflater{f}
+	}
+	return &inflater{flate.NewReader(r)}
+}
+
+// Close implements [io.Closer].
+func (f *inflater) Close() (err error) {
+	if f.ReadCloser != nil {
+		err = f.ReadCloser.Close()
+		inflaters.Put(f.ReadCloser)
+		f.ReadCloser = nil
+	}
+	return err
 }
 
 // rationed gives so many bytes of a window and no more.

@@ -11,7 +11,9 @@ import (
 
 // secrecy is X-1: nothing above the highest level that this network takes.
 func (in *inspection) secrecy(i *ItemResult) {
-	i.take(in.contained[i.ID])
+	for _, f := range in.classified {
+		i.find("secrecy_refused", Fail, f.record, f.path, nil)
+	}
 	for n := range in.p.Submission.Records {
 		if intake.CheckRecordSecrecy(n, &in.p.Submission.Records[n]) != nil {
 			i.find("secrecy_refused", Fail, n, "", nil)
@@ -19,21 +21,21 @@ func (in *inspection) secrecy(i *ItemResult) {
 	}
 }
 
-// search notes for X-1 what files say of secrecy levels.
-func (in *inspection) search(ctx context.Context) error {
+// search returns the files that say of something that it is classified, if the scheme asks.
+func (in *inspection) search(ctx context.Context) (found []fileOf, _ error) {
 	if in.p.Classified == nil || !slices.Contains(slices.Concat(in.scheme.Blocking, in.scheme.Others), "X-1") {
-		return nil
+		return nil, nil
 	}
 	for n := range in.p.Submission.Records {
 		paths, err := in.p.Classified(ctx, n)
 		if err != nil {
-			return fmt.Errorf("secrecy levels of record %d: %w", n, err)
+			return nil, fmt.Errorf("secrecy levels of record %d: %w", n, err)
 		}
 		for _, path := range paths {
-			in.contained.on("X-1").find("secrecy_refused", Fail, n, path, nil)
+			found = append(found, fileOf{n, path})
 		}
 	}
-	return nil
+	return found, nil
 }
 
 // marks is X-2: no secrecy marks in titles and names, nor in the text with which files begin. The word alone warns. A printed mark holds the

@@ -2,6 +2,7 @@ package fournature
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -111,9 +112,6 @@ func Inspect(ctx context.Context, p Package, scheme Scheme, opt Options) (*Repor
 	if err := in.describe(); err != nil {
 		return nil, fmt.Errorf("inspect submission %s: %w", p.ID.Hex(), err)
 	}
-	if err := in.search(ctx); err != nil {
-		return nil, fmt.Errorf("inspect submission %s: %w", p.ID.Hex(), err)
-	}
 	if p.Afterwards != nil {
 		last, err := p.Afterwards()
 		if err != nil {
@@ -156,8 +154,9 @@ type inspection struct {
 	bytes     int64           // that they have
 	beyond    [][]string      // by record, what is stored and not described
 
-	described *describing
-	byPath    map[fileOf]*FileFormat // nil until a format is declared
+	classified []fileOf // files that say of something that it is
+	described  *describing
+	byPath     map[fileOf]*FileFormat // nil until a format is declared
 
 	marked                 atomic.Bool  // a text has a secrecy mark
 	unpacked               map[int]bool // records that are one container whose files were looked at
@@ -260,48 +259,13 @@ func (in *inspection) read(ctx context.Context) error {
 		in.seen[i].format = &in.formats[i]
 	}
 	prog.FilesTotal = len(in.seen)
-	workers := in.opt.Workers
-	if workers <= 0 {
-		workers = runtime.GOMAXPROCS(0)
-	}
-	in.contained = noted{}
-	next := 0         // file whose problems are not noted yet
-	var mu sync.Mutex // guards prog, next and contained
-	pool := sync.Pool{New: func() any { return &reader{capture: new(capture), buf: make([]byte, 256<<10)} }}
-	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(workers)
-	in.looking = ctx
+	in.contained, in.looking = noted{}, ctx
 	if in.opt.Patience > 0 {
 		var stop context.CancelFunc
 		in.looking, stop = context.WithTimeout(ctx, in.opt.Patience)
 		defer stop()
 	}
-	for i := range in.seen {
-		if gctx.Err() != nil {
-			break
-		}
-		g.Go(func() error {
-			e := &in.seen[i]
-			r := pool.Get().(*reader)
-			defer pool.Put(r)
-			if err := in.examine(gctx, e, r); err != nil {
-				return fmt.Errorf("record %d file %q: %w", e.record, e.file.Path, err)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			e.read = true
-			for ; next < len(in.seen) && in.seen[next].read; next++ { // in the order of the files, whoever is first
-				in.note(&in.seen[next])
-			}
-			prog.Files++
-			prog.Bytes += e.size
-			if in.opt.Progress != nil {
-				in.opt.Progress(prog)
-			}
-			return nil
-		})
-	}
-	if err := g.Wait(); err != nil {
+	if err := in.examineAll(ctx, prog); err != nil {
 		return err
 	}
 	for i := range in.seen {
@@ -314,7 +278,7 @@ func (in *inspection) read(ctx context.Context) error {
 	if err := in.beside(ctx); err != nil {
 		return err
 	}
-	if err := in.within(ctx, pool.Get().(*reader)); err != nil {
+	if err := in.within(ctx, newReader()); err != nil {
 		return err
 	}
 	for i := range in.seen {
@@ -326,6 +290,54 @@ func (in *inspection) read(ctx context.Context) error {
 		in.left = "this delivery takes too long to look at"
 	}
 	return ctx.Err()
+}
+
+// hashRoomBytes is how much of the files all workers together keep, to hash several at once.
+const hashRoomBytes = 32 << 20
+
+// examineAll has the workers take one file after the other. The first of them searches for secrecy levels before.
+func (in *inspection) examineAll(ctx context.Context, prog Progress) error {
+	var (
+		taken atomic.Int64
+		mu    sync.Mutex // guards prog, next and in.contained
+		next  int        // file whose problems are not noted yet
+	)
+	done := func(e *examined) {
+		mu.Lock()
+		defer mu.Unlock()
+		e.read = true
+		for ; next < len(in.seen) && in.seen[next].read; next++ { // in the order of the files, whoever is first
+			in.note(&in.seen[next])
+		}
+		prog.Files++
+		prog.Bytes += e.size
+		if in.opt.Progress != nil {
+			in.opt.Progress(prog)
+		}
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	workers := cmp.Or(max(in.opt.Workers, 0), runtime.GOMAXPROCS(0))
+	for worker := range workers {
+		g.Go(func() (err error) {
+			if worker == 0 {
+				if in.classified, err = in.search(ctx); err != nil {
+					return err
+				}
+			}
+			r := newReader()
+			r.sums.RoomBytes = hashRoomBytes / workers
+			defer r.sums.Flush()
+			for i := taken.Add(1) - 1; i < int64(len(in.seen)) && ctx.Err() == nil; i = taken.Add(1) - 1 {
+				e := &in.seen[i]
+				if err := in.examine(ctx, e, r); err != nil {
+					return fmt.Errorf("record %d file %q: %w", e.record, e.file.Path, err)
+				}
+				done(e)
+			}
+			return ctx.Err()
+		})
+	}
+	return g.Wait()
 }
 
 // What files within containers take of the memory and of the report: there may be as many in each record as in a whole delivery.
@@ -463,7 +475,10 @@ type reader struct {
 	capture *capture
 	buf     []byte
 	held    []byte // a file whose content can be read once only
+	sums    digest.Pairs
 }
+
+func newReader() *reader { return &reader{capture: new(capture), buf: make([]byte, 256<<10)} }
 
 // read takes f into the capture, and shows each part of it.
 func (r *reader) read(ctx context.Context, f io.Reader, part func([]byte)) error {
@@ -504,9 +519,10 @@ func (in *inspection) examine(ctx context.Context, e *examined, r *reader) error
 	defer f.Close()
 	scan := in.watch(in.looking)
 	defer scan.close()
-	pair, others := digest.NewPair(), newSums(in.declared.of(e.record, e.file.Path))
+	r.sums.Begin()
+	others := newSums(in.declared.of(e.record, e.file.Path))
 	err = r.read(ctx, f, func(b []byte) {
-		pair.Write(b)
+		r.sums.Write(b)
 		others.write(b)
 		scan.write(b)
 	})
@@ -518,7 +534,7 @@ func (in *inspection) examine(ctx context.Context, e *examined, r *reader) error
 		return err
 	}
 	e.size = r.capture.size
-	e.sha256, e.sm3 = pair.Sums()
+	r.sums.End(&e.sha256, &e.sm3)
 	e.others = others.hex()
 	if in.looking.Err() != nil {
 		return nil

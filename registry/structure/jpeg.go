@@ -27,7 +27,7 @@ const (
 const (
 	jpegBlock = 64 // coefficients
 	// jpegRoom is how many bytes a block can take that is read beyond the end.
-	jpegRoom = jpegBlock*4 + 16
+	jpegRoom = jpegBlock*4 + 24
 )
 
 // jpegWalk reads a JPEG code by code without making a picture of it, which is what takes a decoder its time. It is reused.
@@ -223,35 +223,43 @@ func (w *jpegWalk) piece(units int) bool {
 	return (at+7)/8 == end
 }
 
-// block reads the block that begins at a bit of data, and returns the bit behind it.
+// block reads the block that begins at a bit of data, and returns the bit behind it. Each look-up waits for the one before, so the bits are kept in a
+// register, and more are fetched beside that.
 func (t jpegTables) block(data []byte, at uint) (next uint, ok bool) {
-	c := t.dc.one(bitsAt(data, at))
-	at += uint(c & jpegBits)
-	done := uint(c >> jpegSteps)
+	bits := binary.BigEndian.Uint64(data[at/8:]) << (at % 8)
+	c := t.dc.one(bits)
+	unread, have := at/8+7, 56-at%8-uint(c&jpegBits) // byte of data; bits, which are the highest
+	bits <<= c & jpegBits
+	runs, done := &t.ac.runs, uint(c>>jpegSteps)
 	for done < jpegBlock {
-		bits := bitsAt(data, at)
-		for range 2 { // so many runs are among these bits
-			run := t.ac.runs[bits>>(64-jpegRunBits)]
-			if done+uint(run&^jpegLast>>jpegSteps) >= jpegBlock { // the block may end in the middle of it
-				c := t.ac.one(bitsAt(data, at))
-				if at += uint(c & jpegBits); c>>jpegSteps == 0 {
-					return at, true
-				}
-				done += uint(c >> jpegSteps)
-				break
+		bits |= binary.BigEndian.Uint64(data[unread:]) >> (have & 63)
+		unread, have = unread+(63-have)/8, have|56
+		run := runs[bits>>(64-jpegRunBits)]
+		if done+uint(run&^jpegLast>>jpegSteps) >= jpegBlock { // the block may end in the middle of it
+			c := t.ac.one(bits)
+			if bits, have = bits<<(c&jpegBits), have-uint(c&jpegBits); c>>jpegSteps == 0 {
+				return 8*unread - have, true
 			}
-			if at += uint(run & jpegBits); run&jpegLast != 0 {
-				return at, true
-			}
-			bits <<= run & jpegBits
-			done += uint(run >> jpegSteps)
+			done += uint(c >> jpegSteps)
+			continue
 		}
+		if bits, have = bits<<(run&jpegBits), have-uint(run&jpegBits); run&jpegLast != 0 {
+			return 8*unread - have, true
+		}
+		done += uint(run >> jpegSteps)
+		if run = runs[bits>>(64-jpegRunBits)]; done+uint(run&^jpegLast>>jpegSteps) >= jpegBlock {
+			continue
+		}
+		if bits, have = bits<<(run&jpegBits), have-uint(run&jpegBits); run&jpegLast != 0 {
+			return 8*unread - have, true
+		}
+		done += uint(run >> jpegSteps)
 	}
-	return at, done == jpegBlock
+	return 8*unread - have, done == jpegBlock
 }
 
-// bitsAt returns at least 57 bits of data from one on, which is the highest.
-func bitsAt(data []byte, at uint) uint64 { return binary.BigEndian.Uint64(data[at/8:]) << (at % 8) }
+// jpegLongestRun is how many bits the codes of a run may take with their values: two runs are among the 56 that are at hand.
+const jpegLongestRun = 28
 
 // jpegRunBits is how many bits are looked up at once for all the codes of AC coefficients among them.
 const jpegRunBits = 12
@@ -356,7 +364,7 @@ func (t *jpegCodes) sumUp() {
 			from, to := known<<(run&jpegBits)>>(64-jpegShort), (known|(1<<(64-jpegRunBits)-1))<<(run&jpegBits)>>(64-jpegShort)
 			c := t.short[from]
 			differs := func(o jpegCode) bool { return o != c } // with the bits that follow
-			if c == 0 || c == jpegUnknown || run&jpegBits+c&jpegBits > jpegBits || slices.ContainsFunc(t.short[from:to+1], differs) {
+			if c == 0 || c == jpegUnknown || run&jpegBits+c&jpegBits > jpegLongestRun || slices.ContainsFunc(t.short[from:to+1], differs) {
 				break
 			}
 			if run += c; c>>jpegSteps == 0 {

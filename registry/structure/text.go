@@ -7,12 +7,15 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/ianaindex"
 	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"dengbei/registry/plainxml"
 )
 
 // Limits of an XML document that is read whole.
@@ -43,37 +46,66 @@ var errEntities = errors.New("declares entities")
 // readXML reads a document to its end: every tag closes, nothing is declared that a reader would have to fetch or multiply. The text is what came
 // before an error.
 func readXML(r io.Reader) (text string, err error) {
-	var b strings.Builder
+	head := xmlHeads.Get().(*bytes.Buffer)
+	defer xmlHeads.Put(head)
+	head.Reset()
+	n, err := head.ReadFrom(io.LimitReader(r, maxPlainXMLBytes))
+	if err != nil {
+		text, _ = decodeXML(head)
+		return text, err
+	}
+	if n < maxPlainXMLBytes {
+		b := make([]byte, 0, min(n, maxTextBytes))
+		if plainxml.Walk(head.Bytes(), maxXMLDepth, plainxml.Visitor{Text: func(data []byte) { b = appendText(b, data) }}) {
+			return string(b), nil
+		}
+	}
+	return decodeXML(io.MultiReader(head, r))
+}
+
+// maxPlainXMLBytes is up to which size a document is held in memory, for [plainxml.Walk].
+const maxPlainXMLBytes = 1 << 20
+
+var xmlHeads = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+// appendText adds what stands between two tags to the text of a document, while there is room.
+func appendText(text, data []byte) []byte {
+	if data = bytes.TrimSpace(data); len(data) == 0 || len(text) >= maxTextBytes {
+		return text
+	}
+	return append(append(text, data[:min(len(data), maxTextBytes)]...), '\n')
+}
+
+// decodeXML is [readXML] for any document.
+func decodeXML(r io.Reader) (text string, err error) {
+	var b []byte
 	dec := xml.NewDecoder(r)
 	dec.CharsetReader = charset
 	for depth, elements := 0, 0; ; {
 		t, err := dec.Token() // at the end of the input it wants every element closed
 		if err == io.EOF {
 			if elements == 0 {
-				return b.String(), errors.New("a document without an element")
+				return string(b), errors.New("a document without an element")
 			}
-			return b.String(), nil
+			return string(b), nil
 		}
 		if err != nil {
-			return b.String(), err
+			return string(b), err
 		}
 		switch t := t.(type) {
 		case xml.StartElement:
 			elements++
 			if depth++; depth > maxXMLDepth {
-				return b.String(), fmt.Errorf("elements nest deeper than %d", maxXMLDepth)
+				return string(b), fmt.Errorf("elements nest deeper than %d", maxXMLDepth)
 			}
 		case xml.EndElement:
 			depth--
 		case xml.Directive:
 			if bytes.Contains(t, []byte("<!ENTITY")) {
-				return b.String(), errEntities
+				return string(b), errEntities
 			}
 		case xml.CharData:
-			if s := bytes.TrimSpace(t); len(s) > 0 && b.Len() < maxTextBytes {
-				b.Write(s[:min(len(s), maxTextBytes)])
-				b.WriteByte('\n')
-			}
+			b = appendText(b, t)
 		}
 	}
 }

@@ -6,8 +6,7 @@ type automaton struct {
 	targets []target          // of all nodes
 	single  [256]uint32       // nodes of one byte, by that; 0: there is none
 	double  [256]*[256]uint32 // of two, for each of these
-	// first and second have a bit in common if a sequence begins with two bytes, or consists of the second. Seldom they have one otherwise.
-	first, second [256]uint64
+	*sieve
 }
 
 // node is the beginning of a sequence.
@@ -25,26 +24,6 @@ type target struct {
 	last   int64 // offset at which it may begin; -1: any
 	index  SeqIndex
 	length int
-}
-
-// idle returns how many bytes of b change nothing in a state of one byte or none but that byte.
-func (a *automaton) idle(b []byte, before byte) int {
-	first, at := a.first[before], 0
-	for ; at+8 <= len(b); at += 8 { // one decision for eight bytes
-		c := (*[8]byte)(b[at:])
-		if first&a.second[c[0]]|a.first[c[0]]&a.second[c[1]]|a.first[c[1]]&a.second[c[2]]|a.first[c[2]]&a.second[c[3]]|
-			a.first[c[3]]&a.second[c[4]]|a.first[c[4]]&a.second[c[5]]|a.first[c[5]]&a.second[c[6]]|a.first[c[6]]&a.second[c[7]] != 0 {
-			break
-		}
-		first = a.first[c[7]]
-	}
-	for i, c := range b[at:] {
-		if first&a.second[c] != 0 {
-			return at + i
-		}
-		first = a.first[c]
-	}
-	return len(b)
 }
 
 // next returns the state after one more byte.
@@ -78,17 +57,13 @@ func (a *automaton) found(state uint32) []target {
 
 // builder makes an automaton.
 type builder struct {
-	a     *automaton
-	own   [][]target // by node, without those of shorter ones
-	pairs int        // nodes of two bytes
+	a   *automaton
+	own [][]target // by node, without those of shorter ones
 }
 
 func newBuilder() *builder {
-	return &builder{a: &automaton{nodes: make([]node, 1)}, own: make([][]target, 1)}
+	return &builder{a: &automaton{nodes: make([]node, 1), sieve: newSieve()}, own: make([][]target, 1)}
 }
-
-// alone is the bit of sequences of one byte, in automaton.first and automaton.second.
-const alone = 1 << 63
 
 // add adds sequences with the same target but for its length.
 func (b *builder) add(sequences Choice, t target) {
@@ -108,12 +83,7 @@ func (b *builder) add(sequences Choice, t target) {
 			}
 			state = n
 		}
-		if len(s) == 1 {
-			for before := range a.first {
-				a.first[before] |= alone
-			}
-			a.second[s[0]] |= alone
-		}
+		a.sieve.add(s)
 		t.length = len(s)
 		b.own[state] = append(b.own[state], t)
 	}
@@ -129,10 +99,6 @@ func (b *builder) grow(state uint32, c byte) uint32 {
 	case 0:
 		a.single[c], a.double[c] = n, new([256]uint32)
 	case 1:
-		bit := uint64(1) << (b.pairs % 63)
-		b.pairs++
-		a.first[parent.last] |= bit
-		a.second[c] |= bit
 		a.double[parent.last][c] = n
 	}
 	return n

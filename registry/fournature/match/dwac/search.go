@@ -52,24 +52,19 @@ func (s *search) part() ([]byte, error) {
 
 // run reports what a finds until nothing is begun behind the last offset. It returns false at the end of the file.
 func (s *search) run(a *automaton, last int64) bool {
-	state, before, short := uint32(0), byte(0), false
+	state := uint32(0)
 	for {
 		b, err := s.part()
 		if err != nil && err != io.EOF {
 			return false
 		}
 		for len(b) > 0 {
-			if short { // the state follows from the byte before
-				if n := a.idle(b[:min(int64(len(b)), max(0, last-s.at))], before); n > 0 {
-					before, b = b[n-1], b[n:]
-					s.at += int64(n)
-					continue
-				}
-				state = a.single[before]
+			if state == 0 {
+				n := min(int64(a.idle(b)), max(0, last-s.at))
+				b, s.at = b[n:], s.at+n
 			}
-			before, b = b[0], b[1:]
+			state, b = a.next(state, b[0]), b[1:]
 			s.at++
-			state = a.next(state, before)
 			for _, t := range a.found(state) {
 				if s.counts(&t) && !s.report(&t) {
 					return false
@@ -78,7 +73,6 @@ func (s *search) run(a *automaton, last int64) bool {
 			if s.at > last && state == 0 {
 				return true
 			}
-			short = a.nodes[state].depth < 2
 		}
 		if err != nil {
 			return false
