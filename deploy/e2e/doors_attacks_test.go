@@ -308,7 +308,7 @@ func (d *doors) bulk(t *testing.T) {
 			p.ask(t, line, bytes.NewReader(bomb.Bytes()), "Content-Type", media, "Content-Encoding", "gzip").want(t, http.StatusUnsupportedMediaType)
 		}
 		err := p.peer.Invoke(t.Context(), nodepb.Accounts_SignIn_FullMethodName, huge, &nodepb.NewSession{}, grpc.UseCompressor(grpcgzip.Name))
-		if status.Code(err) != codes.Unimplemented {
+		if !strings.Contains(status.Convert(err).Message(), "compressed calls are not taken") {
 			t.Errorf("a compressed call: %v; want that nothing is unpacked", err)
 		}
 		if _, err := p.call(t, "Accounts/SignIn", huge); status.Code(err) != codes.ResourceExhausted && status.Code(err) != codes.Unavailable {
