@@ -7,6 +7,8 @@ import (
 	"hash"
 	"io"
 	"math/bits"
+
+	"dengbei/chunkstore/digest"
 )
 
 // LeafBytes is the size of the leaves of a file that audits ask for.
@@ -66,8 +68,15 @@ func (h *LeafHasher) Write(b []byte) (int, error) {
 	for rest := b; len(rest) > 0; {
 		filled := int(h.n % LeafBytes)
 		if filled == 0 {
-			h.leaf = sha256.New()
-			h.leaf.Write([]byte{0})
+			h.leaf = newLeaf()
+		}
+		if filled == 0 && len(rest) >= 2*LeafBytes { // two take hardly longer than one
+			next := newLeaf()
+			digest.WriteBoth(h.leaf, rest[:LeafBytes], next, rest[LeafBytes:2*LeafBytes])
+			h.tree.add(Root(h.leaf.Sum(nil)))
+			h.tree.add(Root(next.Sum(nil)))
+			rest, h.n = rest[2*LeafBytes:], h.n+2*LeafBytes
+			continue
 		}
 		k := min(len(rest), LeafBytes-filled)
 		h.leaf.Write(rest[:k])
@@ -76,6 +85,12 @@ func (h *LeafHasher) Write(b []byte) (int, error) {
 		}
 	}
 	return len(b), nil
+}
+
+func newLeaf() hash.Hash {
+	leaf := sha256.New()
+	leaf.Write([]byte{0})
+	return leaf
 }
 
 // Size returns how many bytes were written.
@@ -98,7 +113,7 @@ func (h *LeafHasher) Reset() {
 // LeafRoot returns the leaf root and the size of r, read to its end.
 func LeafRoot(r io.Reader) (root Root, sizeBytes int64, err error) {
 	var h LeafHasher
-	if _, err := io.CopyBuffer(struct{ io.Writer }{&h}, struct{ io.Reader }{r}, make([]byte, 1+LeafBytes)); err != nil {
+	if _, err := io.CopyBuffer(struct{ io.Writer }{&h}, struct{ io.Reader }{r}, make([]byte, 2*LeafBytes)); err != nil {
 		return Root{}, h.n, fmt.Errorf("leaf root: %w", err)
 	}
 	return h.Root(), h.n, nil

@@ -152,7 +152,7 @@ func (b *bench) round(ctx context.Context, round int) error {
 				return err
 			}
 			if restores || step == stepCheck {
-				if err := evict(at.repo); err != nil {
+				if err := process.Evict(at.repo); err != nil {
 					return err
 				}
 			}
@@ -252,22 +252,6 @@ func usedMiB(dir string) (float64, error) {
 		return err
 	})
 	return float64(sum) / (1 << 20), err
-}
-
-// evict takes the files below dir out of the system's cache: what is restored or checked was not written a moment ago.
-func evict(dir string) error {
-	unix.Sync()
-	return filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {
-		if err != nil || !d.Type().IsRegular() {
-			return err
-		}
-		f, err := os.Open(path)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		return unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
-	})
 }
 
 // syncTree waits until what was written below dir is on disk.

@@ -2,13 +2,19 @@ package main
 
 import (
 	"context"
+	"crypto/sha256"
+	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
@@ -67,25 +73,29 @@ func (b *bench) peers(ctx context.Context, ours float64, made answer) error {
 			}
 			defer stop()
 		}
-		var rates []float64
+		var rates, readBack []float64
 		for range b.runs {
-			took, err := b.copyWith(ctx, peer, c)
+			took, reading, err := b.copyWith(ctx, peer, c)
 			if err != nil {
 				return fmt.Errorf("%s: %w", peer.Version, err)
 			}
-			rates = append(rates, answer{Bytes: made.Bytes, Seconds: took.Wall.Seconds()}.rate())
+			rates = append(rates, answer{Bytes: made.Bytes, Seconds: took.Seconds()}.rate())
+			readBack = append(readBack, answer{Bytes: made.Bytes, Seconds: (took + reading).Seconds()}.rate())
 		}
 		b.out.Note("%s %s", c.name, c.how)
-		theirs := median(rates)
-		b.out.Add(report.Row{Name: "the same beside " + c.name, Ours: ours, Unit: "MiB/s", Peer: theirs, PeerName: peer.Version, Ratio: ours / theirs})
+		for i, theirs := range []float64{median(rates), median(readBack)} {
+			name := "the same beside " + c.name + []string{"", ", whose copy is then read back and hashed"}[i]
+			b.out.Add(report.Row{Name: name, Ours: ours, Unit: "MiB/s", Peer: theirs, PeerName: peer.Version, Ratio: ours / theirs})
+		}
 	}
 	return nil
 }
 
-func (b *bench) copyWith(ctx context.Context, peer process.Peer, c copier) (process.Cost, error) {
+// copyWith returns how long it takes until a copy is on disk, and how long to read it back.
+func (b *bench) copyWith(ctx context.Context, peer process.Peer, c copier) (copying, reading time.Duration, _ error) {
 	to, err := os.MkdirTemp(b.dir, c.name)
 	if err != nil {
-		return process.Cost{}, err
+		return 0, 0, err
 	}
 	defer os.RemoveAll(to)
 	to = filepath.Join(to, "copy")
@@ -97,17 +107,43 @@ func (b *bench) copyWith(ctx context.Context, peer process.Peer, c copier) (proc
 	syscall.Sync() // what others have written
 	if args := c.prepare(b.path("owner"), to); args != nil {
 		if _, err := process.Measure(command(args)); err != nil {
-			return process.Cost{}, err
+			return 0, 0, err
 		}
 	}
 	cost, err := process.Measure(command(c.copy(b.path("owner"), to)))
 	if err != nil {
-		return cost, err
+		return 0, 0, err
 	}
 	began := time.Now()
 	syscall.Sync() // a copy that a power cut takes is none
-	cost.Wall += time.Since(began)
-	return cost, nil
+	copying = cost.Wall + time.Since(began)
+	if err := process.Evict(to); err != nil {
+		return 0, 0, err
+	}
+	began = time.Now()
+	err = hashAll(to)
+	return copying, time.Since(began), err
+}
+
+// hashAll reads the files below dir, as many at once as a holder does.
+func hashAll(dir string) error {
+	var reading errgroup.Group
+	reading.SetLimit(4)
+	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.Type().IsRegular() {
+			reading.Go(func() error {
+				f, err := os.Open(path)
+				if err != nil {
+					return err
+				}
+				defer f.Close()
+				_, err = io.CopyBuffer(sha256.New(), struct{ io.Reader }{f}, make([]byte, 1<<20))
+				return err
+			})
+		}
+		return err
+	})
+	return errors.Join(err, reading.Wait())
 }
 
 // listening starts a server, and returns when it takes connections.
