@@ -1,6 +1,9 @@
 package digest
 
-import "hash"
+import (
+	"hash"
+	"slices"
+)
 
 // WriteBoth writes p to a and q to b, two running hashes. Two of [SHA256] take about two thirds of the time that they take one
 // after the other, where the processor has instructions for SHA-256: each waits for its own last step most of the time. The
@@ -11,9 +14,38 @@ func WriteBoth(a hash.Hash, p []byte, b hash.Hash, q []byte) {
 	b.Write(q[m:])
 }
 
-// OfBoth is [Of] for two contents, by [WriteBoth].
-func OfBoth(p, q []byte) (Digest, Digest) {
-	a, b := SHA256.New(), SHA256.New()
-	WriteBoth(a, p, b, q)
-	return FromHash(SHA256, a), FromHash(SHA256, b)
+// OfEach is [Of] for several contents, two at a time as by [WriteBoth].
+func OfEach(contents [][]byte) []Digest {
+	type lane struct {
+		hash.Hash
+		into *Digest // nil: it is free
+		rest []byte
+	}
+	sums := make([]Digest, len(contents))
+	a, b := &lane{Hash: SHA256.New()}, &lane{Hash: SHA256.New()}
+	order := make([]int, len(contents)) // the longest first, so that the lanes end together
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(i, j int) int { return len(contents[j]) - len(contents[i]) })
+	for len(order) > 0 || a.into != nil || b.into != nil {
+		for _, l := range []*lane{a, b} {
+			if l.into == nil && len(order) > 0 {
+				l.into, l.rest, order = &sums[order[0]], contents[order[0]], order[1:]
+			}
+		}
+		n, m := len(a.rest), len(b.rest)
+		if a.into != nil && b.into != nil {
+			n, m = min(n, m), min(n, m)
+		}
+		WriteBoth(a.Hash, a.rest[:n], b.Hash, b.rest[:m])
+		a.rest, b.rest = a.rest[n:], b.rest[m:]
+		for _, l := range []*lane{a, b} {
+			if l.into != nil && len(l.rest) == 0 {
+				*l.into, l.into = FromHash(SHA256, l.Hash), nil
+				l.Reset()
+			}
+		}
+	}
+	return sums
 }

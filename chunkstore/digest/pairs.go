@@ -69,9 +69,8 @@ func (p *Pairs) Flush() {
 	for i, sum := range sumsSM3(contents) {
 		*p.waiting[i].sm3 = sum
 	}
-	for i := 0; i < len(contents); i += 2 {
-		j := min(i+1, len(contents)-1)
-		*p.waiting[i].sha256, *p.waiting[j].sha256 = OfBoth(contents[i], contents[j])
+	for i, sum := range OfEach(contents) {
+		*p.waiting[i].sha256 = sum
 	}
 	clear(p.waiting)
 	p.held, p.waiting, p.begun = p.held[:0], p.waiting[:0], 0

@@ -184,6 +184,57 @@ func (r *Repository) checkFrame(env, plain []byte) error {
 // DecodeBlob opens the envelope env of blob b and returns its content, which hashes to b.ID, in dst's memory if that is
 // large enough. It overwrites env, where dst must not lie. Anything else gives [ErrDamaged].
 func (r *Repository) DecodeBlob(dst, env []byte, b PackedBlob) ([]byte, error) {
+	dst, err := r.unseal(dst, env, b)
+	if err == nil {
+		err = b.named(sha256.Sum256(dst))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return dst, nil
+}
+
+// Decoding is a blob for [Repository.DecodeBlobs].
+type Decoding struct {
+	Blob     PackedBlob
+	Envelope []byte // is overwritten
+
+	Content []byte // nil with an error
+	Err     error
+}
+
+// DecodeBlobs is [Repository.DecodeBlob] for several, which takes less time for each. It passes over those that have an error. The contents lie one
+// behind the other in room, as far as that goes.
+func (r *Repository) DecodeBlobs(room []byte, all []Decoding) {
+	contents := make([][]byte, len(all))
+	for i := range all {
+		if d := &all[i]; d.Err == nil {
+			n := int(min(max(d.Blob.PlainBytes(), 0), int64(len(room))))
+			contents[i], d.Err = r.unseal(room[:0:n], d.Envelope, d.Blob)
+			room = room[n:]
+		}
+	}
+	for i, sum := range digest.OfEach(contents) {
+		d := &all[i]
+		if d.Err == nil {
+			d.Err = d.Blob.named(IDOf(sum))
+		}
+		if d.Content = nil; d.Err == nil {
+			d.Content = contents[i]
+		}
+	}
+}
+
+// named returns an error unless a content with this SHA-256 is that of b.
+func (b PackedBlob) named(sum ID) error {
+	if sum != b.ID {
+		return fmt.Errorf("blob %s: %w: %w", b.ID, digest.ErrMismatch, ErrDamaged)
+	}
+	return nil
+}
+
+// unseal is [Repository.DecodeBlob] without the hash.
+func (r *Repository) unseal(dst, env []byte, b PackedBlob) ([]byte, error) {
 	if err := b.check(); err != nil {
 		return nil, err
 	}
@@ -201,9 +252,6 @@ func (r *Repository) DecodeBlob(dst, env []byte, b PackedBlob) ([]byte, error) {
 	} else {
 		dst = slices.Grow(dst[:0], len(body))[:len(body)]
 		stream.XORKeyStream(dst, body)
-	}
-	if sha256.Sum256(dst) != b.ID {
-		return nil, fmt.Errorf("blob %s: %w: %w", b.ID, digest.ErrMismatch, ErrDamaged)
 	}
 	return dst, nil
 }

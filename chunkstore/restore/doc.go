@@ -34,7 +34,7 @@
 // # What it costs
 //
 // Packs are read in the order in which files first need them, each once, several blobs with one read; a blob that many
-// places need is decoded once. Memory is about 32 bytes for each chunk, 200 for each file with its name, and 12 MiB for
+// places need is decoded once. Memory is about 32 bytes for each chunk, 200 for each file with its name, and 16 MiB for
 // each processor.
 //
 // Sizes are bytes. Paths begin with a slash, at the root of the snapshot or of the directory that is restored.

@@ -116,6 +116,15 @@ func (p *plan) blob(at piece) repository.PackedBlob {
 		Offset: at.offset, Length: at.length, UncompressedBytes: at.plain}
 }
 
+// sameBlob returns how many of the first pieces are places of one blob.
+func (p *plan) sameBlob(pieces []piece) int {
+	blob, n := p.blob(pieces[0]), 1
+	for n < len(pieces) && p.blob(pieces[n]) == blob {
+		n++
+	}
+	return n
+}
+
 // locate returns the pieces of a file, all or, with an error, none. Their pack and file are not set yet.
 func locate(repo *repository.Repository, f *file) ([]piece, []chunkstore.Name, error) {
 	pieces := make([]piece, len(f.content))

@@ -25,6 +25,9 @@ const (
 	// drainBytes is how much is written before the disk is told to begin.
 	drainBytes = 64 << 20
 
+	// decodedBytes is how much content is decoded together, to be hashed two blobs at a time.
+	decodedBytes = 6 << 20
+
 	// hugeBlobBytes is more than any chunker cuts. Blobs beyond it are decoded one at a time.
 	hugeBlobBytes = 16 << 20
 )
@@ -155,6 +158,7 @@ func (r *restorer) wrote(n int) {
 type writer struct {
 	*restorer
 	env, plain []byte
+	decoded    []repository.Decoding
 
 	// The file that was written to last stays open: the next piece is often its own.
 	file *file
@@ -177,54 +181,67 @@ func (w *writer) run(ctx context.Context, todo run) error {
 	if readErr == nil {
 		readErr = todo.pack.ranges.ReadRange(ctx, from, w.env)
 	}
-	for i := 0; i < len(pieces); {
-		blob := w.restorer.plan.blob(pieces[i])
-		same := i + 1
-		for same < len(pieces) && w.restorer.plan.blob(pieces[same]) == blob {
-			same++
-		}
-		at := int64(blob.Offset) - from
-		content, err := w.decode(w.env[at:at+int64(blob.Length)], blob, readErr)
-		if err != nil && ctx.Err() == nil {
-			content, err = w.elsewhere(ctx, w.restorer.plan.packs[pieces[i].pack], blob.ID)
-		}
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if err == nil && int64(len(content)) != blob.PlainBytes() { // what follows it in a file would be in the wrong place
-			err = fmt.Errorf("blob %s has %d bytes and the index says %d: %w", blob.ID, len(content), blob.PlainBytes(), ErrSize)
-		}
-		zero := err == nil && isZero(content)
-		for _, p := range pieces[i:same] {
-			f := w.restorer.plan.files[p.file]
-			werr := err
-			if werr == nil {
-				werr = w.put(f, content, p.at, zero)
+	for len(pieces) > 0 {
+		w.decode(pieces, from, n > hugeBlobBytes, readErr)
+		for _, d := range w.decoded {
+			same := w.restorer.plan.sameBlob(pieces)
+			if err := w.place(ctx, d, pieces[:same]); err != nil {
+				return err
 			}
-			if werr != nil {
-				w.drop()
-				w.fail(f, werr)
-			}
+			pieces = pieces[same:]
 		}
-		i = same
+		clear(w.decoded) // a huge one is not kept
 	}
 	return w.commitDue()
 }
 
-func (w *writer) decode(env []byte, blob repository.PackedBlob, readErr error) ([]byte, error) {
-	if readErr != nil {
-		return nil, readErr
+// decode decodes the blobs of the first pieces, of a run that was read from a place on: as many as have room together, and one at least. alone says
+// that no other writer has a huge one.
+func (w *writer) decode(pieces []piece, from int64, alone bool, readErr error) {
+	w.decoded = w.decoded[:0]
+	var size int64
+	for ; len(pieces) > 0; pieces = pieces[w.restorer.plan.sameBlob(pieces):] {
+		blob := w.restorer.plan.blob(pieces[0])
+		if len(w.decoded) > 0 && size+blob.PlainBytes() > decodedBytes {
+			break
+		}
+		size += max(blob.PlainBytes(), 0)
+		w.decoded = append(w.decoded, repository.Decoding{Blob: blob, Envelope: w.env[int64(blob.Offset)-from:][:blob.Length], Err: readErr})
 	}
-	if blob.UncompressedBytes > hugeBlobBytes && blob.Length <= hugeBlobBytes {
+	if size <= hugeBlobBytes {
+		w.plain = slices.Grow(w.plain[:0], int(size))
+	} else if !alone {
 		w.huge.Lock()
 		defer w.huge.Unlock()
 	}
-	content, err := w.repo.DecodeBlob(w.plain, env, blob)
-	// Content may have less capacity than the memory it lies in, which the next one may need.
-	if err == nil && cap(content) > cap(w.plain) && cap(content) <= hugeBlobBytes {
-		w.plain = content
+	w.repo.DecodeBlobs(w.plain[:cap(w.plain)], w.decoded)
+}
+
+// place writes a blob to its pieces. An error is that of ctx; any other is a file's.
+func (w *writer) place(ctx context.Context, d repository.Decoding, pieces []piece) error {
+	content, err := d.Content, d.Err
+	if err != nil && ctx.Err() == nil {
+		content, err = w.elsewhere(ctx, w.restorer.plan.packs[pieces[0].pack], d.Blob.ID)
 	}
-	return content, err
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err == nil && int64(len(content)) != d.Blob.PlainBytes() { // what follows it in a file would be in the wrong place
+		err = fmt.Errorf("blob %s has %d bytes and the index says %d: %w", d.Blob.ID, len(content), d.Blob.PlainBytes(), ErrSize)
+	}
+	zero := err == nil && isZero(content)
+	for _, p := range pieces {
+		f := w.restorer.plan.files[p.file]
+		werr := err
+		if werr == nil {
+			werr = w.put(f, content, p.at, zero)
+		}
+		if werr != nil {
+			w.drop()
+			w.fail(f, werr)
+		}
+	}
+	return nil
 }
 
 // mending is a pack of which something could not be read.

@@ -39,8 +39,10 @@ func TestWriterKeepsItsMemory(t *testing.T) {
 		env := make([]byte, at[0].Blob.Length)
 		must(t, ranges.ReadRange(t.Context(), int64(at[0].Blob.Offset), env))
 		must(t, ranges.Close())
-		got, err := w.decode(env, at[0].Blob, nil)
-		must(t, err)
+		w.env, w.restorer.plan.files = env, []*file{{content: []repository.ID{id}}}
+		w.decode([]piece{{length: at[0].Blob.Length, plain: at[0].Blob.UncompressedBytes}}, 0, false, nil)
+		got := w.decoded[0].Content
+		must(t, w.decoded[0].Err)
 		if !bytes.Equal(got, content[fmt.Sprint(n)]) {
 			t.Errorf("decode gave %d other bytes than the %d stored", len(got), n)
 		}

@@ -197,7 +197,7 @@ func (b *bench) round(ctx context.Context, round int) error {
 			return t.backup
 		})
 	}
-	for _, t := range order {
+	for _, t := range b.tools { // ours first
 		if err := os.MkdirAll(repo(t), 0o700); err != nil {
 			return err
 		}

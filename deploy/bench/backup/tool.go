@@ -88,9 +88,11 @@ func dengbei(exe, name, chunks, state, passwordFile string) *tool {
 
 func restic(state, passwordFile string) *tool {
 	all := []string{"-r", "{repo}", "-p", passwordFile, "--cache-dir", filepath.Join(state, "restic"), "-q"}
+	// With our polynomial: what an edit adds differs by some hundredths from one to the next.
+	init := []string{"init", "--copy-chunker-params", "--from-repo", "{repo}/../dengbei", "--from-password-file", passwordFile}
 	return &tool{
 		name:    "restic",
-		init:    [][]string{append([]string{"init"}, all...)},
+		init:    [][]string{append(init, all...)},
 		backup:  append([]string{"backup", "{source}"}, all...),
 		restore: append([]string{"restore", "latest", "--target", "{target}"}, all...),
 		check:   append([]string{"check", "--read-data"}, all...),
