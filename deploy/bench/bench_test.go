@@ -146,7 +146,7 @@ var recordRows = []string{
 
 var inspectRows = []string{
 	"folder: files", "folder: size", "pack: time", "pack: rate", "pack: processor time", "pack: peak memory",
-	"inspect: time", "inspect: rate", "inspect: processor time", "inspect: peak memory",
+	"inspect: time", "inspect: rate", "inspect: processor time", "inspect: read from disk", "inspect: peak memory", "inspect again: rate",
 }
 
 func replicationRows(files int) []string {

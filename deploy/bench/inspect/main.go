@@ -3,8 +3,8 @@
 //	go run ./deploy/bench/inspect [--quick] [--json] [--files N] [--size MB] [--dengbei PROGRAM] [--dir DIRECTORY]
 //
 // It makes a folder as offices have them, of 100,000 files and 5 GB: XML, text, OFD, JPEG and PDF, most of them small. `dengbei pack` makes a package of it, and
-// `dengbei inspect` inspects that, without a scanner. Files are in the system's cache. Rates are of the files' size; a MB is a million bytes. The program fails if either
-// needs more than 300 MB of memory.
+// `dengbei inspect` inspects that, without a scanner: once from the disk, and again with what the system's cache has kept. Rates are of the files' size;
+// a MB is a million bytes. The program fails if a step needs more than 300 MB of memory.
 package main
 
 import (
@@ -16,8 +16,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"syscall"
-
-	"golang.org/x/sys/unix"
 
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
@@ -75,7 +73,7 @@ func run(ctx context.Context, f *flags) (err error) {
 	}
 	r := report.New("inspect")
 	r.SetQuick(f.Quick)
-	r.Note("files are in the system's cache; no scanner")
+	r.Note("no scanner")
 	mb := float64(sizeBytes) / 1e6
 	var over error
 	r.Add(report.Row{Name: "folder: files", Ours: float64(f.files), Unit: "files"})
@@ -83,11 +81,17 @@ func run(ctx context.Context, f *flags) (err error) {
 	for _, step := range []struct {
 		name string
 		args []string
+		cold string // directory that is taken out of the system's cache before
 	}{
-		{"pack", []string{"pack", folder, "--output", packed, "--unit", "某某市民政局", "--year", "2025", "--json"}},
-		{"inspect", []string{"inspect", packed, "--json"}},
+		{"pack", []string{"pack", folder, "--output", packed, "--unit", "某某市民政局", "--year", "2025", "--json"}, folder},
+		{"inspect", []string{"inspect", packed, "--json"}, packed},
+		{"inspect again", []string{"inspect", packed, "--json"}, ""},
 	} {
-		unix.Sync() // what was written before is not this step's
+		if step.cold != "" {
+			if err := process.Evict(step.cold); err != nil {
+				return err
+			}
+		}
 		cmd := exec.CommandContext(ctx, program, step.args...)
 		cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 		cost, err := process.Measure(cmd)
@@ -97,6 +101,7 @@ func run(ctx context.Context, f *flags) (err error) {
 		r.Add(report.Row{Name: step.name + ": time", Ours: cost.Wall.Seconds(), Unit: "s"})
 		r.Add(report.Row{Name: step.name + ": rate", Ours: mb / cost.Wall.Seconds(), Unit: "MB/s"})
 		r.Add(report.Row{Name: step.name + ": processor time", Ours: cost.CPU.Seconds(), Unit: "s"})
+		r.Add(report.Row{Name: step.name + ": read from disk", Ours: float64(cost.ReadBytes) / 1e6, Unit: "MB"})
 		peak := float64(cost.PeakBytes) / 1e6
 		r.Add(report.Row{Name: step.name + ": peak memory", Ours: peak, Unit: "MB"})
 		if peak > limitMB {

@@ -20,6 +20,7 @@ type Cost struct {
 	Wall      time.Duration
 	CPU       time.Duration // on all processors together, for user and system
 	PeakBytes int64         // largest resident memory
+	ReadBytes int64         // from disks: what the system's cache did not have
 }
 
 // MiB converts a number of bytes.
@@ -51,6 +52,7 @@ func Measure(cmd *exec.Cmd) (Cost, error) {
 	}
 	cost := Cost{Wall: took, CPU: cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()}
 	cost.PeakBytes = usage.Maxrss << 10 // in KiB on Linux
+	cost.ReadBytes = usage.Inblock * 512
 	return cost, err
 }
 
