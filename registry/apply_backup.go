@@ -154,7 +154,7 @@ func (t *tx) putReceipt(c *registrypb.PutReceipt) Result {
 		return refuse(RejectSignature, "receipt of %s for %s", r.GetHolder(), r.GetRepository())
 	}
 	r.RegisteredAtMillis = t.meta.now
-	t.write(key(keyHistory, r.GetRepository(), byte(0), r.GetHolder(), sequence), marshal(r))
+	t.set(key(keyHistory, r.GetRepository(), byte(0), r.GetHolder(), sequence), marshal(r))
 	if !ok || known.GetHolderSerial() != r.GetHolderSerial() || known.GetManifestSequence() <= sequence {
 		t.store(newest, r)
 	}

@@ -225,7 +225,7 @@ func (t *tx) putEscrow(c *registrypb.PutEscrow) Result {
 		return refuse(RejectNotMember, "centre %q", c.GetCode())
 	}
 	number := t.count(escrowKey(c.GetCode(), 0), 1) + 1
-	t.write(escrowKey(c.GetCode(), number), marshal(&registrypb.Escrow{Code: c.GetCode(), Bundle: c.GetBundle(),
+	t.set(escrowKey(c.GetCode(), number), marshal(&registrypb.Escrow{Code: c.GetCode(), Bundle: c.GetBundle(),
 		Threshold: c.GetThreshold(), Shares: c.GetShares(), RegisteredAtMillis: t.meta.now, Number: number}))
 	return Result{}
 }

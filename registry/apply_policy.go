@@ -3,7 +3,6 @@ package registry
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -135,25 +134,16 @@ func samePolicy(a, b *registrypb.PolicyNote) bool {
 
 // members returns what [Reader.AllMembers] will.
 func (t *tx) members() []*registrypb.Member {
-	all := map[string]*registrypb.Member{}
-	err := scan(t.s.pebble, []byte{keyMember}, nil, func(k, v []byte) (bool, error) {
+	var all []*registrypb.Member
+	err := t.scan([]byte{keyMember}, nil, func(_, v []byte) (bool, error) {
 		m, err := decode("member", v, &registrypb.Member{})
-		all[string(k)] = m
+		all = append(all, m)
 		return true, err
 	})
 	if err != nil {
 		halt("read the state", err)
 	}
-	for k, m := range t.s.apply.objects { // what this batch has changed is among them
-		if k[0] == keyMember {
-			all[k] = m.(*registrypb.Member)
-		}
-	}
-	out := make([]*registrypb.Member, 0, len(all))
-	for _, k := range slices.Sorted(maps.Keys(all)) {
-		out = append(out, all[k])
-	}
-	return out
+	return all
 }
 
 func (t *tx) keyring() keyring {

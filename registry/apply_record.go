@@ -151,8 +151,8 @@ func (t *tx) addRecord(r *registrypb.Record, n Number) {
 	t.leaves = append(t.leaves, leaf)
 	seq := binary.BigEndian.AppendUint64(nil, r.GetSeq())
 	t.set(seqKey(keyRecord, r.GetSeq()), marshal(r))
-	t.write(seqKey(keyLeaf, r.GetSeq()), leaf)
-	t.write(numberKey(n), seq)
+	t.set(seqKey(keyLeaf, r.GetSeq()), leaf)
+	t.set(numberKey(n), seq)
 	t.set(unsignedKey(r.GetAuthority(), r.GetSeq()), []byte{})
 	t.noteReport(r)
 	t.meta.size++
@@ -194,7 +194,7 @@ func (t *tx) signStatement(c *registrypb.SignStatement) Result {
 		if !t.has(k) {
 			continue // twice in one command
 		}
-		t.write(seqKey(keyStatement, s.GetSeq()), marshal(&registrypb.SignStatement{Authority: c.GetAuthority(),
+		t.set(seqKey(keyStatement, s.GetSeq()), marshal(&registrypb.SignStatement{Authority: c.GetAuthority(),
 			Vkey: c.GetVkey(), Signatures: []*registrypb.StatementSignature{s}}))
 		t.remove(k)
 	}
@@ -229,6 +229,5 @@ func (t *tx) publishCheckpoint(c *registrypb.PublishCheckpoint) Result {
 	t.store(k, &registrypb.Checkpoint{Size: c.GetSize(), Root: c.GetRoot(), Note: c.GetNote(), PublishedAtMillis: t.meta.now, Policy: t.net.GetPolicy()})
 	t.meta.checkpoint = c.GetSize()
 	t.enforcePolicy(c.GetSize())
-	t.published = append(t.published, c.GetSize())
 	return Result{}
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/cockroachdb/pebble/v2"
 	"google.golang.org/protobuf/proto"
 
 	xtlog "golang.org/x/mod/sumdb/tlog"
@@ -82,30 +81,17 @@ func (l *timeline) add(leaf []byte) error {
 
 func (l *timeline) root() (tlog.Hash, error) { return xtlog.TreeHash(int64(l.size), l) }
 
-// checkpointsAfter calls f for the published checkpoints of more than from leaves and at most to, by size.
-func checkpointsAfter(db pebble.Reader, from, to uint64, f func(*registrypb.Checkpoint) (more bool, err error)) error {
-	return scan(db, []byte{keyCheckpoint}, key(keyCheckpoint, from+1), func(_, v []byte) (bool, error) {
-		cp, err := decode("checkpoint", v, &registrypb.Checkpoint{})
-		if err != nil || cp.GetSize() > to {
-			return false, err
-		}
-		return f(cp)
-	})
-}
-
 // cover appends the checkpoints up to a size of the log to the timeline, and returns the positions they got there.
 func (t *tx) cover(l *timeline, logSize uint64) (places [][2]uint64) {
-	add := func(cp *registrypb.Checkpoint) (bool, error) {
+	err := t.scan([]byte{keyCheckpoint}, key(keyCheckpoint, l.logSize+1), func(_, v []byte) (bool, error) {
+		cp, err := decode("checkpoint", v, &registrypb.Checkpoint{})
+		if err != nil || cp.GetSize() > logSize {
+			return false, err
+		}
 		places = append(places, [2]uint64{cp.GetSize(), l.size})
 		l.logSize = cp.GetSize()
 		return true, l.add(cp.GetNote())
-	}
-	err := checkpointsAfter(t.s.pebble, l.logSize, logSize, add)
-	for _, size := range t.published { // in this batch, which the database does not have yet
-		if cp, ok := load(t, key(keyCheckpoint, size), &registrypb.Checkpoint{}); ok && err == nil && size > l.logSize && size <= logSize {
-			_, err = add(cp)
-		}
-	}
+	})
 	if err != nil {
 		halt("append to the timeline", err)
 	}
@@ -157,7 +143,7 @@ func (t *tx) putTimestamp(c *registrypb.Timestamp) Result {
 		halt("append to the timeline", err)
 	}
 	for _, p := range places {
-		t.write(key(keyStamped, p[0]), binary.BigEndian.AppendUint64(nil, p[1]))
+		t.set(key(keyStamped, p[0]), binary.BigEndian.AppendUint64(nil, p[1]))
 	}
 	for i, h := range l.fresh {
 		t.set(key(keyTimelineHash, uint64(l.stored)+uint64(i)), h[:])
@@ -166,6 +152,6 @@ func (t *tx) putTimestamp(c *registrypb.Timestamp) Result {
 	c = proto.CloneOf(c)
 	c.RegisteredAtMillis = t.meta.now
 	t.store(place, c)
-	t.write(key(keyTimestampEnd, c.GetSize()), binary.BigEndian.AppendUint64(nil, uint64(c.GetValidUntilMillis())))
+	t.set(key(keyTimestampEnd, c.GetSize()), binary.BigEndian.AppendUint64(nil, uint64(c.GetValidUntilMillis())))
 	return Result{}
 }

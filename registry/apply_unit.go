@@ -38,7 +38,7 @@ func (t *tx) putUnit(c *registrypb.PutUnit) Result {
 	next.RegisteredAtMillis = t.meta.now
 	t.moveCreditCode(known, next)
 	t.store(key(keyUnit, next.GetId()), next)
-	t.write(unitVersionKey(next.GetId(), next.GetVersion()), marshal(next))
+	t.set(unitVersionKey(next.GetId(), next.GetVersion()), marshal(next))
 	t.followUnit(next)
 	return Result{}
 }

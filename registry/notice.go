@@ -78,7 +78,7 @@ func (t *tx) end(r *registrypb.Record, n *registrypb.Notice) {
 	if err != nil {
 		halt("commit to a notice", err) // its lengths were checked
 	}
-	t.write(seqKey(keyEnded, n.GetSeq()), binary.BigEndian.AppendUint64(nil, r.GetSeq()))
+	t.set(seqKey(keyEnded, n.GetSeq()), binary.BigEndian.AppendUint64(nil, r.GetSeq()))
 	t.set(seqKey(keyRecord, r.GetSeq()), marshal(r))
 	t.dropReport(r)
 	t.addLeaf(leaf)
@@ -87,7 +87,7 @@ func (t *tx) end(r *registrypb.Record, n *registrypb.Notice) {
 // addLeaf appends a leaf that is no registration to the log.
 func (t *tx) addLeaf(leaf []byte) {
 	t.leaves = append(t.leaves, leaf)
-	t.write(seqKey(keyLeaf, t.meta.size), leaf)
+	t.set(seqKey(keyLeaf, t.meta.size), leaf)
 	t.meta.size++
 	t.count(key(keyNotices), 1)
 }

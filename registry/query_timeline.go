@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
 
 	"github.com/cockroachdb/pebble/v2"
 	xtlog "golang.org/x/mod/sumdb/tlog"
@@ -52,10 +51,14 @@ func (r *Reader) Timeline() (Timeline, error) {
 				return err
 			}
 		}
-		err = checkpointsAfter(db, l.logSize, math.MaxUint64, func(cp *registrypb.Checkpoint) (bool, error) {
+		err = scan(db, []byte{keyCheckpoint}, key(keyCheckpoint, l.logSize+1), func(_, v []byte) (bool, error) {
 			if out.New == maxStampedAtOnce {
 				out.More = true
 				return false, nil
+			}
+			cp, err := decode("checkpoint", v, &registrypb.Checkpoint{})
+			if err != nil {
+				return false, err
 			}
 			out.New++
 			l.logSize = cp.GetSize()

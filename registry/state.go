@@ -68,6 +68,7 @@ type applier struct {
 	objects map[string]proto.Message
 	values  map[string][]byte
 	edges   [treeLevels][tlog.TileWidth]edge
+	written int // keys of the last batch: the next one makes room for as many
 }
 
 // treeLevels is how many levels of tiles a log of 2⁶³ leaves has.

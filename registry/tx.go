@@ -14,29 +14,31 @@ import (
 	"dengbei/registry/tlog"
 )
 
-// tx collects what a batch of entries changes. Reads see the writes before them. Errors of the database halt.
+// tx collects what a batch of entries changes. Every read sees every write before it, in whichever way either is made: replicas group
+// entries differently, and one read that missed a write of its batch would fork them. Errors of the database halt.
 type tx struct {
 	s      *State
-	writes []keyValue
-	fresh  map[string][]byte // written in this batch; nil = deleted
-	seeker *pebble.Iterator  // of seek, or nil
+	writes []keyValue       // each key once, with its last value
+	fresh  map[string]int   // where in writes a key is
+	seeker *pebble.Iterator // of seek, or nil
 	meta   meta
 	net    *registrypb.Network // nil before the founding
 
-	roster    bool     // a member or registrant changed
-	published []uint64 // sizes of the checkpoints of this batch
-	leaves    [][]byte // registered, not yet in the tree
-	treeSize  int64    // leaves in the tree
+	roster   bool     // a member or registrant changed
+	leaves   [][]byte // registered, not yet in the tree
+	treeSize int64    // leaves in the tree
 }
 
 // keyValue is a write; a nil value deletes.
 type keyValue struct{ key, value []byte }
 
+func byKey(a, b keyValue) int { return bytes.Compare(a.key, b.key) }
+
 func (s *State) begin() *tx {
 	if len(s.apply.objects)+len(s.apply.values) > maxCached {
 		s.apply.reset()
 	}
-	t := &tx{s: s, fresh: make(map[string][]byte), meta: *s.latest.Load()}
+	t := &tx{s: s, fresh: make(map[string]int, s.apply.written), writes: make([]keyValue, 0, s.apply.written), meta: *s.latest.Load()}
 	t.treeSize = int64(t.meta.size)
 	t.net, _ = load(t, key(keyNetwork), &registrypb.Network{})
 	return t
@@ -50,7 +52,7 @@ func (t *tx) commit() {
 		}
 	}
 	t.growTree()
-	t.write(key(keyMeta), t.meta.encode())
+	t.set(key(keyMeta), t.meta.encode())
 	batch := t.batch()
 	if err := t.s.pebble.Apply(batch, pebble.NoSync); err != nil {
 		halt("write a batch of entries", err)
@@ -66,14 +68,12 @@ func (t *tx) commit() {
 	t.s.announce()
 }
 
-// batch returns the last write of every key, in key order: Pebble finds the place of a key fastest beside the one before.
+// batch returns the writes in key order: Pebble finds the place of a key fastest beside the one before. Nothing is read after it.
 func (t *tx) batch() *pebble.Batch {
-	slices.SortStableFunc(t.writes, func(a, b keyValue) int { return bytes.Compare(a.key, b.key) })
+	t.s.apply.written = min(len(t.writes), maxCached)
+	slices.SortFunc(t.writes, byKey)
 	b := t.s.pebble.NewBatch()
-	for i, w := range t.writes {
-		if i+1 < len(t.writes) && bytes.Equal(w.key, t.writes[i+1].key) {
-			continue
-		}
+	for _, w := range t.writes {
 		err := error(nil)
 		if w.value == nil {
 			err = b.Delete(w.key, nil)
@@ -87,26 +87,24 @@ func (t *tx) batch() *pebble.Batch {
 	return b
 }
 
-// write sets a key that applying never reads again. Key and value belong to the batch.
-func (t *tx) write(k, v []byte) {
+// set is the one way to write. Key and value belong to the batch.
+func (t *tx) set(k, v []byte) {
 	t.roster = t.roster || k[0] == keyMember || k[0] == keyPlace || k[0] == keyRegistrant
+	delete(t.s.apply.objects, string(k))
+	delete(t.s.apply.values, string(k))
+	if at, ok := t.fresh[string(k)]; ok {
+		t.writes[at].value = v
+		return
+	}
+	t.fresh[string(k)] = len(t.writes)
 	t.writes = append(t.writes, keyValue{k, v})
 }
 
-// set sets a key that later commands of the batch may read.
-func (t *tx) set(k, v []byte) {
-	t.write(k, v)
-	t.fresh[string(k)] = v
-}
-
-func (t *tx) remove(k []byte) {
-	t.writes = append(t.writes, keyValue{k, nil})
-	t.fresh[string(k)] = nil
-}
+func (t *tx) remove(k []byte) { t.set(k, nil) }
 
 func (t *tx) get(k []byte) ([]byte, bool) {
-	if v, ok := t.fresh[string(k)]; ok {
-		return v, v != nil
+	if at, ok := t.fresh[string(k)]; ok {
+		return t.writes[at].value, t.writes[at].value != nil
 	}
 	v, err := read(t.s.pebble, k)
 	if errors.Is(err, ErrNotFound) {
@@ -121,8 +119,8 @@ func (t *tx) get(k []byte) ([]byte, bool) {
 // seek is get for keys that are mostly not there. Pebble's Get asks no filter in the lowest level, where nearly everything lies, and
 // reads a block there each time.
 func (t *tx) seek(k []byte) ([]byte, bool) {
-	if v, ok := t.fresh[string(k)]; ok {
-		return v, v != nil
+	if _, ok := t.fresh[string(k)]; ok {
+		return t.get(k)
 	}
 	if t.seeker == nil {
 		i, err := t.s.pebble.NewIter(&pebble.IterOptions{UseL6Filters: true})
@@ -142,6 +140,37 @@ func (t *tx) seek(k []byte) ([]byte, bool) {
 		halt("read the state", err)
 	}
 	return bytes.Clone(v), true
+}
+
+// scan is [scan] over the state as the batch has changed it.
+func (t *tx) scan(prefix, from []byte, f func(k, v []byte) (more bool, err error)) error {
+	var changed []keyValue
+	for _, w := range t.writes {
+		if bytes.HasPrefix(w.key, prefix) && bytes.Compare(w.key, from) >= 0 {
+			changed = append(changed, w)
+		}
+	}
+	slices.SortFunc(changed, byKey)
+	more := true
+	upTo := func(k []byte) (err error) { // nil: all that are left
+		for ; more && err == nil && len(changed) > 0 && (k == nil || bytes.Compare(changed[0].key, k) <= 0); changed = changed[1:] {
+			if w := changed[0]; w.value != nil {
+				more, err = f(w.key, w.value)
+			}
+		}
+		return err
+	}
+	err := scan(t.s.pebble, prefix, from, func(k, v []byte) (bool, error) {
+		err := upTo(k)
+		if _, replaced := t.fresh[string(k)]; more && err == nil && !replaced {
+			more, err = f(k, v)
+		}
+		return more, err
+	})
+	if err != nil {
+		return err
+	}
+	return upTo(nil)
 }
 
 func (t *tx) has(k []byte) bool {
@@ -164,7 +193,7 @@ func (t *tx) cached(k []byte, get func([]byte) ([]byte, bool)) ([]byte, bool) {
 }
 
 func (t *tx) setValue(k, v []byte) {
-	t.write(k, v)
+	t.set(k, v)
 	t.s.apply.values[string(k)] = v
 }
 
@@ -195,7 +224,7 @@ func load[T proto.Message](t *tx, k []byte, into T) (T, bool) {
 
 // store writes a message, which now belongs to the state.
 func (t *tx) store(k []byte, m proto.Message) {
-	t.write(k, marshal(m))
+	t.set(k, marshal(m))
 	t.s.apply.objects[string(k)] = m
 }
 
@@ -221,7 +250,7 @@ func (t *tx) growTree() {
 	}
 	for _, e := range up.Edges {
 		slot := edge{e.Index, e.Hash}
-		t.write(edgeKey(e.Level, e.Index), slot.encode())
+		t.set(edgeKey(e.Level, e.Index), slot.encode())
 		t.s.apply.edges[e.Level][e.Index%tlog.TileWidth] = slot
 	}
 	t.treeSize, t.leaves = size, t.leaves[:0]

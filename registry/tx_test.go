@@ -1,0 +1,69 @@
+package registry
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"dengbei/registry/registrypb"
+)
+
+// Every way to read sees every way to write, in one batch and across batches: a map is the model.
+func TestEveryReadSeesEveryWrite(t *testing.T) {
+	const prefix = 0xF0 // of no key of the registry
+	random := rand.New(rand.NewPCG(1, 2))
+	s := openFSM(t, t.TempDir()).State()
+	model := map[string][]byte{}
+	draw := func() []byte { return []byte{prefix + byte(random.IntN(2)), byte(random.IntN(6))} }
+	tx := s.begin()
+	for step := range 20_000 {
+		k, m := draw(), &registrypb.Registrant{Name: fmt.Sprint(step)}
+		model[string(k)] = marshal(m)
+		switch random.IntN(4) {
+		case 0:
+			tx.set(k, marshal(m))
+		case 1:
+			tx.setValue(k, marshal(m))
+		case 2:
+			tx.store(k, m)
+		case 3:
+			tx.remove(k)
+			delete(model, string(k))
+		}
+		if random.IntN(8) == 0 {
+			tx.commit()
+			tx = s.begin()
+		}
+
+		k = draw()
+		want, there := model[string(k)]
+		for name, read := range map[string]func([]byte) ([]byte, bool){"get": tx.get, "seek": tx.seek, "value": tx.value,
+			"load": func(k []byte) ([]byte, bool) {
+				m, ok := load(tx, k, &registrypb.Registrant{})
+				return marshal(m), ok
+			}} {
+			if got, ok := read(k); ok != there || !bytes.Equal(got, want) {
+				t.Fatalf("step %d: %s of %x = %q, %v; want %q, %v", step, name, k, got, ok, want, there)
+			}
+		}
+
+		most := 1 + random.IntN(6)
+		var scanned, listed []string
+		err := tx.scan(k[:1], k, func(k, v []byte) (bool, error) {
+			scanned = append(scanned, string(k)+string(v))
+			return len(scanned) < most, nil
+		})
+		for _, other := range slices.Sorted(maps.Keys(model)) {
+			if other[0] == k[0] && other >= string(k) && len(listed) < most {
+				listed = append(listed, other+string(model[other]))
+			}
+		}
+		if err != nil || !slices.Equal(scanned, listed) {
+			t.Fatalf("step %d: %d from %x on = %q, %v; want %q", step, most, k, scanned, err, listed)
+		}
+	}
+	tx.commit()
+}
