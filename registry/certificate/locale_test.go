@@ -41,6 +41,7 @@ func TestCataloguesAreComplete(t *testing.T) {
 	for _, p := range certificate.Problems() {
 		used["problem."+string(p)] = true
 	}
+	used["class.standard"], used["class.important"], used["class.critical"] = true, true, true
 	used["life.unchanged"], used["life.none"] = true, true // dengbei record states
 	for _, s := range life.States() {
 		used["state."+strings.ToLower(string(s))] = true
@@ -123,7 +124,7 @@ func TestPageSaysWhatIsProvenAndWhatIsNot(t *testing.T) {
 		want   []string
 		not    []string
 	}{
-		{"page-zh-CN.html", raw, certificate.Page{}, []string{`<html lang="zh-CN">`, "<h1>登记证书</h1>", "330102-2026-000217-4", "&lt;附件&gt;", "不证明什么"}, []string{"未公开</td>", "http"}},
+		{"page-zh-CN.html", raw, certificate.Page{}, []string{`<html lang="zh-CN">`, "<h1>登记证书</h1>", "330102-2026-000217-4", "&lt;附件&gt;", "一般 (standard)", "不证明什么"}, []string{"未公开</td>", "http"}},
 		{"page-en.html", less, certificate.Page{Lang: "en", Title: "登记证明"}, []string{`<html lang="en">`, "<h1>登记证明</h1>", "not disclosed</td>", "does not prove"}, []string{"区政府办公室", "http"}},
 	} {
 		v, err := certificate.Verify(tt.raw, n.policy(t))

@@ -74,6 +74,10 @@ func RenderHTML(w io.Writer, v *Verified, page Page) error {
 		switch f.ID {
 		case tlog.FieldRegisteredAt, tlog.FieldReceivedAt:
 			row.Value = strings.Replace(f.Value, "T", " ", 1)
+		case tlog.FieldClass: // a network's own classes have no other name
+			if name, ok := t.texts["class."+f.Value]; ok && name != f.Value {
+				row.Value = name + " (" + f.Value + ")"
+			}
 		case tlog.FieldPayload:
 			row.Value = t.Text("payload.value", "files", strconv.FormatInt(v.PayloadFiles, 10), "bytes", strconv.FormatInt(v.PayloadBytes, 10))
 		case tlog.FieldSubmission, tlog.FieldDecision, tlog.FieldManifestSHA256, tlog.FieldManifestSM3, tlog.FieldReport, tlog.FieldMetadata:
