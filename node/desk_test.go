@@ -222,6 +222,10 @@ func TestFittingAgreesWithTheCommand(t *testing.T) {
 	if got := size(fit); fit == 0 || got > registry.MaxCommandBytes || got < registry.MaxCommandBytes-spare {
 		t.Errorf("%d records make a command of %d bytes; want a little below %d", fit, got, registry.MaxCommandBytes)
 	}
+	long := make([]byte, 40<<10)
+	if fit, err := fitting(sub, "某单位", recipients, long); err != nil || !registry.CaseFits(long, fit) || registry.CaseFits(long, fit+1) {
+		t.Errorf("fitting with a long case = %d, %v; want as many records as may have a copy of it", fit, err)
+	}
 }
 
 // An officer decides by the table of package life.

@@ -389,7 +389,7 @@ func fitting(sub *intake.Submission, registrantName string, recipients []age.Rec
 			n.Amendment = &registrypb.Amendment{Number: rec.Amends, Seq: math.MaxInt64, Seed: n.OpenSeed, Signature: n.DecisionSignature}
 		}
 		size := proto.Size(n)
-		if left -= size + 1 + protowire.SizeVarint(uint64(size)); left < 0 {
+		if left -= size + 1 + protowire.SizeVarint(uint64(size)); left < 0 || !registry.CaseFits(sealedCase, i+1) {
 			return i, nil
 		}
 	}

@@ -408,6 +408,10 @@ func (s *State) admitSubmission(c *registrypb.RegisterSubmission) error {
 	if err := admitText("sealed case", string(c.GetSealedCase()), maxCaseBytes); err != nil {
 		return err
 	}
+	if !CaseFits(c.GetSealedCase(), len(c.GetRecords())) {
+		return fmt.Errorf("submission %x: %d records with a case of %d bytes each, at most %d bytes together: hand them in as several submissions: %w",
+			c.GetSubmission(), len(c.GetRecords()), len(c.GetSealedCase()), maxCaseCopyBytes, ErrTooLarge)
+	}
 	for i, r := range c.GetRecords() {
 		if !tlog.ValidSignature(r.GetDecisionSignature()) {
 			return fmt.Errorf("record %d of submission %x: decision is not the base64 of a signature: %w", i, c.GetSubmission(), ErrMalformed)

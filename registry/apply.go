@@ -7,6 +7,10 @@ import (
 	"dengbei/registry/registrypb"
 )
 
+// maxBatchBytes is how much Apply collects before it writes. A replica that catches up gets hundreds of entries at once, and needs no more
+// memory for that than those that got them one by one.
+const maxBatchBytes = 16 << 20
+
 // LogEntry is one committed entry of the Raft log.
 type LogEntry struct {
 	Index uint64
@@ -39,6 +43,10 @@ func (s *State) Apply(entries []LogEntry) [][]Result {
 			out[i] = t.entry(e)
 		}
 		t.meta.applied = e.Index
+		if t.bytes > maxBatchBytes {
+			t.commit()
+			t = s.begin()
+		}
 	}
 	t.commit()
 	return out
@@ -68,7 +76,7 @@ func (t *tx) entry(e LogEntry) []Result {
 	return results
 }
 
-// command applies one command. A refused command has written nothing.
+// command applies one command. A refused command has changed nothing but the registry's time and the level of its log.
 func (t *tx) command(c *registrypb.Command) Result {
 	if !validMillis(c.GetAtMillis()) {
 		return refuse(RejectMalformed, "time %d", c.GetAtMillis())

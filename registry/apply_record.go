@@ -62,7 +62,7 @@ func (t *tx) registerSubmission(c *registrypb.RegisterSubmission) Result {
 		r.Existing = true
 		return r
 	}
-	if !validSubmission(c) {
+	if !validSubmission(c) || t.strict() && !CaseFits(c.GetSealedCase(), len(c.GetRecords())) {
 		return refuse(RejectMalformed, "submission %x", c.GetSubmission())
 	}
 	m, ok := t.member(c.GetAuthority())
@@ -134,6 +134,14 @@ func validSubmission(c *registrypb.RegisterSubmission) bool {
 		}
 	}
 	return true
+}
+
+// maxCaseCopyBytes bounds what the copies of a sealed case, one with each record of its submission, take together.
+const maxCaseCopyBytes = 1 << 20
+
+// CaseFits reports whether one submission may have so many records of a sealed case.
+func CaseFits(sealedCase []byte, records int) bool {
+	return int64(len(sealedCase))*int64(records) <= maxCaseCopyBytes
 }
 
 // takeSerials takes the next n serials of an authority's year and returns the first.

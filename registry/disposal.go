@@ -30,11 +30,6 @@ const (
 	witnesses          = 2
 )
 
-// strictDisposals is the level of a log from which on orders are signed as a whole, and no term is cut short.
-const strictDisposals = 3
-
-func (t *tx) strict() bool { return t.net.GetLevel() >= strictDisposals }
-
 // keptBeyond reports whether an appraisal has given a record a term that is not over at an instant.
 func keptBeyond(r *registrypb.Record, millis int64) bool {
 	return r.GetKeepUntilMillis() == KeptForEver || r.GetKeepUntilMillis() > millis

@@ -119,7 +119,7 @@ var (
 
 // Refusals of [State.Admit] and of values, which no log ever holds.
 var (
-	// ErrTooLarge is returned for a command above [MaxCommandBytes].
+	// ErrTooLarge is returned for a command above [MaxCommandBytes], and for a submission whose case does not fit: see [CaseFits].
 	ErrTooLarge = errors.New("command too large: split the batch")
 	// ErrFewVoters is returned for the demotion or removal of a voter whose cosignature is needed.
 	ErrFewVoters = errors.New("nothing would get a certificate any more: promote another centre first (`dengbei network promote`)")

@@ -130,3 +130,8 @@ func (t *tx) reportLevel(c *registrypb.ReportLevel) Result {
 	}
 	return t.changeMember(m, func(m *registrypb.Member) { m.Level = c.GetLevel() })
 }
+
+// strictLevel is the level of a log from which on orders are signed as a whole, no term is cut short, and the copies of a case are bounded.
+const strictLevel = 3
+
+func (t *tx) strict() bool { return t.net.GetLevel() >= strictLevel }

@@ -20,6 +20,7 @@ type tx struct {
 	s      *State
 	writes []keyValue       // each key once, with its last value
 	fresh  map[string]int   // where in writes a key is
+	bytes  int              // of all that was set
 	seeker *pebble.Iterator // of seek, or nil
 	meta   meta
 	net    *registrypb.Network // nil before the founding
@@ -90,6 +91,7 @@ func (t *tx) batch() *pebble.Batch {
 // set is the one way to write. Key and value belong to the batch.
 func (t *tx) set(k, v []byte) {
 	t.roster = t.roster || k[0] == keyMember || k[0] == keyPlace || k[0] == keyRegistrant
+	t.bytes += len(k) + len(v)
 	delete(t.s.apply.objects, string(k))
 	delete(t.s.apply.values, string(k))
 	if at, ok := t.fresh[string(k)]; ok {

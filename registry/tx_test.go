@@ -8,6 +8,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"google.golang.org/protobuf/proto"
+
 	"dengbei/registry/registrypb"
 )
 
@@ -66,4 +69,28 @@ func TestEveryReadSeesEveryWrite(t *testing.T) {
 		}
 	}
 	tx.commit()
+}
+
+// A replica that catches up writes as it goes. An entry that it cannot read stops it, and shows what it had written by then.
+func TestManyEntriesAreNotHeldInMemory(t *testing.T) {
+	l := &log{t, must(openOn(vfs.NewMem(), "state", Options{Level: 1}))(t)}
+	t.Cleanup(func() { _ = l.s.Close() })
+	l.done(testNetwork()...)
+	before := l.s.Applied()
+	var entries []LogEntry
+	add := func(m proto.Message) {
+		entries = append(entries, LogEntry{Index: before + 1 + uint64(len(entries)), Data: must(EncodeEntry(cmd(started, m)))(t)})
+	}
+	for i := range maxBatchBytes/maxCaseCopyBytes + 2 {
+		part := testSubmission(fmt.Sprint("s", i), maxCaseCopyBytes/maxCaseBytes, i+1)
+		part.SealedCase = make([]byte, maxCaseBytes)
+		add(part)
+	}
+	add(testVote(l.member(wenzhou)))
+	defer func() {
+		if stopped := recover(); stopped == nil || l.s.Applied() == before {
+			t.Errorf("Apply ended with %v after writing %d entries; want it stopped, with some written", stopped, l.s.Applied()-before)
+		}
+	}()
+	l.s.Apply(entries)
 }

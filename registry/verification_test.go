@@ -157,3 +157,22 @@ func TestSealedCaseStaysWithItsRecords(t *testing.T) {
 		t.Errorf("the record says %q of its case", r.GetSealedCase())
 	}
 }
+
+// Every record gets a copy of its case, so that a small command could make every replica write gigabytes.
+func TestCopiesOfACaseAreBounded(t *testing.T) {
+	l := newLog(t, testNetwork()...)
+	l.done(cmd(started, testStep(1, "a"))) // of the level from which on Apply has this rule
+	most := maxCaseCopyBytes / maxCaseBytes
+	withCase := func(records int) *registrypb.Command {
+		part := testSubmission("s1", records, 1)
+		part.Class, part.SealedCase = "standard", make([]byte, maxCaseBytes)
+		return cmd(started, part)
+	}
+	if err := l.s.Admit(withCase(most + 1)); !errors.Is(err, ErrTooLarge) {
+		t.Errorf("Admit = %v; want ErrTooLarge", err)
+	}
+	if err := l.apply(withCase(most + 1))[0].Err(); !errors.Is(err, ErrMalformed) {
+		t.Errorf("Apply = %v; want ErrMalformed", err)
+	}
+	l.done(withCase(most))
+}
