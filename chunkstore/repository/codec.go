@@ -164,6 +164,19 @@ func (r *Repository) encodeBlob(buf, plain []byte, w witness, encoder *zstd.Enco
 	return env, uncompressed, nil
 }
 
+// zstdSlack is how far zstd's faster way to copy writes beyond a content. It goes that way only if it has the room.
+const zstdSlack = 16
+
+// decompress returns the content of a frame, which may have n bytes at most, in dst's memory if that is large enough.
+func (k *codec) decompress(dst, frame []byte, n int) ([]byte, error) {
+	dst = slices.Grow(dst[:0], n)
+	dst, err := k.blobs.DecodeAll(frame, dst[:0:min(cap(dst), n+zstdSlack)])
+	if err == nil && len(dst) > n {
+		return nil, zstd.ErrDecoderSizeExceeded
+	}
+	return dst, err
+}
+
 // checkFrame sees to it that the envelope env of a frame opens to plain.
 func (r *Repository) checkFrame(env, plain []byte) error {
 	opened := r.buffers.borrow(len(env))
@@ -172,9 +185,9 @@ func (r *Repository) checkFrame(env, plain []byte) error {
 	if err != nil {
 		return err
 	}
-	decoded := r.buffers.borrow(len(plain))
+	decoded := r.buffers.borrow(len(plain) + zstdSlack)
 	defer r.buffers.giveBack(decoded)
-	got, err := r.codec.blobs.DecodeAll(frame, (*decoded)[:0:len(plain)])
+	got, err := r.codec.decompress(*decoded, frame, len(plain))
 	if err == nil && !bytes.Equal(got, plain) {
 		err = ErrEncoding
 	}
@@ -210,7 +223,7 @@ func (r *Repository) DecodeBlobs(room []byte, all []Decoding) {
 	for i := range all {
 		if d := &all[i]; d.Err == nil {
 			n := int(min(max(d.Blob.PlainBytes(), 0), int64(len(room))))
-			contents[i], d.Err = r.unseal(room[:0:n], d.Envelope, d.Blob)
+			contents[i], d.Err = r.unseal(room[:0:min(n+zstdSlack, len(room))], d.Envelope, d.Blob)
 			room = room[n:]
 		}
 	}
@@ -244,9 +257,7 @@ func (r *Repository) unseal(dst, env []byte, b PackedBlob) ([]byte, error) {
 	}
 	if b.UncompressedBytes != 0 {
 		stream.XORKeyStream(body, body)
-		dst = slices.Grow(dst[:0], int(b.UncompressedBytes))
-		dst, err = r.codec.blobs.DecodeAll(body, dst[:0:b.UncompressedBytes])
-		if err != nil {
+		if dst, err = r.codec.decompress(dst, body, int(b.UncompressedBytes)); err != nil {
 			return nil, fmt.Errorf("blob %s: decompress: %w: %w", b.ID, err, ErrDamaged)
 		}
 	} else {

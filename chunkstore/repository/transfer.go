@@ -28,7 +28,7 @@ func (r *Repository) checkPayload(payload []byte, b PackedBlob) error {
 		buf := r.buffers.borrow(int(b.UncompressedBytes))
 		defer r.buffers.giveBack(buf)
 		var err error
-		if content, err = r.codec.blobs.DecodeAll(payload, (*buf)[:0:b.UncompressedBytes]); err != nil {
+		if content, err = r.codec.decompress(*buf, payload, int(b.UncompressedBytes)); err != nil {
 			return fmt.Errorf("blob %s: decompress: %w: %w", b.ID, err, ErrDamaged)
 		}
 	}

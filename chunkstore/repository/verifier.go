@@ -91,10 +91,10 @@ func (v *Verifier) decompress(frame []byte, b PackedBlob) ([]byte, error) {
 	if n > hugeBlobBytes {
 		v.huge.Lock()
 		defer v.huge.Unlock()
-		return v.repo.codec.blobs.DecodeAll(frame, make([]byte, 0, n))
+		return v.repo.codec.decompress(nil, frame, n)
 	}
 	v.plain = slices.Grow(v.plain[:0], n)
-	out, err := v.repo.codec.blobs.DecodeAll(frame, v.plain[:0:n])
+	out, err := v.repo.codec.decompress(v.plain, frame, n)
 	if n > maxKeptBytes {
 		v.plain = nil
 	}
