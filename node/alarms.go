@@ -2,11 +2,15 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"strings"
 	"time"
 
 	"dengbei/node/alarm"
+	"dengbei/node/durable"
 	"dengbei/node/nodepb"
 	"dengbei/node/notify"
 	"dengbei/node/space"
@@ -28,6 +32,24 @@ func (n *Node) halt(kind alarm.Kind, what string, err error) {
 // alarmOf is [Node.alarm] for a part that knows one kind.
 func (n *Node) alarmOf(kind alarm.Kind) func(what string, err error) {
 	return func(what string, err error) { n.alarm(kind, what, err) }
+}
+
+// markRunning leaves a file that only an orderly stop removes, and raises an alarm if the last run has left it.
+func (n *Node) markRunning(onClose func(func() error)) error {
+	path := n.cfg.Path("running")
+	switch _, err := os.Stat(path); {
+	case err == nil:
+		n.alarm(alarm.Interrupted, "the node's last run did not end in order", errors.New("it was killed, it crashed, or the machine lost power"))
+	case !errors.Is(err, fs.ErrNotExist):
+		return err
+	default:
+		if err := durable.WriteFile(path, nil, 0o600, true); err != nil { // a full disk is no reason not to start
+			n.log.Warn("if this run is cut off, nobody is told", "err", err)
+			return nil
+		}
+	}
+	onClose(func() error { return os.RemoveAll(path) })
+	return nil
 }
 
 // mostLag is how long a holder may lack a record before somebody is told.
@@ -85,6 +107,9 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 	}
 	if n.lag.Age() > mostLag {
 		add(alarm.Lag, "a holder has lacked records for more than a day: see `dengbei backup holders`")
+	}
+	for _, centre := range n.breaks.Unsteady(now) {
+		add(alarm.Line, fmt.Sprintf("the line to centre %s keeps breaking in the middle of copies", centre))
 	}
 	for _, x := range n.replicator.Status() {
 		if x.State == replication.StateFull {

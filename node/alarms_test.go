@@ -2,12 +2,14 @@ package node
 
 import (
 	"context"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
 	"testing"
 	"time"
 
+	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/nodepb"
 	"dengbei/node/notify"
@@ -70,5 +72,20 @@ func TestHistoryKeepsTheWorstLagOfEachDay(t *testing.T) {
 	}
 	if last := days[len(days)-1]; len(days) != 730 || last.GetLagSeconds() != 7 || last.GetSizeBytes() != 1600 {
 		t.Errorf("%d days, the last %v", len(days), last)
+	}
+}
+
+func TestOnlyARunThatWasCutOffRaisesAnAlarm(t *testing.T) {
+	dir := t.TempDir()
+	for i, run := range []struct{ alarmed, inOrder bool }{{false, true}, {false, false}, {true, false}, {true, true}, {false, true}} {
+		n := &Node{cfg: config.Config{DataDir: dir}, log: slog.New(slog.DiscardHandler)}
+		var stop func() error
+		err := n.markRunning(func(f func() error) { stop = f })
+		if err == nil && run.inOrder {
+			err = stop()
+		}
+		if got := n.alarms.Incidents(); err != nil || (len(got) == 1 && got[0].Kind == alarm.Interrupted) != run.alarmed {
+			t.Errorf("run %d: %v, %v; want an alarm: %t", i, got, err, run.alarmed)
+		}
 	}
 }

@@ -94,6 +94,7 @@ type Node struct {
 	witnesses  *witnesses
 	replicator *replication.Replicator
 	links      *links.Links
+	breaks     links.Breaks
 	gossip     *gossip.Gossip
 	catalogue  *catalogue.Catalogue
 	files      *fileLists
@@ -148,6 +149,9 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Ad
 	}
 	onClose(func() error { n.tracer.Close(); return nil })
 	if err := n.open(onClose); err != nil {
+		return err
+	}
+	if err := n.markRunning(onClose); err != nil {
 		return err
 	}
 	if err := n.firstAccounts(); err != nil {
@@ -485,6 +489,13 @@ func (o observer) Damaged(repository, source, name string) {
 
 // Missing implements [replication.Observer].
 func (observer) Missing(string, string, string) {}
+
+// Broke implements [replication.Observer].
+func (o observer) Broke(source string) {
+	if code, _, err := registry.ParseServerID(source); err == nil { // sources are members
+		o.n.breaks.Note(code, time.Now())
+	}
+}
 
 // Confirmed implements [replication.Observer].
 func (o observer) Confirmed(r replication.Receipt) {

@@ -344,4 +344,6 @@ func (l *log) Missing(_, source, name string) {
 	l.missing = append(l.missing, replication.Blame{Source: source, Name: name})
 }
 
+func (l *log) Broke(string) {}
+
 func (l *log) Confirmed(replication.Receipt) {}

@@ -149,6 +149,9 @@ type Observer interface {
 	// Missing: source has no file of that name, or refuses it.
 	Missing(repository, source, name string)
 
+	// Broke: a stream from source ended with an error after data had come. What came is kept, and the rest is asked for again.
+	Broke(source string)
+
 	// Confirmed: the registry has the receipt.
 	Confirmed(r Receipt)
 }
@@ -159,4 +162,5 @@ type silent struct{}
 func (silent) Received(string, string, manifest.File) {}
 func (silent) Damaged(string, string, string)         {}
 func (silent) Missing(string, string, string)         {}
+func (silent) Broke(string)                           {}
 func (silent) Confirmed(Receipt)                      {}

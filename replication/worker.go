@@ -63,6 +63,9 @@ func (w *worker) run(ctx context.Context) {
 			w.s.giveUp(w.source, true, err)
 			return
 		}
+		if progress {
+			w.c.Observer.Broke(w.server())
+		}
 		if failures++; failures >= maxFailures || errors.Is(err, errSlow) {
 			w.s.giveUp(w.source, false, err)
 			return

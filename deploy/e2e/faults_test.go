@@ -157,8 +157,14 @@ func (f *faults) kills(t *testing.T) {
 		delivering.wait(t)
 	}
 	t.Logf("%d rounds, each within %v of a delivery's beginning", *killRounds, way)
-	if s, err := f.other.Status(t.Context()); err != nil || strings.Contains(strings.Join(s.GetAlarms(), "\n"), f.holder.Code) {
-		t.Errorf("alarms %q, %v; want nobody accused for having been killed", s.GetAlarms(), err)
+	for _, c := range both {
+		alarmed(t, c, "it was killed")
+	}
+	wrong := func(a string) bool {
+		return strings.Contains(a, "it was killed") || strings.Contains(a, f.holder.Code) && !strings.Contains(a, "keeps breaking")
+	}
+	if s, err := f.other.Status(t.Context()); err != nil || slices.ContainsFunc(s.GetAlarms(), wrong) {
+		t.Errorf("alarms %q, %v; want nobody accused for having been killed, and nothing of a kill here", s.GetAlarms(), err)
 	}
 }
 
@@ -176,9 +182,10 @@ func (f *faults) partition(t *testing.T) {
 // slowLine has 1 Mbit/s, and breaks sooner than a record has passed.
 func (f *faults) slowLine(t *testing.T) {
 	const rate = 125_000
+	lasts := max(*faultLasts, 12*time.Second) // a holder speaks of the third break from one source
 	f.holder.Link.Slow(rate)
 	defer f.holder.Link.Slow(0)
-	breaks := time.NewTicker(min(10*time.Second, *faultLasts*2/3))
+	breaks := time.NewTicker(min(10*time.Second, lasts/6))
 	defer breaks.Stop()
 	go func() {
 		for {
@@ -191,10 +198,11 @@ func (f *faults) slowLine(t *testing.T) {
 		}
 	}()
 	began := time.Now()
-	f.handIn(t, int(rate*faultLasts.Seconds())).wait(t)
+	f.handIn(t, int(rate*lasts.Seconds())).wait(t)
 	f.lags(t, "fetching")
-	atClass(t, f.owner, time.Minute+2**faultLasts)
-	t.Logf("what the line carries in %v was confirmed after %.1f s", *faultLasts, time.Since(began).Seconds())
+	atClass(t, f.owner, time.Minute+2*lasts)
+	alarmed(t, f.holder, "keeps breaking")
+	t.Logf("what the line carries in %v was confirmed after %.1f s", lasts, time.Since(began).Seconds())
 }
 
 func (f *faults) fullDisk(t *testing.T) {

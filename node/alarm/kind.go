@@ -21,6 +21,7 @@ const (
 	Holder      Kind = "holder"
 	Shortfall   Kind = "shortfall"
 	Lag         Kind = "lag"
+	Line        Kind = "line"
 	Paused      Kind = "paused"
 	Escrow      Kind = "escrow"
 	Quorum      Kind = "quorum"
@@ -31,6 +32,7 @@ const (
 	Web         Kind = "web"
 	Space       Kind = "space"
 	Healed      Kind = "healed"
+	Interrupted Kind = "interrupted"
 	Clock       Kind = "clock"
 	Build       Kind = "build"
 	Failure     Kind = "failure"
@@ -76,11 +78,12 @@ var kinds = map[Kind]struct {
 	subject  Subject
 }{
 	Lost: {Critical, Records}, Damaged: {Critical, Records}, Inspection: {Warning, Records}, Stuck: {Warning, Records}, Recovering: {Critical, Records},
-	Holder: {Warning, Copies}, Shortfall: {Warning, Copies}, Lag: {Warning, Copies}, Paused: {Notice, Copies}, Escrow: {Critical, Copies},
+	Holder: {Warning, Copies}, Shortfall: {Warning, Copies}, Lag: {Warning, Copies}, Line: {Notice, Copies}, Paused: {Notice, Copies}, Escrow: {Critical, Copies},
 	Quorum: {Critical, Network}, Diverged: {Critical, Network}, LeftOut: {Critical, Network}, Draining: {Notice, Network}, Keys: {Warning, Network},
 	Web:   {Warning, Network}, // not the node's: it casts no doubt on records
 	Space: {Critical, Node}, Healed: {Warning, Node}, Clock: {Warning, Node}, Build: {Critical, Node}, Failure: {Warning, Node}, Undelivered: {Warning, Node},
-	Forged: {Critical, Security}, Logbook: {Critical, Security}, Strangers: {Notice, Security}, // anybody can cause it
+	Interrupted: {Notice, Node},                                                                     // nothing that was acknowledged is lost by it
+	Forged:      {Critical, Security}, Logbook: {Critical, Security}, Strangers: {Notice, Security}, // anybody can cause it
 }
 
 // Kinds returns all of them, by name.

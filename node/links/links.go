@@ -1,5 +1,5 @@
-// Package links holds what copies take of the lines between this centre and others to what was configured, and keeps the pauses that people have
-// ordered.
+// Package links holds what copies take of the lines between this centre and others to what was configured, keeps the pauses that people have
+// ordered, and knows which lines keep breaking.
 package links
 
 import (

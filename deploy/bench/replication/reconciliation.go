@@ -125,6 +125,7 @@ type arrivals struct{ files atomic.Int64 }
 
 func (a *arrivals) Received(string, string, manifest.File) { a.files.Add(1) }
 func (*arrivals) Damaged(string, string, string)           {}
+func (*arrivals) Broke(string)                             {}
 func (*arrivals) Missing(string, string, string)           {}
 func (*arrivals) Confirmed(replication.Receipt)            {}
 
