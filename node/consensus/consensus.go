@@ -26,6 +26,9 @@ const (
 	// log: some 260 MB at 1 KiB an entry.
 	DefaultTrailingLogs = 262_144
 
+	// DefaultMaxLogBytes bounds the entries in the log together, however few they are.
+	DefaultMaxLogBytes = 1 << 30
+
 	// logCacheEntries are the newest entries kept in memory for replication; few, because an entry may be large.
 	logCacheEntries = 64
 
@@ -81,6 +84,9 @@ type Config struct {
 	// TrailingLogs defaults to [DefaultTrailingLogs].
 	TrailingLogs uint64
 
+	// MaxLogBytes defaults to [DefaultMaxLogBytes]. When the entries in the log come to more, a snapshot is taken and half of that is left.
+	MaxLogBytes int64
+
 	// MaxAppendEntries is how many entries travel, and are applied, at once: 1 to 1024, default 256.
 	MaxAppendEntries int
 
@@ -107,6 +113,9 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if c.TrailingLogs == 0 {
 		c.TrailingLogs = DefaultTrailingLogs
+	}
+	if c.MaxLogBytes == 0 {
+		c.MaxLogBytes = DefaultMaxLogBytes
 	}
 	if c.MaxAppendEntries == 0 {
 		c.MaxAppendEntries = 256
@@ -213,7 +222,11 @@ func (r *Raft) open() error {
 	if err := checkReadable(cfg, store, snaps); err != nil {
 		return err
 	}
-	if r.logs, err = raft.NewLogCache(logCacheEntries, store); err != nil {
+	metered, err := newMeteredLog(cfg, store)
+	if err != nil {
+		return err
+	}
+	if r.logs, err = raft.NewLogCache(logCacheEntries, metered); err != nil {
 		return err
 	}
 	r.trans = newTransport(&raft.NetworkTransportConfig{
@@ -231,6 +244,7 @@ func (r *Raft) open() error {
 		return err
 	}
 	r.trans.member.Store(r.raft)
+	r.wg.Go(func() { r.boundLog(metered) })
 	if cfg.Ask != nil {
 		r.overseer = &overseer{r: r, led: make(chan struct{}, 1), members: map[string]*watched{}}
 		r.wg.Go(r.overseer.run)

@@ -3,6 +3,7 @@ package consensus
 import (
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -13,14 +14,17 @@ import (
 // entry).)
 type transport struct {
 	*raft.NetworkTransport
-	accept func(entry []byte) error // see Config.Accept
-	asked  chan raft.RPC
-	stop   <-chan struct{}           // closed when nobody is to be asked any more
-	member atomic.Pointer[raft.Raft] // whom they ask; nil until it runs
+	accept  func(entry []byte) error // see Config.Accept
+	lines   lines
+	timeout time.Duration // of a call
+	asked   chan raft.RPC
+	stop    <-chan struct{}           // closed when nobody is to be asked any more
+	member  atomic.Pointer[raft.Raft] // whom they ask; nil until it runs
 }
 
 func newTransport(cfg *raft.NetworkTransportConfig, accept func([]byte) error, stop <-chan struct{}) *transport {
-	return &transport{NetworkTransport: raft.NewNetworkTransportWithConfig(cfg), accept: accept, asked: make(chan raft.RPC), stop: stop}
+	return &transport{NetworkTransport: raft.NewNetworkTransportWithConfig(cfg), accept: accept, timeout: cfg.Timeout,
+		lines: lines{to: map[raft.ServerID]line{}}, asked: make(chan raft.RPC), stop: stop}
 }
 
 // SetHeartbeatHandler implements [raft.Transport]. Raft's own handler is not used: it changes term and role beside Raft's loop. A leader that
