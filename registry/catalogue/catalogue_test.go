@@ -482,3 +482,42 @@ func TestRefillReadsWhatCanBeUnsealedNow(t *testing.T) {
 		t.Errorf("Follow: %v; want context.Canceled", err)
 	}
 }
+
+func TestFollowFallsBehindAFlood(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "catalogue.db")
+	synctest.Test(t, func(t *testing.T) {
+		const each = 100 * time.Millisecond // of a batch, and as many records come meanwhile
+		var busy atomic.Int64
+		c, err := Open(path, Options{Unseal: func(r *registrypb.Record) (Details, bool) {
+			if r.GetSeq()%batchSize == 0 {
+				busy.Add(int64(each))
+				time.Sleep(each)
+			}
+			return Details{}, false
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		src := newRecords()
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan error)
+		go func() { done <- c.Follow(ctx, src) }()
+		const flood = 4 * time.Second
+		for range flood / each {
+			src.add(make([]string, batchSize+1)...)
+			time.Sleep(each)
+		}
+		worked := time.Duration(busy.Load())
+		if worked > flood/3 || worked < flood/10 {
+			t.Errorf("a flood of %v kept the follower busy for %v; want about a fifth of it", flood, worked)
+		}
+		time.Sleep(flood - worked + 2*Rest(time.Hour))
+		if w, err := c.Watermark(ctx); err != nil || w != src.Size() {
+			t.Errorf("afterwards the catalogue is at %d, %v; want %d, without more rests", w, err, src.Size())
+		}
+		cancel()
+		if err := errors.Join(<-done, c.Close()); !errors.Is(err, context.Canceled) {
+			t.Errorf("Follow: %v; want context.Canceled", err)
+		}
+	})
+}

@@ -17,6 +17,11 @@ const batchSize = 512
 // anew if the source is not the one that filled the file: a state that was restored to an earlier moment, or another
 // network's.
 func (c *Catalogue) CatchUp(ctx context.Context, src Source) (uint64, error) {
+	return c.catchUp(ctx, src, func() bool { return false })
+}
+
+// catchUp is CatchUp until enough says so, which is asked before each batch.
+func (c *Catalogue) catchUp(ctx context.Context, src Source, enough func() bool) (uint64, error) {
 	w, err := c.Watermark(ctx)
 	if err != nil {
 		return 0, err
@@ -29,7 +34,7 @@ func (c *Catalogue) CatchUp(ctx context.Context, src Source) (uint64, error) {
 		}
 		w = 0
 	}
-	for w < src.Size() {
+	for w < src.Size() && !enough() {
 		if err := ctx.Err(); err != nil {
 			return w, fmt.Errorf("catch up with the registry at %d: %w", w, err)
 		}
@@ -56,19 +61,33 @@ func (c *Catalogue) CatchUp(ctx context.Context, src Source) (uint64, error) {
 	return w, nil
 }
 
+// longestTurn is the work for which [Rest] grants its longest rest.
+const longestTurn = time.Second / 4
+
 // Rest returns how long a job that keeps the catalogue up with the registry rests after it has worked: four times as long, from 100
 // milliseconds, which nobody notices, to a second. So it takes a fifth of a processor at most, and gathers what comes one by one, for
 // which a transaction each would cost more than registering it. What comes after a rest is taken up at once.
 func Rest(worked time.Duration) time.Duration {
-	return min(max(4*worked, 100*time.Millisecond), time.Second)
+	return min(max(4*worked, 100*time.Millisecond), 4*longestTurn)
 }
 
 // Follow keeps the catalogue up with src until ctx ends, and returns an error matching ctx.Err() then. Any other error
 // ends it too: the caller calls it again with the source as it is then.
+//
+// While records come in by the thousand in a second it falls behind, and leaves the processors to registering them. What is left when
+// that is over, and a catalogue that is filled anew, it does without resting.
 func (c *Catalogue) Follow(ctx context.Context, src Source) error {
 	for {
 		changed, began := src.Changed(), time.Now()
-		_, err := c.CatchUp(ctx, src)
+		since, size := began, src.Size()
+		_, err := c.catchUp(ctx, src, func() bool {
+			if time.Since(since) < longestTurn {
+				return false
+			}
+			before := size
+			since, size = time.Now(), src.Size()
+			return size >= before+batchSize
+		})
 		if ctx.Err() != nil { // a transaction that was cut off says something else
 			return fmt.Errorf("follow the registry: %w", ctx.Err())
 		}
