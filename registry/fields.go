@@ -37,13 +37,12 @@ func FieldDigests(origin string, r *registrypb.Record) ([][32]byte, error) {
 		return nil, fmt.Errorf("record with %d bytes of seed and %d hidden fields: %w",
 			len(content.GetOpenSeed()), len(content.GetHidden()), ErrMalformed)
 	}
-	salts, err := tlog.NewSalter(content.GetOpenSeed())
-	if err != nil {
+	var salts [OpenFieldCount][tlog.SaltSize]byte
+	if err := tlog.Salts(salts[:], content.GetOpenSeed(), 0); err != nil {
 		return nil, err
 	}
 	for i, value := range OpenFields(origin, r) {
-		id := tlog.FieldID(i)
-		digests = append(digests, tlog.FieldDigest(id, salts.Salt(id), []byte(value)))
+		digests = append(digests, tlog.FieldDigest(tlog.FieldID(i), salts[i], []byte(value)))
 	}
 	for i, d := range content.GetHidden() {
 		if len(d) != sha256.Size {

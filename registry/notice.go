@@ -52,14 +52,14 @@ func NoticeValues(origin string, r *registrypb.Record) []string {
 
 // NoticeLeaf returns the leaf of the notice that ended r.
 func NoticeLeaf(origin string, r *registrypb.Record) ([]byte, error) {
-	salts, err := tlog.NewSalter(r.GetEnded().GetSeed())
-	if err != nil {
+	values := NoticeValues(origin, r)
+	salts := make([][tlog.SaltSize]byte, len(values))
+	if err := tlog.Salts(salts, r.GetEnded().GetSeed(), 0); err != nil {
 		return nil, err
 	}
 	var digests [][32]byte
-	for i, value := range NoticeValues(origin, r) {
-		id := tlog.FieldID(i)
-		digests = append(digests, tlog.FieldDigest(id, salts.Salt(id), []byte(value)))
+	for i, value := range values {
+		digests = append(digests, tlog.FieldDigest(tlog.FieldID(i), salts[i], []byte(value)))
 	}
 	for i, d := range r.GetEnded().GetHidden() {
 		if len(d) != sha256.Size {

@@ -1,6 +1,7 @@
 package digest
 
 import (
+	"crypto/sha256"
 	"hash"
 	"slices"
 )
@@ -48,4 +49,20 @@ func OfEach(contents [][]byte) []Digest {
 		}
 	}
 	return sums
+}
+
+// SumEach sets each of sums to the SHA-256 of one of as many messages, which are equally long and lie one behind the other in data. For
+// messages of some dozen bytes, as in a Merkle tree, it takes less than half the time of [sha256.Sum256] for each, where the processor has
+// instructions for SHA-256. sums and data must not overlap.
+func SumEach(sums [][Size]byte, data []byte) {
+	if len(sums) == 0 {
+		return
+	}
+	size := len(data) / len(sums)
+	if size*len(sums) != len(data) {
+		panic("digest: messages of different lengths")
+	}
+	for i := sumShort(sums, data, size); i < len(sums); i++ {
+		sums[i] = sha256.Sum256(data[i*size:][:size])
+	}
 }

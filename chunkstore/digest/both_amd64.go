@@ -47,6 +47,39 @@ func writeBoth(a hash.Hash, p []byte, b hash.Hash, q []byte) (n, m int) {
 	return n + blocks*blockBytes, m + blocks*blockBytes
 }
 
+// initial is the state before the first block (FIPS 180-4, 5.3.3), as blocks2 wants it.
+var initial = [8]uint32{0x9b05688c, 0x510e527f, 0xbb67ae85, 0x6a09e667, 0x5be0cd19, 0x1f83d9ab, 0xa54ff53a, 0x3c6ef372}
+
+// sumShort does SumEach for the first messages, two at a time, and returns for how many.
+func sumShort(sums [][Size]byte, data []byte, size int) int {
+	const paddingBytes = 1 + 8 // at least
+	var p, q [2 * blockBytes]byte
+	if !fast || size+paddingBytes > len(p) {
+		return 0
+	}
+	blocks := (size + paddingBytes + blockBytes - 1) / blockBytes
+	p[size] = 0x80
+	binary.BigEndian.PutUint64(p[blocks*blockBytes-8:], uint64(8*size))
+	q = p
+	for i := 0; i < len(sums); i += 2 {
+		j := min(i+1, len(sums)-1) // the last of an odd number goes with itself
+		copy(p[:size], data[i*size:])
+		copy(q[:size], data[j*size:])
+		state := [2][8]uint32{initial, initial}
+		blocks2(&state, &p[0], &q[0], blocks)
+		putState(&sums[i], &state[0])
+		putState(&sums[j], &state[1])
+	}
+	return len(sums)
+}
+
+func putState(sum *[Size]byte, s *[8]uint32) {
+	binary.BigEndian.PutUint64(sum[0:], uint64(s[3])<<32|uint64(s[2]))
+	binary.BigEndian.PutUint64(sum[8:], uint64(s[7])<<32|uint64(s[6]))
+	binary.BigEndian.PutUint64(sum[16:], uint64(s[1])<<32|uint64(s[0]))
+	binary.BigEndian.PutUint64(sum[24:], uint64(s[5])<<32|uint64(s[4]))
+}
+
 // running is a hash of crypto/sha256 as it marshals itself: four bytes of its name, eight words of state, a block that is not
 // full, and the length.
 type running struct{ buf [runningBytes]byte }

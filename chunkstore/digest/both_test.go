@@ -80,3 +80,19 @@ func BenchmarkWriteBoth(b *testing.B) {
 		})
 	}
 }
+
+func TestSumEach(t *testing.T) {
+	source := rand.NewChaCha8([32]byte{})
+	for size := range 200 {
+		for n := range 6 {
+			data, sums := make([]byte, n*size), make([][Size]byte, n)
+			source.Read(data)
+			SumEach(sums, data)
+			for i, got := range sums {
+				if want := sha256.Sum256(data[i*size:][:size]); got != want {
+					t.Fatalf("message %d of %d with %d bytes: %x; want %x", i, n, size, got, want)
+				}
+			}
+		}
+	}
+}

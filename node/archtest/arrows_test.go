@@ -43,7 +43,7 @@ func arrows() map[string][]string {
 		"registry":             {"chunkstore/digest", "registry/life", "registry/registrypb", "registry/tlog"},
 		"registry/life":        {},
 		"registry/registrypb":  {},
-		"registry/tlog":        {},
+		"registry/tlog":        {"chunkstore/digest"},
 		"registry/certificate": {"chunkstore/digest", "registry/timestamp", "registry/tlog"},
 		"registry/appraisal":   {}, // what people write down, whatever a registry is
 		"registry/annual":      {}, // a form that people fill in, whatever a registry is

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	xtlog "golang.org/x/mod/sumdb/tlog"
+	"dengbei/chunkstore/digest"
 )
 
 // LeafKind says what a leaf is about. The numbers are part of the log: add, never change or reuse.
@@ -102,49 +102,61 @@ const SeedSize = 32
 // SaltSize is the length of a field's salt in bytes.
 const SaltSize = 16
 
-// Salter derives the salts of one leaf's fields from their seed.
-type Salter struct{ key [sha256.Size]byte } // HKDF's pseudorandom key
-
-// NewSalter returns the salter of a seed.
-func NewSalter(seed []byte) (Salter, error) {
+// Salts fills salts with those of the fields from first on. The salt of a field is the first 16 bytes of HKDF-SHA256 (RFC 5869) of the seed
+// without a salt, with info "dengbei/salt/v1" and the field's number as two big-endian bytes.
+func Salts(salts [][SaltSize]byte, seed []byte, first FieldID) error {
 	if len(seed) != SeedSize {
-		return Salter{}, fmt.Errorf("seed of %d bytes, want %d: %w", len(seed), SeedSize, ErrMalformed)
+		return fmt.Errorf("seed of %d bytes, want %d: %w", len(seed), SeedSize, ErrMalformed)
 	}
-	return Salter{mac([sha256.Size]byte{}, seed)}, nil // RFC 5869: no salt is a hash's length of zeros
+	var key [1][sha256.Size]byte
+	macs(key[:], [sha256.Size]byte{}, seed) // RFC 5869: no salt is a hash's length of zeros
+	for len(salts) > 0 {
+		var sums [macsAtOnce][sha256.Size]byte
+		n, infos := min(len(salts), macsAtOnce), make([]byte, 0, macsAtOnce*sha256.Size)
+		for i := range n {
+			infos = binary.BigEndian.AppendUint16(append(infos, "dengbei/salt/v1"...), uint16(first)+uint16(i))
+			infos = append(infos, 1) // the first block of the expansion is all that is needed
+		}
+		macs(sums[:n], key[0], infos)
+		for i := range n {
+			salts[i] = [SaltSize]byte(sums[i][:])
+		}
+		salts, first = salts[n:], first+FieldID(n)
+	}
+	return nil
 }
 
-// Salt returns the salt of one field: the first 16 bytes of HKDF-SHA256 (RFC 5869) of the seed without a salt, with
-// info "dengbei/salt/v1" and the field's number as two big-endian bytes.
-func (s Salter) Salt(id FieldID) [SaltSize]byte {
-	info := [18]byte([]byte("dengbei/salt/v1\x00\x00\x01")) // the first block of the expansion is all that is needed
-	binary.BigEndian.PutUint16(info[15:], uint16(id))
-	sum := mac(s.key, info[:])
-	return [SaltSize]byte(sum[:])
+// macsAtOnce is how many messages macs takes: the open fields of a registration.
+const macsAtOnce = int(FieldRegistrant)
+
+// macs is HMAC-SHA256 (RFC 2104) of equally long messages of at most 32 bytes, which lie one behind the other. Every node makes nine for each
+// record, and crypto/hmac spends more on its states than on hashing.
+func macs(sums [][sha256.Size]byte, key [sha256.Size]byte, messages []byte) {
+	var inner, outer [sha256.BlockSize]byte
+	copy(inner[:], key[:])
+	for i := 0; i < sha256.BlockSize; i += 8 {
+		word := binary.LittleEndian.Uint64(inner[i:])
+		binary.LittleEndian.PutUint64(inner[i:], word^0x3636363636363636)
+		binary.LittleEndian.PutUint64(outer[i:], word^0x5c5c5c5c5c5c5c5c)
+	}
+	b := make([]byte, 0, macsAtOnce*(sha256.BlockSize+sha256.Size))
+	size := len(messages) / len(sums)
+	for i := range sums {
+		b = append(append(b, inner[:]...), messages[i*size:][:size]...)
+	}
+	digest.SumEach(sums, b)
+	b = b[:0]
+	for i := range sums {
+		b = append(append(b, outer[:]...), sums[i][:]...)
+	}
+	digest.SumEach(sums, b)
 }
 
-// mac is HMAC-SHA256 (RFC 2104) of at most 32 bytes. Every node makes nine for each record, and crypto/hmac spends more on its
-// states than on hashing.
-func mac(key [sha256.Size]byte, message []byte) [sha256.Size]byte {
-	var inner, outer [sha256.BlockSize + sha256.Size]byte
-	for i := range sha256.BlockSize {
-		inner[i], outer[i] = 0x36, 0x5c
-	}
-	for i, b := range key {
-		inner[i], outer[i] = inner[i]^b, outer[i]^b
-	}
-	n := copy(inner[sha256.BlockSize:], message)
-	sum := sha256.Sum256(inner[:sha256.BlockSize+n])
-	copy(outer[sha256.BlockSize:], sum[:])
-	return sha256.Sum256(outer[:])
-}
-
-// Salt is [Salter.Salt] for one field of a seed.
+// Salt is [Salts] for one field.
 func Salt(seed []byte, id FieldID) ([SaltSize]byte, error) {
-	s, err := NewSalter(seed)
-	if err != nil {
-		return [SaltSize]byte{}, err
-	}
-	return s.Salt(id), nil
+	var salt [1][SaltSize]byte
+	err := Salts(salt[:], seed, id)
+	return salt[0], err
 }
 
 // FieldDigest commits to one field: SHA-256 of "dengbei/field/v1", the number as two big-endian bytes, the salt, the
@@ -160,17 +172,20 @@ func FieldDigest(id FieldID, salt [SaltSize]byte, value []byte) [32]byte {
 // Commit returns the commitment over a leaf's field digests in field order, of which there is at least one: the RFC 6962
 // Merkle tree hash whose entries are the digests.
 func Commit(digests [][32]byte) [32]byte {
-	row := make([]Hash, 0, RegistrationFieldCount)
-	for _, d := range digests {
-		var entry [1 + sha256.Size]byte // 0x00 marks a leaf
-		copy(entry[1:], d[:])
-		row = append(row, sha256.Sum256(entry[:]))
+	const leaf, node = 0, 1 // RFC 6962, 2.1
+	row := append(make([][32]byte, 0, RegistrationFieldCount), digests...)
+	b := make([]byte, 0, RegistrationFieldCount*(1+sha256.Size))
+	for i := range row {
+		b = append(append(b, leaf), row[i][:]...)
 	}
+	digest.SumEach(row, b)
 	// Pairing neighbours level by level and carrying an odd one up gives the tree of RFC 6962.
 	for n := len(row); n > 1; n = (n + 1) / 2 {
+		b = b[:0]
 		for i := range n / 2 {
-			row[i] = xtlog.NodeHash(row[2*i], row[2*i+1])
+			b = append(append(append(b, node), row[2*i][:]...), row[2*i+1][:]...)
 		}
+		digest.SumEach(row[:n/2], b)
 		if n%2 == 1 {
 			row[n/2] = row[n-1]
 		}

@@ -22,6 +22,15 @@ func TestSaltIsHKDF(t *testing.T) {
 			t.Errorf("Salt(%s) = %x, %v; want %x", id, got, err, want)
 		}
 	}
+	salts := make([][SaltSize]byte, 2*macsAtOnce+1)
+	if err := Salts(salts, seed, 3); err != nil {
+		t.Fatal(err)
+	}
+	for i, got := range salts {
+		if want, err := Salt(seed, FieldID(3+i)); err != nil || got != want {
+			t.Errorf("salt %d from field 3 on = %x, %v; want %x", i, got, err, want)
+		}
+	}
 	if _, err := Salt(seed[1:], 0); !errors.Is(err, ErrMalformed) {
 		t.Errorf("Salt of a short seed: %v; want ErrMalformed", err)
 	}
@@ -59,13 +68,13 @@ func BenchmarkLeaf(b *testing.B) {
 	seed, value := bytes.Repeat([]byte{7}, SeedSize), bytes.Repeat([]byte{'7'}, 64)
 	b.ReportAllocs()
 	for b.Loop() {
-		salts, err := NewSalter(seed)
-		if err != nil {
+		var salts [FieldRegistrant][SaltSize]byte
+		if err := Salts(salts[:], seed, 0); err != nil {
 			b.Fatal(err)
 		}
 		var digests [RegistrationFieldCount][32]byte
 		for id := range FieldRegistrant { // the hidden ones come ready-made
-			digests[id] = FieldDigest(id, salts.Salt(id), value)
+			digests[id] = FieldDigest(id, salts[id], value)
 		}
 		Commit(digests[:])
 	}
