@@ -72,9 +72,8 @@ func (t *tx) commit() {
 // batch returns the writes in key order: Pebble finds the place of a key fastest beside the one before. Nothing is read after it.
 func (t *tx) batch() *pebble.Batch {
 	t.s.apply.written = min(len(t.writes), maxCached)
-	slices.SortFunc(t.writes, byKey)
 	b := t.s.pebble.NewBatch()
-	for _, w := range t.writes {
+	for _, w := range sorted(t.writes) {
 		err := error(nil)
 		if w.value == nil {
 			err = b.Delete(w.key, nil)
@@ -86,6 +85,31 @@ func (t *tx) batch() *pebble.Batch {
 		}
 	}
 	return b
+}
+
+// sorted returns writes in key order. Those of one kind mostly are in order already, which sorting each kind by itself finds out at once.
+func sorted(writes []keyValue) []keyValue {
+	var ends [256]int
+	for _, w := range writes {
+		ends[w.key[0]]++
+	}
+	at := 0
+	for kind, n := range ends {
+		ends[kind], at = at, at+n
+	}
+	out := make([]keyValue, len(writes))
+	for _, w := range writes {
+		out[ends[w.key[0]]] = w
+		ends[w.key[0]]++
+	}
+	at = 0
+	for _, end := range ends {
+		if end > at+1 {
+			slices.SortFunc(out[at:end], byKey)
+		}
+		at = end
+	}
+	return out
 }
 
 // set is the one way to write. Key and value belong to the batch.
