@@ -18,11 +18,15 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// Limits of one Raft entry: what is grouped stays small enough not to hold up heartbeats.
+// Limits of what is appended at once: it stays small enough not to hold up heartbeats.
 const (
 	maxGroupCommands = 512
 	maxGroupBytes    = 1 << 20
 )
+
+// fullEntryBytes is from where on an entry takes no more proposals. With each append the log store writes its last two to four entries
+// anew, so a group as one entry would be written four times.
+const fullEntryBytes = 8 << 10
 
 // proposeTimeout bounds one proposal, forwarded or not.
 const proposeTimeout = 30 * time.Second
@@ -221,7 +225,7 @@ func (l *ledger) proposeHere(ctx context.Context, commands []*registrypb.Command
 	return outcomes, p.index, nil
 }
 
-// run groups what waits into Raft entries until ctx ends. Grouping never waits: an entry takes what queued while the one before
+// run appends what waits until ctx ends. Grouping never waits: a group takes what queued while the one before
 // was on its way. Two at a time make smaller groups, and are slower.
 func (l *ledger) run(ctx context.Context) {
 	var next *pending
@@ -239,7 +243,7 @@ func (l *ledger) run(ctx context.Context) {
 	}
 }
 
-// group takes what waits, as long as it goes into one entry with the first; next is what did not.
+// group takes what waits, as long as it is within the limits of a group; next is what did not.
 func (l *ledger) group(first *pending) (group []*pending, next *pending) {
 	group = []*pending{first}
 	n, size := len(first.commands), first.size
@@ -274,49 +278,73 @@ func (l *ledger) caughtUp(ctx context.Context) error {
 	return nil
 }
 
-// commit appends the commands of a group as one entry and answers everybody.
+// commit appends the commands of a group and answers everybody.
 func (l *ledger) commit(ctx context.Context, group []*pending) {
-	var commands []*registrypb.Command
-	live := group[:0]
-	for _, p := range group {
-		if p.err = p.ctx.Err(); p.err != nil {
-			close(p.done) // nobody waits for it any more
-			continue
-		}
-		live, commands = append(live, p), append(commands, p.commands...)
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
+	defer cancel()
+	entries := entriesOf(group)
+	ends := make([]func() (any, uint64, error), len(entries))
+	for i, e := range entries {
+		ends[i] = l.raft.Begin(ctx, e.data)
 	}
-	if len(live) == 0 {
-		return
-	}
-	results, index, err := l.enter(ctx, commands)
-	for _, p := range live {
-		if p.index, p.err = index, err; err == nil {
-			p.results, results = results[:len(p.commands)], results[len(p.commands):]
+	for i, e := range entries {
+		result, index, err := ends[i]()
+		results, err := resultsOf(result, e.commands, err)
+		for _, p := range e.proposals {
+			if p.index, p.err = index, err; err == nil {
+				p.results, results = results[:len(p.commands)], results[len(p.commands):]
+			}
+			close(p.done)
 		}
-		close(p.done)
 	}
 }
 
-// enter appends an entry and returns what its commands did.
-func (l *ledger) enter(ctx context.Context, commands []*registrypb.Command) ([]registry.Result, uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
-	defer cancel()
-	data, err := registry.EncodeEntry(commands...)
-	if err != nil {
-		return nil, 0, err
+// raftEntry is some whole proposals of a group.
+type raftEntry struct {
+	proposals []*pending
+	commands  int
+	data      []byte
+}
+
+// entriesOf encodes a group. Proposals that go into no entry are answered.
+func entriesOf(group []*pending) (entries []raftEntry) {
+	for len(group) > 0 {
+		var e raftEntry
+		var commands []*registrypb.Command
+		for size := 0; len(group) > 0 && size < fullEntryBytes; group = group[1:] {
+			p := group[0]
+			if p.err = p.ctx.Err(); p.err != nil {
+				close(p.done) // nobody waits for it any more
+				continue
+			}
+			e.proposals, commands, size = append(e.proposals, p), append(commands, p.commands...), size+p.size
+		}
+		data, err := registry.EncodeEntry(commands...)
+		if e.commands, e.data = len(commands), data; err == nil && e.commands > 0 {
+			entries = append(entries, e)
+			continue
+		}
+		for _, p := range e.proposals {
+			p.err = err
+			close(p.done)
+		}
 	}
-	result, index, err := l.raft.Propose(ctx, data)
+	return entries
+}
+
+// resultsOf returns what so many commands of an entry did, by what came of proposing it.
+func resultsOf(result any, commands int, err error) ([]registry.Result, error) {
 	switch {
 	case errors.Is(err, consensus.ErrNotLeader), errors.Is(err, consensus.ErrBusy), errors.Is(err, consensus.ErrClosed):
-		return nil, 0, fmt.Errorf("%w: %w", rpc.ErrNoLeader, err)
+		return nil, fmt.Errorf("%w: %w", rpc.ErrNoLeader, err)
 	case err != nil:
-		return nil, 0, fmt.Errorf("%w: %w", rpc.ErrOutcomeUnknown, err)
+		return nil, fmt.Errorf("%w: %w", rpc.ErrOutcomeUnknown, err)
 	}
 	results, ok := result.([]registry.Result)
-	if !ok || len(results) != len(commands) {
-		return nil, 0, fmt.Errorf("%w: the state machine answered %T", rpc.ErrOutcomeUnknown, result)
+	if !ok || len(results) != commands {
+		return nil, fmt.Errorf("%w: the state machine answered %T", rpc.ErrOutcomeUnknown, result)
 	}
-	return results, index, nil
+	return results, nil
 }
 
 func outcome(r registry.Result) *nodepb.Outcome {

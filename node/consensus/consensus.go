@@ -140,6 +140,7 @@ func (c Config) raftConfig(logger hclog.Logger, notify chan bool) *raft.Config {
 	rc.LeaderLeaseTimeout = c.Timing.LeaderLease
 	rc.CommitTimeout = c.Timing.Commit
 	rc.MaxAppendEntries = c.MaxAppendEntries
+	rc.BatchApplyCh = true // see Raft.Begin
 	rc.SnapshotThreshold = c.SnapshotThreshold
 	rc.SnapshotInterval = c.SnapshotInterval
 	rc.TrailingLogs = c.TrailingLogs

@@ -19,19 +19,31 @@ const enqueueTimeout = 10 * time.Second
 //
 // data must not be changed afterwards.
 func (r *Raft) Propose(ctx context.Context, data []byte) (result any, index uint64, err error) {
+	return r.Begin(ctx, data)()
+}
+
+// Begin is [Raft.Propose] in two steps: it queues data, and what it returns waits for the outcome. Entries that are begun one right after
+// the other mostly share a sync, and are in that order if both are appended; each has its own outcome.
+func (r *Raft) Begin(ctx context.Context, data []byte) func() (result any, index uint64, err error) {
+	var refused error
 	switch {
 	case len(data) > MaxEntryBytes:
-		return nil, 0, fmt.Errorf("propose %d bytes: %w: the limit is %d", len(data), ErrTooLarge, MaxEntryBytes)
+		refused = fmt.Errorf("propose %d bytes: %w: the limit is %d", len(data), ErrTooLarge, MaxEntryBytes)
 	case ctx.Err() != nil:
-		return nil, 0, ctx.Err()
+		refused = ctx.Err()
 	case r.isClosed():
-		return nil, 0, fmt.Errorf("propose: %w", ErrClosed)
+		refused = fmt.Errorf("propose: %w", ErrClosed)
+	}
+	if refused != nil {
+		return func() (any, uint64, error) { return nil, 0, refused }
 	}
 	f := r.raft.Apply(data, timeLeft(ctx))
-	if err := r.wait(ctx, f); err != nil {
-		return nil, 0, fmt.Errorf("propose: %w", proposeError(ctx, err))
+	return func() (any, uint64, error) {
+		if err := r.wait(ctx, f); err != nil {
+			return nil, 0, fmt.Errorf("propose: %w", proposeError(ctx, err))
+		}
+		return f.Response(), f.Index(), nil
 	}
-	return f.Response(), f.Index(), nil
 }
 
 func timeLeft(ctx context.Context) time.Duration {
