@@ -341,3 +341,25 @@ func TestStartRefusesBadConfig(t *testing.T) {
 		}
 	}
 }
+
+func TestReadsGoOnWithoutWhoAnsweredLast(t *testing.T) {
+	t.Parallel()
+	ms := newNetwork(t).trio()
+	leader := awaitLeader(t, ms...)
+	leader.voters.mu.Lock()
+	quick := leader.voters.quick
+	leader.voters.mu.Unlock()
+	if len(quick) != 1 {
+		t.Fatalf("%v made the majority of three; want one beside the leader", quick)
+	}
+	for _, m := range others(ms, leader) {
+		if quick[raft.ServerID(m.id)] {
+			m.stop(t, m.Abort)
+		}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	defer cancel()
+	if _, err := leader.ReadIndex(ctx); err != nil {
+		t.Errorf("ReadIndex with the other voter: %v", err)
+	}
+}

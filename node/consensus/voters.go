@@ -16,12 +16,16 @@ type voters struct {
 	term   uint64                   // in which it is asked
 	yes    map[raft.ServerID]uint64 // by voter, the newest question that was confirmed
 	asking map[raft.ServerID]bool   // one question at a time is on its way to each
+	quick  map[raft.ServerID]bool   // whose answers made the majority the last time
 	heard  chan struct{}            // closed and replaced with every answer
 }
 
 func newVoters() *voters {
 	return &voters{yes: map[raft.ServerID]uint64{}, asking: map[raft.ServerID]bool{}, heard: make(chan struct{})}
 }
+
+// askAllAfter is how long only those are asked who made the last majority. Over a long line it is little beside the way there and back.
+const askAllAfter = 2 * time.Millisecond
 
 // confirmLeader returns nil once a majority has confirmed, after this call, that no leader of a later term is known to it. One call at a
 // time.
@@ -45,19 +49,24 @@ func (r *Raft) confirmLeader(term uint64) error {
 	v := r.voters
 	v.mu.Lock()
 	v.round, v.term = v.round+1, term
+	first := v.quick // nil: all
 	v.mu.Unlock()
-	again := time.NewTicker(max(r.cfg.Timing.Heartbeat/10, time.Millisecond))
+	again := time.NewTimer(askAllAfter)
 	defer again.Stop()
+	confirmed := map[raft.ServerID]bool{}
 	for ask := true; ; {
 		v.mu.Lock()
-		confirmed, heard := own, v.heard
 		for id := range others {
-			if v.yes[id] == v.round {
-				confirmed++
+			if v.yes[id] == v.round && own+len(confirmed) < needed {
+				confirmed[id] = true
 			}
 		}
+		heard, enough := v.heard, own+len(confirmed) >= needed
+		if enough {
+			v.quick = confirmed
+		}
 		v.mu.Unlock()
-		if confirmed >= needed {
+		if enough {
 			return nil
 		}
 		if r.raft.State() != raft.Leader || r.raft.CurrentTerm() != term {
@@ -65,14 +74,17 @@ func (r *Raft) confirmLeader(term uint64) error {
 		}
 		if ask {
 			for id, address := range others {
-				r.ask(id, address)
+				if first == nil || first[id] {
+					r.ask(id, address)
+				}
 			}
 		}
 		select {
 		case <-heard:
 			ask = false
 		case <-again.C:
-			ask = true
+			ask, first = true, nil
+			again.Reset(max(r.cfg.Timing.Heartbeat/10, time.Millisecond))
 		case <-r.streams.ctx.Done():
 			return raft.ErrRaftShutdown
 		}
