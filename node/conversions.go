@@ -56,10 +56,9 @@ func (n *Node) noteConversion(original, number, by string, at time.Time) {
 }
 
 // conversions says what a record was converted from, and to, as far as the caller may know.
-func (s recordsService) conversions(ctx context.Context, rec *registrypb.Record, v *nodepb.Record) error {
-	hidden, err := s.n.opener(rpc.CallerOf(ctx).Subject, rec).openHidden(rec.GetContent().GetSealed())
-	if err != nil {
-		return nil // he may not
+func (s recordsService) conversions(ctx context.Context, rec *registrypb.Record, hidden *hiddenValues, v *nodepb.Record) error {
+	if hidden == nil {
+		return nil
 	}
 	v.Converts = hidden.Fields[sealedConverts]
 	if rec.GetAuthority() != s.n.cfg.Centre {

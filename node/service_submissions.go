@@ -1046,7 +1046,8 @@ func (s recordsService) Show(ctx context.Context, req *nodepb.ShowRecordRequest)
 	if err != nil {
 		return nil, err
 	}
-	v, err := s.view(ctx, rec)
+	hidden := s.hidden(ctx, rec)
+	v, err := s.viewWith(ctx, rec, hidden)
 	if err != nil {
 		return nil, err
 	}
@@ -1055,7 +1056,7 @@ func (s recordsService) Show(ctx context.Context, req *nodepb.ShowRecordRequest)
 			return nil, err
 		}
 	}
-	if err := s.conversions(ctx, rec, v); err != nil {
+	if err := s.conversions(ctx, rec, hidden, v); err != nil {
 		return nil, err
 	}
 	if v.Versions, err = versions(s.n.ledger.state(), rec); err != nil || req.GetEvents() == 0 {
@@ -1103,10 +1104,26 @@ func versions(state *registry.State, rec *registrypb.Record) ([]*nodepb.Version,
 	return out, nil
 }
 
+// hidden returns the hidden fields of a record, nil if the caller may not know them or this node cannot open them. Opening takes as long
+// as all the rest of showing a record.
+func (s recordsService) hidden(ctx context.Context, rec *registrypb.Record) *hiddenValues {
+	h, err := s.n.opener(rpc.CallerOf(ctx).Subject, rec).openHidden(rec.GetContent().GetSealed())
+	if err != nil {
+		return nil
+	}
+	return &h
+}
+
 func (s recordsService) view(ctx context.Context, rec *registrypb.Record) (*nodepb.Record, error) {
+	return s.viewWith(ctx, rec, s.hidden(ctx, rec))
+}
+
+func (s recordsService) viewWith(ctx context.Context, rec *registrypb.Record, hidden *hiddenValues) (*nodepb.Record, error) {
 	state := s.n.ledger.state()
-	v := &nodepb.Record{Record: rec, AppliedIndex: state.Applied()}
-	v.Title, v.Files, v.SizeBytes = titleOf(s.n.opener(rpc.CallerOf(ctx).Subject, rec), rec)
+	v := &nodepb.Record{Record: rec, AppliedIndex: state.Applied(), Title: rec.GetContent().GetTitle()}
+	if hidden != nil {
+		v.Title, v.Files, v.SizeBytes = hidden.title()
+	}
 	v.Undisclosed = v.GetFiles() == 0 // a record has a file
 	if owner, err := state.Member(rec.GetAuthority()); err == nil {
 		v.Copies = append(v.Copies, &nodepb.Copy{
