@@ -12,6 +12,8 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -34,8 +36,9 @@ type dengbei struct {
 	key      ed25519.PrivateKey
 	manifest *registrypb.Manifest
 	requests []*nodepb.ProposeRequest
-	submits  uint64 // so far
-	number   string // of a record
+	submits  uint64        // so far
+	number   string        // of a record
+	size     atomic.Uint64 // of the log, with the last record that was written
 }
 
 func openDengbei(ctx context.Context, programs network.Programs, dir string) (_ store, err error) {
@@ -186,8 +189,15 @@ func (d *dengbei) submission(i uint64, records int) *nodepb.ProposeRequest {
 const sealedBytes = 317
 
 func (d *dengbei) write(ctx context.Context, client, i int) error {
-	_, err := d.propose(ctx, client, d.requests[i])
-	return err
+	o, err := d.propose(ctx, client, d.requests[i])
+	if err != nil {
+		return err
+	}
+	end := o.GetRegistered()[len(o.GetRegistered())-1].GetSeq() + 1
+	for size := d.size.Load(); size < end && !d.size.CompareAndSwap(size, end); {
+		size = d.size.Load()
+	}
+	return nil
 }
 
 func (d *dengbei) read(ctx context.Context, client int, linearizable bool) error {
@@ -200,6 +210,24 @@ func (d *dengbei) read(ctx context.Context, client int, linearizable bool) error
 		err = fmt.Errorf("record %s was asked for, %q came", d.number, r.GetRecord().GetNumber())
 	}
 	return err
+}
+
+func (d *dengbei) awaitListed(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
+	defer cancel()
+	for _, c := range d.network.Centres {
+		for {
+			r, err := c.Registrar.Records.List(ctx, &nodepb.ListRecordsRequest{Limit: 1, Level: nodepb.ReadLevel_LINEARIZABLE})
+			if err != nil {
+				return fmt.Errorf("the catalogue of %s: %w", c.Code, err)
+			}
+			if r.GetWatermark() >= d.size.Load() {
+				break
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+	}
+	return nil
 }
 
 func (d *dengbei) pids() (all []int) {

@@ -77,7 +77,7 @@ func openEtcd(ctx context.Context, program, dir string) (_ store, err error) {
 		return nil, err
 	}
 	for range conns {
-		c, err := dialEtcd(client(leader))
+		c, err := dialRaw(client(leader))
 		if err != nil {
 			return nil, err
 		}
@@ -86,8 +86,8 @@ func openEtcd(ctx context.Context, program, dir string) (_ store, err error) {
 	return e, nil
 }
 
-// dialEtcd connects to a node. Messages are encoded by hand: two calls are not worth etcd's client.
-func dialEtcd(address string) (*grpc.ClientConn, error) {
+// dialRaw connects to a node without TLS. Messages are encoded by hand: two calls are not worth etcd's client.
+func dialRaw(address string) (*grpc.ClientConn, error) {
 	return grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.ForceCodec(raw{})))
 }
@@ -110,7 +110,7 @@ func (e *etcd) leader(ctx context.Context, client func(int) string) (int, error)
 	defer cancel()
 	for {
 		for i := range e.nodes {
-			conn, err := dialEtcd(client(i))
+			conn, err := dialRaw(client(i))
 			if err != nil {
 				return 0, err
 			}

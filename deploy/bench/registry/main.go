@@ -8,7 +8,11 @@
 // leaf of the log and its indexes, has a signature checked, and travels under TLS, which etcd's calls do not. It ends with the number:
 // the certificate, which its centre signs afterwards, is not measured, for nobody has decided on these records.
 //
-// With --bare the registry's Raft and log store are measured without the registry: no registry that is built on them can be faster.
+// Under such load the catalogue falls behind. Each kind of registration is also counted until all three have caught up, and the next
+// begins only then.
+//
+// With --bare the least that a registration needs is compared with etcd too: a call, one signature, and Raft with its log store. No
+// registry that is built of these is faster on this machine, whatever it does with its state.
 //
 // A ratio above 1 says that dengbei is faster.
 package main
@@ -46,7 +50,7 @@ func main() {
 	flag.IntVar(&f.seconds, "seconds", 0, "how many `seconds` each kind of load lasts; by default 5, with --quick 1")
 	flag.StringVar(&f.only, "only", "", "only kinds of load whose name has this `text`")
 	flag.StringVar(&f.etcd, "etcd", "etcd", "etcd's `program`")
-	flag.BoolVar(&f.bare, "bare", false, "compare registrations with Raft and its log store alone too")
+	flag.BoolVar(&f.bare, "bare", false, "also measure a call, a signature and Raft with its log store, without a registry")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for the nodes' data; by default a temporary one")
 	process.Main("registry", func(ctx context.Context) error {
 		flag.Parse()
@@ -130,14 +134,19 @@ func run(ctx context.Context, f *flags) (err error) {
 	b.report(r, peer.Version)
 	if f.bare {
 		for _, l := range alone.loads {
-			alone.results[l.name][false] = b.results[l.name][false]
+			least := median(alone.results[l.name][true], func(x result) float64 { return x.rate })
+			row := report.Row{Name: l.name + ", rate of call, signature and Raft alone", Unit: "/s", Ours: least}
+			if theirs := b.results[l.name][true]; len(theirs) > 0 {
+				row.Peer, row.PeerName = median(theirs, func(x result) float64 { return x.rate }), peer.Version
+				row.Ratio = row.Ours / row.Peer
+			}
+			r.Add(row)
 		}
-		alone.report(r, "Raft alone")
 	}
 	return r.Print(os.Stdout, f.JSON)
 }
 
-// bare does a round with Raft and its log store.
+// bare does a round with the least that a registration needs.
 func (b *bench) bare(ctx context.Context, dir string) error {
 	at, err := os.MkdirTemp(dir, "bare-")
 	if err != nil {
@@ -162,6 +171,7 @@ type result struct {
 	done     int     // operations
 	rate     float64 // operations per second
 	p50, p99 float64 // milliseconds
+	listed   float64 // operations per second until the catalogues had them too; 0 if there are none
 	cpu      float64 // of the nodes for one operation, microseconds
 }
 
@@ -210,6 +220,12 @@ type batcher interface {
 	prepareBatches(n, records int) error
 }
 
+// lister is a store with catalogues that follow what is written.
+type lister interface {
+	// awaitListed returns when all have caught up.
+	awaitListed(ctx context.Context) error
+}
+
 // warm writes and reads over every connection, so that none is opened while it is measured, and there is something to read.
 func warm(ctx context.Context, s store) error {
 	if err := s.prepare(conns); err != nil {
@@ -256,7 +272,12 @@ func (b *bench) round(ctx context.Context, s store, theirs bool) error {
 		if err != nil {
 			return err
 		}
+		began := time.Now()
 		got, err := press(ctx, l.clients, most, b.length, do)
+		if x, ok := s.(lister); ok && err == nil && l.what <= batches {
+			err = x.awaitListed(ctx)
+			got.listed = float64(got.done) * worth / time.Since(began).Seconds()
+		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", l.name, err)
 		}
@@ -294,6 +315,9 @@ func (b *bench) report(r *report.Report, peer string) {
 				}
 			}
 			r.Add(row)
+		}
+		if listed := median(ours, func(x result) float64 { return x.listed }); listed > 0 {
+			r.Add(report.Row{Name: l.name + ", rate until the catalogues have caught up", Unit: "/s", Ours: listed})
 		}
 	}
 }
