@@ -461,6 +461,7 @@ func (d *desk) read(ctx context.Context, id digest.Digest, sub *intake.Submissio
 		ID:         id,
 		Submission: sub,
 		Open:       func(record int, path string) (io.ReadCloser, error) { return d.quarantine.Open(id, record, path) },
+		Local:      true,
 		List:       func(record int) ([]string, error) { return d.quarantine.Paths(id, record) },
 	}
 	err = reading.Add(ctx, &p)

@@ -36,6 +36,9 @@ type Tree struct {
 	// Open opens a file of Files for reading; calls may be concurrent. Only what also implements [io.ReaderAt], as *os.File does, can be read
 	// as a ZIP or TAR file.
 	Open func(path string) (io.ReadCloser, error)
+	// Plain, if set, remembers between readings of the same files which of them are no encapsulated packages, so that they are opened for that once.
+	// Such readings must not be concurrent.
+	Plain map[string]bool
 }
 
 // Options tunes [Read]. The zero value recognises the form.

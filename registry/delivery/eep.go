@@ -39,6 +39,10 @@ func (r *reading) isEEP(i int) bool {
 	if ext := strings.ToLower(path.Ext(r.files[i].Path)); ext != ".xml" && ext != ".eep" {
 		return false
 	}
+	plain := r.tree.Plain
+	if plain[r.files[i].Path] {
+		return false
+	}
 	f, err := r.open(i)
 	if err != nil {
 		return false
@@ -47,7 +51,11 @@ func (r *reading) isEEP(i int) bool {
 	head := make([]byte, 1<<10)
 	n, _ := io.ReadFull(f, head)
 	text, err := encodingOf(head[:n]).NewDecoder().Bytes(head[:n])
-	return err == nil && bytes.Contains(text, []byte(eepRoot))
+	is := err == nil && bytes.Contains(text, []byte(eepRoot))
+	if !is && plain != nil && int64(n) == min(r.files[i].SizeBytes, int64(len(head))) {
+		plain[r.files[i].Path] = true
+	}
+	return is
 }
 
 // eep reads encapsulated packages (DA/T 48): each file is one item, with its content inside or beside it.

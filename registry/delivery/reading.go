@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -264,11 +265,11 @@ func (r *reading) whole(i int, limit int64) ([]byte, bool, error) {
 		return nil, false, r.unreadable(i, err)
 	}
 	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, limit))
-	if err != nil {
+	b := bytes.NewBuffer(make([]byte, 0, min(max(r.files[i].SizeBytes, 0), maxPlainBytes)+bytes.MinRead))
+	if _, err := b.ReadFrom(io.LimitReader(f, limit)); err != nil {
 		return nil, false, r.unreadable(i, err)
 	}
-	return b, true, nil
+	return b.Bytes(), true, nil
 }
 
 // unreadable turns an error of reading into a fault if the package itself is to blame, and returns it otherwise.

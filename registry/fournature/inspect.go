@@ -35,6 +35,8 @@ type Package struct {
 	// reading that matches [ErrUnreadable]; any other ends the inspection. It is called concurrently. What also implements [io.ReaderAt], as *os.File does, lets
 	// formats inside containers larger than 2 MiB be recognised.
 	Open func(record int, path string) (io.ReadCloser, error)
+	// Local says that Open gives files of a file system, which take no memory while they are open. Some dozen are then opened before their turn.
+	Local bool
 	// List returns every path that was stored for a record. Nil means that files beyond the description cannot exist.
 	List func(record int) ([]string, error)
 	// Readings are what others found out about the same package; their order is the report's.
@@ -295,12 +297,12 @@ func (in *inspection) read(ctx context.Context) error {
 // hashRoomBytes is how much of the files all workers together keep, to hash several at once.
 const hashRoomBytes = 32 << 20
 
-// examineAll has the workers take one file after the other. The first of them searches for secrecy levels before.
+// examineAll has the workers take one file after the other. The first of them searches for secrecy levels before; in local files that is
+// done beside them, for it mostly waits for the disk.
 func (in *inspection) examineAll(ctx context.Context, prog Progress) error {
 	var (
-		taken atomic.Int64
-		mu    sync.Mutex // guards prog, next and in.contained
-		next  int        // file whose problems are not noted yet
+		mu   sync.Mutex // guards prog, next and in.contained
+		next int        // file whose problems are not noted yet
 	)
 	done := func(e *examined) {
 		mu.Lock()
@@ -317,22 +319,34 @@ func (in *inspection) examineAll(ctx context.Context, prog Progress) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	workers := cmp.Or(max(in.opt.Workers, 0), runtime.GOMAXPROCS(0))
+	search := func() (err error) {
+		in.classified, err = in.search(ctx)
+		return err
+	}
+	if in.p.Local {
+		g.Go(search)
+	}
+	turn, end := in.turns(ctx)
+	defer end()
 	for worker := range workers {
-		g.Go(func() (err error) {
-			if worker == 0 {
-				if in.classified, err = in.search(ctx); err != nil {
+		g.Go(func() error {
+			if worker == 0 && !in.p.Local {
+				if err := search(); err != nil {
 					return err
 				}
 			}
 			r := newReader()
 			r.sums.RoomBytes = hashRoomBytes / workers
 			defer r.sums.Flush()
-			for i := taken.Add(1) - 1; i < int64(len(in.seen)) && ctx.Err() == nil; i = taken.Add(1) - 1 {
-				e := &in.seen[i]
-				if err := in.examine(ctx, e, r); err != nil {
-					return fmt.Errorf("record %d file %q: %w", e.record, e.file.Path, err)
+			for ctx.Err() == nil {
+				o, ok := turn()
+				if !ok {
+					break
 				}
-				done(e)
+				if err := in.examine(ctx, o, r); err != nil {
+					return fmt.Errorf("record %d file %q: %w", o.record, o.file.Path, err)
+				}
+				done(o.examined)
 			}
 			return ctx.Err()
 		})
@@ -499,12 +513,8 @@ func (r *reader) read(ctx context.Context, f io.Reader, part func([]byte)) error
 	}
 }
 
-func (in *inspection) examine(ctx context.Context, e *examined, r *reader) error {
-	if intake.CheckPath(e.file.Path) != nil { // never opened; X-7 reports it
-		e.missing = true
-		return nil
-	}
-	f, err := in.p.Open(e.record, e.file.Path)
+func (in *inspection) examine(ctx context.Context, o opened, r *reader) error {
+	e, f, err := o.examined, o.content, o.err
 	if errors.Is(err, ErrUnreadable) {
 		e.missing, e.damaged = true, true
 		return nil

@@ -110,3 +110,28 @@ func TestAPlainFolderIsNoWayAroundTheGate(t *testing.T) {
 		t.Errorf("Bar of what is only malformed = %v", err)
 	}
 }
+
+func TestXMLFilesAreAskedOnceWhetherTheyAreEncapsulated(t *testing.T) {
+	all := files{"封装.xml": encapsulate("公开", "正文.txt", "正文")}
+	for i := range manyFiles {
+		all[fmt.Sprintf("%d.xml", i)] = "<a/>"
+	}
+	p := packageOf("", all)
+	open, opened := p.Open, 0
+	p.Open = func(record int, path string) (io.ReadCloser, error) {
+		if path == "0.xml" {
+			opened++
+		}
+		return open(record, path)
+	}
+	must(t, Add(t.Context(), &p))
+	_, err := p.Classified(t.Context(), 0)
+	var inside []string
+	must(t, err, p.Inside(t.Context(), 0, func(f fournature.Inner) error {
+		inside = append(inside, f.Path)
+		return nil
+	}))
+	if opened != 1 || len(inside) != 1 {
+		t.Errorf("a plain file was opened %d times, and %v found inside; want once, and the one document", opened, inside)
+	}
+}

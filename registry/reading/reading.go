@@ -21,6 +21,9 @@ import (
 // version changes when readers find other things in the same package.
 const version = "3"
 
+// manyFiles is from how many files of a record on it pays to remember what they are not.
+const manyFiles = 16
+
 // Add reads every record of p that has a form of its own, and adds what was found to p's readings; p.Items then visits what such records
 // describe. Secrecy levels and embedded documents are looked for in every record. p needs its Submission and Open.
 // An error means that the bytes could not be read.
@@ -40,11 +43,17 @@ func Add(ctx context.Context, p *fournature.Package) error {
 			classified[i] = true
 		}
 	}
+	plain := make([]map[string]bool, len(records)) // of those that were searched, until they are looked into
 	p.Classified = func(ctx context.Context, record int) (paths []string, err error) {
 		if classified[record] {
 			return nil, nil
 		}
-		faults, err := delivery.Classified(ctx, tree(record, &records[record], open), delivery.Columns(records[record].Metadata))
+		t := tree(record, &records[record], open)
+		if len(t.Files) >= manyFiles {
+			plain[record] = map[string]bool{}
+		}
+		t.Plain = plain[record]
+		faults, err := delivery.Classified(ctx, t, delivery.Columns(records[record].Metadata))
 		for i := range faults {
 			paths = append(paths, faults[i].Path)
 		}
@@ -65,7 +74,9 @@ func Add(ctx context.Context, p *fournature.Package) error {
 		return err
 	}
 	p.Inside = func(ctx context.Context, record int, visit func(fournature.Inner) error) error {
-		return inside(ctx, tree(record, &records[record], open), records[record].Form, visit)
+		t := tree(record, &records[record], open)
+		t.Plain, plain[record] = plain[record], nil
+		return inside(ctx, t, records[record].Form, visit)
 	}
 	return nil
 }

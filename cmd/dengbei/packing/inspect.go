@@ -28,7 +28,7 @@ func (o *Order) inspect(ctx context.Context, w *workshop, p *plan) (*fournature.
 		return nil, err
 	}
 	made := fournature.Package{
-		ID: id, Submission: s,
+		ID: id, Submission: s, Local: true,
 		Open: func(_ int, path string) (io.ReadCloser, error) { return w.root.Open(path) },
 		List: func(int) ([]string, error) { return w.list() },
 	}

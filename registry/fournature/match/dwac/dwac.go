@@ -82,10 +82,13 @@ func (d *Dwac) from(offset int64) *automaton {
 	return b.automaton()
 }
 
+// resultsAhead is how many results wait for their reader: in a text there are many, and to change goroutines for each takes longer than to find it.
+const resultsAhead = 16
+
 // Index reports what is found in r, in order. Where only places are left that may begin anywhere, it asks, and wants to be told which of them to look for; none ends
 // it. The results must be read to their end.
 func (d *Dwac) Index(r io.ByteReader) (<-chan Result, chan<- []SeqIndex) {
-	results, wanted := make(chan Result), make(chan []SeqIndex)
+	results, wanted := make(chan Result, resultsAhead), make(chan []SeqIndex)
 	go func() {
 		defer close(results)
 		s := &search{r: r, d: d, marks: d.marks.Get().(*marks), results: results}
