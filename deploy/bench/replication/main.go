@@ -6,7 +6,8 @@
 //
 // Every centre is a process of its own. They speak gRPC over mutual TLS on the loopback as nodes do, and their repositories are real ones.
 // "Hashed on the way" is the transfer alone: its ratio is to what plain TLS moves between the same two processes, taken before and after.
-// "Synced and read back" is what a receipt needs. rclone copies the same repository over TLS; rsync and restic from directory to directory.
+// "Synced and read back" is what a receipt needs, and the disk alone is its bound.
+// rclone copies the same repository over TLS; rsync and restic from directory to directory.
 //
 // For the last part a holder has a copy of a million files, which are empty, and lacks a hundred. It is told that something is missing, not what.
 package main
@@ -102,7 +103,7 @@ func (b *bench) copies(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, owner.close()) }()
 
-	var plain, hashed, durable []float64
+	var plain, hashed, durable, disk []float64
 	for range b.runs { // alternately, for others may use the machine
 		for _, x := range []struct {
 			do    string
@@ -114,6 +115,11 @@ func (b *bench) copies(ctx context.Context) (err error) {
 			}
 			*x.rates = append(*x.rates, got.rate())
 		}
+		rate, err := b.diskAlone()
+		if err != nil {
+			return fmt.Errorf("the disk alone: %w", err)
+		}
+		disk = append(disk, rate)
 	}
 	tls := median(plain)
 	against := func(name string, ours float64) {
@@ -121,6 +127,7 @@ func (b *bench) copies(ctx context.Context) (err error) {
 	}
 	against("one holder, hashed on the way", median(hashed))
 	against("one holder, synced and read back", median(durable))
+	against("the disk alone, synced and read back", median(disk))
 	if err := b.three(ctx, owner, made); err != nil {
 		return err
 	}
