@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
 
 	"dengbei/node/identity"
@@ -92,6 +93,8 @@ func (p *Peers) dial(address, serverID string, shown func(*tls.ConnectionState))
 		grpc.WithStreamInterceptor(streamErrors),
 		grpc.WithInitialWindowSize(streamWindow),
 		grpc.WithInitialConnWindowSize(4 * streamWindow),
+		grpc.WithReadBufferSize(0), // TLS has one
+		experimental.WithBufferPool(newFrames()),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second}),
 		// A centre that comes back is reached within a second or two, not after gRPC's default two minutes.
 		grpc.WithConnectParams(grpc.ConnectParams{
