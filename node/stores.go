@@ -267,14 +267,18 @@ func (s *backupStore) content(ctx context.Context, name string) (replication.Con
 	if err != nil {
 		return nil, 0, err
 	}
-	return &fileContent{ctx: ctx, files: s.files, name: n, size: size}, size, nil
+	file, err := s.files.OpenRanges(ctx, n)
+	if err != nil {
+		return nil, 0, err
+	}
+	return &fileContent{ctx: ctx, RangeReader: file, size: size}, size, nil
 }
 
+// fileContent keeps its file open: the system reads ahead only in one that is.
 type fileContent struct {
-	ctx   context.Context // of the call that reads; the reader does not outlive it
-	files *chunkstore.Files
-	name  chunkstore.Name
-	size  int64
+	chunkstore.RangeReader
+	ctx  context.Context // of the call that reads; the reader does not outlive it
+	size int64
 }
 
 func (c *fileContent) ReadAt(b []byte, off int64) (int, error) {
@@ -282,7 +286,7 @@ func (c *fileContent) ReadAt(b []byte, off int64) (int, error) {
 		return 0, io.EOF
 	}
 	n := min(int64(len(b)), c.size-off)
-	if err := c.files.ReadRange(c.ctx, c.name, off, b[:n]); err != nil {
+	if err := c.ReadRange(c.ctx, off, b[:n]); err != nil {
 		return 0, serveError(err)
 	}
 	if n < int64(len(b)) {
@@ -290,8 +294,6 @@ func (c *fileContent) ReadAt(b []byte, off int64) (int, error) {
 	}
 	return int(n), nil
 }
-
-func (c *fileContent) Close() error { return nil }
 
 // content opens a document for serving.
 func (d *documents) content(repository string, id digest.Digest) (replication.Content, int64, error) {

@@ -77,7 +77,7 @@ func TestBackupStoreKeepsFilesAndDocumentsByName(t *testing.T) {
 			t.Fatal(err)
 		}
 		got, err := io.ReadAll(io.NewSectionReader(content, 0, size))
-		if err != nil || !bytes.Equal(got, f.content) {
+		if err := errors.Join(err, content.Close()); err != nil || !bytes.Equal(got, f.content) {
 			t.Errorf("content(%s) = %d bytes, %v; want what was stored", f.file.Name, len(got), err)
 		}
 	}

@@ -237,13 +237,14 @@ type caller struct {
 	sent  int
 }
 
-// piece returns a reply with room for as much as it should carry of what is left of a file. It is given back with free.
-func (c *caller) piece(left int64) *piece {
+// piece returns a reply with room for as much as it should carry of a file from an offset on. It is given back with free.
+func (c *caller) piece(offset, size int64) *piece {
+	left := size - offset
 	if !c.fast {
 		b := make([]byte, min(left, slowData))
 		return &piece{&replicationpb.FetchReply{Data: b}, mem.SliceBuffer(b)}
 	}
-	b := c.buffers.Get(int(min(left, sendData)))
+	b := c.buffers.Get(int(min(left, sendData-offset%sendData))) // the receiver hashes and writes whole leaves fastest
 	return &piece{&replicationpb.FetchReply{Data: *b}, mem.NewBuffer(b, c.buffers)}
 }
 
@@ -340,7 +341,7 @@ func (o *outgoing) run(content io.ReaderAt) error {
 
 // next sends one piece. h, if not nil, has seen all before it.
 func (o *outgoing) next(content io.ReaderAt, h hash.Hash) (last bool, err error) {
-	p := o.caller.piece(o.size - int64(o.offset))
+	p := o.caller.piece(int64(o.offset), o.size)
 	defer p.data.Free()
 	if n, err := content.ReadAt(p.Data, int64(o.offset)); n < len(p.Data) {
 		if err == nil || errors.Is(err, io.EOF) {

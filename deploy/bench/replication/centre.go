@@ -192,7 +192,11 @@ func serveOthers(ctx context.Context, t task) error {
 				return nil, 0, err
 			}
 			size, err := files.Stat(n)
-			return content{ctx, files, n, limiter}, size, err
+			if err != nil {
+				return nil, 0, err
+			}
+			file, err := files.OpenRanges(ctx, n)
+			return content{file, ctx, limiter}, size, err
 		},
 		Document: func(context.Context, string, digest.Digest) (replication.Content, int64, error) {
 			return nil, 0, fs.ErrNotExist
@@ -245,9 +249,8 @@ func pour(l net.Listener) {
 
 // content is a file of a repository as a node serves it.
 type content struct {
+	chunkstore.RangeReader
 	ctx     context.Context // of the call that reads
-	files   *chunkstore.Files
-	name    chunkstore.Name
 	limiter *replication.Limiter
 }
 
@@ -256,11 +259,8 @@ func (c content) ReadAt(b []byte, off int64) (int, error) {
 	if err := c.limiter.Wait(c.ctx, len(b)); err != nil {
 		return 0, err
 	}
-	if err := c.files.ReadRange(c.ctx, c.name, off, b); err != nil {
+	if err := c.ReadRange(c.ctx, off, b); err != nil {
 		return 0, err
 	}
 	return len(b), nil
 }
-
-// Close implements [replication.Content].
-func (content) Close() error { return nil }
