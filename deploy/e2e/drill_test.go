@@ -46,7 +46,7 @@ func restoreWithoutUs(t *testing.T, n *network.Network, owner *network.Centre, d
 }
 
 // TestDrills has a centre get records back from its only holder, again and again. Once the copy is sabotaged that fails and says so; after
-// it was mended, the next drill succeeds.
+// it was mended, the next drill succeeds. With -artifacts the signed reports and their pages are kept.
 func TestDrills(t *testing.T) {
 	t.Parallel()
 	if os.Getenv(network.EnvRun) != "1" {
@@ -81,15 +81,16 @@ func TestDrills(t *testing.T) {
 	}
 	succeeded := func(d drill) bool { return d.Problem == "" && d.At != "" && d.Seconds > 0 }
 	outcome("a drill succeeds", succeeded)
-	policy := n.Path("drill-policy.txt")
+	policy := filepath.Join(t.ArtifactDir(), "policy.txt")
 	if err := n.CLI(t.Context(), nil, "policy", "get", "-o", policy, "--config", owner.File); err != nil {
 		t.Fatal(err)
 	}
 	// run drills, and returns what stands in the registry then.
-	run := func(args ...string) (drillReport, error) {
+	run := func(name string, args ...string) (drillReport, error) {
 		t.Helper()
-		failed := n.CLI(t.Context(), nil, append(args, "-o", n.Path("drill.txt"), "--config", owner.File)...)
-		if err := n.CLI(t.Context(), nil, "drill", "print", n.Path("drill.txt"), "--policy", policy, "-o", n.Path("drill.html")); err != nil {
+		kept := filepath.Join(t.ArtifactDir(), name)
+		failed := n.CLI(t.Context(), nil, append(args, "-o", kept+".txt", "--config", owner.File)...)
+		if err := n.CLI(t.Context(), nil, "drill", "print", kept+".txt", "--policy", policy, "-o", kept+".html"); err != nil {
 			t.Error(err)
 		}
 		var list struct{ Drills []drillReport }
@@ -102,11 +103,11 @@ func TestDrills(t *testing.T) {
 		}
 		return list.Drills[i], failed
 	}
-	if r, err := run("drill", "run", "--whole"); err != nil || r.Result != "back" || len(r.Grades) != 6 || r.Grades[4].RTO != "met" {
+	if r, err := run("1-whole", "drill", "run", "--whole"); err != nil || r.Result != "back" || len(r.Grades) != 6 || r.Grades[4].RTO != "met" {
 		t.Errorf("a whole drill = %+v, %v; want everything back, and held against the grades", r, err)
 	}
 	for _, want := range []int{1, 0} {
-		if r, err := run("drill", "run"); err != nil || r.Report.Trials[0].Opened != want {
+		if r, err := run(fmt.Sprintf("2-opened-%d", want), "drill", "run"); err != nil || r.Report.Trials[0].Opened != want {
 			t.Errorf("a drill = %+v, %v; want %d files opened", r, err, want)
 		}
 		if want > 0 {
@@ -121,7 +122,7 @@ func TestDrills(t *testing.T) {
 		}
 	}
 	outcome("a drill fails", func(d drill) bool { return d.Problem != "" })
-	r, err := run("drill", "run")
+	r, err := run("3-sabotaged", "drill", "run")
 	if x := r.Report.Trials[0]; err == nil || r.Result != "failed" || x.Holder != holder.ServerID() || x.Cause != "absent" {
 		t.Errorf("a drill with a sabotaged copy = %+v, %v; want it failed, and where", r, err)
 	}
@@ -139,6 +140,9 @@ func TestDrills(t *testing.T) {
 		t.Error("the holder's check finds nothing")
 	}
 	outcome("a drill succeeds again", succeeded)
+	if r, err := run("4-healed", "drill", "run"); err != nil || r.Result != "back" {
+		t.Errorf("a drill with the healed copy = %+v, %v; want everything back", r, err)
+	}
 
 	var record struct {
 		Events []struct {

@@ -14,11 +14,12 @@ import (
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/replication/placement"
 )
 
 var (
 	cityFiles = flag.Int("files", 200, "how many files the city has in TestCityBurns")
-	cityMB    = flag.Int("size", 5, "MB of these files together; the disk needs six times as much")
+	cityMB    = flag.Int("size", 5, "MB of these files together; the disk needs seven times as much")
 )
 
 // ten are a province and nine of its cities. The last one hands in important records, and has agreements with all that do not vote.
@@ -57,8 +58,11 @@ func TestCityBurns(t *testing.T) {
 	records, urgent := fill(t, city)
 	registered(t, n, limit)
 	escrow := splitEscrow(t, n, city)
-	plan := atClass(t, city, limit)
-	t.Logf("%d records are at their class after %.1f s", records, time.Since(began).Seconds())
+	plan := atClass(t, city, limit, placement.LackMedium)
+	t.Logf("%d records are at their holders after %.1f s; the class lacks: %s", records, time.Since(began).Seconds(), plan.GetShortfalls()[0].GetText())
+	discs := writeDiscs(t, n, city)
+	plan = atClass(t, city, limit)
+	t.Logf("with %d discs they are at their class: %v", discs, plan.GetSets())
 	for _, c := range plan.GetCopies() {
 		t.Logf("%s %s: %s", c.GetCentre(), c.GetRole(), c.GetReason())
 	}
@@ -159,9 +163,30 @@ func fill(t *testing.T, c *network.Centre) (records int, small *delivery) {
 	return records + 1, small
 }
 
-// atClass waits until other centres have what the class asks for of the one repository in which a centre has records, and returns its plan.
-// Copies on carriers are for people to make.
-func atClass(t *testing.T, c *network.Centre, limit time.Duration) (plan *nodepb.RepositoryPlan) {
+// writeDiscs writes everything that a centre has to a set of DVDs, which is kept in another town, and returns how many it took.
+func writeDiscs(t *testing.T, n *network.Network, c *network.Centre) (discs int) {
+	t.Helper()
+	const discGB = 4.7
+	for discs <= int(float64(*cityMB)/1000/discGB)+1 {
+		discs++
+		var disc struct {
+			Left uint64 `json:"left_bytes"`
+		}
+		err := n.CLI(t.Context(), &disc, "carrier", "write", n.Path(fmt.Sprintf("K-2026-%03d", discs)), "--medium", "optical", "--gb", fmt.Sprint(discGB),
+			"--place", "异地库房", "--config", c.File)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if disc.Left == 0 {
+			return discs
+		}
+	}
+	t.Fatalf("%d MB are not on %d discs", *cityMB, discs)
+	return discs
+}
+
+// atClass waits until the one repository in which a centre has records has what its class asks for, but for exactly these things, and returns its plan.
+func atClass(t *testing.T, c *network.Centre, limit time.Duration, but ...placement.Lack) (plan *nodepb.RepositoryPlan) {
 	t.Helper()
 	network.Until(t, limit, c.Code+" has its copies", func(ctx context.Context) error {
 		r, err := c.Operator.Placement.Plan(ctx, &nodepb.PlanRequest{})
@@ -173,8 +198,8 @@ func atClass(t *testing.T, c *network.Centre, limit time.Duration) (plan *nodepb
 		behind := func(c *nodepb.PlannedCopy) bool {
 			return c.GetRole() == "holds" && c.GetSequence() < plan.GetSequence()
 		}
-		short := func(s *nodepb.PlanShortfall) bool { return s.GetLack() != "medium" }
-		if slices.ContainsFunc(plan.GetCopies(), behind) || slices.ContainsFunc(plan.GetShortfalls(), short) {
+		same := func(s *nodepb.PlanShortfall, lack placement.Lack) bool { return s.GetLack() == string(lack) }
+		if slices.ContainsFunc(plan.GetCopies(), behind) || !slices.EqualFunc(plan.GetShortfalls(), but, same) {
 			return fmt.Errorf("%v", plan)
 		}
 		return nil
