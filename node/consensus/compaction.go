@@ -51,12 +51,9 @@ func (l *meteredLog) StoreLogs(entries []*raft.Log) error {
 	return nil
 }
 
-// compactPause is between attempts to cut a log that is too large, in election times.
-const compactPause = 4
-
 // boundLog cuts the log whenever it has grown beyond Config.MaxLogBytes. Raft itself counts entries, and these may be large.
 func (r *Raft) boundLog(l *meteredLog) {
-	for {
+	for pause := r.cfg.Timing.Election; ; {
 		select {
 		case <-l.full:
 		case <-r.stop:
@@ -69,13 +66,15 @@ func (r *Raft) boundLog(l *meteredLog) {
 		size, err := r.compact()
 		if err == nil {
 			l.room.Add(r.cfg.MaxLogBytes - size - before)
+			pause = r.cfg.Timing.Election
 			continue
 		}
 		if !r.isClosed() && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 			r.cfg.Logger.Warn("the Raft log is too large, and was not cut", "centre", r.cfg.ServerID, "err", err)
 		}
 		select {
-		case <-time.After(compactPause * r.cfg.Timing.Election):
+		case <-time.After(pause): // a disk without room for a snapshot must not be filled again and again
+			pause = min(4*pause, r.cfg.SnapshotInterval)
 		case <-r.stop:
 			return
 		}
@@ -84,6 +83,10 @@ func (r *Raft) boundLog(l *meteredLog) {
 
 // compact takes a snapshot and leaves half of Config.MaxLogBytes, unless the log has less than three quarters. It returns the bytes that are left.
 func (r *Raft) compact() (int64, error) {
+	first, err := r.store.FirstIndex()
+	if err != nil {
+		return 0, fmt.Errorf("read the log: %w", err)
+	}
 	var size, kept int64
 	var trailing uint64
 	for i := r.raft.LastIndex(); size < r.cfg.MaxLogBytes/4*3; i-- {
@@ -93,7 +96,10 @@ func (r *Raft) compact() (int64, error) {
 		var e raft.Log
 		err := r.store.GetLog(i, &e)
 		if errors.Is(err, raft.ErrLogNotFound) {
-			return size, nil
+			if i < first || first == 0 {
+				return size, nil
+			}
+			break // before a snapshot that was installed lie entries that are of no use
 		}
 		if err != nil {
 			return 0, fmt.Errorf("read entry %d: %w", i, err)
@@ -108,6 +114,6 @@ func (r *Raft) compact() (int64, error) {
 	if err := r.raft.ReloadConfig(short); err != nil {
 		return 0, err
 	}
-	err := r.wait(context.Background(), r.raft.Snapshot())
+	err = r.wait(context.Background(), r.raft.Snapshot())
 	return kept, errors.Join(err, r.raft.ReloadConfig(usual))
 }

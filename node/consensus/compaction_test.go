@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"path/filepath"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -91,4 +92,17 @@ func TestMemberCatchesUpOverALineThatBreaks(t *testing.T) {
 	thin.Store(true)
 	back := n.start(away.id[:6], identity.Voter)
 	until(t, "the member has three times what the line carries between two breaks", func() bool { return back.fsm.sum() == 1 })
+}
+
+func TestNoSnapshotWhileTheLogIsReplayed(t *testing.T) {
+	kept := openSum(t, filepath.Join(t.TempDir(), "sum.json"))
+	logs := []*raft.Log{{Index: 1, Data: number(1)}, {Index: 2, Data: number(2)}}
+	kept.ApplyBatch(logs)
+	f := newCountingFSM(kept, kept.applied)
+	for i, want := range []error{raft.ErrNothingNewToSnapshot, nil} {
+		f.ApplyBatch(logs[i : i+1])
+		if _, err := f.Snapshot(); !errors.Is(err, want) {
+			t.Errorf("Snapshot at entry %d of a state at 2: %v; want %v", i+1, err, want)
+		}
+	}
 }

@@ -15,6 +15,7 @@ type countingFSM struct {
 	batching raft.BatchingFSM        // inner, or nil
 	configs  raft.ConfigurationStore // inner, or nil
 	durable  func() uint64
+	handed   uint64 // where Raft takes inner to be; of Raft's goroutine for the state machine
 
 	mu      sync.Mutex    // guards the fields below, held for moments
 	seen    uint64        // last entry that inner is done with
@@ -47,19 +48,27 @@ func (f *countingFSM) ApplyBatch(logs []*raft.Log) []any {
 			}
 		}
 	}
-	f.reached(logs[len(logs)-1].Index)
+	f.handed = logs[len(logs)-1].Index
+	f.reached(f.handed)
 	return out
 }
 
-// Snapshot implements [raft.FSM].
-func (f *countingFSM) Snapshot() (raft.FSMSnapshot, error) { return f.inner.Snapshot() }
+// Snapshot implements [raft.FSM]. After a start Raft replays entries that the state has already, and would give a snapshot the index where it is:
+// who got that one would have a state ahead of its log.
+func (f *countingFSM) Snapshot() (raft.FSMSnapshot, error) {
+	if f.handed < f.durable() {
+		return nil, raft.ErrNothingNewToSnapshot
+	}
+	return f.inner.Snapshot()
+}
 
 // Restore implements [raft.FSM].
 func (f *countingFSM) Restore(rc io.ReadCloser) error {
 	if err := f.inner.Restore(rc); err != nil {
 		return err
 	}
-	f.reached(f.durable())
+	f.handed = f.durable()
+	f.reached(f.handed)
 	return nil
 }
 
