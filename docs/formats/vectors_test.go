@@ -14,6 +14,7 @@ import (
 	"dengbei/node/logbook"
 	"dengbei/registry"
 	"dengbei/registry/annual"
+	"dengbei/registry/drill"
 	"dengbei/registry/intake"
 	"dengbei/registry/tlog"
 	"dengbei/replication/manifest"
@@ -155,4 +156,24 @@ func TestPolicyHistoryPage(t *testing.T) {
 	}
 	wantOnPage(t, "policy-history.md", string(p.Format()))
 	wantOnPage(t, "policy-history.md", "`"+hex.EncodeToString(p.Leaf())+"`")
+}
+
+func TestDrillReports(t *testing.T) {
+	read := func(name string) []byte {
+		t.Helper()
+		b, err := os.ReadFile("../examples/drill/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return b
+	}
+	policy, err := tlog.ParsePolicy(read("policy.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, want := range map[string]drill.Result{"1-whole.txt": drill.Back, "3-sabotaged.txt": drill.Failed, "4-healed.txt": drill.Back} {
+		if r, err := drill.Verify(read(name), policy); err != nil || r.Result() != want {
+			t.Errorf("%s: %+v, %v; want %s", name, r, err, want)
+		}
+	}
 }
