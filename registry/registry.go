@@ -15,7 +15,10 @@
 // summer time here (GB/T 7408). Positions (seq) count from 0, serials, ordinals of manifests and members from 1.
 package registry
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // shanghai is the zone of every year and deadline: UTC+8, fixed, whatever the machine's time-zone database says.
 var shanghai = time.FixedZone("UTC+8", 8*60*60)
@@ -27,7 +30,16 @@ const maxMillis = 253402271999999
 const timeLayout = "2006-01-02T15:04:05.000-07:00"
 
 // FormatTime prints an instant as certificates do: RFC 3339 with milliseconds in +08:00.
-func FormatTime(millis int64) string { return time.UnixMilli(millis).In(shanghai).Format(timeLayout) }
+func FormatTime(millis int64) string {
+	const seconds = len("2006-01-02T15:04:05")
+	t := time.UnixMilli(millis).In(shanghai)
+	b := t.AppendFormat(make([]byte, 0, len(timeLayout)), time.RFC3339) // the one layout that is written without being parsed
+	if len(b) != seconds+len("+08:00") {
+		return t.Format(timeLayout)
+	}
+	ms := t.Nanosecond() / 1e6
+	return string(slices.Insert(b, seconds, '.', byte('0'+ms/100), byte('0'+ms/10%10), byte('0'+ms%10)))
+}
 
 // Year returns the year of an instant in Shanghai, as it stands in a registration number.
 func Year(millis int64) int { return time.UnixMilli(millis).In(shanghai).Year() }

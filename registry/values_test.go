@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -278,4 +279,12 @@ func FuzzDecodeEntry(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestFormatTimeIsItsLayout(t *testing.T) {
+	for _, millis := range []int64{0, -1, 7, 80, 999, 1_790_000_000_123, maxMillis, maxMillis + 1e9, -1e15} {
+		if got, want := FormatTime(millis), time.UnixMilli(millis).In(shanghai).Format(timeLayout); got != want {
+			t.Errorf("FormatTime(%d) = %s; want %s", millis, got, want)
+		}
+	}
 }
