@@ -61,14 +61,14 @@ func (c *Catalogue) catchUp(ctx context.Context, src Source, enough func() bool)
 	return w, nil
 }
 
-// longestTurn is the work for which [Rest] grants its longest rest.
-const longestTurn = time.Second / 4
+// longestTurn and one batch more is the work for which [Rest] grants its longest rest.
+const longestTurn = time.Second / 5
 
 // Rest returns how long a job that keeps the catalogue up with the registry rests after it has worked: four times as long, from 100
 // milliseconds, which nobody notices, to a second. So it takes a fifth of a processor at most, and gathers what comes one by one, for
 // which a transaction each would cost more than registering it. What comes after a rest is taken up at once.
 func Rest(worked time.Duration) time.Duration {
-	return min(max(4*worked, 100*time.Millisecond), 4*longestTurn)
+	return min(max(4*worked, 100*time.Millisecond), time.Second)
 }
 
 // Follow keeps the catalogue up with src until ctx ends, and returns an error matching ctx.Err() then. Any other error
