@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node"
@@ -98,6 +99,11 @@ func (a *app) inspect(ctx context.Context, path string, o inspectOptions) (*four
 		return nil, fmt.Errorf("inspect %s: %w", path, err)
 	}
 	defer root.Close()
+	top, err := root.Open(".")
+	if err != nil {
+		return nil, fmt.Errorf("inspect %s: %w", path, err)
+	}
+	defer top.Close()
 	progress := a.NewProgress("inspecting", 0, true)
 	defer progress.End()
 	options.Now = time.Now().UTC()
@@ -116,7 +122,7 @@ func (a *app) inspect(ctx context.Context, path string, o inspectOptions) (*four
 	}
 	p := fournature.Package{
 		Submission: &intake.Submission{Records: []intake.Record{*record}},
-		Open:       func(_ int, name string) (io.ReadCloser, error) { return root.Open(filepath.FromSlash(name)) },
+		Open:       func(_ int, name string) (io.ReadCloser, error) { return openBeneath(root, top, filepath.FromSlash(name)) },
 		Local:      true,
 	}
 	if err := reading.Add(ctx, &p); err != nil {
@@ -141,17 +147,35 @@ func listFiles(path string) (dir string, files []intake.File, err error) {
 		if !e.Type().IsRegular() {
 			return term.Falsef("%s is a link or a device: a record holds files and folders only", p)
 		}
-		info, err := e.Info()
-		if err != nil {
-			return err
-		}
 		name, err := filepath.Rel(path, p)
-		files = append(files, intake.File{Path: filepath.ToSlash(name), SizeBytes: info.Size()})
+		files = append(files, intake.File{Path: filepath.ToSlash(name)})
 		return err
 	})
+	if err == nil {
+		err = measure(path, files)
+	}
 	if errors.Is(err, fs.ErrNotExist) || err == nil && len(files) == 0 {
 		err = term.Falsef("%s holds no file", path)
 	}
 	slices.SortFunc(files, func(a, b intake.File) int { return cmp.Compare(a.Path, b.Path) })
 	return path, files, err
+}
+
+// measure fills in the sizes of files below dir, several at a time: each may have to be asked of the disk.
+func measure(dir string, files []intake.File) error {
+	const atOnce = 8
+	var g errgroup.Group
+	for part := range slices.Chunk(files, len(files)/atOnce+1) {
+		g.Go(func() error {
+			for i := range part {
+				info, err := os.Lstat(filepath.Join(dir, filepath.FromSlash(part[i].Path)))
+				if err != nil {
+					return err
+				}
+				part[i].SizeBytes = info.Size()
+			}
+			return nil
+		})
+	}
+	return g.Wait()
 }

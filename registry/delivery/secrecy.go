@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -79,6 +80,23 @@ func (r *reading) searchWithin(kind string, found func(path string)) error {
 func (r *reading) levels(i int, see func(name, value string)) error {
 	name := strings.ToLower(path.Base(r.files[i].Path))
 	v := visitor{leaf: func(_ []string, name, value string) { see(name, value) }}
+	describes := slices.ContainsFunc([]string{"目录", "元数据", "办件", "公文"}, func(word string) bool { return strings.Contains(name, word) })
+	if size := r.files[i].SizeBytes; describes && path.Ext(name) == ".xml" && size < maxPlainBytes { // it would be opened twice
+		b, ok, err := r.whole(i, maxPlainBytes)
+		if err != nil {
+			return err
+		}
+		if ok && int64(len(b)) == size {
+			open := r.tree.Open
+			defer func() { r.tree.Open = open }()
+			r.tree.Open = func(p string) (io.ReadCloser, error) {
+				if p != r.files[i].Path {
+					return open(p)
+				}
+				return io.NopCloser(bytes.NewReader(b)), nil
+			}
+		}
+	}
 	switch {
 	case isSheet(name):
 		r.sheetRoom = maxSheetRoom // one is held at a time
@@ -107,7 +125,7 @@ func (r *reading) levels(i int, see func(name, value string)) error {
 			return nil
 		}
 		return r.unreadable(i, err)
-	case slices.ContainsFunc([]string{"目录", "元数据", "办件", "公文"}, func(word string) bool { return strings.Contains(name, word) }):
+	case describes:
 		_, err := r.xml(i, maxCatalogueBytes, v)
 		return err
 	}
