@@ -94,7 +94,7 @@ func (l *ledger) Propose(ctx context.Context, commands ...*registrypb.Command) (
 	return all, nil
 }
 
-// cutGroup takes the first commands that go together into one call and one entry: within the limits of a group, and one
+// cutGroup takes the first commands that go together into one call and one proposal: within the limits of a group, and one
 // above the limit of a command alone.
 func cutGroup(commands []*registrypb.Command) (group, rest []*registrypb.Command) {
 	size := 0
