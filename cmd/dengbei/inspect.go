@@ -122,8 +122,10 @@ func (a *app) inspect(ctx context.Context, path string, o inspectOptions) (*four
 	}
 	p := fournature.Package{
 		Submission: &intake.Submission{Records: []intake.Record{*record}},
-		Open:       func(_ int, name string) (io.ReadCloser, error) { return openBeneath(root, top, filepath.FromSlash(name)) },
-		Local:      true,
+		Open: func(_ int, name string) (io.ReadCloser, error) {
+			return openBeneath(root, top, filepath.FromSlash(name))
+		},
+		Local: true,
 	}
 	if err := reading.Add(ctx, &p); err != nil {
 		return nil, fmt.Errorf("inspect %s: %w", path, err)
