@@ -169,25 +169,37 @@ func (c *cosigner) promise(cp tlog.Checkpoint) error {
 	if cp.Size == 0 {
 		return fmt.Errorf("checkpoint of an empty log: %w", tlog.ErrMalformed)
 	}
-	if cp.Size < c.last.Size {
-		// A call that was overtaken by the next one is no fork, unless it says something else of the same log.
-		if have := c.state().Size(); have < cp.Size {
-			return fmt.Errorf("log has %d leaves here, the checkpoint %d: %w", have, cp.Size, errBehind)
-		}
-		own, err := c.state().Root(cp.Size)
-		if err != nil {
-			return err
-		}
-		if own != cp.Root {
-			return fmt.Errorf("root %x at size %d, here it was %x: %w", cp.Root, cp.Size, own, rpc.ErrDiverged)
-		}
-		return fmt.Errorf("checkpoint of size %d after one of size %d: %w", cp.Size, c.last.Size, errOvertaken)
-	}
 	next := promise{cp.Size, cp.Root[:]}
+	if cp.Size < c.last.Size {
+		return c.overtaken(next)
+	}
 	if err := c.compare(c.last, next); err != nil { // the one before, for after a restart the tree is short
 		return err
 	}
 	return c.remember(next)
+}
+
+// overtaken says why a checkpoint below the largest signed one is refused. A call that was overtaken by the next one is no fork, unless it
+// says something else of the same log. c.mu is held.
+func (c *cosigner) overtaken(late promise) error {
+	if have := c.state().Size(); have < late.Size {
+		return fmt.Errorf("log has %d leaves here, the checkpoint %d: %w", have, late.Size, errBehind)
+	}
+	stored, err := c.state().Root(late.Size)
+	if err != nil {
+		return err
+	}
+	if string(stored[:]) == string(late.Root) {
+		return fmt.Errorf("checkpoint of size %d after one of size %d: %w", late.Size, c.last.Size, errOvertaken)
+	}
+	_, leaves, err := c.grown(leafRanges.NewEmptyRange(0), late.Size) // they decide whose fault it is
+	if err != nil {
+		return err
+	}
+	if string(leaves) == string(late.Root) {
+		return fmt.Errorf("root at size %d is %x, the leaves give %x: %w", late.Size, stored, leaves, errOwnLog)
+	}
+	return fmt.Errorf("root %x at size %d, here it was %x: %w", late.Root, late.Size, leaves, rpc.ErrDiverged)
 }
 
 // compare recomputes checkpoints from the node's own leaves, from the smallest to the largest. c.mu is held.
@@ -196,13 +208,9 @@ func (c *cosigner) compare(signed ...promise) error {
 		if step.Size == 0 {
 			continue // nothing was signed yet
 		}
-		tree, err := c.grown(step.Size)
+		tree, root, err := c.grown(c.tree, step.Size)
 		if err != nil {
 			return err
-		}
-		root, err := tree.GetRootHash(nil)
-		if err != nil {
-			return fmt.Errorf("root at size %d: %w", step.Size, err)
 		}
 		if string(root) != string(step.Root) {
 			return c.disagree(step, root)
@@ -243,15 +251,15 @@ func (c *cosigner) disagree(want promise, leaves []byte) error {
 // leavesAtOnce is how many leaves are read together. The state waits for its readers before it closes.
 const leavesAtOnce = 4096
 
-// grown returns the tree over the node's first size leaves, which are no fewer than c.tree has.
-func (c *cosigner) grown(size uint64) (*compact.Range, error) {
+// grown returns the tree over the node's first size leaves, which are no fewer than base has, and its root.
+func (c *cosigner) grown(base *compact.Range, size uint64) (*compact.Range, []byte, error) {
 	state := c.state()
 	if have := state.Size(); have < size {
-		return nil, fmt.Errorf("log has %d leaves here, the checkpoint %d: %w", have, size, errBehind)
+		return nil, nil, fmt.Errorf("log has %d leaves here, the checkpoint %d: %w", have, size, errBehind)
 	}
-	tree, err := leafRanges.NewRange(0, c.tree.End(), slices.Clone(c.tree.Hashes()))
+	tree, err := leafRanges.NewRange(0, base.End(), slices.Clone(base.Hashes()))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for tree.End() < size {
 		from := tree.End()
@@ -265,10 +273,14 @@ func (c *cosigner) grown(size uint64) (*compact.Range, error) {
 			err = registry.ErrNotFound
 		}
 		if err != nil {
-			return nil, fmt.Errorf("leaf %d: %w", tree.End(), err)
+			return nil, nil, fmt.Errorf("leaf %d: %w", tree.End(), err)
 		}
 	}
-	return tree, nil
+	root, err := tree.GetRootHash(nil)
+	if err != nil {
+		return nil, nil, fmt.Errorf("root at size %d: %w", size, err)
+	}
+	return tree, root, nil
 }
 
 // errOvertaken means that a larger checkpoint was signed already.

@@ -303,6 +303,33 @@ func TestCosignerComparesEveryRoot(t *testing.T) {
 	}
 }
 
+// A call that comes late to a centre whose own tree was changed is no fork of the leader's.
+func TestCosignerBlamesNoLeaderForItsOwnTree(t *testing.T) {
+	dir := t.TempDir()
+	state, err := registry.Open(dir, registry.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	skey, vkey := newLogKey(t)
+	begin(t, state, vkey, 3)
+	late, latest := signedAt(t, skey, 2, rootAt(t, state, 2)), signedAt(t, skey, 3, rootAt(t, state, 3))
+	if err := state.Close(); err != nil {
+		t.Fatal(err)
+	}
+	changeState(t, dir, []byte{'h', 0, 0}, flipLast) // hash of the first leaf
+	state = openLog(t, dir)
+	c := newTestCosigner(t, state, filepath.Join(t.TempDir(), "cosigned.json"))
+	if _, err := c.Cosign(t.Context(), latest); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.Cosign(t.Context(), late); !errors.Is(err, errOwnLog) {
+		t.Errorf("Cosign of a true checkpoint that was overtaken = %v; want errOwnLog", err)
+	}
+	if _, err := c.Cosign(t.Context(), signedAt(t, skey, 2, [32]byte{})); !errors.Is(err, rpc.ErrDiverged) || errors.Is(err, errOwnLog) {
+		t.Errorf("Cosign of a forked one = %v; want the leader blamed", err)
+	}
+}
+
 // BenchmarkCosign recomputes a log of 2,000 leaves and reports what one costs.
 func BenchmarkCosign(b *testing.B) {
 	const leaves = 2000
@@ -310,7 +337,7 @@ func BenchmarkCosign(b *testing.B) {
 	c := newTestCosigner(b, state, filepath.Join(b.TempDir(), "cosigned.json"))
 	before, n := cpuMicros(b), 0
 	for b.Loop() {
-		if _, err := c.grown(leaves); err != nil {
+		if _, _, err := c.grown(c.tree, leaves); err != nil {
 			b.Fatal(err)
 		}
 		n += leaves

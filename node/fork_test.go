@@ -167,19 +167,20 @@ func TestChangedLeaderSignsNothing(t *testing.T) {
 	changed.damaged = true
 	changed.change(t, []byte{'h', 0, byte(size - 2)}, flipLast) // hash of a leaf at the ragged edge
 	changed.start()
-	asked := false
 	c.until("the changed centre leads and notices", func() bool {
 		leader := c.awaitLeader()
 		if leader.serverID != changed.id {
 			_ = leader.raft.TransferLeadership(t.Context(), changed.id) // it may be behind
-		} else if !asked { // for a signature
-			asked = w.register(t.Context(), 0, w.submit(0, 1, false))
+		} else if cp, err := leader.ledger.state().LatestCheckpoint(); err == nil && cp.GetSize() == leader.ledger.state().Size() { // then it has nothing to sign
+			w.register(t.Context(), 0, w.submit(0, 1, false))
 		}
-		return strings.Contains(alarmsOf(changed), "was changed")
+		return slices.ContainsFunc(changed.now().incidents(), func(said string) bool {
+			return strings.Contains(said, "signs nothing in the log's name") && strings.Contains(said, "was changed")
+		})
 	})
 	w.published(t)
-	for _, v := range c.voters[:2] {
-		if got := alarmsOf(v); strings.Contains(got, changed.id) {
+	for _, v := range c.voters[:2] { // as leaders they may have heard of the change, which is right
+		if got := alarmsOf(v); strings.Contains(got, "what "+changed.id+" says") {
 			t.Errorf("%s was asked to countersign a fork: %q", v.id, got)
 		}
 	}
