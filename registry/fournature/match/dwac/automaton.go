@@ -6,7 +6,8 @@ type automaton struct {
 	targets []target          // of all nodes
 	single  [256]uint32       // nodes of one byte, by that; 0: there is none
 	double  [256]*[256]uint32 // of two, for each of these
-	*sieve
+	first   *sieve            // for the first place of each Seq: the others count only once something was found
+	later   map[SeqIndex]bool // these others
 }
 
 // node is the beginning of a sequence.
@@ -62,12 +63,17 @@ type builder struct {
 }
 
 func newBuilder() *builder {
-	return &builder{a: &automaton{nodes: make([]node, 1), sieve: newSieve()}, own: make([][]target, 1)}
+	return &builder{a: &automaton{nodes: make([]node, 1), first: newSieve(), later: map[SeqIndex]bool{}}, own: make([][]target, 1)}
 }
 
 // add adds sequences with the same target but for its length.
 func (b *builder) add(sequences Choice, t target) {
 	a := b.a
+	if t.index[1] == 0 {
+		a.first.add(sequences)
+	} else {
+		a.later[t.index] = true
+	}
 	for _, s := range sequences {
 		if len(s) == 0 {
 			continue
@@ -83,7 +89,6 @@ func (b *builder) add(sequences Choice, t target) {
 			}
 			state = n
 		}
-		a.sieve.add(s)
 		t.length = len(s)
 		b.own[state] = append(b.own[state], t)
 	}

@@ -61,7 +61,7 @@ func New(seqs []Seq) *Dwac {
 	}
 	d.marks.New = func() any { return &marks{ends: make([]int64, places)} }
 	// Most signatures have to begin at once, and most others soon after.
-	for from, ends := int64(-1), []int64{256, 8 << 10, math.MaxInt64}; from < last; ends = ends[1:] {
+	for from, ends := int64(-1), []int64{16, 256, 8 << 10, math.MaxInt64}; from < last; ends = ends[1:] {
 		to := min(last, ends[0])
 		d.stages = append(d.stages, stage{to, d.from(from)})
 		from = to
@@ -92,8 +92,7 @@ func (d *Dwac) Index(r io.ByteReader) (<-chan Result, chan<- []SeqIndex) {
 	go func() {
 		defer close(results)
 		s := &search{r: r, d: d, marks: d.marks.Get().(*marks), results: results}
-		defer d.marks.Put(s.marks)
-		defer s.marks.clear()
+		defer d.forget(s.marks)
 		for _, stage := range d.stages {
 			if !s.run(stage.automaton, stage.last) {
 				return
@@ -140,14 +139,20 @@ func (d *Dwac) anywhere(places []SeqIndex) *automaton {
 
 // marks are what is known of one file.
 type marks struct {
-	ends []int64 // by place, the offset behind the first that was found, or 0
-	set  []int   // places of which one was found
-	part [partBytes]byte
+	ends  []int64    // by place, the offset behind the first that was found, or 0
+	set   []SeqIndex // places of which one was found
+	sieve sieve      // for what can count now
+	part  [partBytes]byte
 }
 
-func (m *marks) clear() {
-	for _, at := range m.set {
-		m.ends[at] = 0
+// place returns where in marks a place is.
+func (d *Dwac) place(i SeqIndex) int { return d.places[i[0]] + i[1] }
+
+// forget makes m ready for another file.
+func (d *Dwac) forget(m *marks) {
+	for _, i := range m.set {
+		m.ends[d.place(i)] = 0
 	}
 	m.set = m.set[:0]
+	d.marks.Put(m)
 }
