@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -142,42 +143,60 @@ func listFiles(path string) (dir string, files []intake.File, err error) {
 	if !info.IsDir() {
 		return filepath.Dir(path), []intake.File{{Path: filepath.Base(path), SizeBytes: info.Size()}}, nil
 	}
-	err = filepath.WalkDir(path, func(p string, e fs.DirEntry, err error) error {
-		if err != nil || e.IsDir() {
-			return err
-		}
-		if !e.Type().IsRegular() {
-			return term.Falsef("%s is a link or a device: a record holds files and folders only", p)
-		}
-		name, err := filepath.Rel(path, p)
-		files = append(files, intake.File{Path: filepath.ToSlash(name)})
-		return err
-	})
-	if err == nil {
-		err = measure(path, files)
-	}
-	if errors.Is(err, fs.ErrNotExist) || err == nil && len(files) == 0 {
+	var l listing
+	l.folders.SetLimit(foldersAtOnce)
+	l.folders.Go(func() error { return l.list(path, "") })
+	err = l.folders.Wait()
+	if errors.Is(err, fs.ErrNotExist) || err == nil && len(l.files) == 0 {
 		err = term.Falsef("%s holds no file", path)
 	}
-	slices.SortFunc(files, func(a, b intake.File) int { return cmp.Compare(a.Path, b.Path) })
-	return path, files, err
+	slices.SortFunc(l.files, func(a, b intake.File) int { return cmp.Compare(a.Path, b.Path) })
+	return path, l.files, err
 }
 
-// measure fills in the sizes of files below dir, several at a time: each may have to be asked of the disk.
-func measure(dir string, files []intake.File) error {
-	const atOnce = 8
-	var g errgroup.Group
-	for part := range slices.Chunk(files, len(files)/atOnce+1) {
-		g.Go(func() error {
-			for i := range part {
-				info, err := os.Lstat(filepath.Join(dir, filepath.FromSlash(part[i].Path)))
-				if err != nil {
-					return err
-				}
-				part[i].SizeBytes = info.Size()
-			}
-			return nil
-		})
+// foldersAtOnce is how many folders are listed together: each name and size may have to be asked of the disk.
+const foldersAtOnce = 16
+
+// listing collects the files below a folder.
+type listing struct {
+	folders errgroup.Group
+
+	mu    sync.Mutex // guards files
+	files []intake.File
+}
+
+// list lists dir, whose files have paths that begin with prefix, and has the folders in it listed.
+func (l *listing) list(dir, prefix string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
 	}
-	return g.Wait()
+	for _, e := range entries {
+		if e.IsDir() {
+			below := func() error { return l.list(filepath.Join(dir, e.Name()), prefix+e.Name()+"/") }
+			if !l.folders.TryGo(below) {
+				err = below()
+			}
+		} else {
+			err = l.add(dir, prefix, e)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *listing) add(dir, prefix string, e fs.DirEntry) error {
+	if !e.Type().IsRegular() {
+		return term.Falsef("%s is a link or a device: a record holds files and folders only", filepath.Join(dir, e.Name()))
+	}
+	info, err := e.Info()
+	if err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.files = append(l.files, intake.File{Path: prefix + e.Name(), SizeBytes: info.Size()})
+	return nil
 }
