@@ -53,7 +53,9 @@ func lookImage(f File, head []byte) []Remark {
 	case bytes.HasPrefix(head, []byte(jp2Magic)):
 		return remarkOf(followJP2(f))
 	case bytes.HasPrefix(head, []byte(jpegMagic)):
-		err = endOfJPEG(f)
+		if err = endOfJPEG(f); err == nil && f.Size <= maxImageBytes && isSoundJPEG(f) {
+			return nil
+		}
 	case bytes.HasPrefix(head, []byte(tiffLE)):
 		return remarkOf(followTIFF(f, binary.LittleEndian))
 	case bytes.HasPrefix(head, []byte(tiffBE)):
@@ -85,11 +87,8 @@ func remarkOf(err error) []Remark {
 
 // decode decodes a small image, and of a larger one what says how large it is.
 func decode(f File) error {
-	config, format, err := image.DecodeConfig(io.NewSectionReader(f.Content, 0, f.Size))
+	config, _, err := image.DecodeConfig(io.NewSectionReader(f.Content, 0, f.Size))
 	if err == nil && f.Size <= maxImageBytes && config.Width > 0 && config.Height > 0 && config.Width <= maxPixels/config.Height {
-		if format == "jpeg" && isSoundJPEG(f) {
-			return nil
-		}
 		_, _, err = image.Decode(io.NewSectionReader(f.Content, 0, f.Size))
 	}
 	var unsupported jpeg.UnsupportedError

@@ -27,10 +27,10 @@ const (
 var withoutFiles = sync.OnceFunc(func() { model.ConfigPath = "disable" })
 
 func lookPDF(ctx context.Context, f File) []Remark {
-	locked, encrypted := isLocked(f), []Remark{{Code: Encrypted, Params: map[string]string{"part": "PDF"}}}
+	encrypted := []Remark{{Code: Encrypted, Params: map[string]string{"part": "PDF"}}}
 	problem := followPDF(f)
 	switch {
-	case locked && (problem != "" || f.Size > maxPDFBytes):
+	case (problem != "" || f.Size > maxPDFBytes) && isLocked(f):
 		return encrypted
 	case problem != "":
 		return []Remark{damaged(problem)}
@@ -44,7 +44,7 @@ func lookPDF(ctx context.Context, f File) []Remark {
 	conf.Limits.MaxObjectCount, conf.Limits.MaxXRefEntries = maxPDFObjects, maxPDFObjects
 	doc, err := pdfcpu.ReadWithContext(ctx, &guarded{in: io.NewSectionReader(f.Content, 0, f.Size), left: 1<<20 + 8*f.Size}, conf)
 	switch {
-	case errors.Is(err, pdfcpu.ErrWrongPassword), err != nil && locked, err == nil && (doc.Encrypt != nil || doc.E != nil):
+	case errors.Is(err, pdfcpu.ErrWrongPassword), err != nil && isLocked(f), err == nil && (doc.Encrypt != nil || doc.E != nil):
 		return encrypted
 	case ctx.Err() != nil:
 		return nil // Look says so
@@ -61,13 +61,15 @@ func lookPDF(ctx context.Context, f File) []Remark {
 // guarded keeps the PDF reader from using up the stack, which would end the program, or the memory: it follows references as deep as they lead,
 // and makes room for each stream as long as that says it is. It is stopped by a panic, after which Look calls the file damaged.
 type guarded struct {
-	in   *io.SectionReader
-	left int64 // how much of streams may be read
+	in    *io.SectionReader
+	left  int64 // how much of streams may be read
+	seeks int
 }
 
 func (g *guarded) Seek(offset int64, whence int) (int64, error) {
 	const deepest = 2000 // calls; a sound file takes some thirty
-	if runtime.Callers(deepest, make([]uintptr, 1)) > 0 {
+	const every = 32     // seeks: to count calls takes longer than to read an object
+	if g.seeks++; g.seeks%every == 0 && runtime.Callers(deepest, make([]uintptr, 1)) > 0 {
 		panic("structure: a PDF whose references lead too deep")
 	}
 	return g.in.Seek(offset, whence)

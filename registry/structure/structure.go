@@ -14,6 +14,7 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/emmansun/gmsm/smx509"
@@ -79,12 +80,20 @@ const Patience = time.Minute
 // maxTextBytes is how much text of a file is returned.
 const maxTextBytes = 64 << 10
 
+// headBytes is how much of a file tells what it is.
+const headBytes = 4096
+
+var heads = sync.Pool{New: func() any { return new([headBytes]byte) }}
+
 // Look returns what stands out in f, in an order that the same file always gives, and the beginning of the text in it, as far as its format
 // gives text away cheaply: plain text, XML, OFD and the XML formats of office programs. It ends early with ctx.
 func Look(ctx context.Context, f File) (remarks []Remark, text string) {
 	ctx, cancel := context.WithTimeout(ctx, Patience)
 	defer cancel()
-	head := make([]byte, min(f.Size, 4096))
+	room := heads.Get().(*[headBytes]byte)
+	defer heads.Put(room)
+	clear(room[:]) // a file may be shorter than it is said to be
+	head := room[:min(f.Size, headBytes)]
 	defer func() {
 		if recover() != nil { // a reader that trips over hostile bytes has not opened the file
 			remarks, text = []Remark{damaged("a reader of this format fails on it")}, ""

@@ -55,7 +55,9 @@ func readXML(r io.Reader) (text string, err error) {
 		return text, err
 	}
 	if n < maxPlainXMLBytes {
-		b := make([]byte, 0, min(n, maxTextBytes))
+		room := texts.Get().(*[maxTextBytes]byte)
+		defer texts.Put(room)
+		b := room[:0]
 		if plainxml.Walk(head.Bytes(), maxXMLDepth, plainxml.Visitor{Text: func(data []byte) { b = appendText(b, data) }}) {
 			return string(b), nil
 		}
@@ -67,6 +69,9 @@ func readXML(r io.Reader) (text string, err error) {
 const maxPlainXMLBytes = 1 << 20
 
 var xmlHeads = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+// texts is where the text of a file is put together.
+var texts = sync.Pool{New: func() any { return new([maxTextBytes]byte) }}
 
 // appendText adds what stands between two tags to the text of a document, while there is room.
 func appendText(text, data []byte) []byte {
@@ -131,7 +136,9 @@ func plainText(f File, head []byte) string {
 	if !wide && bytes.IndexByte(head, 0) >= 0 {
 		return ""
 	}
-	b := make([]byte, min(f.Size, maxTextBytes))
+	room := texts.Get().(*[maxTextBytes]byte)
+	defer texts.Put(room)
+	b := room[:min(f.Size, maxTextBytes)]
 	n, _ := f.Content.ReadAt(b, 0) // what cannot be read is reported by whoever hashes the file
 	if b = b[:n]; wide {
 		decoded, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Bytes(b) // what is no character is replaced
