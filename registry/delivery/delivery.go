@@ -50,9 +50,9 @@ type Options struct {
 	Columns map[string]string
 	// Item, if set, is told every item (件) in the order of the package. Its error ends the reading and is returned.
 	Item func(*Item) error
-	// Claim, if set, is given each digest that the package states of a file, in place of a comparison here. Digests of files in a ZIP or TAR file
-	// are always compared.
-	Claim func(path, algorithm string, sum []byte)
+	// Claim, if set, is given each digest that the package states of a file, named by its place in [Tree.Files], in place of a comparison here.
+	// Digests of files in a ZIP or TAR file are always compared.
+	Claim func(file int, algorithm string, sum []byte)
 	// Skim leaves out what needs every byte: digests, and whether all of a ZIP or TAR file can be unpacked.
 	Skim bool
 	// Progress, if set, is told how many bytes more were read, of files whose digests have to be computed. Calls may be concurrent.

@@ -39,8 +39,7 @@ func (r *reading) isEEP(i int) bool {
 	if ext := strings.ToLower(path.Ext(r.files[i].Path)); ext != ".xml" && ext != ".eep" {
 		return false
 	}
-	plain := r.tree.Plain
-	if plain[r.files[i].Path] {
+	if r.tree.Plain[r.files[i].Path] {
 		return false
 	}
 	f, err := r.open(i)
@@ -48,12 +47,20 @@ func (r *reading) isEEP(i int) bool {
 		return false
 	}
 	defer f.Close()
-	head := make([]byte, 1<<10)
+	head := make([]byte, eepHeadBytes)
 	n, _ := io.ReadFull(f, head)
-	text, err := encodingOf(head[:n]).NewDecoder().Bytes(head[:n])
-	is := err == nil && bytes.Contains(text, []byte(eepRoot))
-	if !is && plain != nil && int64(n) == min(r.files[i].SizeBytes, int64(len(head))) {
-		plain[r.files[i].Path] = true
+	return r.beginsAsEEP(i, head[:n])
+}
+
+// eepHeadBytes is how far into a file the root of an encapsulated package is looked for.
+const eepHeadBytes = 1 << 10
+
+// beginsAsEEP is isEEP for what was read of a file's beginning.
+func (r *reading) beginsAsEEP(i int, head []byte) bool {
+	text, _ := decoded(head) // it may end within a character
+	is := bytes.Contains(text, []byte(eepRoot))
+	if !is && r.tree.Plain != nil && int64(len(head)) == min(r.files[i].SizeBytes, eepHeadBytes) {
+		r.tree.Plain[r.files[i].Path] = true
 	}
 	return is
 }

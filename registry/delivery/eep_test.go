@@ -102,7 +102,7 @@ func TestClaimsAgain(t *testing.T) {
 	many := strings.Repeat(one, 100) + strings.Repeat(strings.Replace(one, sum, other, 1), 100)
 	files := tree(map[string]string{"1.xml": strings.Replace(all, one, many, 1), "a.txt": "x"})
 	claims := 0
-	_, err := Read(t.Context(), files, Options{Claim: func(string, string, []byte) { claims++ }})
+	_, err := Read(t.Context(), files, Options{Claim: func(int, string, []byte) { claims++ }})
 	if err != nil || claims != 2 {
 		t.Errorf("%d claims, %v; want 2", claims, err)
 	}

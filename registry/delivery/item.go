@@ -41,7 +41,7 @@ func codeKey(code string) string {
 
 // isClassified reports an element that says that what it describes is a secret of state.
 func isClassified(e intake.Element) bool {
-	return intake.CheckRecordSecrecy(0, &intake.Record{Metadata: []intake.Element{e}}) != nil
+	return e.Classified() != ""
 }
 
 // hold adds an element to a description, which takes so many. One by which the description is classified is never left out.

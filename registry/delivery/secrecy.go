@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -79,22 +78,16 @@ func (r *reading) searchWithin(kind string, found func(path string)) error {
 // levels tells see the elements of a file that may be secrecy levels, as far as it can be read.
 func (r *reading) levels(i int, see func(name, value string)) error {
 	name := strings.ToLower(path.Base(r.files[i].Path))
-	v := visitor{leaf: func(_ []string, name, value string) { see(name, value) }}
+	v := visitor{leaf: func(_ []string, name, value string) { see(name, value) }, lenient: true}
 	describes := slices.ContainsFunc([]string{"目录", "元数据", "办件", "公文"}, func(word string) bool { return strings.Contains(name, word) })
-	if size := r.files[i].SizeBytes; describes && path.Ext(name) == ".xml" && size < maxPlainBytes { // it would be opened twice
+	if size := r.files[i].SizeBytes; describes && path.Ext(name) == ".xml" && size < maxPlainBytes { // most are, and are opened once
 		b, ok, err := r.whole(i, maxPlainBytes)
 		if err != nil {
 			return err
 		}
-		if ok && int64(len(b)) == size {
-			open := r.tree.Open
-			defer func() { r.tree.Open = open }()
-			r.tree.Open = func(p string) (io.ReadCloser, error) {
-				if p != r.files[i].Path {
-					return open(p)
-				}
-				return io.NopCloser(bytes.NewReader(b)), nil
-			}
+		if ok && int64(len(b)) == size && !r.beginsAsEEP(i, b[:min(len(b), eepHeadBytes)]) {
+			_, err := r.xmlIn(r.files[i].Path, b, v)
+			return err
 		}
 	}
 	switch {

@@ -47,12 +47,21 @@ func cutOff(b []byte) int {
 
 // Text returns b as UTF-8 without a byte-order mark; false if it is text in none of the ways above.
 func Text(b []byte) (string, bool) {
+	text, ok := decoded(b)
+	return string(text), ok
+}
+
+// decoded is [Text], and may return b itself.
+func decoded(b []byte) ([]byte, bool) {
 	e := encodingOf(b)
+	if e == unicode.UTF8 && cutOff(b) == 0 {
+		return b, true
+	}
 	if e == unicode.UTF8 {
-		return strings.ToValidUTF8(string(b), "\uFFFD"), true
+		return bytes.ToValidUTF8(b, []byte("\uFFFD")), true
 	}
 	out, err := e.NewDecoder().Bytes(b)
-	return string(out), err == nil && (!bytes.Contains(out, []byte("\uFFFD")) || e != simplifiedchinese.GB18030)
+	return out, err == nil && (!bytes.Contains(out, []byte("\uFFFD")) || e != simplifiedchinese.GB18030)
 }
 
 // maxLineBytes holds a digest and the longest path, with every byte of it escaped.

@@ -60,7 +60,7 @@ func (r *reading) verify() error {
 	}
 	if r.opt.Claim != nil && r.container == "" {
 		for i := range r.claims {
-			r.opt.Claim(r.files[r.claims[i].file].Path, r.claims[i].algorithm, []byte(r.claims[i].sum))
+			r.opt.Claim(r.first+r.claims[i].file, r.claims[i].algorithm, []byte(r.claims[i].sum))
 		}
 		return nil
 	}

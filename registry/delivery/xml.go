@@ -1,11 +1,11 @@
 package delivery
 
 import (
+	"bytes"
 	"encoding/xml"
 	"io"
 	"regexp"
 	"strconv"
-	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/simplifiedchinese"
@@ -24,12 +24,12 @@ var declaredEncoding = regexp.MustCompile(`(?i)^\s*<\?xml[^>]*encoding\s*=\s*["'
 
 // xmlText decodes a document. One that says GB… and could be UTF-8 as well is UTF-8 if it has characters of three bytes: then somebody saved it
 // anew and left the first line as it was.
-func xmlText(b []byte) (string, bool) {
-	if declaredEncoding.Match(b[:min(len(b), 256)]) && utf8.Valid(b) && !strings.ContainsFunc(string(b), func(c rune) bool { return c >= 0x800 }) {
+func xmlText(b []byte) ([]byte, bool) {
+	if declaredEncoding.Match(b[:min(len(b), 256)]) && utf8.Valid(b) && !bytes.ContainsFunc(b, func(c rune) bool { return c >= 0x800 }) {
 		s, err := simplifiedchinese.GB18030.NewDecoder().Bytes(b)
-		return string(s), err == nil
+		return s, err == nil
 	}
-	return Text(b)
+	return decoded(b)
 }
 
 // visitor is told the elements of an XML document as they end. around are the names of the elements around it, the outermost first; it is
@@ -37,6 +37,8 @@ func xmlText(b []byte) (string, bool) {
 type visitor struct {
 	leaf func(around []string, name, value string) // an element without others inside
 	end  func(around []string, name string)        // one with others inside
+	// lenient says that it may be told the beginning of a document twice.
+	lenient bool
 }
 
 // xml walks through a document. What is no plain XML is a fault and gives false: DTDs are refused, since entities of theirs can bring in other
@@ -46,17 +48,24 @@ func (r *reading) xml(i int, limit int64, v visitor) (bool, error) {
 	if err != nil || !ok {
 		return false, err
 	}
+	return r.xmlIn(r.files[i].Path, b, v)
+}
+
+// xmlIn is xml for a file that was read.
+func (r *reading) xmlIn(path string, b []byte, v visitor) (bool, error) {
 	text, ok := xmlText(b)
 	if !ok {
-		r.fail("document_encoding", r.files[i].Path)
+		r.fail("document_encoding", path)
 		return false, nil
 	}
-	// v is told nothing until it is known who reads the document.
-	if b = []byte(text[:min(len(text), maxPlainBytes)]); len(b) == len(text) && plainxml.Walk(b, maxXMLDepth, plainxml.Visitor{}) {
+	// Others are told nothing until it is known who reads the document.
+	if len(text) <= maxPlainBytes && (v.lenient || plainxml.Walk(text, maxXMLDepth, plainxml.Visitor{})) {
 		w := &walk{visitor: v}
-		return plainxml.Walk(b, maxXMLDepth, plainxml.Visitor{Start: func(name []byte) { w.start(string(name)) }, End: w.close, Text: w.characters}), r.ctx.Err()
+		if plainxml.Walk(text, maxXMLDepth, plainxml.Visitor{Start: func(name []byte) { w.start(string(name)) }, End: w.close, Text: w.characters}) {
+			return true, r.ctx.Err()
+		}
 	}
-	return r.walkXML(r.files[i].Path, strings.NewReader(text), v)
+	return r.walkXML(path, bytes.NewReader(text), v)
 }
 
 // maxPlainBytes is how much is read without a look at the context.

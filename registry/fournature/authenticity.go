@@ -1,7 +1,6 @@
 package fournature
 
 import (
-	"strings"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/registry/intake"
@@ -24,10 +23,10 @@ func (in *inspection) digests(i *ItemResult) {
 				differs(d[1].Algorithm().String(), d[0].Hex(), d[1].Hex())
 			}
 		}
-		for _, d := range in.declared.of(e.record, e.file.Path) {
+		for _, d := range in.declared.of(e) {
 			compared = true
-			if actual := e.sum(d.Algorithm); !strings.EqualFold(actual, d.Hex) {
-				differs(d.Algorithm, clip(d.Hex), actual)
+			if stated, actual := in.stated(d), e.sum(d.algorithm()); stated != actual {
+				differs(d.algorithm(), clip(stated), actual)
 			}
 		}
 	}

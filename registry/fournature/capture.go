@@ -12,6 +12,8 @@ type capture struct {
 	ring []byte // the last bytes after head, cyclic once full
 	next int    // where the next byte goes in ring once it is full
 	size int64
+
+	spare []byte // where ring is turned to
 }
 
 func (c *capture) reset() { c.head, c.ring, c.next, c.size = c.head[:0], c.ring[:0], 0, 0 }
@@ -45,9 +47,8 @@ func (c *capture) Write(b []byte) (int, error) {
 // tail returns the bytes after head in order, at most edgeBytes. It turns the ring, so nothing may be written after it.
 func (c *capture) tail() []byte {
 	if c.next > 0 {
-		turned := make([]byte, 0, len(c.ring))
-		turned = append(turned, c.ring[c.next:]...)
-		c.ring, c.next = append(turned, c.ring[:c.next]...), 0
+		turned := append(append(c.spare[:0], c.ring[c.next:]...), c.ring[:c.next]...)
+		c.ring, c.spare, c.next = turned, c.ring, 0
 	}
 	return c.ring
 }

@@ -2,11 +2,13 @@ package fournature
 
 import (
 	"archive/zip"
+	"bufio"
 	"bytes"
 	"encoding/binary"
 	"encoding/xml"
 	"errors"
 	"io"
+	"io/fs"
 	"math"
 	"strconv"
 	"strings"
@@ -82,22 +84,39 @@ func openZip(w *window) (*zip.Reader, *problem) {
 // inflaters are of a library that takes half of the standard one's time.
 var inflaters sync.Pool
 
-// inflater goes back to them when it is closed.
-type inflater struct{ io.ReadCloser }
+// inflating is one of them, with the buffer that it would make anew for each entry.
+type inflating struct {
+	in  *bufio.Reader
+	out io.ReadCloser
+}
+
+// inflater gives it back when it is closed.
+type inflater struct{ with *inflating }
 
 func inflate(r io.Reader) io.ReadCloser {
-	if f, ok := inflaters.Get().(io.ReadCloser); ok && f.(flate.Resetter).Reset(r, nil) == nil {
-		return &inflater{f}
+	if f, ok := inflaters.Get().(*inflating); ok {
+		if f.in.Reset(r); f.out.(flate.Resetter).Reset(f.in, nil) == nil {
+			return &inflater{f}
+		}
 	}
-	return &inflater{flate.NewReader(r)}
+	in := bufio.NewReader(r)
+	return &inflater{&inflating{in, flate.NewReader(in)}}
+}
+
+// Read implements [io.Reader].
+func (f *inflater) Read(b []byte) (int, error) {
+	if f.with == nil {
+		return 0, fs.ErrClosed
+	}
+	return f.with.out.Read(b)
 }
 
 // Close implements [io.Closer].
 func (f *inflater) Close() (err error) {
-	if f.ReadCloser != nil {
-		err = f.ReadCloser.Close()
-		inflaters.Put(f.ReadCloser)
-		f.ReadCloser = nil
+	if f.with != nil {
+		err = f.with.out.Close()
+		inflaters.Put(f.with)
+		f.with = nil
 	}
 	return err
 }

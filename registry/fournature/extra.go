@@ -157,12 +157,12 @@ func (in *inspection) legacy(i *ItemResult) {
 	for n := range in.seen {
 		e := &in.seen[n]
 		var old string
-		for _, d := range in.declared.of(e.record, e.file.Path) {
-			if !weak(d.Algorithm) {
+		for _, d := range in.declared.of(e) {
+			if !weak(d.algorithm()) {
 				old = ""
 				break
 			}
-			old = d.Algorithm
+			old = d.algorithm()
 		}
 		if old != "" {
 			i.find("digest_legacy", Warn, e.record, e.file.Path, map[string]string{"algorithm": old})

@@ -213,6 +213,7 @@ func (in *inspection) run(item Item, blocking bool) ItemResult {
 type examined struct {
 	record      int
 	file        *intake.File
+	ordinal     int32 // of file in the record
 	missing     bool
 	damaged     bool // it is missing because its bytes cannot be read any more
 	size        int64
@@ -244,7 +245,7 @@ func (in *inspection) read(ctx context.Context) error {
 	for i := range in.p.Submission.Records {
 		files, first := in.p.Submission.Records[i].Files, len(in.seen)
 		for j := range files {
-			in.seen = append(in.seen, examined{record: i, file: &files[j]})
+			in.seen = append(in.seen, examined{record: i, file: &files[j], ordinal: int32(j)})
 			prog.BytesTotal += files[j].SizeBytes
 		}
 		slices.SortStableFunc(in.seen[first:], func(a, b examined) int { return strings.Compare(a.file.Path, b.file.Path) })
@@ -530,7 +531,7 @@ func (in *inspection) examine(ctx context.Context, o opened, r *reader) error {
 	scan := in.watch(in.looking)
 	defer scan.close()
 	r.sums.Begin()
-	others := newSums(in.declared.of(e.record, e.file.Path))
+	others := newSums(in.declared.of(e))
 	err = r.read(ctx, f, func(b []byte) {
 		r.sums.Write(b)
 		others.write(b)

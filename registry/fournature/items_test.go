@@ -149,7 +149,7 @@ func examples(t *testing.T) map[string][2]example {
 		}}},
 		"X-5": one("", elements("保管期限", "30年"), elements("保管期限", "很久")),
 		"X-6": {{files: text}, {files: text, change: func(p *Package) {
-			p.Readings = []Reading{{Digests: []DeclaredDigest{{0, "a.txt", "md5", strings.Repeat("0", 32)}}}}
+			p.Readings = []Reading{{Digests: digestsOf(t, "md5", strings.Repeat("0", 32))}}
 		}}},
 		"X-7": {{files: text}, {files: map[string][]byte{"con.txt": []byte("text text\n")}}},
 	}

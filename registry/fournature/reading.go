@@ -28,7 +28,7 @@ type Reading struct {
 	// Omitted counts by item what was found beyond Faults, which have [MaxFindings] of it with the same result, here or in readings before.
 	Omitted map[string]int
 	// Digests are what the delivery itself says of its files. They are held against the bytes in the one pass that reads them (1-1a).
-	Digests []DeclaredDigest
+	Digests DeclaredDigests
 }
 
 // Extent is how much was looked at for an item.
@@ -55,49 +55,84 @@ type Fault struct {
 	Finding Finding
 }
 
-// DeclaredDigest is a digest that came with a file beside those of the description.
-type DeclaredDigest struct {
-	Record    int    // ordinal of the record
-	Path      string // of the file, as in the description
-	Algorithm string // md5, sha1, sha224, sha256, sha384, sha512 or sm3
-	Hex       string // in any case of letters
+// DeclaredDigests are digests that came with files beside those of the description. There may be several for each of a million files, so they are kept
+// without pointers. The zero value has none.
+type DeclaredDigests struct {
+	all  []claim
+	sums []byte
+	err  error // about the first that cannot be compared
+}
+
+// algorithms are those that a digest can be declared by.
+var algorithms = []string{"md5", "sha1", "sha224", "sha256", "sha384", "sha512", "sm3"}
+
+// claim is one declared digest.
+type claim struct {
+	record, file int32
+	reading      int32  // that has the sum
+	from, to     uint32 // in its sums
+	by           uint8  // in algorithms
+}
+
+func (c claim) algorithm() string { return algorithms[c.by] }
+
+// Add adds a digest of a file, which is named by the ordinals of its record and of itself in the record's files. An algorithm other than md5, sha1, sha224,
+// sha256, sha384, sha512 or sm3 makes [Inspect] fail.
+func (d *DeclaredDigests) Add(record, file int, algorithm string, sum []byte) {
+	by := slices.Index(algorithms, algorithm)
+	if by < 0 {
+		d.err = cmp.Or(d.err, fmt.Errorf("digest of file %d of record %d: algorithm %q: want one of %s", file, record, algorithm, strings.Join(algorithms, ", ")))
+		return
+	}
+	from := len(d.sums)
+	d.sums = append(d.sums, sum...)
+	d.all = append(d.all, claim{record: int32(record), file: int32(file), from: uint32(from), to: uint32(len(d.sums)), by: uint8(by)})
 }
 
 // weak algorithms prove nothing by themselves any more.
 func weak(algorithm string) bool { return algorithm == "md5" || algorithm == "sha1" }
 
-// claims are the digests of all readings, by record and path.
-type claims []*DeclaredDigest
+// claims are the digests of all readings, by record and file.
+type claims []claim
 
 // claimed puts the digests of all readings together.
 func claimed(readings []Reading) (claims, error) {
 	var all claims
-	for _, r := range readings {
-		all = slices.Grow(all, len(r.Digests))
-		for i := range r.Digests {
-			d := &r.Digests[i]
-			if !slices.Contains([]string{"md5", "sha1", "sha224", "sha256", "sha384", "sha512", "sm3"}, d.Algorithm) {
-				return nil, fmt.Errorf("digest of %q: algorithm %q: want md5, sha1, sha224, sha256, sha384, sha512 or sm3", d.Path, d.Algorithm)
-			}
-			all = append(all, d)
+	for i := range readings {
+		d := &readings[i].Digests
+		if d.err != nil {
+			return nil, d.err
+		}
+		all = slices.Grow(all, len(d.all))
+		for _, c := range d.all {
+			c.reading = int32(i)
+			all = append(all, c)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b *DeclaredDigest) int { return a.compare(b.Record, b.Path) })
+	slices.SortFunc(all, func(a, b claim) int {
+		return cmp.Or(a.compare(b), cmp.Compare(a.reading, b.reading), cmp.Compare(a.from, b.from))
+	})
 	return all, nil
 }
 
-func (d *DeclaredDigest) compare(record int, path string) int {
-	return cmp.Or(cmp.Compare(d.Record, record), strings.Compare(d.Path, path))
+func (c claim) compare(o claim) int {
+	return cmp.Or(cmp.Compare(c.record, o.record), cmp.Compare(c.file, o.file))
 }
 
 // of returns those of one file, in the order of the readings.
-func (c claims) of(record int, path string) claims {
-	first, _ := slices.BinarySearchFunc(c, path, func(d *DeclaredDigest, path string) int { return d.compare(record, path) })
+func (c claims) of(e *examined) claims {
+	want := claim{record: int32(e.record), file: e.ordinal}
+	first, _ := slices.BinarySearchFunc(c, want, claim.compare)
 	last := first
-	for last < len(c) && c[last].compare(record, path) == 0 {
+	for last < len(c) && c[last].compare(want) == 0 {
 		last++
 	}
 	return c[first:last]
+}
+
+// stated returns a declared digest in hex.
+func (in *inspection) stated(c claim) string {
+	return hex.EncodeToString(in.p.Readings[c.reading].Digests.sums[c.from:c.to])
 }
 
 // sums hashes a file with the algorithms that were declared for it beside SHA-256 and SM3, which every file is hashed with.
@@ -107,7 +142,7 @@ func newSums(declared claims) sums {
 	var s sums
 	for _, d := range declared {
 		var h hash.Hash
-		switch d.Algorithm {
+		switch d.algorithm() {
 		case "md5":
 			h = md5.New()
 		case "sha1":
@@ -124,7 +159,7 @@ func newSums(declared claims) sums {
 		if s == nil {
 			s = make(sums)
 		}
-		s[d.Algorithm] = h
+		s[d.algorithm()] = h
 	}
 	return s
 }

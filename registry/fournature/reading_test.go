@@ -1,6 +1,7 @@
 package fournature
 
 import (
+	"encoding/hex"
 	"errors"
 	"io"
 	"slices"
@@ -10,6 +11,19 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/registry/intake"
 )
+
+// digestsOf returns digests of the first file, from algorithms and sums in hex by turns.
+func digestsOf(t *testing.T, digests ...string) (d DeclaredDigests) {
+	t.Helper()
+	for pair := range slices.Chunk(digests, 2) {
+		sum, err := hex.DecodeString(pair[1])
+		if err != nil {
+			t.Fatal(err)
+		}
+		d.Add(0, 0, pair[0], sum)
+	}
+	return d
+}
 
 // TestReadingsOfOthers holds what others looked at against the same package.
 func TestReadingsOfOthers(t *testing.T) {
@@ -27,11 +41,11 @@ func TestReadingsOfOthers(t *testing.T) {
 			[]string{"1-12 bag_extra WARN a.txt"}, []string{"1-13"}},
 		"a fault of an item that is checked here too": {Reading{Tool: tool, Items: []string{"2-1"}, Faults: []Fault{{"2-1", fault}}}, Warn,
 			[]string{"2-1 bag_extra WARN a.txt"}, nil},
-		"an old digest that does not hold": {Reading{Tool: tool, Digests: []DeclaredDigest{{0, "a.txt", "md5", "25D7A7F5E9C8A62C1F9FE4F1E5A1E2B3"}}}, Fail,
+		"an old digest that does not hold": {Reading{Tool: tool, Digests: digestsOf(t, "md5", "25D7A7F5E9C8A62C1F9FE4F1E5A1E2B3")}, Fail,
 			[]string{"1-1a digest_differs FAIL a.txt", "X-6 digest_legacy WARN a.txt"}, nil},
-		"an old digest that holds": {Reading{Tool: tool, Digests: []DeclaredDigest{{0, "a.txt", "md5", "6536920F263E977244F5711003C75AE6"}}}, Warn,
+		"an old digest that holds": {Reading{Tool: tool, Digests: digestsOf(t, "md5", "6536920F263E977244F5711003C75AE6")}, Warn,
 			[]string{"X-6 digest_legacy WARN a.txt"}, []string{"1-1a"}},
-		"a new digest that holds": {Reading{Tool: tool, Digests: []DeclaredDigest{{0, "a.txt", "sha256", digest.Of(text).Hex()}, {0, "a.txt", "sm3", digest.OfSM3(text).Hex()}}},
+		"a new digest that holds": {Reading{Tool: tool, Digests: digestsOf(t, "sha256", digest.Of(text).Hex(), "sm3", digest.OfSM3(text).Hex())},
 			Open, nil, []string{"1-1a", "X-6"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -52,7 +66,7 @@ func TestReadingsOfOthers(t *testing.T) {
 		})
 	}
 	p := pack(t, map[string][]byte{"a.txt": text})
-	p.Readings = []Reading{{Tool: tool, Digests: []DeclaredDigest{{0, "a.txt", "crc32", "00"}}}}
+	p.Readings = []Reading{{Tool: tool, Digests: digestsOf(t, "crc32", "00")}}
 	if _, err := Inspect(t.Context(), p, schemeOf(t, Transfer), Options{Formats: sharedFormats()}); err == nil {
 		t.Error("a digest that cannot be computed was passed over")
 	}

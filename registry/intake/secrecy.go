@@ -44,14 +44,19 @@ func CheckRecordSecrecy(ordinal int, r *Record) error {
 		return secrecyError(ordinal, level)
 	}
 	for _, e := range r.Metadata {
-		if !slices.Contains(secrecyElements(), strings.ToLower(withoutBlanks(e.Name))) {
-			continue
-		}
-		if level := classified(e.Value); level != "" {
+		if level := e.Classified(); level != "" {
 			return secrecyError(ordinal, level)
 		}
 	}
 	return nil
+}
+
+// Classified returns the code of the level above XZ that a 密级 element names, and "" for any other element or level.
+func (e Element) Classified() string {
+	if !slices.Contains(secrecyElements(), strings.ToLower(withoutBlanks(e.Name))) {
+		return ""
+	}
+	return classified(e.Value)
 }
 
 // classified returns the code of a level above XZ that v names, or "".

@@ -7,7 +7,6 @@ package reading
 import (
 	"cmp"
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -29,16 +28,17 @@ const manyFiles = 16
 // An error means that the bytes could not be read.
 func Add(ctx context.Context, p *fournature.Package) error {
 	records, open, kept := p.Submission.Records, p.Open, map[string]int{}
-	classified := map[int]bool{} // records whose reader has said so
+	classified := map[int]bool{}            // records whose reader has said so
+	describes := make([]bool, len(records)) // whether there is an item in it
 	for i := range records {
 		if records[i].Form == "" {
 			continue
 		}
-		found, err := of(ctx, i, &records[i], open, kept)
+		found, items, err := of(ctx, i, &records[i], open, kept)
 		if err != nil {
 			return fmt.Errorf("read record %d as %s: %w", i, records[i].Form, err)
 		}
-		p.Readings = append(p.Readings, *found)
+		p.Readings, describes[i] = append(p.Readings, *found), items > 0
 		if slices.ContainsFunc(found.Faults, func(f fournature.Fault) bool { return f.Item == string(intake.RuleSecrecy) }) {
 			classified[i] = true
 		}
@@ -60,10 +60,10 @@ func Add(ctx context.Context, p *fournature.Package) error {
 		return paths, err
 	}
 	p.Items = func(record int, visit func(fournature.Described) error) error {
-		r := &records[record]
-		if r.Form == "" {
+		if !describes[record] {
 			return nil
 		}
+		r := &records[record]
 		_, err := delivery.Read(ctx, tree(record, r, open), delivery.Options{Form: r.Form, Columns: delivery.Columns(r.Metadata), Skim: true, Item: func(it *delivery.Item) error {
 			o := fournature.Described{Path: it.Path, Elements: it.Metadata, Files: it.Files}
 			for _, f := range it.Formats {
@@ -107,17 +107,15 @@ func tree(ordinal int, r *intake.Record, open func(int, string) (io.ReadCloser, 
 	return delivery.Tree{Files: r.Files, Open: func(path string) (io.ReadCloser, error) { return open(ordinal, path) }}
 }
 
-// of reads one record. kept counts the faults of all records, by item and result: a report lists so many, and there may be a hundred thousand records.
-func of(ctx context.Context, ordinal int, r *intake.Record, open func(int, string) (io.ReadCloser, error), kept map[string]int) (*fournature.Reading, error) {
-	out := &fournature.Reading{Tool: fournature.Tool{Name: "dengbei-delivery", Version: version, Data: r.Form}}
+// of reads one record, and counts its items. kept counts the faults of all records, by item and result: a report lists so many, and there may be a hundred thousand records.
+func of(ctx context.Context, ordinal int, r *intake.Record, open func(int, string) (io.ReadCloser, error), kept map[string]int) (out *fournature.Reading, items int, err error) {
+	out = &fournature.Reading{Tool: fournature.Tool{Name: "dengbei-delivery", Version: version, Data: r.Form}}
 	found, err := delivery.Read(ctx, tree(ordinal, r, open), delivery.Options{
 		Form: r.Form, Columns: delivery.Columns(r.Metadata),
-		Claim: func(path, algorithm string, sum []byte) {
-			out.Digests = append(out.Digests, fournature.DeclaredDigest{Record: ordinal, Path: path, Algorithm: algorithm, Hex: hex.EncodeToString(sum)})
-		},
+		Claim: func(file int, algorithm string, sum []byte) { out.Digests.Add(ordinal, file, algorithm, sum) },
 	})
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	if out.Omitted = found.Omitted; out.Omitted == nil {
 		out.Omitted = map[string]int{}
@@ -142,7 +140,7 @@ func of(ctx context.Context, ordinal int, r *intake.Record, open func(int, strin
 		out.Faults = append(out.Faults, fournature.Fault{Item: f.Rule, Finding: fournature.Finding{Code: f.Code, Result: result, Record: ordinal, Path: f.Path,
 			Params: f.Params, Message: message(f)}})
 	}
-	return out, nil
+	return out, found.Items, nil
 }
 
 // message says what is wrong, what to do, and where the rule stands.
