@@ -209,14 +209,14 @@ type source struct {
 }
 
 func (s source) Slice(off int64, l int) ([]byte, error) {
-	if s.ctx.Err() != nil {
+	if s.ctx.Err() != nil || off == 0 && l == audioFromStart && s.w.silent(s.w.Slice) {
 		return nil, io.EOF
 	}
 	return s.w.Slice(off, l)
 }
 
 func (s source) EofSlice(off int64, l int) ([]byte, error) {
-	if s.ctx.Err() != nil {
+	if s.ctx.Err() != nil || off == 0 && l == audioFromEnd && s.w.silent(s.w.EofSlice) {
 		return nil, io.EOF
 	}
 	return s.w.EofSlice(off, l)

@@ -90,7 +90,7 @@ func TestSignatureSearch(t *testing.T) {
 	text := func(length int) []byte {
 		b := make([]byte, length)
 		for i := range b {
-			b[i] = "abcd"[r.IntN(4)]
+			b[i] = "ab\x01\xe2"[r.IntN(4)]
 		}
 		return b
 	}
