@@ -1,7 +1,6 @@
 package fournature
 
 import (
-
 	"dengbei/chunkstore/digest"
 	"dengbei/registry/intake"
 )
