@@ -41,9 +41,8 @@ func FieldDigests(origin string, r *registrypb.Record) ([][32]byte, error) {
 	if err := tlog.Salts(salts[:], content.GetOpenSeed(), 0); err != nil {
 		return nil, err
 	}
-	for i, value := range OpenFields(origin, r) {
-		digests = append(digests, tlog.FieldDigest(tlog.FieldID(i), salts[i], []byte(value)))
-	}
+	values := OpenFields(origin, r)
+	digests = tlog.AppendFieldDigests(digests, salts[:], values[:])
 	for i, d := range content.GetHidden() {
 		if len(d) != sha256.Size {
 			return nil, fmt.Errorf("hidden field %s of %d bytes: %w", tlog.FieldID(OpenFieldCount+i), len(d), ErrMalformed)

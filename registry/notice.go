@@ -57,10 +57,7 @@ func NoticeLeaf(origin string, r *registrypb.Record) ([]byte, error) {
 	if err := tlog.Salts(salts, r.GetEnded().GetSeed(), 0); err != nil {
 		return nil, err
 	}
-	var digests [][32]byte
-	for i, value := range values {
-		digests = append(digests, tlog.FieldDigest(tlog.FieldID(i), salts[i], []byte(value)))
-	}
+	digests := tlog.AppendFieldDigests(nil, salts, values)
 	for i, d := range r.GetEnded().GetHidden() {
 		if len(d) != sha256.Size {
 			return nil, fmt.Errorf("hidden field %d of a notice, of %d bytes: %w", i, len(d), ErrMalformed)

@@ -54,7 +54,10 @@ func OfEach(contents [][]byte) []Digest {
 // SumEach sets each of sums to the SHA-256 of one of as many messages, which are equally long and lie one behind the other in data. For
 // messages of some dozen bytes, as in a Merkle tree, it takes less than half the time of [sha256.Sum256] for each, where the processor has
 // instructions for SHA-256. sums and data must not overlap.
-func SumEach(sums [][Size]byte, data []byte) {
+func SumEach(sums [][Size]byte, data []byte) { SumEachBehind(sums, nil, data) }
+
+// SumEachBehind is [SumEach] with the same prefix before each message. One of whole blocks, as the key of an HMAC is, may be hashed once for all.
+func SumEachBehind(sums [][Size]byte, prefix, data []byte) {
 	if len(sums) == 0 {
 		return
 	}
@@ -62,7 +65,19 @@ func SumEach(sums [][Size]byte, data []byte) {
 	if size*len(sums) != len(data) {
 		panic("digest: messages of different lengths")
 	}
-	for i := sumShort(sums, data, size); i < len(sums); i++ {
-		sums[i] = sha256.Sum256(data[i*size:][:size])
+	if sumShort(sums, prefix, data, size) {
+		return
 	}
+	b := append(make([]byte, 0, 256), prefix...) // on the stack, for most
+	for i := range sums {
+		sums[i] = sha256.Sum256(append(b, data[i*size:][:size]...))
+	}
+}
+
+// SumTwo returns the SHA-256 of two messages. It is to short ones of any lengths what [SumEach] is to equally long ones.
+func SumTwo(a, b []byte) (sums [2][Size]byte) {
+	if !sumTwo(&sums, a, b) {
+		sums[0], sums[1] = sha256.Sum256(a), sha256.Sum256(b)
+	}
+	return sums
 }

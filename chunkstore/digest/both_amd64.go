@@ -50,27 +50,61 @@ func writeBoth(a hash.Hash, p []byte, b hash.Hash, q []byte) (n, m int) {
 // initial is the state before the first block (FIPS 180-4, 5.3.3), as blocks2 wants it.
 var initial = [8]uint32{0x9b05688c, 0x510e527f, 0xbb67ae85, 0x6a09e667, 0x5be0cd19, 0x1f83d9ab, 0xa54ff53a, 0x3c6ef372}
 
-// sumShort does SumEach for the first messages, two at a time, and returns for how many.
-func sumShort(sums [][Size]byte, data []byte, size int) int {
-	const paddingBytes = 1 + 8 // at least
+// paddingBytes is how much longer a message is with its padding, at least (FIPS 180-4, 5.1.1).
+const paddingBytes = 1 + 8
+
+// pad ends a message of a size in zeroed room, behind so many bytes that were hashed before, and returns how many blocks it then has.
+func pad(room []byte, before, size int) (blocks int) {
+	blocks = (size + paddingBytes + blockBytes - 1) / blockBytes
+	room[size] = 0x80
+	binary.BigEndian.PutUint64(room[blocks*blockBytes-8:], uint64(8*(before+size)))
+	return blocks
+}
+
+// sumShort does SumEachBehind two messages at a time, if it can.
+func sumShort(sums [][Size]byte, prefix, data []byte, size int) bool {
 	var p, q [2 * blockBytes]byte
-	if !fast || size+paddingBytes > len(p) {
-		return 0
+	if !fast || size+paddingBytes > len(p) || len(prefix)%blockBytes != 0 {
+		return false
 	}
-	blocks := (size + paddingBytes + blockBytes - 1) / blockBytes
-	p[size] = 0x80
-	binary.BigEndian.PutUint64(p[blocks*blockBytes-8:], uint64(8*size))
+	start := [2][8]uint32{initial, initial}
+	if len(prefix) > 0 {
+		blocks2(&start, &prefix[0], &prefix[0], len(prefix)/blockBytes)
+	}
+	blocks := pad(p[:], len(prefix), size)
 	q = p
 	for i := 0; i < len(sums); i += 2 {
 		j := min(i+1, len(sums)-1) // the last of an odd number goes with itself
 		copy(p[:size], data[i*size:])
 		copy(q[:size], data[j*size:])
-		state := [2][8]uint32{initial, initial}
+		state := start
 		blocks2(&state, &p[0], &q[0], blocks)
 		putState(&sums[i], &state[0])
 		putState(&sums[j], &state[1])
 	}
-	return len(sums)
+	return true
+}
+
+// sumTwo does SumTwo, if it can.
+func sumTwo(sums *[2][Size]byte, a, b []byte) bool {
+	var room [2][3 * blockBytes]byte
+	if !fast || max(len(a), len(b))+paddingBytes > len(room[0]) {
+		return false
+	}
+	blocks := [2]int{pad(room[0][:], 0, copy(room[0][:], a)), pad(room[1][:], 0, copy(room[1][:], b))}
+	short := 0
+	if blocks[1] < blocks[0] {
+		short = 1
+	}
+	long, both := 1-short, blocks[short]
+	state := [2][8]uint32{initial, initial}
+	blocks2(&state, &room[0][0], &room[1][0], both)
+	putState(&sums[short], &state[short])
+	if rest := blocks[long] - both; rest > 0 {
+		blocks2(&state, &room[long][both*blockBytes], &room[long][both*blockBytes], rest)
+	}
+	putState(&sums[long], &state[long])
+	return true
 }
 
 func putState(sum *[Size]byte, s *[8]uint32) {

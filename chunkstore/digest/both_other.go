@@ -6,4 +6,6 @@ import "hash"
 
 func writeBoth(hash.Hash, []byte, hash.Hash, []byte) (n, m int) { return 0, 0 }
 
-func sumShort([][Size]byte, []byte, int) int { return 0 }
+func sumShort([][Size]byte, []byte, []byte, int) bool { return false }
+
+func sumTwo(*[2][Size]byte, []byte, []byte) bool { return false }

@@ -81,6 +81,36 @@ func BenchmarkWriteBoth(b *testing.B) {
 	}
 }
 
+func TestSumEachBehind(t *testing.T) {
+	source := rand.NewChaCha8([32]byte{})
+	for _, before := range []int{1, 64, 65, 128} {
+		for size := range 130 {
+			prefix, data, sums := make([]byte, before), make([]byte, 3*size), make([][Size]byte, 3)
+			source.Read(prefix)
+			source.Read(data)
+			SumEachBehind(sums, prefix, data)
+			for i, got := range sums {
+				if want := sha256.Sum256(append(prefix, data[i*size:][:size]...)); got != want {
+					t.Fatalf("message %d with %d bytes behind %d: %x; want %x", i, size, before, got, want)
+				}
+			}
+		}
+	}
+}
+
+func TestSumTwo(t *testing.T) {
+	data := make([]byte, 400)
+	rand.NewChaCha8([32]byte{}).Read(data)
+	for n := range 200 {
+		for m := range 200 {
+			a, b := data[:n], data[200:][:m]
+			if got, want := SumTwo(a, b), [2][Size]byte{sha256.Sum256(a), sha256.Sum256(b)}; got != want {
+				t.Fatalf("%d and %d bytes: %x; want %x", n, m, got, want)
+			}
+		}
+	}
+}
+
 func TestSumEach(t *testing.T) {
 	source := rand.NewChaCha8([32]byte{})
 	for size := range 200 {

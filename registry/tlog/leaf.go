@@ -139,17 +139,12 @@ func macs(sums [][sha256.Size]byte, key [sha256.Size]byte, messages []byte) {
 		binary.LittleEndian.PutUint64(inner[i:], word^0x3636363636363636)
 		binary.LittleEndian.PutUint64(outer[i:], word^0x5c5c5c5c5c5c5c5c)
 	}
-	b := make([]byte, 0, macsAtOnce*(sha256.BlockSize+sha256.Size))
-	size := len(messages) / len(sums)
+	digest.SumEachBehind(sums, inner[:], messages)
+	b := make([]byte, 0, macsAtOnce*sha256.Size)
 	for i := range sums {
-		b = append(append(b, inner[:]...), messages[i*size:][:size]...)
+		b = append(b, sums[i][:]...)
 	}
-	digest.SumEach(sums, b)
-	b = b[:0]
-	for i := range sums {
-		b = append(append(b, outer[:]...), sums[i][:]...)
-	}
-	digest.SumEach(sums, b)
+	digest.SumEachBehind(sums, outer[:], b)
 }
 
 // Salt is [Salts] for one field.
@@ -162,11 +157,28 @@ func Salt(seed []byte, id FieldID) ([SaltSize]byte, error) {
 // FieldDigest commits to one field: SHA-256 of "dengbei/field/v1", the number as two big-endian bytes, the salt, the
 // value's length as four big-endian bytes, and the value.
 func FieldDigest(id FieldID, salt [SaltSize]byte, value []byte) [32]byte {
-	b := append(make([]byte, 0, 256), "dengbei/field/v1"...) // on the stack, for most values
-	b = binary.BigEndian.AppendUint16(b, uint16(id))
-	b = append(b, salt[:]...)
-	b = binary.BigEndian.AppendUint32(b, uint32(len(value)))
-	return sha256.Sum256(append(b, value...))
+	return sha256.Sum256(append(appendFieldHead(make([]byte, 0, fieldRoom), id, salt, len(value)), value...))
+}
+
+// fieldRoom keeps what is hashed of most fields on the stack.
+const fieldRoom = 256
+
+// appendFieldHead appends what [FieldDigest] hashes before a value of a length.
+func appendFieldHead(b []byte, id FieldID, salt [SaltSize]byte, length int) []byte {
+	b = binary.BigEndian.AppendUint16(append(b, "dengbei/field/v1"...), uint16(id))
+	return binary.BigEndian.AppendUint32(append(b, salt[:]...), uint32(length))
+}
+
+// AppendFieldDigests appends the [FieldDigest] of each of a leaf's first fields, of which there are as many salts as values, in less time than one by one.
+func AppendFieldDigests(digests [][32]byte, salts [][SaltSize]byte, values []string) [][32]byte {
+	var room [2][fieldRoom]byte
+	for i := 0; i < len(values); i += 2 {
+		j := min(i+1, len(values)-1) // the last of an odd number goes with itself
+		sums := digest.SumTwo(append(appendFieldHead(room[0][:0], FieldID(i), salts[i], len(values[i])), values[i]...),
+			append(appendFieldHead(room[1][:0], FieldID(j), salts[j], len(values[j])), values[j]...))
+		digests = append(digests, sums[:1+j-i]...)
+	}
+	return digests
 }
 
 // Commit returns the commitment over a leaf's field digests in field order, of which there is at least one: the RFC 6962
