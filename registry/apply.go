@@ -53,7 +53,7 @@ func (s *State) Apply(entries []LogEntry) [][]Result {
 }
 
 func (t *tx) entry(e LogEntry) []Result {
-	commands, err := DecodeEntry(e.Data)
+	commands, err := t.s.accepted.take(e.Data)
 	if err == nil {
 		err = t.s.readable(commands...)
 	}

@@ -60,21 +60,32 @@ func (s *State) readable(commands ...*registrypb.Command) error {
 }
 
 // Readable returns an error matching [ErrUnknownKind] for a log entry that [State.Apply] would panic at, because a newer build wrote it.
-func (s *State) Readable(entry []byte) error { return s.Acceptable(entry, maxMillis) }
+func (s *State) Readable(entry []byte) error {
+	_, err := s.acceptable(entry, maxMillis)
+	return err
+}
 
 // Acceptable is [State.Readable], and also returns an error, matching [ErrFuture], for an entry with a command from after an instant in
-// milliseconds: registry time never runs back, so that it would be wrong for good.
+// milliseconds: registry time never runs back, so that it would be wrong for good. The entry's bytes must not change afterwards.
 func (s *State) Acceptable(entry []byte, latest int64) error {
+	commands, err := s.acceptable(entry, latest)
+	if err == nil {
+		s.accepted.keep(entry, commands)
+	}
+	return err
+}
+
+func (s *State) acceptable(entry []byte, latest int64) ([]*registrypb.Command, error) {
 	commands, err := DecodeEntry(entry)
 	if errors.Is(err, ErrUnknownKind) {
-		return err
+		return nil, err
 	}
 	for _, c := range commands { // none if it is no entry, which Apply refuses
 		if at := c.GetAtMillis(); at > latest && validMillis(at) {
-			return fmt.Errorf("command of %s: %w", FormatTime(at), ErrFuture)
+			return nil, fmt.Errorf("command of %s: %w", FormatTime(at), ErrFuture)
 		}
 	}
-	return s.readable(commands...)
+	return commands, s.readable(commands...)
 }
 
 // AdmitLevel refuses what some member's build cannot read: that node would stop. Once the log has commands of a level, nobody is below it.

@@ -59,6 +59,8 @@ type State struct {
 	mu      sync.Mutex // guards changed, held for an instant
 	changed chan struct{}
 
+	accepted decoded // by Acceptable
+
 	apply applier // of the goroutine that applies
 }
 
@@ -82,6 +84,9 @@ type edge struct {
 // memTableBytes is what Pebble collects in memory, at most, before it writes a table. It begins with little and takes more only under
 // load. Submissions have random IDs: the more of them go into the levels below at once, the less of those is written anew.
 const memTableBytes = 32 << 20
+
+// blockBytes is how much of a table is compressed and read together. Pebble's 4 KiB hold a few records only, and each block has its price.
+const blockBytes = 16 << 10
 
 // maxCached bounds the decoded values kept by an applier.
 const maxCached = 1 << 14
@@ -127,6 +132,7 @@ func pebbleOptions(fs vfs.FS, cache *pebble.Cache) *pebble.Options {
 		MaxOpenFiles:       512,
 		Logger:             haltLogger{},
 	}
+	o.Levels[0].BlockSize = blockBytes // and of the levels below
 	// Most look-ups by submission ask for an ID that is not there yet.
 	for i := range o.Levels {
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(10)

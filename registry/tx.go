@@ -72,7 +72,8 @@ func (t *tx) commit() {
 // batch returns the writes in key order: Pebble finds the place of a key fastest beside the one before. Nothing is read after it.
 func (t *tx) batch() *pebble.Batch {
 	t.s.apply.written = min(len(t.writes), maxCached)
-	b := t.s.pebble.NewBatch()
+	const each = 8 // bytes of a write beside its key and value, about
+	b := t.s.pebble.NewBatchWithSize(t.bytes + each*(len(t.writes)+2))
 	for _, w := range sorted(t.writes) {
 		err := error(nil)
 		if w.value == nil {
