@@ -296,6 +296,12 @@ func FuzzContainer(f *testing.F) {
 		if asZip {
 			name = "x.zip"
 		}
-		read(t, map[string]string{name: string(b)}, Options{})
+		files := map[string]string{name: string(b)}
+		read(t, files, Options{})
+		for _, files := range []map[string]string{files, {"outer.zip": zipped(t, files)}} {
+			if _, err := Classified(t.Context(), tree(files), nil); err != nil {
+				t.Errorf("Classified takes what is wrong with a package for a disk that fails: %v", err)
+			}
+		}
 	})
 }

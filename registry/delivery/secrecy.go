@@ -2,9 +2,11 @@ package delivery
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"io"
+	"math"
 	"path"
 	"slices"
 	"strings"
@@ -14,10 +16,10 @@ import (
 )
 
 // Classified returns a fault for each file in t that says of something that it is classified. It reads what describes in any form, in whatever
-// folder it lies, and in ZIP and TAR files: the form is the sender's to name, and one package can lie in another. columns are as in [Options].
+// folder it lies, and in ZIP and TAR files, up to three deep: the form is the sender's to name, and one package can lie in another. columns are as in [Options].
 func Classified(ctx context.Context, t Tree, columns map[string]string) ([]Fault, error) {
 	found := newReading(ctx, t, Options{})
-	err := newReading(ctx, t, Options{Columns: columns}).search(func(path string) { found.fail("item_classified", path) })
+	err := newReading(ctx, t, Options{Columns: columns}).search(nesting{}, func(path string) { found.fail("item_classified", path) })
 	return found.out.Faults, err
 }
 
@@ -32,21 +34,41 @@ func MayDescribe(f intake.File) bool {
 		strings.EqualFold(name, transfer.ExplanationFile)
 }
 
+// Limits of a search in containers that lie in containers.
+const (
+	maxNesting     = 3        // containers around a file
+	maxNestedBytes = 16 << 20 // of one within another, which is held in memory
+)
+
+// nesting is where a search is.
+type nesting struct {
+	depth int    // containers around it
+	room  *int64 // bytes that may still be unpacked of those within the outermost, so that ratios do not multiply
+}
+
+// affords reports whether a file may be read, and counts it.
+func (n nesting) affords(f intake.File) bool {
+	if n.depth < 2 {
+		return true
+	}
+	if f.SizeBytes > *n.room {
+		return false
+	}
+	*n.room -= f.SizeBytes
+	return true
+}
+
 // search tells found of the files that [Classified] is about. What else is wrong with them is noted in r, and for the reader of a form to say.
-func (r *reading) search(found func(path string)) error {
+func (r *reading) search(at nesting, found func(path string)) error {
 	for i, f := range r.files {
-		if !MayDescribe(f) {
+		if !MayDescribe(f) || !at.affords(f) {
 			continue
 		}
 		if err := r.ctx.Err(); err != nil {
 			return err
 		}
-		one := Tree{Files: r.files[i : i+1], Open: r.tree.Open}
-		if kind := containerOf(one, ""); kind != "" {
-			if r.container != "" {
-				continue
-			}
-			if err := newReading(r.ctx, one, r.opt).searchWithin(kind, func(path string) { found(f.Path + "/" + path) }); err != nil {
+		if kind := containerOf(Tree{Files: r.files[i : i+1]}, ""); kind != "" {
+			if err := r.searchWithin(i, kind, at, func(path string) { found(f.Path + "/" + path) }); err != nil {
 				return err
 			}
 			continue
@@ -63,16 +85,34 @@ func (r *reading) search(found func(path string)) error {
 	return nil
 }
 
-func (r *reading) searchWithin(kind string, found func(path string)) error {
-	end, err := r.unpack(kind)
+// searchWithin is search in a file that is a container.
+func (r *reading) searchWithin(i int, kind string, at nesting, found func(path string)) error {
+	one := Tree{Files: r.files[i : i+1], Open: r.tree.Open}
+	switch at.depth {
+	case maxNesting:
+		return nil
+	case 0:
+		at.room = new(maxRatio * min(r.files[i].SizeBytes, math.MaxInt64/maxRatio))
+	default: // an entry can be read from its beginning only
+		b, ok, err := r.whole(i, maxNestedBytes)
+		if err != nil || !ok {
+			return err
+		}
+		one.Open = func(string) (io.ReadCloser, error) {
+			return section{io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b)))}, nil
+		}
+	}
+	inner := newReading(r.ctx, one, r.opt)
+	end, err := inner.unpack(kind)
 	if err != nil {
 		return err
 	}
 	defer end.Close()
-	if r.container == "" {
+	if inner.container == "" {
 		return nil
 	}
-	return r.search(found)
+	at.depth++
+	return inner.search(at, found)
 }
 
 // levels tells see the elements of a file that may be secrecy levels, as far as it can be read.

@@ -93,6 +93,8 @@ func TestNoFormIsAWayAroundSecrecy(t *testing.T) {
 			"a column by the unit's own name":   own,
 			"a ZIP file called a folder in one": packageOf("zip", files{"a.zip": zipped(t, table)}),
 			"a ZIP file in a plain folder":      packageOf("", files{"a.zip": zipped(t, table), "b.txt": "text"}),
+			"a ZIP file in a bag in one":        packageOf("bagit+zip", files{"a.zip": zipped(t, bagged(files{"附件.zip": zipped(t, table)}))}),
+			"three ZIP files deep":              packageOf("", files{"a.zip": zipped(t, files{"b.zip": zipped(t, files{"c.zip": zipped(t, table)})})}),
 			"a catalogue in a bag":              packageOf("bagit", bagged(table)),
 			"an EEP in a bag":                   packageOf("bagit", bagged(eep)),
 			"an EEP in a bag in a ZIP file":     packageOf("bagit+zip", files{"a.zip": zipped(t, bagged(eep))}),
@@ -109,6 +111,25 @@ func TestNoFormIsAWayAroundSecrecy(t *testing.T) {
 			if i := inspected(t, p)["X-1"]; barred != (i.Result == fournature.Fail) || len(i.Findings) > 1 {
 				t.Errorf("%s, %s: X-1 is %s with %d findings", name, level, i.Result, len(i.Findings))
 			}
+		}
+	}
+}
+
+// What is too deep, or unpacks to too much, is not searched, and a person has to look at it.
+func TestNestedContainersAreSearchedWithinBounds(t *testing.T) {
+	secret := "<a><密级>机密</密级></a>"
+	deep := zipped(t, files{"元数据.xml": secret})
+	for range 3 {
+		deep = zipped(t, files{"b.zip": deep})
+	}
+	bomb := zipped(t, files{"b.zip": zipped(t, files{"元数据.xml": secret + strings.Repeat(" ", 8<<20)})})
+	for name, content := range map[string]string{"four deep": deep, "a bomb": bomb} {
+		p := packageOf("zip", files{"a.zip": content})
+		if err := Bar(t.Context(), p.Submission, p.Open); err != nil {
+			t.Errorf("%s was searched: %v", name, err)
+		}
+		if items := inspected(t, p); items["X-2"].Result != fournature.Open {
+			t.Errorf("%s: X-2 is %s; want it left to a person", name, items["X-2"].Result)
 		}
 	}
 }

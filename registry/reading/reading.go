@@ -18,7 +18,7 @@ import (
 )
 
 // version changes when readers find other things in the same package.
-const version = "3"
+const version = "4"
 
 // manyFiles is from how many files of a record on it pays to remember what they are not.
 const manyFiles = 16
