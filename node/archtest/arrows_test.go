@@ -77,7 +77,7 @@ func arrows() map[string][]string {
 		"node/durable":   {},
 		"node/witness":   {"node/durable", "registry/tlog"}, // it holds a key and promises of its own
 		"node/logbook":   {"node/durable", "registry/tlog"}, // the hash over its heads is the registry's
-		"node/consensus": {"chunkstore/digest"},
+		"node/consensus": {"chunkstore/digest", "node/consensus/logstore"},
 		"node/gossip":    {"chunkstore/digest", "node/identity"},
 		"node/identity":  {"chunkstore/digest", "node/durable"},
 		"node/links":     {"node/config", "node/durable", "replication"}, // paces what flows for it
@@ -92,6 +92,8 @@ func arrows() map[string][]string {
 		"node/staff":     {"node/account", "node/config", "node/identity", "node/nodepb", "node/rpc"},
 		"node/dispatch":  {"chunkstore/digest"},                            // what it gives out comes through an interface
 		"node/use":       {"chunkstore/digest", "node/nodepb", "registry"}, // what a unit signs and a node checks
+
+		"node/consensus/logstore": {},
 
 		"node/alarm":    {"node/durable", "registry/page"},
 		"node/config":   {"node/alarm", "registry/page"}, // rules name their words

@@ -19,7 +19,7 @@ import (
 // owners names the only files that may import a library; a pattern is a path below the module as in [path.Match].
 func owners() map[string][]string {
 	return map[string][]string{
-		"github.com/hashicorp/raft":       {"node/consensus/*.go", "registry/fsm.go", "registry/snapshot.go", "deploy/bench/registry/bare.go"},
+		"github.com/hashicorp/raft":       {"node/consensus/*.go", "node/consensus/logstore/*.go", "registry/fsm.go", "registry/snapshot.go", "deploy/bench/registry/bare.go"},
 		"github.com/hashicorp/memberlist": {"node/gossip/*.go"},
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"dengbei/node/consensus/logstore"
 )
 
 // meteredLog is a log store that knows how much more it may take before its size has to be looked at.
@@ -21,7 +23,7 @@ type meteredLog struct {
 
 // newMeteredLog takes the size of the store's file for that of the log, which is no larger.
 func newMeteredLog(cfg Config, store raft.LogStore) (*meteredLog, error) {
-	info, err := os.Stat(filepath.Join(cfg.Dir, logFile))
+	info, err := os.Stat(filepath.Join(cfg.Dir, logstore.BoltFile))
 	if err != nil {
 		return nil, err
 	}

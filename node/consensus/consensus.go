@@ -7,15 +7,14 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
+
+	"dengbei/node/consensus/logstore"
 )
 
 const (
@@ -33,7 +32,6 @@ const (
 	logCacheEntries = 64
 
 	retainSnapshots = 2
-	logFile         = "raft.db"
 
 	// closeTimeout bounds each step of Close.
 	closeTimeout = 10 * time.Second
@@ -44,7 +42,7 @@ const (
 
 // Config is what a member needs. Listener is closed by the member.
 type Config struct {
-	// Dir holds the log (raft.db) and the snapshots (snapshots/). It is made with mode 0700.
+	// Dir holds the log (see package logstore) and the snapshots (snapshots/). It is made with mode 0700.
 	Dir string
 
 	// ServerID is this member's name and address in Raft, as "330102-3".
@@ -97,6 +95,9 @@ type Config struct {
 
 	// Logger defaults to none.
 	Logger *slog.Logger
+
+	// disk stands between Raft and the log store, in tests of a disk that is slow or fails.
+	disk func(raft.LogStore) raft.LogStore
 }
 
 func (c Config) withDefaults() (Config, error) {
@@ -160,7 +161,7 @@ type Raft struct {
 	cfg     Config
 	raft    *raft.Raft
 	fsm     *countingFSM
-	store   *raftboltdb.BoltStore
+	store   *logstore.Store
 	logs    raft.LogStore // store, with its newest entries in memory
 	snaps   raft.SnapshotStore
 	trans   *transport
@@ -201,14 +202,9 @@ func (r *Raft) open() error {
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
 		return err
 	}
-	store, err := raftboltdb.New(raftboltdb.Options{
-		Path: filepath.Join(cfg.Dir, logFile),
-		// Another process holding the file is a mistake to report, not to wait for. The free list is rebuilt at opening instead of
-		// being written with every commit.
-		BoltOptions: &bbolt.Options{Timeout: 3 * time.Second, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType},
-	})
+	store, err := logstore.Open(cfg.Dir, 3*time.Second) // another process holding it is a mistake to report, not to wait for
 	if err != nil {
-		return fmt.Errorf("open %s: %w", logFile, err)
+		return err
 	}
 	r.store = store
 	snaps, err := raft.NewFileSnapshotStoreWithLogger(cfg.Dir, retainSnapshots, logger)
@@ -230,6 +226,9 @@ func (r *Raft) open() error {
 	if r.logs, err = raft.NewLogCache(logCacheEntries, metered); err != nil {
 		return err
 	}
+	if cfg.disk != nil {
+		r.logs = cfg.disk(r.logs)
+	}
 	r.trans = newTransport(&raft.NetworkTransportConfig{
 		Stream: r.streams, MaxPool: 4, Timeout: cfg.Timing.Transport, Logger: logger,
 		// Raft's pipeline can lock itself up when a follower refuses an entry or knows a newer term (hashicorp/raft#612): the follower
@@ -241,7 +240,7 @@ func (r *Raft) open() error {
 	notify := make(chan bool, 16)
 	rc := cfg.raftConfig(logger, notify)
 	rc.NoSnapshotRestoreOnStart = keep
-	if r.raft, err = raft.NewRaft(rc, r.fsm, r.logs, store, snaps, r.trans); err != nil {
+	if r.raft, err = raft.NewRaft(rc, r.fsm, aheadLog{r.logs, r.trans}, store, snaps, r.trans); err != nil {
 		return err
 	}
 	r.trans.member.Store(r.raft)
@@ -383,6 +382,9 @@ func (r *Raft) release() error {
 	}
 	close(r.stop)
 	r.wg.Wait()
+	if r.trans != nil && stopped {
+		r.trans.sending.Wait()
+	}
 	if r.store != nil && stopped { // Raft that still runs must not find its log closed
 		errs = append(errs, r.store.Close())
 	}

@@ -6,7 +6,8 @@ import (
 	"slices"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+
+	"dengbei/node/consensus/logstore"
 )
 
 // Entry is one entry of the log, as members hand it on.
@@ -43,7 +44,7 @@ type Point struct {
 
 // history is what a member has on disk.
 type history struct {
-	logs  *raftboltdb.BoltStore
+	logs  *logstore.Store
 	snaps raft.SnapshotStore
 }
 

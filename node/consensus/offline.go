@@ -12,9 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
-	bbolterrors "go.etcd.io/bbolt/errors"
+
+	"dengbei/node/consensus/logstore"
 )
 
 // Offline is the log of a member that does not run, and cannot start until it is closed.
@@ -26,18 +25,15 @@ var currentTerm = []byte("CurrentTerm")
 // OpenOffline opens what the member with this [Config.Dir] has. The error matches [ErrRunning] if it runs, and [os.ErrNotExist] if it
 // never did.
 func OpenOffline(dir string) (*Offline, error) {
-	if _, err := os.Stat(filepath.Join(dir, logFile)); err != nil {
+	if _, err := os.Stat(filepath.Join(dir, logstore.BoltFile)); err != nil {
 		return nil, fmt.Errorf("open the log: %w", err)
 	}
 	return openOffline(dir)
 }
 
 func openOffline(dir string) (*Offline, error) {
-	store, err := raftboltdb.New(raftboltdb.Options{
-		Path:        filepath.Join(dir, logFile),
-		BoltOptions: &bbolt.Options{Timeout: time.Second, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType},
-	})
-	if errors.Is(err, bbolterrors.ErrTimeout) {
+	store, err := logstore.Open(dir, time.Second)
+	if errors.Is(err, logstore.ErrLocked) {
 		return nil, fmt.Errorf("open the log in %s: %w", dir, ErrRunning)
 	}
 	if err != nil {
@@ -64,7 +60,7 @@ func (o *Offline) Position(applied uint64) (Position, error) {
 
 func (o *Offline) term() (uint64, error) {
 	term, err := o.logs.GetUint64(currentTerm)
-	if errors.Is(err, raftboltdb.ErrKeyNotFound) {
+	if errors.Is(err, logstore.ErrNoKey) {
 		return 0, nil
 	}
 	return term, err

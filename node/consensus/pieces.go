@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"sync"
-	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -20,8 +19,11 @@ type lines struct {
 }
 
 type line struct {
-	room        int    // bytes of the next piece
-	term, index uint64 // of the leader that sent the last piece which was taken, and where that ended
+	room        int            // bytes of the next piece
+	term, index uint64         // of the leader that sent the last piece which was taken, and where that ended
+	indexTerm   uint64         // of the entry there
+	header      raft.RPCHeader // of that piece
+	ahead       *call          // the next one, if it was sent before Raft asked for it
 }
 
 func (l *lines) get(id raft.ServerID) line {
@@ -52,31 +54,42 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 		at = int(l.index - req.PrevLogEntry)
 	}
 	for at < len(req.Entries) {
-		piece, end := *req, at+1
-		for size := len(req.Entries[at].Data); end < len(req.Entries); end++ {
-			if size += len(req.Entries[end].Data); size > l.room {
-				break
-			}
+		c := l.ahead
+		if l.ahead = nil; at == 0 && c != nil && c.begins(req) {
+			<-c.done
+		} else {
+			c = &call{req: piece(req, at, l.room)}
+			t.send(id, target, c)
 		}
-		if piece.Entries = req.Entries[at:end]; at > 0 {
-			piece.PrevLogEntry, piece.PrevLogTerm = req.Entries[at-1].Index, req.Entries[at-1].Term
-		}
-		began := time.Now()
-		if err := t.NetworkTransport.AppendEntries(id, target, &piece, resp); err != nil {
+		if *resp = c.resp; c.err != nil {
 			l.room = minPieceBytes
-			return err
+			return c.err
 		}
 		if !resp.Success {
 			l.index = 0
 			return nil
 		}
-		switch took := time.Since(began); {
-		case took > t.timeout/2:
+		switch at += len(c.req.Entries); {
+		case c.took > t.timeout/2:
 			l.room = max(l.room/2, minPieceBytes)
-		case took < t.timeout/16 && end < len(req.Entries): // the room was used
+		case c.took < t.timeout/16 && at < len(req.Entries): // the room was used
 			l.room = min(2*l.room, maxPieceBytes)
 		}
-		l.term, l.index, at = req.Term, req.Entries[end-1].Index, end
+		l.term, l.index, l.indexTerm, l.header = req.Term, req.Entries[at-1].Index, req.Entries[at-1].Term, req.RPCHeader
 	}
 	return nil
+}
+
+// piece returns the request for the entries from one on, as many as there is room for.
+func piece(req *raft.AppendEntriesRequest, at, room int) raft.AppendEntriesRequest {
+	p, end := *req, at+1
+	for size := len(req.Entries[at].Data); end < len(req.Entries); end++ {
+		if size += len(req.Entries[end].Data); size > room {
+			break
+		}
+	}
+	if p.Entries = req.Entries[at:end]; at > 0 {
+		p.PrevLogEntry, p.PrevLogTerm = req.Entries[at-1].Index, req.Entries[at-1].Term
+	}
+	return p
 }

@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,7 +17,8 @@ type transport struct {
 	*raft.NetworkTransport
 	accept  func(entry []byte) error // see Config.Accept
 	lines   lines
-	timeout time.Duration // of a call
+	sending sync.WaitGroup // pieces that were sent ahead
+	timeout time.Duration  // of a call
 	asked   chan raft.RPC
 	stop    <-chan struct{}           // closed when nobody is to be asked any more
 	member  atomic.Pointer[raft.Raft] // whom they ask; nil until it runs

@@ -14,9 +14,9 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
 	"google.golang.org/grpc"
+
+	"dengbei/node/consensus/logstore"
 )
 
 // bare is the least that a registration needs, all in this process: a call by gRPC, the check of one signature, and three members with the
@@ -24,7 +24,7 @@ import (
 type bare struct {
 	leader  *raft.Raft
 	members []*raft.Raft
-	stores  []*raftboltdb.BoltStore
+	stores  []*logstore.Store
 	server  *grpc.Server
 	conns   []*grpc.ClientConn
 	key     ed25519.PublicKey
@@ -59,10 +59,11 @@ func openBare(ctx context.Context, dir string) (_ store, err error) {
 	quiet := hclog.NewNullLogger()
 	var servers []raft.Server
 	for i := range 3 {
-		logs, err := raftboltdb.New(raftboltdb.Options{
-			Path:        filepath.Join(dir, fmt.Sprintf("%d.db", i)),
-			BoltOptions: &bbolt.Options{Timeout: time.Second, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType}, // as the nodes do
-		})
+		at := filepath.Join(dir, fmt.Sprint(i))
+		if err := os.Mkdir(at, 0o700); err != nil {
+			return nil, err
+		}
+		logs, err := logstore.Open(at, time.Second)
 		if err != nil {
 			return nil, err
 		}
