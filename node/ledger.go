@@ -175,6 +175,7 @@ func (l *ledger) forward(ctx context.Context, commands []*registrypb.Command) ([
 	if len(reply.GetOutcomes()) != len(commands) {
 		return nil, 0, fmt.Errorf("leader %s answered %d outcomes for %d commands: %w", leader, len(reply.GetOutcomes()), len(commands), rpc.ErrOutcomeUnknown)
 	}
+	l.raft.NoteCommitted(reply.GetTerm(), reply.GetAppliedIndex())
 	return reply.GetOutcomes(), reply.GetAppliedIndex(), nil
 }
 
@@ -398,6 +399,7 @@ func (l *ledger) ReadIndex(ctx context.Context) (uint64, error) {
 	if err != nil {
 		return 0, fmt.Errorf("leader %s: %w", leader, err)
 	}
+	l.raft.NoteCommitted(reply.GetTerm(), reply.GetIndex())
 	return reply.GetIndex(), nil
 }
 

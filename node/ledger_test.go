@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
+	"dengbei/node/nodepb"
 	"dengbei/registry/registrypb"
 )
 
@@ -46,5 +48,28 @@ func TestGroupIsAnsweredProposalByProposal(t *testing.T) {
 	}
 	if len(entries) != 3 {
 		t.Errorf("six proposals of half an entry went into %d; want 3", len(entries))
+	}
+}
+
+// A centre that does not lead has applied what it proposed, and what a read has to see, although its leader sends nothing more.
+func TestFollowerDoesNotWaitForTheNextEntry(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2, mood{time.Second, time.Second, time.Hour})
+	leader, follower := c.voters[0].now(), c.voters[1].now()
+	c.until("the follower knows its leader", func() bool { return follower.raft.Leader() == leader.serverID })
+	command := func() *registrypb.Command { // it is committed, and refused
+		return &registrypb.Command{Kind: &registrypb.Command_ReportLevel{ReportLevel: &registrypb.ReportLevel{Code: c.voters[1].code, Serial: 2}}}
+	}
+	if _, err := follower.ledger.Propose(t.Context(), command()); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := follower.fsm.AppliedIndex(), leader.fsm.AppliedIndex(); got != want {
+		t.Errorf("after its own proposal the follower is at entry %d; want %d", got, want)
+	}
+	if _, err := leader.ledger.Propose(t.Context(), command()); err != nil {
+		t.Fatal(err)
+	}
+	if err := follower.ledger.Await(t.Context(), nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		t.Errorf("a read after the leader's proposal: %v", err)
 	}
 }

@@ -46,6 +46,7 @@ type cluster struct {
 type mood struct {
 	pulse   time.Duration
 	slowest time.Duration // of the voter slow
+	commit  time.Duration // after which an idle leader says what is committed
 }
 
 // slow is the voter whose clock may be slow. When it leads and is cut off, it goes on believing so after the others have elected another
@@ -53,8 +54,8 @@ type mood struct {
 const slow = 1
 
 var (
-	calm   = mood{300 * time.Millisecond, 300 * time.Millisecond}
-	hectic = mood{150 * time.Millisecond, 600 * time.Millisecond}
+	calm   = mood{300 * time.Millisecond, 300 * time.Millisecond, 15 * time.Millisecond}
+	hectic = mood{150 * time.Millisecond, 600 * time.Millisecond, 15 * time.Millisecond}
 )
 
 // voter is one centre of a cluster, up or down.
@@ -262,7 +263,7 @@ func (v *voter) start() {
 			return conn, nil
 		},
 		Applied: r.fsm.AppliedIndex, SnapshotApplied: r.snapshotApplied, TrailingLogs: 32,
-		Timing: consensus.Timing{Heartbeat: pulse, Election: pulse, LeaderLease: pulse, Commit: 15 * time.Millisecond, Transport: time.Second},
+		Timing: consensus.Timing{Heartbeat: pulse, Election: pulse, LeaderLease: pulse, Commit: c.mood.commit, Transport: time.Second},
 	})
 	must(err)
 	r.peers = rpc.NewPeers(v.cred, c.trust, "", resolve)

@@ -15,18 +15,19 @@ import (
 // entry).)
 type transport struct {
 	*raft.NetworkTransport
-	accept  func(entry []byte) error // see Config.Accept
-	lines   lines
-	sending sync.WaitGroup // pieces that were sent ahead
-	timeout time.Duration  // of a call
-	asked   chan raft.RPC
-	stop    <-chan struct{}           // closed when nobody is to be asked any more
-	member  atomic.Pointer[raft.Raft] // whom they ask; nil until it runs
+	accept    func(entry []byte) error // see Config.Accept
+	lines     lines
+	committed committed
+	sending   sync.WaitGroup // pieces that were sent ahead
+	timeout   time.Duration  // of a call
+	asked     chan raft.RPC
+	stop      <-chan struct{}           // closed when nobody is to be asked any more
+	member    atomic.Pointer[raft.Raft] // whom they ask; nil until it runs
 }
 
 func newTransport(cfg *raft.NetworkTransportConfig, accept func([]byte) error, stop <-chan struct{}) *transport {
 	return &transport{NetworkTransport: raft.NewNetworkTransportWithConfig(cfg), accept: accept, timeout: cfg.Timeout,
-		lines: lines{to: map[raft.ServerID]line{}}, asked: make(chan raft.RPC), stop: stop}
+		lines: lines{to: map[raft.ServerID]line{}}, committed: committed{noted: make(chan struct{}, 1)}, asked: make(chan raft.RPC), stop: stop}
 }
 
 // SetHeartbeatHandler implements [raft.Transport]. Raft's own handler is not used: it changes term and role beside Raft's loop. A leader that
@@ -70,25 +71,29 @@ func (t *transport) Consumer() <-chan raft.RPC { return t.asked }
 
 // relay runs until stop is closed.
 func (t *transport) relay() {
+	var last raft.AppendEntriesRequest // where the newest request ended
 	for {
+		var rpc raft.RPC
 		select {
-		case rpc := <-t.NetworkTransport.Consumer():
+		case rpc = <-t.NetworkTransport.Consumer():
 			if a, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
 				if err := t.refusal(a.Entries); err != nil {
 					rpc.Respond(&raft.AppendEntriesResponse{}, err)
 					continue
 				}
-				compared := a.PrevLogEntry
-				if n := len(a.Entries); n > 0 {
-					compared = a.Entries[n-1].Index
-				}
-				a.LeaderCommitIndex = min(a.LeaderCommitIndex, compared)
+				last = t.committed.settle(a)
 			}
-			select {
-			case t.asked <- rpc:
-			case <-t.stop:
-				return
+		case <-t.committed.noted: // Raft gets what that leader would send next if it had nothing to append, and checks it like any request
+			before, a := last.LeaderCommitIndex, last
+			if last = t.committed.settle(&a); a.LeaderCommitIndex == before {
+				continue
 			}
+			rpc = raft.RPC{Command: &a, RespChan: make(chan raft.RPCResponse, 1)}
+		case <-t.stop:
+			return
+		}
+		select {
+		case t.asked <- rpc:
 		case <-t.stop:
 			return
 		}

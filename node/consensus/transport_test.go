@@ -164,3 +164,39 @@ func TestBusyFollowerAnswersHeartbeats(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// What a leader has answered is applied without its next request: of its own entries, and no further than they were compared.
+func TestCommittedEntriesAreAppliedAtOnce(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t)
+	m := n.start("330000", identity.Voter)
+	trans, hangUp := n.voice(n.credential(n.ca, "330100", identity.Centre, identity.Voter))
+	defer hangUp()
+	say := func(term, after, afterTerm uint64, entries ...*raft.Log) {
+		t.Helper()
+		var reply raft.AppendEntriesResponse
+		err := trans.AppendEntries(raft.ServerID(m.id), raft.ServerAddress(m.id), &raft.AppendEntriesRequest{
+			RPCHeader: raft.RPCHeader{ProtocolVersion: 3, ID: []byte("330100-1"), Addr: []byte("330100-1")},
+			Term:      term, PrevLogEntry: after, PrevLogTerm: afterTerm, Entries: entries,
+		}, &reply)
+		if err != nil || !reply.Success {
+			t.Fatalf("AppendEntries of term %d: %+v, %v", term, reply, err)
+		}
+	}
+	add := func(index, term, n uint64) *raft.Log {
+		return &raft.Log{Index: index, Term: term, Type: raft.LogCommand, Data: number(n)}
+	}
+	say(1000, 0, 0, add(1, 1000, 1), add(2, 1000, 2), add(3, 1000, 400))
+	m.NoteCommitted(1000, 1)
+	sees(t, m, 1, 1)
+
+	m.NoteCommitted(2000, 4) // the next leader has another third entry
+	say(1000, 3, 1000)
+	say(2000, 2, 1000)
+	sees(t, m, 2, 3)
+	say(2000, 2, 1000, add(3, 2000, 4), add(4, 2000, 8), add(5, 2000, 16))
+	sees(t, m, 4, 15)
+	if got := m.raft.CommitIndex(); got != 4 {
+		t.Errorf("commit index %d; want 4", got)
+	}
+}

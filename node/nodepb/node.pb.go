@@ -9027,6 +9027,7 @@ type ProposeReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Outcomes      []*Outcome             `protobuf:"bytes,1,rep,name=outcomes,proto3" json:"outcomes,omitempty"`
 	AppliedIndex  uint64                 `protobuf:"varint,2,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
+	Term          uint64                 `protobuf:"varint,3,opt,name=term,proto3" json:"term,omitempty"` // of the answering node, after that entry was committed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9071,6 +9072,13 @@ func (x *ProposeReply) GetOutcomes() []*Outcome {
 func (x *ProposeReply) GetAppliedIndex() uint64 {
 	if x != nil {
 		return x.AppliedIndex
+	}
+	return 0
+}
+
+func (x *ProposeReply) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
 	}
 	return 0
 }
@@ -9251,6 +9259,7 @@ func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
 type ReadIndexReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Index         uint64                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"`
+	Term          uint64                 `protobuf:"varint,2,opt,name=term,proto3" json:"term,omitempty"` // of the answering node, after that entry was committed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9288,6 +9297,13 @@ func (*ReadIndexReply) Descriptor() ([]byte, []int) {
 func (x *ReadIndexReply) GetIndex() uint64 {
 	if x != nil {
 		return x.Index
+	}
+	return 0
+}
+
+func (x *ReadIndexReply) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
 	}
 	return 0
 }
@@ -11290,10 +11306,11 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x06faults\x18\x05 \x03(\tR\x06faults\x12\x19\n" +
 	"\bgiven_up\x18\x06 \x01(\tR\agivenUp\",\n" +
 	"\x0eProposeRequest\x12\x1a\n" +
-	"\bcommands\x18\x01 \x03(\fR\bcommands\"i\n" +
+	"\bcommands\x18\x01 \x03(\fR\bcommands\"}\n" +
 	"\fProposeReply\x124\n" +
 	"\boutcomes\x18\x01 \x03(\v2\x18.dengbei.node.v1.OutcomeR\boutcomes\x12#\n" +
-	"\rapplied_index\x18\x02 \x01(\x04R\fappliedIndex\"\xc6\x01\n" +
+	"\rapplied_index\x18\x02 \x01(\x04R\fappliedIndex\x12\x12\n" +
+	"\x04term\x18\x03 \x01(\x04R\x04term\"\xc6\x01\n" +
 	"\aOutcome\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x16\n" +
 	"\x06detail\x18\x02 \x01(\tR\x06detail\x12\x1a\n" +
@@ -11307,9 +11324,10 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"Registered\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\"\x12\n" +
-	"\x10ReadIndexRequest\"&\n" +
+	"\x10ReadIndexRequest\":\n" +
 	"\x0eReadIndexReply\x12\x14\n" +
-	"\x05index\x18\x01 \x01(\x04R\x05index\"K\n" +
+	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
+	"\x04term\x18\x02 \x01(\x04R\x04term\"K\n" +
 	"\rCosignRequest\x12\x12\n" +
 	"\x04size\x18\x01 \x01(\x04R\x04size\x12\x12\n" +
 	"\x04root\x18\x02 \x01(\fR\x04root\x12\x12\n" +

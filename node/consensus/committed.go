@@ -1,0 +1,48 @@
+package consensus
+
+import (
+	"sync"
+
+	"github.com/hashicorp/raft"
+)
+
+// NoteCommitted tells this member that a leader has answered that entry index is committed, and that its term was term afterwards. Raft would
+// say so only with the next entry, or after [Timing.Commit]; now the member applies up to there as soon as it has that leader's entries.
+// It does not wait. Term 0, of a leader that names none, changes nothing.
+func (r *Raft) NoteCommitted(term, index uint64) {
+	c := &r.trans.committed
+	c.mu.Lock()
+	if term != c.term || index > c.index {
+		c.term, c.index = term, index
+	}
+	c.mu.Unlock()
+	select {
+	case c.noted <- struct{}{}:
+	default: // it will be looked at
+	}
+}
+
+// committed is what a leader has said of its commit index outside of Raft.
+type committed struct {
+	noted chan struct{} // a value: there is news
+
+	mu          sync.Mutex // guards the rest, held for an instant
+	term, index uint64
+}
+
+// settle sets how far a request has the log applied: as far as its leader has said, in either way, but only up to where the request compares
+// the logs. It returns a request without entries that ends at the same place.
+func (c *committed) settle(a *raft.AppendEntriesRequest) (again raft.AppendEntriesRequest) {
+	again = *a
+	if n := len(a.Entries); n > 0 {
+		again.PrevLogEntry, again.PrevLogTerm, again.Entries = a.Entries[n-1].Index, a.Entries[n-1].Term, nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if a.Term == c.term {
+		a.LeaderCommitIndex = max(a.LeaderCommitIndex, c.index)
+	}
+	a.LeaderCommitIndex = min(a.LeaderCommitIndex, again.PrevLogEntry)
+	again.LeaderCommitIndex = a.LeaderCommitIndex
+	return again
+}
