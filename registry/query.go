@@ -24,22 +24,6 @@ func (r *Reader) Chain() (chain [32]byte, index uint64) {
 	return m.chain, m.applied
 }
 
-// at runs f on one moment of the state.
-func (r *Reader) at(f func(db pebble.Reader) error) error {
-	return r.reading(func() error {
-		live, ok := r.db.(*pebble.DB)
-		if !ok {
-			return f(r.db)
-		}
-		snap := live.NewSnapshot()
-		err := f(snap)
-		if closeErr := snap.Close(); err == nil {
-			err = closeErr
-		}
-		return err
-	})
-}
-
 // Network returns the network's description.
 func (r *Reader) Network() (*registrypb.Network, error) {
 	return one(r, "network", key(keyNetwork), &registrypb.Network{})
@@ -79,7 +63,7 @@ func (r *Reader) members(keep func(*registrypb.Member) bool) ([]*registrypb.Memb
 // Member returns the active member of a code.
 func (r *Reader) Member(code string) (*registrypb.Member, error) {
 	m := &registrypb.Member{}
-	err := r.at(func(db pebble.Reader) error { return activeMember(db, code, m) })
+	err := r.glance(func(db pebble.Reader) error { return activeMember(db, code, m) })
 	if err != nil {
 		return nil, fmt.Errorf("active member of %q: %w", code, err)
 	}
@@ -242,7 +226,8 @@ func (r *Reader) OffsiteCopies(record *registrypb.Record) ([]*registrypb.Receipt
 		return nil, nil
 	}
 	var out []*registrypb.Receipt
-	err := r.at(func(db pebble.Reader) error {
+	err := r.glance(func(db pebble.Reader) error {
+		out = nil
 		return scan(db, key(keyReceipt, record.GetRepository(), byte(0)), nil, func(_, v []byte) (bool, error) {
 			c, err := decode("receipt", v, &registrypb.Receipt{})
 			if err != nil || c.GetManifestSequence() < record.GetManifestSequence() {

@@ -18,7 +18,7 @@ import (
 // RecordBySeq returns the record at a position of the log.
 func (r *Reader) RecordBySeq(seq uint64) (*registrypb.Record, error) {
 	var rec *registrypb.Record
-	err := r.at(func(db pebble.Reader) (err error) {
+	err := r.glance(func(db pebble.Reader) (err error) {
 		rec, err = recordAt(db, seq)
 		return err
 	})
@@ -66,7 +66,7 @@ func (r *Reader) RecordByNumber(number string) (*registrypb.Record, error) {
 		return nil, err
 	}
 	var rec *registrypb.Record
-	err = r.at(func(db pebble.Reader) error {
+	err = r.glance(func(db pebble.Reader) error {
 		seq, err := read(db, numberKey(n))
 		if err != nil {
 			return err

@@ -47,6 +47,7 @@ type State struct {
 	Reader
 
 	pebble *pebble.DB
+	live   *live // of pebble
 	dir    string
 	level  uint32 // of this build
 	wait   time.Duration
@@ -115,8 +116,8 @@ func openOn(fs vfs.FS, dir string, opts Options) (*State, error) {
 		}
 		return nil, fmt.Errorf("open registry state %s: %w", dir, err)
 	}
-	s := &State{pebble: db, dir: dir, level: cmp.Or(opts.Level, BuildLevel), wait: opts.DisposalWait, check: opts.CheckNote, checkTime: opts.CheckTimestamp, changed: make(chan struct{})}
-	s.Reader = Reader{db: db, gate: newGate(), head: func() meta { return *s.latest.Load() }}
+	s := &State{pebble: db, live: newLive(db), dir: dir, level: cmp.Or(opts.Level, BuildLevel), wait: opts.DisposalWait, check: opts.CheckNote, checkTime: opts.CheckTimestamp, changed: make(chan struct{})}
+	s.Reader = Reader{db: s.live, gate: newGate(), head: func() meta { return *s.latest.Load() }}
 	if err := s.load(); err != nil {
 		return nil, errors.Join(fmt.Errorf("open registry state %s: %w", dir, err), db.Close())
 	}

@@ -26,6 +26,7 @@ type tx struct {
 	net    *registrypb.Network // nil before the founding
 
 	roster   bool     // a member or registrant changed
+	often    bool     // a key changed that is [often] read
 	leaves   [][]byte // registered, not yet in the tree
 	treeSize int64    // leaves in the tree
 }
@@ -55,7 +56,7 @@ func (t *tx) commit() {
 	t.growTree()
 	t.set(key(keyMeta), t.meta.encode())
 	batch := t.batch()
-	if err := t.s.pebble.Apply(batch, pebble.NoSync); err != nil {
+	if err := t.s.live.write(batch, t.often); err != nil {
 		halt("write a batch of entries", err)
 	}
 	if err := batch.Close(); err != nil {
@@ -116,6 +117,7 @@ func sorted(writes []keyValue) []keyValue {
 // set is the one way to write. Key and value belong to the batch.
 func (t *tx) set(k, v []byte) {
 	t.roster = t.roster || k[0] == keyMember || k[0] == keyPlace || k[0] == keyRegistrant
+	t.often = t.often || often(k[0])
 	t.bytes += len(k) + len(v)
 	delete(t.s.apply.objects, string(k))
 	delete(t.s.apply.values, string(k))

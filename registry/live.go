@@ -1,0 +1,111 @@
+package registry
+
+import (
+	"errors"
+	"io"
+	"sync"
+	"sync/atomic"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// live is the database as those read it who do not apply. It has in memory what nearly every call asks for, and tells whether a batch was
+// written while somebody read.
+type live struct {
+	*pebble.DB
+	writes atomic.Uint64               // rises before and after each batch
+	known  atomic.Pointer[knownValues] // nil while a batch is written that changes one
+}
+
+// often reports whether keys of a kind are read with nearly every call, and seldom written.
+func often(kind byte) bool {
+	return kind == keyMember || kind == keyPlace || kind == keyRegistrant || kind == keyUnit || kind == keySM2
+}
+
+// maxKnownBytes bounds the keys and values in memory: callers choose what is asked for.
+const maxKnownBytes = 1 << 20
+
+// knownValues are values that no batch has changed since they were read; nil for a key that is not there.
+type knownValues struct {
+	mu     sync.RWMutex // guards the rest, held for an instant
+	values map[string][]byte
+	bytes  int
+}
+
+func newLive(db *pebble.DB) *live {
+	l := &live{DB: db}
+	l.known.Store(&knownValues{})
+	return l
+}
+
+// write applies a batch, without a sync. One goroutine at a time writes.
+func (l *live) write(b *pebble.Batch, changesOften bool) error {
+	l.writes.Add(1)
+	defer l.writes.Add(1)
+	if changesOften { // before: who has seen some of the batch must not be told an older value afterwards
+		l.known.Store(nil)
+		defer l.known.Store(&knownValues{})
+	}
+	return l.Apply(b, pebble.NoSync)
+}
+
+// Get implements [pebble.Reader].
+func (l *live) Get(k []byte) ([]byte, io.Closer, error) {
+	known := l.known.Load() // before the read: what is older than a batch goes into memory that the batch has given up
+	if known == nil || !often(k[0]) {
+		return l.DB.Get(k)
+	}
+	known.mu.RLock()
+	v, ok := known.values[string(k)]
+	known.mu.RUnlock()
+	if !ok {
+		var err error
+		if v, err = read(l.DB, k); err != nil && !errors.Is(err, ErrNotFound) {
+			return nil, nil, err
+		}
+		known.put(k, v)
+	}
+	if v == nil {
+		return nil, nil, pebble.ErrNotFound
+	}
+	return v, io.NopCloser(nil), nil
+}
+
+func (c *knownValues) put(k, v []byte) {
+	const each = 64 // bytes of an entry beside its key and value, about
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	size := each + len(k) + len(v)
+	if c.bytes += size; c.values == nil || c.bytes > maxKnownBytes {
+		c.values, c.bytes = map[string][]byte{}, size
+	}
+	c.values[string(k)] = v
+}
+
+// at runs f on one moment of the state.
+func (r *Reader) at(f func(db pebble.Reader) error) error {
+	return r.reading(func() error {
+		l, ok := r.db.(*live)
+		if !ok {
+			return f(r.db)
+		}
+		snap := l.NewSnapshot()
+		err := f(snap)
+		if closeErr := snap.Close(); err == nil {
+			err = closeErr
+		}
+		return err
+	})
+}
+
+// glance is [Reader.at] for a few keys, which cost less than a snapshot. It runs f a second time if a batch came between, and then only that one counts.
+func (r *Reader) glance(f func(db pebble.Reader) error) error {
+	if l, ok := r.db.(*live); ok {
+		if before := l.writes.Load(); before%2 == 0 {
+			if err := r.reading(func() error { return f(l) }); l.writes.Load() == before {
+				return err
+			}
+		}
+	}
+	return r.at(f)
+}
