@@ -508,10 +508,10 @@ func TestFollowFallsBehindAFlood(t *testing.T) {
 			time.Sleep(each)
 		}
 		worked := time.Duration(busy.Load())
-		if worked > flood/3 || worked < flood/10 {
-			t.Errorf("a flood of %v kept the follower busy for %v; want about a fifth of it", flood, worked)
+		if worked > flood/7 || worked < flood/20 {
+			t.Errorf("a flood of %v kept the follower busy for %v; want a batch in a second", flood, worked)
 		}
-		time.Sleep(flood - worked + 2*Rest(time.Hour))
+		time.Sleep(flood - worked + 3*rushLook + each)
 		if w, err := c.Watermark(ctx); err != nil || w != src.Size() {
 			t.Errorf("afterwards the catalogue is at %d, %v; want %d, without more rests", w, err, src.Size())
 		}

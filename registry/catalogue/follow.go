@@ -61,9 +61,6 @@ func (c *Catalogue) catchUp(ctx context.Context, src Source, enough func() bool)
 	return w, nil
 }
 
-// longestTurn and one batch more is the work for which [Rest] grants its longest rest.
-const longestTurn = time.Second / 5
-
 // Rest returns how long a job that keeps the catalogue up with the registry rests after it has worked: four times as long, from 100
 // milliseconds, which nobody notices, to a second. So it takes a fifth of a processor at most, and gathers what comes one by one, for
 // which a transaction each would cost more than registering it. What comes after a rest is taken up at once.
@@ -74,20 +71,13 @@ func Rest(worked time.Duration) time.Duration {
 // Follow keeps the catalogue up with src until ctx ends, and returns an error matching ctx.Err() then. Any other error
 // ends it too: the caller calls it again with the source as it is then.
 //
-// While records come in by the thousand in a second it falls behind, and leaves the processors to registering them. What is left when
-// that is over, and a catalogue that is filled anew, it does without resting.
+// In a rush that it cannot keep up with it takes one batch a second, and leaves the processors to registering: the newest records would be
+// missing however much it did. What is left when that is over, and a catalogue that is filled anew, it does without resting.
 func (c *Catalogue) Follow(ctx context.Context, src Source) error {
 	for {
 		changed, began := src.Changed(), time.Now()
-		since, size := began, src.Size()
-		_, err := c.catchUp(ctx, src, func() bool {
-			if time.Since(since) < longestTurn {
-				return false
-			}
-			before := size
-			since, size = time.Now(), src.Size()
-			return size >= before+batchSize
-		})
+		p := pace{src: src, since: began, size: src.Size()}
+		_, err := c.catchUp(ctx, src, func() bool { return p.giveWay(ctx) && len(c.anew) > 0 })
 		if ctx.Err() != nil { // a transaction that was cut off says something else
 			return fmt.Errorf("follow the registry: %w", ctx.Err())
 		}
@@ -113,6 +103,43 @@ func (c *Catalogue) Follow(ctx context.Context, src Source) error {
 			}
 		}
 	}
+}
+
+// A rush is when rushRecords and more come in a second. Whether there is one is looked at after each rushLook.
+const (
+	rushRecords = 2500
+	rushLook    = time.Second / 5
+)
+
+// pace is how fast records come while the catalogue is behind.
+type pace struct {
+	src   Source
+	since time.Time // of the last look
+	size  uint64    // of the source then
+	rush  bool
+}
+
+// giveWay waits while there is a rush, for a second at most, and reports whether there was one.
+func (p *pace) giveWay(ctx context.Context) bool {
+	if time.Since(p.since) >= rushLook {
+		p.look()
+	}
+	was := p.rush
+	for waited := time.Duration(0); p.rush && waited < time.Second; waited += rushLook {
+		select {
+		case <-ctx.Done():
+			return true
+		case <-time.After(rushLook):
+		}
+		p.look()
+	}
+	return was
+}
+
+func (p *pace) look() {
+	now, size := time.Now(), p.src.Size()
+	p.rush = float64(size-p.size) >= rushRecords*now.Sub(p.since).Seconds()
+	p.since, p.size = now, size
 }
 
 // Refill has the follower empty the catalogue and fill it again, because more records can be unsealed than when it was
