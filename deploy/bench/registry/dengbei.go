@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/deploy/e2e/network"
@@ -205,11 +206,18 @@ func (d *dengbei) read(ctx context.Context, client int, linearizable bool) error
 	if linearizable {
 		req.Level = nodepb.ReadLevel_LINEARIZABLE
 	}
-	r, err := d.officers[client/clientsEach].Records.Show(ctx, req)
-	if err == nil && r.GetRecord().GetNumber() != d.number {
-		err = fmt.Errorf("record %s was asked for, %q came", d.number, r.GetRecord().GetNumber())
+	b, err := proto.Marshal(req)
+	if err != nil {
+		return err
 	}
-	return err
+	var reply []byte // of which no more is decoded than of etcd's
+	if err := d.officers[client/clientsEach].Conn().Invoke(ctx, nodepb.Records_Show_FullMethodName, &b, &reply, grpc.ForceCodec(raw{})); err != nil {
+		return err
+	}
+	if number := field(field(reply, 1).bytes, 2).bytes; string(number) != d.number { // Record 1 record, with 2 number
+		return fmt.Errorf("record %s was asked for, %q came", d.number, number)
+	}
+	return nil
 }
 
 func (d *dengbei) awaitListed(ctx context.Context) error {
