@@ -89,6 +89,9 @@ const memTableBytes = 32 << 20
 // blockBytes is how much of a table is compressed and read together. Pebble's 4 KiB hold a few records only, and each block has its price.
 const blockBytes = 16 << 10
 
+// tableBytes is the size of a new table. Most keep it for good, and with Pebble's 2 MiB there would be many more than are kept open.
+const tableBytes = 8 << 20
+
 // maxCached bounds the decoded values kept by an applier.
 const maxCached = 1 << 14
 
@@ -134,11 +137,27 @@ func pebbleOptions(fs vfs.FS, cache *pebble.Cache) *pebble.Options {
 		Logger:             haltLogger{},
 	}
 	o.Levels[0].BlockSize = blockBytes // and of the levels below
+	// Tables of one kind that only grows overlap no others, and are moved down the levels instead of being written anew.
+	o.Experimental.SpanPolicyFunc = func(from []byte) (pebble.SpanPolicy, []byte, error) { return pebble.SpanPolicy{}, tableEnd(from), nil }
+	o.TargetFileSizes[0] = tableBytes
+	o.L0CompactionThreshold, o.L0StopWritesThreshold = 8, 24 // twice Pebble's: more random IDs go down at once
 	// Most look-ups by submission ask for an ID that is not there yet.
 	for i := range o.Levels {
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(10)
 	}
 	return o
+}
+
+// tableEnd returns the key before which a table ends that begins with another one, nil for none. Each kind that every record writes to has
+// tables of its own.
+func tableEnd(from []byte) []byte {
+	switch {
+	case len(from) == 0 || from[0] < keyRecord:
+		return []byte{keyRecord}
+	case from[0] <= keyTile:
+		return []byte{from[0] + 1}
+	}
+	return nil
 }
 
 // haltLogger drops Pebble's chatter. What Pebble calls fatal leaves the state unusable.

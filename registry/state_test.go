@@ -489,3 +489,22 @@ func TestOpenRefusesDamage(t *testing.T) {
 		t.Errorf("Root(0) needs no edge: %v", err)
 	}
 }
+
+// A table with records and with keys that come in no order would be written anew with each of those.
+func TestRecordsHaveTablesOfTheirOwn(t *testing.T) {
+	l := newLog(t, append(testNetwork(), cmd(started, testSubmission("one", 3, 1)))...)
+	if err := l.s.pebble.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	var alone []byte
+	for _, table := range slices.Concat(must(l.s.pebble.SSTables())(t)...) {
+		if kind := table.Smallest.UserKey[0]; kind == table.Largest.UserKey[0] {
+			alone = append(alone, kind)
+		}
+	}
+	for _, kind := range []byte{keyRecord, keyLeaf, keyNumber, keySubmission, keyUnsigned} {
+		if !slices.Contains(alone, kind) {
+			t.Errorf("keys of kind %c share their table; %q do not", kind, alone)
+		}
+	}
+}
