@@ -85,7 +85,7 @@ type Catalogue struct {
 }
 
 // schemaVersion changes when the tables do, or what is put into them; a file of another version is filled anew.
-const schemaVersion = 13
+const schemaVersion = 14
 
 const schema = `
 CREATE TABLE meta (key TEXT PRIMARY KEY, value INTEGER NOT NULL) WITHOUT ROWID;

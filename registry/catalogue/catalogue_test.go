@@ -135,6 +135,14 @@ func seqs(t *testing.T, c *Catalogue, f Filter) string {
 	return fmt.Sprint(out)
 }
 
+func TestTextIsListedInEitherOrder(t *testing.T) {
+	c, zero := openTest(t, filepath.Join(t.TempDir(), "catalogue.db"), Options{}), uint64(0)
+	catchUp(t, c, newRecords("通知", "通知", "批复", "通知", "通知"), 5)
+	if got := seqs(t, c, Filter{Text: "通知", Limit: 2}) + seqs(t, c, Filter{Text: "通知", Limit: 2, AfterSeq: &zero}); got != "[4 3][1 3]" {
+		t.Errorf("the newest two, and the two after the first: %s; want [4 3][1 3]", got)
+	}
+}
+
 func TestList(t *testing.T) {
 	src := newRecords("关于档案登记备份的通知", "浙委办〔2009〕140号 档案馆库建设", "J019-WS·2023·D30·003-0005", "备份登记 表", "", `it's "quoted" (x) AND NOT`)
 	c := openTest(t, filepath.Join(t.TempDir(), "catalogue.db"), Options{})
@@ -177,6 +185,7 @@ func TestList(t *testing.T) {
 		{"text and authority", Filter{Text: "档案", Authorities: []string{"330102"}}, "[0]"},
 		{"text, continued", Filter{Text: "登记", BeforeSeq: 3}, "[0]"},
 		{"text, oldest first", Filter{Text: "登记", AfterSeq: &zero}, "[3]"},
+		{"text from a position", Filter{Text: "登记", FromSeq: 3}, "[3]"},
 		{"text within a time", Filter{Text: "登记", Since: 1001}, "[3]"},
 		{"Latin and Chinese in one word", Filter{Text: "140号"}, "[1]"},
 		{"Latin and Chinese apart", Filter{Text: "ws 2023"}, "[2]"},

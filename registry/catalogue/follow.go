@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"dengbei/registry/registrypb"
@@ -212,6 +213,7 @@ func (c *Catalogue) add(ctx context.Context, from, next uint64, records, ended [
 		return err
 	}
 	defer looked.Close()
+	var titles [][]any
 	counted := counts{map[tallyKey]Tally{}, map[string]firstRecord{}, map[formedKey]int64{}}
 	for _, r := range records {
 		if r.GetSeq() < from {
@@ -242,10 +244,12 @@ func (c *Catalogue) add(ctx context.Context, from, next uint64, records, ended [
 				}
 			}
 		}
-		if d.Title == "" {
-			continue
+		if d.Title != "" {
+			titles = append(titles, []any{wordsRow(int64(r.GetSeq())), indexed(d.Title, r.GetRegistrant(), r.GetAuthority())})
 		}
-		if _, err := index.ExecContext(ctx, int64(r.GetSeq()), indexed(d.Title, r.GetRegistrant(), r.GetAuthority())); err != nil {
+	}
+	for _, row := range slices.Backward(titles) { // FTS5 begins a segment at each row that is below the one before
+		if _, err := index.ExecContext(ctx, row...); err != nil {
 			return err
 		}
 	}
@@ -259,7 +263,7 @@ func (c *Catalogue) add(ctx context.Context, from, next uint64, records, ended [
 		}
 		d := c.details(r)
 		words := indexed(d.Title, r.GetRegistrant(), r.GetAuthority())
-		if _, err := tx.ExecContext(ctx, "INSERT INTO ended_words (rowid, segments) VALUES (?, ?)", int64(r.GetSeq()), words); err != nil {
+		if _, err := tx.ExecContext(ctx, "INSERT INTO ended_words (rowid, segments) VALUES (?, ?)", wordsRow(int64(r.GetSeq())), words); err != nil {
 			return err
 		}
 		counted.end(r, d)

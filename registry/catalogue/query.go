@@ -75,12 +75,15 @@ func (f Filter) query(ctx context.Context, tx *sql.Tx, watermark int64) (q state
 		if f.Ended > 0 { // few have
 			table = "ended_words"
 		}
-		q.add("SELECT "+columns+" FROM "+table+"(?) AS words CROSS JOIN record ON seq = words.rowid WHERE words.rowid >= ? AND words.rowid < ?",
-			match+f.labels(), from, before)
+		q.add("SELECT "+columns+" FROM "+table+"(?) AS words CROSS JOIN record ON seq = ? - words.rowid WHERE words.rowid <= ? AND words.rowid > ?",
+			match+f.labels(), wordsRow(0), wordsRow(from), wordsRow(before))
 		if where.text != "" {
 			q.add(" AND "+where.text, where.args...)
 		}
-		q.add(strings.Replace(order, "seq", "words.rowid", 1), limit)
+		if q.add(" ORDER BY words.rowid"); f.AfterSeq != nil {
+			q.add(" DESC")
+		}
+		q.add(" LIMIT ?", limit)
 		return q, nil
 	}
 	where.and("seq >= ? AND seq < ?", from, before)

@@ -16,6 +16,9 @@ func indexed(title, registrant, authority string) string {
 	return segment(title) + " " + label(registrant) + " " + label(authority) + " " + pairs(title)
 }
 
+// wordsRow returns a record's row in the index. The newest has the lowest, for FTS5 reads forwards in half the time; rows near 0 take fewest bytes.
+func wordsRow(seq int64) int64 { return 1<<34 - seq }
+
 // labelMark begins words that nobody can type or put into a title. For the tokenizer what is for private use is a letter.
 const labelMark = '\uf8ff'
 
