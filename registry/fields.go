@@ -31,7 +31,10 @@ func OpenFields(origin string, r *registrypb.Record) [OpenFieldCount]string {
 // FieldDigests returns the digests of all fields of r in the order of the commitment: the open ones are computed, the
 // hidden ones are the record's.
 func FieldDigests(origin string, r *registrypb.Record) ([][32]byte, error) {
-	digests := make([][32]byte, 0, tlog.RegistrationFieldCount)
+	return appendFieldDigests(make([][32]byte, 0, tlog.RegistrationFieldCount), origin, r)
+}
+
+func appendFieldDigests(digests [][32]byte, origin string, r *registrypb.Record) ([][32]byte, error) {
 	content := r.GetContent()
 	if len(content.GetOpenSeed()) != tlog.SeedSize || len(content.GetHidden()) != HiddenFieldCount {
 		return nil, fmt.Errorf("record with %d bytes of seed and %d hidden fields: %w",

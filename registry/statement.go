@@ -411,5 +411,5 @@ func appendLine(b []byte, name, value string) []byte {
 
 // submissionField is the submission as a certificate names it: ID in hex, "/" and the record's ordinal.
 func submissionField(submission []byte, ordinal uint32) string {
-	return hex.EncodeToString(submission) + "/" + strconv.FormatUint(uint64(ordinal), 10)
+	return string(strconv.AppendUint(append(hex.AppendEncode(make([]byte, 0, 80), submission), '/'), uint64(ordinal), 10))
 }
