@@ -73,3 +73,15 @@ func TestFollowerDoesNotWaitForTheNextEntry(t *testing.T) {
 		t.Errorf("a read after the leader's proposal: %v", err)
 	}
 }
+
+func TestCheckpointDoesNotWaitForTheNextEntry(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2, mood{time.Second, time.Second, time.Hour})
+	w := &clients{c: c, began: time.Now()}
+	w.found()
+	state := c.voters[0].now().ledger.state()
+	for range 2 { // with the first checkpoint come other entries
+		c.until("a registration at the leader", func() bool { return w.register(t.Context(), 0, w.submit(0, 1, false)) })
+		c.until("a checkpoint, which the follower has to countersign", func() bool { return state.Published(state.Size() - 1) })
+	}
+}

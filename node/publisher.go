@@ -231,7 +231,8 @@ func (n *Node) askCosigner(ctx context.Context, voter *registrypb.Member, cp tlo
 	if err != nil {
 		return "", err
 	}
-	reply, err := client.Cosign(ctx, &nodepb.CosignRequest{Size: cp.Size, Root: cp.Root[:], Note: signed})
+	applied := n.ledger.state().Applied() // before the term
+	reply, err := client.Cosign(ctx, &nodepb.CosignRequest{Size: cp.Size, Root: cp.Root[:], Note: signed, AppliedIndex: applied, Term: n.raft.Term()})
 	if err != nil {
 		return "", err
 	}

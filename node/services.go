@@ -76,6 +76,7 @@ func (s peeringService) Cosign(ctx context.Context, req *nodepb.CosignRequest) (
 	if leader := s.n.raft.Leader(); caller != leader {
 		return nil, fmt.Errorf("%s asks for a cosignature, which is the leader's business, here %q: %w", caller, leader, rpc.ErrDenied)
 	}
+	s.n.raft.NoteCommitted(req.GetTerm(), req.GetAppliedIndex())
 	for {
 		wait := s.n.ledger.state().Changed()
 		line, err := s.n.cosigner.Cosign(ctx, req.GetNote())

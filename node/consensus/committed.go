@@ -10,6 +10,9 @@ import (
 // say so only with the next entry, or after [Timing.Commit]; now the member applies up to there as soon as it has that leader's entries.
 // It does not wait. Term 0, of a leader that names none, changes nothing.
 func (r *Raft) NoteCommitted(term, index uint64) {
+	if term == 0 {
+		return
+	}
 	c := &r.trans.committed
 	c.mu.Lock()
 	if term != c.term || index > c.index {

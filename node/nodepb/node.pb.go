@@ -9312,7 +9312,9 @@ type CosignRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Size          uint64                 `protobuf:"varint,1,opt,name=size,proto3" json:"size,omitempty"`
 	Root          []byte                 `protobuf:"bytes,2,opt,name=root,proto3" json:"root,omitempty"`
-	Note          []byte                 `protobuf:"bytes,3,opt,name=note,proto3" json:"note,omitempty"` // checkpoint signed by the log key
+	Note          []byte                 `protobuf:"bytes,3,opt,name=note,proto3" json:"note,omitempty"`                                      // checkpoint signed by the log key
+	AppliedIndex  uint64                 `protobuf:"varint,4,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"` // of the leader, whose state had that size then
+	Term          uint64                 `protobuf:"varint,5,opt,name=term,proto3" json:"term,omitempty"`                                     // of the leader, after that entry was committed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -9366,6 +9368,20 @@ func (x *CosignRequest) GetNote() []byte {
 		return x.Note
 	}
 	return nil
+}
+
+func (x *CosignRequest) GetAppliedIndex() uint64 {
+	if x != nil {
+		return x.AppliedIndex
+	}
+	return 0
+}
+
+func (x *CosignRequest) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
 }
 
 type CosignReply struct {
@@ -11327,11 +11343,13 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x10ReadIndexRequest\":\n" +
 	"\x0eReadIndexReply\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
-	"\x04term\x18\x02 \x01(\x04R\x04term\"K\n" +
+	"\x04term\x18\x02 \x01(\x04R\x04term\"\x84\x01\n" +
 	"\rCosignRequest\x12\x12\n" +
 	"\x04size\x18\x01 \x01(\x04R\x04size\x12\x12\n" +
 	"\x04root\x18\x02 \x01(\fR\x04root\x12\x12\n" +
-	"\x04note\x18\x03 \x01(\fR\x04note\"!\n" +
+	"\x04note\x18\x03 \x01(\fR\x04note\x12#\n" +
+	"\rapplied_index\x18\x04 \x01(\x04R\fappliedIndex\x12\x12\n" +
+	"\x04term\x18\x05 \x01(\x04R\x04term\"!\n" +
 	"\vCosignReply\x12\x12\n" +
 	"\x04line\x18\x01 \x01(\tR\x04line\"\x0f\n" +
 	"\rHealthRequest\"\xa5\x01\n" +
