@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"runtime"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -19,7 +20,9 @@ func (l aheadLog) StoreLog(e *raft.Log) error { return l.StoreLogs([]*raft.Log{e
 
 // StoreLogs implements [raft.LogStore].
 func (l aheadLog) StoreLogs(entries []*raft.Log) error {
-	l.trans.sendAhead(entries)
+	if l.trans.sendAhead(entries) {
+		runtime.Gosched() // their way is the longer one, and a sync keeps its processor for a while
+	}
 	return l.LogStore.StoreLogs(entries)
 }
 
@@ -46,16 +49,16 @@ func (c *call) begins(req *raft.AppendEntriesRequest) bool {
 
 // sendAhead sends entries that this member appends as leader to the voters who have all before them. It is called by Raft's loop, which alone
 // changes term and role.
-func (t *transport) sendAhead(entries []*raft.Log) {
+func (t *transport) sendAhead(entries []*raft.Log) (sent bool) {
 	m := t.member.Load()
 	if m == nil || len(entries) == 0 || m.State() != raft.Leader || m.CurrentTerm() != entries[0].Term {
-		return
+		return false
 	}
 	size := 0
 	for _, e := range entries {
 		// A voter that lost its vote by an entry which the leader then loses would neither stand for election nor vote for that leader.
 		if size += len(e.Data); e.Type == raft.LogConfiguration {
-			return
+			return false
 		}
 	}
 	t.lines.mu.Lock()
@@ -68,11 +71,12 @@ func (t *transport) sendAhead(entries []*raft.Log) {
 		c := &call{done: make(chan struct{}), req: raft.AppendEntriesRequest{
 			RPCHeader: l.header, Term: l.term, PrevLogEntry: l.index, PrevLogTerm: l.indexTerm, Entries: entries, LeaderCommitIndex: m.CommitIndex(),
 		}}
-		l.ahead = c
+		l.ahead, sent = c, true
 		t.lines.to[s.ID] = l
 		t.sending.Go(func() {
 			defer close(c.done)
 			t.send(s.ID, s.Address, c)
 		})
 	}
+	return sent
 }

@@ -33,19 +33,12 @@ type committed struct {
 	term, index uint64
 }
 
-// settle sets how far a request has the log applied: as far as its leader has said, in either way, but only up to where the request compares
-// the logs. It returns a request without entries that ends at the same place.
-func (c *committed) settle(a *raft.AppendEntriesRequest) (again raft.AppendEntriesRequest) {
-	again = *a
-	if n := len(a.Entries); n > 0 {
-		again.PrevLogEntry, again.PrevLogTerm, again.Entries = a.Entries[n-1].Index, a.Entries[n-1].Term, nil
-	}
+// raise returns the commit index of a request, or a higher one that its leader has named.
+func (c *committed) raise(a *raft.AppendEntriesRequest) uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if a.Term == c.term {
-		a.LeaderCommitIndex = max(a.LeaderCommitIndex, c.index)
+	if a.Term != c.term {
+		return a.LeaderCommitIndex
 	}
-	a.LeaderCommitIndex = min(a.LeaderCommitIndex, again.PrevLogEntry)
-	again.LeaderCommitIndex = a.LeaderCommitIndex
-	return again
+	return max(a.LeaderCommitIndex, c.index)
 }

@@ -69,9 +69,14 @@ func (t *transport) refusal(entries []*raft.Log) error {
 // Consumer implements [raft.Transport].
 func (t *transport) Consumer() <-chan raft.RPC { return t.asked }
 
+// gatherFor is how long a follower lets committed entries gather while more keep coming and nobody waits for them: applying ten together takes
+// little longer than one.
+const gatherFor = 10 * time.Millisecond
+
 // relay runs until stop is closed.
 func (t *transport) relay() {
 	var last raft.AppendEntriesRequest // where the newest request ended
+	var gathered <-chan time.Time
 	for {
 		var rpc raft.RPC
 		select {
@@ -81,16 +86,22 @@ func (t *transport) relay() {
 					rpc.Respond(&raft.AppendEntriesResponse{}, err)
 					continue
 				}
-				last = t.committed.settle(a)
+				if last = withoutEntries(a); len(a.Entries) > 0 {
+					if a.LeaderCommitIndex = 0; gathered == nil {
+						gathered = time.After(gatherFor)
+					}
+				}
+				a.LeaderCommitIndex = min(t.committed.raise(a), last.PrevLogEntry)
 			}
-		case <-t.committed.noted: // Raft gets what that leader would send next if it had nothing to append, and checks it like any request
-			before, a := last.LeaderCommitIndex, last
-			if last = t.committed.settle(&a); a.LeaderCommitIndex == before {
-				continue
-			}
-			rpc = raft.RPC{Command: &a, RespChan: make(chan raft.RPCResponse, 1)}
+		case <-gathered:
+			gathered, rpc = nil, t.reminder(last)
+		case <-t.committed.noted:
+			rpc = t.reminder(last)
 		case <-t.stop:
 			return
+		}
+		if rpc.Command == nil {
+			continue
 		}
 		select {
 		case t.asked <- rpc:
@@ -98,4 +109,22 @@ func (t *transport) relay() {
 			return
 		}
 	}
+}
+
+// withoutEntries returns the request that a leader would send next if it had nothing to append.
+func withoutEntries(a *raft.AppendEntriesRequest) raft.AppendEntriesRequest {
+	next := *a
+	if n := len(a.Entries); n > 0 {
+		next.PrevLogEntry, next.PrevLogTerm, next.Entries = a.Entries[n-1].Index, a.Entries[n-1].Term, nil
+	}
+	return next
+}
+
+// reminder returns such a request for Raft, which checks it like any other; or none, if it would commit nothing.
+func (t *transport) reminder(a raft.AppendEntriesRequest) raft.RPC {
+	a.LeaderCommitIndex = min(t.committed.raise(&a), a.PrevLogEntry)
+	if m := t.member.Load(); m == nil || a.LeaderCommitIndex <= m.CommitIndex() {
+		return raft.RPC{}
+	}
+	return raft.RPC{Command: &a, RespChan: make(chan raft.RPCResponse, 1)}
 }
