@@ -72,13 +72,16 @@ func Rest(worked time.Duration) time.Duration {
 // Follow keeps the catalogue up with src until ctx ends, and returns an error matching ctx.Err() then. Any other error
 // ends it too: the caller calls it again with the source as it is then.
 //
-// In a rush that it cannot keep up with it takes one batch a second, and leaves the processors to registering: the newest records would be
-// missing however much it did. What is left when that is over, and a catalogue that is filled anew, it does without resting.
+// In a rush that it cannot keep up with between its rests it takes one batch a second, and leaves the processors to registering: the newest
+// records would be missing anyway. What is left when that is over, and a catalogue that is filled anew, it does without resting.
 func (c *Catalogue) Follow(ctx context.Context, src Source) error {
 	for {
 		changed, began := src.Changed(), time.Now()
 		p := pace{src: src, since: began, size: src.Size()}
-		_, err := c.catchUp(ctx, src, func() bool { return p.giveWay(ctx) && len(c.anew) > 0 })
+		_, err := c.catchUp(ctx, src, func() bool {
+			p.giveWay(ctx)
+			return len(c.anew) > 0
+		})
 		if ctx.Err() != nil { // a transaction that was cut off says something else
 			return fmt.Errorf("follow the registry: %w", ctx.Err())
 		}
@@ -120,21 +123,19 @@ type pace struct {
 	rush  bool
 }
 
-// giveWay waits while there is a rush, for a second at most, and reports whether there was one.
-func (p *pace) giveWay(ctx context.Context) bool {
+// giveWay waits while there is a rush, for a second at most.
+func (p *pace) giveWay(ctx context.Context) {
 	if time.Since(p.since) >= rushLook {
 		p.look()
 	}
-	was := p.rush
 	for waited := time.Duration(0); p.rush && waited < time.Second; waited += rushLook {
 		select {
 		case <-ctx.Done():
-			return true
+			return
 		case <-time.After(rushLook):
 		}
 		p.look()
 	}
-	return was
 }
 
 func (p *pace) look() {
