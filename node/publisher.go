@@ -232,7 +232,7 @@ func (n *Node) askCosigner(ctx context.Context, voter *registrypb.Member, cp tlo
 		return "", err
 	}
 	applied := n.ledger.state().Applied() // before the term
-	reply, err := client.Cosign(ctx, &nodepb.CosignRequest{Size: cp.Size, Root: cp.Root[:], Note: signed, AppliedIndex: applied, Term: n.raft.Term()})
+	reply, err := client.Cosign(ctx, &nodepb.CosignRequest{Size: cp.Size, Root: cp.Root[:], Note: signed, AppliedIndex: applied, Term: n.raft.LeaderTerm()})
 	if err != nil {
 		return "", err
 	}

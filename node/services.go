@@ -58,7 +58,7 @@ func (s peeringService) Propose(ctx context.Context, req *nodepb.ProposeRequest)
 	if err != nil {
 		return nil, noLeader(err)
 	}
-	return &nodepb.ProposeReply{Outcomes: outcomes, AppliedIndex: index, Term: s.n.raft.Term()}, nil
+	return &nodepb.ProposeReply{Outcomes: outcomes, AppliedIndex: index, Term: s.n.raft.LeaderTerm()}, nil
 }
 
 // ReadIndex answers a linearizable read point.
@@ -67,7 +67,7 @@ func (s peeringService) ReadIndex(ctx context.Context, _ *nodepb.ReadIndexReques
 	if err != nil {
 		return nil, noLeader(err)
 	}
-	return &nodepb.ReadIndexReply{Index: index, Term: s.n.raft.Term()}, nil
+	return &nodepb.ReadIndexReply{Index: index, Term: s.n.raft.LeaderTerm()}, nil
 }
 
 // Cosign waits a moment for this replica to catch up, recomputes and signs.

@@ -6,7 +6,16 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// NoteCommitted tells this member that a leader has answered that entry index is committed, and that its term was term afterwards. Raft would
+// LeaderTerm returns the term in which this member leads, 0 if it does not. A term that it has only heard of may be that of a forced group,
+// which need not have what this member knows to be committed.
+func (r *Raft) LeaderTerm() uint64 {
+	if term := r.Term(); r.IsLeader() { // Raft gives up leading before it takes another's term
+		return term
+	}
+	return 0
+}
+
+// NoteCommitted tells this member that a leader has said that entry index is committed, and what its [Raft.LeaderTerm] was afterwards. Raft would
 // say so only with the next entry, or after [Timing.Commit]; now the member applies up to there as soon as it has that leader's entries.
 // It does not wait. Term 0, of a leader that names none, changes nothing.
 func (r *Raft) NoteCommitted(term, index uint64) {

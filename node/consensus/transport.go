@@ -120,10 +120,10 @@ func withoutEntries(a *raft.AppendEntriesRequest) raft.AppendEntriesRequest {
 	return next
 }
 
-// reminder returns such a request for Raft, which checks it like any other; or none, if it would commit nothing.
+// reminder returns such a request for Raft, which checks it like any other; or none, if it would commit nothing, or call off an election.
 func (t *transport) reminder(a raft.AppendEntriesRequest) raft.RPC {
 	a.LeaderCommitIndex = min(t.committed.raise(&a), a.PrevLogEntry)
-	if m := t.member.Load(); m == nil || a.LeaderCommitIndex <= m.CommitIndex() {
+	if m := t.member.Load(); m == nil || m.State() != raft.Follower || a.LeaderCommitIndex <= m.CommitIndex() {
 		return raft.RPC{}
 	}
 	return raft.RPC{Command: &a, RespChan: make(chan raft.RPCResponse, 1)}

@@ -200,3 +200,24 @@ func TestCommittedEntriesAreAppliedAtOnce(t *testing.T) {
 		t.Errorf("commit index %d; want 4", got)
 	}
 }
+
+// A leader's answer comes when the member has given that leader up.
+func TestLateAnswerCallsOffNoElection(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t)
+	m := n.start("330000", identity.Voter)
+	trans, hangUp := n.voice(n.credential(n.ca, "330100", identity.Centre, identity.Voter))
+	defer hangUp()
+	members := raft.Configuration{Servers: []raft.Server{{ID: "330000-1", Address: "330000-1"}, {ID: "330100-1", Address: "330100-1"}}}
+	if err := hear(trans, m, &raft.Log{Index: 1, Term: 1000, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(members)}); err != nil {
+		t.Fatal(err)
+	}
+	until(t, "it stands for election", func() bool { return m.raft.State() == raft.Candidate })
+	m.NoteCommitted(1000, 1)
+	if rpc := m.trans.reminder(raft.AppendEntriesRequest{Term: 1000, PrevLogEntry: 1, PrevLogTerm: 1000}); rpc.Command != nil {
+		t.Error("a candidate is reminded of its former leader")
+	}
+	if term := m.LeaderTerm(); term != 0 {
+		t.Errorf("LeaderTerm of a candidate = %d; want 0", term)
+	}
+}
