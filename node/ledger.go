@@ -25,7 +25,7 @@ const (
 )
 
 // fullEntryBytes is from where on an entry takes no more proposals. With each append the log store writes its last two to four entries
-// anew, so a group as one entry would be written four times.
+// anew, so a large group as one entry would be written four times.
 const fullEntryBytes = 8 << 10
 
 // proposeTimeout bounds one proposal, forwarded or not.
