@@ -219,10 +219,7 @@ func (r *Repository) LoadBlob(ctx context.Context, typ BlobType, id ID, dst []by
 			first = err
 		}
 	}
-	if err := r.heal(ctx, locations[0].Pack, first); err != nil {
-		return nil, err
-	}
-	return r.readBlob(ctx, locations[0], dst)
+	return r.heal(ctx, locations[0].Pack, first, func() ([]byte, error) { return r.readBlob(ctx, locations[0], dst) })
 }
 
 func (r *Repository) readBlob(ctx context.Context, l Location, dst []byte) ([]byte, error) {

@@ -258,6 +258,7 @@ type healing struct {
 	*chunkstore.Files
 	sound map[chunkstore.Name][]byte
 	asked []chunkstore.Name
+	late  bool // another reader had it healed a moment before
 }
 
 func (h *healing) Heal(ctx context.Context, name chunkstore.Name, cause error) error {
@@ -269,7 +270,10 @@ func (h *healing) Heal(ctx context.Context, name chunkstore.Name, cause error) e
 	if err := h.Quarantine(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return h.PutBytes(ctx, name, b)
+	if err := h.PutBytes(ctx, name, b); err != nil || !h.late {
+		return err
+	}
+	return cause
 }
 
 func TestDamageIsHealedOnce(t *testing.T) {
@@ -313,6 +317,11 @@ func TestDamageIsHealedOnce(t *testing.T) {
 		t.Errorf("healer was asked for %v; want index, pack and snapshot once each", h.asked)
 	}
 	pack := r.Locate(DataBlob, id)[0].Pack
+	must(t, files.Remove(t.Context(), pack))
+	h.late = true
+	if _, err := r.LoadBlob(t.Context(), DataBlob, id, nil); err != nil {
+		t.Errorf("LoadBlob of a pack that was healed for another reader = %v", err)
+	}
 	must(t, files.Remove(t.Context(), pack))
 	delete(h.sound, pack)
 	h.asked = nil

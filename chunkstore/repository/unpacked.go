@@ -28,22 +28,22 @@ func (r *Repository) readFile(ctx context.Context, name chunkstore.Name, maxByte
 	if err == nil || ctx.Err() != nil || errors.Is(err, ErrTooLarge) {
 		return b, err
 	}
-	if herr := r.heal(ctx, name, err); herr != nil {
-		return nil, herr
-	}
-	return readAll(ctx, r.files, name, maxBytes)
+	return r.heal(ctx, name, err, func() ([]byte, error) { return readAll(ctx, r.files, name, maxBytes) })
 }
 
-// heal asks the files to heal name. It returns nil if they did; otherwise cause, with the healer's own reason.
-func (r *Repository) heal(ctx context.Context, name chunkstore.Name, cause error) error {
+// heal asks the files to heal name, and reads again whatever they say: they find nothing wrong with a file that was healed for another reader
+// meanwhile. If neither helps it returns cause, with the healer's own reason.
+func (r *Repository) heal(ctx context.Context, name chunkstore.Name, cause error, read func() ([]byte, error)) ([]byte, error) {
 	h, ok := r.files.(Healer)
 	if !ok || r.noHeal {
-		return cause
+		return nil, cause
 	}
-	if err := h.Heal(ctx, name, cause); err != nil {
-		return fmt.Errorf("%w; heal %s: %w", cause, name, err)
+	unhealed := h.Heal(ctx, name, cause)
+	b, err := read()
+	if err != nil && unhealed != nil {
+		return nil, fmt.Errorf("%w; heal %s: %w", cause, name, unhealed)
 	}
-	return nil
+	return b, err
 }
 
 func readAll(ctx context.Context, files Files, name chunkstore.Name, maxBytes int64) ([]byte, error) {
