@@ -93,7 +93,7 @@ func arrows() map[string][]string {
 		"node/dispatch":  {"chunkstore/digest"},                            // what it gives out comes through an interface
 		"node/use":       {"chunkstore/digest", "node/nodepb", "registry"}, // what a unit signs and a node checks
 
-		"node/consensus/logstore": {},
+		"node/consensus/logstore": {"node/durable"},
 
 		"node/alarm":    {"node/durable", "registry/page"},
 		"node/config":   {"node/alarm", "registry/page"}, // rules name their words

@@ -5,6 +5,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"dengbei/node/durable"
 )
 
 // file is where the write-ahead log lies. Prepare comes before the first write.
@@ -40,19 +42,11 @@ func (d *diskFile) Prepare() error {
 	for at := int64(0); at < walBytes && err == nil; at += pageBytes {
 		_, err = f.WriteAt(zeros, at)
 	}
-	if err := errors.Join(err, f.Truncate(walBytes), f.Sync(), syncDir(filepath.Dir(d.path))); err != nil {
+	if err := errors.Join(err, f.Truncate(walBytes), f.Sync(), durable.SyncDir(filepath.Dir(d.path))); err != nil {
 		return errors.Join(err, f.Close())
 	}
 	d.File = f
 	return nil
-}
-
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }
 
 // Content implements file.
