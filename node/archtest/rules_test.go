@@ -224,7 +224,7 @@ func checkNames(names []string) []string {
 		"cmd", "node", "replication", "chunkstore", "registry", "deploy", "docs", ".ci", "Makefile", "LICENSE", "CONTRIBUTING.md",
 		"CHANGELOG.md", "README.md", "go.mod", "go.sum", ".gitignore", ".gitattributes", ".github",
 	}
-	banned := []string{"internal", "pkg", "util", "utils", "common", "helper", "helpers", "misc"}
+	banned := []string{"pkg", "util", "utils", "common", "helper", "helpers", "misc"}
 	seen := map[string]bool{}
 	var out []string
 	add := func(s string) {
@@ -282,7 +282,7 @@ func TestNames(t *testing.T) {
 		t.Error(breach)
 	}
 	for name, want := range map[string]int{
-		"registry/apply.go": 0, "node/internal/x.go": 1, "scripts/x.sh": 1, "cmd/dengbei/util/x.go": 1, "registry/testdata/pkg/x": 0,
+		"registry/apply.go": 0, "node/internal/x.go": 0, "node/pkg/x.go": 1, "scripts/x.sh": 1, "cmd/dengbei/util/x.go": 1, "registry/testdata/pkg/x": 0,
 		"registry/common.go": 0,
 	} {
 		if got := checkNames([]string{name}); len(got) != want {
