@@ -1,4 +1,4 @@
-# How Prometheus asks a node: see docs/metrics.md.
+# How Prometheus asks a node: see docs/operations/metrics.md.
 rule_files: [rules.yml]
 scrape_configs:
   - job_name: dengbei

@@ -1,2 +1,2 @@
-// Package runbook has what operators follow, and a test that follows it word by word on machines with nothing but Debian and our package.
+// Package runbook tests docs/operations/runbook by following it word by word on machines with nothing but Debian and our package.
 package runbook

@@ -42,7 +42,7 @@ func namespace() string { return fmt.Sprint("dengbei-runbook-", os.Getpid()) }
 
 func newSite(t *testing.T) *site {
 	s := &site{t: t, dir: t.TempDir(), blocks: map[string]string{}, done: map[string]bool{}}
-	pages, err := filepath.Glob("*.md")
+	pages, err := filepath.Glob("../../docs/operations/runbook/*.md")
 	for _, page := range pages {
 		text, unread := os.ReadFile(page)
 		err = errors.Join(err, unread)

@@ -27,7 +27,7 @@ func found(t *testing.T, files, pattern string) (all [][]string) {
 
 // They have keys and passwords in them.
 func TestArchivesAreForRootAlone(t *testing.T) {
-	for _, m := range found(t, "*.md", `.*\btar .*-cf.*`) {
+	for _, m := range found(t, "../../docs/operations/runbook/*.md", `.*\btar .*-cf.*`) {
 		if !strings.Contains(m[0], "umask 077;") {
 			t.Errorf("anybody can read what this writes: %s", m[0])
 		}

@@ -1,5 +1,5 @@
 // Package access is the one table of rights: which role may call which method, and what else that takes. Every door of a node leads
-// through it; what is not in the table is allowed to nobody. docs/rights.md is printed from it.
+// through it; what is not in the table is allowed to nobody. docs/reference/rights.md is printed from it.
 package access
 
 import (

@@ -85,8 +85,8 @@ func TestAllowed(t *testing.T) {
 }
 
 func TestPageIsTheTable(t *testing.T) {
-	page, err := os.ReadFile("../../docs/rights.md")
+	page, err := os.ReadFile("../../docs/reference/rights.md")
 	if err != nil || !strings.HasSuffix(string(page), Markdown()) {
-		t.Errorf("docs/rights.md does not end with what `dengbei account rights` prints (%v)", err)
+		t.Errorf("docs/reference/rights.md does not end with what `dengbei account rights` prints (%v)", err)
 	}
 }

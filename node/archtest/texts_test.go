@@ -21,7 +21,7 @@ func catalogue(t *testing.T, file string) (texts map[string]string) {
 
 // unusedWords returns those of the glossary's last table, each with the term that stands in its place.
 func unusedWords(t *testing.T) map[string]string {
-	page, err := os.ReadFile(filepath.Join(root(t), "docs", "glossary.md"))
+	page, err := os.ReadFile(filepath.Join(root(t), "docs", "reference", "glossary.md"))
 	terms, table, _ := strings.Cut(string(page), "| not | but |")
 	instead := map[string]string{}
 	for _, row := range regexp.MustCompile(`(?m)^\| (.+) \| (.+) \|$`).FindAllStringSubmatch(table, -1) {

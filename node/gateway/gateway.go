@@ -1,4 +1,4 @@
-// Package gateway is the JSON API: the node's gRPC services over plain HTTP, for programs that speak nothing else. docs/api.md describes it.
+// Package gateway is the JSON API: the node's gRPC services over plain HTTP, for programs that speak nothing else. docs/reference/api.md describes it.
 //
 // It decides nothing. Each request becomes a call of the same server, in the name of whoever has sent it, so rights, reviews and the logbook are
 // those of gRPC. Routes and the OpenAPI document follow from the table of rights and the descriptors: a new method is here without another line.

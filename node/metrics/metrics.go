@@ -1,4 +1,4 @@
-// Package metrics says in Prometheus' format how a node is; docs/metrics.md lists what.
+// Package metrics says in Prometheus' format how a node is; docs/operations/metrics.md lists what.
 //
 // Labels take their values from the program or from the network's classes, never from a request: no caller can make more of them.
 package metrics

@@ -114,7 +114,7 @@ func (x *AlarmsReply) GetNotifications() []*Notification {
 type Alarm struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`         // see docs/alarms.md
+	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`         // see docs/operations/alarms.md
 	Severity      string                 `protobuf:"bytes,3,opt,name=severity,proto3" json:"severity,omitempty"` // notice, warning or critical
 	Text          string                 `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`         // in English
 	SinceMillis   int64                  `protobuf:"varint,5,opt,name=since_millis,json=sinceMillis,proto3" json:"since_millis,omitempty"`

@@ -204,7 +204,7 @@ func TestEveryItemPassesAndFails(t *testing.T) {
 
 // TestStandardsPageListsEveryItem holds the table of items on the page of standards against the one in the program.
 func TestStandardsPageListsEveryItem(t *testing.T) {
-	page, err := os.ReadFile("../../docs/standards.md")
+	page, err := os.ReadFile("../../docs/reference/standards.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -348,7 +348,7 @@ func TestFormatPageNamesEveryField(t *testing.T) {
 
 // TestPageOfSchemesHolds reads the schemes that the page for centres shows.
 func TestPageOfSchemesHolds(t *testing.T) {
-	page, err := os.ReadFile("../../docs/inspection.md")
+	page, err := os.ReadFile("../../docs/guide/inspection.md")
 	if err != nil {
 		t.Fatal(err)
 	}
