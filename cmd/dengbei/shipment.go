@@ -4,11 +4,9 @@ import (
 	"context"
 	"crypto/ed25519"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"maps"
 	"math"
 	"os"
@@ -23,6 +21,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/durable"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -251,20 +250,15 @@ func openShipment(file, policyFile string) (s carrier.Shipment, err error) {
 // readIntoBook keeps each reading at once: the next may take hours.
 func (a *app) readIntoBook(ctx context.Context, file string, carriers []string, owner string, lost []string) (carrier.Book, error) {
 	book := carrier.Book{}
-	text, err := os.ReadFile(file)
-	if err == nil {
-		err = json.Unmarshal(text, &book)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	state := durable.JSONFile[carrier.Book]{Path: file, Indent: " "}
+	_, err := state.Load(&book)
+	if err != nil {
 		return nil, fmt.Errorf("%s: put it aside, and read all carriers again: %w", file, err)
 	}
-	keep := func() error {
-		text, err := json.MarshalIndent(book, "", " ")
-		if err != nil {
-			return err
-		}
-		return writeFileDurable(file, text, 0o600, true)
+	if err := checkReplaceable(file); err != nil {
+		return nil, err
 	}
+	keep := func() error { return state.Save(book) }
 	for _, number := range lost {
 		book.Forget(owner, number)
 	}

@@ -9,10 +9,8 @@ package account
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
 	"slices"
 	"sync"
@@ -88,19 +86,22 @@ const maxFileBytes = 16 << 20
 // Open reads the accounts in a file that only its owner may read. There are none if it is not there.
 func Open(path string, p Policy) (*Store, error) {
 	s := &Store{path: path, policy: p, hasher: newHasher()}
-	b, err := identity.ReadPrivateUpTo(path, maxFileBytes)
-	if errors.Is(err, fs.ErrNotExist) {
-		s.content = content{format, map[string]entry{}, map[string]Session{}}
-		return s, nil
-	}
-	if err != nil {
-		return nil, fmt.Errorf("accounts: %w", err)
-	}
 	c := &s.content
-	if json.Unmarshal(b, c) != nil || c.Format != format || c.Accounts == nil || c.Sessions == nil { // the parser would quote from the file
+	found, err := s.file().Load(c)
+	switch {
+	case err != nil && !errors.Is(err, durable.ErrDamaged):
+		return nil, fmt.Errorf("accounts: %w", err)
+	case !found:
+		s.content = content{format, map[string]entry{}, map[string]Session{}}
+	case err != nil || c.Format != format || c.Accounts == nil || c.Sessions == nil: // err would quote from the file
 		return nil, fmt.Errorf("accounts: %s is damaged, or not of format %s: put it aside, and the node makes its first accounts anew", path, format)
 	}
 	return s, nil
+}
+
+func (s *Store) file() durable.JSONFile[content] {
+	read := func(path string) ([]byte, error) { return identity.ReadPrivateUpTo(path, maxFileBytes) }
+	return durable.JSONFile[content]{Path: s.path, Indent: " ", MaxBytes: maxFileBytes, Read: read}
 }
 
 // change has f change a copy of the content, which counts once it is on disk.
@@ -111,12 +112,9 @@ func (s *Store) change(f func(*content) error) error {
 	if err := f(&next); err != nil {
 		return err
 	}
-	b, err := json.MarshalIndent(next, "", " ")
-	if err == nil && len(b) > maxFileBytes {
+	err := s.file().Save(next)
+	if errors.Is(err, durable.ErrTooLarge) {
 		err = fmt.Errorf("more than %d bytes: %w", maxFileBytes, ErrRule)
-	}
-	if err == nil {
-		err = durable.WriteFile(s.path, b, 0o600, true)
 	}
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return ErrFull

@@ -6,11 +6,7 @@ package alarm
 import (
 	"cmp"
 	"crypto/sha256"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -60,14 +56,11 @@ type Board struct {
 // Load has the board keep its incidents in a file, and takes those that are there. A file that cannot be read is an incident itself.
 func (b *Board) Load(path string, now time.Time) {
 	var kept []Alarm
-	text, err := os.ReadFile(path)
-	if err == nil {
-		err = json.Unmarshal(text, &kept)
-	}
+	_, err := durable.JSONFile[[]Alarm]{Path: path}.Load(&kept)
 	b.mu.Lock()
 	b.path, b.incidents = path, append(slices.DeleteFunc(kept, func(a Alarm) bool { return !a.Incident() }), b.incidents...)
 	b.mu.Unlock()
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err != nil {
 		b.Raise(Failure, fmt.Sprintf("earlier alarms are in the node's log only: %s: %v", path, err), now)
 	}
 }
@@ -154,10 +147,7 @@ func (b *Board) Save() error {
 	if !unsaved || path == "" {
 		return nil
 	}
-	text, err := json.Marshal(b.Incidents())
-	if err == nil {
-		err = durable.WriteFile(path, text, 0o600, true)
-	}
+	err := durable.JSONFile[[]Alarm]{Path: path}.Save(b.Incidents())
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.unsaved = b.unsaved || err != nil

@@ -4,11 +4,7 @@ package links
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -38,7 +34,7 @@ type Pause struct {
 
 // Links is safe for concurrent use.
 type Links struct {
-	path  string
+	file  durable.JSONFile[[]Pause]
 	rules []config.Link
 
 	mu       sync.Mutex // guards all below; held while pauses are written
@@ -54,15 +50,8 @@ type lane struct {
 
 // Open reads the pauses that are kept in the file at path, which need not exist.
 func Open(path string, rules []config.Link) (*Links, error) {
-	l := &Links{path: path, rules: rules, limiters: map[lane]*replication.Limiter{}}
-	text, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return l, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(text, &l.pauses)
-	}
-	if err != nil {
+	l := &Links{file: durable.JSONFile[[]Pause]{Path: path, Indent: "  ", Newline: true}, rules: rules, limiters: map[lane]*replication.Limiter{}}
+	if _, err := l.file.Load(&l.pauses); err != nil {
 		return nil, fmt.Errorf("paused links, remove %s if none is paused: %w", path, err)
 	}
 	return l, nil
@@ -103,11 +92,7 @@ func (l *Links) find(centre string) (int, bool) {
 
 // keep makes pauses durable, and only then holds to them. l.mu is held.
 func (l *Links) keep(pauses []Pause) error {
-	text, err := json.MarshalIndent(pauses, "", "  ")
-	if err != nil {
-		return err
-	}
-	if err := durable.WriteFile(l.path, append(text, '\n'), 0o600, true); err != nil {
+	if err := l.file.Save(pauses); err != nil {
 		return fmt.Errorf("keep paused links: %w", err)
 	}
 	l.pauses = pauses

@@ -7,13 +7,10 @@ package notify
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"maps"
-	"os"
 	"slices"
 	"sync"
 	"time"
@@ -61,7 +58,7 @@ func (o Outcome) undelivered() bool { return o.Err != nil && !errors.Is(o.Err, e
 // Notifier follows the rules of one centre. It is safe for concurrent use, but for [Notifier.Round].
 type Notifier struct {
 	cfg    config.Notifications
-	path   string
+	file   durable.JSONFile[map[string]memory]
 	log    *slog.Logger
 	memory []memory // by rule
 
@@ -72,14 +69,11 @@ type Notifier struct {
 // Open returns a notifier that remembers in a file what it has told. Without that it tells everything once more.
 func Open(cfg config.Notifications, path string, log *slog.Logger) *Notifier {
 	var kept map[string]memory
-	text, err := os.ReadFile(path)
-	if err == nil {
-		err = json.Unmarshal(text, &kept)
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	file := durable.JSONFile[map[string]memory]{Path: path}
+	if _, err := file.Load(&kept); err != nil {
 		log.Warn("notifications may be repeated", "err", err)
 	}
-	n := &Notifier{cfg: cfg, path: path, log: log}
+	n := &Notifier{cfg: cfg, file: file, log: log}
 	for _, r := range cfg.Rules {
 		m := memory{map[string]time.Time{}, map[alarm.Kind]time.Time{}, kept[r.Name].Digest}
 		maps.Copy(m.Told, kept[r.Name].Told)
@@ -125,11 +119,7 @@ func (n *Notifier) Round(ctx context.Context, f Facts) {
 	for i, r := range n.cfg.Rules {
 		kept[r.Name] = n.memory[i]
 	}
-	text, err := json.Marshal(kept)
-	if err == nil {
-		err = durable.WriteFile(n.path, text, 0o600, true)
-	}
-	if err != nil {
+	if err := n.file.Save(kept); err != nil {
 		n.log.Warn("notifications may be repeated", "err", err)
 	}
 }

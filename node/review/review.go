@@ -10,7 +10,6 @@ import (
 	"cmp"
 	"crypto/rand"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -113,8 +112,8 @@ func Open(dir string, waits time.Duration) (*Store, error) {
 			continue // of a write that was cut off
 		}
 		var r Review
-		if b, err := os.ReadFile(s.path(id)); err != nil || json.Unmarshal(b, &r) != nil || r.ID != id {
-			s.damaged = append(s.damaged, s.path(id))
+		if found, err := s.file(id).Load(&r); err != nil || !found || r.ID != id {
+			s.damaged = append(s.damaged, s.file(id).Path)
 			continue
 		}
 		s.all[id] = r
@@ -125,14 +124,12 @@ func Open(dir string, waits time.Duration) (*Store, error) {
 // Damaged returns the files that [Open] could not read. They allow nothing.
 func (s *Store) Damaged() []string { return s.damaged }
 
-func (s *Store) path(id string) string { return filepath.Join(s.dir, id+".json") }
+func (s *Store) file(id string) durable.JSONFile[Review] {
+	return durable.JSONFile[Review]{Path: filepath.Join(s.dir, id+".json"), Indent: " "}
+}
 
 func (s *Store) put(r Review) error {
-	b, err := json.MarshalIndent(r, "", " ")
-	if err == nil {
-		err = durable.WriteFile(s.path(r.ID), b, 0o600, true)
-	}
-	if err != nil {
+	if err := s.file(r.ID).Save(r); err != nil {
 		return fmt.Errorf("review %s: %w", r.ID, err)
 	}
 	s.all[r.ID] = r

@@ -2,14 +2,11 @@ package witness
 
 import (
 	"crypto/ed25519"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"mime"
 	"net/http"
-	"os"
 	"sync"
 	"time"
 
@@ -34,7 +31,7 @@ const sizeType = "text/x.tlog.size"
 
 // Witness countersigns checkpoints of other logs. It may be used concurrently.
 type Witness struct {
-	path     string
+	file     durable.JSONFile[memory]
 	cosigner *tlog.Cosigner
 	logs     map[string][]note.Verifier // by origin
 
@@ -54,10 +51,7 @@ type signed struct {
 	Root []byte `json:"root"`
 }
 
-func (m *memory) parse(b []byte) error {
-	if err := json.Unmarshal(b, m); err != nil {
-		return err
-	}
+func (m *memory) check() error {
 	if len(m.Key) != ed25519.SeedSize {
 		return errors.New("no key")
 	}
@@ -72,7 +66,7 @@ func (m *memory) parse(b []byte) error {
 // Open returns the witness whose key and promises are in the file at path, for the logs of these verifier keys. Without a file it has a
 // new key. name makes the name of the cosigner from its public key.
 func Open(path string, name func(ed25519.PublicKey) string, logs []string) (*Witness, error) {
-	w := &Witness{path: path, logs: map[string][]note.Verifier{}}
+	w := &Witness{file: durable.JSONFile[memory]{Path: path}, logs: map[string][]note.Verifier{}}
 	for _, vkey := range logs {
 		v, err := note.NewVerifier(vkey)
 		if err != nil {
@@ -80,9 +74,16 @@ func Open(path string, name func(ed25519.PublicKey) string, logs []string) (*Wit
 		}
 		w.logs[v.Name()] = append(w.logs[v.Name()], v)
 	}
-	b, err := os.ReadFile(path)
+	found, err := w.file.Load(&w.kept)
+	if found && err == nil {
+		err = w.kept.check()
+	}
 	switch {
-	case errors.Is(err, fs.ErrNotExist):
+	case found && err != nil:
+		return nil, fmt.Errorf("witness %s is damaged: move it away, restart, and give the new key to whoever trusts this witness (%w)", path, err)
+	case err != nil:
+		return nil, fmt.Errorf("witness: %w", err)
+	case !found:
 		_, key, err := ed25519.GenerateKey(nil)
 		if err != nil {
 			return nil, fmt.Errorf("key of the witness: %w", err)
@@ -90,12 +91,6 @@ func Open(path string, name func(ed25519.PublicKey) string, logs []string) (*Wit
 		w.kept.Key = key.Seed()
 		if err := w.save(); err != nil {
 			return nil, err
-		}
-	case err != nil:
-		return nil, fmt.Errorf("witness: %w", err)
-	default:
-		if err := w.kept.parse(b); err != nil {
-			return nil, fmt.Errorf("witness %s is damaged: move it away, restart, and give the new key to whoever trusts this witness (%w)", path, err)
 		}
 	}
 	if w.kept.Last == nil {
@@ -108,13 +103,7 @@ func Open(path string, name func(ed25519.PublicKey) string, logs []string) (*Wit
 	return w, nil
 }
 
-func (w *Witness) save() error {
-	b, err := json.Marshal(w.kept)
-	if err != nil {
-		return fmt.Errorf("remember what this witness signs: %w", err)
-	}
-	return durable.WriteFile(w.path, b, 0o600, true)
-}
+func (w *Witness) save() error { return w.file.Save(w.kept) }
 
 // VKey returns the public key that policies name.
 func (w *Witness) VKey() string { return w.cosigner.VKey() }

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -82,27 +81,17 @@ func (j *journal) path(id string, name ...string) string {
 	return filepath.Join(append([]string{j.dir, deliveriesName, id}, name...)...)
 }
 
-func writeJSON(path string, v any) error {
-	b, err := json.MarshalIndent(v, "", "  ")
-	if err != nil {
-		return err
-	}
-	return durable.WriteFile(path, append(b, '\n'), 0o600, true)
+func writeJSON[T any](path string, v T) error {
+	return durable.JSONFile[T]{Path: path, Indent: "  ", Newline: true}.Save(v)
 }
 
 // readJSON reports false if there is no such file.
-func readJSON(path string, v any) (bool, error) {
-	b, err := os.ReadFile(path)
-	if gone(err) {
-		return false, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(b, v)
-	}
+func readJSON[T any](path string, v *T) (bool, error) {
+	found, err := durable.JSONFile[T]{Path: path}.Load(v)
 	if err != nil {
 		return false, fmt.Errorf("journal %s: %w", path, err)
 	}
-	return true, nil
+	return found, nil
 }
 
 // job returns how the job stands; now is for one that is new.
