@@ -15,8 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"software.sslmate.com/src/go-pkcs12"
+	pkcs12 "software.sslmate.com/src/go-pkcs12"
 
+	"dengbei/cmd/dengbei/internal/clitest"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/identity"
 )
@@ -93,7 +94,7 @@ func TestOfficerAtTheConsole(t *testing.T) {
 		if err := os.Mkdir(folder, 0o755); err != nil {
 			t.Fatal(err)
 		}
-		write(t, filepath.Join(folder, "正文.txt"), []byte(title+"\n"))
+		clitest.WriteFile(t, filepath.Join(folder, "正文.txt"), []byte(title+"\n"))
 		o.run(t, 0, "submit", folder, "--title", title, "--node", o.address, "--credential", o.credential)
 	}
 	registrar := o.console(t, "registrar")
@@ -213,7 +214,7 @@ func (o *office) browser(t *testing.T, name string, args []string, want string) 
 	if code, text := open(); code != http.StatusForbidden || !strings.Contains(text, ".p12") || strings.Contains(text, want) {
 		t.Errorf("the web port answers whoever shows no credential %d\n%s", code, text)
 	}
-	node, err := identity.Load(filepath.Join(o.dir, "data", credentials), "node")
+	node, err := identity.Load(filepath.Join(o.dir, "data", "credentials"), "node")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,9 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/internal/upload"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node"
 	"dengbei/node/account"
@@ -15,15 +14,6 @@ import (
 	"dengbei/node/recipient"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-)
-
-// Exit codes of every command.
-const (
-	exitDone        = 0
-	exitFalse       = 1
-	exitUsage       = 2
-	exitUnknown     = 3
-	exitInterrupted = 130
 )
 
 const exitHelp = `Exit status: 0 done, 1 checked and false or refused, 2 wrong usage, 3 could not find out, 130 interrupted.
@@ -34,33 +24,23 @@ func exitCode(ctx context.Context, err error) int {
 	var usage *term.UsageError
 	switch {
 	case err == nil:
-		return exitDone
+		return cli.ExitDone
 	case errors.As(err, &usage):
-		return exitUsage
+		return cli.ExitUsage
 	case ctx.Err() != nil:
-		return exitInterrupted
+		return cli.ExitInterrupted
 	}
 	var own *term.CodeError
 	switch {
 	case errors.As(err, &own):
 		return own.Code
-	case errors.Is(err, term.ErrFalse), isRefusedInput(err), isRefusedHere(err):
-		return exitFalse
+	case errors.Is(err, term.ErrFalse), upload.IsRefusedInput(err), isRefusedHere(err):
+		return cli.ExitFalse
 	}
-	if isRefusedThere(err) {
-		return exitFalse
+	if cli.IsRefusedByNode(err) {
+		return cli.ExitFalse
 	}
-	return exitUnknown
-}
-
-// isRefusedThere reports whether the node was reached, looked, and refused.
-func isRefusedThere(err error) bool {
-	switch status.Code(err) {
-	case codes.InvalidArgument, codes.NotFound, codes.AlreadyExists, codes.FailedPrecondition, codes.PermissionDenied, codes.Unauthenticated,
-		codes.DataLoss, codes.OutOfRange:
-		return rpc.Reason(err) != ""
-	}
-	return false
+	return cli.ExitUnknown
 }
 
 // isRefusedHere reports whether this program itself found out what a node would have refused for: the exit status does not
@@ -76,12 +56,12 @@ func isRefusedHere(err error) bool {
 }
 
 // exit reports err on the error stream and returns the exit code.
-func (a *app) exit(ctx context.Context, err error) int {
+func exit(ctx context.Context, a *cli.App, err error) int {
 	code := exitCode(ctx, err)
 	if err == nil {
 		return code
 	}
-	if code == exitInterrupted {
+	if code == cli.ExitInterrupted {
 		fmt.Fprintln(a.Err, "dengbei: interrupted")
 		return code
 	}

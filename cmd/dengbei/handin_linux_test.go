@@ -21,6 +21,8 @@ import (
 
 	"dengbei/chunkstore/chunktest"
 	"dengbei/cmd/dengbei/agent"
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/internal/clitest"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/config"
 	"dengbei/node/launch"
@@ -53,7 +55,7 @@ func openOffice(t *testing.T) *office {
 		ports = append(ports, l.Addr().String())
 	}
 	o.config, o.address, o.web, o.credential = filepath.Join(o.dir, "node.yaml"), ports[0].(string), ports[2].(string), filepath.Join(o.dir, "unit")
-	write(t, o.config, fmt.Appendf(nil, "data_dir: data\ncentre: \"330102\"\ntiming: lan\nreserve_bytes: 0\npeer: {listen: \"%s\"}\ngossip: {listen: \"%s\"}\nweb: {listen: \"%s\"}\n", ports...))
+	clitest.WriteFile(t, o.config, fmt.Appendf(nil, "data_dir: data\ncentre: \"330102\"\ntiming: lan\nreserve_bytes: 0\npeer: {listen: \"%s\"}\ngossip: {listen: \"%s\"}\nweb: {listen: \"%s\"}\n", ports...))
 	var err error
 	if o.settings, err = config.Load(o.config); err != nil {
 		t.Fatal(err)
@@ -110,6 +112,20 @@ func (o *office) run(t *testing.T, want int, args ...string) string {
 		t.Fatalf("dengbei %s ends with %d; want %d\n%s%s", strings.Join(args, " "), got, want, out.String(), said.String())
 	}
 	return out.String()
+}
+
+// submitOutput is what the tests read of one submission in the output of submit --json.
+type submitOutput struct {
+	ID      string
+	Receipt struct {
+		Submission string
+		Files      uint64
+	}
+	Submission struct {
+		State   string
+		Numbers []string
+		Lacking *struct{ Files uint64 }
+	}
 }
 
 // submissions counts what the centre has.
@@ -206,9 +222,9 @@ func TestHandInOverABadLine(t *testing.T) {
 	for i := range big {
 		big[i] = byte(random.Uint32())
 	}
-	write(t, filepath.Join(folder, "扫描件.bin"), big)
+	clitest.WriteFile(t, filepath.Join(folder, "扫描件.bin"), big)
 	for i := range 2000 {
-		write(t, filepath.Join(folder, fmt.Sprintf("d%02d/%04d.txt", i%20, i)), fmt.Appendf(nil, "%d", i))
+		clitest.WriteFile(t, filepath.Join(folder, fmt.Sprintf("d%02d/%04d.txt", i%20, i)), fmt.Appendf(nil, "%d", i))
 	}
 	line := newBadLine(t, o.address, func() int64 { return 256<<10 + rand.Int64N(2<<20) })
 
@@ -263,7 +279,7 @@ func TestHandInOverABadLine(t *testing.T) {
 func (o *office) agentFile(t *testing.T, job string) string {
 	t.Helper()
 	path := filepath.Join(o.dir, "agent.yaml")
-	write(t, path, fmt.Appendf(nil, "node: %s\ncredential: unit\nstate: agent\njobs:\n  - name: job\n%s", o.address, job))
+	clitest.WriteFile(t, path, fmt.Appendf(nil, "node: %s\ncredential: unit\nstate: agent\njobs:\n  - name: job\n%s", o.address, job))
 	return path
 }
 
@@ -275,7 +291,7 @@ func TestAgentIsKilled(t *testing.T) {
 	o.furnish(t)
 	const count = 30
 	for i := range count {
-		write(t, filepath.Join(o.dir, "outgoing", fmt.Sprintf("案卷 %d", i), "a.txt"), bytes.Repeat([]byte{byte(i)}, 1<<20))
+		clitest.WriteFile(t, filepath.Join(o.dir, "outgoing", fmt.Sprintf("案卷 %d", i), "a.txt"), bytes.Repeat([]byte{byte(i)}, 1<<20))
 	}
 	config := o.agentFile(t, "    folder: outgoing\n    unchanged: 1ms\n")
 	after := 150 * time.Millisecond
@@ -290,7 +306,7 @@ func TestAgentIsKilled(t *testing.T) {
 	if n := o.submissions(t); n != count {
 		t.Errorf("the centre has %d submissions of %d folders", n, count)
 	}
-	until(t.Context(), time.Minute, "certificates", func(context.Context) (bool, error) {
+	cli.Poll(t.Context(), time.Minute, "certificates", func(context.Context) (bool, error) {
 		o.run(t, 0, "agent", "run", "--once", "--config", config)
 		return strings.Contains(o.run(t, 0, "agent", "status", "--config", config), fmt.Sprintf("%d with certificates", count)), nil
 	})
@@ -393,8 +409,8 @@ func startMariaDB(t *testing.T) string {
 		_ = server.Process.Kill()
 		_ = server.Wait()
 	})
-	write(t, options, fmt.Appendf(nil, "[client]\nsocket=%s\nuser=root\n", socket))
-	if err := until(t.Context(), time.Minute, "MariaDB", func(context.Context) (bool, error) {
+	clitest.WriteFile(t, options, fmt.Appendf(nil, "[client]\nsocket=%s\nuser=root\n", socket))
+	if err := cli.Poll(t.Context(), time.Minute, "MariaDB", func(context.Context) (bool, error) {
 		return exec.Command("mysql", "--defaults-extra-file="+options, "-e", "SELECT 1").Run() == nil, nil
 	}); err != nil {
 		t.Fatal(err)
@@ -478,7 +494,7 @@ $$;`)
 				} `json:"jobs"`
 			}
 			var out bytes.Buffer
-			err := until(t.Context(), time.Minute, "the certificate", func(context.Context) (bool, error) {
+			err := cli.Poll(t.Context(), time.Minute, "the certificate", func(context.Context) (bool, error) {
 				out.Reset()
 				run(t.Context(), []string{"agent", "status", "--json", "--config", config}, &term.Console{Out: &out, Err: io.Discard, Env: os.Getenv})
 				if err := json.Unmarshal(out.Bytes(), &status); err != nil {

@@ -9,11 +9,19 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"dengbei/cmd/dengbei/clerk"
+	"dengbei/cmd/dengbei/internal/admin"
+	"dengbei/cmd/dengbei/internal/backup"
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/internal/demo"
+	"dengbei/cmd/dengbei/internal/record"
+	"dengbei/cmd/dengbei/internal/registrant"
+	"dengbei/cmd/dengbei/internal/submission"
 	"dengbei/cmd/dengbei/repo"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node"
@@ -40,23 +48,17 @@ func mainExit() int {
 
 // run executes one command line and returns its exit code.
 func run(ctx context.Context, args []string, c *term.Console) int {
-	a := &app{Console: c}
-	root := a.rootCommand()
+	a := &cli.App{Console: c}
+	root := rootCommand(a)
 	root.SetArgs(args)
 	root.SetIn(c.In)
 	root.SetOut(c.Out)
 	root.SetErr(c.Err)
 	err := root.ExecuteContext(ctx)
-	return a.exit(ctx, err)
+	return exit(ctx, a, err)
 }
 
-// app is what all commands of one run share.
-type app struct {
-	*term.Console
-	target targetFlags
-}
-
-func (a *app) rootCommand() *cobra.Command {
+func rootCommand(a *cli.App) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "dengbei",
 		Short: "registration and backup of archival records between archive centres (登记备份)",
@@ -78,15 +80,8 @@ DENGBEI_CONFIG, DENGBEI_NODE and DENGBEI_CREDENTIAL stand in for the flags. Offi
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return term.Usagef("%s: %v; see %[1]s --help", cmd.CommandPath(), err)
 	})
-	root.AddCommand(
-		a.nodeCommand(), a.networkCommand(), a.agreementCommand(), a.registrantCommand(), a.reportCommand(), a.accountCommand(), a.reviewCommand(),
-		a.logbookCommand(), a.keyCommand(), a.policyCommand(), a.consoleCommand(), a.dueCommand(), a.inspectCommand(), a.submitCommand(),
-		a.submissionCommand(), a.recordCommand(), a.certificateCommand(), a.verificationCommand(), a.backupCommand(), a.protectionCommand(),
-		a.carrierCommand(), a.shipmentCommand(),
-		a.disposalCommand(), a.useCommand(), a.restoreCommand(), a.escrowCommand(), a.recoverCommand(), a.drillCommand(),
-		a.planCommand(), a.alarmCommand(), a.configCommand(), a.supervisionCommand(), a.manCommand(),
-		a.agentCommand(), a.demoCommand(), clerk.Command(a.Console), repo.Command(a.Console),
-	)
+	root.AddCommand(slices.Concat(submission.Commands(a), registrant.Commands(a), record.Commands(a), backup.Commands(a), admin.Commands(a))...)
+	root.AddCommand(manCommand(a), demo.Command(a, run), clerk.Command(a.Console), repo.Command(a.Console))
 	tidy(root, exitHelp)
 	help := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/cobra/doc"
 
+	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/node/version"
 )
 
@@ -29,7 +30,7 @@ func explain(root *cobra.Command) {
 	}
 }
 
-func (a *app) manCommand() *cobra.Command {
+func manCommand(a *cli.App) *cobra.Command {
 	return &cobra.Command{
 		Use: "man DIR", Short: "write a manual page for every command into a directory", Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -10,10 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
 )
 
-func newRoot() *cobra.Command { return (&app{Console: &term.Console{}}).rootCommand() }
+func newRoot() *cobra.Command { return rootCommand(&cli.App{Console: &term.Console{}}) }
 
 func TestEveryCommandHasAnExampleThatParses(t *testing.T) {
 	for line := range strings.Lines(examples) {

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"dengbei/chunkstore/chunktest"
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/internal/clitest"
 	"dengbei/cmd/dengbei/term"
 )
 
@@ -25,16 +27,16 @@ func TestDeliveryInParts(t *testing.T) {
 	folder, discs := filepath.Join(o.dir, "2025年收文"), filepath.Join(o.dir, "discs")
 	texts := []string{"第一份", "第二份", strings.Repeat("第三份，很长", 200_000), ""}
 	for i, text := range texts {
-		write(t, filepath.Join(folder, "正文", string(rune('a'+i))+".txt"), []byte(text))
-		write(t, filepath.Join(discs, []string{"1", "2", "1", "2"}[i], "CD", string(rune('A'+i))), []byte(text))
+		clitest.WriteFile(t, filepath.Join(folder, "正文", string(rune('a'+i))+".txt"), []byte(text))
+		clitest.WriteFile(t, filepath.Join(discs, []string{"1", "2", "1", "2"}[i], "CD", string(rune('A'+i))), []byte(text))
 	}
-	write(t, filepath.Join(discs, "1", "autorun.inf"), []byte("nobody asks for it"))
+	clitest.WriteFile(t, filepath.Join(discs, "1", "autorun.inf"), []byte("nobody asks for it"))
 	unit := []string{"--node", o.address, "--credential", o.credential}
-	submit := func(want int, args ...string) (s submitted) {
+	submit := func(want int, args ...string) (s submitOutput) {
 		t.Helper()
 		out := o.run(t, want, append([]string{"submit", "--json"}, args...)...)
 		var v struct {
-			Submissions []submitted `json:"submissions"`
+			Submissions []submitOutput `json:"submissions"`
 		}
 		if want != 0 {
 			return s
@@ -61,7 +63,7 @@ func TestDeliveryInParts(t *testing.T) {
 	}
 	o.start(t)
 	var shown bytes.Buffer
-	if err := until(t.Context(), time.Minute, "the node knows the unit again", func(ctx context.Context) (bool, error) {
+	if err := cli.Poll(t.Context(), time.Minute, "the node knows the unit again", func(ctx context.Context) (bool, error) {
 		shown.Reset()
 		return run(ctx, append([]string{"submission", "show", s.ID}, unit...), &term.Console{Out: &shown, Err: io.Discard, Env: os.Getenv}) == 0, nil
 	}); err != nil {
@@ -88,8 +90,8 @@ func TestDeliveryInParts(t *testing.T) {
 	}
 
 	// The same folder handed in whole goes on with what was announced.
-	write(t, filepath.Join(folder, "a.txt"), []byte("another"))
-	write(t, filepath.Join(folder, "b.txt"), []byte("one"))
+	clitest.WriteFile(t, filepath.Join(folder, "a.txt"), []byte("another"))
+	clitest.WriteFile(t, filepath.Join(folder, "b.txt"), []byte("one"))
 	s = submit(0, append(unit, "--announce", folder)...)
 	submit(0, append(unit, "--continue", s.ID, filepath.Join(folder, "b.txt"))...)
 	if whole := submit(0, append(unit, folder)...); whole.ID != s.ID || whole.Receipt.Files != 2 {
@@ -104,13 +106,13 @@ func TestDeliveryInParts(t *testing.T) {
 		t.Errorf("by its catalogue it is %+v", s)
 	}
 	disc := []string{"--continue", s.ID, filepath.Join(packed, "盘01"), "--carrier", "D1"}
-	write(t, filepath.Join(packed, "盘01", "autorun.inf"), []byte("nobody asks for it"))
+	clitest.WriteFile(t, filepath.Join(packed, "盘01", "autorun.inf"), []byte("nobody asks for it"))
 	submit(1, append(disc, unit...)...)                                                 // which examines no carrier of its own
 	submit(1, "--continue", s.ID, t.TempDir(), "--carrier", "D1", "--config", o.config) // the drive shows nothing at first
 	if whole := submit(0, append(disc, "--config", o.config)...); whole.Receipt.Files != 7 {
 		t.Errorf("with its disc it is %+v", whole)
 	}
-	if err := until(t.Context(), time.Minute, "its report", func(ctx context.Context) (bool, error) {
+	if err := cli.Poll(t.Context(), time.Minute, "its report", func(ctx context.Context) (bool, error) {
 		shown.Reset()
 		run(ctx, append([]string{"submission", "report", s.ID, "--json"}, unit...), &term.Console{Out: &shown, Err: io.Discard, Env: os.Getenv})
 		return strings.Contains(shown.String(), "overall"), nil

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"dengbei/chunkstore/chunktest"
+	"dengbei/cmd/dengbei/internal/clitest"
 )
 
 // shortLine is a way to the centre on which every connection breaks once so many bytes have come from there.
@@ -65,9 +66,9 @@ func TestRestoreOverABadLine(t *testing.T) {
 	scan := make([]byte, size)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(scan)
 	folder, back := filepath.Join(o.dir, "案卷"), filepath.Join(o.dir, "back")
-	write(t, filepath.Join(folder, "扫描件.bin"), scan)
+	clitest.WriteFile(t, filepath.Join(folder, "扫描件.bin"), scan)
 	unit := []string{"--node", o.address, "--credential", o.credential, "--json"}
-	var handed struct{ Submissions []submitted }
+	var handed struct{ Submissions []submitOutput }
 	var asked struct{ ID string }
 	decode := func(text string, into any) {
 		t.Helper()

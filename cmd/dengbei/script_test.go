@@ -1,7 +1,6 @@
 package main
 
 import (
-	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"os"
@@ -14,7 +13,7 @@ import (
 
 	"dengbei/chunkstore/chunktest"
 	"dengbei/chunkstore/chunktest/ramdisk"
-	"dengbei/node/identity"
+	"dengbei/cmd/dengbei/internal/clitest"
 )
 
 func TestMain(m *testing.M) {
@@ -35,7 +34,7 @@ func TestScripts(t *testing.T) {
 			if err := os.CopyFS(filepath.Join(env.WorkDir, "golden"), os.DirFS(golden)); err != nil {
 				return err
 			}
-			return makeCredential(filepath.Join(env.WorkDir, "unit"))
+			return clitest.MakeCredential(filepath.Join(env.WorkDir, "unit"))
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){"exits": exits},
 		Condition: func(cond string) (bool, error) {
@@ -65,39 +64,4 @@ func exits(ts *testscript.TestScript, neg bool, args []string) {
 	if got != want {
 		ts.Fatalf("exit code %d, want %d", got, want)
 	}
-}
-
-// makeCredential makes the credential directory of a registrant of a network that nobody runs.
-func makeCredential(dir string) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	ca, err := identity.CreateCA("test")
-	if err != nil {
-		return err
-	}
-	key, err := identity.LoadOrCreateKey(dir, clientName)
-	if err != nil {
-		return err
-	}
-	csr, err := identity.CSR(key)
-	if err != nil {
-		return err
-	}
-	der, err := ca.Issue(csr, identity.Subject{Network: "test", Code: "330102", Serial: 1, Account: "unit", Roles: []identity.Role{identity.Registrant}})
-	if err != nil {
-		return err
-	}
-	cred, err := identity.NewCredential(key, der, ca.Cert)
-	if err != nil {
-		return err
-	}
-	if err := cred.Save(dir, clientName); err != nil {
-		return err
-	}
-	signing, err := identity.LoadOrCreateSigningKey(filepath.Join(dir, signingFile))
-	if err == nil && len(signing) != ed25519.PrivateKeySize {
-		err = errors.New("signing key has the wrong length")
-	}
-	return err
 }

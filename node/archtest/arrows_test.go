@@ -132,14 +132,47 @@ func arrows() map[string][]string {
 		"cmd/dengbei/packing": {"chunkstore/digest", "node/durable", "registry/delivery", "registry/form", "registry/fournature", "registry/intake", "registry/reading", "registry/transfer"},
 		"cmd/dengbei/clerk":   {"cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/form"},
 		"cmd/dengbei-pack":    {"cmd/dengbei/clerk", "cmd/dengbei/term"},
+
+		// The packages of the main program: each imports only those listed before it.
+		"cmd/dengbei/internal/cli": {
+			"cmd/dengbei/term", "node/access", "node/account", "node/config", "node/durable", "node/identity", "node/nodepb", "node/recipient",
+			"node/rpc", "registry", "registry/certificate",
+		},
+		"cmd/dengbei/internal/clitest": {"cmd/dengbei/internal/cli", "node/identity"},
+		"cmd/dengbei/internal/upload": {
+			"chunkstore/digest", "cmd/dengbei/packing", "cmd/dengbei/term", "node/identity", "node/nodepb", "node/rpc", "registry",
+			"registry/delivery", "registry/intake",
+		},
+		"cmd/dengbei/internal/submission": {
+			"cmd/dengbei/agent", "cmd/dengbei/internal/cli", "cmd/dengbei/internal/upload", "cmd/dengbei/term", "node", "node/config",
+			"node/handover", "node/nodepb", "node/rpc", "registry", "registry/...",
+		},
+		"cmd/dengbei/internal/registrant": {
+			"cmd/dengbei/internal/cli", "cmd/dengbei/internal/submission", "cmd/dengbei/internal/upload", "cmd/dengbei/term", "node/identity",
+			"node/nodepb", "node/rpc", "node/sheet", "registry", "registry/...",
+		},
+		"cmd/dengbei/internal/record": {
+			"chunkstore/digest", "cmd/dengbei/internal/cli", "cmd/dengbei/internal/submission", "cmd/dengbei/internal/upload",
+			"cmd/dengbei/term", "node/coverage", "node/identity", "node/nodepb", "node/recipient", "node/rpc", "node/sheet", "node/use",
+			"registry", "registry/...",
+		},
+		"cmd/dengbei/internal/backup": {
+			"chunkstore", "cmd/dengbei/internal/cli", "cmd/dengbei/internal/record", "cmd/dengbei/internal/upload", "cmd/dengbei/term",
+			"node/durable", "node/escrow", "node/identity", "node/nodepb", "node/rpc", "registry", "replication/carrier", "replication/manifest",
+			"registry/...", "chunkstore/...",
+		},
+		"cmd/dengbei/internal/admin": {
+			"cmd/dengbei/internal/backup", "cmd/dengbei/internal/cli", "cmd/dengbei/loopback", "cmd/dengbei/term", "node", "node/access",
+			"node/account", "node/alarm", "node/config", "node/console", "node/doctor", "node/gateway", "node/identity", "node/logbook",
+			"node/nodepb", "node/rpc", "node/sheet", "registry/registrypb",
+		},
+		"cmd/dengbei/internal/demo": {
+			"chunkstore", "chunkstore/digest", "chunkstore/repository", "cmd/dengbei/internal/backup", "cmd/dengbei/internal/cli",
+			"cmd/dengbei/internal/submission", "cmd/dengbei/internal/upload", "cmd/dengbei/term", "node/config", "node/launch", "node/nodepb",
+			"node/rpc", "node/staff", "registry/intake",
+		},
 		"cmd/dengbei": {
-			"cmd/dengbei/...", "node", "node/config", "node/console", "node/durable", "node/identity", "node/launch", "node/nodepb", "node/rpc",
-			"node/escrow", // what officers do with their shares
-			"node/logbook", "node/access", "node/account", "node/staff", "node/alarm", "node/doctor", "node/gateway", "node/recipient", "node/sheet",
-			"node/coverage", "node/handover", "node/version",
-			"node/use", // what a unit signs
-			"chunkstore", "chunkstore/...", "registry", "registry/...",
-			"replication/carrier", "replication/manifest", // it writes and reads the medium
+			"cmd/dengbei/...", "node", "node/account", "node/identity", "node/recipient", "node/rpc", "node/version", "registry",
 		},
 		"cmd/dengbei-verify": {"chunkstore/digest", "registry/certificate", "registry/timestamp", "registry/tlog"},
 

@@ -1,0 +1,136 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"runtime"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/term"
+	"dengbei/node"
+	"dengbei/node/config"
+)
+
+func nodeCommand(a *cli.App) *cobra.Command {
+	cmd := &cobra.Command{Use: "node", Short: "run, enrol and examine this machine's node"}
+	cmd.AddCommand(nodeRunCommand(a), nodeEnrolCommand(a), nodeDoctorCommand(a), nodeSupportCommand(a))
+	return cmd
+}
+
+func nodeRunCommand(a *cli.App) *cobra.Command {
+	var file string
+	cmd := &cobra.Command{
+		Use:   "run --config FILE",
+		Short: "run the node until it is told to stop",
+		Long: `Run the node of an archive centre until SIGINT or SIGTERM. A node that leads hands leadership over before it ends.
+A node that reaches no quorum starts all the same, receives submissions, and goes on by itself when the others are back.
+The log is JSON lines on standard error. With --json, one line with the addresses goes to standard output once the node serves.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c, err := loadConfig(file)
+			if err != nil {
+				return err
+			}
+			return runNode(cmd.Context(), a, c)
+		},
+	}
+	cmd.Flags().StringVar(&file, "config", "", "configuration `FILE` (required)")
+	return cmd
+}
+
+// readyView is what a node says once it serves.
+type readyView struct {
+	Centre string `json:"centre"`
+	Peer   string `json:"peer_address"`
+	Gossip string `json:"gossip_address"`
+	Web    string `json:"web_address"`
+}
+
+// gcHeadroom counts as memory in use, though nothing is written there and no page of it is taken. The heap of a small node, 15 MB, so
+// grows to 70 MB instead of 30 before it is collected, and a larger one by no more than that.
+const gcHeadroom = 20 << 20
+
+func runNode(ctx context.Context, a *cli.App, c config.Config) error {
+	headroom := make([]byte, gcHeadroom)
+	defer runtime.KeepAlive(headroom)
+	log := slog.New(slog.NewJSONHandler(a.Err, &slog.HandlerOptions{Level: logLevel(c.LogLevel)}))
+	if err := node.KeepOutOfCores(); err != nil {
+		log.Warn("a core dump of this node would hold its keys", "err", err)
+	}
+	var printed error
+	err := node.Run(ctx, c, log, func(addr node.Addresses) {
+		s := readyView{Centre: c.Centre, Peer: addr.Peer, Gossip: addr.Gossip, Web: addr.Web}
+		if a.JSON {
+			printed = a.Print(s, nil)
+			return
+		}
+		log.Info("node serves", "centre", s.Centre, "peer", s.Peer, "gossip", s.Gossip, "web", s.Web)
+	})
+	if err != nil && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+		err = nil // told to stop, and stopped
+	}
+	return errors.Join(err, printed)
+}
+
+func logLevel(name string) slog.Level {
+	var l slog.Level
+	if err := l.UnmarshalText([]byte(name)); err != nil {
+		return slog.LevelInfo
+	}
+	return l
+}
+
+// loadConfig reads a node's configuration; without --config that is wrong usage.
+func loadConfig(file string) (config.Config, error) {
+	if file == "" {
+		file = os.Getenv("DENGBEI_CONFIG")
+	}
+	if file == "" {
+		return config.Config{}, term.Usagef("which node? give --config FILE")
+	}
+	return config.Load(file)
+}
+
+func nodeEnrolCommand(a *cli.App) *cobra.Command {
+	var file, token string
+	cmd := &cobra.Command{
+		Use:   "enrol --config FILE --token -",
+		Short: "make this machine the node of an invited centre",
+		Long: `Use up an invitation: make keys, have them certified by the network's CA, and write credentials and members into the
+data directory. The token is what "network invite" printed. It is read from standard input, which keeps it out of the
+list of processes. A second try after a crash goes on where the first stopped; a token that was used is refused.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if token != "-" {
+				return term.Usagef("give --token - and the token on standard input: others can read a command line")
+			}
+			c, err := loadConfig(file)
+			if err != nil {
+				return err
+			}
+			if token, err = a.Secret("enrolment token"); err != nil {
+				return err
+			}
+			e, err := node.Enrol(cmd.Context(), c, strings.TrimSpace(token))
+			if err != nil {
+				return fmt.Errorf("enrol %s: %w", c.Centre, err)
+			}
+			v := struct {
+				ServerID string `json:"server_id"`
+				Members  int    `json:"members"`
+			}{e.ServerID, e.Members}
+			return a.Print(v, func(w io.Writer) {
+				fmt.Fprintf(w, "enrolled as %s in a network of %d members; start it with: dengbei node run --config %s\n", v.ServerID, v.Members, c.File())
+				fmt.Fprintln(w, firstSignIn)
+			})
+		},
+	}
+	cmd.Flags().StringVar(&file, "config", "", "configuration `FILE` (required)")
+	cmd.Flags().StringVar(&token, "token", "", "`-`: the enrolment token is read from standard input (required)")
+	return cmd
+}

@@ -1,0 +1,99 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/term"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+)
+
+func reviewCommand(a *cli.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "review",
+		Short: "what one officer has prepared and another decides on (双人复核)",
+		Long: `A command that needs two people does nothing at first but name a review. Another officer reads that and approves it; then whoever prepared
+it gives the same command again, within a day, and it is done, once. "account rights" says what needs whom.`,
+	}
+	cmd.AddCommand(reviewListCommand(a),
+		reviewDecideCommand(a, "approve", "approve what somebody else has prepared", true),
+		reviewDecideCommand(a, "refuse", "refuse a review, or take it or its approval back", false))
+	return cmd
+}
+
+type reviewView struct {
+	ID         string   `json:"id"`
+	Method     string   `json:"method"`
+	Request    string   `json:"request"`
+	State      string   `json:"state"`
+	PreparedBy string   `json:"prepared_by"`
+	Prepared   string   `json:"prepared"`
+	Until      string   `json:"until"`
+	Roles      []string `json:"roles"`
+	DecidedBy  string   `json:"decided_by,omitempty"`
+	Decided    string   `json:"decided,omitempty"`
+	Reason     string   `json:"reason,omitempty"`
+}
+
+func showReviews(a *cli.App, all ...*nodepb.Review) error {
+	views := []reviewView{}
+	for _, r := range all {
+		views = append(views, reviewView{
+			r.GetId(), r.GetMethod(), r.GetRequest(), r.GetState(), r.GetPreparedBy(), term.Instant(r.GetPreparedAtMillis()),
+			term.Instant(r.GetUntilMillis()), r.GetRoles(), r.GetDecidedBy(), term.Instant(r.GetDecidedAtMillis()), r.GetReason(),
+		})
+	}
+	return a.Print(map[string]any{"reviews": views}, func(w io.Writer) {
+		if len(views) == 0 {
+			fmt.Fprintln(w, "there is nothing to review")
+		}
+		for _, v := range views {
+			fmt.Fprintf(w, "%s  %s  %s, prepared by %s at %s\n", v.ID, v.State, v.Method, v.PreparedBy, v.Prepared)
+			for line := range strings.Lines(v.Request) {
+				fmt.Fprintf(w, "    %s\n", term.Safe(strings.TrimSpace(line)))
+			}
+			if v.DecidedBy != "" {
+				fmt.Fprintf(w, "  decided by %s at %s %s\n", v.DecidedBy, v.Decided, term.Safe(v.Reason))
+			} else {
+				fmt.Fprintf(w, "  for the role %s, until %s\n", strings.Join(v.Roles, " or "), v.Until)
+			}
+		}
+	})
+}
+
+func reviewListCommand(a *cli.App) *cobra.Command {
+	var req nodepb.ListReviewsRequest
+	cmd := &cobra.Command{Use: "list", Short: "show what you have prepared or may decide on; as auditor everything"}
+	cmd.Flags().BoolVar(&req.All, "all", false, "also those that are over")
+	return a.WithClient(cli.AsSecurity, cmd, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		var all []*nodepb.Review
+		for {
+			r, err := c.Reviews.List(ctx, &req)
+			if err != nil {
+				return err
+			}
+			if all, req.After = append(all, r.GetReviews()...), r.GetNextAfter(); req.GetAfter() == "" {
+				return showReviews(a, all...)
+			}
+		}
+	})
+}
+
+func reviewDecideCommand(a *cli.App, verb, short string, approve bool) *cobra.Command {
+	var reason string
+	cmd := &cobra.Command{Use: verb + " ID", Short: short, Args: cobra.ExactArgs(1)}
+	cmd.Flags().StringVar(&reason, "reason", "", "`WHY`")
+	return a.WithClient(cli.AsSecurity, cmd, func(ctx context.Context, c *rpc.Client, args []string) error {
+		r, err := c.Reviews.Decide(ctx, &nodepb.DecideReviewRequest{Id: args[0], Approve: approve, Reason: reason})
+		if err != nil {
+			return err
+		}
+		return showReviews(a, r)
+	})
+}

@@ -1,0 +1,417 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"dengbei/chunkstore"
+	"dengbei/chunkstore/repository"
+	"dengbei/chunkstore/restore"
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/internal/record"
+	"dengbei/cmd/dengbei/term"
+	"dengbei/node/escrow"
+	"dengbei/node/identity"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry/tlog"
+	"dengbei/replication/carrier"
+)
+
+func carrierRecoverCommand(a *cli.App) *cobra.Command {
+	return a.WithTargetFlags(&cobra.Command{
+		Use:   "recover DIR…",
+		Short: "put what carriers have back into this centre's repositories, before dengbei recover",
+		Long: `Read carriers of this centre into a node that was enrolled again, in any order, all at once or one after the other through one drive. What is
+there already is passed over, and every byte is held to its name. Then run "dengbei recover": it asks other centres only for what no carrier has
+brought, and for nothing if there is nothing left to ask for.
+
+The exit status is 1 if files of a carrier could not be read; another carrier or centre may have them.`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
+				v := broughtView{Carriers: []broughtCarrier{}}
+				p := a.NewProgress("reading", 0, true)
+				defer p.End()
+				for _, dir := range args {
+					one, err := bringCarrier(cmd.Context(), c, dir, func(n int) { p.Add(int64(n)) })
+					if err != nil {
+						return fmt.Errorf("carrier in %s: %w", dir, err)
+					}
+					v.Carriers = append(v.Carriers, one)
+				}
+				p.End()
+				if err := a.Print(v, func(w io.Writer) {
+					v.text(w)
+					fmt.Fprintln(w, "next\tmore carriers, in any order; after the last one `dengbei recover`")
+				}); err != nil {
+					return err
+				}
+				return v.wrong()
+			})
+		},
+	})
+}
+
+type broughtCarrier struct {
+	Number string   `json:"number"`
+	Files  int      `json:"files"` // that were not there before
+	Bytes  int64    `json:"bytes"`
+	Faults []string `json:"faults"`
+}
+
+type broughtView struct {
+	Carriers []broughtCarrier `json:"carriers"`
+}
+
+func (v broughtView) text(w io.Writer) {
+	for _, c := range v.Carriers {
+		fmt.Fprintf(w, "%s\t%d files, %s\n", c.Number, c.Files, term.ByteCount(uint64(c.Bytes)))
+		for _, f := range c.Faults {
+			fmt.Fprintf(w, "NOT READ\t%s\n", term.Safe(f))
+		}
+	}
+}
+
+func (v broughtView) wrong() error {
+	for _, c := range v.Carriers {
+		if len(c.Faults) > 0 {
+			return term.Falsef("%d files of carrier %s could not be read: %s", len(c.Faults), c.Number, term.Safe(strings.Join(cli.FirstOf(c.Faults, 3), ", ")))
+		}
+	}
+	return nil
+}
+
+// bringCarrier sends the node what it lacks.
+func bringCarrier(ctx context.Context, c *rpc.Client, dir string, read func(int)) (out broughtCarrier, err error) {
+	o, err := carrier.Open(dir)
+	if err != nil {
+		return out, err
+	}
+	defer func() { err = errors.Join(err, o.Close()) }()
+	files, faults := o.Contents()
+	out = broughtCarrier{Number: o.Carrier.Number, Faults: term.OrEmpty(faults)}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stream, err := c.Recovery.Bring(ctx)
+	if err != nil {
+		return out, err
+	}
+	for _, f := range files {
+		err := stream.Send(&nodepb.BringRequest{File: &nodepb.BroughtFile{
+			Repository: o.Carrier.Repository, Name: f.Name, SizeBytes: uint64(f.SizeBytes), Sha256: f.SHA256.Bytes(),
+		}})
+		if err != nil {
+			return out, streamError(stream, err)
+		}
+		r, err := stream.Recv()
+		if err != nil {
+			return out, err
+		}
+		if !r.GetWanted() {
+			continue
+		}
+		unread := sendContent(stream, o, f, read)
+		if errors.Is(unread, errStream) {
+			return out, streamError(stream, unread)
+		}
+		if r, err = stream.Recv(); err != nil {
+			return out, err
+		}
+		if r.GetFault() != "" {
+			out.Faults = append(out.Faults, strings.TrimSpace(fmt.Sprintf("%s: %s %v", f.Name, r.GetFault(), errors.Join(unread))))
+			continue
+		}
+		out.Files++
+		out.Bytes += f.SizeBytes
+	}
+	if err := stream.CloseSend(); err != nil {
+		return out, err
+	}
+	if _, err := stream.Recv(); !errors.Is(err, io.EOF) {
+		return out, err
+	}
+	return out, nil
+}
+
+// errStream is about the connection, not the carrier.
+var errStream = errors.New("the node did not take it")
+
+// streamError returns why the node ended a stream.
+func streamError(stream nodepb.Recovery_BringClient, err error) error {
+	if _, why := stream.Recv(); why != nil && !errors.Is(why, io.EOF) {
+		return why
+	}
+	return err
+}
+
+// sendContent sends a file to its last byte. An empty piece tells the node that the medium could not be read any further.
+func sendContent(stream nodepb.Recovery_BringClient, o *carrier.Opened, f carrier.Content, read func(int)) error {
+	send := func(b []byte) error {
+		if err := stream.Send(&nodepb.BringRequest{Data: b}); err != nil {
+			return fmt.Errorf("%w: %w", errStream, err)
+		}
+		return nil
+	}
+	in, err := o.Read(f)
+	if err != nil {
+		return errors.Join(err, send(nil))
+	}
+	defer in.Close()
+	buf := make([]byte, 512<<10)
+	for left := f.SizeBytes; left > 0; {
+		n, err := io.ReadFull(in, buf[:min(int64(len(buf)), left)])
+		read(n)
+		if err != nil {
+			return errors.Join(err, send(nil))
+		}
+		if err := send(buf[:n]); err != nil {
+			return err
+		}
+		left -= int64(n)
+	}
+	return nil
+}
+
+func carrierJoinCommand(a *cli.App) *cobra.Command {
+	var to string
+	var shares, identities []string
+	cmd := &cobra.Command{
+		Use:   "join DIR… --to DIR",
+		Short: "put carriers together without any node: a repository that restic reads",
+		Long: `Copy what carriers hold into one directory, in any order, all at once or one after the other through one drive, and name what is
+missing. Each repository becomes a directory below --to that "dengbei repo" and stock restic read. Nothing else is needed: no node, no network.
+
+With the officers' shares and keys the password of each repository is written beside it, as REPOSITORY.password: every carrier that was
+written after the keys were split has the bundle that the shares open. Remove these files when the work is done.
+
+The exit status is 1 if something is missing or could not be read.`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if to == "" || (len(shares) == 0) != (len(identities) == 0) {
+				return term.Usagef("give --to DIR, and --share with --identity or neither")
+			}
+			v, err := joinCarriers(cmd.Context(), a, to, args, shares, identities)
+			if err != nil {
+				return err
+			}
+			if err := a.Print(v, v.text); err != nil {
+				return err
+			}
+			return v.wrong()
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&to, "to", "", "`DIR` to put the repositories into (required)")
+	f.StringArrayVar(&shares, "share", nil, "share `FILE` written by escrow split; once per share")
+	f.StringArrayVar(&identities, "identity", nil, "`FILE` with an officer's age key; once per officer")
+	return cmd
+}
+
+type joinedView struct {
+	broughtView
+	Repositories []joinedRepository `json:"repositories"`
+}
+
+type joinedRepository struct {
+	ID           string   `json:"id"`
+	Path         string   `json:"path"`
+	PasswordFile string   `json:"password_file,omitempty"`
+	Backups      int      `json:"backups"`
+	Until        string   `json:"until"`            // when the newest of the carriers was written
+	Missing      []string `json:"missing_files"`    // of these backups
+	Carriers     []string `json:"missing_carriers"` // that have them
+	whole        bool
+}
+
+func (v joinedView) text(w io.Writer) {
+	v.broughtView.text(w)
+	for _, r := range v.Repositories {
+		fmt.Fprintf(w, "repository %s\t%s\n", r.ID, r.Path)
+		fmt.Fprintf(w, "\t%d backups, as of %s; what came later lies on later carriers\n", r.Backups, r.Until)
+		if !r.whole {
+			fmt.Fprintf(w, "MISSING\t%d files; look for carrier %s\n", len(r.Missing), strings.Join(r.Carriers, ", "))
+		}
+		if r.PasswordFile != "" {
+			fmt.Fprintf(w, "password\t%s\n", r.PasswordFile)
+		}
+	}
+}
+
+func (v joinedView) wrong() error {
+	for _, r := range v.Repositories {
+		if !r.whole {
+			return term.Falsef("%s is not whole, %d files are missing: get carrier %s too, or run `dengbei repo repair index` and restore what is left",
+				r.ID, len(r.Missing), strings.Join(r.Carriers, ", "))
+		}
+	}
+	return v.broughtView.wrong()
+}
+
+func joinCarriers(ctx context.Context, a *cli.App, to string, dirs, shares, identities []string) (joinedView, error) {
+	v := joinedView{broughtView: broughtView{Carriers: []broughtCarrier{}}, Repositories: []joinedRepository{}}
+	j, err := carrier.NewJoin(to)
+	if err != nil {
+		return v, err
+	}
+	p := a.NewProgress("reading", 0, true)
+	defer p.End()
+	for _, dir := range dirs {
+		o, err := carrier.Open(dir)
+		if err != nil {
+			return v, err
+		}
+		got, err := j.Add(ctx, o, func(n int) { p.Add(int64(n)) })
+		if err := errors.Join(err, o.Close()); err != nil {
+			return v, err
+		}
+		v.Carriers = append(v.Carriers, broughtCarrier{o.Carrier.Number, got.Files, got.Bytes, term.OrEmpty(got.Faults)})
+	}
+	p.End()
+	joined, err := j.Repositories()
+	if err != nil {
+		return v, err
+	}
+	passwords := map[string]string{}
+	if len(shares) > 0 {
+		if passwords, err = passwordsOn(j.Escrow(), shares, identities); err != nil {
+			return v, err
+		}
+	}
+	for _, x := range joined {
+		r := joinedRepository{ID: x.Repository, Path: j.Path(x.Repository), Backups: x.Backups, Until: term.Instant(x.Until.UnixMilli()),
+			Missing: term.OrEmpty(x.Missing), Carriers: term.OrEmpty(x.Carriers), whole: x.Whole()}
+		if err := chunkstore.WriteSheet(r.Path); err != nil {
+			return v, err
+		}
+		if password := passwords[x.Repository]; password != "" {
+			r.PasswordFile = r.Path + ".password"
+			if err := cli.WriteFileDurable(r.PasswordFile, []byte(password+"\n"), 0o600, true); err != nil {
+				return v, err
+			}
+		}
+		v.Repositories = append(v.Repositories, r)
+	}
+	return v, nil
+}
+
+// passwordsOn returns what the shares open of the bundles that lay on carriers.
+func passwordsOn(bundles [][]byte, shares, identities []string) (map[string]string, error) {
+	secret, err := CombineShares(shares, identities)
+	if err != nil {
+		return nil, err
+	}
+	out := map[string]string{}
+	err = identity.ErrSealed
+	for _, sealed := range bundles {
+		b, failed := escrow.Open(secret, sealed, "")
+		if failed != nil {
+			continue
+		}
+		err = nil
+		for repository, password := range b.Passwords {
+			out[repository] = password
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the shares open none of the %d escrow bundles on these carriers: take one that was written after that split: %w",
+			len(bundles), err)
+	}
+	return out, nil
+}
+
+func carrierRestoreCommand(a *cli.App) *cobra.Command {
+	var repo, password, policy, target string
+	cmd := &cobra.Command{
+		Use:   "restore CERTIFICATE --repo DIR --password-file FILE --policy FILE --target DIR",
+		Short: "get one record back from joined carriers, by its certificate; needs no node",
+		Long: `Find the record that a certificate is about in a repository that "dengbei carrier join" has put together, write its bag to the new directory
+--target, and compare every file with the certificate.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if repo == "" || password == "" || policy == "" || target == "" {
+				return term.Usagef("give --repo, --password-file, --policy and --target")
+			}
+			ctx := cmd.Context()
+			raw, err := os.ReadFile(args[0])
+			if err != nil {
+				return fmt.Errorf("read certificate: %w", err)
+			}
+			held, err := record.OpenCertificate(raw, policy, "")
+			if err != nil {
+				return err
+			}
+			submission, disclosed := held.Value(tlog.FieldSubmission)
+			if !disclosed {
+				return term.Falsef("certificate %s does not disclose which submission it is about: restore with `dengbei repo restore`", held.Number)
+			}
+			secret, err := os.ReadFile(password)
+			if err != nil {
+				return fmt.Errorf("read password: %w", err)
+			}
+			err = cli.NewDirectory(target, func(partial string) error {
+				if err := restoreBag(ctx, repo, strings.TrimSpace(string(secret)), "/records/"+submission, partial); err != nil {
+					return fmt.Errorf("record %s: %w", held.Number, err)
+				}
+				_, err := record.CompareFiles(ctx, held, partial)
+				return err
+			})
+			if err != nil {
+				return err
+			}
+			v := struct {
+				Number string `json:"number"`
+				Target string `json:"target"`
+			}{held.Number, filepath.Clean(target)}
+			return a.Print(v, func(w io.Writer) {
+				fmt.Fprintf(w, "%s restored to %s: every file equals its certificate\n", v.Number, v.Target)
+			})
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&repo, "repo", "", "`DIR` of the repository (required)")
+	f.StringVar(&password, "password-file", "", "`FILE` with its password (required)")
+	f.StringVar(&policy, "policy", "", "`FILE` with the keys by which to verify the certificate (required)")
+	f.StringVar(&target, "target", "", "`DIR` to make (required)")
+	return cmd
+}
+
+// restoreBag writes a directory of some snapshot to target. Each bag lies in the one that was taken when it was registered.
+func restoreBag(ctx context.Context, dir, password, bag, target string) error {
+	files, err := chunkstore.Open(dir)
+	if err != nil {
+		return err
+	}
+	repo, err := repository.Open(ctx, files, password, repository.Options{})
+	if err != nil {
+		return err
+	}
+	snapshots, _, err := repo.Snapshots(ctx)
+	if err != nil {
+		return err
+	}
+	for _, s := range slices.Backward(snapshots) {
+		root, err := restore.Find(ctx, repo, s.ID, bag)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if root.Subtree == nil {
+			return fmt.Errorf("%s is no directory", bag)
+		}
+		_, err = restore.RestoreTree(ctx, repo, *root.Subtree, target, restore.Options{})
+		return err
+	}
+	return term.Falsef("none of %d snapshots has %s: it lies in another repository, or on a carrier that is missing", len(snapshots), bag)
+}

@@ -1,0 +1,10 @@
+// Package cli has what all commands share: the flags that name a node, the connection to it, credential files, output files and exit codes.
+package cli
+
+import "dengbei/cmd/dengbei/term"
+
+// App is what all commands of one run share.
+type App struct {
+	*term.Console
+	Target TargetFlags
+}

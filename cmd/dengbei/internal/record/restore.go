@@ -1,0 +1,429 @@
+package record
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/internal/upload"
+	"dengbei/cmd/dengbei/term"
+	"dengbei/node/nodepb"
+	"dengbei/node/recipient"
+	"dengbei/node/rpc"
+	"dengbei/node/use"
+)
+
+// selectionFlags say which records are meant.
+type selectionFlags struct{ nodepb.Selection }
+
+func (s *selectionFlags) add(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringArrayVar(&s.Files, "file", nil, "only this `FILE` of them: its path as it was handed in, or its digest; may be repeated")
+	f.StringVar(&s.Unit, "unit", "", "records of the unit with this `ID`")
+	f.StringVar(&s.Fonds, "fonds", "", "records of the fonds (全宗) with this `NUMBER`")
+	f.StringVar(&s.Case, "case", "", "records of the case with this `ID`")
+	f.BoolVar(&s.All, "all", false, "everything: of the unit that asks, or of the whole centre")
+}
+
+// of returns the selection with these registration numbers.
+func (s *selectionFlags) of(numbers []string) *nodepb.Selection {
+	return &nodepb.Selection{Numbers: numbers, Files: s.Files, Unit: s.Unit, Fonds: s.Fonds, Case: s.Case, All: s.All}
+}
+
+// restoreOptions is one run of the command.
+type restoreOptions struct {
+	req    nodepb.RestoreRequest
+	layout string
+	policy string
+
+	target string // a directory
+	output string // a tar file, or - for standard output
+}
+
+func restoreCommand(a *cli.App) *cobra.Command {
+	var s selectionFlags
+	var r restoreOptions
+	var dry bool
+	cmd := a.WithTargetFlags(&cobra.Command{
+		Use:   "restore [NUMBER…] [--use ID] --target DIR | -o FILE.tar | --drill | --dry-run",
+		Short: "get records back: files, records, a fonds, a case, all of a unit or of the centre",
+		Long: `Write records to a new directory DIR, or as a tar archive to a file or, with -o -, to standard output. Every file was compared with its certificate
+before it is sent, in SHA-256 and SM3. What is damaged or missing at the centre comes from carriers that are loaded there and from all holders
+at once, and is named. What cannot be had is named too, with whom to ask; the rest is written, and the exit status is 1.
+
+A request for use (利用申请) that the archive has approved says what may be restored: see "dengbei use". --use names it; numbers and the other flags take
+less than all of it. A custodian can do without, as after a disaster, once a second officer has approved ("dengbei review"): say why with --reason.
+
+DIR appears once it is complete and on disk. If the line breaks, the restore goes on where it was, for a quarter of an hour by itself; after that,
+and after a kill, run the same command again. --dry-run says how much there is, from where it comes, and how long it takes. With --policy each record is
+also compared with its certificate here. With --drill (演练) all of this is done to see that it can be, and nothing is kept: the records' events say when.`,
+		Args: cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if count(r.target != "", r.output != "", r.req.GetDrill(), dry) != 1 {
+				return term.Usagef("give --target DIR, -o FILE, --drill or --dry-run")
+			}
+			r.req.Selection = s.of(args)
+			if r.req.GetUse() == "" || !use.Empty(r.req.GetSelection()) {
+				if err := use.CheckSelection(r.req.GetSelection()); err != nil {
+					return term.Usagef("%v", err)
+				}
+			}
+			if r.layout == "" {
+				r.layout = string(recipient.Records)
+				if len(s.Files) > 0 {
+					r.layout = string(recipient.Files)
+				}
+			}
+			switch layout := recipient.Layout(r.layout); {
+			case !slices.Contains(recipient.Layouts(), layout):
+				return term.Usagef("--layout %q: want one of %v", r.layout, recipient.Layouts())
+			case layout == recipient.Records && len(s.Files) > 0:
+				return term.Usagef("--layout records is for whole records: files alone make no bag that its certificate proves")
+			case r.policy != "" && (layout != recipient.Records || r.output != ""):
+				return term.Usagef("--policy compares whole records in a directory: leave --layout and -o out")
+			}
+			r.req.Payload = r.layout != string(recipient.Records)
+			return a.WithNode(cmd.Context(), cli.AsCustodian, func(c *rpc.Client) error {
+				if dry {
+					return planRestore(cmd.Context(), a, c, &r.req)
+				}
+				return restore(cmd.Context(), a, c, &r)
+			})
+		},
+	})
+	s.add(cmd)
+	f := cmd.Flags()
+	f.StringVar(&r.req.Use, "use", "", "`ID` of the approved request for use")
+	f.StringVar(&r.target, "target", "", "`DIR` to make")
+	f.StringVarP(&r.output, "output", "o", "", "tar `FILE` to write; - for standard output")
+	f.StringVar(&r.layout, "layout", "",
+		"how it lies there, `LAYOUT`: records (each as the bag that was registered), files (what was handed in, by number) or bag (one bag of all files)")
+	f.BoolVar(&r.req.Drill, "drill", false, "restore, compare and throw away")
+	f.BoolVar(&dry, "dry-run", false, "restore nothing; say how much it is, from where it comes, and how long it takes")
+	f.StringVar(&r.req.Reason, "reason", "", "`WHY` there is no request for use; sealed")
+	f.StringVar(&r.policy, "policy", "", "policy `FILE` with the keys by which to verify the records' certificates")
+	return cmd
+}
+
+func count(all ...bool) (n int) {
+	for _, x := range all {
+		if x {
+			n++
+		}
+	}
+	return n
+}
+
+// restoreView is what came back.
+type restoreView struct {
+	Number   string          `json:"number,omitempty"` // of one record alone
+	Restore  string          `json:"restore"`
+	Target   string          `json:"target,omitempty"` // none after a drill
+	Records  int             `json:"records"`
+	Files    uint64          `json:"files"` // of what was handed in
+	Bytes    uint64          `json:"bytes"`
+	List     string          `json:"list"` // SHA-256 of the list of files
+	Healed   []HealedView    `json:"healed"`
+	Missing  []recipient.Gap `json:"missing"`
+	Verified bool            `json:"verified"` // against certificates, here
+}
+
+// HealedView names a repository file that was repaired, and where the good copy came from.
+type HealedView struct {
+	File   string `json:"file"`
+	Source string `json:"source"`
+}
+
+// HealedOf converts the repairs that a node reports. The result is never nil.
+func HealedOf(list []*nodepb.Healed) []HealedView {
+	out := []HealedView{}
+	for _, h := range list {
+		out = append(out, HealedView{h.GetFile(), h.GetSource()})
+	}
+	return out
+}
+
+// alone returns the number of the only record that is asked for, if it is only one.
+func (r *restoreOptions) alone() string {
+	if s := r.req.GetSelection(); len(s.GetNumbers()) == 1 {
+		return s.GetNumbers()[0]
+	}
+	return ""
+}
+
+// of says what a run restores, so that the next one knows whether it goes on with the same.
+func (r *restoreOptions) of(c *rpc.Client) string {
+	return fmt.Sprintf("%s: %s; use %s, layout %s, drill %t", c.Subject, use.Words(r.req.GetSelection()), r.req.GetUse(), r.layout, r.req.GetDrill())
+}
+
+func restore(ctx context.Context, a *cli.App, c *rpc.Client, r *restoreOptions) (err error) {
+	if r.output != "" {
+		return restoreTar(ctx, a, c, r)
+	}
+	if r.req.GetDrill() {
+		dir, err := os.MkdirTemp("", "dengbei-drill-")
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(dir)
+		r.target = filepath.Join(dir, "records")
+	}
+	v, err := restoreFolder(ctx, a, c, r)
+	if err != nil {
+		return err
+	}
+	if r.policy != "" {
+		if err := compareRecords(ctx, c, r, v.numbers); err != nil {
+			return fmt.Errorf("restored to %s, but: %w", r.target, err)
+		}
+		v.Verified = true
+	}
+	confirmRestore(ctx, a, c, &v.restoreView)
+	if v.Target = r.target; r.req.GetDrill() {
+		v.Target = ""
+	}
+	return showRestored(a, a.Console, &v.restoreView)
+}
+
+// restoreResult is what came back, with the numbers of all its records.
+type restoreResult struct {
+	restoreView
+	numbers []string
+}
+
+// restoreFolder writes a new directory, or goes on with one.
+func restoreFolder(ctx context.Context, a *cli.App, c *rpc.Client, r *restoreOptions) (v restoreResult, err error) {
+	f, err := recipient.OpenFolder(r.target, r.of(c), recipient.Layout(r.layout), r.alone())
+	if err != nil {
+		return v, err
+	}
+	r.req.Restore = f.Restore
+	v, err = receive(ctx, a, c, r, f.Recipient, f.Began)
+	if err == nil {
+		err = f.Settle()
+	}
+	if err == nil {
+		return v, nil
+	}
+	if f.Files == 0 {
+		return v, errors.Join(err, f.Remove())
+	}
+	return v, errors.Join(fmt.Errorf("%w; %d files are here: run the same command again to go on, or remove %s to begin anew", err, f.Files,
+		f.Partial()), f.Close())
+}
+
+func restoreTar(ctx context.Context, a *cli.App, c *rpc.Client, r *restoreOptions) error {
+	var v restoreResult
+	write := func(w io.Writer) (err error) {
+		v, err = receive(ctx, a, c, r, recipient.NewTar(w, recipient.Layout(r.layout), r.alone()), func(string) error { return nil })
+		return err
+	}
+	out := a.Console
+	if r.output == "-" {
+		said := *a.Console // the archive takes standard output
+		said.Out, out = a.Err, &said
+		if err := write(a.Out); err != nil {
+			return err
+		}
+	} else if err := cli.StreamFileDurable(r.output, 0o600, false, write); err != nil {
+		return err
+	}
+	confirmRestore(ctx, a, c, &v.restoreView)
+	v.Target = r.output
+	return showRestored(a, out, &v.restoreView)
+}
+
+// receive takes everything that a node gives out for a request, over as many connections as it takes. began is told the ID under which it goes on.
+func receive(ctx context.Context, a *cli.App, c *rpc.Client, r *restoreOptions, to *recipient.Recipient, began func(string) error) (v restoreResult, err error) {
+	p := a.NewProgress("restoring", 0, true)
+	defer p.End()
+	reached, forgotten := time.Time{}, false
+	for delay := upload.MinBackoff; ; delay = min(2*delay, upload.MaxBackoff) {
+		before := to.SizeBytes
+		end, err := receiveOnce(ctx, c, r, to, began, p, &v, &reached)
+		_, _, have := to.Behind()
+		switch {
+		case err == nil:
+			if err := to.Finish(time.Now()); err != nil {
+				return v, err
+			}
+			v.Number, v.numbers, v.Records, v.Files, v.Bytes, v.List = r.alone(), to.Records, len(to.Records), to.Files, to.SizeBytes, to.List().Hex()
+			v.Healed, v.Missing = HealedOf(end.GetHealed()), term.OrEmpty(to.Gaps)
+			return v, nil
+		case ctx.Err() != nil:
+			return v, fmt.Errorf("restore: %w", ctx.Err())
+		case rpc.Reason(err) == "STATE" && have > 0 && !forgotten: // what an earlier run has begun is no part of what follows
+			forgotten = true
+			if err := to.Forget(); err != nil {
+				return v, err
+			}
+			continue
+		case errors.Is(err, recipient.ErrAgain), rpc.Reason(err) == "OUTCOME_UNKNOWN":
+		case status.Code(err) != codes.Unavailable || rpc.Reason(err) != "" || reached.IsZero():
+			return v, fmt.Errorf("restore: %w", err)
+		}
+		if to.SizeBytes > before {
+			delay = upload.MinBackoff
+		}
+		if time.Since(reached) > upload.RetryFor {
+			return v, fmt.Errorf("restore: %w", err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(delay):
+		}
+	}
+}
+
+// receiveOnce is [receive] over one connection.
+func receiveOnce(ctx context.Context, c *rpc.Client, r *restoreOptions, to *recipient.Recipient, began func(string) error, p *term.Progress, v *restoreResult,
+	reached *time.Time) (*nodepb.RestoreEnd, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	r.req.Behind = nil
+	if number, path, have := to.Behind(); number != "" || have > 0 {
+		r.req.Behind = &nodepb.RestorePlace{Number: number, Path: path, Offset: uint64(have)}
+	}
+	stream, err := c.Uses.Restore(ctx, &r.req)
+	if err != nil {
+		return nil, err
+	}
+	var total int64
+	for {
+		m, err := stream.Recv()
+		if errors.Is(err, io.EOF) {
+			return nil, errors.New("the node ended without saying that this is all: try again")
+		}
+		if err != nil {
+			return nil, err
+		}
+		*reached = time.Now()
+		switch part := m.GetPart().(type) {
+		case *nodepb.RestoreReply_Start:
+			r.req.Restore, v.Restore, total = part.Start.GetRestore(), part.Start.GetRestore(), int64(part.Start.GetSizeBytes())
+			err = began(part.Start.GetRestore())
+		case *nodepb.RestoreReply_End:
+			return part.End, nil
+		default:
+			err = to.Take(m)
+		}
+		if err != nil {
+			return nil, err
+		}
+		_, _, have := to.Behind()
+		done := int64(to.SizeBytes) + have
+		p.Set(done, max(total, done))
+	}
+}
+
+// compareRecords holds every record in the target to its certificate, and that to the keys of a policy file.
+func compareRecords(ctx context.Context, c *rpc.Client, r *restoreOptions, numbers []string) error {
+	for _, number := range numbers {
+		cert, err := c.Records.Certificate(ctx, &nodepb.ShowRecordRequest{Number: number})
+		if err != nil {
+			return fmt.Errorf("certificate %s: %w", number, err)
+		}
+		dir := r.target
+		if number != r.alone() {
+			dir = filepath.Join(dir, number)
+		}
+		held, err := OpenCertificate(cert.GetCertificate(), r.policy, "")
+		if err == nil {
+			_, err = CompareFiles(ctx, held, dir)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// confirmRestore has the node register what is here. It is here whether that succeeds or not.
+func confirmRestore(ctx context.Context, a *cli.App, c *rpc.Client, v *restoreView) {
+	_, err := c.Uses.Confirm(ctx, &nodepb.ConfirmRestoreRequest{
+		Restore: v.Restore, List: v.List, Files: v.Files, SizeBytes: v.Bytes, Missing: uint64(len(v.Missing)), Verified: v.Verified,
+	})
+	if err != nil {
+		a.Note("the centre could not be told that this has arrived: %v", err)
+	}
+}
+
+// showRestored prints what came back. The error says that not all did.
+func showRestored(a *cli.App, out *term.Console, v *restoreView) error {
+	err := out.Print(v, func(w io.Writer) {
+		what, to := v.Number, " to "+v.Target
+		if what == "" {
+			what = fmt.Sprintf("%d records", v.Records)
+		}
+		if v.Target == "" {
+			to = " and removed again"
+		}
+		fmt.Fprintf(w, "%s restored%s: %d files, %s\n", what, to, v.Files, term.ByteCount(v.Bytes))
+		for _, h := range v.Healed {
+			fmt.Fprintf(w, "healed\t%s from %s\n", term.Safe(h.File), h.Source)
+		}
+		for _, m := range v.Missing {
+			fmt.Fprintf(w, "missing\t%s %s: %s\n", m.Number, term.Safe(m.Path), term.Safe(m.Why))
+			for _, who := range m.Ask {
+				fmt.Fprintf(w, "\task %s\n", term.Safe(who))
+			}
+		}
+		switch {
+		case v.Verified:
+			fmt.Fprintln(w, "every file equals its certificate")
+		case v.Files > 0:
+			fmt.Fprintln(w, "every file is as the node says that it was certified: --policy FILE has the certificates checked here")
+		}
+	})
+	if err != nil || len(v.Missing) == 0 {
+		return err
+	}
+	first := v.Missing[0]
+	text := fmt.Sprintf("restore: %d files or records are missing, the first: %s %s: %s (%s)", len(v.Missing), first.Number, term.Safe(first.Path),
+		term.Safe(first.Why), first.Reason)
+	if slices.ContainsFunc(v.Missing, func(m recipient.Gap) bool { return m.Reason != "CENTRE_AWAY" }) {
+		return term.Falsef("%s", text)
+	}
+	return errors.New(text + "; try again later")
+}
+
+// planRestore prints what a restore would be.
+func planRestore(ctx context.Context, a *cli.App, c *rpc.Client, req *nodepb.RestoreRequest) error {
+	p, err := c.Uses.Plan(ctx, req)
+	if err != nil {
+		return fmt.Errorf("plan a restore: %w", err)
+	}
+	v := struct {
+		Records   uint64   `json:"records"`
+		Files     uint64   `json:"files"`
+		Bytes     uint64   `json:"bytes"`
+		Here      uint64   `json:"here_bytes"`
+		Elsewhere uint64   `json:"elsewhere_bytes"`
+		Carriers  []string `json:"carriers"`
+		Holders   []string `json:"holders"`
+		Seconds   float64  `json:"seconds,omitempty"` // without the line; absent: not measured
+	}{p.GetRecords(), p.GetFiles(), p.GetSizeBytes(), p.GetHereBytes(), p.GetElsewhereBytes(), term.OrEmpty(p.GetCarriers()),
+		term.OrEmpty(p.GetHolders()), p.GetSeconds()}
+	return a.Print(v, func(w io.Writer) {
+		fmt.Fprintf(w, "records\t%d\nfiles\t%d, %s\nat the centre\t%s\n", v.Records, v.Files, term.ByteCount(v.Bytes), term.ByteCount(v.Here))
+		if v.Elsewhere > 0 {
+			from := append(slices.Clone(v.Carriers), v.Holders...)
+			fmt.Fprintf(w, "from elsewhere\t%s, from %s\n", term.ByteCount(v.Elsewhere), term.Safe(strings.Join(from, ", ")))
+		}
+		if v.Seconds > 0 {
+			took := time.Duration(v.Seconds * float64(time.Second)).Round(time.Second)
+			fmt.Fprintf(w, "about\t%s, as fast as the centre reads now; a slow line takes longer\n", max(took, time.Second))
+		}
+	})
+}

@@ -1,0 +1,112 @@
+package registrant
+
+import (
+	"cmp"
+	"context"
+	"crypto"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/term"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+func unitAgreementCommand(a *cli.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "agreement",
+		Short: "what a unit permits the archive to do with its records (登记备份协议)",
+		Long: `A copy is no archive that was transferred. Without an agreement a unit's records are given out only under a request for use, and drills compare
+them with their certificates and open nothing. The centre proposes, the unit signs; a later agreement amends the one before.`,
+	}
+	end := &cobra.Command{Use: "end [UNIT]", Short: "end an agreement or decline a proposal, as the unit or as a registrar", Args: cobra.MaximumNArgs(1)}
+	cmd.AddCommand(unitAgreementProposeCommand(a), unitAgreementSignCommand(a),
+		a.WithClient(cli.AsRegistrar, end, func(ctx context.Context, c *rpc.Client, args []string) error {
+			reply, err := c.Registrants.Withdraw(ctx, &nodepb.ApplicationRequest{Id: strings.Join(args, "")})
+			return showUnit(a, reply, err)
+		}))
+	return cmd
+}
+
+func showUnit(a *cli.App, e *nodepb.UnitEntry, err error) error {
+	if err != nil {
+		return err
+	}
+	v := unitViewOf(e)
+	return a.Print(v, v.text)
+}
+
+func unitAgreementProposeCommand(a *cli.App) *cobra.Command {
+	var req nodepb.ProposeUnitAgreementRequest
+	var until string
+	cmd := &cobra.Command{Use: "propose UNIT ID", Short: "propose an agreement to a unit, once a second officer has approved", Args: cobra.ExactArgs(2)}
+	f := cmd.Flags()
+	f.BoolVar(&req.Use, "use", false, "two officers may restore its records without a request for use")
+	f.BoolVar(&req.Drills, "drills", false, "drills may open its files, within the node")
+	f.StringVar(&until, "until", "", "last `DAY` (default: open end)")
+	return a.WithClient(cli.AsRegistrar, cmd, func(ctx context.Context, c *rpc.Client, args []string) (err error) {
+		req.Id, req.Agreement = args[0], args[1]
+		if req.UntilMillis, err = cli.EndMillis("--until", until); err != nil {
+			return err
+		}
+		reply, err := c.Registrants.Propose(ctx, &req)
+		return showUnit(a, reply, err)
+	})
+}
+
+func unitAgreementSignCommand(a *cli.App) *cobra.Command {
+	var said unitAgreementView
+	cmd := &cobra.Command{Use: "sign ID", Short: "sign what the centre has proposed, if it permits what you say", Args: cobra.ExactArgs(1)}
+	cmd.Flags().BoolVar(&said.Use, "use", false, "it permits restores without a request for use")
+	cmd.Flags().BoolVar(&said.Drills, "drills", false, "it permits drills that open files")
+	cmd.Flags().StringVar(&said.Until, "until", "", "its last `DAY` (default: open end)")
+	return a.WithClient(cli.AsRegistrar, cmd, func(ctx context.Context, c *rpc.Client, args []string) error {
+		t, err := a.Target.Resolve(a.Env, cli.AsRegistrar)
+		if err != nil {
+			return err
+		}
+		key, err := cli.OpenSigningKey(t.CredentialDir)
+		if err != nil {
+			return err
+		}
+		e, err := c.Registrants.Show(ctx, &nodepb.ShowUnitRequest{})
+		if err != nil {
+			return err
+		}
+		p := e.GetUnit().GetProposal()
+		if said.ID = args[0]; unitAgreementOf(p) != said {
+			return term.Falsef("nothing was signed, for this is proposed: %s", term.Safe(cmp.Or(unitAgreementOf(p).String(), "nothing")))
+		}
+		signature, err := key.Sign(nil, registry.UnitAgreementStatement(e.GetUnit().GetId(), p), crypto.Hash(0))
+		if err != nil {
+			return err
+		}
+		reply, err := c.Registrants.Agree(ctx, &nodepb.AgreeRequest{Signature: signature})
+		return showUnit(a, reply, err)
+	})
+}
+
+type unitAgreementView struct {
+	ID     string `json:"id"`
+	Use    bool   `json:"use"`
+	Drills bool   `json:"drills"`
+	Until  string `json:"until,omitempty"` // the last day
+}
+
+func unitAgreementOf(a *registrypb.UnitAgreement) unitAgreementView {
+	return unitAgreementView{a.GetId(), a.GetUse(), a.GetDrills(), cli.FormatDay(max(a.GetUntilMillis()-1, 0))}
+}
+
+// String is empty if there is none.
+func (v unitAgreementView) String() string {
+	if v.ID == "" {
+		return ""
+	}
+	said := map[bool]string{true: "permitted", false: "not permitted"}
+	return fmt.Sprintf("%s until %s: use is %s, drills are %s", v.ID, cmp.Or(v.Until, "further notice"), said[v.Use], said[v.Drills || v.Use])
+}

@@ -1,0 +1,308 @@
+package submission
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"dengbei/cmd/dengbei/agent"
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/internal/upload"
+	"dengbei/cmd/dengbei/term"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry/intake"
+)
+
+func agentCommand(a *cli.App) *cobra.Command {
+	cmd := &cobra.Command{Use: "agent", Short: "hand in by itself, from a unit's digital archive room (数字档案室)"}
+	cmd.AddCommand(agentRunCommand(a), agentCheckCommand(a), agentStatusCommand(a), agentVerifyReloadCommand(a))
+	return cmd
+}
+
+// agentConfig reads the file that every command but verify-reload needs.
+func agentConfig(file string) (*agent.Config, error) {
+	if file == "" {
+		return nil, term.Usagef("--config FILE is needed")
+	}
+	c, err := agent.Load(file)
+	if errors.Is(err, agent.ErrConfig) {
+		return nil, term.Falsef("%v", err)
+	}
+	return c, err
+}
+
+func agentRunCommand(a *cli.App) *cobra.Command {
+	var file string
+	var once bool
+	cmd := &cobra.Command{
+		Use:   "run --config FILE",
+		Short: "hand in what the configuration says, until told to stop",
+		Long: `Hand in folders that are complete and dumps of databases, on the schedule of the configuration, until SIGINT or SIGTERM. Receipts and
+certificates are kept in the agent's state directory. It may be killed at any time: it goes on where it was, and hands nothing in twice.
+The log is JSON lines on standard error. With --once every job runs now, and the exit status is 1 if one is not done.`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			c, err := agentConfig(file)
+			if err != nil {
+				return err
+			}
+			client, err := rpc.Dial(cmd.Context(), rpc.Target{Address: c.Node, CredentialDir: c.Credential})
+			if err != nil {
+				return err
+			}
+			defer client.Close()
+			log := slog.New(slog.NewJSONHandler(a.Err, nil))
+			ag, err := agent.Open(c, &agentCentre{client: client, credential: c.Credential, log: log}, log)
+			if err != nil {
+				return err
+			}
+			defer ag.Close()
+			if !once {
+				ag.Run(cmd.Context())
+				return nil
+			}
+			if err := ag.Once(cmd.Context()); err != nil && cmd.Context().Err() == nil {
+				return term.Falsef("%v", err)
+			}
+			return cmd.Context().Err()
+		},
+	}
+	cmd.Flags().StringVar(&file, "config", "", "configuration `FILE` of the agent (required)")
+	cmd.Flags().BoolVar(&once, "once", false, "make every job's run now, and end")
+	return cmd
+}
+
+func agentCheckCommand(a *cli.App) *cobra.Command {
+	return &cobra.Command{
+		Use:   "check FILE",
+		Short: "check a configuration of the agent",
+		Long:  `Check a configuration of the agent. Each finding names its line. Nothing is connected to and nothing is written.`,
+		Args:  cobra.ExactArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			c, err := agentConfig(args[0])
+			if err != nil {
+				return err
+			}
+			v := struct {
+				OK   bool `json:"ok"`
+				Jobs int  `json:"jobs"`
+			}{true, len(c.Jobs)}
+			return a.Print(v, func(w io.Writer) { fmt.Fprintf(w, "%s is in order: %d jobs\n", args[0], v.Jobs) })
+		},
+	}
+}
+
+func agentStatusCommand(a *cli.App) *cobra.Command {
+	var file string
+	cmd := &cobra.Command{
+		Use:   "status --config FILE",
+		Short: "tell how every job of the agent stands",
+		Long: `Tell how every job of the agent stands, from what it has written down; the agent need not run. Exit status 1 says that a run was missed or
+is not done, or that the centre has returned or refused a delivery.`,
+		RunE: func(*cobra.Command, []string) error {
+			c, err := agentConfig(file)
+			if err != nil {
+				return err
+			}
+			jobs, err := c.Statuses(time.Now())
+			if err != nil {
+				return err
+			}
+			v := struct {
+				OK   bool           `json:"ok"`
+				Jobs []agent.Status `json:"jobs"`
+			}{!slices.ContainsFunc(jobs, func(s agent.Status) bool { return !s.OK }), jobs}
+			if err := a.Print(v, func(w io.Writer) {
+				for _, s := range jobs {
+					jobText(w, s)
+				}
+			}); err != nil {
+				return err
+			}
+			if !v.OK {
+				return term.Falsef("not everything is handed in")
+			}
+			return nil
+		},
+	}
+	cmd.Flags().StringVar(&file, "config", "", "configuration `FILE` of the agent (required)")
+	return cmd
+}
+
+func jobText(w io.Writer, s agent.Status) {
+	word := "ok"
+	if s.Missed {
+		word = "MISSED"
+	} else if !s.OK {
+		word = "NOT DONE"
+	}
+	fmt.Fprintf(w, "%s\t%s\n", s.Job, word)
+	if !s.Next.IsZero() {
+		fmt.Fprintf(w, "\tlast run %s, next due %s\n", term.Instant(s.Done.UnixMilli()), term.Instant(s.Next.UnixMilli()))
+	}
+	fmt.Fprintf(w, "\t%d received, %d with certificates, %d without a receipt yet\n", s.Received, s.Certified, s.Unsent)
+	if s.Trouble != "" {
+		fmt.Fprintf(w, "\t%s\n", term.Safe(s.Trouble))
+	}
+	for _, d := range s.Returned {
+		fmt.Fprintf(w, "\t%s was %s: %s\n", term.Safe(d.Folder), d.State, term.Safe(strings.Join(d.Reasons, "; ")))
+	}
+}
+
+func agentVerifyReloadCommand(a *cli.App) *cobra.Command {
+	var p agent.Postgres
+	var m agent.MySQL
+	cmd := &cobra.Command{
+		Use:   "verify-reload FOLDER --connect CONNECTION | --mysql DATABASE",
+		Short: "load a dump into an empty database and prove it equal",
+		Long: `Load a dump that the agent made, as "dengbei restore" gave it back, into an empty database, and compare the rows of every table with what
+was counted when it was dumped. Exit status 1 says that a table differs. The database stays as it was loaded. Passwords stand in
+files, never on the command line.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			var into agent.Job
+			switch {
+			case (p.Connect == "") == (m.Database == ""):
+				return term.Usagef("give --connect for PostgreSQL or --mysql")
+			case p.Connect != "":
+				into.Postgres = &p
+			default:
+				into.MySQL = &m
+			}
+			if err := into.CheckDatabase(); err != nil {
+				return term.Usagef("%v", err)
+			}
+			tables, err := agent.Reload(cmd.Context(), args[0], into)
+			if errors.Is(err, agent.ErrNotEmpty) {
+				return term.Usagef("%v: name an empty one", err)
+			}
+			if err != nil {
+				return err
+			}
+			differ := 0
+			for _, t := range tables {
+				if !t.Equal() {
+					differ++
+				}
+			}
+			v := struct {
+				OK     bool             `json:"ok"`
+				Tables []agent.Compared `json:"tables"`
+			}{differ == 0, term.OrEmpty(tables)}
+			if err := a.Print(v, func(w io.Writer) {
+				for _, t := range tables {
+					word := "equal"
+					if !t.Equal() {
+						word = "DIFFERS"
+					}
+					fmt.Fprintf(w, "%s\t%d rows, %d after loading\t%s\n", term.Safe(t.Name), t.Dumped.Rows, t.Reloaded.Rows, word)
+				}
+			}); err != nil {
+				return err
+			}
+			if differ > 0 {
+				return term.Falsef("%d of %d tables differ", differ, len(tables))
+			}
+			return nil
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&p.Connect, "connect", "", "`CONNECTION` string of an empty PostgreSQL database, such as \"host=/run/postgresql dbname=probe\"")
+	f.StringVar(&p.Passfile, "passfile", "", "libpq password `FILE` (default: the user's own)")
+	f.StringVar(&m.Database, "mysql", "", "empty MySQL or MariaDB `DATABASE`")
+	f.StringVar(&m.Options, "mysql-options", "", "option `FILE` with host, user and password (default: the user's own)")
+	return cmd
+}
+
+// agentCentre is the node as the agent needs it.
+type agentCentre struct {
+	client     *rpc.Client
+	credential string // directory
+	log        *slog.Logger
+}
+
+// Pack implements [agent.Centre].
+func (c *agentCentre) Pack(ctx context.Context, r agent.Request) (*agent.Parcel, error) {
+	signing, err := cli.OpenSigningKey(c.credential)
+	if err != nil {
+		return nil, err
+	}
+	d := upload.Request{Folders: []string{r.Folder}, Titles: []string{filepath.Base(r.Folder)}, Batch: r.Job.Batch, Class: r.Job.Class, Opening: r.Job.Opening, Secrecy: r.Job.Secrecy, Amends: r.Amends}
+	if d.Class == "" {
+		d.Class = upload.DefaultClass
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Job.Metadata)) {
+		d.Metadata = append(d.Metadata, intake.Element{Name: name, Value: r.Job.Metadata[name]})
+	}
+	if d.Columns, err = readColumns(r.Job.Columns); err != nil {
+		return nil, err
+	}
+	if r.Corrects != "" {
+		if d.Corrects, err = upload.ParseID(r.Corrects); err != nil {
+			return nil, err
+		}
+	}
+	p, err := upload.Prepare(ctx, d, upload.Sender{Registrant: c.client.Subject, Signing: signing, Warn: func(item string, w intake.PathWarning) {
+		c.log.Warn("a name may give trouble elsewhere", "file", item, "why", w)
+	}})
+	if err != nil {
+		return nil, err
+	}
+	s := p.Submission
+	content, err := intake.ID(&intake.Submission{Registrant: s.Registrant, Authority: s.Authority, Records: []intake.Record{{Title: "content", Files: s.Records[0].Files}}})
+	if err != nil {
+		return nil, err
+	}
+	return &agent.Parcel{ID: p.ID.Hex(), Folder: r.Folder, Description: p.Encoded, Content: content.Hex()}, nil
+}
+
+// Send implements [agent.Centre].
+func (c *agentCentre) Send(ctx context.Context, p *agent.Parcel) ([]byte, error) {
+	signing, err := cli.OpenSigningKey(c.credential) // the unit may have a new one since the description was made
+	if err != nil {
+		return nil, err
+	}
+	sent, err := upload.Reopen(p.ID, p.Description, p.Folder, signing)
+	if err != nil {
+		return nil, err
+	}
+	r, err := sent.Send(ctx, c.client, func(int) {})
+	return agentReceipt(r, err)
+}
+
+// agentReceipt turns what came of a delivery into what the agent wants to know.
+func agentReceipt(r *nodepb.SubmitReply, err error) ([]byte, error) {
+	if upload.IsRefusedInput(err) || cli.IsRefusedByNode(err) || errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("%w: %w", agent.ErrRefused, err)
+	}
+	if err != nil || r.GetReceipt() == nil {
+		return nil, err
+	}
+	return json.MarshalIndent(receiptOf(r.GetReceipt()), "", "  ")
+}
+
+// Show implements [agent.Centre].
+func (c *agentCentre) Show(ctx context.Context, id string) (agent.Word, error) {
+	s, err := c.client.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: id})
+	return agent.Word{State: strings.ToLower(s.GetState()), Numbers: s.GetNumbers(), Reasons: s.GetReasons()}, err
+}
+
+// Certificate implements [agent.Centre].
+func (c *agentCentre) Certificate(ctx context.Context, number string) ([]byte, error) {
+	r, err := c.client.Records.Certificate(ctx, &nodepb.ShowRecordRequest{Number: number})
+	if rpc.Reason(err) == "NOT_PUBLISHED" {
+		return nil, nil
+	}
+	return r.GetCertificate(), err
+}

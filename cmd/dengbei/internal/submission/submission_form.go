@@ -1,0 +1,95 @@
+package submission
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/term"
+	"dengbei/node/handover"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry/certificate"
+	"dengbei/registry/form"
+	"dengbei/registry/fournature"
+)
+
+func submissionFormCommand(a *cli.App) *cobra.Command {
+	var lang, out string
+	var which []string
+	kinds := make([]string, 0, len(form.Kinds()))
+	for _, k := range form.Kinds() {
+		kinds = append(kinds, string(k))
+	}
+	cmd := a.WithTargetFlags(&cobra.Command{
+		Use:   "form ID -o PAGE.html",
+		Short: "print the forms of a hand-over (移交与接收登记表、数字摘要、备份情况表、检验表)",
+		Long: `Write the forms of a submission as a page for a browser and for paper, with the receiver's part: what was inspected, and the decision. What the
+node does not know stays blank.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			texts, err := certificate.LoadTexts(lang)
+			if err != nil {
+				return term.Usagef("--lang: %v", err)
+			}
+			var forms []form.Kind
+			for _, k := range which {
+				if !slices.Contains(kinds, k) {
+					return term.Usagef("--which %q: choose from %s", k, strings.Join(kinds, ", "))
+				}
+				forms = append(forms, form.Kind(k))
+			}
+			if out == "" {
+				return term.Usagef("give -o PAGE.html")
+			}
+			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
+				h, err := handoverOf(cmd.Context(), c, args[0], texts)
+				if err != nil {
+					return err
+				}
+				if err := cli.WritePage(out, func(w io.Writer) error { return form.Render(w, h, texts.Lang(), forms...) }); err != nil {
+					return err
+				}
+				return a.Print(struct {
+					File string `json:"file"`
+				}{out}, func(w io.Writer) { fmt.Fprintf(w, "%s is to be printed, signed and stamped\n", out) })
+			})
+		},
+	})
+	cmd.Flags().StringVarP(&out, "output", "o", "", "`PAGE.html` to write (required)")
+	cmd.Flags().StringSliceVar(&which, "which", kinds, "`FORM`s to print")
+	cmd.Flags().StringVar(&lang, "lang", certificate.DefaultLanguage, "`LANGUAGE`: zh-CN or en")
+	return cmd
+}
+
+// handoverOf asks a node what it knows of a submission.
+func handoverOf(ctx context.Context, c *rpc.Client, given string, texts *certificate.Texts) (*form.Handover, error) {
+	id, err := ResolveID(ctx, c.Submissions, given)
+	if err != nil {
+		return nil, err
+	}
+	s, err := c.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: id, Packages: true})
+	if err != nil {
+		return nil, fmt.Errorf("submission %s: %w", given, err)
+	}
+	unit, err := c.Registrants.Show(ctx, &nodepb.ShowUnitRequest{Id: s.GetRegistrant()})
+	if err != nil {
+		return nil, fmt.Errorf("unit %s: %w", s.GetRegistrant(), err)
+	}
+	var report *fournature.Report
+	if s.GetInspection() != "" {
+		text, err := ReadReport(ctx, c.Submissions, id)
+		if err == nil {
+			report, err = fournature.ParseReport(text)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("inspection report of %s: %w", given, err)
+		}
+	}
+	return handover.Of(s, unit, report, texts)
+}
