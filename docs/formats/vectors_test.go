@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -14,6 +15,7 @@ import (
 	"dengbei/node/logbook"
 	"dengbei/registry"
 	"dengbei/registry/annual"
+	"dengbei/registry/certificate"
 	"dengbei/registry/drill"
 	"dengbei/registry/intake"
 	"dengbei/registry/tlog"
@@ -56,6 +58,39 @@ func TestLeafPage(t *testing.T) {
 	wantOnPage(t, "leaf.md", "`"+hex.EncodeToString(c[:])+"`")
 	wantOnPage(t, "leaf.md", hex.EncodeToString(tlog.Leaf(tlog.LeafRegistration, c)))
 	wantOnPage(t, "checkpoint.md", tlog.Checkpoint{Origin: "example.org/log", Size: 1, Root: c}.String())
+}
+
+// TestCertificatePage verifies the test vector as a reader would copy it from the page.
+func TestCertificatePage(t *testing.T) {
+	page, err := os.ReadFile("certificate.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(page), "\n## Test vector\n")
+	blocks := regexp.MustCompile(`(?m)^    .*\n(\n?    .*\n)*`).FindAllString(section, -1)
+	if len(blocks) != 2 {
+		t.Fatalf("the test vector has %d blocks; want a policy and a certificate", len(blocks))
+	}
+	indent := regexp.MustCompile(`(?m)^    `)
+	policy, err := tlog.ParsePolicy(indent.ReplaceAll([]byte(blocks[0]), nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	raw := indent.ReplaceAll([]byte(blocks[1]), nil)
+	if v, err := certificate.Verify(raw, policy); err != nil || !v.Decision.Checked {
+		t.Fatalf("Verify = %+v, %v; want it valid, with the decision checked", v, err)
+	}
+	c, err := certificate.Parse(raw)
+	if err != nil {
+		t.Fatal(err)
+	}
+	commitment := c.Commitment()
+	wantOnPage(t, "certificate.md", "| commitment | `"+hex.EncodeToString(commitment[:])+"` |")
+	wantOnPage(t, "certificate.md", "file | `"+digest.Of(raw).Hex()+"` |")
+	for _, id := range []tlog.FieldID{tlog.FieldNumber, tlog.FieldClass, tlog.FieldTitle} {
+		value, _ := c.Value(id)
+		wantOnPage(t, "certificate.md", "| `"+id.String()+"` | `"+value+"` |")
+	}
 }
 
 func TestAnnualReportPage(t *testing.T) {
