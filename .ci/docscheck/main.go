@@ -1,6 +1,6 @@
-// Command docscheck holds documentation to the programs: every dengbei and dengbei-verify command in a shell block of a
-// Markdown file must exist with the flags shown, every relative link must lead to a file of the tree, and every test,
-// Go file and package.Name in backquotes must be there.
+// Command docscheck holds documentation to the programs: every dengbei and dengbei-verify command in a shell block or in
+// backquotes of a Markdown file must exist with the flags shown, every relative link must lead to a file of the tree and to the
+// heading it names, and every test, Go file and package.Name in backquotes must be there.
 //
 //	docscheck FILE|DIR…
 package main
@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -70,7 +71,7 @@ func check(bin string, args []string) (findings []string, err error) {
 			return findings, err
 		}
 	}
-	fmt.Printf("%d commands in shell blocks checked\n", commands)
+	fmt.Printf("%d commands checked\n", commands)
 	return findings, nil
 }
 
@@ -79,7 +80,7 @@ type command struct {
 	words []string
 }
 
-// shellCommands returns the commands of our programs in the blocks marked sh, bash or console.
+// shellCommands returns the commands of our programs in the blocks marked sh, bash or console, and in backquotes outside blocks.
 func shellCommands(text string) (out []command) {
 	shell, fenced := false, false
 	pending := ""
@@ -89,6 +90,13 @@ func shellCommands(text string) (out []command) {
 			fenced = !fenced
 			shell = fenced && (mark == "sh" || mark == "bash" || mark == "console")
 			continue
+		}
+		if !fenced {
+			for _, m := range quoted.FindAllStringSubmatch(line, -1) {
+				if words := strings.Fields(m[1]); len(words) > 1 && (words[0] == "dengbei" || words[0] == "dengbei-verify") {
+					out = append(out, command{i + 1, words})
+				}
+			}
 		}
 		if !shell {
 			continue
@@ -192,16 +200,33 @@ var link = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 func deadLinks(path, text string) (findings []string) {
 	for i, line := range strings.Split(text, "\n") {
 		for _, m := range link.FindAllStringSubmatch(line, -1) {
-			target, _, _ := strings.Cut(m[1], "#")
-			if target == "" || strings.Contains(target, ":") {
+			target, anchor, _ := strings.Cut(m[1], "#")
+			if strings.Contains(target, ":") {
 				continue
 			}
-			if _, err := os.Stat(filepath.Join(filepath.Dir(path), filepath.FromSlash(target))); err != nil {
+			file := path
+			if target != "" {
+				file = filepath.Join(filepath.Dir(path), filepath.FromSlash(target))
+			}
+			if _, err := os.Stat(file); err != nil || anchor != "" && filepath.Ext(file) == ".md" && !hasHeading(file, anchor) {
 				findings = append(findings, fmt.Sprintf("%s:%d: dead link %s", path, i+1, m[1]))
 			}
 		}
 	}
 	return findings
+}
+
+var (
+	heading     = regexp.MustCompile(`(?m)^#+ (.*)$`)
+	punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
+)
+
+// hasHeading reports whether a Markdown file has a heading with this anchor, as GitHub derives them.
+func hasHeading(file, anchor string) bool {
+	text, err := os.ReadFile(file)
+	return err == nil && slices.ContainsFunc(heading.FindAllStringSubmatch(string(text), -1), func(m []string) bool {
+		return strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-") == anchor
+	})
 }
 
 // source is the words of the tree's Go files: by package the ones of code, and the names of all tests.
