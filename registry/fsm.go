@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
+
+	"dengbei/registry/internal/durable"
 )
 
 // FSM gives a [State] to hashicorp/raft. Its directory holds the state in a directory of its own, named by a pointer
@@ -85,20 +87,16 @@ func parseStateName(name string) (uint64, error) {
 }
 
 // writePointer makes name the current state, durably.
-func writePointer(dir, name string) (err error) {
-	path := filepath.Join(dir, pointerFile)
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
+func writePointer(dir, name string) error {
+	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return err
 	}
-	_, err = f.WriteString(name + "\n")
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+	defer root.Close()
+	if err := durable.Replace(root, pointerFile, []byte(name+"\n"), 0o640); err != nil {
 		return err
 	}
-	if err := os.Rename(path+".new", path); err != nil {
-		return err
-	}
-	return syncDir(dir)
+	return durable.SyncDir(root, ".")
 }
 
 // sweep removes states and snapshots that the pointer does not name. If the state that it names is missing beside

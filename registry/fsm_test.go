@@ -238,7 +238,7 @@ func TestNewFSMClearsLeftovers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := os.WriteFile(filepath.Join(dir, pointerFile+".new"), []byte("state-0000"), 0o640); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, pointerFile+".tmp"), []byte("state-0000"), 0o640); err != nil {
 		t.Fatal(err)
 	}
 	again := openFSM(t, dir)

@@ -40,34 +40,38 @@ func arrows() map[string][]string {
 
 		"chunkstore/chunktest/ramdisk": {},
 
-		"registry":             {"chunkstore/digest", "registry/life", "registry/registrypb", "registry/tlog"},
+		"registry":             {"registry/internal/durable", "chunkstore/digest", "registry/life", "registry/registrypb", "registry/tlog"},
 		"registry/life":        {},
 		"registry/registrypb":  {},
 		"registry/tlog":        {"chunkstore/digest"},
-		"registry/certificate": {"chunkstore/digest", "registry/timestamp", "registry/tlog"},
-		"registry/appraisal":   {}, // what people write down, whatever a registry is
-		"registry/annual":      {}, // a form that people fill in, whatever a registry is
-		"registry/intake":      {"chunkstore/digest", "registry/life"},
-		"registry/delivery":    {"chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer"},
+		"registry/certificate": {"registry/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
+		"registry/appraisal":   {"registry/locale"}, // what people write down, whatever a registry is
+		"registry/annual":      {},                  // a form that people fill in, whatever a registry is
+		"registry/intake":      {"registry/internal/durable", "chunkstore/digest", "registry/life"},
+		"registry/delivery":    {"registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer"},
 		"registry/plainxml":    {},
 		"registry/transfer":    {}, // names that whoever packs and whoever reads share
-		"registry/fournature":  {"chunkstore/digest", "registry/intake", "registry/structure"},
+		"registry/fournature":  {"registry/locale", "chunkstore/digest", "registry/intake", "registry/structure"},
 		"registry/structure":   {"registry/plainxml", "registry/timestamp"}, // the inside of files, whoever asks
-		"registry/page":        {},                                          // how paper looks, whatever stands on it
+		"registry/page":        {"registry/locale"},                         // how paper looks, whatever stands on it
 		"registry/drill":       {"chunkstore/digest", "registry/page", "registry/tlog"},
 		"registry/supervision": {"registry/page"},
 		"registry/plan":        {"registry", "registry/page", "registry/registrypb"},
-		"registry/form":        {"chunkstore/digest", "registry/fournature"},                    // prints what an inspection has found
+		"registry/form":        {"registry/locale", "chunkstore/digest", "registry/fournature"}, // prints what an inspection has found
 		"registry/reading":     {"registry/delivery", "registry/fournature", "registry/intake"}, // brings the two together
 		"registry/catalogue":   {"chunkstore/digest", "registry", "registry/registrypb", "registry/tlog"},
+
+		"registry/locale":              {},
+		"registry/internal/durable":    {},
+		"replication/internal/durable": {},
 
 		"registry/structure/structuretest": {"registry/timestamp", "registry/timestamp/timestamptest"},
 		"registry/timestamp":               {}, // RFC 3161 is nobody's but its own
 		"registry/timestamp/timestamptest": {},
 
-		"replication":                 {"chunkstore/digest", "replication/manifest", "replication/replicationpb"},
+		"replication":                 {"replication/internal/durable", "chunkstore/digest", "replication/manifest", "replication/replicationpb"},
 		"replication/manifest":        {"chunkstore/digest"},
-		"replication/carrier":         {"chunkstore/digest", "replication/manifest"},
+		"replication/carrier":         {"replication/internal/durable", "chunkstore/digest", "replication/manifest"},
 		"replication/placement":       {}, // it decides from what it is told, and reads nothing
 		"replication/replicationpb":   {},
 		"replication/replicationtest": {"chunkstore/digest", "replication", "replication/manifest"},
@@ -96,7 +100,7 @@ func arrows() map[string][]string {
 		"node/consensus/logstore": {"node/durable"},
 
 		"node/alarm":    {"node/durable", "registry/page"},
-		"node/config":   {"node/alarm", "registry/page"}, // rules name their words
+		"node/config":   {"node/alarm", "registry/locale", "registry/page"}, // rules name their words
 		"node/notify":   {"node/alarm", "node/config", "node/durable", "node/identity", "registry/page"},
 		"node/metrics":  {"node/access", "node/alarm", "node/nodepb", "node/rpc", "node/version"},
 		"node/doctor":   {"node/alarm", "node/config", "node/identity", "node/nodepb", "node/rpc", "node/space", "node/version", "registry"},
@@ -126,11 +130,11 @@ func arrows() map[string][]string {
 
 		"cmd/dengbei/term":     {},
 		"cmd/dengbei/loopback": {},
-		"cmd/dengbei/agent":    {"node/durable", "registry/intake"},                  // it hands in through an interface
-		"cmd/dengbei/repo":     {"cmd/dengbei/term", "chunkstore", "chunkstore/..."}, // works without any node
+		"cmd/dengbei/agent":    {"node/durable", "registry/intake"},                                  // it hands in through an interface
+		"cmd/dengbei/repo":     {"node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."}, // works without any node
 		// The office's side: no node, no network.
-		"cmd/dengbei/packing": {"chunkstore/digest", "node/durable", "registry/delivery", "registry/form", "registry/fournature", "registry/intake", "registry/reading", "registry/transfer"},
-		"cmd/dengbei/clerk":   {"cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/form"},
+		"cmd/dengbei/packing": {"registry/locale", "chunkstore/digest", "node/durable", "registry/delivery", "registry/form", "registry/fournature", "registry/intake", "registry/reading", "registry/transfer"},
+		"cmd/dengbei/clerk":   {"registry/locale", "cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/form"},
 		"cmd/dengbei-pack":    {"cmd/dengbei/clerk", "cmd/dengbei/term"},
 
 		// The packages of the main program: each imports only those listed before it.

@@ -2,17 +2,19 @@ package config
 
 import (
 	"embed"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"io/fs"
 	"maps"
 	"reflect"
 	"strings"
 	"sync"
 	"time"
+
+	"dengbei/registry/locale"
 )
 
 // Setting is one key with its value.
@@ -76,15 +78,13 @@ var sources embed.FS
 
 // explanations has them by language, and there by "Type.Field".
 var explanations = sync.OnceValue(func() map[string]map[string]string {
-	chinese, english := map[string]string{}, map[string]string{}
-	files, failed := sources.ReadDir(".")
-	for _, f := range files {
-		text, err := sources.ReadFile(f.Name())
-		if strings.HasSuffix(f.Name(), ".json") {
-			failed = errors.Join(failed, err, json.Unmarshal(text, &chinese))
-		} else {
-			failed = errors.Join(failed, err, readComments(text, english))
-		}
+	english := map[string]string{}
+	chinese, failed := locale.Read(sources, "zh-CN.json")
+	files, err := fs.Glob(sources, "*.go")
+	failed = errors.Join(failed, err)
+	for _, name := range files {
+		text, err := sources.ReadFile(name)
+		failed = errors.Join(failed, err, readComments(text, english))
 	}
 	if failed != nil {
 		panic("config: " + failed.Error()) // they are part of the program

@@ -2,13 +2,13 @@ package console
 
 import (
 	"embed"
-	"encoding/json"
 	"fmt"
 	"math"
 	"strings"
 	"sync"
 
 	"dengbei/registry/certificate"
+	"dengbei/registry/locale"
 )
 
 //go:embed locale/*.json
@@ -24,19 +24,12 @@ type language struct {
 // catalogue returns the languages by their names.
 var catalogue = sync.OnceValue(func() map[string]*language {
 	all := map[string]*language{}
-	for _, lang := range certificate.Languages() {
-		l := &language{lang: lang}
-		b, err := localeFiles.ReadFile("locale/" + lang + ".json")
-		if err == nil {
-			err = json.Unmarshal(b, &l.texts)
-		}
-		if err == nil {
-			l.shared, err = certificate.LoadTexts(lang)
-		}
+	for lang, texts := range locale.Embedded(localeFiles)() {
+		shared, err := certificate.LoadTexts(lang)
 		if err != nil {
 			panic("console: locale " + lang + ": " + err.Error()) // they are part of the program
 		}
-		all[lang] = l
+		all[lang] = &language{lang: lang, texts: texts, shared: shared}
 	}
 	return all
 })

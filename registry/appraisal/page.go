@@ -2,7 +2,6 @@ package appraisal
 
 import (
 	"embed"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"html/template"
@@ -11,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"dengbei/registry/locale"
 )
 
 //go:embed page.html
@@ -90,12 +91,7 @@ func loadTexts(lang string) (texts, error) {
 	if !slices.Contains(Languages(), lang) {
 		return nil, fmt.Errorf("%w %.20q: choose one of %s", ErrLanguage, lang, strings.Join(Languages(), ", "))
 	}
-	b, err := localeFiles.ReadFile("locale/" + lang + ".json")
-	if err != nil {
-		return nil, err
-	}
-	t := texts{}
-	return t, json.Unmarshal(b, &t)
+	return locale.Load(localeFiles, lang)
 }
 
 // Render writes a page without any reference to the outside, for the screen and for A4 paper, each paper on a sheet of its own.

@@ -2,16 +2,19 @@ package certificate
 
 import (
 	"embed"
-	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 
+	"dengbei/registry/locale"
 	"dengbei/registry/tlog"
 )
 
 //go:embed locale/*.json
 var localeFiles embed.FS
+
+var catalogues = locale.Embedded(localeFiles)
 
 // DefaultLanguage is used when none is asked for.
 const DefaultLanguage = "zh-CN"
@@ -23,26 +26,15 @@ type Texts struct {
 }
 
 // Languages returns the languages that have a catalogue.
-func Languages() []string { return []string{"zh-CN", "en"} }
+func Languages() []string { return locale.Languages() }
 
 // LoadTexts returns the catalogue of lang, or an error matching [ErrLanguage]. The empty string is [DefaultLanguage].
 func LoadTexts(lang string) (*Texts, error) {
 	if lang == "" {
 		lang = DefaultLanguage
 	}
-	for _, known := range Languages() {
-		if lang != known {
-			continue
-		}
-		b, err := localeFiles.ReadFile("locale/" + lang + ".json")
-		if err != nil {
-			return nil, fmt.Errorf("catalogue %s: %w", lang, err)
-		}
-		t := &Texts{lang: lang}
-		if err := json.Unmarshal(b, &t.texts); err != nil {
-			return nil, fmt.Errorf("catalogue %s: %w", lang, err)
-		}
-		return t, nil
+	if slices.Contains(Languages(), lang) {
+		return &Texts{lang: lang, texts: catalogues()[lang]}, nil
 	}
 	return nil, fmt.Errorf("language %.20q: %w; choose one of %s", lang, ErrLanguage, strings.Join(Languages(), ", "))
 }

@@ -2,9 +2,9 @@ package delivery
 
 import (
 	"embed"
-	"encoding/json"
 	"strings"
-	"sync"
+
+	"dengbei/registry/locale"
 )
 
 // MaxFaults is how many failures, and how many warnings, of one code are listed; the rest is counted.
@@ -50,21 +50,7 @@ func (f *Fault) Bars() bool {
 var localeFiles embed.FS
 
 // texts returns language → code → text.
-var texts = sync.OnceValue(func() map[string]map[string]string {
-	all := make(map[string]map[string]string)
-	for _, lang := range []string{LangZh, LangEn} {
-		b, err := localeFiles.ReadFile("locale/" + lang + ".json")
-		if err != nil {
-			panic("delivery: " + err.Error())
-		}
-		var m map[string]string
-		if err := json.Unmarshal(b, &m); err != nil {
-			panic("delivery: locale " + lang + ": " + err.Error())
-		}
-		all[lang] = m
-	}
-	return all
-})
+var texts = locale.Embedded(localeFiles)
 
 // rule is where a fault belongs.
 type rule struct{ item, clause string }

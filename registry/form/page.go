@@ -2,7 +2,6 @@ package form
 
 import (
 	"embed"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"html/template"
@@ -12,6 +11,7 @@ import (
 	"strings"
 
 	"dengbei/registry/fournature"
+	"dengbei/registry/locale"
 )
 
 //go:embed page.html
@@ -33,12 +33,7 @@ func loadTexts(lang string) (texts, error) {
 	if !slices.Contains(Languages(), lang) {
 		return nil, fmt.Errorf("%w %.20q: choose one of %s", ErrLanguage, lang, strings.Join(Languages(), ", "))
 	}
-	b, err := localeFiles.ReadFile("locale/" + lang + ".json")
-	if err != nil {
-		return nil, err
-	}
-	t := texts{}
-	return t, json.Unmarshal(b, &t)
+	return locale.Load(localeFiles, lang)
 }
 
 // text returns a sentence with its {places} filled in; pairs are names and values.

@@ -3,11 +3,12 @@ package fournature
 import (
 	"cmp"
 	"embed"
-	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
+
+	"dengbei/registry/locale"
 )
 
 //go:embed locale/*.json
@@ -20,29 +21,11 @@ const (
 )
 
 // catalogue returns language → code → text, parsed on first use and never changed.
-var catalogue = sync.OnceValue(func() map[string]map[string]string {
-	all := make(map[string]map[string]string)
-	for _, lang := range []string{LangZh, LangEn} {
-		b, err := localeFiles.ReadFile("locale/" + lang + ".json")
-		if err != nil {
-			panic("fournature: " + err.Error())
-		}
-		var m map[string]string
-		if err := json.Unmarshal(b, &m); err != nil {
-			panic("fournature: locale " + lang + ": " + err.Error())
-		}
-		all[lang] = m
-	}
-	return all
-})
+var catalogue = locale.Embedded(localeFiles)
 
 // phrases puts into Chinese what checks say in English: whole phrases, between which names and numbers stay.
 var phrases = sync.OnceValue(func() *strings.Replacer {
-	b, err := localeFiles.ReadFile("locale/phrases.json")
-	var m map[string]string
-	if err == nil {
-		err = json.Unmarshal(b, &m)
-	}
+	m, err := locale.Read(localeFiles, "locale/phrases.json")
 	if err != nil {
 		panic("fournature: phrases: " + err.Error())
 	}

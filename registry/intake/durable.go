@@ -9,6 +9,8 @@ import (
 	"path"
 	"sync"
 	"syscall"
+
+	"dengbei/registry/internal/durable"
 )
 
 // writeDurable replaces name below root by b: after a power cut it holds the old bytes or b, never a mixture.
@@ -21,51 +23,15 @@ func writeDurable(root *os.Root, name string, b []byte) error {
 
 // replaceSynced is writeDurable without the folder, which the caller syncs once for all.
 func replaceSynced(root *os.Root, name string, b []byte) error {
-	tmp := name + ".tmp"
-	if err := writeSynced(root, tmp, b); err != nil {
-		_ = root.Remove(tmp)
-		return err
-	}
-	if err := root.Rename(tmp, name); err != nil {
-		_ = root.Remove(tmp)
-		return fmt.Errorf("write %s: %w", name, err)
-	}
-	return nil
+	return fullOr(durable.Replace(root, name, b, 0o600))
 }
 
 // writeSynced creates or truncates name and syncs its content, not its folder.
 func writeSynced(root *os.Root, name string, b []byte) error {
-	f, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return fullOr(fmt.Errorf("write %s: %w", name, err))
-	}
-	_, err = f.Write(b)
-	if err == nil {
-		err = f.Sync()
-	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err != nil {
-		return fullOr(fmt.Errorf("write %s: %w", name, err))
-	}
-	return nil
+	return fullOr(durable.Create(root, name, b, 0o600))
 }
 
-func syncDir(root *os.Root, dir string) error {
-	f, err := root.Open(dir)
-	if err != nil {
-		return fmt.Errorf("sync folder %s: %w", dir, err)
-	}
-	err = f.Sync()
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err != nil {
-		return fullOr(fmt.Errorf("sync folder %s: %w", dir, err))
-	}
-	return nil
-}
+func syncDir(root *os.Root, dir string) error { return fullOr(durable.SyncDir(root, dir)) }
 
 // readBounded returns the content of name, or an error matching [fs.ErrNotExist], or ErrDamaged above limit.
 func readBounded(root *os.Root, name string, limit int64) ([]byte, error) {

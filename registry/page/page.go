@@ -6,7 +6,6 @@ package page
 
 import (
 	_ "embed"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"html/template"
@@ -16,6 +15,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"dengbei/registry/locale"
 )
 
 //go:embed page.css
@@ -25,7 +26,7 @@ var style string
 var ErrLanguage = errors.New("no such language")
 
 // Languages returns the languages that pages are printed in, the first of which is the usual one.
-func Languages() []string { return []string{"zh-CN", "en"} }
+func Languages() []string { return locale.Languages() }
 
 // Catalogue is the texts of one language, by key. The template asks it for them.
 type Catalogue struct {
@@ -41,15 +42,11 @@ func Load(files fs.FS, lang string) (*Catalogue, error) {
 	if !slices.Contains(Languages(), lang) {
 		return nil, fmt.Errorf("%w %.20q: choose one of %s", ErrLanguage, lang, strings.Join(Languages(), ", "))
 	}
-	b, err := fs.ReadFile(files, "locale/"+lang+".json")
+	texts, err := locale.Load(files, lang)
 	if err != nil {
-		return nil, fmt.Errorf("texts of a page: %w", err)
+		return nil, err
 	}
-	c := &Catalogue{Lang: lang}
-	if err := json.Unmarshal(b, &c.texts); err != nil {
-		return nil, fmt.Errorf("texts of a page in %s: %w", lang, err)
-	}
-	return c, nil
+	return &Catalogue{Lang: lang, texts: texts}, nil
 }
 
 // Builtin is [Load] for texts that are part of the program: they are read once, and it panics if they cannot be. A language that there is not gets

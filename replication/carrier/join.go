@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/replication/internal/durable"
 	"dengbei/replication/manifest"
 )
 
@@ -110,12 +111,19 @@ func (j *Join) copy(ctx context.Context, o *Opened, c Content, target string, re
 	if err := os.MkdirAll(filepath.Dir(target), 0o700); err != nil {
 		return &writeError{err}
 	}
-	out, err := os.CreateTemp(filepath.Dir(target), ".partial-")
-	if err != nil {
+	var failed error // says by its type whether the carrier or the directory is at fault
+	err = durable.Replace(target, func(out io.Writer) error {
+		failed = copyChecked(ctx, out, in, c, read)
+		return failed
+	})
+	if err != nil && failed == nil {
 		return &writeError{err}
 	}
-	defer os.Remove(out.Name()) // renamed, if all went well
-	defer out.Close()
+	return failed
+}
+
+// copyChecked copies the content c from in to out, and compares it with its digest.
+func copyChecked(ctx context.Context, out io.Writer, in io.Reader, c Content, read func(int)) error {
 	sum, buf := sha256.New(), make([]byte, 1<<20)
 	content := io.LimitReader(in, c.SizeBytes+1) // whatever the medium says now
 	for {
@@ -134,9 +142,6 @@ func (j *Join) copy(ctx context.Context, o *Opened, c Content, target string, re
 	}
 	if got := digest.FromHash(digest.SHA256, sum); got != c.SHA256 {
 		return fmt.Errorf("it has %s: %w", got, digest.ErrMismatch)
-	}
-	if err := errors.Join(out.Sync(), out.Close(), os.Rename(out.Name(), target)); err != nil {
-		return &writeError{err}
 	}
 	return nil
 }

@@ -2,15 +2,17 @@ package clerk
 
 import (
 	"embed"
-	"encoding/json"
 	"fmt"
 	"strings"
 
 	"dengbei/cmd/dengbei/packing"
+	"dengbei/registry/locale"
 )
 
 //go:embed locale/*.json
 var localeFiles embed.FS
+
+var catalogues = locale.Embedded(localeFiles)
 
 // texts are those of one language.
 type texts struct {
@@ -23,15 +25,7 @@ func loadTexts(lang string) texts {
 	if lang != "en" {
 		lang = "zh-CN"
 	}
-	t := texts{lang: lang}
-	b, err := localeFiles.ReadFile("locale/" + lang + ".json")
-	if err == nil {
-		err = json.Unmarshal(b, &t.m)
-	}
-	if err != nil {
-		panic("clerk: locale " + lang + ": " + err.Error()) // they are part of the program
-	}
-	return t
+	return texts{lang: lang, m: catalogues()[lang]}
 }
 
 // text returns the text of a key; values fill in its {} places in their order.

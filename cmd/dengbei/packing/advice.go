@@ -3,15 +3,14 @@ package packing
 import (
 	"cmp"
 	"embed"
-	"encoding/json"
 	"errors"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
+	"dengbei/registry/locale"
 )
 
 // Advice is one thing to mend or to look at.
@@ -76,21 +75,7 @@ func rank(a Advice) int {
 var localeFiles embed.FS
 
 // texts returns language → key → text, parsed on first use and never changed.
-var texts = sync.OnceValue(func() map[string]map[string]string {
-	all := map[string]map[string]string{}
-	for _, lang := range []string{"zh-CN", "en"} {
-		b, err := localeFiles.ReadFile("locale/" + lang + ".json")
-		if err != nil {
-			panic("packing: " + err.Error())
-		}
-		var m map[string]string
-		if err := json.Unmarshal(b, &m); err != nil {
-			panic("packing: locale " + lang + ": " + err.Error())
-		}
-		all[lang] = m
-	}
-	return all
-})
+var texts = locale.Embedded(localeFiles)
 
 // say returns a text with its {places} filled in; pairs are names and values.
 func say(lang, key string, pairs ...string) string {

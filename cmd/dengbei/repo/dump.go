@@ -2,7 +2,6 @@ package repo
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/durable"
 )
 
 func (r *commands) dumpCommand() *cobra.Command {
@@ -92,25 +92,16 @@ func writeWhole(name string, write func(io.Writer) error) error {
 		}
 		return errors.Join(write(f), f.Close())
 	}
-	f, err := os.CreateTemp(filepath.Dir(name), ".dengbei-dump-")
+	var leftOut error
+	err := durable.Stream(name, 0o600, true, func(w io.Writer) error {
+		err := write(w)
+		if errors.As(err, new(incomplete)) {
+			leftOut, err = err, nil
+		}
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name()) // gone if all went well
-	werr := write(f)
-	var part incomplete
-	if werr != nil && !errors.As(werr, &part) {
-		return errors.Join(werr, f.Close())
-	}
-	if err := errors.Join(f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("write %s: %w", name, err)
-	}
-	if err := os.Rename(f.Name(), name); err != nil {
-		return err
-	}
-	dir, err := os.Open(filepath.Dir(name))
-	if err != nil {
-		return err
-	}
-	return errors.Join(werr, dir.Sync(), dir.Close())
+	return leftOut
 }
