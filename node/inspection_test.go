@@ -12,6 +12,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
+	"dengbei/registry/structure/structuretest"
 )
 
 func TestInspectionOf(t *testing.T) {
@@ -67,7 +68,7 @@ func TestAUnitIsHeldToItsOwnScheme(t *testing.T) {
 
 func TestNoPolicyDecidesOnABrokenSeal(t *testing.T) {
 	t.Parallel()
-	sealed, err := os.ReadFile("../registry/fournature/testdata/发票示例.ofd")
+	sealed, _, err := structuretest.SealedOFD("民政局", func(_ string, b []byte) []byte { return append(b, '\n') })
 	if err != nil {
 		t.Fatal(err)
 	}

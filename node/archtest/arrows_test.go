@@ -65,6 +65,7 @@ func arrows() map[string][]string {
 		"registry/internal/durable":    {},
 		"replication/internal/durable": {},
 
+		"registry/internal/corpus":         {"registry/structure/structuretest"},
 		"registry/structure/structuretest": {"registry/timestamp", "registry/timestamp/timestamptest"},
 		"registry/timestamp":               {}, // RFC 3161 is nobody's but its own
 		"registry/timestamp/timestamptest": {},

@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"archive/zip"
 	"context"
 	"crypto/sha512"
 	"errors"
@@ -17,37 +16,6 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/registry/intake"
 )
-
-// conformance returns the bags of the Library of Congress conformance suite, in the public domain: version/kind/name → files.
-func conformance(t *testing.T) map[string]map[string]string {
-	t.Helper()
-	z, err := zip.OpenReader("testdata/bagit-conformance.zip")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer z.Close()
-	bags := map[string]map[string]string{}
-	for _, f := range z.File {
-		parts := strings.SplitN(f.Name, "/", 4)
-		if len(parts) < 4 {
-			continue
-		}
-		name := strings.Join(parts[:3], "/")
-		if bags[name] == nil {
-			bags[name] = map[string]string{}
-		}
-		r, err := f.Open()
-		if err != nil {
-			t.Fatal(err)
-		}
-		b, err := io.ReadAll(r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		bags[name][parts[3]] = string(b)
-	}
-	return bags
-}
 
 func TestBagConformance(t *testing.T) {
 	want := map[string]string{ // faults that must be named; nothing else may fail

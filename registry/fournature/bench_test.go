@@ -9,6 +9,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/registry/intake"
+	"dengbei/registry/internal/corpus"
 )
 
 // BenchmarkInspect reads large unknown files and many small known ones from disk, as an inspection does.
@@ -23,7 +24,7 @@ func BenchmarkInspect(b *testing.B) {
 			c.Read(buf)
 			return buf
 		}},
-		"small PDF": {200, func(int) []byte { return sample(b, "text_only_pdfa1b.pdf") }},
+		"small PDF": {200, func(int) []byte { return corpus.File(b, "pdfa-1b.pdf") }},
 	} {
 		b.Run(name, func(b *testing.B) {
 			dir := b.TempDir()

@@ -6,9 +6,9 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"testing"
+
+	"dengbei/registry/internal/corpus"
 )
 
 // zipped makes a container of the given entries.
@@ -129,19 +129,9 @@ func TestContainerLargerThanTheEdges(t *testing.T) {
 
 // FuzzRecognise looks for bytes that trip the recogniser, its container readers above all.
 func FuzzRecognise(f *testing.F) {
-	entries, err := os.ReadDir("testdata")
-	if err != nil {
-		f.Fatal(err)
-	}
-	for _, e := range entries {
-		if e.IsDir() {
-			continue
-		}
-		b, err := os.ReadFile(filepath.Join("testdata", e.Name()))
-		if err != nil {
-			f.Fatal(err)
-		}
-		f.Add(e.Name(), b[:min(len(b), 40<<10)])
+	for _, name := range corpus.Names() {
+		b := corpus.File(f, name)
+		f.Add(name, b[:min(len(b), 40<<10)])
 	}
 	f.Add("a.p7s", []byte{0x30, 0x80, 6, 9, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 1, 7, 2, 0xa0, 0x80, 0x30, 0x80, 2, 1, 1, 0, 0, 0, 0, 0, 0})
 	formats := sharedFormats()
@@ -156,7 +146,7 @@ func FuzzRecognise(f *testing.F) {
 }
 
 func TestHostileCompoundFiles(t *testing.T) {
-	doc := sample(t, "lorem-ipsum.doc")
+	doc := corpus.File(t, "word97.doc")
 	put := func(at int, v uint32) func([]byte) {
 		return func(b []byte) { binary.LittleEndian.PutUint32(b[at:], v) }
 	}

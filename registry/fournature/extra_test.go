@@ -3,7 +3,6 @@ package fournature
 import (
 	"errors"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"dengbei/registry/intake"
+	"dengbei/registry/internal/corpus"
 )
 
 func inspectOne(t *testing.T, p Package, m *MetadataScheme, item string) (*Report, *ItemResult) {
@@ -46,12 +46,8 @@ func TestAPrintedMarkWaitsForAPerson(t *testing.T) {
 }
 
 func TestTextThatWasNotReadDoesNotPass(t *testing.T) {
-	for _, name := range []string{"text_only_pdfa1b.pdf", "lorem-ipsum.doc", "lorem-ipsum.im.png"} {
-		b, err := os.ReadFile("testdata/" + name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		p := pack(t, map[string][]byte{name: b})
+	for _, name := range []string{"pdfa-1b.pdf", "word97.doc", "image.png"} {
+		p := pack(t, map[string][]byte{name: corpus.File(t, name)})
 		p.Submission.Records[0].Opening = intake.OpeningOpen
 		for _, item := range []string{"X-2", "X-3"} {
 			if _, i := inspectOne(t, p, nil, item); i.Result != Open || i.Code != "text_unread" || i.Blocking {

@@ -8,8 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,6 +19,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/registry/intake"
+	"dengbei/registry/internal/corpus"
 	"dengbei/registry/structure"
 )
 
@@ -30,16 +29,6 @@ func at() time.Time { return time.Date(2026, 3, 1, 1, 2, 3, 0, time.UTC) }
 
 // sharedFormats are loaded once for all tests: under the race detector it takes long.
 var sharedFormats = sync.OnceValue(func() *Formats { return new(Formats) })
-
-// sample returns a file of testdata.
-func sample(t testing.TB, name string) []byte {
-	t.Helper()
-	b, err := os.ReadFile(filepath.Join("testdata", name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return b
-}
 
 // pack describes files as one record and serves their content.
 func pack(t testing.TB, files map[string][]byte) Package {
@@ -94,8 +83,8 @@ func found(r *Report) []string {
 
 func TestInspectGoodPackage(t *testing.T) {
 	files := map[string][]byte{}
-	for _, n := range []string{"发票示例.ofd", "text_only_pdfa1b.pdf", "lorem-ipsum.im.png", "lorem-ipsum.oo3.2.odt", "lorem-ipsum.doc"} {
-		files[n] = sample(t, n)
+	for _, n := range []string{"印章已损.ofd", "pdfa-1b.pdf", "image.png", "text.odt", "word97.doc"} {
+		files[n] = corpus.File(t, n)
 	}
 	files["说明.txt"] = []byte("本卷共五件,均为电子原件。\n")
 	p := pack(t, files)
@@ -107,11 +96,11 @@ func TestInspectGoodPackage(t *testing.T) {
 		return names, nil
 	}
 	r := inspect(t, p)
-	if got := found(r); r.Overall != Warn || !slices.Equal(got, []string{"1-1c seal_broken WARN 发票示例.ofd"}) { // it was altered after it was sealed
+	if got := found(r); r.Overall != Warn || !slices.Equal(got, []string{"1-1c seal_broken WARN 印章已损.ofd"}) { // it was altered after it was sealed
 		t.Fatalf("overall = %s, findings %v; want WARN for the seal alone", r.Overall, got)
 	}
-	want := map[string]string{"发票示例.ofd": "dengbei ofd", "text_only_pdfa1b.pdf": "pronom fmt/354", "lorem-ipsum.im.png": "pronom fmt/12",
-		"lorem-ipsum.oo3.2.odt": "pronom fmt/291", "lorem-ipsum.doc": "pronom fmt/40", "说明.txt": "pronom x-fmt/111"}
+	want := map[string]string{"印章已损.ofd": "dengbei ofd", "pdfa-1b.pdf": "pronom fmt/354", "image.png": "pronom fmt/12",
+		"text.odt": "pronom fmt/291", "word97.doc": "pronom fmt/40", "说明.txt": "pronom x-fmt/111"}
 	for _, f := range r.Files {
 		if got := f.Registry + " " + f.ID; got != want[f.Path] || f.Size != int64(len(files[f.Path])) {
 			t.Errorf("format of %s = %s, %d bytes; want %s, %d", f.Path, got, f.Size, want[f.Path], len(files[f.Path]))
@@ -126,8 +115,8 @@ func TestInspectGoodPackage(t *testing.T) {
 }
 
 func TestInspectFindings(t *testing.T) {
-	png := sample(t, "lorem-ipsum.im.png")
-	odt := sample(t, "lorem-ipsum.oo3.2.odt")
+	png := corpus.File(t, "image.png")
+	odt := corpus.File(t, "text.odt")
 	for name, row := range map[string]struct {
 		files   map[string][]byte
 		change  func(*Package)
@@ -174,10 +163,10 @@ func TestInspectFindings(t *testing.T) {
 		"an empty file":           {map[string][]byte{"a.txt": nil}, nil, Warn, []string{"2-7 file_empty WARN a.txt"}},
 		"an unknown format":       {map[string][]byte{"a.qqq": {0, 1, 2, 3, 250, 251, 252, 253}}, nil, Warn, []string{"3-3 format_unknown WARN a.qqq"}},
 		"a wrong extension":       {map[string][]byte{"a.pdf": png}, nil, Warn, []string{"3-3 format_extension WARN a.pdf"}},
-		"an OFD called zip":       {map[string][]byte{"a.zip": sample(t, "发票示例.ofd")}, nil, Warn, []string{"1-1c seal_broken WARN a.zip", "3-3 format_extension WARN a.zip"}},
-		"a PDF without header":    {map[string][]byte{"a.pdf": sample(t, "T01_006_header-invalid-syntax-no-pdf.pdf")}, nil, Warn, []string{"3-3 format_unknown WARN a.pdf"}},
-		"a PDF without xref":      {map[string][]byte{"a.pdf": sample(t, "T03_001_no-cross-reference-table.pdf")}, nil, Warn, []string{"3-4 structure_damaged WARN a.pdf"}},
-		"a PDF cut off":           {map[string][]byte{"a.pdf": sample(t, "text_only_pdfa1b.pdf")[:30000]}, nil, Warn, []string{"3-4 structure_damaged WARN a.pdf"}},
+		"an OFD called zip":       {map[string][]byte{"a.zip": corpus.File(t, "印章已损.ofd")}, nil, Warn, []string{"1-1c seal_broken WARN a.zip", "3-3 format_extension WARN a.zip"}},
+		"a PDF without header":    {map[string][]byte{"a.pdf": corpus.File(t, "no-header.pdf")}, nil, Warn, []string{"3-3 format_unknown WARN a.pdf"}},
+		"a PDF without xref":      {map[string][]byte{"a.pdf": corpus.File(t, "no-xref.pdf")}, nil, Warn, []string{"3-4 structure_damaged WARN a.pdf"}},
+		"a PDF cut off":           {map[string][]byte{"a.pdf": corpus.File(t, "pdfa-1b.pdf")[:30000]}, nil, Warn, []string{"3-4 structure_damaged WARN a.pdf"}},
 		"a PNG cut off":           {map[string][]byte{"b.png": png[:len(png)-500]}, nil, Warn, []string{"3-3 format_unknown WARN b.png", "3-4 structure_damaged WARN b.png"}},
 		"an ODT cut off":          {map[string][]byte{"a.odt": odt[:len(odt)-100]}, nil, Pending, []string{"3-4 structure_damaged WARN a.odt", "3-8 structure_left MANUAL a.odt"}},
 		"a container that is one": {map[string][]byte{"a.odt": odt}, nil, Open, nil},
@@ -196,7 +185,7 @@ func TestInspectFindings(t *testing.T) {
 }
 
 func TestEveryItemIsAccountedForAndNoneIsInvented(t *testing.T) {
-	p := pack(t, map[string][]byte{"b.png": sample(t, "lorem-ipsum.im.png")})
+	p := pack(t, map[string][]byte{"b.png": corpus.File(t, "image.png")})
 	for _, link := range []string{Archiving, Transfer, Preservation} {
 		s := schemeOf(t, link)
 		r, err := Inspect(t.Context(), p, s, Options{Now: at(), Formats: sharedFormats()})
@@ -255,7 +244,7 @@ func TestBlockingItemThatNobodyLookedAtKeepsTheReportPending(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r, err := Inspect(t.Context(), pack(t, map[string][]byte{"b.png": sample(t, "lorem-ipsum.im.png")}), s, Options{Now: at(), Formats: sharedFormats()})
+	r, err := Inspect(t.Context(), pack(t, map[string][]byte{"b.png": corpus.File(t, "image.png")}), s, Options{Now: at(), Formats: sharedFormats()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -305,7 +294,7 @@ func TestDiskErrorEndsTheInspection(t *testing.T) {
 
 // TestPatienceEnds: digests are compared however long it takes; what was not looked into is for a person, and never a pass.
 func TestPatienceEnds(t *testing.T) {
-	p := pack(t, map[string][]byte{"a.pdf": sample(t, "text_only_pdfa1b.pdf"), "b.png": sample(t, "lorem-ipsum.im.png")})
+	p := pack(t, map[string][]byte{"a.pdf": corpus.File(t, "pdfa-1b.pdf"), "b.png": corpus.File(t, "image.png")})
 	r, err := Inspect(t.Context(), p, schemeOf(t, Transfer), Options{Now: at(), Formats: sharedFormats(), Patience: 1})
 	if err != nil {
 		t.Fatal(err)
@@ -326,7 +315,7 @@ func TestSlowFileHoldsUp(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	c := new(capture)
-	c.Write(sample(t, "text_only_pdfa1b.pdf"))
+	c.Write(corpus.File(t, "pdfa-1b.pdf"))
 	_, problems, _ := lookInside(ctx, "a.pdf", c, nil, sharedFormats(), nil)
 	if !slices.ContainsFunc(problems, func(p problem) bool { return p.item == "3-8" && p.result == Open }) {
 		t.Errorf("problems = %v; want 3-8 open", problems)

@@ -18,6 +18,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/registry/intake"
+	"dengbei/registry/internal/corpus"
 	"dengbei/registry/structure/structuretest"
 )
 
@@ -97,7 +98,7 @@ func examples(t *testing.T) map[string][2]example {
 		t.Fatal(err)
 	}
 	moved := func(b []byte) []byte { return bytes.Replace(b, []byte("[0 0 200 200]"), []byte("[0 0 200 201]"), 1) }
-	pdf, png := sample(t, "text_only_pdfa1b.pdf"), sample(t, "lorem-ipsum.im.png")
+	pdf, png := corpus.File(t, "pdfa-1b.pdf"), corpus.File(t, "image.png")
 	declared := func(format string) example {
 		return example{files: text, change: func(p *Package) {
 			p.Items = func(_ int, visit func(Described) error) error {
@@ -134,7 +135,7 @@ func examples(t *testing.T) map[string][2]example {
 		"2-9": one("scope: [{when: {文种: 通知}, retention: 30年}]", elements("文种", "通知", "保管期限", "永久"), elements("文种", "通知", "保管期限", "10年")),
 		"3-3": file("a.png", png, pdf),
 		"3-4": file("a.pdf", pdf, pdf[:len(pdf)/2]),
-		"3-5": {{files: map[string][]byte{"a.png": png}}, {files: map[string][]byte{"a.doc": sample(t, "lorem-ipsum.doc")}}},
+		"3-5": {{files: map[string][]byte{"a.png": png}}, {files: map[string][]byte{"a.doc": corpus.File(t, "word97.doc")}}},
 		"3-8": file("a.xml", []byte(`<?xml version="1.0"?><a/>`), []byte(`<?xml version="1.0"?><!DOCTYPE a [<!ENTITY x "y">]><a>&x;</a>`)),
 		"4-1": {{files: text, options: Options{Scanner: fakeScanner{made: at(), verdict: findsEvil}}}, {files: text, options: Options{Scanner: fakeScanner{made: at().AddDate(-1, 0, 0), verdict: findsEvil}}}},
 		"4-2": {{files: text, options: Options{Scanner: fakeScanner{made: at(), verdict: findsEvil}}},

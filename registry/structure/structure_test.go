@@ -17,8 +17,6 @@ import (
 	"image/color/palette"
 	"image/gif"
 	"math/big"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -30,18 +28,9 @@ import (
 	"github.com/pdfcpu/pdfcpu/pkg/api"
 	"github.com/pdfcpu/pdfcpu/pkg/pdfcpu/model"
 
+	"dengbei/registry/internal/corpus"
 	"dengbei/registry/structure/structuretest"
 )
-
-// sample returns a file of the inspection's test data.
-func sample(t testing.TB, name string) []byte {
-	t.Helper()
-	b, err := os.ReadFile(filepath.Join("..", "fournature", "testdata", name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return b
-}
 
 // codes returns what Look remarks about b.
 func codes(t testing.TB, b []byte, roots *smx509.CertPool) ([]string, string) {
@@ -122,7 +111,7 @@ func encryptedPDF(t testing.TB, password string) []byte {
 	withoutFiles()
 	conf := model.NewAESConfiguration(password, "owner", 256)
 	var b bytes.Buffer
-	if err := api.Encrypt(bytes.NewReader(sample(t, "text_only_pdfa1b.pdf")), &b, conf); err != nil {
+	if err := api.Encrypt(bytes.NewReader(corpus.File(t, "pdfa-1b.pdf")), &b, conf); err != nil {
 		t.Fatal(err)
 	}
 	return b.Bytes()
@@ -218,7 +207,7 @@ func jp2(stream string) []byte {
 }
 
 func TestLook(t *testing.T) {
-	sound, png, odt, doc := sample(t, "text_only_pdfa1b.pdf"), sample(t, "lorem-ipsum.im.png"), sample(t, "lorem-ipsum.oo3.2.odt"), sample(t, "lorem-ipsum.doc")
+	sound, png, odt, doc := corpus.File(t, "pdfa-1b.pdf"), corpus.File(t, "image.png"), corpus.File(t, "text.odt"), corpus.File(t, "word97.doc")
 	locked := zipped(t, "a.txt", "secret")
 	for _, at := range []int{6, bytes.Index(locked, []byte("PK\x01\x02")) + 8} {
 		locked[at] |= 1
@@ -249,8 +238,8 @@ func TestLook(t *testing.T) {
 		"a PDF with a packed action":        {packedPDF("<</Type/Action/S/JavaScript/JS(a)>>"), "active_content"},
 		"a large PDF":                       {pdf("", catalogue, pages, page, stream("", strings.Repeat("x", maxPDFBytes))), "structure_left signature_unread"},
 		"a large PDF with a password":       {pdf("/Encrypt 5 0 R", catalogue, pages, page, stream("", strings.Repeat("x", maxPDFBytes)), "<</Filter/Standard>>"), "encrypted"},
-		"a PDF without a table":             {sample(t, "T03_001_no-cross-reference-table.pdf"), "structure_damaged"},
-		"a PDF whose end runs on":           {sample(t, "T04_001_EOF-not-standalone.pdf"), "structure_damaged"},
+		"a PDF without a table":             {corpus.File(t, "no-xref.pdf"), "structure_damaged"},
+		"a PDF whose end runs on":           {corpus.File(t, "eof-not-alone.pdf"), "structure_damaged"},
 		"a PDF/A with other permissions":    {pdfA("/Perms<</XX(a)>>", "q Q"), "claim_broken"},
 		"a PDF/A with an image by LZW":      {pdfA("", "q BI /W 1 /H 1 /F /LZW ID x EI Q"), "claim_broken"},
 		"a PDF/A with an image by Flate":    {pdfA("", "q BI /W 1 /H 1 /F /Fl ID x EI Q"), ""},
@@ -317,7 +306,7 @@ func largeGIF(t testing.TB) []byte {
 func TestLookEnds(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	for name, b := range map[string][]byte{"PDF": sample(t, "text_only_pdfa1b.pdf"), "PNG": sample(t, "lorem-ipsum.im.png"), "TIFF": tiff("1234")} {
+	for name, b := range map[string][]byte{"PDF": corpus.File(t, "pdfa-1b.pdf"), "PNG": corpus.File(t, "image.png"), "TIFF": tiff("1234")} {
 		remarks, _ := Look(ctx, File{Content: bytes.NewReader(b), Size: int64(len(b))})
 		if !slices.ContainsFunc(remarks, func(r Remark) bool { return r.Code == Unopened }) {
 			t.Errorf("%s: Look without time = %v", name, remarks)
@@ -419,7 +408,7 @@ func TestSignatures(t *testing.T) {
 		"sealed, and a picture added":        {picture, sealRoots, "seal_holds seal_partial"},
 		"sealed and a page changed":          {changed, sealRoots, "seal_broken"},
 		"sealed and the list of it changed":  {otherSeal, sealRoots, "seal_broken"},
-		"an invoice, altered after its seal": {sample(t, "发票示例.ofd"), nil, "seal_broken"},
+		"an invoice, altered after its seal": {corpus.File(t, "印章已损.ofd"), nil, "seal_broken"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got, _ := codes(t, row.b, row.roots); strings.Join(got, " ") != row.want {
@@ -497,7 +486,7 @@ func FuzzLook(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	for _, b := range [][]byte{signed, sealedFile, tiff("1234"), jp2("\xff\x4f....\xff\xd9"), []byte(`<?xml version="1.0"?><a/>`), sample(f, "T03_001_no-cross-reference-table.pdf")} {
+	for _, b := range [][]byte{signed, sealedFile, tiff("1234"), jp2("\xff\x4f....\xff\xd9"), []byte(`<?xml version="1.0"?><a/>`), corpus.File(f, "no-xref.pdf")} {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
