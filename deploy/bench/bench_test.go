@@ -72,8 +72,12 @@ func runs(dengbei string) []run {
 			name: "registry", program: "registry", rows: registryRows, peers: []string{"etcd"},
 		},
 		{
-			name: "registry with no peer there", program: "registry", args: []string{"--only", "registrations, 64 at", "--etcd", absent, "--bare"},
-			rows: append(registryRows[4:8:8], "registrations, 64 at a time, rate of call, signature and Raft alone"), peers: []string{"etcd"}, alone: true,
+			name: "registry with no peer there", program: "registry", args: []string{"--only", "registrations, 64 at", "--etcd", absent},
+			rows: registryRows[4:8], peers: []string{"etcd"}, alone: true,
+		},
+		{
+			name: "registry against another build", program: "registry", args: []string{"--only", "registrations, 64 at", "--rounds", "2", "--against", dengbei},
+			rows: registryRows[4:8],
 		},
 		{
 			name: "members", program: "members", args: []string{"--members", "4", "--voters", "3", "--kills", "1", "--seconds", "1"}, rows: memberRows,

@@ -1,7 +1,7 @@
 // Command registry measures how fast three nodes register and answer, beside three nodes of etcd on this machine: processes
 // on the loopback, everything synced to disk before it is confirmed.
 //
-//	go run ./deploy/bench/registry [--quick] [--json] [--rounds N] [--seconds N] [--only TEXT] [--etcd PROGRAM] [--bare] [--dir DIRECTORY]
+//	go run ./deploy/bench/registry [--quick] [--json] [--rounds N] [--seconds N] [--only TEXT] [--etcd PROGRAM] [--against PROGRAM] [--dir DIRECTORY]
 //
 // A registration is one call to the leader with a signed submission of one record; etcd puts a value of the same size under a
 // key of its own. Both are asked by the same generator of load in this process, in turn. A registration also makes a number, a
@@ -11,8 +11,7 @@
 // Under such load the catalogue falls behind. Each kind of registration is also counted until all three have caught up, and the next
 // begins only then.
 //
-// With --bare the least that a registration needs is compared with etcd too: a call, one signature, and Raft with its log store. No
-// registry that is built of these is faster on this machine, whatever it does with its state.
+// With --against another build of dengbei takes the place of etcd, in many short pairs.
 //
 // A ratio above 1 says that dengbei is faster.
 package main
@@ -39,18 +38,18 @@ type flags struct {
 	seconds int
 	only    string
 	etcd    string
-	bare    bool
+	against string
 	dir     string
 }
 
 func main() {
 	var f flags
 	f.Register(flag.CommandLine)
-	flag.IntVar(&f.rounds, "rounds", 0, "how often everything is run; by default 3, with --quick 1")
+	flag.IntVar(&f.rounds, "rounds", 0, "how often everything is run; by default 3, with --quick 1; ten times that with --against")
 	flag.IntVar(&f.seconds, "seconds", 0, "how many `seconds` each kind of load lasts; by default 5, with --quick 1")
 	flag.StringVar(&f.only, "only", "", "only kinds of load whose name has this `text`")
 	flag.StringVar(&f.etcd, "etcd", "etcd", "etcd's `program`")
-	flag.BoolVar(&f.bare, "bare", false, "also measure a call, a signature and Raft with its log store, without a registry")
+	flag.StringVar(&f.against, "against", "", "compare with this dengbei `program` instead of etcd")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for the nodes' data; by default a temporary one")
 	process.Main("registry", func(ctx context.Context) error {
 		flag.Parse()
@@ -77,6 +76,9 @@ func run(ctx context.Context, f *flags) (err error) {
 		if f.Quick {
 			f.rounds = 1
 		}
+		if f.against != "" {
+			f.rounds *= 10
+		}
 	}
 	if f.seconds == 0 {
 		f.seconds = 5
@@ -91,22 +93,22 @@ func run(ctx context.Context, f *flags) (err error) {
 	defer os.RemoveAll(dir)
 	r := report.New("registry")
 	r.SetQuick(f.Quick)
+	programs, err := network.Build(ctx, dir)
+	if err != nil {
+		return err
+	}
+	if f.against != "" {
+		if err := against(ctx, f, programs, dir, r); err != nil {
+			return err
+		}
+		return r.Print(os.Stdout, f.JSON)
+	}
 	r.Note("three nodes each, %d rounds of %d s, medians", f.rounds, f.seconds)
 	peer, err := process.FindPeer(ctx, "etcd", f.etcd, "--version")
 	if err != nil {
 		r.NotCompared("etcd", err)
 	}
-	programs, err := network.Build(ctx, dir)
-	if err != nil {
-		return err
-	}
 	b := &bench{loads: loads(f.only), length: time.Duration(f.seconds) * time.Second, results: map[string]map[bool][]result{}}
-	alone := &bench{length: b.length, results: map[string]map[bool][]result{}}
-	for _, l := range b.loads {
-		if l.what == writes {
-			alone.loads = append(alone.loads, l)
-		}
-	}
 	for round := range f.rounds {
 		for _, theirs := range []bool{round%2 == 1, round%2 == 0} {
 			if theirs && peer.Path == "" {
@@ -125,38 +127,9 @@ func run(ctx context.Context, f *flags) (err error) {
 				return err
 			}
 		}
-		if f.bare {
-			if err := alone.bare(ctx, dir); err != nil {
-				return err
-			}
-		}
 	}
 	b.report(r, peer.Version)
-	if f.bare {
-		for _, l := range alone.loads {
-			least := median(alone.results[l.name][true], func(x result) float64 { return x.rate })
-			row := report.Row{Name: l.name + ", rate of call, signature and Raft alone", Unit: "/s", Ours: least}
-			if theirs := b.results[l.name][true]; len(theirs) > 0 {
-				row.Peer, row.PeerName = median(theirs, func(x result) float64 { return x.rate }), peer.Version
-				row.Ratio = row.Ours / row.Peer
-			}
-			r.Add(row)
-		}
-	}
 	return r.Print(os.Stdout, f.JSON)
-}
-
-// bare does a round with the least that a registration needs.
-func (b *bench) bare(ctx context.Context, dir string) error {
-	at, err := os.MkdirTemp(dir, "bare-")
-	if err != nil {
-		return err
-	}
-	s, err := openBare(ctx, at)
-	if err != nil {
-		return err
-	}
-	return errors.Join(b.round(ctx, s, true), s.stop(), os.RemoveAll(at))
 }
 
 func open(ctx context.Context, programs network.Programs, peer process.Peer, theirs bool, dir string) (store, error) {
