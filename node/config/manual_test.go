@@ -17,6 +17,8 @@ func TestErrorsNameTheLine(t *testing.T) {
 		"accounts:\n  idle: 10m\n  lock_after: 99": 5, "links:\n  - closed: true\n  - closed: true\n    hours: 8": 6, "witnesses:\n  - key: k": 4,
 		"quotas:\n  - bytes: 1\n  - owner: 330200": 5, "links: &a [*a]": 3, rule: 5, rule + "      file: f\n      severity: high": 7,
 		rule + "      file: f\n      digest_at: 8:00": 7, rule + "      mail: a@b.example": 3, rule + "      webhook: x": 6,
+		rule + "      webhook: http://h\n      robot: qq": 7, rule + "      file: f\n      robot: wecom": 7,
+		rule + "      webhook: http://h\n      secret_file: s": 7, rule + "      webhook: http://h\n      robot: wecom\n      secret_file: s": 8,
 		rule + "      mail: a@b.example\n  smtp: {server: 'b:25', from: a@b.example, user: u, password_file: p, tls: none}": 7,
 	} {
 		if _, err := Load(write(t, least+text)); err == nil || !strings.Contains(err.Error(), fmt.Sprintf("node.yaml:%d: ", line)) {
@@ -50,5 +52,22 @@ notifications:
   rules: [{name: hook, webhook: "https://h.example/SECRET"}, {name: mail, mail: [SECRET@b.example]}]`))
 	if all := fmt.Sprint(c.Settings()); err != nil || strings.Contains(all, "SECRET") || !strings.Contains(all, `name: "hook"`) {
 		t.Errorf("%v: %s", err, all)
+	}
+}
+
+func TestRobotsAreKnownByTheirHosts(t *testing.T) {
+	for webhook, want := range map[string]Robot{
+		"https://oapi.dingtalk.com/robot/send?access_token=t":    DingTalk,
+		"https://OAPI.DingTalk.com:443/robot/send":               DingTalk,
+		"https://qyapi.weixin.qq.com/cgi-bin/webhook/send?key=k": WeCom,
+		"https://open.feishu.cn/open-apis/bot/v2/hook/h":         Feishu,
+		"https://open.larksuite.com/open-apis/bot/v2/hook/h":     Feishu,
+		"https://open.feishu.cn/anycross/trigger/h":              "",
+		"https://adapter.example/robot/send?oapi.dingtalk.com":   "",
+		"": "",
+	} {
+		if got := (Rule{Webhook: webhook}).ChatRobot(); got != want {
+			t.Errorf("ChatRobot of %q = %q; want %q", webhook, got, want)
+		}
 	}
 }

@@ -3,8 +3,10 @@ package config
 import (
 	"net"
 	"net/mail"
+	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"dengbei/node/alarm"
@@ -32,16 +34,47 @@ type SMTP struct {
 
 // Rule sends alarms to one place: give one of mail, webhook and file.
 type Rule struct {
-	Name       string          `yaml:"name"`                 // by which people know it. Required
-	Mail       []string        `yaml:"mail" is:"private"`    // addresses
-	Webhook    string          `yaml:"webhook" is:"private"` // URL that JSON is posted to
-	File       string          `yaml:"file" is:"path"`       // gets a line of JSON for each message
-	Severity   alarm.Severity  `yaml:"severity"`             // the lowest that is sent: notice, warning (default) or critical
-	Subjects   []alarm.Subject `yaml:"subjects"`             // of records, copies, network, node and security. Empty: all
-	QuietHours string          `yaml:"quiet_hours"`          // in UTC+8, such as 22-7: what is not critical waits for their end
-	DigestAt   string          `yaml:"digest_at"`            // time in UTC+8, such as 08:00, of a daily digest, which comes also if all is well
-	Language   string          `yaml:"language"`             // zh-CN (default) or en
-	Details    bool            `yaml:"details"`              // also send the node's own words, which may name records, files and accounts
+	Name       string          `yaml:"name"`                  // by which people know it. Required
+	Mail       []string        `yaml:"mail" is:"private"`     // addresses
+	Webhook    string          `yaml:"webhook" is:"private"`  // URL that JSON is posted to, or that of a chat robot
+	Robot      Robot           `yaml:"robot"`                 // dingtalk, wecom or feishu: the webhook is such a robot. Empty: recognised by the service's public host name
+	SecretFile string          `yaml:"secret_file" is:"path"` // has the signing secret of a DingTalk or Feishu robot; mode 0600. Empty: nothing is signed
+	File       string          `yaml:"file" is:"path"`        // gets a line of JSON for each message
+	Severity   alarm.Severity  `yaml:"severity"`              // the lowest that is sent: notice, warning (default) or critical
+	Subjects   []alarm.Subject `yaml:"subjects"`              // of records, copies, network, node and security. Empty: all
+	QuietHours string          `yaml:"quiet_hours"`           // in UTC+8, such as 22-7: what is not critical waits for their end
+	DigestAt   string          `yaml:"digest_at"`             // time in UTC+8, such as 08:00, of a daily digest, which comes also if all is well
+	Language   string          `yaml:"language"`              // zh-CN (default) or en
+	Details    bool            `yaml:"details"`               // also send the node's own words, which may name records, files and accounts
+}
+
+// Robot is a chat service whose group robots take messages in a form of their own.
+type Robot string
+
+// The chat services.
+const (
+	DingTalk Robot = "dingtalk"
+	WeCom    Robot = "wecom"
+	Feishu   Robot = "feishu"
+)
+
+// ChatRobot returns the service whose robot the webhook is, or "" for any other rule.
+func (r Rule) ChatRobot() Robot {
+	u, err := url.Parse(r.Webhook)
+	if r.Robot != "" || err != nil {
+		return r.Robot
+	}
+	switch strings.ToLower(u.Hostname()) {
+	case "oapi.dingtalk.com":
+		return DingTalk
+	case "qyapi.weixin.qq.com":
+		return WeCom
+	case "open.feishu.cn", "open.larksuite.com":
+		if strings.HasPrefix(u.Path, "/open-apis/bot/") { // the host has other kinds of webhooks too
+			return Feishu
+		}
+	}
+	return ""
 }
 
 // Quiet reports whether an instant lies in the quiet hours.
@@ -100,6 +133,12 @@ func (r Rule) validate() error {
 		return invalid("mail", "mail has something that is no address")
 	case r.Webhook != "" && !isWebAddress(r.Webhook):
 		return invalid("webhook", "webhook: want http://… or https://…")
+	case !slices.Contains([]Robot{"", DingTalk, WeCom, Feishu}, r.Robot):
+		return invalid("robot", "robot: want dingtalk, wecom or feishu") // not quoted: it may be the URL
+	case r.Robot != "" && r.Webhook == "":
+		return invalid("robot", "robot needs the robot's URL as webhook")
+	case r.SecretFile != "" && r.ChatRobot() != DingTalk && r.ChatRobot() != Feishu:
+		return invalid("secret_file", "secret_file is only for the robots dingtalk and feishu")
 	case r.Severity != "" && r.Severity.Rank() < 0:
 		return invalid("severity", "severity %q, want one of %v", r.Severity, alarm.Severities())
 	case slices.ContainsFunc(r.Subjects, func(s alarm.Subject) bool { return !slices.Contains(alarm.Subjects(), s) }):

@@ -1,7 +1,6 @@
 package notify
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -9,45 +8,17 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/wneessen/go-mail"
 
 	"dengbei/node/config"
 	"dengbei/node/durable"
-	"dengbei/node/identity"
 )
-
-func post(ctx context.Context, address string, m Message) error {
-	body, err := json.Marshal(m)
-	if err != nil {
-		return err
-	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodPost, address, bytes.NewReader(body))
-	var answer *http.Response
-	if err == nil {
-		r.Close = true
-		r.Header.Set("Content-Type", "application/json")
-		// After a redirect nothing would be posted, and all would seem well.
-		answer, err = (&http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}).Do(r)
-	}
-	if e, ok := errors.AsType[*url.Error](err); ok {
-		err = e.Err // the URL may be a secret
-	}
-	if err != nil {
-		return err
-	}
-	defer answer.Body.Close()
-	if answer.StatusCode/100 != 2 {
-		return fmt.Errorf("the webhook answers with status %d", answer.StatusCode)
-	}
-	return nil
-}
 
 // appendTo opens the file each time, so that it can be rotated.
 func appendTo(path string, m Message) error {
@@ -100,12 +71,25 @@ func sendLetter(ctx context.Context, server config.SMTP, to string, m Message) e
 	letter.Subject(m.Title)
 	letter.SetGenHeader("Auto-Submitted", "auto-generated") // RFC 3834: nobody answers that he is away
 	letter.SetBodyString(mail.TypeTextPlain, m.Text)
+	ctx, hangUp := context.WithCancel(ctx)
+	defer hangUp()
 	client, err := mailClient(ctx, server)
 	if err != nil {
 		return err
 	}
-	return client.DialAndSendWithContext(ctx, letter)
+	session, err := client.DialToSMTPClientWithContext(ctx)
+	if err != nil {
+		return fmt.Errorf("connect to the mail server: %w", err)
+	}
+	err = client.SendWithSMTPClient(session, letter)
+	// The answer to the letter's end decides (RFC 5321 4.2.5). After it QQ Mail sends junk, or nothing for ten seconds.
+	defer time.AfterFunc(quitTimeout, hangUp).Stop()
+	_ = client.CloseWithSMTPClient(session)
+	return err
 }
+
+// quitTimeout is short, because all recipients of a rule share the time for one delivery.
+const quitTimeout = 250 * time.Millisecond
 
 // mailClient returns one whose connections end with ctx.
 func mailClient(ctx context.Context, server config.SMTP) (*mail.Client, error) {
@@ -120,7 +104,7 @@ func mailClient(ctx context.Context, server config.SMTP) (*mail.Client, error) {
 			return nil, errors.Join(err, fmt.Errorf("%s has no certificate", server.Roots))
 		}
 	}
-	options := []mail.Option{mail.WithTLSConfig(conf), mail.WithDialContextFunc(func(context.Context, string, string) (net.Conn, error) {
+	options := []mail.Option{mail.WithTLSConfig(conf), mail.WithoutRset(), mail.WithDialContextFunc(func(context.Context, string, string) (net.Conn, error) {
 		conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", server.Server)
 		if err != nil {
 			return nil, err
@@ -135,7 +119,7 @@ func mailClient(ctx context.Context, server config.SMTP) (*mail.Client, error) {
 		options = append(options, mail.WithTLSPolicy(mail.NoTLS))
 	}
 	if server.User != "" {
-		password, err := identity.ReadPrivate(server.PasswordFile)
+		password, err := readSecret(server.PasswordFile)
 		if err != nil {
 			return nil, err
 		}
@@ -143,7 +127,7 @@ func mailClient(ctx context.Context, server config.SMTP) (*mail.Client, error) {
 		if server.TLS == "implicit" { // the library does not see that this line is encrypted
 			way = mail.SMTPAuthPlain
 		}
-		options = append(options, mail.WithSMTPAuth(way), mail.WithUsername(server.User), mail.WithPassword(strings.TrimRight(string(password), "\r\n")))
+		options = append(options, mail.WithSMTPAuth(way), mail.WithUsername(server.User), mail.WithPassword(password))
 	}
 	return mail.NewClient(host, options...)
 }

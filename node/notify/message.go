@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"embed"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -56,22 +57,56 @@ func compose(what string, r config.Rule, f Facts, alarms []alarm.Alarm) Message 
 		first = alarms[0].Kind.What(t.Lang)
 	}
 	m.Title = t.T("title."+what, "centre", f.Centre, "what", first)
+	m.Text = m.text(t, withDetails)
+	return m
+}
+
+// length says how much a text tells of each kind of alarm.
+type length int
+
+const (
+	kindsOnly length = iota
+	withAdvice
+	withDetails
+)
+
+func (m Message) text(t *page.Catalogue, l length) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n", m.Title)
 	for _, item := range m.Alarms {
 		fmt.Fprintln(&b, t.T("item", "severity", item.Severity.In(t.Lang), "what", item.Kind.What(t.Lang), "n", item.Count))
-		for _, d := range item.Details {
-			fmt.Fprintf(&b, "  %q\n", d)
+		if l >= withDetails {
+			for _, d := range item.Details {
+				fmt.Fprintf(&b, "  %q\n", d)
+			}
 		}
-		fmt.Fprintf(&b, "%s\n\n", item.Kind.Advice(t.Lang))
+		if l >= withAdvice {
+			fmt.Fprintf(&b, "%s\n\n", item.Kind.Advice(t.Lang))
+		}
 	}
 	none := t.T("never")
-	if f.Unknown {
+	if m.Unknown {
 		none = t.T("unknown")
 	}
-	fmt.Fprintln(&b, t.T("backed_up", "at", cmp.Or(t.At(f.BackedUp), none)))
-	fmt.Fprintln(&b, t.T("proven", "at", cmp.Or(t.At(f.Proven), none)))
+	fmt.Fprintln(&b, t.T("backed_up", "at", cmp.Or(t.At(m.BackedUp), none)))
+	fmt.Fprintln(&b, t.T("proven", "at", cmp.Or(t.At(m.Proven), none)))
 	fmt.Fprintln(&b, t.T("more"))
-	m.Text = b.String()
-	return m
+	return b.String()
+}
+
+// chatText returns the text for a robot. To fit it leaves out details, then advice, then the least severe kinds, and says so.
+func (m Message) chatText(t *page.Catalogue, maxBytes int) string {
+	// Feishu and WeCom read tags such as <at> in plain text, and details may have file names.
+	plain := strings.NewReplacer("<", "＜").Replace
+	text := plain(m.text(t, withDetails))
+	shorten := func(l length) { text = plain(m.text(t, l) + t.T("shortened")) }
+	if len(text) > maxBytes {
+		shorten(withAdvice)
+	}
+	m.Alarms = slices.Clone(m.Alarms)
+	slices.SortStableFunc(m.Alarms, func(a, b Item) int { return b.Severity.Rank() - a.Severity.Rank() })
+	for ; len(text) > maxBytes && len(m.Alarms) > 0; m.Alarms = m.Alarms[:len(m.Alarms)-1] {
+		shorten(kindsOnly)
+	}
+	return text
 }

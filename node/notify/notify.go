@@ -1,4 +1,4 @@
-// Package notify tells people of alarms: by mail, webhook or file, as the rules of the configuration say.
+// Package notify tells people of alarms: by mail, chat robot, webhook or file, as the rules of the configuration say.
 //
 // Nothing is queued. Each round compares what is wrong now with what a rule has delivered, so what could not be sent, or had to wait, goes with a
 // later one. A crash repeats a message rather than lose it.
@@ -172,8 +172,10 @@ func (n *Notifier) deliver(ctx context.Context, i int, m Message) (ok bool) {
 	defer cancel()
 	var err error
 	switch r := n.cfg.Rules[i]; {
+	case r.ChatRobot() != "":
+		err = sendToRobot(ctx, r, m, time.Now())
 	case r.Webhook != "":
-		err = post(ctx, r.Webhook, m)
+		err = sendToWebhook(ctx, r.Webhook, m)
 	case r.File != "":
 		err = appendTo(r.File, m)
 	default:
