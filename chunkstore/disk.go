@@ -1,9 +1,11 @@
 package chunkstore
 
 import (
+	"errors"
 	"io"
 	"io/fs"
 	"os"
+	"syscall"
 )
 
 // Disk is every call with which a [Files] changes a file system, so that a test can write down what is done in which
@@ -69,4 +71,25 @@ func (LocalDisk) SyncDir(path string) error {
 	}
 	defer d.Close()
 	return d.Sync()
+}
+
+// ShareDisk is a [LocalDisk] that also works where directories cannot be synced or files cannot be locked, as on some SMB and NFS
+// shares. Whether a new name survives power loss is then up to the file server. A node must not use it for records.
+type ShareDisk struct {
+	LocalDisk
+
+	// Unsynced, if not nil, is told of each directory that could not be synced. It may be called concurrently.
+	Unsynced func(error)
+}
+
+// SyncDir implements [Disk].
+func (d ShareDisk) SyncDir(path string) error {
+	err := d.LocalDisk.SyncDir(path)
+	if !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
+		return err
+	}
+	if d.Unsynced != nil {
+		d.Unsynced(err)
+	}
+	return nil
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"dengbei/chunkstore/internal/atomicfile"
 )
 
 const sheetName = "README.txt"
@@ -33,19 +35,8 @@ func replaceFile(disk Disk, path string, text []byte) error {
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(text)
-	if err == nil {
-		err = f.Sync()
-	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		err = disk.Rename(path+".tmp", path)
-	}
-	if err != nil {
-		disk.Remove(path + ".tmp")
+	return atomicfile.Replace(disk, f, path, func() error {
+		_, err := f.Write(text)
 		return err
-	}
-	return disk.SyncDir(filepath.Dir(path))
+	})
 }

@@ -11,11 +11,16 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+	"time"
 
 	"dengbei/chunkstore/digest"
 )
 
 const stagePrefix = "put-"
+
+// abandonedAfter is how long a staged file must be unchanged to count as a leftover where there are no locks. A slow backup
+// may keep a pack open for days.
+const abandonedAfter = 7 * 24 * time.Hour
 
 // Staged is a file being written whose name is not known before its last byte. One goroutine at a time may use it.
 type Staged interface {
@@ -71,7 +76,7 @@ func (f *Files) createTemp() (DiskFile, error) {
 			return nil, err
 		}
 		err = syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		if err == nil {
+		if err == nil || f.worksUnlocked(err) {
 			if _, err = os.Lstat(path); err == nil {
 				return file, nil
 			}
@@ -83,6 +88,13 @@ func (f *Files) createTemp() (DiskFile, error) {
 			return nil, err
 		}
 	}
+}
+
+// worksUnlocked reports whether err says that the file system has no locks, and f may do without. The lock only protects a
+// staged file from sweeps: if one takes the file, its commit fails and nothing is damaged.
+func (f *Files) worksUnlocked(err error) bool {
+	_, share := f.disk.(ShareDisk)
+	return share && (errors.Is(err, syscall.ENOLCK) || errors.Is(err, errors.ErrUnsupported))
 }
 
 // openTemp opens a file in tmp/ and makes that first where there is none, as in what stock restic made.
@@ -230,7 +242,8 @@ func (f *Files) sweepTemp() error {
 		if err != nil {
 			continue // finished since
 		}
-		if syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB) == nil {
+		err = syscall.Flock(int(file.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
+		if st, serr := file.Stat(); err == nil || f.worksUnlocked(err) && serr == nil && time.Since(st.ModTime()) > abandonedAfter {
 			f.disk.Remove(path)
 		}
 		file.Close()

@@ -15,6 +15,8 @@ import (
 	"sort"
 	"time"
 
+	"dengbei/chunkstore"
+	"dengbei/chunkstore/internal/atomicfile"
 	"dengbei/chunkstore/repository"
 )
 
@@ -130,28 +132,12 @@ func (c *checker) saveState() error {
 	if c.options.State == "" {
 		return nil
 	}
-	dir := filepath.Dir(c.options.State)
-	tmp, err := os.CreateTemp(dir, filepath.Base(c.options.State)+".*.tmp")
+	tmp, err := os.CreateTemp(filepath.Dir(c.options.State), filepath.Base(c.options.State)+".*.tmp")
+	if err == nil {
+		// Where directories cannot be synced, power loss may bring the old state back: packs are then read again.
+		err = atomicfile.Replace(chunkstore.ShareDisk{}, tmp, c.options.State, func() error { return c.writeState(tmp) })
+	}
 	if err != nil {
-		return fmt.Errorf("state file: %w", err)
-	}
-	defer os.Remove(tmp.Name()) // not there any more after the rename
-	defer tmp.Close()
-	if err := c.writeState(tmp); err != nil {
-		return fmt.Errorf("state file: %w", err)
-	}
-	if err := errors.Join(tmp.Sync(), tmp.Close()); err != nil {
-		return fmt.Errorf("state file: %w", err)
-	}
-	if err := os.Rename(tmp.Name(), c.options.State); err != nil {
-		return fmt.Errorf("state file: %w", err)
-	}
-	d, err := os.Open(dir)
-	if err != nil {
-		return fmt.Errorf("state file: %w", err)
-	}
-	defer d.Close()
-	if err := d.Sync(); err != nil {
 		return fmt.Errorf("state file: %w", err)
 	}
 	return nil

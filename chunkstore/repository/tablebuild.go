@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -13,6 +12,9 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"dengbei/chunkstore"
+	"dengbei/chunkstore/internal/atomicfile"
 )
 
 const (
@@ -128,35 +130,20 @@ func (b *tableBuilder) write(ctx context.Context, old *tableFile, covers []ID) (
 	if err != nil {
 		return nil, err
 	}
-	defer func() {
-		if err != nil {
-			f.Close()
-			os.Remove(f.Name())
-		}
-	}()
 	w := tableWriter{ctx: ctx, b: b, old: old}
-	if err := w.write(f, covers); err != nil {
-		return nil, err
-	}
 	path := filepath.Join(b.dir, tableName)
-	for _, step := range []func() error{
-		f.Sync, f.Close,
-		func() error { return os.Rename(f.Name(), path) },
-		func() error { return syncDirectory(b.dir) },
-	} {
-		if err := step(); err != nil {
-			return nil, fmt.Errorf("%w: %w", errTable, err)
-		}
+	var unwritten error
+	err = atomicfile.Replace(chunkstore.LocalDisk{}, f, path, func() error {
+		unwritten = w.write(f, covers)
+		return unwritten
+	})
+	if unwritten != nil {
+		return nil, unwritten
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errTable, err)
 	}
 	return openTable(path, b.secret)
-}
-
-func syncDirectory(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }
 
 // removeStale removes what killed processes left in dir.

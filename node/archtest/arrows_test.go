@@ -21,14 +21,14 @@ const module = "dengbei"
 // registry, chunkstore and replication never meet but in chunkstore/digest: TestTreesNeverMeet holds that, whatever stands here.
 func arrows() map[string][]string {
 	return map[string][]string{
-		"chunkstore":            {"chunkstore/digest"},
+		"chunkstore":            {"chunkstore/digest", "chunkstore/internal/atomicfile"},
 		"chunkstore/digest":     {},
-		"chunkstore/repository": {"chunkstore", "chunkstore/digest"},
+		"chunkstore/repository": {"chunkstore", "chunkstore/digest", "chunkstore/internal/atomicfile"},
 		"chunkstore/boundary":   {},
 		"chunkstore/pattern":    {},
 		"chunkstore/archive":    {"chunkstore", "chunkstore/boundary", "chunkstore/digest", "chunkstore/repository", "chunkstore/pattern"},
 		"chunkstore/restore":    {"chunkstore", "chunkstore/digest", "chunkstore/repository", "chunkstore/pattern"},
-		"chunkstore/check":      {"chunkstore", "chunkstore/digest", "chunkstore/repository"},
+		"chunkstore/check":      {"chunkstore", "chunkstore/digest", "chunkstore/internal/atomicfile", "chunkstore/repository"},
 		"chunkstore/browse":     {"chunkstore", "chunkstore/digest", "chunkstore/repository", "chunkstore/pattern"},
 		"chunkstore/retention":  {"chunkstore", "chunkstore/digest", "chunkstore/repository"},
 		"chunkstore/prune":      {"chunkstore", "chunkstore/digest", "chunkstore/repository"},
@@ -39,6 +39,8 @@ func arrows() map[string][]string {
 		"chunkstore/chunktest":  {"chunkstore", "chunkstore/digest", "chunkstore/repository"},
 
 		"chunkstore/chunktest/ramdisk": {},
+
+		"chunkstore/internal/atomicfile": {},
 
 		"registry":             {"registry/internal/durable", "chunkstore/digest", "registry/life", "registry/registrypb", "registry/tlog"},
 		"registry/life":        {},
