@@ -73,6 +73,9 @@ type Options struct {
 	// [repository.PartialTag].
 	Checkpoint time.Duration
 
+	// SkipIfUnchanged saves no snapshot if its tree would be that of Parent. [Result.SnapshotID] is zero then.
+	SkipIfUnchanged bool
+
 	// DryRun stores nothing.
 	DryRun bool
 
@@ -157,7 +160,12 @@ func Backup(ctx context.Context, repo *repository.Repository, o Options) (*Resul
 		return a.ended(a.last), fmt.Errorf("backup: %w", err)
 	}
 	sn.Tree = root.id
-	if _, err := session.SaveSnapshot(ctx, sn); err != nil {
+	if a.asParent(ctx, root.id) {
+		err = session.Flush(ctx) // content that the repository had lost was stored again
+	} else {
+		_, err = session.SaveSnapshot(ctx, sn)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("backup: %w", err)
 	}
 	if !o.DryRun {
@@ -165,6 +173,15 @@ func Backup(ctx context.Context, repo *repository.Repository, o Options) (*Resul
 	}
 	a.result.Tree = root.id
 	return a.ended(sn.ID), nil
+}
+
+// asParent reports whether a snapshot of tree is to be skipped.
+func (a *archiver) asParent(ctx context.Context, tree repository.ID) bool {
+	if !a.options.SkipIfUnchanged || a.options.Parent.IsZero() {
+		return false
+	}
+	parent, err := a.repo.LoadSnapshot(ctx, a.options.Parent)
+	return err == nil && parent.Tree == tree && !parent.Partial()
 }
 
 // ended returns the result with the snapshot of that ID.

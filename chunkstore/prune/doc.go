@@ -13,6 +13,7 @@
 // file is in use, whatever another one says of it: the change of an index is the writing of new files, then the removal of
 // old ones, and between the two both count. The order is: new packs, index of those, index with marks, old index; later
 // the pack, then its mark. A run that was stopped at any point leaves a sound repository, and the next one goes on.
+// [Options.MakeRoom] names the one exception.
 //
 // A backup that runs beside it, without a lock that keeps them apart, is safe if the time from reading the index to
 // saving its snapshot is shorter than the grace. Let it count on a pack P that nothing else needs:

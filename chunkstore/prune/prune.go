@@ -2,9 +2,11 @@ package prune
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 )
@@ -35,6 +37,10 @@ type Options struct {
 	// NoGrace removes what nothing needs in the same run. The caller knows that nothing else works on the repository: it
 	// holds the exclusive lock, and no backup goes on without one.
 	NoGrace bool
+
+	// MakeRoom goes on when the disk is too full for a new index file, by removing packs first. With NoGrace it may also remove
+	// one index file before its replacement is written. A crash between the two loses no data, but the index must be repaired.
+	MakeRoom bool
 
 	// Phase restricts the run to one part.
 	Phase Phase
@@ -140,11 +146,20 @@ func Run(ctx context.Context, repo *repository.Repository, o Options) (Report, e
 	if err != nil {
 		return Report{}, fmt.Errorf("prune: %w", err)
 	}
-	p := &pruner{repo: repo, options: o, walked: make(map[digest.Digest]bool), report: Report{DryRun: o.DryRun}}
-	if err := p.run(ctx); err != nil {
-		return p.report, fmt.Errorf("prune: %w", err)
+	p := newPruner(repo, o)
+	err = p.run(ctx)
+	report := p.report
+	if errors.Is(err, chunkstore.ErrFull) && o.MakeRoom {
+		report, err = runOnFullDisk(ctx, repo, o, report.Removed)
 	}
-	return p.report, nil
+	if err != nil {
+		return report, fmt.Errorf("prune: %w", err)
+	}
+	return report, nil
+}
+
+func newPruner(repo *repository.Repository, o Options) *pruner {
+	return &pruner{repo: repo, options: o, walked: make(map[digest.Digest]bool), report: Report{DryRun: o.DryRun}}
 }
 
 func (p *pruner) run(ctx context.Context) error {
@@ -205,16 +220,8 @@ func (p *pruner) look(ctx context.Context, snapshots []*repository.Snapshot) err
 // as marked: a backup that comes between finds neither its blobs nor a pack that no index names and that it would take up.
 func (p *pruner) sweep(ctx context.Context) error {
 	due := p.survey.with(remove)
-	for i, k := range due {
-		p.options.Progress(Progress{"removing packs", int64(i), int64(len(due))})
-		if err := p.repo.Files().Remove(ctx, k.name()); err != nil {
-			return err
-		}
-		p.report.Removed.add(k.size)
-		k.action = drop
-	}
-	if len(due) == 0 {
-		return nil
+	if err := p.removePacks(ctx, due); err != nil || len(due) == 0 {
+		return err
 	}
 	return p.writeIndex(ctx)
 }

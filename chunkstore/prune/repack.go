@@ -50,6 +50,9 @@ type Repack struct {
 	// Small has packs rewritten that are shorter than four fifths of the size at which packs are finished.
 	Small bool
 
+	// SmallerThan has packs rewritten that are shorter than this many bytes.
+	SmallerThan int64
+
 	// Uncompressed has packs rewritten that hold blobs stored as they are. What does not shrink stays so.
 	Uncompressed bool
 }
@@ -148,7 +151,7 @@ func (p *pruner) selectPacks() []*pack {
 		if k.trees && k.data || o.Uncompressed && k.plain {
 			reasons[k] = true
 		}
-		if o.Small && k.size < repository.DefaultPackBytes/5*4 {
+		if o.Small && k.size < repository.DefaultPackBytes/5*4 || k.size < o.SmallerThan {
 			small = append(small, k)
 		}
 		if reasons[k] || k.unused() > 0 {

@@ -42,6 +42,8 @@ type Config struct {
 	ID         ID          // random name of the repository
 	Polynomial chunker.Pol // irreducible, of degree 53
 	Chunks     ChunkProfile
+
+	version1 bool // the format before compression, which is only read
 }
 
 // configJSON is the config file. Chunks is our own field, which other programs ignore; it is left out for the standard.
@@ -54,6 +56,9 @@ type configJSON struct {
 
 func (c Config) encode() ([]byte, error) {
 	j := configJSON{Version: version, ID: c.ID.String(), Polynomial: c.Polynomial}
+	if c.version1 {
+		j.Version = 1
+	}
 	if c.Chunks != StandardChunks() {
 		j.Chunks = &c.Chunks
 	}
@@ -65,7 +70,7 @@ func decodeConfig(b []byte) (Config, error) {
 	if err := json.Unmarshal(b, &j); err != nil {
 		return Config{}, fmt.Errorf("config: %w: %w", err, ErrUnreadable)
 	}
-	if j.Version != version {
+	if j.Version != version && j.Version != 1 {
 		return Config{}, fmt.Errorf("config says %d: %w", j.Version, ErrVersion)
 	}
 	id, err := hex.DecodeString(j.ID)
@@ -75,7 +80,7 @@ func decodeConfig(b []byte) (Config, error) {
 	if err := checkPolynomial(j.Polynomial); err != nil {
 		return Config{}, fmt.Errorf("config: %w", err)
 	}
-	c := Config{ID: ID(id), Polynomial: j.Polynomial, Chunks: StandardChunks()}
+	c := Config{ID: ID(id), Polynomial: j.Polynomial, Chunks: StandardChunks(), version1: j.Version == 1}
 	if j.Chunks != nil {
 		c.Chunks = *j.Chunks
 	}

@@ -22,7 +22,7 @@ var (
 	// ErrNoRepository is returned by [Open] where there is no config.
 	ErrNoRepository = errors.New("no repository here: config is missing")
 
-	// ErrVersion is returned by [Open] for a repository of another format version.
+	// ErrVersion is returned by [Open] for a repository of an unknown format version, and for any change to one of version 1.
 	ErrVersion = errors.New("repository format version is not 2")
 
 	// ErrEncoding is returned when a blob that was just encoded does not decode to what it was: the memory or the

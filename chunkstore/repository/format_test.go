@@ -137,7 +137,7 @@ func TestConfigs(t *testing.T) {
 		t.Errorf("encode() = %s; want what stock restic writes", b)
 	}
 	for _, bad := range []string{
-		``, `null`, `{}`, strings.Replace(stock, "2,", "1,", 1), strings.Replace(stock, "3541384a9a232b", "3541384a9a232a", 1),
+		``, `null`, `{}`, strings.Replace(stock, "2,", "3,", 1), strings.Replace(stock, "3541384a9a232b", "3541384a9a232a", 1),
 		strings.Replace(stock, "3541384a9a232b", "1", 1), strings.Replace(stock, "6fc3", "", 1),
 		strings.Replace(stock, `"append_only":true`, `"dengbei_chunks":{"min_bytes":1,"max_bytes":2}`, 1),
 	} {

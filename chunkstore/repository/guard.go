@@ -39,7 +39,7 @@ type guardedHealer struct {
 
 // Put implements [Files].
 func (g guarded) Put(ctx context.Context, name chunkstore.Name, r io.Reader) (int64, error) {
-	if err := g.lock.Err(); err != nil {
+	if err := g.lock.confirm(ctx, false); err != nil {
 		return 0, err
 	}
 	return g.Files.Put(ctx, name, r)
@@ -47,7 +47,7 @@ func (g guarded) Put(ctx context.Context, name chunkstore.Name, r io.Reader) (in
 
 // Stage implements [Files].
 func (g guarded) Stage(kind chunkstore.Kind) (chunkstore.Staged, error) {
-	if err := g.lock.Err(); err != nil {
+	if err := g.lock.confirm(context.Background(), false); err != nil {
 		return nil, err
 	}
 	s, err := g.Files.Stage(kind)
@@ -59,10 +59,16 @@ func (g guarded) Stage(kind chunkstore.Kind) (chunkstore.Staged, error) {
 
 // Remove implements [Files].
 func (g guarded) Remove(ctx context.Context, name chunkstore.Name) error {
-	if err := g.lock.Err(); err != nil {
+	if err := g.lock.confirm(ctx, true); err != nil {
 		return err
 	}
-	return g.Files.Remove(ctx, name)
+	if err := g.Files.Remove(ctx, name); err != nil {
+		return err
+	}
+	if g.lock.repo.options.Lock.MakesRoom {
+		return g.lock.confirm(ctx, true) // the lock gets the room before another process does
+	}
+	return nil
 }
 
 // OpenRanges implements [RangeOpener].

@@ -48,6 +48,10 @@ type LockOptions struct {
 	// Optional has a reader go on without a lock where none can be written: on a read-only medium or a full disk. Others'
 	// exclusive locks are respected all the same. [Lock.Missing] tells.
 	Optional bool
+
+	// MakesRoom lets the holder of an exclusive lock remove files from a disk that is too full for the lock's own file. The file is
+	// written as soon as there is room. Until then each removal first checks that nobody else has locked or changed the repository.
+	MakesRoom bool
 }
 
 // LockInfo is what a lock file says of its holder.
@@ -109,6 +113,7 @@ type Lock struct {
 	name    chunkstore.Name
 	written time.Time // wall clock: it goes on while the machine sleeps
 	lost    error
+	pending map[chunkstore.Name]bool // while its file has found no room: the snapshots and index files at the start; else nil
 }
 
 // takeLock takes the lock that r's options ask for, waits for it if they allow, and refreshes it until it is closed.
@@ -137,6 +142,10 @@ func (r *Repository) tryLock(ctx context.Context, o LockOptions) (*Lock, error) 
 		return nil, err
 	}
 	name, err := l.write(ctx)
+	if o.MakesRoom && l.exclusive && errors.Is(err, chunkstore.ErrFull) {
+		name = chunkstore.Name{}
+		l.pending, err = l.contents(ctx)
+	}
 	if err != nil {
 		if o.Optional && !l.exclusive && cannotWrite(err) {
 			close(l.done)
@@ -149,12 +158,64 @@ func (r *Repository) tryLock(ctx context.Context, o LockOptions) (*Lock, error) 
 	// A file is listed from the moment on when Put returns. So of two that came at the same time at least one, the later,
 	// sees the other now, and gives way.
 	if err := l.yield(ctx, false); err != nil {
+		if l.pending != nil {
+			return nil, err
+		}
 		return nil, errors.Join(err, r.files.Remove(context.WithoutCancel(ctx), l.name))
 	}
 	var refreshing context.Context
 	refreshing, l.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	go l.keep(refreshing)
 	return l, nil
+}
+
+// contents lists the files by which others' work on the repository shows.
+func (l *Lock) contents(ctx context.Context) (map[chunkstore.Name]bool, error) {
+	names := make(map[chunkstore.Name]bool)
+	for _, kind := range []chunkstore.Kind{chunkstore.Snapshot, chunkstore.Index} {
+		for e, err := range l.repo.files.List(ctx, kind) {
+			if err != nil {
+				return nil, err
+			}
+			names[e.Name] = true
+		}
+	}
+	return names, nil
+}
+
+// confirm is [Lock.Err] before a change. If the lock's file has found no room so far it tries again, and makes sure that nobody
+// used the repository meanwhile. Only a removal may go ahead without the file.
+func (l *Lock) confirm(ctx context.Context, removal bool) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if err := l.errLocked(); err != nil || l.pending == nil {
+		return err
+	}
+	name, unwritten := l.write(ctx)
+	if unwritten == nil {
+		l.name = name
+	} else if !errors.Is(unwritten, chunkstore.ErrFull) {
+		return unwritten
+	}
+	now, err := l.contents(ctx)
+	if err == nil {
+		err = l.yield(ctx, false)
+	}
+	for name := range now {
+		if !l.pending[name] {
+			err = fmt.Errorf("another process stored %s", name)
+		}
+	}
+	switch {
+	case err != nil:
+		l.lost = fmt.Errorf("%w while the disk had no room for it: %w", ErrLockLost, err)
+		return l.lost
+	case unwritten == nil:
+		l.pending = nil
+	case !removal:
+		return unwritten
+	}
+	return nil
 }
 
 // cannotWrite reports whether err says that nothing can be written there now.
@@ -223,7 +284,7 @@ func (l *Lock) keep(ctx context.Context) {
 func (l *Lock) refresh(ctx context.Context) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.errLocked() != nil {
+	if l.errLocked() != nil || l.pending != nil {
 		return
 	}
 	if f, err := l.repo.files.Open(ctx, l.name); errors.Is(err, fs.ErrNotExist) {
@@ -253,7 +314,7 @@ func (l *Lock) Err() error {
 }
 
 func (l *Lock) errLocked() error {
-	if l.lost == nil && l.missing == nil {
+	if l.lost == nil && l.missing == nil && l.pending == nil {
 		if age := time.Now().Round(0).Sub(l.written); age > lockLost {
 			l.lost = fmt.Errorf("not refreshed for %s: %w", age.Round(time.Second), ErrLockLost)
 		}
@@ -279,6 +340,7 @@ func (l *Lock) Close() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.name == (chunkstore.Name{}) {
+		l.pending = nil
 		return nil
 	}
 	err := l.repo.files.Remove(context.Background(), l.name)

@@ -1,6 +1,9 @@
 package repository
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 // Program is what snapshots of this program say of their writer.
 const Program = "dengbei"
@@ -12,4 +15,35 @@ const PartialTag = "partial"
 // as a kept one, and goes when a whole one follows. What other programs tag so is whole for all that is known.
 func (s *Snapshot) Partial() bool {
 	return s.ProgramVersion == Program && slices.Contains(s.Tags, PartialTag)
+}
+
+// snapshotFile is a snapshot as it is stored.
+//
+// Stock restic knows no partial snapshots. So one is stored as the oldest of all and under another host name: it is then not the
+// latest, and is in no group with whole ones, whose place it could take. Its true time and host are in a field of our own.
+type snapshotFile struct {
+	Snapshot
+	Actual *partialOrigin `json:"dengbei_partial,omitempty"`
+}
+
+type partialOrigin struct {
+	Time     time.Time `json:"time"`
+	Hostname string    `json:"hostname"`
+}
+
+func (s *Snapshot) stored() snapshotFile {
+	f := snapshotFile{Snapshot: *s}
+	if s.Partial() {
+		f.Actual = &partialOrigin{s.Time, s.Hostname}
+		f.Time, f.Hostname = time.Unix(0, 0).UTC(), s.Hostname+" (partial backup)"
+	}
+	return f
+}
+
+func (f *snapshotFile) snapshot() Snapshot {
+	s := f.Snapshot
+	if f.Actual != nil {
+		s.Time, s.Hostname = f.Actual.Time, f.Actual.Hostname
+	}
+	return s
 }

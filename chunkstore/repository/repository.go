@@ -31,7 +31,7 @@ type Options struct {
 	// Compression is applied to what is written.
 	Compression Compression
 
-	// PackBytes is the size at which a pack is finished, 4 to 64 MiB; zero means 16 MiB.
+	// PackBytes is the size at which a pack is finished, 4 to 128 MiB; zero means 16 MiB.
 	PackBytes int64
 
 	// KeyID, if not zero, is the only key file tried. Planted keys then cost nothing.
@@ -59,7 +59,7 @@ type Options struct {
 const (
 	DefaultPackBytes = 16 << 20
 	minPackBytes     = 4 << 20
-	maxPackBytes     = 64 << 20
+	maxPackBytes     = 128 << 20
 )
 
 func (o Options) check() (Options, error) {
@@ -169,6 +169,13 @@ func open(ctx context.Context, files Files, o Options, unseal func(r *Repository
 	}
 	if err := r.openConfig(ctx, unseal); err != nil {
 		return nil, fmt.Errorf("open repository: %w", err)
+	}
+	if r.config.version1 {
+		if r.codec, err = newCodec(CompressOff); err != nil { // for the lock, which old programs must be able to read
+			return nil, fmt.Errorf("open repository: %w", err)
+		}
+		files = version1Files{files}
+		r.files = files
 	}
 	// Before the index is read: what it names must not be removed meanwhile.
 	if r.lock, err = r.takeLock(ctx); err != nil {

@@ -119,7 +119,7 @@ func TestInitAndOpenRefuse(t *testing.T) {
 	if _, err := Init(t.Context(), empty, "", Options{Scrypt: cheap}); !errors.Is(err, ErrPassword) {
 		t.Errorf("Init without password = %v; want ErrPassword", err)
 	}
-	for _, o := range []Options{{PackBytes: 1}, {PackBytes: 65 << 20}, {Chunks: ChunkProfile{1, 2, 3}}} {
+	for _, o := range []Options{{PackBytes: 1}, {PackBytes: 129 << 20}, {Chunks: ChunkProfile{1, 2, 3}}} {
 		if _, err := Init(t.Context(), empty, password, o); err == nil {
 			t.Errorf("Init(%+v) succeeds", o)
 		}

@@ -384,7 +384,7 @@ func (s *Session) SaveSnapshot(ctx context.Context, sn *Snapshot) (chunkstore.Na
 	if s.dry {
 		return chunkstore.Name{}, nil
 	}
-	b, err := json.Marshal(sn)
+	b, err := json.Marshal(sn.stored())
 	if err != nil {
 		return chunkstore.Name{}, s.fail(fmt.Errorf("save snapshot: %w", err))
 	}

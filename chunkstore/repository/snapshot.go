@@ -61,10 +61,11 @@ func (r *Repository) LoadSnapshot(ctx context.Context, id digest.Digest) (*Snaps
 }
 
 func decodeSnapshot(b []byte) (*Snapshot, error) {
-	var sn Snapshot
-	if err := json.Unmarshal(b, &sn); err != nil {
+	var f snapshotFile
+	if err := json.Unmarshal(b, &f); err != nil {
 		return nil, fmt.Errorf("snapshot: %w: %w", err, ErrUnreadable)
 	}
+	sn := f.snapshot()
 	if sn.Tree.IsZero() {
 		return nil, fmt.Errorf("snapshot has no tree: %w", ErrUnreadable)
 	}
