@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -26,6 +27,9 @@ type attributes struct {
 
 func (r *restorer) attributesOf(n *repository.Node) attributes {
 	a := attributes{mode: uint32(n.Mode.Perm()), uid: n.UID, gid: n.GID, xattrs: n.Xattrs}
+	if r.options.Xattr != nil {
+		a.xattrs = slices.DeleteFunc(slices.Clone(a.xattrs), func(x repository.Xattr) bool { return !r.options.Xattr(x.Name) })
+	}
 	if r.options.Owner {
 		if n.Mode&fs.ModeSetuid != 0 {
 			a.mode |= unix.S_ISUID
@@ -57,21 +61,41 @@ func (r *restorer) set(fd int, a *attributes, have *unix.Stat_t, replaced bool) 
 		}
 		have = nil // set-ID bits may be gone
 	}
+	// Only root may change the attributes of a read-only file. The mode is set again below.
+	change := func(do func() error) error {
+		have = nil // an access list changes the mode as well
+		err := do()
+		if errors.Is(err, unix.EACCES) && unix.Fchmod(fd, 0o700) == nil {
+			err = do()
+		}
+		return err
+	}
 	if replaced {
-		removeXattrs(fd, a.xattrs)
+		for _, name := range r.extraXattrs(fd, a.xattrs) {
+			_ = change(func() error { return unix.Fremovexattr(fd, name) })
+		}
 	}
 	for _, x := range a.xattrs {
-		if err := r.lostAttribute(x.Name, unix.Fsetxattr(fd, x.Name, x.Value, 0)); err != nil {
+		if err := r.lostAttribute(x.Name, change(func() error { return unix.Fsetxattr(fd, x.Name, x.Value, 0) })); err != nil {
 			return err
 		}
-		have = nil // an access list changes the mode
 	}
 	if have == nil || have.Mode&0o7777 != mode {
-		if err := unix.Fchmod(fd, mode); err != nil {
+		if err := r.unlessUnsupported(unix.Fchmod(fd, mode)); err != nil {
 			return fmt.Errorf("set mode: %w", err)
 		}
 	}
-	return setTimes(fd, a)
+	return r.unlessUnsupported(setTimes(fd, a))
+}
+
+// unlessUnsupported counts a mode or time that the file system does not take, as exFAT does not from a user other than the one
+// it is mounted for. That is no reason to withhold the content.
+func (r *restorer) unlessUnsupported(err error) error {
+	if errors.Is(err, unix.EPERM) || errors.Is(err, errors.ErrUnsupported) {
+		r.lost.Add(1)
+		return nil
+	}
+	return err
 }
 
 // lostOwner decides whether an owner that could not be set is a reason to withhold the entry. A file system without owners, as
@@ -101,16 +125,16 @@ func (r *restorer) lostAttribute(name string, err error) error {
 	return fmt.Errorf("set attribute %q: %w", name, err)
 }
 
-// removeXattrs takes away the attributes of users that are not among keep. Others belong to the system.
-func removeXattrs(fd int, keep []repository.Xattr) {
+// extraXattrs returns the selected attributes of users that are not among keep. Others belong to the system.
+func (r *restorer) extraXattrs(fd int, keep []repository.Xattr) (extra []string) {
 	var list [64 << 10]byte
 	n, err := unix.Flistxattr(fd, list[:])
 	if err != nil {
-		return
+		return nil
 	}
 next:
 	for name := range strings.SplitSeq(string(list[:n]), "\x00") {
-		if !strings.HasPrefix(name, "user.") {
+		if !strings.HasPrefix(name, "user.") || r.options.Xattr != nil && !r.options.Xattr(name) {
 			continue
 		}
 		for _, x := range keep {
@@ -118,8 +142,9 @@ next:
 				continue next
 			}
 		}
-		_ = unix.Fremovexattr(fd, name)
+		extra = append(extra, name)
 	}
+	return extra
 }
 
 func setTimes(fd int, a *attributes) error {
@@ -149,7 +174,7 @@ func (r *restorer) setAt(dir int, name string, a *attributes, link bool) error {
 		}
 	}
 	if !link {
-		if err := chmodAt(dir, name, mode); err != nil {
+		if err := chmodAt(dir, name, mode, unix.S_IFIFO, unix.S_IFBLK, unix.S_IFCHR); err != nil {
 			return fmt.Errorf("set mode: %w", err)
 		}
 	}
@@ -159,8 +184,8 @@ func (r *restorer) setAt(dir int, name string, a *attributes, link bool) error {
 	return nil
 }
 
-// chmodAt sets the mode of a device or pipe that was just made, and of nothing that somebody put in its place since.
-func chmodAt(dir int, name string, mode uint32) error {
+// chmodAt sets the mode of an entry of one of the kinds, and of nothing that somebody put in its place since.
+func chmodAt(dir int, name string, mode uint32, kinds ...uint32) error {
 	fd, err := unix.Openat(dir, name, unix.O_PATH|unix.O_NOFOLLOW|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return err
@@ -170,8 +195,7 @@ func chmodAt(dir int, name string, mode uint32) error {
 	if err := unix.Fstat(fd, &st); err != nil {
 		return err
 	}
-	switch kind(&st) {
-	case unix.S_IFIFO, unix.S_IFBLK, unix.S_IFCHR:
+	if slices.Contains(kinds, kind(&st)) {
 		return unix.Chmod("/proc/self/fd/"+strconv.Itoa(fd), mode)
 	}
 	return ErrInTheWay

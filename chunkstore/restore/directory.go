@@ -30,6 +30,7 @@ type dir struct {
 	parent *dir // nil for the target itself
 	name   string
 	attrs  *attributes // to be set at the end; nil leaves them
+	twin   bool        // not selected itself, and the target might take its name for a sibling's
 
 	mu    sync.Mutex // guards ready and err; held while the directory is made
 	ready bool
@@ -41,6 +42,9 @@ type dir struct {
 	shielded bool // has an unfinished name or lies below one: nobody takes what is in it for whole
 	adopted  bool // left by an earlier run: content has to be proved, and what does not belong there goes
 	absent   bool // a dry run would make it
+	replaces bool // something else of its name is there
+
+	ownMode *uint32 // its mode before this run made it writable; nil if that was not needed
 
 	plain atomic.Int32 // whether new files get owner and mode as asked for: see restorer.isPlain
 
@@ -272,6 +276,12 @@ func (r *restorer) place(d *dir, fd int) error {
 		st, err := statAt(fd, d.name)
 		switch {
 		case err == nil && kind(&st) == unix.S_IFDIR:
+			if d.twin {
+				if err := checkListed(fd, d.name); err != nil {
+					return err
+				}
+			}
+			r.makeWritable(d, fd, &st)
 			if st.Dev != r.device {
 				r.plan.mu.Lock()
 				r.plan.mounts[st.Dev] = d
@@ -284,7 +294,7 @@ func (r *restorer) place(d *dir, fd int) error {
 			if r.options.Overwrite == OverwriteNever && !p.adopted {
 				return fmt.Errorf("a file where a directory belongs: %w", ErrInTheWay)
 			}
-			exists = true
+			exists, d.replaces = true, true
 		case !errors.Is(err, unix.ENOENT):
 			return err
 		}
@@ -300,7 +310,7 @@ func (r *restorer) place(d *dir, fd int) error {
 			}
 		}
 		d.fresh = true
-		return mkdirAt(fd, d.name)
+		return sameNameIfExists(mkdirAt(fd, d.name))
 	}
 	temp := unfinishedName(d.name)
 	err := mkdirAt(fd, temp)
@@ -316,6 +326,7 @@ func (r *restorer) place(d *dir, fd int) error {
 			if serr != nil || kind(&st) != unix.S_IFDIR {
 				return errors.Join(err, serr)
 			}
+			r.makeWritable(&dir{name: temp}, fd, &st)
 			d.adopted, err = true, nil
 		}
 	}
@@ -325,6 +336,18 @@ func (r *restorer) place(d *dir, fd int) error {
 	d.shielded = true
 	r.dirs.renamed(d, temp)
 	return nil
+}
+
+// makeWritable lets a user who is not root work in a read-only directory of their own, until finishDir. If it fails, the entries
+// that need it report the error.
+func (r *restorer) makeWritable(d *dir, parent int, st *unix.Stat_t) {
+	mode := st.Mode & 0o7777
+	if r.options.DryRun || r.process.uid == 0 || st.Uid != r.process.uid || mode&0o700 == 0o700 {
+		return
+	}
+	if chmodAt(parent, d.name, mode|0o700, unix.S_IFDIR) == nil {
+		d.ownMode = &mode
+	}
 }
 
 func mkdirAt(dir int, name string) error {

@@ -26,10 +26,12 @@
 // users must not be able to write in it.
 //
 // What cannot be restored does not stop the rest: it is named in the [Result], and the error matches [ErrIncomplete].
+// That includes names that the target refuses, and all but one of the names that it cannot tell apart.
 //
 // Files that were hard links of each other are again, if they agree in content; so are devices and pipes made, with the
-// rights of root where they need them. Sockets are passed over. Owners and extended attributes that the file system
-// or this process's rights do not allow are counted and do not withhold their file.
+// rights of root where they need them. Sockets are passed over. Owners, modes, times and extended attributes that the
+// file system or this process's rights do not allow are counted and do not withhold their file. Where there are no hard
+// links, each name gets a copy.
 //
 // # What it costs
 //

@@ -1,6 +1,9 @@
 package restore
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 var (
 	// ErrIncomplete is returned when something that was asked for is missing in the target; the [Result] lists what.
@@ -16,6 +19,9 @@ var (
 	// ErrInTheWay is the outcome of an entry whose place in the target is taken by something that is not replaced: a
 	// symlink where a directory belongs, or a directory with content. Move it away and restore again.
 	ErrInTheWay = errors.New("something else is in the way in the target")
+
+	// errSameName is the outcome of an entry whose name the target cannot tell from that of another.
+	errSameName = fmt.Errorf("the target takes this name for that of another entry, as it does where case is ignored; restore it alone into another directory: %w", ErrInTheWay)
 
 	// ErrReserved is the outcome of an entry whose name the restore itself needs for an unfinished neighbour. Restore it
 	// alone into another directory.

@@ -31,8 +31,9 @@ func (v *visitor) file(n *repository.Node) {
 		err = v.dirs.in(v.dir, func(fd int) error { return removeAll(fd, temp) })
 	}
 	regular := found && kind(&st) == unix.S_IFREG
-	// A file of several names is never written to: one of them may lie outside the target.
-	usable := regular && st.Nlink == 1
+	// A file of several names is never written to: one of them may lie outside the target. One that its owner may not
+	// read cannot be compared.
+	usable := regular && st.Nlink == 1 && (v.process.uid == 0 || st.Uid != v.process.uid || st.Mode&0o400 != 0)
 	if err == nil && v.dir.adopted && found && !usable && !v.options.DryRun {
 		err = v.dirs.in(v.dir, func(fd int) error { return removeAll(fd, n.Name) })
 		found = false
@@ -115,7 +116,7 @@ func (v *visitor) hardLink(n *repository.Node, f *file) bool {
 	if first.size != f.size || !slices.Equal(first.content, f.content) {
 		return false
 	}
-	v.plan.links = append(v.plan.links, hardLink{v.dir, f.name, first})
+	v.plan.links = append(v.plan.links, hardLink{v.dir, f.name, first, f.replaces})
 	return true
 }
 

@@ -39,6 +39,8 @@ type specialNode struct {
 
 // names collects what waits for its name.
 type names struct {
+	giving sync.Mutex // held while names are given, so that a name found free stays so
+
 	mu    sync.Mutex // guards what follows
 	list  []naming
 	bytes int64
@@ -102,6 +104,8 @@ func (r *restorer) mounts() []*dir {
 
 // giveNames names what is whole and durable. The names are durable at the end of the restore.
 func (r *restorer) giveNames(list []naming) {
+	r.named.giving.Lock()
+	defer r.named.giving.Unlock()
 	for _, e := range list {
 		err := r.dirs.in(e.dir, func(dir int) error { return r.giveName(dir, e) })
 		switch {
@@ -115,6 +119,9 @@ func (r *restorer) giveNames(list []naming) {
 		case e.sub != nil:
 			r.dirs.renamed(e.sub, e.name)
 		default:
+			if err != nil {
+				_ = r.dirs.in(e.dir, func(dir int) error { return unix.Unlinkat(dir, unfinishedName(e.name), 0) })
+			}
 			a := Restored
 			if e.node.replaces {
 				a = Updated
@@ -125,6 +132,11 @@ func (r *restorer) giveNames(list []naming) {
 }
 
 func (r *restorer) giveName(dir int, e naming) error {
+	if replaces := e.node.replaces || e.file != nil && e.file.replaces || e.sub != nil && e.sub.replaces; !replaces {
+		if err := checkFree(dir, e.name); err != nil {
+			return err
+		}
+	}
 	temp := unfinishedName(e.name)
 	err := unix.Renameat(dir, temp, dir, e.name)
 	switch {
@@ -192,6 +204,11 @@ func (r *restorer) finishDir(d *dir) {
 		delete(r.plan.doomed, d)
 	}
 	if d.attrs == nil {
+		if d.ownMode != nil {
+			if err := r.dirs.in(d, func(fd int) error { return unix.Fchmod(fd, *d.ownMode) }); err != nil {
+				r.outcome(d.path, repository.TypeDir, Failed, 0, fmt.Errorf("set mode: %w", err))
+			}
+		}
 		return
 	}
 	err := r.dirs.in(d, func(fd int) error {

@@ -101,6 +101,8 @@ type hardLink struct {
 	dir  *dir
 	name string
 	to   *file
+
+	replaces bool // something of its name was there when the restore was planned
 }
 
 // extra is something in the target that is not in the snapshot.

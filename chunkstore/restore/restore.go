@@ -35,6 +35,9 @@ type Options struct {
 	// they are needed. Several goroutines may ask at once.
 	Select func(path string, dir bool) (selected, below bool)
 
+	// Xattr, if not nil, says by name which extended attributes are restored. Others stay as they are in the target.
+	Xattr func(name string) bool
+
 	// Owner restores user and group, and set-ID bits, which needs the rights of root.
 	Owner bool
 
@@ -124,8 +127,8 @@ type Result struct {
 	Missing []Outcome
 	Failed  int64 // all failures
 
-	// LostAttributes is how many owners and extended attributes could not be set, for want of rights or because the file
-	// system has none. Their entries are restored all the same.
+	// LostAttributes is how many owners, modes, times and extended attributes could not be set, for want of rights or because
+	// the file system has none. Their entries are restored all the same.
 	LostAttributes int64
 }
 

@@ -99,6 +99,10 @@ type visitor struct {
 	keep    []string        // directories of the tree that are not selected themselves
 
 	reserved map[string]bool // what its entries are called until they are whole; nil until somebody asks
+
+	// By folded name; nil until needed.
+	spellings map[string]string // the names in listing that are not in the tree
+	folds     map[string]int    // how many names of the tree
 }
 
 // visit plans what is in one directory. Its error ends the restore; what is wrong with an entry is its outcome.
@@ -190,7 +194,9 @@ func (v *visitor) entry(n *repository.Node, t *repository.Tree) *treeWork {
 	}
 	if !selected {
 		v.keep = append(v.keep, n.Name)
-		return &treeWork{newDir(v.dir, n.Name), *n.Subtree, false}
+		d := newDir(v.dir, n.Name)
+		d.twin = v.hasTwin(n.Name, t)
+		return &treeWork{d, *n.Subtree, false}
 	}
 	if err := v.ensure(v.dir); err != nil {
 		v.tell(v.dir, err)
@@ -200,9 +206,13 @@ func (v *visitor) entry(n *repository.Node, t *repository.Tree) *treeWork {
 		v.fail(n, err)
 		return nil
 	}
-	delete(v.listing, n.Name)
 	if v.isReserved(n.Name, t) {
+		delete(v.listing, n.Name)
 		v.fail(n, ErrReserved)
+		return nil
+	}
+	if err := v.claim(n.Name, t); err != nil {
+		v.fail(n, err)
 		return nil
 	}
 	switch n.Type {

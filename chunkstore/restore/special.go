@@ -3,6 +3,8 @@ package restore
 import (
 	"errors"
 	"fmt"
+	"io"
+	"os"
 
 	"golang.org/x/sys/unix"
 
@@ -129,6 +131,9 @@ func (r *restorer) link(l hardLink) (Action, error) {
 		}
 	}
 	replaces := err == nil
+	if replaces && !l.replaces {
+		return Failed, errSameName
+	}
 	name := l.name
 	if !l.dir.shielded {
 		name = unfinishedName(l.name)
@@ -139,6 +144,9 @@ func (r *restorer) link(l hardLink) (Action, error) {
 			err = unix.Linkat(from, source.name, dir, name, 0)
 		}
 	}
+	if errors.Is(err, unix.EPERM) || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, unix.EXDEV) {
+		err = r.copyFile(from, source.name, dir, name, l.to)
+	}
 	if err != nil {
 		return Failed, fmt.Errorf("link to %q: %w", l.to.path(), err)
 	}
@@ -147,6 +155,28 @@ func (r *restorer) link(l hardLink) (Action, error) {
 	}
 	r.named.add(naming{dir: l.dir, name: l.name, node: specialNode{repository.TypeFile, replaces}}, 0)
 	return "", nil
+}
+
+// copyFile stands in for a hard link where the file system has none.
+func (r *restorer) copyFile(fromDir int, from string, dir int, name string, f *file) error {
+	in, err := openAt(fromDir, from, unix.O_RDONLY, 0)
+	if err != nil {
+		return err
+	}
+	source := os.NewFile(uintptr(in), from)
+	defer source.Close()
+	out, err := openAt(dir, name, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL, 0o600)
+	if err != nil {
+		return err
+	}
+	target := os.NewFile(uintptr(out), name)
+	if _, err = io.Copy(target, source); err == nil {
+		err = r.set(out, &f.attrs, nil, false)
+	}
+	if err = errors.Join(err, target.Close()); err != nil {
+		_ = unix.Unlinkat(dir, name, 0)
+	}
+	return err
 }
 
 type sourceName struct {

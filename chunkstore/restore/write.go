@@ -388,14 +388,13 @@ func (r *restorer) open(f *file) (fd int, st *unix.Stat_t, err error) {
 			mode = f.attrs.mode & 0o777
 		}
 		fd, err = openAt(dir, name, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL, mode)
-		if errors.Is(err, unix.EEXIST) && !f.dir.fresh {
-			// Left by an earlier run, or of another kind where nothing else counts.
+		if errors.Is(err, unix.EEXIST) && f.unfinished { // left by an earlier run
 			if err = unix.Unlinkat(dir, name, 0); err == nil {
 				fd, err = openAt(dir, name, unix.O_WRONLY|unix.O_CREAT|unix.O_EXCL, mode)
 			}
 		}
 		if err != nil {
-			return err
+			return sameNameIfExists(err)
 		}
 		f.made = true
 		if early && r.isPlain(&f.dir.plain, fd, mode) {
