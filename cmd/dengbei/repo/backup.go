@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,6 +19,7 @@ import (
 	"dengbei/chunkstore/browse"
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
+	"dengbei/chunkstore/retention"
 	"dengbei/cmd/dengbei/term"
 )
 
@@ -26,10 +28,10 @@ type backing struct {
 	targets  targets
 	excludes excludes
 
-	host, at, parent                               string
+	host, at, parent, group                        string
 	tags                                           []string
 	force, ignoreInode, ignoreCtime, atime, dryRun bool
-	noScan                                         bool
+	noScan, skipUnchanged                          bool
 	readers                                        uint
 	checkpoint                                     time.Duration
 }
@@ -48,6 +50,9 @@ and there is no snapshot if it fails, where a pipe would leave one of half a dum
 
 Files that cannot be read, or that change meanwhile, are named, the rest is stored, and the exit status is 3. Sockets are left out.
 
+Empty input leaves no snapshot, and the exit status is 1. A directory that holds no file, and held some in the last snapshot, is named
+and stored, and the exit status is 3: its disk may not be mounted.
+
 A backup that is cut off loses nothing it has stored. It leaves a snapshot with the tag "` + repository.PartialTag + `" of what was done, which the
 next backup of the same host and paths goes on from and removes once it is complete.`,
 		Args: cobra.ArbitraryArgs,
@@ -60,6 +65,8 @@ next backup of the same host and paths goes on from and removes once it is compl
 	f.StringArrayVar(&b.tags, "tag", nil, "give the snapshot `tag[,tag…]` (may be given several times)")
 	f.StringVar(&b.at, "time", "", "record this `time`, as \"2006-01-02 15:04:05\" (default: now)")
 	f.StringVar(&b.parent, "parent", "", "go on from this `snapshot` (default: the newest of the same host and paths)")
+	f.StringVarP(&b.group, "group-by", "g", defaultGroup, "go on from the newest snapshot with the same `host,paths,tags` or some of them")
+	f.BoolVar(&b.skipUnchanged, "skip-if-unchanged", false, "save no snapshot if it would equal the one it goes on from")
 	f.BoolVarP(&b.force, "force", "f", false, "read all files, whatever snapshots there are")
 	f.BoolVar(&b.ignoreInode, "ignore-inode", false, "files count as unchanged though inode or ctime differ")
 	f.BoolVar(&b.ignoreCtime, "ignore-ctime", false, "files count as unchanged though ctime differs")
@@ -75,7 +82,10 @@ next backup of the same host and paths goes on from and removes once it is compl
 func (b *backing) options(ctx context.Context, c *term.Console, args []string) (archive.Options, error) {
 	o := archive.Options{
 		Tags: tagList(b.tags), IgnoreInode: b.ignoreInode, IgnoreCtime: b.ignoreCtime || b.ignoreInode, WithAtime: b.atime,
-		DryRun: b.dryRun, Readers: int(b.readers), Checkpoint: b.checkpoint, Host: b.host,
+		DryRun: b.dryRun, Readers: int(b.readers), Checkpoint: b.checkpoint, Host: b.host, SkipIfUnchanged: b.skipUnchanged,
+	}
+	if _, err := retention.ParseGroupBy(b.group); err != nil {
+		return o, term.Usagef("--group-by: %v", err)
 	}
 	if b.force && b.parent != "" {
 		return o, term.Usagef("--force and --parent exclude each other")
@@ -161,6 +171,10 @@ func (r *commands) backup(ctx context.Context, b *backing, args []string) (err e
 	if err := r.parents(ctx, repo.Repository, b, &o); err != nil {
 		return err
 	}
+	emptied, err := findEmptied(ctx, repo.Repository, o)
+	if err != nil {
+		return err
+	}
 	o.Report, o.Progress = watch.problem, watch.progress
 	stop := watch.start(ctx, o, b.noScan)
 	started := time.Now()
@@ -178,10 +192,11 @@ func (r *commands) backup(ctx context.Context, b *backing, args []string) (err e
 	if err := r.printBackup(result, o.DryRun, time.Since(started)); err != nil {
 		return err
 	}
+	err = r.reportEmptied(emptied)
 	if n := watch.problems.Load(); n > 0 {
 		return incomplete{fmt.Errorf("%d files or directories could not be read as they are; the snapshot lacks them or holds a state they never had", n)}
 	}
-	return nil
+	return err
 }
 
 // tune trades memory that lies idle for fewer collections; the limit holds them back where chunks are large.
@@ -222,11 +237,43 @@ func (r *commands) parents(ctx context.Context, repo *repository.Repository, b *
 		o.Parent = found.Snapshot.ID
 	default:
 		o.Parent = newest
+		if b.group != defaultGroup {
+			if o.Parent, err = newestOfGroup(ctx, repo, b.group, o); err != nil {
+				return err
+			}
+		}
 		for _, u := range unreadable {
 			r.opener.note("passed over %s: %v", u.Name, u.Err)
 		}
 	}
 	return nil
+}
+
+const defaultGroup = "host,paths"
+
+// newestOfGroup returns the newest whole snapshot that has in common with the backup what group names, or zero.
+func newestOfGroup(ctx context.Context, repo *repository.Repository, group string, o *archive.Options) (digest.Digest, error) {
+	by, err := retention.ParseGroupBy(group)
+	if err != nil {
+		return digest.Digest{}, err
+	}
+	var filter browse.Filter
+	if by.Host {
+		filter.Hosts = []string{o.Host}
+	}
+	if by.Paths {
+		filter.Paths = o.Paths
+	}
+	if by.Tags {
+		filter.Tags = []string{strings.Join(o.Tags, ",")}
+	}
+	all, _, err := repo.Snapshots(ctx)
+	for _, sn := range slices.Backward(all) {
+		if !sn.Partial() && !sn.Time.After(o.Time) && filter.Match(sn) {
+			return sn.ID, nil
+		}
+	}
+	return digest.Digest{}, err
 }
 
 // backupSummary is the last event of a backup, as stock restic has it.
@@ -258,7 +305,7 @@ func (r *commands) printBackup(res *archive.Result, dryRun bool, took time.Durat
 			DataAdded: s.PlainBytes, DataAddedPacked: s.StoredBytes, TotalFilesProcessed: res.Files,
 			TotalBytesProcessed: res.Bytes, TotalDuration: took.Seconds(), DryRun: dryRun,
 		}
-		if !dryRun {
+		if !res.SnapshotID.IsZero() {
 			v.SnapshotID = res.SnapshotID.Hex()
 		}
 		return r.Event(v)
@@ -278,8 +325,10 @@ func (r *commands) printBackup(res *archive.Result, dryRun bool, took time.Durat
 			fmt.Fprintf(w, "%d sockets left out\n", res.Sockets)
 		}
 		fmt.Fprintf(w, "processed %d files, %s in %s\n", res.Files, term.ByteCount(uint64(res.Bytes)), minutes(took))
-		if !dryRun {
+		if !res.SnapshotID.IsZero() {
 			fmt.Fprintf(w, "snapshot %s saved\n", res.SnapshotID.Hex()[:8])
+		} else if !dryRun {
+			fmt.Fprintln(w, "nothing has changed: no snapshot saved")
 		}
 	})
 }

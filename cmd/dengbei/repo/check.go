@@ -92,6 +92,8 @@ What hinders no reader, such as a pack that an interrupted backup left, is named
 	f.BoolVar(&o.ReadData, "read-data", false, "read and verify every byte")
 	f.StringVar(&subset, "read-data-subset", "", "read and verify a `part`: n/t, x% or a size")
 	f.StringVar(&o.State, "state", "", "`file` that remembers which pack was verified when")
+	f.Bool("with-cache", false, "accepted for restic's scripts; no effect")
+	f.Bool("check-unused", false, "accepted for restic's scripts; no effect")
 	f.IntVar(&list, "list", 10, "name up to `N` paths that suffer from each damaged file")
 	return cmd
 }

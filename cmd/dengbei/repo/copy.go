@@ -17,6 +17,7 @@ import (
 // origin is the options that name a second repository, which is only read.
 type origin struct {
 	repo, repoFile, passwordFile, passwordCommand, keyHint string
+	noPassword                                             bool
 }
 
 // flags gives the options to cmd. restic's variables stand in for them.
@@ -27,6 +28,7 @@ func (o *origin) flags(cmd *cobra.Command) {
 	f.StringVar(&o.passwordFile, "from-password-file", "", "`file` that holds the password of the source (default: $RESTIC_FROM_PASSWORD_FILE)")
 	f.StringVar(&o.passwordCommand, "from-password-command", "", "`command` that prints the password of the source (default: $RESTIC_FROM_PASSWORD_COMMAND)")
 	f.StringVar(&o.keyHint, "from-key-hint", "", "`ID` of the key of the source to try first (default: $RESTIC_FROM_KEY_HINT)")
+	f.BoolVar(&o.noPassword, "from-insecure-no-password", false, "the source has an empty password")
 }
 
 // open opens the source to be read, as the repository itself is opened.
@@ -41,11 +43,12 @@ func (o *origin) open(ctx context.Context, main *opener) (*opened, error) {
 	source := &opener{
 		console: &console, repo: o.repo, repoFile: o.repoFile, passwordFile: o.passwordFile, passwordCommand: o.passwordCommand, keyHint: o.keyHint,
 		noLock: main.noLock, retryLock: main.retryLock, cacheDir: main.cacheDir, noCache: main.noCache, quiet: main.quiet,
+		downloadKiB: main.downloadKiB, noPassword: o.noPassword,
 	}
 	if o.repo == "" && o.repoFile == "" && console.Env("RESTIC_REPOSITORY") == "" && console.Env("RESTIC_REPOSITORY_FILE") == "" {
 		return nil, term.Usagef("which source? Give --from-repo PATH or set RESTIC_FROM_REPOSITORY")
 	}
-	if o.passwordFile == "" && o.passwordCommand == "" && console.Env("RESTIC_PASSWORD") == "" && console.Env("RESTIC_PASSWORD_FILE") == "" &&
+	if !o.noPassword && o.passwordFile == "" && o.passwordCommand == "" && console.Env("RESTIC_PASSWORD") == "" && console.Env("RESTIC_PASSWORD_FILE") == "" &&
 		console.Env("RESTIC_PASSWORD_COMMAND") == "" {
 		return nil, term.Usagef("no password of the source: give --from-password-file FILE or --from-password-command COMMAND, or set RESTIC_FROM_PASSWORD")
 	}

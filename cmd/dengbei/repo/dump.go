@@ -79,6 +79,9 @@ func (r *commands) dump(cmd *cobra.Command, repo *opened, top, found *browse.Fou
 	if errors.Is(err, restore.ErrIncomplete) {
 		return incomplete{err}
 	}
+	if err == nil {
+		err = unlessWhole(top.Snapshot)
+	}
 	return err
 }
 

@@ -2,7 +2,6 @@ package repo
 
 import (
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -44,9 +43,9 @@ func (e *excludes) selection(env func(string) string) (archive.Selection, []stri
 	}{{e.patterns, e.files, pattern.Parse}, {e.foldPatterns, e.foldFiles, pattern.ParseFold}} {
 		lines := append([]string(nil), list.patterns...)
 		for _, file := range list.files {
-			more, err := patternsIn(file, env)
+			more, err := readPatterns(file, env)
 			if err != nil {
-				return s, nil, err
+				return s, nil, fmt.Errorf("exclude file: %w", err)
 			}
 			lines = append(lines, more...)
 		}
@@ -77,17 +76,4 @@ func (e *excludes) selection(env func(string) string) (archive.Selection, []stri
 		s.LargerThan = n
 	}
 	return s, recorded, nil
-}
-
-func patternsIn(file string, env func(string) string) ([]string, error) {
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, fmt.Errorf("exclude file: %w", err)
-	}
-	defer f.Close()
-	lines, err := pattern.ReadLines(f, env)
-	if err != nil {
-		return nil, fmt.Errorf("exclude file %s: %w", file, err)
-	}
-	return lines, nil
 }

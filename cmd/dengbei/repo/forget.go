@@ -136,7 +136,7 @@ either, and goes when a later one is there. A policy that would leave a group wi
 				return err
 			}
 			prune.DryRun = o.dryRun
-			u := removing
+			u := freeing
 			if o.dryRun {
 				u = reading
 			}

@@ -17,7 +17,7 @@ func chunkProfiles() map[string]repository.ChunkProfile {
 }
 
 func (r *commands) initCommand() *cobra.Command {
-	var chunks string
+	var chunks, version string
 	var from origin
 	var copyChunks bool
 	cmd := &cobra.Command{
@@ -33,6 +33,12 @@ the life of the repository. Stock restic reads such a repository as any other, b
 			profile, ok := chunkProfiles()[chunks]
 			if !ok {
 				return term.Usagef("--chunks %q: want standard or database", chunks)
+			}
+			if version != "2" && version != "stable" && version != "latest" {
+				return term.Usagef("--repository-version %q: only version 2 is written", version)
+			}
+			if r.opener.noPassword {
+				return term.Usagef("--insecure-no-password: a new repository needs a password")
 			}
 			options := repository.Options{Chunks: profile}
 			if copyChunks {
@@ -58,7 +64,7 @@ the life of the repository. Stock restic reads such a repository as any other, b
 			if err != nil {
 				return err
 			}
-			files, err := chunkstore.Create(dir)
+			files, err := chunkstore.CreateOn(r.opener.disk(), dir)
 			if err != nil {
 				return err
 			}
@@ -79,6 +85,7 @@ the life of the repository. Stock restic reads such a repository as any other, b
 	}
 	cmd.Flags().StringVar(&chunks, "chunks", "standard", "standard, or database for dumps")
 	cmd.Flags().BoolVar(&copyChunks, "copy-chunker-params", false, "cut files as the repository --from-repo does")
+	cmd.Flags().StringVar(&version, "repository-version", "stable", "format `version`: 2, stable or latest, which are the same")
 	from.flags(cmd)
 	return cmd
 }

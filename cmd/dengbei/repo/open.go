@@ -8,7 +8,9 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -34,6 +36,8 @@ type opener struct {
 	packMiB                       uint
 	quiet                         bool
 	verbose                       int
+	noPassword                    bool
+	uploadKiB, downloadKiB        uint // per second
 }
 
 // flags gives the options to cmd and all below it. restic's variables stand in for them.
@@ -51,9 +55,22 @@ func (o *opener) flags(cmd *cobra.Command, c *term.Console) {
 	f.StringVar(&o.cacheDir, "cache-dir", "", "`directory` below which dengbei/ speeds up opening (default: $RESTIC_CACHE_DIR, or the user's cache)")
 	f.BoolVar(&o.noCache, "no-cache", false, "keep nothing beside the repository")
 	f.StringVar(&o.compression, "compression", "", "auto, off, fastest, better or max (default: $RESTIC_COMPRESSION, or auto: fastest, and better for new versions of files)")
-	f.UintVar(&o.packMiB, "pack-size", 0, "`MiB` at which a pack is finished, 4 to 64 (default 16)")
+	f.UintVar(&o.packMiB, "pack-size", 0, "`MiB` at which a pack is finished, 4 to 128 (default: $RESTIC_PACK_SIZE, or 16)")
 	f.BoolVarP(&o.quiet, "quiet", "q", false, "print results only")
 	f.CountVarP(&o.verbose, "verbose", "v", "print more; twice for still more")
+	f.BoolVar(&o.noPassword, "insecure-no-password", false, "open a repository that restic made with an empty password")
+	f.UintVar(&o.uploadKiB, "limit-upload", 0, "write to the repository at most this `rate` in KiB/s")
+	f.UintVar(&o.downloadKiB, "limit-download", 0, "read from the repository at most this `rate` in KiB/s")
+
+	// Scripts written for restic carry these. They concern its cache and its remote storage, or would turn off a check.
+	const ignored = "accepted for restic's scripts; no effect"
+	for _, name := range []string{"cleanup-cache", "no-extra-verify", "insecure-tls"} {
+		f.Bool(name, false, ignored)
+	}
+	for _, name := range []string{"cacert", "tls-client-cert", "http-user-agent", "stuck-request-timeout"} {
+		f.String(name, "", ignored)
+	}
+	f.StringP("option", "o", "", ignored)
 }
 
 // directory returns the repository's directory.
@@ -66,7 +83,7 @@ func (o *opener) directory() (string, error) {
 		dir, file = o.console.Env("RESTIC_REPOSITORY"), o.console.Env("RESTIC_REPOSITORY_FILE")
 	}
 	if dir == "" && file != "" {
-		b, err := readLine(file)
+		b, err := readText(file)
 		if err != nil {
 			return "", fmt.Errorf("repository file: %w", err)
 		}
@@ -97,6 +114,7 @@ const (
 	reading   use = iota
 	appending     // adds files and removes none
 	removing      // removes files: alone
+	freeing       // removes files to make room, so also on a full disk
 )
 
 // opened is a repository that is open for a command.
@@ -121,11 +139,11 @@ func (o *opener) open(ctx context.Context, u use, options repository.Options) (*
 			return nil, err
 		}
 	}
-	options.Lock = repository.LockOptions{Mode: repository.SharedLock, Wait: o.retryLock, Optional: u == reading}
+	options.Lock = repository.LockOptions{Mode: repository.SharedLock, Wait: o.retryLock, Optional: u == reading, MakesRoom: u == freeing}
 	switch {
 	case o.noLock:
 		options.Lock = repository.LockOptions{}
-	case u == removing:
+	case u == removing, u == freeing:
 		options.Lock.Mode = repository.ExclusiveLock
 	}
 	repo, err := o.openLocked(ctx, dir, options)
@@ -144,7 +162,7 @@ func (o *opener) openLocked(ctx context.Context, dir string, options repository.
 		return nil, err
 	}
 	options.CacheDir = o.cache()
-	files, err := chunkstore.Open(dir)
+	files, err := chunkstore.OpenOn(o.disk(), dir)
 	if err != nil {
 		return nil, err
 	}
@@ -162,13 +180,20 @@ func (o *opener) openLocked(ctx context.Context, dir string, options repository.
 		if kerr != nil {
 			return nil, kerr
 		}
-		repo, err = repository.OpenWithKey(ctx, files, key, options)
+		repo, err = repository.OpenWithKey(ctx, o.limited(files), key, options)
 	} else {
-		password, perr := o.password(ctx)
+		passwords, perr := o.passwords(ctx)
 		if perr != nil {
 			return nil, perr
 		}
-		repo, err = repository.Open(ctx, files, password, options)
+		for _, password := range passwords {
+			if repo, err = repository.Open(ctx, o.limited(files), password, options); !errors.Is(err, repository.ErrPassword) {
+				break
+			}
+		}
+		if errors.Is(err, repository.ErrPassword) && strings.ContainsRune(passwords[0], 0) {
+			err = fmt.Errorf("%w; it holds NUL bytes, as UTF-16 without a byte order mark does: save the file as UTF-8", err)
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -177,6 +202,16 @@ func (o *opener) openLocked(ctx context.Context, dir string, options repository.
 		o.note("the index is kept in memory: %v", err)
 	}
 	return &opened{repo, files, hangs}, nil
+}
+
+// disk works on network shares too, and says once if a share cannot make new names durable.
+func (o *opener) disk() chunkstore.Disk {
+	var once sync.Once
+	return chunkstore.ShareDisk{Unsynced: func(error) {
+		once.Do(func() {
+			o.note("this file system cannot sync directories: whether the newest files survive a power cut is up to its server")
+		})
+	}}
 }
 
 // complete adds to options what the command line says of every repository.
@@ -203,11 +238,18 @@ func (o *opener) complete(options *repository.Options) error {
 	default:
 		return term.Usagef("--compression %q: want auto, off, fastest, better or max", level)
 	}
-	if o.packMiB != 0 {
-		if o.packMiB < 4 || o.packMiB > 64 {
-			return term.Usagef("--pack-size %d: want 4 to 64 MiB", o.packMiB)
+	packMiB := uint64(o.packMiB)
+	if s := o.console.Env("RESTIC_PACK_SIZE"); s != "" && packMiB == 0 {
+		var err error
+		if packMiB, err = strconv.ParseUint(s, 10, 32); err != nil {
+			return term.Usagef("RESTIC_PACK_SIZE %q: want a number of MiB", s)
 		}
-		options.PackBytes = int64(o.packMiB) << 20
+	}
+	if packMiB != 0 {
+		if packMiB < 4 || packMiB > 128 {
+			return term.Usagef("--pack-size %d: want 4 to 128 MiB", packMiB)
+		}
+		options.PackBytes = int64(packMiB) << 20
 	}
 	return nil
 }

@@ -25,6 +25,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	runIfChild()
 	ramdisk.Use()
 	goleak.VerifyTestMain(m)
 }

@@ -14,62 +14,99 @@ import (
 
 // password finds the password: by file, by command, or in RESTIC_PASSWORD.
 func (o *opener) password(ctx context.Context) (string, error) {
+	all, err := o.passwords(ctx)
+	if err != nil {
+		return "", err
+	}
+	return all[0], nil
+}
+
+// passwords returns the password, followed by the other readings of a password file that are worth a try.
+func (o *opener) passwords(ctx context.Context) ([]string, error) {
 	file, command := o.passwordFile, o.passwordCommand
+	if o.noPassword {
+		if file+command+o.console.Env("RESTIC_PASSWORD")+o.console.Env("RESTIC_PASSWORD_FILE")+o.console.Env("RESTIC_PASSWORD_COMMAND") != "" {
+			return nil, term.Usagef("--insecure-no-password and a password exclude each other")
+		}
+		return []string{""}, nil
+	}
 	if file != "" && command != "" {
-		return "", term.Usagef("--password-file and --password-command exclude each other")
+		return nil, term.Usagef("--password-file and --password-command exclude each other")
 	}
 	if file == "" && command == "" {
 		if p := o.console.Env("RESTIC_PASSWORD"); p != "" {
-			return p, nil
+			return []string{p}, nil
 		}
 		file, command = o.console.Env("RESTIC_PASSWORD_FILE"), o.console.Env("RESTIC_PASSWORD_COMMAND")
 	}
 	switch {
 	case file != "":
-		return readPassword(file)
+		return readPasswords(file)
 	case command != "":
 		words, err := splitWords(command)
 		if err != nil || len(words) == 0 {
-			return "", term.Usagef("password command %q: %v", command, err)
+			return nil, term.Usagef("password command %q: %v", command, err)
 		}
 		cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 		cmd.Stdin, cmd.Stderr = o.console.In, o.console.Err
 		out, err := cmd.Output()
 		if err != nil {
-			return "", fmt.Errorf("password command %q: %w", words[0], err)
+			return nil, fmt.Errorf("password command %q: %w", words[0], err)
 		}
-		return strings.TrimSpace(string(out)), nil
+		return []string{strings.TrimSpace(string(out))}, nil
 	}
-	return "", term.Usagef("no password: give --password-file FILE or --password-command COMMAND, or set RESTIC_PASSWORD")
+	return nil, term.Usagef("no password: give --password-file FILE or --password-command COMMAND, or set RESTIC_PASSWORD")
 }
 
-// readPassword reads a password file: without a byte order mark and without white space around it, as stock restic does.
+// readPassword reads a password file: decoded, and without white space around it, as stock restic does.
 func readPassword(file string) (string, error) {
-	p, err := readLine(file)
-	if err != nil {
-		return "", fmt.Errorf("password file: %w", err)
-	}
-	if p == "" {
-		return "", term.Usagef("password file %s is empty", file)
-	}
-	return p, nil
-}
-
-func readLine(file string) (string, error) {
-	b, err := os.ReadFile(file)
+	all, err := readPasswords(file)
 	if err != nil {
 		return "", err
 	}
-	return strings.TrimSpace(string(bytes.TrimPrefix(b, []byte("\xef\xbb\xbf")))), nil
+	return all[0], nil
+}
+
+// readPasswords returns what [readPassword] does, and then what else the file may mean: the text of a file in GBK, or the
+// undecoded bytes of one in UTF-16, with which earlier releases made keys.
+func readPasswords(file string) ([]string, error) {
+	raw, err := os.ReadFile(file)
+	if err != nil {
+		return nil, fmt.Errorf("password file: %w", err)
+	}
+	b, err := decodeText(raw)
+	if err != nil {
+		b = raw // random bytes may begin like UTF-16
+	}
+	all := []string{strings.TrimSpace(string(b))}
+	if all[0] == "" {
+		return nil, term.Usagef("password file %s is empty", file)
+	}
+	if text, ok := fromGBK(all[0]); ok {
+		all = append(all, text)
+	}
+	if !bytes.HasSuffix(raw, b) {
+		all = append(all, strings.TrimSpace(string(raw)))
+	}
+	return all, nil
+}
+
+// readText reads a small text file without white space around it.
+func readText(file string) (string, error) {
+	b, err := os.ReadFile(file)
+	if err == nil {
+		b, err = decodeLines(b)
+	}
+	return strings.TrimSpace(string(b)), err
 }
 
 // readMasterKey reads a master key as "cat masterkey" prints it.
 func readMasterKey(file string) (repository.MasterKey, error) {
-	b, err := os.ReadFile(file)
+	text, err := readText(file)
 	if err != nil {
 		return repository.MasterKey{}, fmt.Errorf("master key file: %w", err)
 	}
-	key, err := repository.ParseMasterKey(b)
+	key, err := repository.ParseMasterKey([]byte(text))
 	if err != nil {
 		return repository.MasterKey{}, fmt.Errorf("master key file %s: %w", file, err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"dengbei/chunkstore"
 	"dengbei/chunkstore/prune"
 	"dengbei/chunkstore/repository"
 	"dengbei/cmd/dengbei/term"
@@ -26,6 +27,7 @@ type pruning struct {
 	repack        bool
 	maxUnused     string
 	maxRepack     string
+	smallerThan   string
 	cacheableOnly bool
 	small         bool
 	uncompressed  bool
@@ -42,13 +44,14 @@ func (p *pruning) flags(cmd *cobra.Command) {
 	f.StringVar(&p.maxRepack, "max-repack-size", "", "rewrite packs of at most this `size` in one run: bytes with k, m, g or t")
 	f.BoolVar(&p.cacheableOnly, "repack-cacheable-only", false, "rewrite only packs of directories")
 	f.BoolVar(&p.small, "repack-small", false, "rewrite packs below 80% of the size at which packs are finished")
+	f.StringVar(&p.smallerThan, "repack-smaller-than", "", "rewrite packs below this `size`: bytes with k, m, g or t")
 	f.BoolVar(&p.uncompressed, "repack-uncompressed", false, "rewrite packs that hold data stored as it is")
 }
 
 // options returns what the command line asks for.
 func (p *pruning) options() (prune.Options, error) {
 	changed := p.cmd.Flags().Changed
-	o := prune.Options{Grace: p.grace, NoGrace: p.noGrace}
+	o := prune.Options{Grace: p.grace, NoGrace: p.noGrace, MakeRoom: true}
 	if p.noGrace {
 		if changed("grace") {
 			return o, term.Usagef("--grace and --unsafe-no-grace exclude each other")
@@ -57,7 +60,7 @@ func (p *pruning) options() (prune.Options, error) {
 	} else if p.grace <= 0 {
 		return o, term.Usagef("--grace %s: want more than 0; see --unsafe-no-grace", p.grace)
 	}
-	if !p.repack && !changed("max-unused") && !changed("max-repack-size") && !p.cacheableOnly && !p.small && !p.uncompressed {
+	if !p.repack && !changed("max-unused") && !changed("max-repack-size") && !p.cacheableOnly && !p.small && !p.uncompressed && p.smallerThan == "" {
 		return o, nil
 	}
 	limit, err := parseUnused(p.maxUnused)
@@ -65,6 +68,11 @@ func (p *pruning) options() (prune.Options, error) {
 		return o, err
 	}
 	o.Repack = &prune.Repack{MaxUnused: limit, CacheableOnly: p.cacheableOnly, Small: p.small, Uncompressed: p.uncompressed}
+	if p.smallerThan != "" {
+		if o.Repack.SmallerThan, err = parseBytes("--repack-smaller-than", p.smallerThan); err != nil {
+			return o, err
+		}
+	}
 	if p.maxRepack != "" {
 		if o.Repack.MaxBytes, err = parseBytes("--max-repack-size", p.maxRepack); err != nil {
 			return o, err
@@ -130,7 +138,7 @@ next. With --dry-run nothing changes.`,
 				return err
 			}
 			o.DryRun = dryRun
-			u := removing
+			u := freeing
 			if dryRun {
 				u = reading
 			}
@@ -158,7 +166,11 @@ func (r *commands) prune(ctx context.Context, repo *repository.Repository, o pru
 		defer bar.End()
 		o.Progress = func(p prune.Progress) { bar.Phase(p.Step, p.Done, p.Total) }
 	}
-	return prune.Run(ctx, repo, o)
+	report, err := prune.Run(ctx, repo, o)
+	if errors.Is(err, chunkstore.ErrFull) && !o.NoGrace {
+		err = fmt.Errorf("%w; prune --unsafe-no-grace needs no free space", err)
+	}
+	return report, err
 }
 
 // pruneView is the result of pruning as JSON.

@@ -303,7 +303,7 @@ func (r *commands) openFrom(ctx context.Context, other *chunkstore.Files, dryRun
 	if derr != nil {
 		return nil, nil, derr
 	}
-	files, ferr := chunkstore.Open(dir)
+	files, ferr := chunkstore.OpenOn(r.opener.disk(), dir)
 	if ferr != nil {
 		return nil, nil, ferr
 	}

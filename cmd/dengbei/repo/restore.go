@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,6 +28,7 @@ type restoring struct {
 	overwrite                                          string
 	include, includeFold, exclude, excludeFold         []string
 	includeFile, includeFoldFile, excludeFile, foldOut []string
+	includeXattr, excludeXattr                         []string
 }
 
 func (r *commands) restoreCommand() *cobra.Command {
@@ -39,7 +42,9 @@ Files that exist are compared by content, and only what differs is written; see 
 .dengbei-restore-…; after an interruption run the command again, which goes on where it was. Nothing is written outside the target:
 what would be is named, as is all else that could not be restored, and the exit status is 3.
 
---delete removes what lies in restored directories and is not in the snapshot; try it with --dry-run -v first.`,
+--delete removes what lies in restored directories and is not in the snapshot; try it with --dry-run -v first.
+
+A partial snapshot, of a backup that was cut off, is restored with exit status 3 and never with --delete.`,
 		Args: cobra.ExactArgs(1),
 		RunE: r.run(o.run),
 	}
@@ -59,6 +64,8 @@ what would be is named, as is all else that could not be restored, and the exit 
 	f.StringArrayVar(&o.excludeFold, "iexclude", nil, "--exclude without regard to upper and lower case")
 	f.StringArrayVar(&o.excludeFile, "exclude-file", nil, "`file` of --exclude patterns, one a line")
 	f.StringArrayVar(&o.foldOut, "iexclude-file", nil, "`file` of --iexclude patterns")
+	f.StringArrayVar(&o.includeXattr, "include-xattr", nil, "restore only the extended attributes whose names fit `pattern` (may be given several times)")
+	f.StringArrayVar(&o.excludeXattr, "exclude-xattr", nil, "leave out the extended attributes whose names fit `pattern` (may be given several times)")
 	o.sel.flags(cmd)
 	return cmd
 }
@@ -78,6 +85,9 @@ func (o *restoring) run(cmd *cobra.Command, args []string) (err error) {
 	if err := o.patterns(); err != nil {
 		return err
 	}
+	if err := o.xattrPatterns(); err != nil {
+		return err
+	}
 	if abs, err := filepath.Abs(o.target); o.options.Delete && o.options.Select == nil && (err != nil || abs == "/") {
 		return term.Usagef("--delete in / needs --include or --exclude")
 	}
@@ -92,6 +102,9 @@ func (o *restoring) run(cmd *cobra.Command, args []string) (err error) {
 	}
 	if err := found.Directory(); err != nil {
 		return fmt.Errorf("%w; a single file comes with: repo dump, or with --include", err)
+	}
+	if o.options.Delete && found.Snapshot.Partial() {
+		return errors.New("--delete with a partial snapshot would remove the files that its backup had not reached; nothing was changed")
 	}
 	if !o.JSON && !o.opener.quiet {
 		o.Note("restoring %s to %s", describe(found), term.Safe(o.target))
@@ -108,6 +121,9 @@ func (o *restoring) run(cmd *cobra.Command, args []string) (err error) {
 	}
 	if errors.Is(err, restore.ErrIncomplete) {
 		return incomplete{err}
+	}
+	if err == nil {
+		err = unlessWhole(found.Snapshot)
 	}
 	return err
 }
@@ -127,7 +143,7 @@ func (o *restoring) patterns() error {
 	} {
 		lines := p.lines
 		for _, name := range p.files {
-			more, err := o.readPatterns(name)
+			more, err := readPatterns(name, o.Env)
 			if err != nil {
 				return fmt.Errorf("%s-file: %w", p.option, err)
 			}
@@ -152,17 +168,26 @@ func (o *restoring) patterns() error {
 	return nil
 }
 
-func (o *restoring) readPatterns(name string) ([]string, error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return nil, err
+// xattrPatterns turns the options about extended attributes into a selection.
+func (o *restoring) xattrPatterns() error {
+	include, patterns := len(o.includeXattr) > 0, slices.Concat(o.includeXattr, o.excludeXattr)
+	if include && len(o.excludeXattr) > 0 {
+		return term.Usagef("--include-xattr and --exclude-xattr exclude each other")
 	}
-	defer f.Close()
-	lines, err := pattern.ReadLines(f, o.Env)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+	for _, p := range patterns {
+		if _, err := path.Match(p, ""); err != nil {
+			return term.Usagef("pattern %q of extended attributes: %v", p, err)
+		}
 	}
-	return lines, nil
+	if len(patterns) > 0 {
+		o.options.Xattr = func(name string) bool {
+			return include == slices.ContainsFunc(patterns, func(p string) bool {
+				fits, _ := path.Match(p, name) // checked above
+				return fits
+			})
+		}
+	}
+	return nil
 }
 
 // restoreStatus is stock restic's message of how far a restore is.
@@ -278,7 +303,7 @@ func (o *restoring) report(result *restore.Result) error {
 		o.Note("missing: %d more", more)
 	}
 	if n := result.LostAttributes; n > 0 {
-		o.Note("%d owners or extended attributes could not be set: the file system has none, or only root may set them", n)
+		o.Note("%d owners, modes, times or extended attributes could not be set: the file system has none, or only root may set them", n)
 	}
 	if o.opener.quiet {
 		return nil

@@ -44,6 +44,9 @@ func (s *selection) one(ctx context.Context, repo *repository.Repository, spec s
 		return nil, err
 	}
 	s.note(f.PassedOver)
+	if f.Snapshot.Partial() {
+		fmt.Fprintf(s.cmd.ErrOrStderr(), "snapshot %s is partial: its backup was cut off\n", browse.Short(f.Snapshot.ID))
+	}
 	return f, nil
 }
 
@@ -63,4 +66,12 @@ func (s *selection) note(passed []repository.Unreadable) {
 	for _, u := range passed {
 		fmt.Fprintf(w, "passed over %s: %v\n", u.Name, u.Err)
 	}
+}
+
+// unlessWhole is the error of a command that has delivered everything in sn, if that is not everything its backup was to store.
+func unlessWhole(sn *repository.Snapshot) error {
+	if !sn.Partial() {
+		return nil
+	}
+	return incomplete{fmt.Errorf("snapshot %s is partial: the files that its backup had not reached are missing", browse.Short(sn.ID))}
 }

@@ -79,6 +79,10 @@ A snapshot whose tags change gets another ID; its field original keeps the first
 			change := make(map[digest.Digest][]string)
 			for _, sn := range list {
 				change[sn.ID] = t.apply(sn.Tags)
+				if sn.Partial() && !slices.Contains(change[sn.ID], repository.PartialTag) {
+					r.Note("snapshot %s keeps the tag %q: without it, it would pass for a whole one", browse.Short(sn.ID), repository.PartialTag)
+					change[sn.ID] = append(change[sn.ID], repository.PartialTag)
+				}
 			}
 			done, err := repo.SetTags(cmd.Context(), change)
 			for _, d := range done {

@@ -1,7 +1,6 @@
 package repo
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	"fmt"
@@ -10,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -52,7 +52,7 @@ func (t *targets) roots(ctx context.Context, c *term.Console, args []string) ([]
 		if name == "/" {
 			return nil, nil, term.Usagef("--stdin-filename %q names no file", t.stdinName)
 		}
-		return []archive.Root{{Path: name, Content: in}}, []string{name}, nil
+		return []archive.Root{{Path: name, Content: &nonEmpty{r: in}}}, []string{name}, nil
 	}
 	names := slices.Clone(args)
 	for _, list := range []struct {
@@ -174,15 +174,22 @@ func readList(in io.Reader, file string) ([]byte, error) {
 
 // matching returns what the patterns in b match.
 func matching(b []byte) ([]string, error) {
+	b, err := decodeLines(b)
+	if err != nil {
+		return nil, err
+	}
 	var all []string
-	scan := bufio.NewScanner(bytes.NewReader(bytes.TrimPrefix(b, []byte("\xef\xbb\xbf"))))
-	scan.Buffer(nil, 1<<20)
-	for scan.Scan() {
-		line := strings.TrimSpace(scan.Text())
+	for line := range strings.Lines(string(b)) {
+		line = strings.TrimSpace(line)
 		if line == "" || line[0] == '#' {
 			continue
 		}
 		found, err := filepath.Glob(line)
+		if text, ok := decodeGBK(line); len(found) == 0 && ok {
+			if other, _ := filepath.Glob(text); len(other) > 0 || !utf8.ValidString(line) {
+				line, found, err = text, other, nil
+			}
+		}
 		if err != nil {
 			return nil, fmt.Errorf("%q: %w", line, pattern.ErrPattern)
 		}
@@ -191,15 +198,31 @@ func matching(b []byte) ([]string, error) {
 		}
 		all = append(all, found...)
 	}
-	return all, scan.Err()
+	return all, nil
 }
 
-// lineNames returns the names in b, one a line.
+// lineNames returns the names in b, one a line. A name loses a carriage return at its end, and is read as GBK, only if
+// no file has it as it stands.
 func lineNames(b []byte) ([]string, error) {
+	b, err := decodeLines(b)
+	if err != nil {
+		return nil, err
+	}
+	exists := func(name string) bool {
+		_, err := os.Lstat(name)
+		return err == nil
+	}
 	var all []string
-	for line := range bytes.Lines(b) {
-		if name := bytes.TrimSuffix(line, []byte("\n")); len(name) > 0 {
-			all = append(all, string(name))
+	for line := range strings.Lines(string(b)) {
+		name := strings.TrimSuffix(line, "\n")
+		if strings.HasSuffix(name, "\r") && !exists(name) {
+			name = name[:len(name)-1]
+		}
+		if text, ok := decodeGBK(name); ok && !exists(name) && exists(text) {
+			name = text
+		}
+		if name != "" {
+			all = append(all, name)
 		}
 	}
 	return all, nil
