@@ -197,7 +197,7 @@ func (a *Agent) handIn(ctx context.Context, log *slog.Logger, job *Job, j *journ
 	watched := job.Folder
 	if watched == "" {
 		watched = filepath.Join(j.dir, spoolName)
-		err = a.spool(ctx, job, watched, due, last)
+		err = a.spool(ctx, log, job, watched, due, last)
 	}
 	failed = errors.Join(failed, err)
 	folders, beside, err := subfolders(watched)
@@ -216,7 +216,7 @@ func (a *Agent) handIn(ctx context.Context, log *slog.Logger, job *Job, j *journ
 }
 
 // spool makes the dump of a run in a folder below dir, unless an earlier attempt has.
-func (a *Agent) spool(ctx context.Context, job *Job, dir string, due time.Time, last map[string]*Delivery) error {
+func (a *Agent) spool(ctx context.Context, log *slog.Logger, job *Job, dir string, due time.Time, last map[string]*Delivery) error {
 	folder := filepath.Join(dir, job.Name+" "+due.In(zone).Format("2006-01-02 150405"))
 	if _, err := os.Stat(folder); err == nil || last[folder] != nil {
 		return nil
@@ -228,12 +228,15 @@ func (a *Agent) spool(ctx context.Context, job *Job, dir string, due time.Time, 
 	if err := os.Mkdir(making, 0o700); err != nil {
 		return err
 	}
-	err := job.Dump(ctx, making, a.now()) // a run that is made up later holds what was there then
+	d, err := job.dump(ctx, making, a.now()) // a run that is made up later holds what was there then
 	if err == nil {
 		err = syncFiles(making)
 	}
 	if err != nil {
 		return errors.Join(err, os.RemoveAll(making))
+	}
+	for _, warning := range d.Warnings {
+		log.Warn("the dump may not be faithful", "folder", folder, "why", warning)
 	}
 	if err := os.Rename(making, folder); err != nil {
 		return err

@@ -400,12 +400,14 @@ func TestHalfRemovedDumpIsNotHandedIn(t *testing.T) {
 
 func TestDumpSaysWhenItWasMade(t *testing.T) {
 	programs := t.TempDir()
-	if err := os.WriteFile(filepath.Join(programs, "mysqldump"), []byte("#!/bin/sh\necho 'CREATE TABLE `t` ('\n"), 0o755); err != nil {
-		t.Fatal(err)
+	for _, name := range []string{"pg_dump", "pg_restore"} {
+		if err := os.WriteFile(filepath.Join(programs, name), []byte("#!/bin/sh\n"), 0o755); err != nil {
+			t.Fatal(err)
+		}
 	}
 	t.Setenv("PATH", programs)
 	c := &centre{have: map[string]string{}, decision: "received"}
-	a := newAgent(t, c, Job{Name: "j", MySQL: &MySQL{Database: "x"}, Daily: "02:30"})
+	a := newAgent(t, c, Job{Name: "j", Postgres: &Postgres{Connect: "dbname=x"}, Daily: "02:30"})
 	now := time.Date(2026, 3, 1, 8, 0, 0, 0, zone)
 	a.now = func() time.Time { return now }
 	for range 2 {

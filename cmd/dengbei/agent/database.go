@@ -1,19 +1,12 @@
 package agent
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
-
-	"dengbei/node/durable"
 )
 
 // Postgres is a PostgreSQL database, dumped by the stock pg_dump and pg_restore.
@@ -42,12 +35,21 @@ type Database struct {
 	Dump     string    `json:"dump"`   // name of the file
 	Schema   string    `json:"schema"` // likewise
 	Tables   []Table   `json:"tables"` // all from one snapshot, which is that of the dump
+
+	// Warnings name what the dump may not hold faithfully, such as tables outside its snapshot.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // DescriptorName is the name of a [Database] in its folder.
 const DescriptorName = "database.json"
 
-const descriptorFormat = "dengbei-database/1"
+const (
+	descriptorFormat = "dengbei-database/2"
+
+	// descriptorFormat1 has digests of the dump's text only: for PostgreSQL in the source's time zone, and for MySQL with
+	// the INSERT statements of routines counted as rows.
+	descriptorFormat1 = "dengbei-database/1"
+)
 
 func (p *Postgres) check(add func(string, ...any)) {
 	if p.Connect == "" {
@@ -93,148 +95,20 @@ func (j *Job) CheckDatabase() error {
 
 // Dump fills the folder dir with a dump of the job's database, its schema and its descriptor. now is the time that it is of.
 func (j *Job) Dump(ctx context.Context, dir string, now time.Time) error {
-	d := Database{Format: descriptorFormat, DumpedAt: now.UTC().Truncate(time.Second)}
-	var err error
-	if j.Postgres != nil {
-		err = j.Postgres.dump(ctx, dir, &d)
-	} else {
-		err = j.MySQL.dump(ctx, dir, &d)
-	}
-	if err != nil {
-		return err
-	}
-	b, err := json.MarshalIndent(d, "", "  ")
-	if err != nil {
-		return err
-	}
-	return durable.WriteFile(filepath.Join(dir, DescriptorName), append(b, '\n'), 0o600, true)
-}
-
-func (p *Postgres) env() []string {
-	if p.Passfile == "" {
-		return nil
-	}
-	return []string{"PGPASSFILE=" + p.Passfile}
-}
-
-// dump takes one archive, which is one snapshot, and derives everything else from it.
-func (p *Postgres) dump(ctx context.Context, dir string, d *Database) error {
-	d.System, d.Dump, d.Schema = "postgresql", "database.dump", "schema.sql"
-	archive := filepath.Join(dir, d.Dump)
-	var version bytes.Buffer
-	// Uncompressed: the centre compresses, and stores only what changed since the last dump.
-	for _, c := range []*command{
-		{name: "pg_dump", args: []string{"--version"}, out: &version},
-		{name: "pg_dump", args: []string{"--no-password", "--format=custom", "--compress=0", "--file=" + archive, "--dbname=" + p.Connect}, env: p.env()},
-		{name: "pg_restore", args: []string{"--schema-only", "--file=" + filepath.Join(dir, d.Schema), archive}},
-	} {
-		if err := c.run(ctx); err != nil {
-			return err
-		}
-	}
-	d.Program = strings.TrimSpace(version.String())
-	err := piped(ctx, &command{name: "pg_restore", args: []string{"--section=data", "--file=-", archive}}, func(r io.Reader) (err error) {
-		d.Tables, err = postgresTables(r)
-		return err
-	})
-	if err != nil || p.Format != "plain" {
-		return err
-	}
-	d.Dump = "database.sql"
-	if err := (&command{name: "pg_restore", args: []string{"--file=" + filepath.Join(dir, d.Dump), archive}}).run(ctx); err != nil {
-		return err
-	}
-	return os.Remove(archive)
-}
-
-// arguments puts the option file first, as the programs want it.
-func (m *MySQL) arguments(args ...string) []string {
-	if m.Options == "" {
-		return args
-	}
-	return append([]string{"--defaults-extra-file=" + m.Options}, args...)
-}
-
-// dumpArguments has one row a line, so that rows can be counted in the text, in the snapshot that the dump is of.
-func (m *MySQL) dumpArguments(more ...string) []string {
-	return m.arguments(append(append([]string{"--single-transaction", "--skip-extended-insert", "--no-autocommit", "--hex-blob", "--routines", "--triggers", "--events",
-		"--skip-dump-date", "--skip-comments", "--default-character-set=utf8mb4"}, more...), m.Database)...)
-}
-
-func (m *MySQL) dump(ctx context.Context, dir string, d *Database) error {
-	d.System, d.Dump, d.Schema = "mysql", "database.sql", "schema.sql"
-	var version bytes.Buffer
-	if err := (&command{name: "mysqldump", args: []string{"--version"}, out: &version}).run(ctx); err != nil {
-		return err
-	}
-	d.Program = strings.TrimSpace(version.String())
-	err := durable.Stream(filepath.Join(dir, d.Dump), 0o600, true, func(w io.Writer) error {
-		return piped(ctx, &command{name: "mysqldump", args: m.dumpArguments()}, func(r io.Reader) (err error) {
-			d.Tables, err = mysqlTables(io.TeeReader(r, w))
-			return err
-		})
-	})
-	if err != nil {
-		return err
-	}
-	return durable.Stream(filepath.Join(dir, d.Schema), 0o600, true, func(w io.Writer) error {
-		return (&command{name: "mysqldump", args: m.dumpArguments("--no-data"), out: w}).run(ctx)
-	})
-}
-
-// command is one run of a stock client program. Nothing secret stands in its arguments.
-type command struct {
-	name string
-	args []string
-	env  []string
-	in   io.Reader
-	out  io.Writer
-}
-
-func (c *command) run(ctx context.Context) error {
-	cmd := exec.CommandContext(ctx, c.name, c.args...)
-	cmd.WaitDelay = 10 * time.Second
-	said := &tail{}
-	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = append(os.Environ(), c.env...), c.in, c.out, said
-	err := cmd.Run()
-	if errors.Is(err, exec.ErrNotFound) {
-		return fmt.Errorf("%w: install the database's client programs", err)
-	}
-	if err != nil {
-		if ctx.Err() != nil {
-			err = ctx.Err()
-		}
-		return fmt.Errorf("%s: %w: %s", c.name, err, strings.Join(strings.Fields(string(said.text)), " "))
-	}
-	return nil
-}
-
-// piped runs c and has read take what it writes.
-func piped(ctx context.Context, c *command, read func(io.Reader) error) error {
-	r, w := io.Pipe()
-	c.out = w
-	done := make(chan error, 1)
-	go func() {
-		err := read(r)
-		r.CloseWithError(err) // ends the program too
-		done <- err
-	}()
-	err := c.run(ctx)
-	w.CloseWithError(err)                // with nil the reader sees the end
-	if failed := <-done; failed != nil { // a program that nobody reads any more fails too, and that says less
-		return failed
-	}
+	_, err := j.dump(ctx, dir, now)
 	return err
 }
 
-// tail keeps the last that a program said.
-type tail struct{ text []byte }
-
-func (t *tail) Write(b []byte) (int, error) {
-	const most = 2 << 10
-	t.text = append(t.text, b...)
-	if len(t.text) > most {
-		t.text = append([]byte(nil), t.text[len(t.text)-most:]...)
+func (j *Job) dump(ctx context.Context, dir string, now time.Time) (*Database, error) {
+	d := &Database{Format: descriptorFormat, DumpedAt: now.UTC().Truncate(time.Second)}
+	var err error
+	if j.Postgres != nil {
+		err = j.Postgres.dump(ctx, dir, d)
+	} else {
+		err = j.MySQL.dump(ctx, dir, d)
 	}
-	return len(b), nil
+	if err != nil {
+		return nil, err
+	}
+	return d, writeJSON(filepath.Join(dir, DescriptorName), d)
 }

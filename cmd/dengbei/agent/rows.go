@@ -3,6 +3,7 @@ package agent
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
@@ -20,6 +21,8 @@ type Table struct {
 	// Digest is the sum, modulo 2^256, of the SHA-256 of every row as the dump writes it, 64 hex digits. The order of the rows does not
 	// count: a database may return them in another one after it was loaded again.
 	Digest string `json:"digest"`
+	// Source says that Digest is of the values as the server stores them, queried apart from the dump, and not of the dump's text.
+	Source bool `json:"source,omitempty"`
 }
 
 // tally counts the rows of many tables.
@@ -128,9 +131,16 @@ func postgresTables(r io.Reader) ([]Table, error) {
 }
 
 // mysqlTables reads what mysqldump writes with one row a line.
-func mysqlTables(r io.Reader) ([]Table, error) {
+func mysqlTables(r io.Reader) ([]Table, error) { return countMySQL(r, false) }
+
+// countMySQL with routines also counts the lines of routines, triggers and events that look like rows, as [descriptorFormat1] does.
+func countMySQL(r io.Reader, routines bool) ([]Table, error) {
 	t := tally{}
+	var body routineBody
 	return tablesOf(r, t, func(line []byte) string {
+		if body.holds(line) && !routines {
+			return ""
+		}
 		for _, word := range []string{"CREATE TABLE `", "INSERT INTO `"} {
 			rest, ok := bytes.CutPrefix(line, []byte(word))
 			if !ok {
@@ -151,4 +161,67 @@ func mysqlTables(r io.Reader) ([]Table, error) {
 		}
 		return ""
 	})
+}
+
+// routineBody tracks whether mysqldump is writing a routine, trigger or event, for which it changes the delimiter.
+type routineBody bool
+
+// holds must be given every line in turn.
+func (b *routineBody) holds(line []byte) bool {
+	if delimiter, ok := bytes.CutPrefix(line, []byte("DELIMITER ")); ok {
+		*b = string(bytes.TrimSpace(delimiter)) != ";"
+	}
+	return bool(*b)
+}
+
+// eachLine calls do with every line and its line end. The line is valid during the call only.
+func eachLine(r io.Reader, do func(line []byte) error) error {
+	lines := newLineReader(r)
+	for {
+		line, err := lines.next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err == nil {
+			err = do(line)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// maxLineBytes bounds the memory for one line. Neither database takes a statement or row above 1 GiB, which is 2 GiB in hex.
+const maxLineBytes = 1<<31 - 1
+
+type lineReader struct {
+	scanner *bufio.Scanner
+	number  int // of the last line returned
+}
+
+func newLineReader(r io.Reader) *lineReader {
+	s := bufio.NewScanner(r)
+	s.Buffer(make([]byte, 64<<10), maxLineBytes)
+	searched := 0 // a long line arrives in many reads
+	s.Split(func(b []byte, atEOF bool) (int, []byte, error) {
+		n := len(b)
+		if i := bytes.IndexByte(b[searched:], '\n'); i >= 0 {
+			n = searched + i + 1
+		} else if !atEOF || n == 0 {
+			searched = n
+			return 0, nil, nil
+		}
+		searched = 0
+		return n, b[:n], nil
+	})
+	return &lineReader{scanner: s}
+}
+
+// next returns a line with its line end, valid until the next call, or [io.EOF].
+func (l *lineReader) next() ([]byte, error) {
+	if !l.scanner.Scan() {
+		return nil, cmp.Or(l.scanner.Err(), io.EOF)
+	}
+	l.number++
+	return l.scanner.Bytes(), nil
 }

@@ -168,7 +168,9 @@ func agentVerifyReloadCommand(a *cli.App) *cobra.Command {
 		Short: "load a dump into an empty database and prove it equal",
 		Long: `Load a dump that the agent made, as "dengbei restore" gave it back, into an empty database, and compare the rows of every table with what
 was counted when it was dumped. Exit status 1 says that a table differs. The database stays as it was loaded. Passwords stand in
-files, never on the command line.`,
+files, never on the command line.
+
+No command of mysql or psql in the dump is run. Its SQL does run, with the rights of the account: load others' dumps into a scratch server.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var into agent.Job
@@ -190,6 +192,14 @@ files, never on the command line.`,
 			if err != nil {
 				return err
 			}
+			dumped, err := agent.ReadDatabase(args[0])
+			if err != nil {
+				return err
+			}
+			warnings := dumped.Warnings
+			if dumped.System == "mysql" && len(dumped.Tables) > 0 && !slices.ContainsFunc(dumped.Tables, func(t agent.Table) bool { return t.Source }) {
+				warnings = append(warnings, "the descriptor has no digests of the source: what was lost in dumping does not show")
+			}
 			differ := 0
 			for _, t := range tables {
 				if !t.Equal() {
@@ -197,9 +207,10 @@ files, never on the command line.`,
 				}
 			}
 			v := struct {
-				OK     bool             `json:"ok"`
-				Tables []agent.Compared `json:"tables"`
-			}{differ == 0, term.OrEmpty(tables)}
+				OK       bool             `json:"ok"`
+				Tables   []agent.Compared `json:"tables"`
+				Warnings []string         `json:"warnings,omitempty"`
+			}{differ == 0, term.OrEmpty(tables), warnings}
 			if err := a.Print(v, func(w io.Writer) {
 				for _, t := range tables {
 					word := "equal"
@@ -207,6 +218,9 @@ files, never on the command line.`,
 						word = "DIFFERS"
 					}
 					fmt.Fprintf(w, "%s\t%d rows, %d after loading\t%s\n", term.Safe(t.Name), t.Dumped.Rows, t.Reloaded.Rows, word)
+				}
+				for _, warning := range warnings {
+					fmt.Fprintf(w, "warning: %s\n", term.Safe(warning))
 				}
 			}); err != nil {
 				return err

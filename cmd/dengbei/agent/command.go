@@ -1,0 +1,69 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"time"
+)
+
+// command is one run of a stock client program. Nothing secret stands in its arguments.
+type command struct {
+	name string
+	args []string
+	env  []string
+	in   io.Reader
+	out  io.Writer
+}
+
+func (c *command) run(ctx context.Context) error {
+	cmd := exec.CommandContext(ctx, c.name, c.args...)
+	cmd.WaitDelay = 10 * time.Second
+	said := &tail{}
+	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = append(os.Environ(), c.env...), c.in, c.out, said
+	err := cmd.Run()
+	if errors.Is(err, exec.ErrNotFound) {
+		return fmt.Errorf("%w: install the database's client programs", err)
+	}
+	if err != nil {
+		if ctx.Err() != nil {
+			err = ctx.Err()
+		}
+		return fmt.Errorf("%s: %w: %s", c.name, err, strings.Join(strings.Fields(string(said.text)), " "))
+	}
+	return nil
+}
+
+// piped runs c and has read take what it writes.
+func piped(ctx context.Context, c *command, read func(io.Reader) error) error {
+	r, w := io.Pipe()
+	c.out = w
+	done := make(chan error, 1)
+	go func() {
+		err := read(r)
+		r.CloseWithError(err) // ends the program too
+		done <- err
+	}()
+	err := c.run(ctx)
+	w.CloseWithError(err)                // with nil the reader sees the end
+	if failed := <-done; failed != nil { // a program that nobody reads any more fails too, and that says less
+		return failed
+	}
+	return err
+}
+
+// tail keeps the last that a program said.
+type tail struct{ text []byte }
+
+func (t *tail) Write(b []byte) (int, error) {
+	const most = 2 << 10
+	t.text = append(t.text, b...)
+	if len(t.text) > most {
+		t.text = append([]byte(nil), t.text[len(t.text)-most:]...)
+	}
+	return len(b), nil
+}
