@@ -186,9 +186,12 @@ func (m *MySQL) dump(ctx context.Context, dir string, d *Database) error {
 	if err := before.digest(first, s.tables, func(t *mysqlTable) bool { return t.inSnapshot }); err != nil {
 		return err
 	}
+	// A transaction holds the locks of the tables it has read. A waiting ALTER TABLE would block the next reader behind it for ever.
+	before.close()
 	if err := after.digest(second, s.tables, func(*mysqlTable) bool { return true }); err != nil {
 		return err
 	}
+	after.close()
 	d.Tables, d.Warnings = fromSource(dumped, first.tables(), second.tables())
 	d.Warnings = append(s.warnings(), d.Warnings...)
 	return durable.Stream(filepath.Join(dir, d.Schema), 0o600, true, func(w io.Writer) error {

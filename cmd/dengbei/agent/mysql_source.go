@@ -17,7 +17,7 @@ import (
 type mysqlConn struct {
 	in    *os.File
 	out   *lineReader
-	close func()
+	close func() // may be called more than once
 }
 
 func (m *MySQL) connect(ctx context.Context) (*mysqlConn, error) {
