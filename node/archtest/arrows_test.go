@@ -126,6 +126,9 @@ func arrows() map[string][]string {
 			"node/account", "node/review", // their errors
 			"node/durable",
 		},
+		"node/internal/incident": {"node/alarm"},
+		"node/internal/job":      {"node/alarm", "node/internal/incident", "registry"},
+
 		"node":            {"node/...", "chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/..."},
 		"node/launch":     {},
 		"node/assignment": {"registry", "registry/registrypb", "replication/placement"}, // asks the one with what the other knows

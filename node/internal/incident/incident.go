@@ -1,0 +1,41 @@
+// Package incident reports what a person must look at: it writes to the log and raises an alarm.
+package incident
+
+import (
+	"fmt"
+	"log/slog"
+	"time"
+
+	"dengbei/node/alarm"
+)
+
+// Reporter reports the incidents of one node. It is safe for concurrent use.
+type Reporter struct {
+	log   *slog.Logger
+	board *alarm.Board
+}
+
+// NewReporter returns a reporter that logs to log and raises alarms on board.
+func NewReporter(log *slog.Logger, board *alarm.Board) *Reporter {
+	return &Reporter{log: log, board: board}
+}
+
+// Raise logs an incident and keeps it until somebody acknowledges it.
+func (r *Reporter) Raise(kind alarm.Kind, what string, err error) {
+	r.log.Error(what, "alarm", kind, "err", err)
+	r.board.Raise(kind, fmt.Sprintf("%s: %v", what, err), time.Now())
+}
+
+// Halt is [Reporter.Raise] for a fault that lasts until the process ends. It cannot be acknowledged.
+func (r *Reporter) Halt(kind alarm.Kind, what string, err error) {
+	r.log.Error(what, "alarm", kind, "err", err)
+	r.board.Hold(kind, fmt.Sprintf("%s: %v", what, err))
+}
+
+// For returns [Reporter.Raise] for one kind of alarm.
+func (r *Reporter) For(kind alarm.Kind) func(what string, err error) {
+	return func(what string, err error) { r.Raise(kind, what, err) }
+}
+
+// Logger returns a logger whose errors also raise an alarm of this kind.
+func (r *Reporter) Logger(kind alarm.Kind) *slog.Logger { return r.board.Logger(r.log, kind) }
