@@ -902,6 +902,7 @@ type StatusReply struct {
 	Recovering         bool                   `protobuf:"varint,14,opt,name=recovering,proto3" json:"recovering,omitempty"`
 	Registrations      uint64                 `protobuf:"varint,15,opt,name=registrations,proto3" json:"registrations,omitempty"`
 	Queues             []*QueueStatus         `protobuf:"bytes,80,rep,name=queues,proto3" json:"queues,omitempty"` // in the order in which work is done
+	Jobs               []*JobStatus           `protobuf:"bytes,81,rep,name=jobs,proto3" json:"jobs,omitempty"`     // by name; only for those who may read the texts of alarms
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -1048,6 +1049,98 @@ func (x *StatusReply) GetQueues() []*QueueStatus {
 	return nil
 }
 
+func (x *StatusReply) GetJobs() []*JobStatus {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+// JobStatus is what a background job has done since the node started. A time of 0 means never.
+type JobStatus struct {
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Name              string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Running           bool                   `protobuf:"varint,2,opt,name=running,proto3" json:"running,omitempty"` // a run is under way
+	LastSuccessMillis int64                  `protobuf:"varint,3,opt,name=last_success_millis,json=lastSuccessMillis,proto3" json:"last_success_millis,omitempty"`
+	LastErrorMillis   int64                  `protobuf:"varint,4,opt,name=last_error_millis,json=lastErrorMillis,proto3" json:"last_error_millis,omitempty"`
+	LastError         string                 `protobuf:"bytes,5,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"` // may name records and accounts; a later success keeps it
+	Failures          uint64                 `protobuf:"varint,6,opt,name=failures,proto3" json:"failures,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *JobStatus) Reset() {
+	*x = JobStatus{}
+	mi := &file_node_nodepb_node_proto_msgTypes[15]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *JobStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*JobStatus) ProtoMessage() {}
+
+func (x *JobStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_node_proto_msgTypes[15]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use JobStatus.ProtoReflect.Descriptor instead.
+func (*JobStatus) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{15}
+}
+
+func (x *JobStatus) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *JobStatus) GetRunning() bool {
+	if x != nil {
+		return x.Running
+	}
+	return false
+}
+
+func (x *JobStatus) GetLastSuccessMillis() int64 {
+	if x != nil {
+		return x.LastSuccessMillis
+	}
+	return 0
+}
+
+func (x *JobStatus) GetLastErrorMillis() int64 {
+	if x != nil {
+		return x.LastErrorMillis
+	}
+	return 0
+}
+
+func (x *JobStatus) GetLastError() string {
+	if x != nil {
+		return x.LastError
+	}
+	return ""
+}
+
+func (x *JobStatus) GetFailures() uint64 {
+	if x != nil {
+		return x.Failures
+	}
+	return 0
+}
+
 // QueueStatus is how the submissions of the units of one scope get on.
 type QueueStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1061,7 +1154,7 @@ type QueueStatus struct {
 
 func (x *QueueStatus) Reset() {
 	*x = QueueStatus{}
-	mi := &file_node_nodepb_node_proto_msgTypes[15]
+	mi := &file_node_nodepb_node_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1073,7 +1166,7 @@ func (x *QueueStatus) String() string {
 func (*QueueStatus) ProtoMessage() {}
 
 func (x *QueueStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[15]
+	mi := &file_node_nodepb_node_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1086,7 +1179,7 @@ func (x *QueueStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use QueueStatus.ProtoReflect.Descriptor instead.
 func (*QueueStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *QueueStatus) GetScope() string {
@@ -1126,7 +1219,7 @@ type DueRequest struct {
 
 func (x *DueRequest) Reset() {
 	*x = DueRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[16]
+	mi := &file_node_nodepb_node_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1138,7 +1231,7 @@ func (x *DueRequest) String() string {
 func (*DueRequest) ProtoMessage() {}
 
 func (x *DueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[16]
+	mi := &file_node_nodepb_node_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1151,7 +1244,7 @@ func (x *DueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DueRequest.ProtoReflect.Descriptor instead.
 func (*DueRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{16}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *DueRequest) GetDays() uint32 {
@@ -1170,7 +1263,7 @@ type DueReply struct {
 
 func (x *DueReply) Reset() {
 	*x = DueReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[17]
+	mi := &file_node_nodepb_node_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1182,7 +1275,7 @@ func (x *DueReply) String() string {
 func (*DueReply) ProtoMessage() {}
 
 func (x *DueReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[17]
+	mi := &file_node_nodepb_node_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1195,7 +1288,7 @@ func (x *DueReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DueReply.ProtoReflect.Descriptor instead.
 func (*DueReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{17}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *DueReply) GetItems() []*DueItem {
@@ -1220,7 +1313,7 @@ type DueItem struct {
 
 func (x *DueItem) Reset() {
 	*x = DueItem{}
-	mi := &file_node_nodepb_node_proto_msgTypes[18]
+	mi := &file_node_nodepb_node_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1232,7 +1325,7 @@ func (x *DueItem) String() string {
 func (*DueItem) ProtoMessage() {}
 
 func (x *DueItem) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[18]
+	mi := &file_node_nodepb_node_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1245,7 +1338,7 @@ func (x *DueItem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DueItem.ProtoReflect.Descriptor instead.
 func (*DueItem) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{18}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *DueItem) GetKind() string {
@@ -1305,7 +1398,7 @@ type HoldingStatus struct {
 
 func (x *HoldingStatus) Reset() {
 	*x = HoldingStatus{}
-	mi := &file_node_nodepb_node_proto_msgTypes[19]
+	mi := &file_node_nodepb_node_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1317,7 +1410,7 @@ func (x *HoldingStatus) String() string {
 func (*HoldingStatus) ProtoMessage() {}
 
 func (x *HoldingStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[19]
+	mi := &file_node_nodepb_node_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1330,7 +1423,7 @@ func (x *HoldingStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HoldingStatus.ProtoReflect.Descriptor instead.
 func (*HoldingStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{19}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *HoldingStatus) GetRepository() string {
@@ -1391,7 +1484,7 @@ type PutAgreementRequest struct {
 
 func (x *PutAgreementRequest) Reset() {
 	*x = PutAgreementRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[20]
+	mi := &file_node_nodepb_node_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1403,7 +1496,7 @@ func (x *PutAgreementRequest) String() string {
 func (*PutAgreementRequest) ProtoMessage() {}
 
 func (x *PutAgreementRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[20]
+	mi := &file_node_nodepb_node_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1416,7 +1509,7 @@ func (x *PutAgreementRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAgreementRequest.ProtoReflect.Descriptor instead.
 func (*PutAgreementRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{20}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *PutAgreementRequest) GetAgreement() *registrypb.Agreement {
@@ -1435,7 +1528,7 @@ type PutAgreementReply struct {
 
 func (x *PutAgreementReply) Reset() {
 	*x = PutAgreementReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[21]
+	mi := &file_node_nodepb_node_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1447,7 +1540,7 @@ func (x *PutAgreementReply) String() string {
 func (*PutAgreementReply) ProtoMessage() {}
 
 func (x *PutAgreementReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[21]
+	mi := &file_node_nodepb_node_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1460,7 +1553,7 @@ func (x *PutAgreementReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAgreementReply.ProtoReflect.Descriptor instead.
 func (*PutAgreementReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{21}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *PutAgreementReply) GetAgreement() *registrypb.Agreement {
@@ -1479,7 +1572,7 @@ type AgreementsRequest struct {
 
 func (x *AgreementsRequest) Reset() {
 	*x = AgreementsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[22]
+	mi := &file_node_nodepb_node_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1491,7 +1584,7 @@ func (x *AgreementsRequest) String() string {
 func (*AgreementsRequest) ProtoMessage() {}
 
 func (x *AgreementsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[22]
+	mi := &file_node_nodepb_node_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1504,7 +1597,7 @@ func (x *AgreementsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgreementsRequest.ProtoReflect.Descriptor instead.
 func (*AgreementsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{22}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *AgreementsRequest) GetLevel() ReadLevel {
@@ -1523,7 +1616,7 @@ type AgreementsReply struct {
 
 func (x *AgreementsReply) Reset() {
 	*x = AgreementsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[23]
+	mi := &file_node_nodepb_node_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1535,7 +1628,7 @@ func (x *AgreementsReply) String() string {
 func (*AgreementsReply) ProtoMessage() {}
 
 func (x *AgreementsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[23]
+	mi := &file_node_nodepb_node_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1548,7 +1641,7 @@ func (x *AgreementsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AgreementsReply.ProtoReflect.Descriptor instead.
 func (*AgreementsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{23}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AgreementsReply) GetAgreements() []*registrypb.Agreement {
@@ -1579,7 +1672,7 @@ type AddRegistrantRequest struct {
 
 func (x *AddRegistrantRequest) Reset() {
 	*x = AddRegistrantRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[24]
+	mi := &file_node_nodepb_node_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1591,7 +1684,7 @@ func (x *AddRegistrantRequest) String() string {
 func (*AddRegistrantRequest) ProtoMessage() {}
 
 func (x *AddRegistrantRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[24]
+	mi := &file_node_nodepb_node_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1604,7 +1697,7 @@ func (x *AddRegistrantRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRegistrantRequest.ProtoReflect.Descriptor instead.
 func (*AddRegistrantRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{24}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AddRegistrantRequest) GetId() string {
@@ -1701,7 +1794,7 @@ type AddRegistrantReply struct {
 
 func (x *AddRegistrantReply) Reset() {
 	*x = AddRegistrantReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[25]
+	mi := &file_node_nodepb_node_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1713,7 +1806,7 @@ func (x *AddRegistrantReply) String() string {
 func (*AddRegistrantReply) ProtoMessage() {}
 
 func (x *AddRegistrantReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[25]
+	mi := &file_node_nodepb_node_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1726,7 +1819,7 @@ func (x *AddRegistrantReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddRegistrantReply.ProtoReflect.Descriptor instead.
 func (*AddRegistrantReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{25}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *AddRegistrantReply) GetCertificate() []byte {
@@ -1756,7 +1849,7 @@ type AutoApproveRequest struct {
 
 func (x *AutoApproveRequest) Reset() {
 	*x = AutoApproveRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[26]
+	mi := &file_node_nodepb_node_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1768,7 +1861,7 @@ func (x *AutoApproveRequest) String() string {
 func (*AutoApproveRequest) ProtoMessage() {}
 
 func (x *AutoApproveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[26]
+	mi := &file_node_nodepb_node_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1781,7 +1874,7 @@ func (x *AutoApproveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AutoApproveRequest.ProtoReflect.Descriptor instead.
 func (*AutoApproveRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{26}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *AutoApproveRequest) GetName() string {
@@ -1829,7 +1922,7 @@ type AutoApproveReply struct {
 
 func (x *AutoApproveReply) Reset() {
 	*x = AutoApproveReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[27]
+	mi := &file_node_nodepb_node_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1841,7 +1934,7 @@ func (x *AutoApproveReply) String() string {
 func (*AutoApproveReply) ProtoMessage() {}
 
 func (x *AutoApproveReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[27]
+	mi := &file_node_nodepb_node_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1854,7 +1947,7 @@ func (x *AutoApproveReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AutoApproveReply.ProtoReflect.Descriptor instead.
 func (*AutoApproveReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{27}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *AutoApproveReply) GetAuthority() string {
@@ -1879,7 +1972,7 @@ type RotateRequest struct {
 
 func (x *RotateRequest) Reset() {
 	*x = RotateRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[28]
+	mi := &file_node_nodepb_node_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1891,7 +1984,7 @@ func (x *RotateRequest) String() string {
 func (*RotateRequest) ProtoMessage() {}
 
 func (x *RotateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[28]
+	mi := &file_node_nodepb_node_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1904,7 +1997,7 @@ func (x *RotateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateRequest.ProtoReflect.Descriptor instead.
 func (*RotateRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{28}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{29}
 }
 
 type RotateCARequest struct {
@@ -1916,7 +2009,7 @@ type RotateCARequest struct {
 
 func (x *RotateCARequest) Reset() {
 	*x = RotateCARequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[29]
+	mi := &file_node_nodepb_node_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1928,7 +2021,7 @@ func (x *RotateCARequest) String() string {
 func (*RotateCARequest) ProtoMessage() {}
 
 func (x *RotateCARequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[29]
+	mi := &file_node_nodepb_node_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1941,7 +2034,7 @@ func (x *RotateCARequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateCARequest.ProtoReflect.Descriptor instead.
 func (*RotateCARequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{29}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *RotateCARequest) GetFingerprint() string {
@@ -1961,7 +2054,7 @@ type RotateReply struct {
 
 func (x *RotateReply) Reset() {
 	*x = RotateReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[30]
+	mi := &file_node_nodepb_node_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1973,7 +2066,7 @@ func (x *RotateReply) String() string {
 func (*RotateReply) ProtoMessage() {}
 
 func (x *RotateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[30]
+	mi := &file_node_nodepb_node_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1986,7 +2079,7 @@ func (x *RotateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateReply.ProtoReflect.Descriptor instead.
 func (*RotateReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{30}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *RotateReply) GetGeneration() uint64 {
@@ -2011,7 +2104,7 @@ type GossipKeyRequest struct {
 
 func (x *GossipKeyRequest) Reset() {
 	*x = GossipKeyRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[31]
+	mi := &file_node_nodepb_node_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2023,7 +2116,7 @@ func (x *GossipKeyRequest) String() string {
 func (*GossipKeyRequest) ProtoMessage() {}
 
 func (x *GossipKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[31]
+	mi := &file_node_nodepb_node_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2036,7 +2129,7 @@ func (x *GossipKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GossipKeyRequest.ProtoReflect.Descriptor instead.
 func (*GossipKeyRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{31}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{32}
 }
 
 type GossipKeyReply struct {
@@ -2048,7 +2141,7 @@ type GossipKeyReply struct {
 
 func (x *GossipKeyReply) Reset() {
 	*x = GossipKeyReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[32]
+	mi := &file_node_nodepb_node_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2060,7 +2153,7 @@ func (x *GossipKeyReply) String() string {
 func (*GossipKeyReply) ProtoMessage() {}
 
 func (x *GossipKeyReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[32]
+	mi := &file_node_nodepb_node_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2073,7 +2166,7 @@ func (x *GossipKeyReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GossipKeyReply.ProtoReflect.Descriptor instead.
 func (*GossipKeyReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{32}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *GossipKeyReply) GetKey() []byte {
@@ -2096,7 +2189,7 @@ type IssueRequest struct {
 
 func (x *IssueRequest) Reset() {
 	*x = IssueRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[33]
+	mi := &file_node_nodepb_node_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2108,7 +2201,7 @@ func (x *IssueRequest) String() string {
 func (*IssueRequest) ProtoMessage() {}
 
 func (x *IssueRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[33]
+	mi := &file_node_nodepb_node_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2121,7 +2214,7 @@ func (x *IssueRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueRequest.ProtoReflect.Descriptor instead.
 func (*IssueRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{33}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *IssueRequest) GetCsr() []byte {
@@ -2162,7 +2255,7 @@ type IssueReply struct {
 
 func (x *IssueReply) Reset() {
 	*x = IssueReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[34]
+	mi := &file_node_nodepb_node_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2174,7 +2267,7 @@ func (x *IssueReply) String() string {
 func (*IssueReply) ProtoMessage() {}
 
 func (x *IssueReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[34]
+	mi := &file_node_nodepb_node_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2187,7 +2280,7 @@ func (x *IssueReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use IssueReply.ProtoReflect.Descriptor instead.
 func (*IssueReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{34}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *IssueReply) GetCertificate() []byte {
@@ -2213,7 +2306,7 @@ type RenewRequest struct {
 
 func (x *RenewRequest) Reset() {
 	*x = RenewRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[35]
+	mi := &file_node_nodepb_node_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2225,7 +2318,7 @@ func (x *RenewRequest) String() string {
 func (*RenewRequest) ProtoMessage() {}
 
 func (x *RenewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[35]
+	mi := &file_node_nodepb_node_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2238,7 +2331,7 @@ func (x *RenewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewRequest.ProtoReflect.Descriptor instead.
 func (*RenewRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{35}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RenewRequest) GetCsr() []byte {
@@ -2258,7 +2351,7 @@ type RenewReply struct {
 
 func (x *RenewReply) Reset() {
 	*x = RenewReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[36]
+	mi := &file_node_nodepb_node_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2270,7 +2363,7 @@ func (x *RenewReply) String() string {
 func (*RenewReply) ProtoMessage() {}
 
 func (x *RenewReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[36]
+	mi := &file_node_nodepb_node_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2283,7 +2376,7 @@ func (x *RenewReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RenewReply.ProtoReflect.Descriptor instead.
 func (*RenewReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{36}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *RenewReply) GetCertificate() []byte {
@@ -2309,7 +2402,7 @@ type PolicyRequest struct {
 
 func (x *PolicyRequest) Reset() {
 	*x = PolicyRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[37]
+	mi := &file_node_nodepb_node_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2321,7 +2414,7 @@ func (x *PolicyRequest) String() string {
 func (*PolicyRequest) ProtoMessage() {}
 
 func (x *PolicyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[37]
+	mi := &file_node_nodepb_node_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2334,7 +2427,7 @@ func (x *PolicyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyRequest.ProtoReflect.Descriptor instead.
 func (*PolicyRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{37}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *PolicyRequest) GetNumber() string {
@@ -2353,7 +2446,7 @@ type PolicyReply struct {
 
 func (x *PolicyReply) Reset() {
 	*x = PolicyReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[38]
+	mi := &file_node_nodepb_node_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2365,7 +2458,7 @@ func (x *PolicyReply) String() string {
 func (*PolicyReply) ProtoMessage() {}
 
 func (x *PolicyReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[38]
+	mi := &file_node_nodepb_node_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2378,7 +2471,7 @@ func (x *PolicyReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyReply.ProtoReflect.Descriptor instead.
 func (*PolicyReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{38}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PolicyReply) GetPolicy() []byte {
@@ -2396,7 +2489,7 @@ type PolicyHistoryRequest struct {
 
 func (x *PolicyHistoryRequest) Reset() {
 	*x = PolicyHistoryRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[39]
+	mi := &file_node_nodepb_node_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2408,7 +2501,7 @@ func (x *PolicyHistoryRequest) String() string {
 func (*PolicyHistoryRequest) ProtoMessage() {}
 
 func (x *PolicyHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[39]
+	mi := &file_node_nodepb_node_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2421,7 +2514,7 @@ func (x *PolicyHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyHistoryRequest.ProtoReflect.Descriptor instead.
 func (*PolicyHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{39}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{40}
 }
 
 type PolicyHistoryReply struct {
@@ -2433,7 +2526,7 @@ type PolicyHistoryReply struct {
 
 func (x *PolicyHistoryReply) Reset() {
 	*x = PolicyHistoryReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[40]
+	mi := &file_node_nodepb_node_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2445,7 +2538,7 @@ func (x *PolicyHistoryReply) String() string {
 func (*PolicyHistoryReply) ProtoMessage() {}
 
 func (x *PolicyHistoryReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[40]
+	mi := &file_node_nodepb_node_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2458,7 +2551,7 @@ func (x *PolicyHistoryReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyHistoryReply.ProtoReflect.Descriptor instead.
 func (*PolicyHistoryReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{40}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *PolicyHistoryReply) GetData() []byte {
@@ -2476,7 +2569,7 @@ type RotateKeysRequest struct {
 
 func (x *RotateKeysRequest) Reset() {
 	*x = RotateKeysRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[41]
+	mi := &file_node_nodepb_node_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2488,7 +2581,7 @@ func (x *RotateKeysRequest) String() string {
 func (*RotateKeysRequest) ProtoMessage() {}
 
 func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[41]
+	mi := &file_node_nodepb_node_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2501,7 +2594,7 @@ func (x *RotateKeysRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysRequest.ProtoReflect.Descriptor instead.
 func (*RotateKeysRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{41}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{42}
 }
 
 type RotateKeysReply struct {
@@ -2514,7 +2607,7 @@ type RotateKeysReply struct {
 
 func (x *RotateKeysReply) Reset() {
 	*x = RotateKeysReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[42]
+	mi := &file_node_nodepb_node_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2526,7 +2619,7 @@ func (x *RotateKeysReply) String() string {
 func (*RotateKeysReply) ProtoMessage() {}
 
 func (x *RotateKeysReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[42]
+	mi := &file_node_nodepb_node_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2539,7 +2632,7 @@ func (x *RotateKeysReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeysReply.ProtoReflect.Descriptor instead.
 func (*RotateKeysReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{42}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *RotateKeysReply) GetCosignerVkey() string {
@@ -2564,7 +2657,7 @@ type RotateLogKeyRequest struct {
 
 func (x *RotateLogKeyRequest) Reset() {
 	*x = RotateLogKeyRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[43]
+	mi := &file_node_nodepb_node_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2576,7 +2669,7 @@ func (x *RotateLogKeyRequest) String() string {
 func (*RotateLogKeyRequest) ProtoMessage() {}
 
 func (x *RotateLogKeyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[43]
+	mi := &file_node_nodepb_node_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2589,7 +2682,7 @@ func (x *RotateLogKeyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateLogKeyRequest.ProtoReflect.Descriptor instead.
 func (*RotateLogKeyRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{43}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{44}
 }
 
 type RotateLogKeyReply struct {
@@ -2601,7 +2694,7 @@ type RotateLogKeyReply struct {
 
 func (x *RotateLogKeyReply) Reset() {
 	*x = RotateLogKeyReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[44]
+	mi := &file_node_nodepb_node_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2613,7 +2706,7 @@ func (x *RotateLogKeyReply) String() string {
 func (*RotateLogKeyReply) ProtoMessage() {}
 
 func (x *RotateLogKeyReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[44]
+	mi := &file_node_nodepb_node_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2626,7 +2719,7 @@ func (x *RotateLogKeyReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateLogKeyReply.ProtoReflect.Descriptor instead.
 func (*RotateLogKeyReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{44}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RotateLogKeyReply) GetVkey() string {
@@ -2650,7 +2743,7 @@ type SubmitRequest struct {
 
 func (x *SubmitRequest) Reset() {
 	*x = SubmitRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[45]
+	mi := &file_node_nodepb_node_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2662,7 +2755,7 @@ func (x *SubmitRequest) String() string {
 func (*SubmitRequest) ProtoMessage() {}
 
 func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[45]
+	mi := &file_node_nodepb_node_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2675,7 +2768,7 @@ func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitRequest.ProtoReflect.Descriptor instead.
 func (*SubmitRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{45}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SubmitRequest) GetPart() isSubmitRequest_Part {
@@ -2749,7 +2842,7 @@ type Continuation struct {
 
 func (x *Continuation) Reset() {
 	*x = Continuation{}
-	mi := &file_node_nodepb_node_proto_msgTypes[46]
+	mi := &file_node_nodepb_node_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2761,7 +2854,7 @@ func (x *Continuation) String() string {
 func (*Continuation) ProtoMessage() {}
 
 func (x *Continuation) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[46]
+	mi := &file_node_nodepb_node_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2774,7 +2867,7 @@ func (x *Continuation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Continuation.ProtoReflect.Descriptor instead.
 func (*Continuation) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{46}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Continuation) GetSubmission() string {
@@ -2835,7 +2928,7 @@ type BroughtCarrier struct {
 
 func (x *BroughtCarrier) Reset() {
 	*x = BroughtCarrier{}
-	mi := &file_node_nodepb_node_proto_msgTypes[47]
+	mi := &file_node_nodepb_node_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2847,7 +2940,7 @@ func (x *BroughtCarrier) String() string {
 func (*BroughtCarrier) ProtoMessage() {}
 
 func (x *BroughtCarrier) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[47]
+	mi := &file_node_nodepb_node_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2860,7 +2953,7 @@ func (x *BroughtCarrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BroughtCarrier.ProtoReflect.Descriptor instead.
 func (*BroughtCarrier) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{47}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *BroughtCarrier) GetLabel() string {
@@ -2919,7 +3012,7 @@ type Announcement struct {
 
 func (x *Announcement) Reset() {
 	*x = Announcement{}
-	mi := &file_node_nodepb_node_proto_msgTypes[48]
+	mi := &file_node_nodepb_node_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2931,7 +3024,7 @@ func (x *Announcement) String() string {
 func (*Announcement) ProtoMessage() {}
 
 func (x *Announcement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[48]
+	mi := &file_node_nodepb_node_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2944,7 +3037,7 @@ func (x *Announcement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Announcement.ProtoReflect.Descriptor instead.
 func (*Announcement) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{48}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Announcement) GetSubmission() []byte {
@@ -2996,7 +3089,7 @@ type FileData struct {
 
 func (x *FileData) Reset() {
 	*x = FileData{}
-	mi := &file_node_nodepb_node_proto_msgTypes[49]
+	mi := &file_node_nodepb_node_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3008,7 +3101,7 @@ func (x *FileData) String() string {
 func (*FileData) ProtoMessage() {}
 
 func (x *FileData) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[49]
+	mi := &file_node_nodepb_node_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3021,7 +3114,7 @@ func (x *FileData) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FileData.ProtoReflect.Descriptor instead.
 func (*FileData) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{49}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *FileData) GetRecord() uint32 {
@@ -3066,7 +3159,7 @@ type SubmitReply struct {
 
 func (x *SubmitReply) Reset() {
 	*x = SubmitReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[50]
+	mi := &file_node_nodepb_node_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3078,7 +3171,7 @@ func (x *SubmitReply) String() string {
 func (*SubmitReply) ProtoMessage() {}
 
 func (x *SubmitReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[50]
+	mi := &file_node_nodepb_node_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3091,7 +3184,7 @@ func (x *SubmitReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitReply.ProtoReflect.Descriptor instead.
 func (*SubmitReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{50}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SubmitReply) GetId() string {
@@ -3148,7 +3241,7 @@ type Lacking struct {
 
 func (x *Lacking) Reset() {
 	*x = Lacking{}
-	mi := &file_node_nodepb_node_proto_msgTypes[51]
+	mi := &file_node_nodepb_node_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3160,7 +3253,7 @@ func (x *Lacking) String() string {
 func (*Lacking) ProtoMessage() {}
 
 func (x *Lacking) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[51]
+	mi := &file_node_nodepb_node_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3173,7 +3266,7 @@ func (x *Lacking) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lacking.ProtoReflect.Descriptor instead.
 func (*Lacking) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{51}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Lacking) GetFiles() []*LackingFile {
@@ -3211,7 +3304,7 @@ type LackingFile struct {
 
 func (x *LackingFile) Reset() {
 	*x = LackingFile{}
-	mi := &file_node_nodepb_node_proto_msgTypes[52]
+	mi := &file_node_nodepb_node_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3223,7 +3316,7 @@ func (x *LackingFile) String() string {
 func (*LackingFile) ProtoMessage() {}
 
 func (x *LackingFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[52]
+	mi := &file_node_nodepb_node_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3236,7 +3329,7 @@ func (x *LackingFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LackingFile.ProtoReflect.Descriptor instead.
 func (*LackingFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{52}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *LackingFile) GetRecord() uint32 {
@@ -3294,7 +3387,7 @@ type Wanted struct {
 
 func (x *Wanted) Reset() {
 	*x = Wanted{}
-	mi := &file_node_nodepb_node_proto_msgTypes[53]
+	mi := &file_node_nodepb_node_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3306,7 +3399,7 @@ func (x *Wanted) String() string {
 func (*Wanted) ProtoMessage() {}
 
 func (x *Wanted) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[53]
+	mi := &file_node_nodepb_node_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3319,7 +3412,7 @@ func (x *Wanted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Wanted.ProtoReflect.Descriptor instead.
 func (*Wanted) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{53}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Wanted) GetDescription() uint64 {
@@ -3367,7 +3460,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_node_nodepb_node_proto_msgTypes[54]
+	mi := &file_node_nodepb_node_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3379,7 +3472,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[54]
+	mi := &file_node_nodepb_node_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3392,7 +3485,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{54}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Receipt) GetSubmission() string {
@@ -3484,7 +3577,7 @@ type Submission struct {
 
 func (x *Submission) Reset() {
 	*x = Submission{}
-	mi := &file_node_nodepb_node_proto_msgTypes[55]
+	mi := &file_node_nodepb_node_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3496,7 +3589,7 @@ func (x *Submission) String() string {
 func (*Submission) ProtoMessage() {}
 
 func (x *Submission) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[55]
+	mi := &file_node_nodepb_node_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3509,7 +3602,7 @@ func (x *Submission) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Submission.ProtoReflect.Descriptor instead.
 func (*Submission) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{55}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Submission) GetId() string {
@@ -3700,7 +3793,7 @@ type Outstanding struct {
 
 func (x *Outstanding) Reset() {
 	*x = Outstanding{}
-	mi := &file_node_nodepb_node_proto_msgTypes[56]
+	mi := &file_node_nodepb_node_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3712,7 +3805,7 @@ func (x *Outstanding) String() string {
 func (*Outstanding) ProtoMessage() {}
 
 func (x *Outstanding) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[56]
+	mi := &file_node_nodepb_node_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3725,7 +3818,7 @@ func (x *Outstanding) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outstanding.ProtoReflect.Descriptor instead.
 func (*Outstanding) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{56}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Outstanding) GetFiles() uint64 {
@@ -3774,7 +3867,7 @@ type SubmittedPackage struct {
 
 func (x *SubmittedPackage) Reset() {
 	*x = SubmittedPackage{}
-	mi := &file_node_nodepb_node_proto_msgTypes[57]
+	mi := &file_node_nodepb_node_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3786,7 +3879,7 @@ func (x *SubmittedPackage) String() string {
 func (*SubmittedPackage) ProtoMessage() {}
 
 func (x *SubmittedPackage) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[57]
+	mi := &file_node_nodepb_node_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3799,7 +3892,7 @@ func (x *SubmittedPackage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmittedPackage.ProtoReflect.Descriptor instead.
 func (*SubmittedPackage) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{57}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *SubmittedPackage) GetTitle() string {
@@ -3875,7 +3968,7 @@ type MetadataElement struct {
 
 func (x *MetadataElement) Reset() {
 	*x = MetadataElement{}
-	mi := &file_node_nodepb_node_proto_msgTypes[58]
+	mi := &file_node_nodepb_node_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3887,7 +3980,7 @@ func (x *MetadataElement) String() string {
 func (*MetadataElement) ProtoMessage() {}
 
 func (x *MetadataElement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[58]
+	mi := &file_node_nodepb_node_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3900,7 +3993,7 @@ func (x *MetadataElement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetadataElement.ProtoReflect.Descriptor instead.
 func (*MetadataElement) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{58}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *MetadataElement) GetName() string {
@@ -3934,7 +4027,7 @@ type ListSubmissionsRequest struct {
 
 func (x *ListSubmissionsRequest) Reset() {
 	*x = ListSubmissionsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[59]
+	mi := &file_node_nodepb_node_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3946,7 +4039,7 @@ func (x *ListSubmissionsRequest) String() string {
 func (*ListSubmissionsRequest) ProtoMessage() {}
 
 func (x *ListSubmissionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[59]
+	mi := &file_node_nodepb_node_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3959,7 +4052,7 @@ func (x *ListSubmissionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubmissionsRequest.ProtoReflect.Descriptor instead.
 func (*ListSubmissionsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{59}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ListSubmissionsRequest) GetState() string {
@@ -4021,7 +4114,7 @@ type ListSubmissionsReply struct {
 
 func (x *ListSubmissionsReply) Reset() {
 	*x = ListSubmissionsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[60]
+	mi := &file_node_nodepb_node_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4033,7 +4126,7 @@ func (x *ListSubmissionsReply) String() string {
 func (*ListSubmissionsReply) ProtoMessage() {}
 
 func (x *ListSubmissionsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[60]
+	mi := &file_node_nodepb_node_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4046,7 +4139,7 @@ func (x *ListSubmissionsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubmissionsReply.ProtoReflect.Descriptor instead.
 func (*ListSubmissionsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{60}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListSubmissionsReply) GetSubmissions() []*Submission {
@@ -4073,7 +4166,7 @@ type ShowSubmissionRequest struct {
 
 func (x *ShowSubmissionRequest) Reset() {
 	*x = ShowSubmissionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[61]
+	mi := &file_node_nodepb_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4085,7 +4178,7 @@ func (x *ShowSubmissionRequest) String() string {
 func (*ShowSubmissionRequest) ProtoMessage() {}
 
 func (x *ShowSubmissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[61]
+	mi := &file_node_nodepb_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4098,7 +4191,7 @@ func (x *ShowSubmissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowSubmissionRequest.ProtoReflect.Descriptor instead.
 func (*ShowSubmissionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{61}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ShowSubmissionRequest) GetId() string {
@@ -4124,7 +4217,7 @@ type ReportReply struct {
 
 func (x *ReportReply) Reset() {
 	*x = ReportReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[62]
+	mi := &file_node_nodepb_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4136,7 +4229,7 @@ func (x *ReportReply) String() string {
 func (*ReportReply) ProtoMessage() {}
 
 func (x *ReportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[62]
+	mi := &file_node_nodepb_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4149,7 +4242,7 @@ func (x *ReportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportReply.ProtoReflect.Descriptor instead.
 func (*ReportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{62}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ReportReply) GetReport() []byte {
@@ -4170,7 +4263,7 @@ type WatchSubmissionRequest struct {
 
 func (x *WatchSubmissionRequest) Reset() {
 	*x = WatchSubmissionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[63]
+	mi := &file_node_nodepb_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4182,7 +4275,7 @@ func (x *WatchSubmissionRequest) String() string {
 func (*WatchSubmissionRequest) ProtoMessage() {}
 
 func (x *WatchSubmissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[63]
+	mi := &file_node_nodepb_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4195,7 +4288,7 @@ func (x *WatchSubmissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchSubmissionRequest.ProtoReflect.Descriptor instead.
 func (*WatchSubmissionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{63}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *WatchSubmissionRequest) GetId() string {
@@ -4230,7 +4323,7 @@ type DecideRequest struct {
 
 func (x *DecideRequest) Reset() {
 	*x = DecideRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[64]
+	mi := &file_node_nodepb_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4242,7 +4335,7 @@ func (x *DecideRequest) String() string {
 func (*DecideRequest) ProtoMessage() {}
 
 func (x *DecideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[64]
+	mi := &file_node_nodepb_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4255,7 +4348,7 @@ func (x *DecideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideRequest.ProtoReflect.Descriptor instead.
 func (*DecideRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{64}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *DecideRequest) GetId() string {
@@ -4291,7 +4384,7 @@ type ConfirmRequest struct {
 
 func (x *ConfirmRequest) Reset() {
 	*x = ConfirmRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[65]
+	mi := &file_node_nodepb_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4303,7 +4396,7 @@ func (x *ConfirmRequest) String() string {
 func (*ConfirmRequest) ProtoMessage() {}
 
 func (x *ConfirmRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[65]
+	mi := &file_node_nodepb_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4316,7 +4409,7 @@ func (x *ConfirmRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{65}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ConfirmRequest) GetId() string {
@@ -4370,7 +4463,7 @@ type ListRecordsRequest struct {
 
 func (x *ListRecordsRequest) Reset() {
 	*x = ListRecordsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[66]
+	mi := &file_node_nodepb_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4382,7 +4475,7 @@ func (x *ListRecordsRequest) String() string {
 func (*ListRecordsRequest) ProtoMessage() {}
 
 func (x *ListRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[66]
+	mi := &file_node_nodepb_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4395,7 +4488,7 @@ func (x *ListRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecordsRequest.ProtoReflect.Descriptor instead.
 func (*ListRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{66}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ListRecordsRequest) GetAuthority() string {
@@ -4514,7 +4607,7 @@ type ListRecordsReply struct {
 
 func (x *ListRecordsReply) Reset() {
 	*x = ListRecordsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[67]
+	mi := &file_node_nodepb_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4526,7 +4619,7 @@ func (x *ListRecordsReply) String() string {
 func (*ListRecordsReply) ProtoMessage() {}
 
 func (x *ListRecordsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[67]
+	mi := &file_node_nodepb_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4539,7 +4632,7 @@ func (x *ListRecordsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecordsReply.ProtoReflect.Descriptor instead.
 func (*ListRecordsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{67}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ListRecordsReply) GetRecords() []*Record {
@@ -4571,7 +4664,7 @@ type FormatsRequest struct {
 
 func (x *FormatsRequest) Reset() {
 	*x = FormatsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[68]
+	mi := &file_node_nodepb_node_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4583,7 +4676,7 @@ func (x *FormatsRequest) String() string {
 func (*FormatsRequest) ProtoMessage() {}
 
 func (x *FormatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[68]
+	mi := &file_node_nodepb_node_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4596,7 +4689,7 @@ func (x *FormatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormatsRequest.ProtoReflect.Descriptor instead.
 func (*FormatsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{68}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{69}
 }
 
 type FormatsReply struct {
@@ -4609,7 +4702,7 @@ type FormatsReply struct {
 
 func (x *FormatsReply) Reset() {
 	*x = FormatsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[69]
+	mi := &file_node_nodepb_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4621,7 +4714,7 @@ func (x *FormatsReply) String() string {
 func (*FormatsReply) ProtoMessage() {}
 
 func (x *FormatsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[69]
+	mi := &file_node_nodepb_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4634,7 +4727,7 @@ func (x *FormatsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormatsReply.ProtoReflect.Descriptor instead.
 func (*FormatsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{69}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *FormatsReply) GetFormats() []*StoredFormat {
@@ -4664,7 +4757,7 @@ type StoredFormat struct {
 
 func (x *StoredFormat) Reset() {
 	*x = StoredFormat{}
-	mi := &file_node_nodepb_node_proto_msgTypes[70]
+	mi := &file_node_nodepb_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4676,7 +4769,7 @@ func (x *StoredFormat) String() string {
 func (*StoredFormat) ProtoMessage() {}
 
 func (x *StoredFormat) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[70]
+	mi := &file_node_nodepb_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4689,7 +4782,7 @@ func (x *StoredFormat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredFormat.ProtoReflect.Descriptor instead.
 func (*StoredFormat) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{70}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *StoredFormat) GetId() string {
@@ -4738,7 +4831,7 @@ type ShowRecordRequest struct {
 
 func (x *ShowRecordRequest) Reset() {
 	*x = ShowRecordRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[71]
+	mi := &file_node_nodepb_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4750,7 +4843,7 @@ func (x *ShowRecordRequest) String() string {
 func (*ShowRecordRequest) ProtoMessage() {}
 
 func (x *ShowRecordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[71]
+	mi := &file_node_nodepb_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4763,7 +4856,7 @@ func (x *ShowRecordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowRecordRequest.ProtoReflect.Descriptor instead.
 func (*ShowRecordRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{71}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ShowRecordRequest) GetNumber() string {
@@ -4810,7 +4903,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_node_nodepb_node_proto_msgTypes[72]
+	mi := &file_node_nodepb_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4822,7 +4915,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[72]
+	mi := &file_node_nodepb_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4835,7 +4928,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{72}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Record) GetRecord() *registrypb.Record {
@@ -4958,7 +5051,7 @@ type RecordEvent struct {
 
 func (x *RecordEvent) Reset() {
 	*x = RecordEvent{}
-	mi := &file_node_nodepb_node_proto_msgTypes[73]
+	mi := &file_node_nodepb_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4970,7 +5063,7 @@ func (x *RecordEvent) String() string {
 func (*RecordEvent) ProtoMessage() {}
 
 func (x *RecordEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[73]
+	mi := &file_node_nodepb_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4983,7 +5076,7 @@ func (x *RecordEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordEvent.ProtoReflect.Descriptor instead.
 func (*RecordEvent) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{73}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *RecordEvent) GetKind() string {
@@ -5042,7 +5135,7 @@ type Cancellation struct {
 
 func (x *Cancellation) Reset() {
 	*x = Cancellation{}
-	mi := &file_node_nodepb_node_proto_msgTypes[74]
+	mi := &file_node_nodepb_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5054,7 +5147,7 @@ func (x *Cancellation) String() string {
 func (*Cancellation) ProtoMessage() {}
 
 func (x *Cancellation) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[74]
+	mi := &file_node_nodepb_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5067,7 +5160,7 @@ func (x *Cancellation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancellation.ProtoReflect.Descriptor instead.
 func (*Cancellation) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{74}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *Cancellation) GetReason() string {
@@ -5115,7 +5208,7 @@ type PrepareCancellationRequest struct {
 
 func (x *PrepareCancellationRequest) Reset() {
 	*x = PrepareCancellationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[75]
+	mi := &file_node_nodepb_node_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5127,7 +5220,7 @@ func (x *PrepareCancellationRequest) String() string {
 func (*PrepareCancellationRequest) ProtoMessage() {}
 
 func (x *PrepareCancellationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[75]
+	mi := &file_node_nodepb_node_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5140,7 +5233,7 @@ func (x *PrepareCancellationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareCancellationRequest.ProtoReflect.Descriptor instead.
 func (*PrepareCancellationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{75}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *PrepareCancellationRequest) GetNumber() string {
@@ -5167,7 +5260,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[76]
+	mi := &file_node_nodepb_node_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5179,7 +5272,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[76]
+	mi := &file_node_nodepb_node_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5192,7 +5285,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{76}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *CancelRequest) GetNumber() string {
@@ -5219,7 +5312,7 @@ type CaseRequest struct {
 
 func (x *CaseRequest) Reset() {
 	*x = CaseRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[77]
+	mi := &file_node_nodepb_node_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5231,7 +5324,7 @@ func (x *CaseRequest) String() string {
 func (*CaseRequest) ProtoMessage() {}
 
 func (x *CaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[77]
+	mi := &file_node_nodepb_node_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5244,7 +5337,7 @@ func (x *CaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaseRequest.ProtoReflect.Descriptor instead.
 func (*CaseRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{77}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *CaseRequest) GetId() string {
@@ -5270,7 +5363,7 @@ type CaseReply struct {
 
 func (x *CaseReply) Reset() {
 	*x = CaseReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[78]
+	mi := &file_node_nodepb_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5282,7 +5375,7 @@ func (x *CaseReply) String() string {
 func (*CaseReply) ProtoMessage() {}
 
 func (x *CaseReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[78]
+	mi := &file_node_nodepb_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5295,7 +5388,7 @@ func (x *CaseReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaseReply.ProtoReflect.Descriptor instead.
 func (*CaseReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{78}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *CaseReply) GetCases() []*JointCase {
@@ -5314,7 +5407,7 @@ type JointCase struct {
 
 func (x *JointCase) Reset() {
 	*x = JointCase{}
-	mi := &file_node_nodepb_node_proto_msgTypes[79]
+	mi := &file_node_nodepb_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5326,7 +5419,7 @@ func (x *JointCase) String() string {
 func (*JointCase) ProtoMessage() {}
 
 func (x *JointCase) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[79]
+	mi := &file_node_nodepb_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5339,7 +5432,7 @@ func (x *JointCase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JointCase.ProtoReflect.Descriptor instead.
 func (*JointCase) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{79}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *JointCase) GetAgencies() []*Agency {
@@ -5361,7 +5454,7 @@ type Agency struct {
 
 func (x *Agency) Reset() {
 	*x = Agency{}
-	mi := &file_node_nodepb_node_proto_msgTypes[80]
+	mi := &file_node_nodepb_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5373,7 +5466,7 @@ func (x *Agency) String() string {
 func (*Agency) ProtoMessage() {}
 
 func (x *Agency) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[80]
+	mi := &file_node_nodepb_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5386,7 +5479,7 @@ func (x *Agency) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agency.ProtoReflect.Descriptor instead.
 func (*Agency) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{80}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Agency) GetRegistrant() string {
@@ -5428,7 +5521,7 @@ type CasePart struct {
 
 func (x *CasePart) Reset() {
 	*x = CasePart{}
-	mi := &file_node_nodepb_node_proto_msgTypes[81]
+	mi := &file_node_nodepb_node_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5440,7 +5533,7 @@ func (x *CasePart) String() string {
 func (*CasePart) ProtoMessage() {}
 
 func (x *CasePart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[81]
+	mi := &file_node_nodepb_node_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5453,7 +5546,7 @@ func (x *CasePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CasePart.ProtoReflect.Descriptor instead.
 func (*CasePart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{81}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *CasePart) GetNumber() string {
@@ -5491,7 +5584,7 @@ type RecordStatus struct {
 
 func (x *RecordStatus) Reset() {
 	*x = RecordStatus{}
-	mi := &file_node_nodepb_node_proto_msgTypes[82]
+	mi := &file_node_nodepb_node_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5503,7 +5596,7 @@ func (x *RecordStatus) String() string {
 func (*RecordStatus) ProtoMessage() {}
 
 func (x *RecordStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[82]
+	mi := &file_node_nodepb_node_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5516,7 +5609,7 @@ func (x *RecordStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordStatus.ProtoReflect.Descriptor instead.
 func (*RecordStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{82}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *RecordStatus) GetNumber() string {
@@ -5573,7 +5666,7 @@ type Version struct {
 
 func (x *Version) Reset() {
 	*x = Version{}
-	mi := &file_node_nodepb_node_proto_msgTypes[83]
+	mi := &file_node_nodepb_node_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5585,7 +5678,7 @@ func (x *Version) String() string {
 func (*Version) ProtoMessage() {}
 
 func (x *Version) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[83]
+	mi := &file_node_nodepb_node_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5598,7 +5691,7 @@ func (x *Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Version.ProtoReflect.Descriptor instead.
 func (*Version) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{83}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Version) GetNumber() string {
@@ -5635,7 +5728,7 @@ type Copy struct {
 
 func (x *Copy) Reset() {
 	*x = Copy{}
-	mi := &file_node_nodepb_node_proto_msgTypes[84]
+	mi := &file_node_nodepb_node_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5647,7 +5740,7 @@ func (x *Copy) String() string {
 func (*Copy) ProtoMessage() {}
 
 func (x *Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[84]
+	mi := &file_node_nodepb_node_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5660,7 +5753,7 @@ func (x *Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copy.ProtoReflect.Descriptor instead.
 func (*Copy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{84}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *Copy) GetCentre() string {
@@ -5710,7 +5803,7 @@ type CertificateReply struct {
 
 func (x *CertificateReply) Reset() {
 	*x = CertificateReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[85]
+	mi := &file_node_nodepb_node_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5722,7 +5815,7 @@ func (x *CertificateReply) String() string {
 func (*CertificateReply) ProtoMessage() {}
 
 func (x *CertificateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[85]
+	mi := &file_node_nodepb_node_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5735,7 +5828,7 @@ func (x *CertificateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateReply.ProtoReflect.Descriptor instead.
 func (*CertificateReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{85}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *CertificateReply) GetCertificate() []byte {
@@ -5776,7 +5869,7 @@ type FindRecordsRequest struct {
 
 func (x *FindRecordsRequest) Reset() {
 	*x = FindRecordsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[86]
+	mi := &file_node_nodepb_node_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5788,7 +5881,7 @@ func (x *FindRecordsRequest) String() string {
 func (*FindRecordsRequest) ProtoMessage() {}
 
 func (x *FindRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[86]
+	mi := &file_node_nodepb_node_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5801,7 +5894,7 @@ func (x *FindRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRecordsRequest.ProtoReflect.Descriptor instead.
 func (*FindRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{86}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *FindRecordsRequest) GetDigest() string {
@@ -5829,7 +5922,7 @@ type FindRecordsReply struct {
 
 func (x *FindRecordsReply) Reset() {
 	*x = FindRecordsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[87]
+	mi := &file_node_nodepb_node_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5841,7 +5934,7 @@ func (x *FindRecordsReply) String() string {
 func (*FindRecordsReply) ProtoMessage() {}
 
 func (x *FindRecordsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[87]
+	mi := &file_node_nodepb_node_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5854,7 +5947,7 @@ func (x *FindRecordsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRecordsReply.ProtoReflect.Descriptor instead.
 func (*FindRecordsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{87}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *FindRecordsReply) GetFound() []*FoundRecord {
@@ -5890,7 +5983,7 @@ type FoundRecord struct {
 
 func (x *FoundRecord) Reset() {
 	*x = FoundRecord{}
-	mi := &file_node_nodepb_node_proto_msgTypes[88]
+	mi := &file_node_nodepb_node_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5902,7 +5995,7 @@ func (x *FoundRecord) String() string {
 func (*FoundRecord) ProtoMessage() {}
 
 func (x *FoundRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[88]
+	mi := &file_node_nodepb_node_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5915,7 +6008,7 @@ func (x *FoundRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundRecord.ProtoReflect.Descriptor instead.
 func (*FoundRecord) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{88}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *FoundRecord) GetRecord() *Record {
@@ -5957,7 +6050,7 @@ type SearchedCentre struct {
 
 func (x *SearchedCentre) Reset() {
 	*x = SearchedCentre{}
-	mi := &file_node_nodepb_node_proto_msgTypes[89]
+	mi := &file_node_nodepb_node_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5969,7 +6062,7 @@ func (x *SearchedCentre) String() string {
 func (*SearchedCentre) ProtoMessage() {}
 
 func (x *SearchedCentre) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[89]
+	mi := &file_node_nodepb_node_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5982,7 +6075,7 @@ func (x *SearchedCentre) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchedCentre.ProtoReflect.Descriptor instead.
 func (*SearchedCentre) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{89}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *SearchedCentre) GetCentre() string {
@@ -6019,7 +6112,7 @@ type StatisticsRequest struct {
 
 func (x *StatisticsRequest) Reset() {
 	*x = StatisticsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[90]
+	mi := &file_node_nodepb_node_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6031,7 +6124,7 @@ func (x *StatisticsRequest) String() string {
 func (*StatisticsRequest) ProtoMessage() {}
 
 func (x *StatisticsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[90]
+	mi := &file_node_nodepb_node_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6044,7 +6137,7 @@ func (x *StatisticsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatisticsRequest.ProtoReflect.Descriptor instead.
 func (*StatisticsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{90}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *StatisticsRequest) GetArea() string {
@@ -6092,7 +6185,7 @@ type CoverageQuestion struct {
 
 func (x *CoverageQuestion) Reset() {
 	*x = CoverageQuestion{}
-	mi := &file_node_nodepb_node_proto_msgTypes[91]
+	mi := &file_node_nodepb_node_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6104,7 +6197,7 @@ func (x *CoverageQuestion) String() string {
 func (*CoverageQuestion) ProtoMessage() {}
 
 func (x *CoverageQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[91]
+	mi := &file_node_nodepb_node_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6117,7 +6210,7 @@ func (x *CoverageQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoverageQuestion.ProtoReflect.Descriptor instead.
 func (*CoverageQuestion) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{91}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *CoverageQuestion) GetArea() string {
@@ -6147,7 +6240,7 @@ type StatisticsReply struct {
 
 func (x *StatisticsReply) Reset() {
 	*x = StatisticsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[92]
+	mi := &file_node_nodepb_node_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6159,7 +6252,7 @@ func (x *StatisticsReply) String() string {
 func (*StatisticsReply) ProtoMessage() {}
 
 func (x *StatisticsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[92]
+	mi := &file_node_nodepb_node_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6172,7 +6265,7 @@ func (x *StatisticsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatisticsReply.ProtoReflect.Descriptor instead.
 func (*StatisticsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{92}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *StatisticsReply) GetTallies() []*Tally {
@@ -6227,7 +6320,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_node_nodepb_node_proto_msgTypes[93]
+	mi := &file_node_nodepb_node_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6239,7 +6332,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[93]
+	mi := &file_node_nodepb_node_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6252,7 +6345,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{93}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *Tally) GetCode() string {
@@ -6329,7 +6422,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_node_nodepb_node_proto_msgTypes[94]
+	mi := &file_node_nodepb_node_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6341,7 +6434,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[94]
+	mi := &file_node_nodepb_node_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6354,7 +6447,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{94}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *Coverage) GetUnits() uint64 {
@@ -6394,7 +6487,7 @@ type Target struct {
 
 func (x *Target) Reset() {
 	*x = Target{}
-	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	mi := &file_node_nodepb_node_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6406,7 +6499,7 @@ func (x *Target) String() string {
 func (*Target) ProtoMessage() {}
 
 func (x *Target) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	mi := &file_node_nodepb_node_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6419,7 +6512,7 @@ func (x *Target) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Target.ProtoReflect.Descriptor instead.
 func (*Target) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{95}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *Target) GetName() string {
@@ -6487,7 +6580,7 @@ type Question struct {
 
 func (x *Question) Reset() {
 	*x = Question{}
-	mi := &file_node_nodepb_node_proto_msgTypes[96]
+	mi := &file_node_nodepb_node_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6499,7 +6592,7 @@ func (x *Question) String() string {
 func (*Question) ProtoMessage() {}
 
 func (x *Question) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[96]
+	mi := &file_node_nodepb_node_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6512,7 +6605,7 @@ func (x *Question) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Question.ProtoReflect.Descriptor instead.
 func (*Question) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{96}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *Question) GetAsker() string {
@@ -6574,7 +6667,7 @@ type AskRequest struct {
 
 func (x *AskRequest) Reset() {
 	*x = AskRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[97]
+	mi := &file_node_nodepb_node_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6586,7 +6679,7 @@ func (x *AskRequest) String() string {
 func (*AskRequest) ProtoMessage() {}
 
 func (x *AskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[97]
+	mi := &file_node_nodepb_node_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6599,7 +6692,7 @@ func (x *AskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskRequest.ProtoReflect.Descriptor instead.
 func (*AskRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{97}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *AskRequest) GetQuestion() *Question {
@@ -6633,7 +6726,7 @@ type Verification struct {
 
 func (x *Verification) Reset() {
 	*x = Verification{}
-	mi := &file_node_nodepb_node_proto_msgTypes[98]
+	mi := &file_node_nodepb_node_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6645,7 +6738,7 @@ func (x *Verification) String() string {
 func (*Verification) ProtoMessage() {}
 
 func (x *Verification) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[98]
+	mi := &file_node_nodepb_node_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6658,7 +6751,7 @@ func (x *Verification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verification.ProtoReflect.Descriptor instead.
 func (*Verification) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{98}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Verification) GetId() string {
@@ -6737,7 +6830,7 @@ type ListVerificationsRequest struct {
 
 func (x *ListVerificationsRequest) Reset() {
 	*x = ListVerificationsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[99]
+	mi := &file_node_nodepb_node_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6749,7 +6842,7 @@ func (x *ListVerificationsRequest) String() string {
 func (*ListVerificationsRequest) ProtoMessage() {}
 
 func (x *ListVerificationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[99]
+	mi := &file_node_nodepb_node_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6762,7 +6855,7 @@ func (x *ListVerificationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVerificationsRequest.ProtoReflect.Descriptor instead.
 func (*ListVerificationsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{99}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *ListVerificationsRequest) GetWaiting() bool {
@@ -6810,7 +6903,7 @@ type ListVerificationsReply struct {
 
 func (x *ListVerificationsReply) Reset() {
 	*x = ListVerificationsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[100]
+	mi := &file_node_nodepb_node_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6822,7 +6915,7 @@ func (x *ListVerificationsReply) String() string {
 func (*ListVerificationsReply) ProtoMessage() {}
 
 func (x *ListVerificationsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[100]
+	mi := &file_node_nodepb_node_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6835,7 +6928,7 @@ func (x *ListVerificationsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVerificationsReply.ProtoReflect.Descriptor instead.
 func (*ListVerificationsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{100}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *ListVerificationsReply) GetVerifications() []*Verification {
@@ -6861,7 +6954,7 @@ type ShowVerificationRequest struct {
 
 func (x *ShowVerificationRequest) Reset() {
 	*x = ShowVerificationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[101]
+	mi := &file_node_nodepb_node_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6873,7 +6966,7 @@ func (x *ShowVerificationRequest) String() string {
 func (*ShowVerificationRequest) ProtoMessage() {}
 
 func (x *ShowVerificationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[101]
+	mi := &file_node_nodepb_node_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6886,7 +6979,7 @@ func (x *ShowVerificationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowVerificationRequest.ProtoReflect.Descriptor instead.
 func (*ShowVerificationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{101}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ShowVerificationRequest) GetId() string {
@@ -6906,7 +6999,7 @@ type DecideVerificationRequest struct {
 
 func (x *DecideVerificationRequest) Reset() {
 	*x = DecideVerificationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[102]
+	mi := &file_node_nodepb_node_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6918,7 +7011,7 @@ func (x *DecideVerificationRequest) String() string {
 func (*DecideVerificationRequest) ProtoMessage() {}
 
 func (x *DecideVerificationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[102]
+	mi := &file_node_nodepb_node_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6931,7 +7024,7 @@ func (x *DecideVerificationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideVerificationRequest.ProtoReflect.Descriptor instead.
 func (*DecideVerificationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{102}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *DecideVerificationRequest) GetId() string {
@@ -6957,7 +7050,7 @@ type ListBackupsRequest struct {
 
 func (x *ListBackupsRequest) Reset() {
 	*x = ListBackupsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[103]
+	mi := &file_node_nodepb_node_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6969,7 +7062,7 @@ func (x *ListBackupsRequest) String() string {
 func (*ListBackupsRequest) ProtoMessage() {}
 
 func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[103]
+	mi := &file_node_nodepb_node_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6982,7 +7075,7 @@ func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackupsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{103}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *ListBackupsRequest) GetRegistered() bool {
@@ -7001,7 +7094,7 @@ type ListBackupsReply struct {
 
 func (x *ListBackupsReply) Reset() {
 	*x = ListBackupsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[104]
+	mi := &file_node_nodepb_node_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7013,7 +7106,7 @@ func (x *ListBackupsReply) String() string {
 func (*ListBackupsReply) ProtoMessage() {}
 
 func (x *ListBackupsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[104]
+	mi := &file_node_nodepb_node_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7026,7 +7119,7 @@ func (x *ListBackupsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsReply.ProtoReflect.Descriptor instead.
 func (*ListBackupsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{104}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ListBackupsReply) GetRepositories() []*Repository {
@@ -7044,7 +7137,7 @@ type ListHoldersRequest struct {
 
 func (x *ListHoldersRequest) Reset() {
 	*x = ListHoldersRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[105]
+	mi := &file_node_nodepb_node_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7056,7 +7149,7 @@ func (x *ListHoldersRequest) String() string {
 func (*ListHoldersRequest) ProtoMessage() {}
 
 func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[105]
+	mi := &file_node_nodepb_node_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7069,7 +7162,7 @@ func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersRequest.ProtoReflect.Descriptor instead.
 func (*ListHoldersRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{105}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{106}
 }
 
 type ListHoldersReply struct {
@@ -7081,7 +7174,7 @@ type ListHoldersReply struct {
 
 func (x *ListHoldersReply) Reset() {
 	*x = ListHoldersReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[106]
+	mi := &file_node_nodepb_node_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7093,7 +7186,7 @@ func (x *ListHoldersReply) String() string {
 func (*ListHoldersReply) ProtoMessage() {}
 
 func (x *ListHoldersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[106]
+	mi := &file_node_nodepb_node_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7106,7 +7199,7 @@ func (x *ListHoldersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersReply.ProtoReflect.Descriptor instead.
 func (*ListHoldersReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{106}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ListHoldersReply) GetHolders() []*Holder {
@@ -7135,7 +7228,7 @@ type Holder struct {
 
 func (x *Holder) Reset() {
 	*x = Holder{}
-	mi := &file_node_nodepb_node_proto_msgTypes[107]
+	mi := &file_node_nodepb_node_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7147,7 +7240,7 @@ func (x *Holder) String() string {
 func (*Holder) ProtoMessage() {}
 
 func (x *Holder) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[107]
+	mi := &file_node_nodepb_node_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7160,7 +7253,7 @@ func (x *Holder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holder.ProtoReflect.Descriptor instead.
 func (*Holder) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{107}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *Holder) GetRepository() string {
@@ -7254,7 +7347,7 @@ type Repository struct {
 
 func (x *Repository) Reset() {
 	*x = Repository{}
-	mi := &file_node_nodepb_node_proto_msgTypes[108]
+	mi := &file_node_nodepb_node_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7266,7 +7359,7 @@ func (x *Repository) String() string {
 func (*Repository) ProtoMessage() {}
 
 func (x *Repository) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[108]
+	mi := &file_node_nodepb_node_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7279,7 +7372,7 @@ func (x *Repository) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repository.ProtoReflect.Descriptor instead.
 func (*Repository) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{108}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *Repository) GetId() string {
@@ -7383,7 +7476,7 @@ type Healed struct {
 
 func (x *Healed) Reset() {
 	*x = Healed{}
-	mi := &file_node_nodepb_node_proto_msgTypes[109]
+	mi := &file_node_nodepb_node_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7395,7 +7488,7 @@ func (x *Healed) String() string {
 func (*Healed) ProtoMessage() {}
 
 func (x *Healed) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[109]
+	mi := &file_node_nodepb_node_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7408,7 +7501,7 @@ func (x *Healed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Healed.ProtoReflect.Descriptor instead.
 func (*Healed) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{109}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *Healed) GetFile() string {
@@ -7435,7 +7528,7 @@ type SplitRequest struct {
 
 func (x *SplitRequest) Reset() {
 	*x = SplitRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[110]
+	mi := &file_node_nodepb_node_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7447,7 +7540,7 @@ func (x *SplitRequest) String() string {
 func (*SplitRequest) ProtoMessage() {}
 
 func (x *SplitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[110]
+	mi := &file_node_nodepb_node_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7460,7 +7553,7 @@ func (x *SplitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitRequest.ProtoReflect.Descriptor instead.
 func (*SplitRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{110}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *SplitRequest) GetThreshold() uint32 {
@@ -7487,7 +7580,7 @@ type SplitReply struct {
 
 func (x *SplitReply) Reset() {
 	*x = SplitReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[111]
+	mi := &file_node_nodepb_node_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7499,7 +7592,7 @@ func (x *SplitReply) String() string {
 func (*SplitReply) ProtoMessage() {}
 
 func (x *SplitReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[111]
+	mi := &file_node_nodepb_node_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7512,7 +7605,7 @@ func (x *SplitReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitReply.ProtoReflect.Descriptor instead.
 func (*SplitReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{111}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *SplitReply) GetSplit() string {
@@ -7538,7 +7631,7 @@ type EscrowRequest struct {
 
 func (x *EscrowRequest) Reset() {
 	*x = EscrowRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[112]
+	mi := &file_node_nodepb_node_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7550,7 +7643,7 @@ func (x *EscrowRequest) String() string {
 func (*EscrowRequest) ProtoMessage() {}
 
 func (x *EscrowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[112]
+	mi := &file_node_nodepb_node_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7563,7 +7656,7 @@ func (x *EscrowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowRequest.ProtoReflect.Descriptor instead.
 func (*EscrowRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{112}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *EscrowRequest) GetSplit() string {
@@ -7583,7 +7676,7 @@ type EscrowReply struct {
 
 func (x *EscrowReply) Reset() {
 	*x = EscrowReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[113]
+	mi := &file_node_nodepb_node_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7595,7 +7688,7 @@ func (x *EscrowReply) String() string {
 func (*EscrowReply) ProtoMessage() {}
 
 func (x *EscrowReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[113]
+	mi := &file_node_nodepb_node_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7608,7 +7701,7 @@ func (x *EscrowReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowReply.ProtoReflect.Descriptor instead.
 func (*EscrowReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{113}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *EscrowReply) GetNetwork() string {
@@ -7634,7 +7727,7 @@ type PresentRequest struct {
 
 func (x *PresentRequest) Reset() {
 	*x = PresentRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[114]
+	mi := &file_node_nodepb_node_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7646,7 +7739,7 @@ func (x *PresentRequest) String() string {
 func (*PresentRequest) ProtoMessage() {}
 
 func (x *PresentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[114]
+	mi := &file_node_nodepb_node_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7659,7 +7752,7 @@ func (x *PresentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentRequest.ProtoReflect.Descriptor instead.
 func (*PresentRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{114}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *PresentRequest) GetShare() []byte {
@@ -7678,7 +7771,7 @@ type PresentReply struct {
 
 func (x *PresentReply) Reset() {
 	*x = PresentReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[115]
+	mi := &file_node_nodepb_node_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7690,7 +7783,7 @@ func (x *PresentReply) String() string {
 func (*PresentReply) ProtoMessage() {}
 
 func (x *PresentReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[115]
+	mi := &file_node_nodepb_node_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7703,7 +7796,7 @@ func (x *PresentReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentReply.ProtoReflect.Descriptor instead.
 func (*PresentReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{115}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *PresentReply) GetAccounts() []string {
@@ -7723,7 +7816,7 @@ type RecoverRequest struct {
 
 func (x *RecoverRequest) Reset() {
 	*x = RecoverRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[116]
+	mi := &file_node_nodepb_node_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7735,7 +7828,7 @@ func (x *RecoverRequest) String() string {
 func (*RecoverRequest) ProtoMessage() {}
 
 func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[116]
+	mi := &file_node_nodepb_node_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7748,7 +7841,7 @@ func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverRequest.ProtoReflect.Descriptor instead.
 func (*RecoverRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{116}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *RecoverRequest) GetWithout() []string {
@@ -7777,7 +7870,7 @@ type RecoverReply struct {
 
 func (x *RecoverReply) Reset() {
 	*x = RecoverReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[117]
+	mi := &file_node_nodepb_node_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7789,7 +7882,7 @@ func (x *RecoverReply) String() string {
 func (*RecoverReply) ProtoMessage() {}
 
 func (x *RecoverReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[117]
+	mi := &file_node_nodepb_node_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7802,7 +7895,7 @@ func (x *RecoverReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverReply.ProtoReflect.Descriptor instead.
 func (*RecoverReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{117}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *RecoverReply) GetPhase() string {
@@ -7856,7 +7949,7 @@ type RecoveryReport struct {
 
 func (x *RecoveryReport) Reset() {
 	*x = RecoveryReport{}
-	mi := &file_node_nodepb_node_proto_msgTypes[118]
+	mi := &file_node_nodepb_node_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7868,7 +7961,7 @@ func (x *RecoveryReport) String() string {
 func (*RecoveryReport) ProtoMessage() {}
 
 func (x *RecoveryReport) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[118]
+	mi := &file_node_nodepb_node_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7881,7 +7974,7 @@ func (x *RecoveryReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoveryReport.ProtoReflect.Descriptor instead.
 func (*RecoveryReport) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{118}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *RecoveryReport) GetFiles() uint64 {
@@ -8000,7 +8093,7 @@ type RecoverySource struct {
 
 func (x *RecoverySource) Reset() {
 	*x = RecoverySource{}
-	mi := &file_node_nodepb_node_proto_msgTypes[119]
+	mi := &file_node_nodepb_node_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8012,7 +8105,7 @@ func (x *RecoverySource) String() string {
 func (*RecoverySource) ProtoMessage() {}
 
 func (x *RecoverySource) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[119]
+	mi := &file_node_nodepb_node_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8025,7 +8118,7 @@ func (x *RecoverySource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverySource.ProtoReflect.Descriptor instead.
 func (*RecoverySource) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{119}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *RecoverySource) GetServerId() string {
@@ -8058,7 +8151,7 @@ type CheckRequest struct {
 
 func (x *CheckRequest) Reset() {
 	*x = CheckRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[120]
+	mi := &file_node_nodepb_node_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8070,7 +8163,7 @@ func (x *CheckRequest) String() string {
 func (*CheckRequest) ProtoMessage() {}
 
 func (x *CheckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[120]
+	mi := &file_node_nodepb_node_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8083,7 +8176,7 @@ func (x *CheckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRequest.ProtoReflect.Descriptor instead.
 func (*CheckRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{120}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *CheckRequest) GetReadData() bool {
@@ -8105,7 +8198,7 @@ type CheckReply struct {
 
 func (x *CheckReply) Reset() {
 	*x = CheckReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[121]
+	mi := &file_node_nodepb_node_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8117,7 +8210,7 @@ func (x *CheckReply) String() string {
 func (*CheckReply) ProtoMessage() {}
 
 func (x *CheckReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[121]
+	mi := &file_node_nodepb_node_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8130,7 +8223,7 @@ func (x *CheckReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckReply.ProtoReflect.Descriptor instead.
 func (*CheckReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{121}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *CheckReply) GetRepository() string {
@@ -8169,7 +8262,7 @@ type ListCarriersRequest struct {
 
 func (x *ListCarriersRequest) Reset() {
 	*x = ListCarriersRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[122]
+	mi := &file_node_nodepb_node_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8181,7 +8274,7 @@ func (x *ListCarriersRequest) String() string {
 func (*ListCarriersRequest) ProtoMessage() {}
 
 func (x *ListCarriersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[122]
+	mi := &file_node_nodepb_node_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8194,7 +8287,7 @@ func (x *ListCarriersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCarriersRequest.ProtoReflect.Descriptor instead.
 func (*ListCarriersRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{122}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{123}
 }
 
 type ListCarriersReply struct {
@@ -8208,7 +8301,7 @@ type ListCarriersReply struct {
 
 func (x *ListCarriersReply) Reset() {
 	*x = ListCarriersReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[123]
+	mi := &file_node_nodepb_node_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8220,7 +8313,7 @@ func (x *ListCarriersReply) String() string {
 func (*ListCarriersReply) ProtoMessage() {}
 
 func (x *ListCarriersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[123]
+	mi := &file_node_nodepb_node_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8233,7 +8326,7 @@ func (x *ListCarriersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCarriersReply.ProtoReflect.Descriptor instead.
 func (*ListCarriersReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{123}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *ListCarriersReply) GetCarriers() []*Carrier {
@@ -8271,7 +8364,7 @@ type Carrier struct {
 
 func (x *Carrier) Reset() {
 	*x = Carrier{}
-	mi := &file_node_nodepb_node_proto_msgTypes[124]
+	mi := &file_node_nodepb_node_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8283,7 +8376,7 @@ func (x *Carrier) String() string {
 func (*Carrier) ProtoMessage() {}
 
 func (x *Carrier) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[124]
+	mi := &file_node_nodepb_node_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8296,7 +8389,7 @@ func (x *Carrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Carrier.ProtoReflect.Descriptor instead.
 func (*Carrier) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{124}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *Carrier) GetDescription() []byte {
@@ -8346,7 +8439,7 @@ type Unwritten struct {
 
 func (x *Unwritten) Reset() {
 	*x = Unwritten{}
-	mi := &file_node_nodepb_node_proto_msgTypes[125]
+	mi := &file_node_nodepb_node_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8358,7 +8451,7 @@ func (x *Unwritten) String() string {
 func (*Unwritten) ProtoMessage() {}
 
 func (x *Unwritten) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[125]
+	mi := &file_node_nodepb_node_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8371,7 +8464,7 @@ func (x *Unwritten) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unwritten.ProtoReflect.Descriptor instead.
 func (*Unwritten) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{125}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *Unwritten) GetRepository() string {
@@ -8410,7 +8503,7 @@ type Sampling struct {
 
 func (x *Sampling) Reset() {
 	*x = Sampling{}
-	mi := &file_node_nodepb_node_proto_msgTypes[126]
+	mi := &file_node_nodepb_node_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8422,7 +8515,7 @@ func (x *Sampling) String() string {
 func (*Sampling) ProtoMessage() {}
 
 func (x *Sampling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[126]
+	mi := &file_node_nodepb_node_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8435,7 +8528,7 @@ func (x *Sampling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sampling.ProtoReflect.Descriptor instead.
 func (*Sampling) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{126}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *Sampling) GetMedium() string {
@@ -8492,7 +8585,7 @@ type LoadRequest struct {
 
 func (x *LoadRequest) Reset() {
 	*x = LoadRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[127]
+	mi := &file_node_nodepb_node_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8504,7 +8597,7 @@ func (x *LoadRequest) String() string {
 func (*LoadRequest) ProtoMessage() {}
 
 func (x *LoadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[127]
+	mi := &file_node_nodepb_node_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8517,7 +8610,7 @@ func (x *LoadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadRequest.ProtoReflect.Descriptor instead.
 func (*LoadRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{127}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *LoadRequest) GetSet() string {
@@ -8563,7 +8656,7 @@ type LoadReply struct {
 
 func (x *LoadReply) Reset() {
 	*x = LoadReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[128]
+	mi := &file_node_nodepb_node_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8575,7 +8668,7 @@ func (x *LoadReply) String() string {
 func (*LoadReply) ProtoMessage() {}
 
 func (x *LoadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[128]
+	mi := &file_node_nodepb_node_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8588,7 +8681,7 @@ func (x *LoadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadReply.ProtoReflect.Descriptor instead.
 func (*LoadReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{128}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *LoadReply) GetPart() isLoadReply_Part {
@@ -8673,7 +8766,7 @@ type LoadStart struct {
 
 func (x *LoadStart) Reset() {
 	*x = LoadStart{}
-	mi := &file_node_nodepb_node_proto_msgTypes[129]
+	mi := &file_node_nodepb_node_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8685,7 +8778,7 @@ func (x *LoadStart) String() string {
 func (*LoadStart) ProtoMessage() {}
 
 func (x *LoadStart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[129]
+	mi := &file_node_nodepb_node_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8698,7 +8791,7 @@ func (x *LoadStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadStart.ProtoReflect.Descriptor instead.
 func (*LoadStart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{129}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *LoadStart) GetRepository() string {
@@ -8733,7 +8826,7 @@ type LoadedFile struct {
 
 func (x *LoadedFile) Reset() {
 	*x = LoadedFile{}
-	mi := &file_node_nodepb_node_proto_msgTypes[130]
+	mi := &file_node_nodepb_node_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8745,7 +8838,7 @@ func (x *LoadedFile) String() string {
 func (*LoadedFile) ProtoMessage() {}
 
 func (x *LoadedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[130]
+	mi := &file_node_nodepb_node_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8758,7 +8851,7 @@ func (x *LoadedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadedFile.ProtoReflect.Descriptor instead.
 func (*LoadedFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{130}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *LoadedFile) GetName() string {
@@ -8793,7 +8886,7 @@ type LoadEnd struct {
 
 func (x *LoadEnd) Reset() {
 	*x = LoadEnd{}
-	mi := &file_node_nodepb_node_proto_msgTypes[131]
+	mi := &file_node_nodepb_node_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8805,7 +8898,7 @@ func (x *LoadEnd) String() string {
 func (*LoadEnd) ProtoMessage() {}
 
 func (x *LoadEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[131]
+	mi := &file_node_nodepb_node_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8818,7 +8911,7 @@ func (x *LoadEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadEnd.ProtoReflect.Descriptor instead.
 func (*LoadEnd) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{131}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *LoadEnd) GetFrom() *Mark {
@@ -8853,7 +8946,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_node_nodepb_node_proto_msgTypes[132]
+	mi := &file_node_nodepb_node_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8865,7 +8958,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[132]
+	mi := &file_node_nodepb_node_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8878,7 +8971,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{132}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Mark) GetManifest() uint64 {
@@ -8909,7 +9002,7 @@ type ReportCarrierRequest struct {
 
 func (x *ReportCarrierRequest) Reset() {
 	*x = ReportCarrierRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[133]
+	mi := &file_node_nodepb_node_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8921,7 +9014,7 @@ func (x *ReportCarrierRequest) String() string {
 func (*ReportCarrierRequest) ProtoMessage() {}
 
 func (x *ReportCarrierRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[133]
+	mi := &file_node_nodepb_node_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8934,7 +9027,7 @@ func (x *ReportCarrierRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportCarrierRequest.ProtoReflect.Descriptor instead.
 func (*ReportCarrierRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{133}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *ReportCarrierRequest) GetDescription() []byte {
@@ -8988,7 +9081,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[134]
+	mi := &file_node_nodepb_node_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9000,7 +9093,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[134]
+	mi := &file_node_nodepb_node_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9013,7 +9106,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{134}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *ProposeRequest) GetCommands() [][]byte {
@@ -9034,7 +9127,7 @@ type ProposeReply struct {
 
 func (x *ProposeReply) Reset() {
 	*x = ProposeReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[135]
+	mi := &file_node_nodepb_node_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9046,7 +9139,7 @@ func (x *ProposeReply) String() string {
 func (*ProposeReply) ProtoMessage() {}
 
 func (x *ProposeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[135]
+	mi := &file_node_nodepb_node_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9059,7 +9152,7 @@ func (x *ProposeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeReply.ProtoReflect.Descriptor instead.
 func (*ProposeReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{135}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *ProposeReply) GetOutcomes() []*Outcome {
@@ -9098,7 +9191,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_node_nodepb_node_proto_msgTypes[136]
+	mi := &file_node_nodepb_node_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9110,7 +9203,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[136]
+	mi := &file_node_nodepb_node_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9123,7 +9216,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{136}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *Outcome) GetReason() string {
@@ -9178,7 +9271,7 @@ type Registered struct {
 
 func (x *Registered) Reset() {
 	*x = Registered{}
-	mi := &file_node_nodepb_node_proto_msgTypes[137]
+	mi := &file_node_nodepb_node_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9190,7 +9283,7 @@ func (x *Registered) String() string {
 func (*Registered) ProtoMessage() {}
 
 func (x *Registered) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[137]
+	mi := &file_node_nodepb_node_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9203,7 +9296,7 @@ func (x *Registered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Registered.ProtoReflect.Descriptor instead.
 func (*Registered) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{137}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Registered) GetSeq() uint64 {
@@ -9228,7 +9321,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[138]
+	mi := &file_node_nodepb_node_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9240,7 +9333,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[138]
+	mi := &file_node_nodepb_node_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9253,7 +9346,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{138}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{139}
 }
 
 type ReadIndexReply struct {
@@ -9266,7 +9359,7 @@ type ReadIndexReply struct {
 
 func (x *ReadIndexReply) Reset() {
 	*x = ReadIndexReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[139]
+	mi := &file_node_nodepb_node_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9278,7 +9371,7 @@ func (x *ReadIndexReply) String() string {
 func (*ReadIndexReply) ProtoMessage() {}
 
 func (x *ReadIndexReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[139]
+	mi := &file_node_nodepb_node_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9291,7 +9384,7 @@ func (x *ReadIndexReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexReply.ProtoReflect.Descriptor instead.
 func (*ReadIndexReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{139}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *ReadIndexReply) GetIndex() uint64 {
@@ -9321,7 +9414,7 @@ type CosignRequest struct {
 
 func (x *CosignRequest) Reset() {
 	*x = CosignRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[140]
+	mi := &file_node_nodepb_node_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9333,7 +9426,7 @@ func (x *CosignRequest) String() string {
 func (*CosignRequest) ProtoMessage() {}
 
 func (x *CosignRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[140]
+	mi := &file_node_nodepb_node_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9346,7 +9439,7 @@ func (x *CosignRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignRequest.ProtoReflect.Descriptor instead.
 func (*CosignRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{140}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *CosignRequest) GetSize() uint64 {
@@ -9393,7 +9486,7 @@ type CosignReply struct {
 
 func (x *CosignReply) Reset() {
 	*x = CosignReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[141]
+	mi := &file_node_nodepb_node_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9405,7 +9498,7 @@ func (x *CosignReply) String() string {
 func (*CosignReply) ProtoMessage() {}
 
 func (x *CosignReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[141]
+	mi := &file_node_nodepb_node_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9418,7 +9511,7 @@ func (x *CosignReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignReply.ProtoReflect.Descriptor instead.
 func (*CosignReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{141}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *CosignReply) GetLine() string {
@@ -9436,7 +9529,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[142]
+	mi := &file_node_nodepb_node_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9448,7 +9541,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[142]
+	mi := &file_node_nodepb_node_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9461,7 +9554,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{142}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{143}
 }
 
 type HealthReply struct {
@@ -9476,7 +9569,7 @@ type HealthReply struct {
 
 func (x *HealthReply) Reset() {
 	*x = HealthReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[143]
+	mi := &file_node_nodepb_node_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9488,7 +9581,7 @@ func (x *HealthReply) String() string {
 func (*HealthReply) ProtoMessage() {}
 
 func (x *HealthReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[143]
+	mi := &file_node_nodepb_node_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9501,7 +9594,7 @@ func (x *HealthReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthReply.ProtoReflect.Descriptor instead.
 func (*HealthReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{143}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *HealthReply) GetLeader() string {
@@ -9548,7 +9641,7 @@ type MemberHealth struct {
 
 func (x *MemberHealth) Reset() {
 	*x = MemberHealth{}
-	mi := &file_node_nodepb_node_proto_msgTypes[144]
+	mi := &file_node_nodepb_node_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9560,7 +9653,7 @@ func (x *MemberHealth) String() string {
 func (*MemberHealth) ProtoMessage() {}
 
 func (x *MemberHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[144]
+	mi := &file_node_nodepb_node_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9573,7 +9666,7 @@ func (x *MemberHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberHealth.ProtoReflect.Descriptor instead.
 func (*MemberHealth) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{144}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *MemberHealth) GetServerId() string {
@@ -9641,7 +9734,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[145]
+	mi := &file_node_nodepb_node_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9653,7 +9746,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[145]
+	mi := &file_node_nodepb_node_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9666,7 +9759,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{145}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *TransferLeadershipRequest) GetCode() string {
@@ -9685,7 +9778,7 @@ type TransferLeadershipReply struct {
 
 func (x *TransferLeadershipReply) Reset() {
 	*x = TransferLeadershipReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[146]
+	mi := &file_node_nodepb_node_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9697,7 +9790,7 @@ func (x *TransferLeadershipReply) String() string {
 func (*TransferLeadershipReply) ProtoMessage() {}
 
 func (x *TransferLeadershipReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[146]
+	mi := &file_node_nodepb_node_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9710,7 +9803,7 @@ func (x *TransferLeadershipReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipReply.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{146}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *TransferLeadershipReply) GetLeader() string {
@@ -9730,7 +9823,7 @@ type ChangeVoteRequest struct {
 
 func (x *ChangeVoteRequest) Reset() {
 	*x = ChangeVoteRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[147]
+	mi := &file_node_nodepb_node_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9742,7 +9835,7 @@ func (x *ChangeVoteRequest) String() string {
 func (*ChangeVoteRequest) ProtoMessage() {}
 
 func (x *ChangeVoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[147]
+	mi := &file_node_nodepb_node_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9755,7 +9848,7 @@ func (x *ChangeVoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeVoteRequest.ProtoReflect.Descriptor instead.
 func (*ChangeVoteRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{147}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *ChangeVoteRequest) GetCode() string {
@@ -9783,7 +9876,7 @@ type PrepareRemovalRequest struct {
 
 func (x *PrepareRemovalRequest) Reset() {
 	*x = PrepareRemovalRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[148]
+	mi := &file_node_nodepb_node_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9795,7 +9888,7 @@ func (x *PrepareRemovalRequest) String() string {
 func (*PrepareRemovalRequest) ProtoMessage() {}
 
 func (x *PrepareRemovalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[148]
+	mi := &file_node_nodepb_node_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9808,7 +9901,7 @@ func (x *PrepareRemovalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRemovalRequest.ProtoReflect.Descriptor instead.
 func (*PrepareRemovalRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{148}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *PrepareRemovalRequest) GetCode() string {
@@ -9843,7 +9936,7 @@ type PrepareRemovalReply struct {
 
 func (x *PrepareRemovalReply) Reset() {
 	*x = PrepareRemovalReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[149]
+	mi := &file_node_nodepb_node_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9855,7 +9948,7 @@ func (x *PrepareRemovalReply) String() string {
 func (*PrepareRemovalReply) ProtoMessage() {}
 
 func (x *PrepareRemovalReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[149]
+	mi := &file_node_nodepb_node_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9868,7 +9961,7 @@ func (x *PrepareRemovalReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRemovalReply.ProtoReflect.Descriptor instead.
 func (*PrepareRemovalReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{149}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *PrepareRemovalReply) GetMember() *MemberStatus {
@@ -9903,7 +9996,7 @@ type HeldCopy struct {
 
 func (x *HeldCopy) Reset() {
 	*x = HeldCopy{}
-	mi := &file_node_nodepb_node_proto_msgTypes[150]
+	mi := &file_node_nodepb_node_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9915,7 +10008,7 @@ func (x *HeldCopy) String() string {
 func (*HeldCopy) ProtoMessage() {}
 
 func (x *HeldCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[150]
+	mi := &file_node_nodepb_node_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9928,7 +10021,7 @@ func (x *HeldCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldCopy.ProtoReflect.Descriptor instead.
 func (*HeldCopy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{150}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *HeldCopy) GetRepository() string {
@@ -9962,7 +10055,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[151]
+	mi := &file_node_nodepb_node_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9974,7 +10067,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[151]
+	mi := &file_node_nodepb_node_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9987,7 +10080,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{151}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *RemoveRequest) GetCode() string {
@@ -10014,7 +10107,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[152]
+	mi := &file_node_nodepb_node_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10026,7 +10119,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[152]
+	mi := &file_node_nodepb_node_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10039,7 +10132,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{152}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *DrainRequest) GetCode() string {
@@ -10067,7 +10160,7 @@ type DrainReply struct {
 
 func (x *DrainReply) Reset() {
 	*x = DrainReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[153]
+	mi := &file_node_nodepb_node_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10079,7 +10172,7 @@ func (x *DrainReply) String() string {
 func (*DrainReply) ProtoMessage() {}
 
 func (x *DrainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[153]
+	mi := &file_node_nodepb_node_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10092,7 +10185,7 @@ func (x *DrainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainReply.ProtoReflect.Descriptor instead.
 func (*DrainReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{153}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *DrainReply) GetSinceMillis() int64 {
@@ -10124,7 +10217,7 @@ type PositionRequest struct {
 
 func (x *PositionRequest) Reset() {
 	*x = PositionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[154]
+	mi := &file_node_nodepb_node_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10136,7 +10229,7 @@ func (x *PositionRequest) String() string {
 func (*PositionRequest) ProtoMessage() {}
 
 func (x *PositionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[154]
+	mi := &file_node_nodepb_node_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10149,7 +10242,7 @@ func (x *PositionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionRequest.ProtoReflect.Descriptor instead.
 func (*PositionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{154}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{155}
 }
 
 type PositionReply struct {
@@ -10173,7 +10266,7 @@ type PositionReply struct {
 
 func (x *PositionReply) Reset() {
 	*x = PositionReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[155]
+	mi := &file_node_nodepb_node_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10185,7 +10278,7 @@ func (x *PositionReply) String() string {
 func (*PositionReply) ProtoMessage() {}
 
 func (x *PositionReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[155]
+	mi := &file_node_nodepb_node_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10198,7 +10291,7 @@ func (x *PositionReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionReply.ProtoReflect.Descriptor instead.
 func (*PositionReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{155}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *PositionReply) GetNowMillis() int64 {
@@ -10302,7 +10395,7 @@ type EntriesRequest struct {
 
 func (x *EntriesRequest) Reset() {
 	*x = EntriesRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[156]
+	mi := &file_node_nodepb_node_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10314,7 +10407,7 @@ func (x *EntriesRequest) String() string {
 func (*EntriesRequest) ProtoMessage() {}
 
 func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[156]
+	mi := &file_node_nodepb_node_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10327,7 +10420,7 @@ func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesRequest.ProtoReflect.Descriptor instead.
 func (*EntriesRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{156}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *EntriesRequest) GetAfterIndex() uint64 {
@@ -10353,7 +10446,7 @@ type EntriesReply struct {
 
 func (x *EntriesReply) Reset() {
 	*x = EntriesReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[157]
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10365,7 +10458,7 @@ func (x *EntriesReply) String() string {
 func (*EntriesReply) ProtoMessage() {}
 
 func (x *EntriesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[157]
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10378,7 +10471,7 @@ func (x *EntriesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesReply.ProtoReflect.Descriptor instead.
 func (*EntriesReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{157}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *EntriesReply) GetEntries() []*LogEntry {
@@ -10400,7 +10493,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	mi := &file_node_nodepb_node_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10412,7 +10505,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	mi := &file_node_nodepb_node_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10425,7 +10518,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{158}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -10464,7 +10557,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[159]
+	mi := &file_node_nodepb_node_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10476,7 +10569,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[159]
+	mi := &file_node_nodepb_node_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10489,7 +10582,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{159}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{160}
 }
 
 type ExportReply struct {
@@ -10505,7 +10598,7 @@ type ExportReply struct {
 
 func (x *ExportReply) Reset() {
 	*x = ExportReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[160]
+	mi := &file_node_nodepb_node_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10517,7 +10610,7 @@ func (x *ExportReply) String() string {
 func (*ExportReply) ProtoMessage() {}
 
 func (x *ExportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[160]
+	mi := &file_node_nodepb_node_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10530,7 +10623,7 @@ func (x *ExportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportReply.ProtoReflect.Descriptor instead.
 func (*ExportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{160}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *ExportReply) GetDescription() []byte {
@@ -10640,7 +10733,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\tserver_id\x18\x02 \x01(\tR\bserverId\x12\x14\n" +
 	"\x05alive\x18\x03 \x01(\bR\x05alive\x12\x1b\n" +
 	"\traft_role\x18\x04 \x01(\tR\braftRole\"\x0f\n" +
-	"\rStatusRequest\"\xac\x04\n" +
+	"\rStatusRequest\"\xdc\x04\n" +
 	"\vStatusReply\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x1b\n" +
 	"\tserver_id\x18\x02 \x01(\tR\bserverId\x12\x12\n" +
@@ -10661,7 +10754,16 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"recovering\x18\x0e \x01(\bR\n" +
 	"recovering\x12$\n" +
 	"\rregistrations\x18\x0f \x01(\x04R\rregistrations\x124\n" +
-	"\x06queues\x18P \x03(\v2\x1c.dengbei.node.v1.QueueStatusR\x06queues\"\x82\x01\n" +
+	"\x06queues\x18P \x03(\v2\x1c.dengbei.node.v1.QueueStatusR\x06queues\x12.\n" +
+	"\x04jobs\x18Q \x03(\v2\x1a.dengbei.node.v1.JobStatusR\x04jobs\"\xd0\x01\n" +
+	"\tJobStatus\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\arunning\x18\x02 \x01(\bR\arunning\x12.\n" +
+	"\x13last_success_millis\x18\x03 \x01(\x03R\x11lastSuccessMillis\x12*\n" +
+	"\x11last_error_millis\x18\x04 \x01(\x03R\x0flastErrorMillis\x12\x1d\n" +
+	"\n" +
+	"last_error\x18\x05 \x01(\tR\tlastError\x12\x1a\n" +
+	"\bfailures\x18\x06 \x01(\x04R\bfailures\"\x82\x01\n" +
 	"\vQueueStatus\x12\x14\n" +
 	"\x05scope\x18\x01 \x01(\tR\x05scope\x12\x18\n" +
 	"\awaiting\x18\x02 \x01(\x04R\awaiting\x12#\n" +
@@ -11537,7 +11639,7 @@ func file_node_nodepb_node_proto_rawDescGZIP() []byte {
 }
 
 var file_node_nodepb_node_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 164)
+var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 165)
 var file_node_nodepb_node_proto_goTypes = []any{
 	(ReadLevel)(0),                     // 0: dengbei.node.v1.ReadLevel
 	(*ShipRequest)(nil),                // 1: dengbei.node.v1.ShipRequest
@@ -11555,381 +11657,383 @@ var file_node_nodepb_node_proto_goTypes = []any{
 	(*MemberStatus)(nil),               // 13: dengbei.node.v1.MemberStatus
 	(*StatusRequest)(nil),              // 14: dengbei.node.v1.StatusRequest
 	(*StatusReply)(nil),                // 15: dengbei.node.v1.StatusReply
-	(*QueueStatus)(nil),                // 16: dengbei.node.v1.QueueStatus
-	(*DueRequest)(nil),                 // 17: dengbei.node.v1.DueRequest
-	(*DueReply)(nil),                   // 18: dengbei.node.v1.DueReply
-	(*DueItem)(nil),                    // 19: dengbei.node.v1.DueItem
-	(*HoldingStatus)(nil),              // 20: dengbei.node.v1.HoldingStatus
-	(*PutAgreementRequest)(nil),        // 21: dengbei.node.v1.PutAgreementRequest
-	(*PutAgreementReply)(nil),          // 22: dengbei.node.v1.PutAgreementReply
-	(*AgreementsRequest)(nil),          // 23: dengbei.node.v1.AgreementsRequest
-	(*AgreementsReply)(nil),            // 24: dengbei.node.v1.AgreementsReply
-	(*AddRegistrantRequest)(nil),       // 25: dengbei.node.v1.AddRegistrantRequest
-	(*AddRegistrantReply)(nil),         // 26: dengbei.node.v1.AddRegistrantReply
-	(*AutoApproveRequest)(nil),         // 27: dengbei.node.v1.AutoApproveRequest
-	(*AutoApproveReply)(nil),           // 28: dengbei.node.v1.AutoApproveReply
-	(*RotateRequest)(nil),              // 29: dengbei.node.v1.RotateRequest
-	(*RotateCARequest)(nil),            // 30: dengbei.node.v1.RotateCARequest
-	(*RotateReply)(nil),                // 31: dengbei.node.v1.RotateReply
-	(*GossipKeyRequest)(nil),           // 32: dengbei.node.v1.GossipKeyRequest
-	(*GossipKeyReply)(nil),             // 33: dengbei.node.v1.GossipKeyReply
-	(*IssueRequest)(nil),               // 34: dengbei.node.v1.IssueRequest
-	(*IssueReply)(nil),                 // 35: dengbei.node.v1.IssueReply
-	(*RenewRequest)(nil),               // 36: dengbei.node.v1.RenewRequest
-	(*RenewReply)(nil),                 // 37: dengbei.node.v1.RenewReply
-	(*PolicyRequest)(nil),              // 38: dengbei.node.v1.PolicyRequest
-	(*PolicyReply)(nil),                // 39: dengbei.node.v1.PolicyReply
-	(*PolicyHistoryRequest)(nil),       // 40: dengbei.node.v1.PolicyHistoryRequest
-	(*PolicyHistoryReply)(nil),         // 41: dengbei.node.v1.PolicyHistoryReply
-	(*RotateKeysRequest)(nil),          // 42: dengbei.node.v1.RotateKeysRequest
-	(*RotateKeysReply)(nil),            // 43: dengbei.node.v1.RotateKeysReply
-	(*RotateLogKeyRequest)(nil),        // 44: dengbei.node.v1.RotateLogKeyRequest
-	(*RotateLogKeyReply)(nil),          // 45: dengbei.node.v1.RotateLogKeyReply
-	(*SubmitRequest)(nil),              // 46: dengbei.node.v1.SubmitRequest
-	(*Continuation)(nil),               // 47: dengbei.node.v1.Continuation
-	(*BroughtCarrier)(nil),             // 48: dengbei.node.v1.BroughtCarrier
-	(*Announcement)(nil),               // 49: dengbei.node.v1.Announcement
-	(*FileData)(nil),                   // 50: dengbei.node.v1.FileData
-	(*SubmitReply)(nil),                // 51: dengbei.node.v1.SubmitReply
-	(*Lacking)(nil),                    // 52: dengbei.node.v1.Lacking
-	(*LackingFile)(nil),                // 53: dengbei.node.v1.LackingFile
-	(*Wanted)(nil),                     // 54: dengbei.node.v1.Wanted
-	(*Receipt)(nil),                    // 55: dengbei.node.v1.Receipt
-	(*Submission)(nil),                 // 56: dengbei.node.v1.Submission
-	(*Outstanding)(nil),                // 57: dengbei.node.v1.Outstanding
-	(*SubmittedPackage)(nil),           // 58: dengbei.node.v1.SubmittedPackage
-	(*MetadataElement)(nil),            // 59: dengbei.node.v1.MetadataElement
-	(*ListSubmissionsRequest)(nil),     // 60: dengbei.node.v1.ListSubmissionsRequest
-	(*ListSubmissionsReply)(nil),       // 61: dengbei.node.v1.ListSubmissionsReply
-	(*ShowSubmissionRequest)(nil),      // 62: dengbei.node.v1.ShowSubmissionRequest
-	(*ReportReply)(nil),                // 63: dengbei.node.v1.ReportReply
-	(*WatchSubmissionRequest)(nil),     // 64: dengbei.node.v1.WatchSubmissionRequest
-	(*DecideRequest)(nil),              // 65: dengbei.node.v1.DecideRequest
-	(*ConfirmRequest)(nil),             // 66: dengbei.node.v1.ConfirmRequest
-	(*ListRecordsRequest)(nil),         // 67: dengbei.node.v1.ListRecordsRequest
-	(*ListRecordsReply)(nil),           // 68: dengbei.node.v1.ListRecordsReply
-	(*FormatsRequest)(nil),             // 69: dengbei.node.v1.FormatsRequest
-	(*FormatsReply)(nil),               // 70: dengbei.node.v1.FormatsReply
-	(*StoredFormat)(nil),               // 71: dengbei.node.v1.StoredFormat
-	(*ShowRecordRequest)(nil),          // 72: dengbei.node.v1.ShowRecordRequest
-	(*Record)(nil),                     // 73: dengbei.node.v1.Record
-	(*RecordEvent)(nil),                // 74: dengbei.node.v1.RecordEvent
-	(*Cancellation)(nil),               // 75: dengbei.node.v1.Cancellation
-	(*PrepareCancellationRequest)(nil), // 76: dengbei.node.v1.PrepareCancellationRequest
-	(*CancelRequest)(nil),              // 77: dengbei.node.v1.CancelRequest
-	(*CaseRequest)(nil),                // 78: dengbei.node.v1.CaseRequest
-	(*CaseReply)(nil),                  // 79: dengbei.node.v1.CaseReply
-	(*JointCase)(nil),                  // 80: dengbei.node.v1.JointCase
-	(*Agency)(nil),                     // 81: dengbei.node.v1.Agency
-	(*CasePart)(nil),                   // 82: dengbei.node.v1.CasePart
-	(*RecordStatus)(nil),               // 83: dengbei.node.v1.RecordStatus
-	(*Version)(nil),                    // 84: dengbei.node.v1.Version
-	(*Copy)(nil),                       // 85: dengbei.node.v1.Copy
-	(*CertificateReply)(nil),           // 86: dengbei.node.v1.CertificateReply
-	(*FindRecordsRequest)(nil),         // 87: dengbei.node.v1.FindRecordsRequest
-	(*FindRecordsReply)(nil),           // 88: dengbei.node.v1.FindRecordsReply
-	(*FoundRecord)(nil),                // 89: dengbei.node.v1.FoundRecord
-	(*SearchedCentre)(nil),             // 90: dengbei.node.v1.SearchedCentre
-	(*StatisticsRequest)(nil),          // 91: dengbei.node.v1.StatisticsRequest
-	(*CoverageQuestion)(nil),           // 92: dengbei.node.v1.CoverageQuestion
-	(*StatisticsReply)(nil),            // 93: dengbei.node.v1.StatisticsReply
-	(*Tally)(nil),                      // 94: dengbei.node.v1.Tally
-	(*Coverage)(nil),                   // 95: dengbei.node.v1.Coverage
-	(*Target)(nil),                     // 96: dengbei.node.v1.Target
-	(*Question)(nil),                   // 97: dengbei.node.v1.Question
-	(*AskRequest)(nil),                 // 98: dengbei.node.v1.AskRequest
-	(*Verification)(nil),               // 99: dengbei.node.v1.Verification
-	(*ListVerificationsRequest)(nil),   // 100: dengbei.node.v1.ListVerificationsRequest
-	(*ListVerificationsReply)(nil),     // 101: dengbei.node.v1.ListVerificationsReply
-	(*ShowVerificationRequest)(nil),    // 102: dengbei.node.v1.ShowVerificationRequest
-	(*DecideVerificationRequest)(nil),  // 103: dengbei.node.v1.DecideVerificationRequest
-	(*ListBackupsRequest)(nil),         // 104: dengbei.node.v1.ListBackupsRequest
-	(*ListBackupsReply)(nil),           // 105: dengbei.node.v1.ListBackupsReply
-	(*ListHoldersRequest)(nil),         // 106: dengbei.node.v1.ListHoldersRequest
-	(*ListHoldersReply)(nil),           // 107: dengbei.node.v1.ListHoldersReply
-	(*Holder)(nil),                     // 108: dengbei.node.v1.Holder
-	(*Repository)(nil),                 // 109: dengbei.node.v1.Repository
-	(*Healed)(nil),                     // 110: dengbei.node.v1.Healed
-	(*SplitRequest)(nil),               // 111: dengbei.node.v1.SplitRequest
-	(*SplitReply)(nil),                 // 112: dengbei.node.v1.SplitReply
-	(*EscrowRequest)(nil),              // 113: dengbei.node.v1.EscrowRequest
-	(*EscrowReply)(nil),                // 114: dengbei.node.v1.EscrowReply
-	(*PresentRequest)(nil),             // 115: dengbei.node.v1.PresentRequest
-	(*PresentReply)(nil),               // 116: dengbei.node.v1.PresentReply
-	(*RecoverRequest)(nil),             // 117: dengbei.node.v1.RecoverRequest
-	(*RecoverReply)(nil),               // 118: dengbei.node.v1.RecoverReply
-	(*RecoveryReport)(nil),             // 119: dengbei.node.v1.RecoveryReport
-	(*RecoverySource)(nil),             // 120: dengbei.node.v1.RecoverySource
-	(*CheckRequest)(nil),               // 121: dengbei.node.v1.CheckRequest
-	(*CheckReply)(nil),                 // 122: dengbei.node.v1.CheckReply
-	(*ListCarriersRequest)(nil),        // 123: dengbei.node.v1.ListCarriersRequest
-	(*ListCarriersReply)(nil),          // 124: dengbei.node.v1.ListCarriersReply
-	(*Carrier)(nil),                    // 125: dengbei.node.v1.Carrier
-	(*Unwritten)(nil),                  // 126: dengbei.node.v1.Unwritten
-	(*Sampling)(nil),                   // 127: dengbei.node.v1.Sampling
-	(*LoadRequest)(nil),                // 128: dengbei.node.v1.LoadRequest
-	(*LoadReply)(nil),                  // 129: dengbei.node.v1.LoadReply
-	(*LoadStart)(nil),                  // 130: dengbei.node.v1.LoadStart
-	(*LoadedFile)(nil),                 // 131: dengbei.node.v1.LoadedFile
-	(*LoadEnd)(nil),                    // 132: dengbei.node.v1.LoadEnd
-	(*Mark)(nil),                       // 133: dengbei.node.v1.Mark
-	(*ReportCarrierRequest)(nil),       // 134: dengbei.node.v1.ReportCarrierRequest
-	(*ProposeRequest)(nil),             // 135: dengbei.node.v1.ProposeRequest
-	(*ProposeReply)(nil),               // 136: dengbei.node.v1.ProposeReply
-	(*Outcome)(nil),                    // 137: dengbei.node.v1.Outcome
-	(*Registered)(nil),                 // 138: dengbei.node.v1.Registered
-	(*ReadIndexRequest)(nil),           // 139: dengbei.node.v1.ReadIndexRequest
-	(*ReadIndexReply)(nil),             // 140: dengbei.node.v1.ReadIndexReply
-	(*CosignRequest)(nil),              // 141: dengbei.node.v1.CosignRequest
-	(*CosignReply)(nil),                // 142: dengbei.node.v1.CosignReply
-	(*HealthRequest)(nil),              // 143: dengbei.node.v1.HealthRequest
-	(*HealthReply)(nil),                // 144: dengbei.node.v1.HealthReply
-	(*MemberHealth)(nil),               // 145: dengbei.node.v1.MemberHealth
-	(*TransferLeadershipRequest)(nil),  // 146: dengbei.node.v1.TransferLeadershipRequest
-	(*TransferLeadershipReply)(nil),    // 147: dengbei.node.v1.TransferLeadershipReply
-	(*ChangeVoteRequest)(nil),          // 148: dengbei.node.v1.ChangeVoteRequest
-	(*PrepareRemovalRequest)(nil),      // 149: dengbei.node.v1.PrepareRemovalRequest
-	(*PrepareRemovalReply)(nil),        // 150: dengbei.node.v1.PrepareRemovalReply
-	(*HeldCopy)(nil),                   // 151: dengbei.node.v1.HeldCopy
-	(*RemoveRequest)(nil),              // 152: dengbei.node.v1.RemoveRequest
-	(*DrainRequest)(nil),               // 153: dengbei.node.v1.DrainRequest
-	(*DrainReply)(nil),                 // 154: dengbei.node.v1.DrainReply
-	(*PositionRequest)(nil),            // 155: dengbei.node.v1.PositionRequest
-	(*PositionReply)(nil),              // 156: dengbei.node.v1.PositionReply
-	(*EntriesRequest)(nil),             // 157: dengbei.node.v1.EntriesRequest
-	(*EntriesReply)(nil),               // 158: dengbei.node.v1.EntriesReply
-	(*LogEntry)(nil),                   // 159: dengbei.node.v1.LogEntry
-	(*ExportRequest)(nil),              // 160: dengbei.node.v1.ExportRequest
-	(*ExportReply)(nil),                // 161: dengbei.node.v1.ExportReply
-	nil,                                // 162: dengbei.node.v1.ShipReply.ListsEntry
-	nil,                                // 163: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	nil,                                // 164: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	(*registrypb.Member)(nil),          // 165: dengbei.registry.v1.Member
-	(*registrypb.Agreement)(nil),       // 166: dengbei.registry.v1.Agreement
-	(*registrypb.Record)(nil),          // 167: dengbei.registry.v1.Record
-	(*registrypb.FailureDomain)(nil),   // 168: dengbei.registry.v1.FailureDomain
-	(*registrypb.PutArrival)(nil),      // 169: dengbei.registry.v1.PutArrival
-	(*registrypb.Receipt)(nil),         // 170: dengbei.registry.v1.Receipt
+	(*JobStatus)(nil),                  // 16: dengbei.node.v1.JobStatus
+	(*QueueStatus)(nil),                // 17: dengbei.node.v1.QueueStatus
+	(*DueRequest)(nil),                 // 18: dengbei.node.v1.DueRequest
+	(*DueReply)(nil),                   // 19: dengbei.node.v1.DueReply
+	(*DueItem)(nil),                    // 20: dengbei.node.v1.DueItem
+	(*HoldingStatus)(nil),              // 21: dengbei.node.v1.HoldingStatus
+	(*PutAgreementRequest)(nil),        // 22: dengbei.node.v1.PutAgreementRequest
+	(*PutAgreementReply)(nil),          // 23: dengbei.node.v1.PutAgreementReply
+	(*AgreementsRequest)(nil),          // 24: dengbei.node.v1.AgreementsRequest
+	(*AgreementsReply)(nil),            // 25: dengbei.node.v1.AgreementsReply
+	(*AddRegistrantRequest)(nil),       // 26: dengbei.node.v1.AddRegistrantRequest
+	(*AddRegistrantReply)(nil),         // 27: dengbei.node.v1.AddRegistrantReply
+	(*AutoApproveRequest)(nil),         // 28: dengbei.node.v1.AutoApproveRequest
+	(*AutoApproveReply)(nil),           // 29: dengbei.node.v1.AutoApproveReply
+	(*RotateRequest)(nil),              // 30: dengbei.node.v1.RotateRequest
+	(*RotateCARequest)(nil),            // 31: dengbei.node.v1.RotateCARequest
+	(*RotateReply)(nil),                // 32: dengbei.node.v1.RotateReply
+	(*GossipKeyRequest)(nil),           // 33: dengbei.node.v1.GossipKeyRequest
+	(*GossipKeyReply)(nil),             // 34: dengbei.node.v1.GossipKeyReply
+	(*IssueRequest)(nil),               // 35: dengbei.node.v1.IssueRequest
+	(*IssueReply)(nil),                 // 36: dengbei.node.v1.IssueReply
+	(*RenewRequest)(nil),               // 37: dengbei.node.v1.RenewRequest
+	(*RenewReply)(nil),                 // 38: dengbei.node.v1.RenewReply
+	(*PolicyRequest)(nil),              // 39: dengbei.node.v1.PolicyRequest
+	(*PolicyReply)(nil),                // 40: dengbei.node.v1.PolicyReply
+	(*PolicyHistoryRequest)(nil),       // 41: dengbei.node.v1.PolicyHistoryRequest
+	(*PolicyHistoryReply)(nil),         // 42: dengbei.node.v1.PolicyHistoryReply
+	(*RotateKeysRequest)(nil),          // 43: dengbei.node.v1.RotateKeysRequest
+	(*RotateKeysReply)(nil),            // 44: dengbei.node.v1.RotateKeysReply
+	(*RotateLogKeyRequest)(nil),        // 45: dengbei.node.v1.RotateLogKeyRequest
+	(*RotateLogKeyReply)(nil),          // 46: dengbei.node.v1.RotateLogKeyReply
+	(*SubmitRequest)(nil),              // 47: dengbei.node.v1.SubmitRequest
+	(*Continuation)(nil),               // 48: dengbei.node.v1.Continuation
+	(*BroughtCarrier)(nil),             // 49: dengbei.node.v1.BroughtCarrier
+	(*Announcement)(nil),               // 50: dengbei.node.v1.Announcement
+	(*FileData)(nil),                   // 51: dengbei.node.v1.FileData
+	(*SubmitReply)(nil),                // 52: dengbei.node.v1.SubmitReply
+	(*Lacking)(nil),                    // 53: dengbei.node.v1.Lacking
+	(*LackingFile)(nil),                // 54: dengbei.node.v1.LackingFile
+	(*Wanted)(nil),                     // 55: dengbei.node.v1.Wanted
+	(*Receipt)(nil),                    // 56: dengbei.node.v1.Receipt
+	(*Submission)(nil),                 // 57: dengbei.node.v1.Submission
+	(*Outstanding)(nil),                // 58: dengbei.node.v1.Outstanding
+	(*SubmittedPackage)(nil),           // 59: dengbei.node.v1.SubmittedPackage
+	(*MetadataElement)(nil),            // 60: dengbei.node.v1.MetadataElement
+	(*ListSubmissionsRequest)(nil),     // 61: dengbei.node.v1.ListSubmissionsRequest
+	(*ListSubmissionsReply)(nil),       // 62: dengbei.node.v1.ListSubmissionsReply
+	(*ShowSubmissionRequest)(nil),      // 63: dengbei.node.v1.ShowSubmissionRequest
+	(*ReportReply)(nil),                // 64: dengbei.node.v1.ReportReply
+	(*WatchSubmissionRequest)(nil),     // 65: dengbei.node.v1.WatchSubmissionRequest
+	(*DecideRequest)(nil),              // 66: dengbei.node.v1.DecideRequest
+	(*ConfirmRequest)(nil),             // 67: dengbei.node.v1.ConfirmRequest
+	(*ListRecordsRequest)(nil),         // 68: dengbei.node.v1.ListRecordsRequest
+	(*ListRecordsReply)(nil),           // 69: dengbei.node.v1.ListRecordsReply
+	(*FormatsRequest)(nil),             // 70: dengbei.node.v1.FormatsRequest
+	(*FormatsReply)(nil),               // 71: dengbei.node.v1.FormatsReply
+	(*StoredFormat)(nil),               // 72: dengbei.node.v1.StoredFormat
+	(*ShowRecordRequest)(nil),          // 73: dengbei.node.v1.ShowRecordRequest
+	(*Record)(nil),                     // 74: dengbei.node.v1.Record
+	(*RecordEvent)(nil),                // 75: dengbei.node.v1.RecordEvent
+	(*Cancellation)(nil),               // 76: dengbei.node.v1.Cancellation
+	(*PrepareCancellationRequest)(nil), // 77: dengbei.node.v1.PrepareCancellationRequest
+	(*CancelRequest)(nil),              // 78: dengbei.node.v1.CancelRequest
+	(*CaseRequest)(nil),                // 79: dengbei.node.v1.CaseRequest
+	(*CaseReply)(nil),                  // 80: dengbei.node.v1.CaseReply
+	(*JointCase)(nil),                  // 81: dengbei.node.v1.JointCase
+	(*Agency)(nil),                     // 82: dengbei.node.v1.Agency
+	(*CasePart)(nil),                   // 83: dengbei.node.v1.CasePart
+	(*RecordStatus)(nil),               // 84: dengbei.node.v1.RecordStatus
+	(*Version)(nil),                    // 85: dengbei.node.v1.Version
+	(*Copy)(nil),                       // 86: dengbei.node.v1.Copy
+	(*CertificateReply)(nil),           // 87: dengbei.node.v1.CertificateReply
+	(*FindRecordsRequest)(nil),         // 88: dengbei.node.v1.FindRecordsRequest
+	(*FindRecordsReply)(nil),           // 89: dengbei.node.v1.FindRecordsReply
+	(*FoundRecord)(nil),                // 90: dengbei.node.v1.FoundRecord
+	(*SearchedCentre)(nil),             // 91: dengbei.node.v1.SearchedCentre
+	(*StatisticsRequest)(nil),          // 92: dengbei.node.v1.StatisticsRequest
+	(*CoverageQuestion)(nil),           // 93: dengbei.node.v1.CoverageQuestion
+	(*StatisticsReply)(nil),            // 94: dengbei.node.v1.StatisticsReply
+	(*Tally)(nil),                      // 95: dengbei.node.v1.Tally
+	(*Coverage)(nil),                   // 96: dengbei.node.v1.Coverage
+	(*Target)(nil),                     // 97: dengbei.node.v1.Target
+	(*Question)(nil),                   // 98: dengbei.node.v1.Question
+	(*AskRequest)(nil),                 // 99: dengbei.node.v1.AskRequest
+	(*Verification)(nil),               // 100: dengbei.node.v1.Verification
+	(*ListVerificationsRequest)(nil),   // 101: dengbei.node.v1.ListVerificationsRequest
+	(*ListVerificationsReply)(nil),     // 102: dengbei.node.v1.ListVerificationsReply
+	(*ShowVerificationRequest)(nil),    // 103: dengbei.node.v1.ShowVerificationRequest
+	(*DecideVerificationRequest)(nil),  // 104: dengbei.node.v1.DecideVerificationRequest
+	(*ListBackupsRequest)(nil),         // 105: dengbei.node.v1.ListBackupsRequest
+	(*ListBackupsReply)(nil),           // 106: dengbei.node.v1.ListBackupsReply
+	(*ListHoldersRequest)(nil),         // 107: dengbei.node.v1.ListHoldersRequest
+	(*ListHoldersReply)(nil),           // 108: dengbei.node.v1.ListHoldersReply
+	(*Holder)(nil),                     // 109: dengbei.node.v1.Holder
+	(*Repository)(nil),                 // 110: dengbei.node.v1.Repository
+	(*Healed)(nil),                     // 111: dengbei.node.v1.Healed
+	(*SplitRequest)(nil),               // 112: dengbei.node.v1.SplitRequest
+	(*SplitReply)(nil),                 // 113: dengbei.node.v1.SplitReply
+	(*EscrowRequest)(nil),              // 114: dengbei.node.v1.EscrowRequest
+	(*EscrowReply)(nil),                // 115: dengbei.node.v1.EscrowReply
+	(*PresentRequest)(nil),             // 116: dengbei.node.v1.PresentRequest
+	(*PresentReply)(nil),               // 117: dengbei.node.v1.PresentReply
+	(*RecoverRequest)(nil),             // 118: dengbei.node.v1.RecoverRequest
+	(*RecoverReply)(nil),               // 119: dengbei.node.v1.RecoverReply
+	(*RecoveryReport)(nil),             // 120: dengbei.node.v1.RecoveryReport
+	(*RecoverySource)(nil),             // 121: dengbei.node.v1.RecoverySource
+	(*CheckRequest)(nil),               // 122: dengbei.node.v1.CheckRequest
+	(*CheckReply)(nil),                 // 123: dengbei.node.v1.CheckReply
+	(*ListCarriersRequest)(nil),        // 124: dengbei.node.v1.ListCarriersRequest
+	(*ListCarriersReply)(nil),          // 125: dengbei.node.v1.ListCarriersReply
+	(*Carrier)(nil),                    // 126: dengbei.node.v1.Carrier
+	(*Unwritten)(nil),                  // 127: dengbei.node.v1.Unwritten
+	(*Sampling)(nil),                   // 128: dengbei.node.v1.Sampling
+	(*LoadRequest)(nil),                // 129: dengbei.node.v1.LoadRequest
+	(*LoadReply)(nil),                  // 130: dengbei.node.v1.LoadReply
+	(*LoadStart)(nil),                  // 131: dengbei.node.v1.LoadStart
+	(*LoadedFile)(nil),                 // 132: dengbei.node.v1.LoadedFile
+	(*LoadEnd)(nil),                    // 133: dengbei.node.v1.LoadEnd
+	(*Mark)(nil),                       // 134: dengbei.node.v1.Mark
+	(*ReportCarrierRequest)(nil),       // 135: dengbei.node.v1.ReportCarrierRequest
+	(*ProposeRequest)(nil),             // 136: dengbei.node.v1.ProposeRequest
+	(*ProposeReply)(nil),               // 137: dengbei.node.v1.ProposeReply
+	(*Outcome)(nil),                    // 138: dengbei.node.v1.Outcome
+	(*Registered)(nil),                 // 139: dengbei.node.v1.Registered
+	(*ReadIndexRequest)(nil),           // 140: dengbei.node.v1.ReadIndexRequest
+	(*ReadIndexReply)(nil),             // 141: dengbei.node.v1.ReadIndexReply
+	(*CosignRequest)(nil),              // 142: dengbei.node.v1.CosignRequest
+	(*CosignReply)(nil),                // 143: dengbei.node.v1.CosignReply
+	(*HealthRequest)(nil),              // 144: dengbei.node.v1.HealthRequest
+	(*HealthReply)(nil),                // 145: dengbei.node.v1.HealthReply
+	(*MemberHealth)(nil),               // 146: dengbei.node.v1.MemberHealth
+	(*TransferLeadershipRequest)(nil),  // 147: dengbei.node.v1.TransferLeadershipRequest
+	(*TransferLeadershipReply)(nil),    // 148: dengbei.node.v1.TransferLeadershipReply
+	(*ChangeVoteRequest)(nil),          // 149: dengbei.node.v1.ChangeVoteRequest
+	(*PrepareRemovalRequest)(nil),      // 150: dengbei.node.v1.PrepareRemovalRequest
+	(*PrepareRemovalReply)(nil),        // 151: dengbei.node.v1.PrepareRemovalReply
+	(*HeldCopy)(nil),                   // 152: dengbei.node.v1.HeldCopy
+	(*RemoveRequest)(nil),              // 153: dengbei.node.v1.RemoveRequest
+	(*DrainRequest)(nil),               // 154: dengbei.node.v1.DrainRequest
+	(*DrainReply)(nil),                 // 155: dengbei.node.v1.DrainReply
+	(*PositionRequest)(nil),            // 156: dengbei.node.v1.PositionRequest
+	(*PositionReply)(nil),              // 157: dengbei.node.v1.PositionReply
+	(*EntriesRequest)(nil),             // 158: dengbei.node.v1.EntriesRequest
+	(*EntriesReply)(nil),               // 159: dengbei.node.v1.EntriesReply
+	(*LogEntry)(nil),                   // 160: dengbei.node.v1.LogEntry
+	(*ExportRequest)(nil),              // 161: dengbei.node.v1.ExportRequest
+	(*ExportReply)(nil),                // 162: dengbei.node.v1.ExportReply
+	nil,                                // 163: dengbei.node.v1.ShipReply.ListsEntry
+	nil,                                // 164: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	nil,                                // 165: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	(*registrypb.Member)(nil),          // 166: dengbei.registry.v1.Member
+	(*registrypb.Agreement)(nil),       // 167: dengbei.registry.v1.Agreement
+	(*registrypb.Record)(nil),          // 168: dengbei.registry.v1.Record
+	(*registrypb.FailureDomain)(nil),   // 169: dengbei.registry.v1.FailureDomain
+	(*registrypb.PutArrival)(nil),      // 170: dengbei.registry.v1.PutArrival
+	(*registrypb.Receipt)(nil),         // 171: dengbei.registry.v1.Receipt
 }
 var file_node_nodepb_node_proto_depIdxs = []int32{
-	162, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
-	165, // 1: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
-	163, // 2: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	165, // 3: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
-	164, // 4: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	165, // 5: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
+	163, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
+	166, // 1: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
+	164, // 2: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	166, // 3: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
+	165, // 4: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	166, // 5: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
 	0,   // 6: dengbei.node.v1.MembersRequest.level:type_name -> dengbei.node.v1.ReadLevel
 	13,  // 7: dengbei.node.v1.MembersReply.members:type_name -> dengbei.node.v1.MemberStatus
-	165, // 8: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
-	20,  // 9: dengbei.node.v1.StatusReply.holdings:type_name -> dengbei.node.v1.HoldingStatus
-	16,  // 10: dengbei.node.v1.StatusReply.queues:type_name -> dengbei.node.v1.QueueStatus
-	19,  // 11: dengbei.node.v1.DueReply.items:type_name -> dengbei.node.v1.DueItem
-	166, // 12: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
-	166, // 13: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
-	0,   // 14: dengbei.node.v1.AgreementsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	166, // 15: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
-	49,  // 16: dengbei.node.v1.SubmitRequest.announcement:type_name -> dengbei.node.v1.Announcement
-	50,  // 17: dengbei.node.v1.SubmitRequest.file:type_name -> dengbei.node.v1.FileData
-	47,  // 18: dengbei.node.v1.SubmitRequest.continuation:type_name -> dengbei.node.v1.Continuation
-	48,  // 19: dengbei.node.v1.Continuation.carrier:type_name -> dengbei.node.v1.BroughtCarrier
-	55,  // 20: dengbei.node.v1.SubmitReply.receipt:type_name -> dengbei.node.v1.Receipt
-	56,  // 21: dengbei.node.v1.SubmitReply.submission:type_name -> dengbei.node.v1.Submission
-	54,  // 22: dengbei.node.v1.SubmitReply.wanted:type_name -> dengbei.node.v1.Wanted
-	52,  // 23: dengbei.node.v1.SubmitReply.lacking:type_name -> dengbei.node.v1.Lacking
-	53,  // 24: dengbei.node.v1.Lacking.files:type_name -> dengbei.node.v1.LackingFile
-	57,  // 25: dengbei.node.v1.Submission.outstanding:type_name -> dengbei.node.v1.Outstanding
-	58,  // 26: dengbei.node.v1.Submission.packages:type_name -> dengbei.node.v1.SubmittedPackage
-	53,  // 27: dengbei.node.v1.Outstanding.first:type_name -> dengbei.node.v1.LackingFile
-	59,  // 28: dengbei.node.v1.SubmittedPackage.metadata:type_name -> dengbei.node.v1.MetadataElement
-	56,  // 29: dengbei.node.v1.ListSubmissionsReply.submissions:type_name -> dengbei.node.v1.Submission
-	0,   // 30: dengbei.node.v1.ListRecordsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	73,  // 31: dengbei.node.v1.ListRecordsReply.records:type_name -> dengbei.node.v1.Record
-	71,  // 32: dengbei.node.v1.FormatsReply.formats:type_name -> dengbei.node.v1.StoredFormat
-	0,   // 33: dengbei.node.v1.ShowRecordRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	167, // 34: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
-	85,  // 35: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
-	84,  // 36: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
-	75,  // 37: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
-	74,  // 38: dengbei.node.v1.Record.events:type_name -> dengbei.node.v1.RecordEvent
-	0,   // 39: dengbei.node.v1.CaseRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	80,  // 40: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
-	81,  // 41: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
-	82,  // 42: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
-	168, // 43: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
-	83,  // 44: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
-	89,  // 45: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
-	90,  // 46: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
-	73,  // 47: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
-	92,  // 48: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
-	0,   // 49: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	94,  // 50: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
-	95,  // 51: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
-	96,  // 52: dengbei.node.v1.StatisticsReply.targets:type_name -> dengbei.node.v1.Target
-	95,  // 53: dengbei.node.v1.Target.coverage:type_name -> dengbei.node.v1.Coverage
-	97,  // 54: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
-	97,  // 55: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
-	99,  // 56: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
-	109, // 57: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
-	108, // 58: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
-	74,  // 59: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
-	119, // 60: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
-	120, // 61: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
-	110, // 62: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
-	125, // 63: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
-	126, // 64: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
-	127, // 65: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
-	130, // 66: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
-	131, // 67: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
-	132, // 68: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
-	133, // 69: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
-	133, // 70: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
-	137, // 71: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
-	138, // 72: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
-	145, // 73: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
-	13,  // 74: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
-	151, // 75: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
-	159, // 76: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
-	7,   // 77: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
-	9,   // 78: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
-	11,  // 79: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
-	14,  // 80: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
-	17,  // 81: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
-	21,  // 82: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
-	23,  // 83: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
-	25,  // 84: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
-	27,  // 85: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
-	34,  // 86: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
-	36,  // 87: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
-	38,  // 88: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
-	143, // 89: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
-	146, // 90: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
-	148, // 91: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
-	149, // 92: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
-	152, // 93: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
-	153, // 94: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
-	40,  // 95: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
-	42,  // 96: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
-	44,  // 97: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
-	29,  // 98: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
-	30,  // 99: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
-	29,  // 100: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
-	32,  // 101: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
-	160, // 102: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
-	46,  // 103: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
-	46,  // 104: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
-	60,  // 105: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
-	62,  // 106: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	64,  // 107: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
-	65,  // 108: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
-	66,  // 109: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
-	62,  // 110: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	67,  // 111: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
-	72,  // 112: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
-	72,  // 113: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
-	87,  // 114: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
-	91,  // 115: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
-	72,  // 116: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
-	76,  // 117: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
-	77,  // 118: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
-	72,  // 119: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
-	69,  // 120: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
-	78,  // 121: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
-	98,  // 122: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
-	100, // 123: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
-	102, // 124: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
-	103, // 125: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
-	104, // 126: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
-	106, // 127: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
-	111, // 128: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
-	113, // 129: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
-	115, // 130: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
-	117, // 131: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
-	121, // 132: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
-	123, // 133: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
-	128, // 134: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
-	134, // 135: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
-	1,   // 136: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
-	169, // 137: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
-	135, // 138: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
-	139, // 139: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
-	141, // 140: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
-	5,   // 141: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
-	3,   // 142: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
-	155, // 143: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
-	157, // 144: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
-	8,   // 145: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
-	10,  // 146: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
-	12,  // 147: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
-	15,  // 148: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
-	18,  // 149: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
-	22,  // 150: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
-	24,  // 151: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
-	26,  // 152: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
-	28,  // 153: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
-	35,  // 154: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
-	37,  // 155: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
-	39,  // 156: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
-	144, // 157: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
-	147, // 158: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
-	13,  // 159: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
-	150, // 160: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
-	13,  // 161: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
-	154, // 162: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
-	41,  // 163: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
-	43,  // 164: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
-	45,  // 165: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
-	31,  // 166: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
-	31,  // 167: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
-	31,  // 168: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
-	33,  // 169: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
-	161, // 170: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
-	51,  // 171: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
-	51,  // 172: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
-	61,  // 173: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
-	56,  // 174: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
-	56,  // 175: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
-	56,  // 176: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
-	56,  // 177: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
-	63,  // 178: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
-	68,  // 179: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
-	73,  // 180: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
-	86,  // 181: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
-	88,  // 182: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
-	93,  // 183: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
-	83,  // 184: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
-	73,  // 185: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
-	73,  // 186: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
-	63,  // 187: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
-	70,  // 188: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
-	79,  // 189: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
-	99,  // 190: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
-	101, // 191: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
-	99,  // 192: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
-	99,  // 193: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
-	105, // 194: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
-	107, // 195: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
-	112, // 196: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
-	114, // 197: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
-	116, // 198: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
-	118, // 199: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
-	122, // 200: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
-	124, // 201: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
-	129, // 202: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
-	125, // 203: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
-	2,   // 204: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
-	170, // 205: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
-	136, // 206: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
-	140, // 207: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
-	142, // 208: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
-	6,   // 209: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
-	4,   // 210: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
-	156, // 211: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
-	158, // 212: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
-	145, // [145:213] is the sub-list for method output_type
-	77,  // [77:145] is the sub-list for method input_type
-	77,  // [77:77] is the sub-list for extension type_name
-	77,  // [77:77] is the sub-list for extension extendee
-	0,   // [0:77] is the sub-list for field type_name
+	166, // 8: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
+	21,  // 9: dengbei.node.v1.StatusReply.holdings:type_name -> dengbei.node.v1.HoldingStatus
+	17,  // 10: dengbei.node.v1.StatusReply.queues:type_name -> dengbei.node.v1.QueueStatus
+	16,  // 11: dengbei.node.v1.StatusReply.jobs:type_name -> dengbei.node.v1.JobStatus
+	20,  // 12: dengbei.node.v1.DueReply.items:type_name -> dengbei.node.v1.DueItem
+	167, // 13: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
+	167, // 14: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
+	0,   // 15: dengbei.node.v1.AgreementsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	167, // 16: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
+	50,  // 17: dengbei.node.v1.SubmitRequest.announcement:type_name -> dengbei.node.v1.Announcement
+	51,  // 18: dengbei.node.v1.SubmitRequest.file:type_name -> dengbei.node.v1.FileData
+	48,  // 19: dengbei.node.v1.SubmitRequest.continuation:type_name -> dengbei.node.v1.Continuation
+	49,  // 20: dengbei.node.v1.Continuation.carrier:type_name -> dengbei.node.v1.BroughtCarrier
+	56,  // 21: dengbei.node.v1.SubmitReply.receipt:type_name -> dengbei.node.v1.Receipt
+	57,  // 22: dengbei.node.v1.SubmitReply.submission:type_name -> dengbei.node.v1.Submission
+	55,  // 23: dengbei.node.v1.SubmitReply.wanted:type_name -> dengbei.node.v1.Wanted
+	53,  // 24: dengbei.node.v1.SubmitReply.lacking:type_name -> dengbei.node.v1.Lacking
+	54,  // 25: dengbei.node.v1.Lacking.files:type_name -> dengbei.node.v1.LackingFile
+	58,  // 26: dengbei.node.v1.Submission.outstanding:type_name -> dengbei.node.v1.Outstanding
+	59,  // 27: dengbei.node.v1.Submission.packages:type_name -> dengbei.node.v1.SubmittedPackage
+	54,  // 28: dengbei.node.v1.Outstanding.first:type_name -> dengbei.node.v1.LackingFile
+	60,  // 29: dengbei.node.v1.SubmittedPackage.metadata:type_name -> dengbei.node.v1.MetadataElement
+	57,  // 30: dengbei.node.v1.ListSubmissionsReply.submissions:type_name -> dengbei.node.v1.Submission
+	0,   // 31: dengbei.node.v1.ListRecordsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	74,  // 32: dengbei.node.v1.ListRecordsReply.records:type_name -> dengbei.node.v1.Record
+	72,  // 33: dengbei.node.v1.FormatsReply.formats:type_name -> dengbei.node.v1.StoredFormat
+	0,   // 34: dengbei.node.v1.ShowRecordRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	168, // 35: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
+	86,  // 36: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
+	85,  // 37: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
+	76,  // 38: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
+	75,  // 39: dengbei.node.v1.Record.events:type_name -> dengbei.node.v1.RecordEvent
+	0,   // 40: dengbei.node.v1.CaseRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	81,  // 41: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
+	82,  // 42: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
+	83,  // 43: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
+	169, // 44: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
+	84,  // 45: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
+	90,  // 46: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
+	91,  // 47: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
+	74,  // 48: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
+	93,  // 49: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
+	0,   // 50: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	95,  // 51: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
+	96,  // 52: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
+	97,  // 53: dengbei.node.v1.StatisticsReply.targets:type_name -> dengbei.node.v1.Target
+	96,  // 54: dengbei.node.v1.Target.coverage:type_name -> dengbei.node.v1.Coverage
+	98,  // 55: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
+	98,  // 56: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
+	100, // 57: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
+	110, // 58: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
+	109, // 59: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
+	75,  // 60: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
+	120, // 61: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
+	121, // 62: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
+	111, // 63: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
+	126, // 64: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
+	127, // 65: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
+	128, // 66: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
+	131, // 67: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
+	132, // 68: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
+	133, // 69: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
+	134, // 70: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
+	134, // 71: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
+	138, // 72: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
+	139, // 73: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
+	146, // 74: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
+	13,  // 75: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
+	152, // 76: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
+	160, // 77: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
+	7,   // 78: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
+	9,   // 79: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
+	11,  // 80: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
+	14,  // 81: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
+	18,  // 82: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
+	22,  // 83: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
+	24,  // 84: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
+	26,  // 85: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
+	28,  // 86: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
+	35,  // 87: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
+	37,  // 88: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
+	39,  // 89: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
+	144, // 90: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
+	147, // 91: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
+	149, // 92: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
+	150, // 93: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
+	153, // 94: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
+	154, // 95: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
+	41,  // 96: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
+	43,  // 97: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
+	45,  // 98: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
+	30,  // 99: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
+	31,  // 100: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
+	30,  // 101: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
+	33,  // 102: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
+	161, // 103: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
+	47,  // 104: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
+	47,  // 105: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
+	61,  // 106: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
+	63,  // 107: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	65,  // 108: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
+	66,  // 109: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
+	67,  // 110: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
+	63,  // 111: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	68,  // 112: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
+	73,  // 113: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
+	73,  // 114: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
+	88,  // 115: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
+	92,  // 116: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
+	73,  // 117: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
+	77,  // 118: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
+	78,  // 119: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
+	73,  // 120: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
+	70,  // 121: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
+	79,  // 122: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
+	99,  // 123: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
+	101, // 124: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
+	103, // 125: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
+	104, // 126: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
+	105, // 127: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
+	107, // 128: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
+	112, // 129: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
+	114, // 130: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
+	116, // 131: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
+	118, // 132: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
+	122, // 133: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
+	124, // 134: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
+	129, // 135: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
+	135, // 136: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
+	1,   // 137: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
+	170, // 138: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
+	136, // 139: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
+	140, // 140: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
+	142, // 141: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
+	5,   // 142: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
+	3,   // 143: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
+	156, // 144: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
+	158, // 145: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
+	8,   // 146: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
+	10,  // 147: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
+	12,  // 148: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
+	15,  // 149: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
+	19,  // 150: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
+	23,  // 151: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
+	25,  // 152: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
+	27,  // 153: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
+	29,  // 154: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
+	36,  // 155: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
+	38,  // 156: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
+	40,  // 157: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
+	145, // 158: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
+	148, // 159: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
+	13,  // 160: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
+	151, // 161: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
+	13,  // 162: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
+	155, // 163: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
+	42,  // 164: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
+	44,  // 165: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
+	46,  // 166: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
+	32,  // 167: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
+	32,  // 168: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
+	32,  // 169: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
+	34,  // 170: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
+	162, // 171: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
+	52,  // 172: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
+	52,  // 173: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
+	62,  // 174: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
+	57,  // 175: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
+	57,  // 176: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
+	57,  // 177: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
+	57,  // 178: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
+	64,  // 179: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
+	69,  // 180: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
+	74,  // 181: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
+	87,  // 182: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
+	89,  // 183: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
+	94,  // 184: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
+	84,  // 185: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
+	74,  // 186: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
+	74,  // 187: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
+	64,  // 188: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
+	71,  // 189: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
+	80,  // 190: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
+	100, // 191: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
+	102, // 192: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
+	100, // 193: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
+	100, // 194: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
+	106, // 195: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
+	108, // 196: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
+	113, // 197: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
+	115, // 198: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
+	117, // 199: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
+	119, // 200: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
+	123, // 201: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
+	125, // 202: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
+	130, // 203: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
+	126, // 204: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
+	2,   // 205: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
+	171, // 206: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
+	137, // 207: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
+	141, // 208: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
+	143, // 209: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
+	6,   // 210: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
+	4,   // 211: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
+	157, // 212: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
+	159, // 213: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
+	146, // [146:214] is the sub-list for method output_type
+	78,  // [78:146] is the sub-list for method input_type
+	78,  // [78:78] is the sub-list for extension type_name
+	78,  // [78:78] is the sub-list for extension extendee
+	0,   // [0:78] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_node_proto_init() }
@@ -11937,12 +12041,12 @@ func file_node_nodepb_node_proto_init() {
 	if File_node_nodepb_node_proto != nil {
 		return
 	}
-	file_node_nodepb_node_proto_msgTypes[45].OneofWrappers = []any{
+	file_node_nodepb_node_proto_msgTypes[46].OneofWrappers = []any{
 		(*SubmitRequest_Announcement)(nil),
 		(*SubmitRequest_File)(nil),
 		(*SubmitRequest_Continuation)(nil),
 	}
-	file_node_nodepb_node_proto_msgTypes[128].OneofWrappers = []any{
+	file_node_nodepb_node_proto_msgTypes[129].OneofWrappers = []any{
 		(*LoadReply_Start)(nil),
 		(*LoadReply_File)(nil),
 		(*LoadReply_Data)(nil),
@@ -11954,7 +12058,7 @@ func file_node_nodepb_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_node_proto_rawDesc), len(file_node_nodepb_node_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   164,
+			NumMessages:   165,
 			NumExtensions: 0,
 			NumServices:   8,
 		},
