@@ -11,35 +11,19 @@ import (
 
 	"dengbei/node/alarm"
 	"dengbei/node/durable"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/notify"
 	"dengbei/node/space"
 	"dengbei/replication"
 )
 
-// alarm logs an incident and keeps it until somebody has acknowledged it.
-func (n *Node) alarm(kind alarm.Kind, what string, err error) {
-	n.log.Error(what, "alarm", kind, "err", err)
-	n.alarms.Raise(kind, fmt.Sprintf("%s: %v", what, err), time.Now())
-}
-
-// halt is [Node.alarm] for what this process does not get over, and nobody can acknowledge away.
-func (n *Node) halt(kind alarm.Kind, what string, err error) {
-	n.log.Error(what, "alarm", kind, "err", err)
-	n.alarms.Hold(kind, fmt.Sprintf("%s: %v", what, err))
-}
-
-// alarmOf is [Node.alarm] for a part that knows one kind.
-func (n *Node) alarmOf(kind alarm.Kind) func(what string, err error) {
-	return func(what string, err error) { n.alarm(kind, what, err) }
-}
-
 // markRunning leaves a file that only an orderly stop removes, and raises an alarm if the last run has left it.
 func (n *Node) markRunning(onClose func(func() error)) error {
 	path := n.cfg.Path("running")
 	switch _, err := os.Stat(path); {
 	case err == nil:
-		n.alarm(alarm.Interrupted, "the node's last run did not end in order", errors.New("it was killed, it crashed, or the machine lost power"))
+		n.incidents.Raise(alarm.Interrupted, "the node's last run did not end in order", errors.New("it was killed, it crashed, or the machine lost power"))
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	default:
@@ -127,24 +111,25 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 	return n.alarms.With(all, now)
 }
 
-// keepAlarms brings incidents to the disk within a second.
-func (n *Node) keepAlarms(ctx context.Context) {
-	for wait := time.Second; ctx.Err() == nil; {
-		sleep(ctx, wait)
-		wait = time.Second
-		if err := n.alarms.Save(); err != nil {
-			n.log.Warn("alarms may be gone after the next restart", "err", err)
-			wait = time.Minute
-		}
+// alarmsJob brings incidents to the disk within a second.
+func (n *Node) alarmsJob() job.Job {
+	return job.Job{
+		Name: "save-alarms", Delay: time.Second, Every: time.Second, Retry: job.Backoff{First: time.Minute},
+		Failure: job.Warn("alarms may be gone after the next restart"),
+		Run:     job.Plain(func(context.Context) error { return n.alarms.Save() }),
 	}
 }
 
-// tell has the rules of the notifications followed.
-func (n *Node) tell(ctx context.Context) {
-	const every = 10 * time.Second
-	for sleep(ctx, every); ctx.Err() == nil && len(n.cfg.Notifications.Rules) > 0; sleep(ctx, every) {
-		n.notifier.Round(ctx, n.facts(ctx))
+// notificationsJob follows the rules of the notifications. A delivery that fails is an alarm of its own.
+func (n *Node) notificationsJob() job.Job {
+	if len(n.cfg.Notifications.Rules) == 0 {
+		return job.Job{}
 	}
+	const every = 10 * time.Second
+	return job.Job{Name: "notifications", Delay: every, Every: every, Run: job.Plain(func(ctx context.Context) error {
+		n.notifier.Round(ctx, n.facts(ctx))
+		return nil
+	})}
 }
 
 func (n *Node) facts(ctx context.Context) notify.Facts {

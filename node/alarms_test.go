@@ -16,7 +16,7 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-func (n *Node) incidents() (texts []string) {
+func (n *Node) incidentTexts() (texts []string) {
 	for _, a := range n.alarms.With(nil, time.Now()) {
 		texts = append(texts, a.Text)
 	}
@@ -78,7 +78,7 @@ func TestHistoryKeepsTheWorstLagOfEachDay(t *testing.T) {
 func TestOnlyARunThatWasCutOffRaisesAnAlarm(t *testing.T) {
 	dir := t.TempDir()
 	for i, run := range []struct{ alarmed, inOrder bool }{{false, true}, {false, false}, {true, false}, {true, true}, {false, true}} {
-		n := &Node{cfg: config.Config{DataDir: dir}, log: slog.New(slog.DiscardHandler)}
+		n := newNode(config.Config{DataDir: dir}, slog.New(slog.DiscardHandler))
 		var stop func() error
 		err := n.markRunning(func(f func() error) { stop = f })
 		if err == nil && run.inOrder {

@@ -12,6 +12,7 @@ import (
 
 	"dengbei/node/alarm"
 	"dengbei/node/assignment"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/life"
@@ -40,18 +41,17 @@ type audited struct {
 	Owed   string `json:"owed,omitempty"`   // the file that it could not show, and is asked for until it does
 }
 
-// audit asks every holder of this centre's repositories once in each AuditEvery for a few pieces of its copy. Half of them follow from the
+// auditJob asks every holder of this centre's repositories once in each AuditEvery for a few pieces of its copy. Half of them follow from the
 // public log as it stood when the round began, so that the owner cannot spare a holder; half from a nonce, so that the holder foresees nothing even
 // while the log stands still.
-func (n *Node) audit(ctx context.Context) {
+func (n *Node) auditJob() job.Job {
 	if n.cfg.AuditEvery == 0 {
-		return
+		return job.Job{}
 	}
-	for ctx.Err() == nil {
-		if err := n.auditAll(ctx, time.Now()); err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) {
-			n.alarm(alarm.Failure, "the copies at other centres are not audited", err)
-		}
-		sleep(ctx, min(time.Hour, n.cfg.AuditEvery/10)) // who was away is asked again
+	return job.Job{
+		Name: "audit-copies", Every: min(time.Hour, n.cfg.AuditEvery/10), // who was away is asked again
+		Failure: job.Alarm(alarm.Failure, "the copies at other centres are not audited"),
+		Run:     job.Plain(func(ctx context.Context) error { return n.auditAll(ctx, time.Now()) }),
 	}
 }
 
@@ -127,11 +127,11 @@ func (n *Node) auditRepository(ctx context.Context, r *registrypb.Repository, ro
 		case err != nil:
 			if last := latest(a.Proven, a.Since, a.Told); time.Since(last) > auditSilent*n.cfg.AuditEvery {
 				a.Told = time.Now()
-				n.alarm(alarm.Holder, "a centre has not shown for long that it still has its copy", fmt.Errorf("repository %s: %w", r.GetId(), err))
+				n.incidents.Raise(alarm.Holder, "a centre has not shown for long that it still has its copy", fmt.Errorf("repository %s: %w", r.GetId(), err))
 			}
 		case fault != "":
 			a.Round, a.Fault, a.Faults, a.Owed = round, fault, a.Faults+1, owed
-			n.alarm(alarm.Holder, "a centre cannot show what it has confirmed to have", fmt.Errorf("%s of repository %s: %s", x.GetHolder(), r.GetId(), fault))
+			n.incidents.Raise(alarm.Holder, "a centre cannot show what it has confirmed to have", fmt.Errorf("%s of repository %s: %s", x.GetHolder(), r.GetId(), fault))
 			said[upTo], failed[upTo] = append(said[upTo], x.GetHolder()+": "+fault), true
 		default:
 			a.Round, a.Proven, a.Fault, a.Faults, a.Owed = round, time.Now(), "", 0, ""

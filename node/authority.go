@@ -14,6 +14,7 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -99,14 +100,13 @@ func bringCA(cfg config.Config, dir, network string, certificate []byte) (*ident
 	return ca, writeDurable(takingPath(cfg), nil)
 }
 
-// takeCA tells the network that its CA is here, if somebody has brought it.
-func (n *Node) takeCA(ctx context.Context) {
+// takeCAJob tells the network that its CA is here, if somebody has brought it.
+func (n *Node) takeCAJob() job.Job {
 	brought, err := os.Stat(takingPath(n.cfg))
 	if err != nil || !n.hasCA {
-		return
+		return job.Job{}
 	}
-	const slowest = 10 * time.Second
-	for delay := 200 * time.Millisecond; ctx.Err() == nil; delay = min(2*delay, slowest) {
+	run := func(ctx context.Context) error {
 		err := n.announceCA(ctx, brought.ModTime())
 		if err == nil {
 			err = n.ledger.Await(ctx, nodepb.ReadLevel_LEADER) // this replica may be behind
@@ -117,13 +117,15 @@ func (n *Node) takeCA(ctx context.Context) {
 		switch {
 		case err == nil:
 			n.log.Info("the network's CA is here", "centre", n.serverID)
-			return
 		case errors.Is(err, registry.ErrSignature), errors.Is(err, registry.ErrNotMember), errors.Is(err, rpc.ErrDenied), errors.Is(err, rpc.ErrElsewhere):
-			n.alarm(alarm.Keys, "the network does not take this centre for the holder of its CA", err)
-			return
+			n.incidents.Raise(alarm.Keys, "the network does not take this centre for the holder of its CA", err)
+			return job.Final(err)
 		}
-		n.log.Warn("the network does not know yet that its CA is here", "err", err)
-		sleep(ctx, delay)
+		return err
+	}
+	return job.Job{
+		Name: "take-ca", Once: true, Retry: job.Backoff{First: 200 * time.Millisecond, Max: 10 * time.Second},
+		Failure: job.Warn("the network does not know yet that its CA is here"), Run: job.Plain(run),
 	}
 }
 

@@ -43,7 +43,7 @@ func TestTakeCA(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c.takeCA(t.Context())
+	c.scheduler.Run(t.Context(), c.takeCAJob())
 	if _, err := os.Stat(takingPath(c.cfg)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the network was not told: %v", err)
 	}
@@ -66,7 +66,7 @@ func TestTakeCA(t *testing.T) {
 	if err := os.Chtimes(takingPath(c.cfg), hourAgo, hourAgo); err != nil {
 		t.Fatal(err)
 	}
-	c.takeCA(t.Context())
+	c.scheduler.Run(t.Context(), c.takeCAJob())
 	if holder := c.caHolder(); holder != id {
 		t.Errorf("the CA is at %s; want it to stay at %s", holder, id)
 	}

@@ -43,7 +43,7 @@ func (n *Node) lend(ctx context.Context, repository, name string) (replication.C
 	caller := rpc.CallerOf(ctx).Subject
 	switch borrows, err := n.borrows(copyOf{caller.Code, repository}, caller.Serial, name); {
 	case borrows:
-		n.alarm(alarm.Holder, "a centre asks for what it has confirmed to have", fmt.Errorf("%s, of repository %s: it mends its copy, or answers audits "+
+		n.incidents.Raise(alarm.Holder, "a centre asks for what it has confirmed to have", fmt.Errorf("%s, of repository %s: it mends its copy, or answers audits "+
 			"with the bytes of others; ask its operator what happened to its disk", caller.Code, repository))
 	case err != nil && !errors.Is(err, registry.ErrClosed):
 		n.log.Warn("whether a holder should have a file is not known", "peer", caller.Code, "repository", repository, "err", err)

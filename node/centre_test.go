@@ -18,6 +18,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/intake"
@@ -60,7 +61,7 @@ func startTestCentre(t testing.TB, cfg config.Config) *testCentre {
 			t.Fatal(err)
 		}
 	}
-	n := &Node{cfg: cfg, log: slog.New(slog.DiscardHandler)}
+	n := newNode(cfg, slog.New(slog.DiscardHandler))
 	onClose := func(f func() error) {
 		t.Cleanup(func() {
 			if err := f(); err != nil {
@@ -87,13 +88,13 @@ func startTestCentre(t testing.TB, cfg config.Config) *testCentre {
 		stop()
 		running.Wait()
 	})
-	n.found(t.Context())
-	for end := time.Now().Add(10 * time.Second); !n.raft.IsLeader(); sleep(t.Context(), pulse/10) {
+	n.scheduler.Run(t.Context(), n.foundingJob(n.raft.Bootstrap))
+	for end := time.Now().Add(10 * time.Second); !n.raft.IsLeader(); job.Sleep(t.Context(), pulse/10) {
 		if time.Now().After(end) {
 			t.Fatal("the centre does not lead")
 		}
 	}
-	n.consult(t.Context())
+	n.scheduler.Run(t.Context(), n.consultJob())
 	c := &testCentre{Node: n}
 	c.newUnitKey(t)
 	return c

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dengbei/node/alarm"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -43,22 +44,16 @@ type clock struct {
 	verdict error
 }
 
-// run compares again and again while this node leads.
-func (c *clock) run(ctx context.Context) {
-	tick := time.NewTicker(clockEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
+// job compares again and again while this node leads.
+func (c *clock) job() job.Job {
+	return job.Job{Name: "clock", Delay: clockEvery, Every: clockEvery, When: c.leads, Run: job.Plain(func(ctx context.Context) error {
+		c.asking.Lock()
+		defer c.asking.Unlock()
+		if err := c.compare(ctx); err != nil {
+			return job.Handled(err)
 		}
-		if c.leads() {
-			c.asking.Lock()
-			_ = c.compare(ctx) // remembered for who proposes
-			c.asking.Unlock()
-		}
-	}
+		return nil
+	})}
 }
 
 // Fit returns nil if this leader's clock is right, as far as the other voters can tell. When leadership is new, or the clock was set, it
@@ -128,7 +123,7 @@ func judge(others []time.Duration) error {
 // newClock compares with the voters that the registry names.
 func (n *Node) newClock() *clock {
 	return &clock{
-		term: n.raft.Term, leads: n.raft.IsLeader, others: n.otherClocks, alarm: n.alarmOf(alarm.Clock), log: n.log,
+		term: n.raft.Term, leads: n.raft.IsLeader, others: n.otherClocks, alarm: n.incidents.For(alarm.Clock), log: n.log,
 		leave: func(ctx context.Context) error { return n.raft.TransferLeadership(ctx, "") },
 	}
 }

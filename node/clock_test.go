@@ -51,7 +51,7 @@ func TestWrongClockProposesNothing(t *testing.T) {
 		term:   func() uint64 { return term },
 		others: func(context.Context) []time.Duration { asked++; return others },
 		leave:  func(context.Context) error { left++; return nil },
-		alarm:  c.alarmOf(alarm.Clock), log: slog.New(slog.DiscardHandler),
+		alarm:  c.incidents.For(alarm.Clock), log: slog.New(slog.DiscardHandler),
 	}
 	c.ledger.fit = judged.Fit
 	c.newUnitKey(t)
@@ -74,8 +74,8 @@ func TestWrongClockProposesNothing(t *testing.T) {
 			t.Errorf("a proposal of a leader with a wrong clock: %v; want ErrNoLeader", err)
 		}
 	}
-	if now := c.ledger.state().Applied(); now != before || left != 1 || len(c.incidents()) != 1 {
-		t.Errorf("%d entries came, leadership was left %d times, alarms %q; want none, once, one", now-before, left, c.incidents())
+	if now := c.ledger.state().Applied(); now != before || left != 1 || len(c.incidentTexts()) != 1 {
+		t.Errorf("%d entries came, leadership was left %d times, alarms %q; want none, once, one", now-before, left, c.incidentTexts())
 	}
 }
 
@@ -116,7 +116,7 @@ func TestVotersKeepHarmfulEntriesOut(t *testing.T) {
 			t.Errorf("entry %s: accept = %v; want %v", tt.name, err, tt.want)
 		}
 	}
-	if all := c.incidents(); len(all) != 2 {
+	if all := c.incidentTexts(); len(all) != 2 {
 		t.Errorf("alarms %q; want one for each refusal", all)
 	}
 }

@@ -4,31 +4,32 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
 
 	"dengbei/node/alarm"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 )
 
-// consult asks the other voters what they have signed, at every start. A disk that was put back to an earlier day looks like any other,
+// consultJob asks the other voters what they have signed, at every start. A disk that was put back to an earlier day looks like any other,
 // and so does the first one of a centre that was enrolled again; a leader that forks the log would find a willing cosigner there.
-func (n *Node) consult(ctx context.Context) {
-	const slowest = 10 * time.Second
+func (n *Node) consultJob() job.Job {
 	ask := func(ctx context.Context, ids []string) map[string]position { return positionsOf(ctx, n.peers, ids) }
-	for delay := 200 * time.Millisecond; ctx.Err() == nil; delay = min(2*delay, slowest) {
-		err := n.consultOnce(ctx, ask)
-		if err == nil {
-			return
-		}
-		if errors.Is(err, rpc.ErrDiverged) && ctx.Err() == nil { // each time: it comes back after it was acknowledged
-			n.alarm(alarm.Diverged, "this centre countersigns nothing: find out which centre is wrong, and have that one enrolled again", err)
-		}
-		n.log.Debug("other centres not consulted yet", "err", err)
-		sleep(ctx, delay)
+	return job.Job{
+		Name: "consult-voters", Once: true, Retry: job.Backoff{First: 200 * time.Millisecond, Max: 10 * time.Second},
+		Failure: job.Log(slog.LevelDebug, "other centres not consulted yet"),
+		Run: job.Plain(func(ctx context.Context) error {
+			err := n.consultOnce(ctx, ask)
+			if errors.Is(err, rpc.ErrDiverged) && ctx.Err() == nil { // each time: it comes back after it was acknowledged
+				n.incidents.Raise(alarm.Diverged, "this centre countersigns nothing: find out which centre is wrong, and have that one enrolled again", err)
+			}
+			return err
+		}),
 	}
 }
 

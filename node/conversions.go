@@ -44,7 +44,7 @@ func (d *desk) noteConversions(id digest.Digest, numbers []string) error {
 func (n *Node) noteConversion(original, number, by string, at time.Time) {
 	rec, err := n.ledger.state().RecordByNumber(original)
 	if err != nil {
-		n.alarm(alarm.Failure, "a conversion is not kept with the original", err)
+		n.incidents.Raise(alarm.Failure, "a conversion is not kept with the original", err)
 		return
 	}
 	if !n.isOwn(rec) { // of a centre that this one succeeds: what is registered about it is closed

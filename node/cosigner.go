@@ -286,7 +286,7 @@ func (c *cosigner) grown(base *compact.Range, size uint64) (*compact.Range, []by
 // errOvertaken means that a larger checkpoint was signed already.
 var errOvertaken = errors.New("a larger checkpoint was signed before")
 
-// errNotConsulted means that this centre does not know yet what the others have signed; see [Node.consult].
+// errNotConsulted means that this centre does not know yet what the others have signed.
 var errNotConsulted = errors.New("this centre has started, and asks the other voters first what they have signed")
 
 // errBehind means that this replica has not applied what it should sign: ask again.

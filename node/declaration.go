@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/ed25519"
 	"errors"
+	"log/slog"
 	"math"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/node/consensus"
+	"dengbei/node/internal/job"
 	"dengbei/node/space"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -25,20 +27,21 @@ const (
 	shortestSilence = 5 * time.Second
 )
 
-// declare tells the network where this centre is, what it could fail together with, and what room it has for copies.
-func (n *Node) declare(ctx context.Context) {
-	for ctx.Err() == nil {
-		next := declareEvery
-		switch full, err := n.declareNow(ctx); {
-		case errors.Is(err, registry.ErrNotFound), errors.Is(err, registry.ErrNotFounded):
-			next = time.Second // its replica has just begun
-		case err != nil && ctx.Err() == nil:
-			n.log.Info("what this centre has for copies is not registered yet", "err", err)
-			next = time.Minute
-		case full:
-			next = time.Minute // somebody may be making room
-		}
-		sleep(ctx, next)
+// declarationJob tells the network where this centre is, what it could fail together with, and what room it has for copies.
+func (n *Node) declarationJob() job.Job {
+	return job.Job{
+		Name: "declare-capacity", Every: declareEvery, Retry: job.Backoff{First: time.Minute},
+		Failure: job.Log(slog.LevelInfo, "what this centre has for copies is not registered yet"),
+		Run: func(ctx context.Context) (time.Duration, error) {
+			switch full, err := n.declareNow(ctx); {
+			case errors.Is(err, registry.ErrNotFound), errors.Is(err, registry.ErrNotFounded):
+				return time.Second, job.Handled(err) // its replica has just begun
+			case err == nil && full:
+				return time.Minute, nil // somebody may be making room
+			default:
+				return 0, err
+			}
+		},
 	}
 }
 
@@ -133,20 +136,13 @@ func (n *Node) unconfirmed(ctx context.Context, repository string) (uint64, erro
 	return stored - min(confirmed, stored), err
 }
 
-// watchSilence notes, while this node leads, which centres are not heard of. The registry gives them up as holders once the network's patience
+// silenceJob notes, while this node leads, which centres are not heard of. The registry gives them up as holders once the network's patience
 // is over, so that their copies are made elsewhere; nobody is removed by it.
-func (n *Node) watchSilence(ctx context.Context) {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+func (n *Node) silenceJob() job.Job {
+	run := func(ctx context.Context) error {
 		health, err := n.raft.Health()
 		if err != nil {
-			continue // it does not lead, or has only begun to
+			return nil // it has only begun to lead
 		}
 		notes, err := silences(n.ledger.state(), health, time.Now())
 		for _, c := range notes {
@@ -154,10 +150,11 @@ func (n *Node) watchSilence(ctx context.Context) {
 				_, err = n.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_NoteSilence{NoteSilence: c}})
 			}
 		}
-		if err != nil && ctx.Err() == nil {
-			n.log.Info("who is silent is not registered", "err", err)
-			sleep(ctx, time.Minute)
-		}
+		return err
+	}
+	return job.Job{
+		Name: "silent-members", Delay: time.Second, Every: time.Second, When: n.raft.IsLeader, Retry: job.Backoff{First: time.Minute},
+		Failure: job.Log(slog.LevelInfo, "who is silent is not registered"), Run: job.Plain(run),
 	}
 }
 

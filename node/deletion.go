@@ -11,6 +11,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/node/assignment"
+	"dengbei/node/internal/job"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/life"
@@ -132,24 +133,15 @@ func deletedBy(state *registry.State, r *registrypb.Release, centre string) (boo
 	return slices.ContainsFunc(all, func(d *registrypb.Deletion) bool { return d.GetHolder() == centre }), err
 }
 
-// ordersPause is how long followOrders waits between two looks: most changes of the registry are none of its business.
+// ordersPause is how long deletionJob waits between two looks: most changes of the registry are none of its business.
 const ordersPause = time.Second
 
-// followOrders deletes what registered orders have released, from this centre's repositories and from those that it holds for others, and
+// deletionJob deletes what registered orders have released, from this centre's repositories and from those that it holds for others, and
 // signs that it did. Another centre's files go only after this one has the set without them, whole and receipted.
-func (n *Node) followOrders(ctx context.Context) {
-	for ctx.Err() == nil {
-		changed := n.ledger.state().Changed()
-		if err := n.followAll(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) {
-			n.log.Warn("an order to delete files waits", "err", err)
-			sleep(ctx, 10*ordersPause)
-			continue
-		}
-		sleep(ctx, ordersPause)
-		select {
-		case <-ctx.Done():
-		case <-changed:
-		}
+func (n *Node) deletionJob() job.Job {
+	return job.Job{
+		Name: "deletion-orders", Changed: n.ledger.Changed, Pause: ordersPause, Retry: job.Backoff{First: 10 * ordersPause},
+		Failure: job.Warn("an order to delete files waits"), Run: job.Plain(n.followAll),
 	}
 }
 

@@ -75,7 +75,7 @@ type desk struct {
 	left    map[digest.Digest]string // inspected submissions and the policy that left them to an officer
 	changed chan struct{}            // closed and replaced when a submission's state changed
 
-	// A class that failed stands back until then, so that it holds up no other; for registerLoop alone.
+	// A class that failed stands back until then, so that it holds up no other; for registrationJob alone.
 	backClasses map[string]time.Time
 }
 
@@ -250,10 +250,9 @@ func (d *desk) Stuck() []string {
 	return out
 }
 
-// run works until ctx ends.
+// run inspects submissions until ctx ends.
 func (d *desk) run(ctx context.Context) {
 	var wg sync.WaitGroup
-	wg.Go(func() { d.registerLoop(ctx) })
 	places := make(chan struct{}, inspectors)
 	work := func(id digest.Digest) {
 		wg.Go(func() {
@@ -548,15 +547,6 @@ func (d *desk) secret(id digest.Digest) bool {
 // sound reports whether what was inspected with this result may be accepted.
 func sound(result string) bool {
 	return result != string(fournature.Fail) && result != string(fournature.Pending)
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-t.C:
-	}
 }
 
 func numbersOf(r registry.Result) []string {

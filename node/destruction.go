@@ -242,7 +242,7 @@ func (d *destruction) release(ctx context.Context, r *registrypb.Repository) err
 	if err != nil || !ordered {
 		return err
 	}
-	ctx = context.WithoutCancel(ctx) // if the rest fails, followOrders does it
+	ctx = context.WithoutCancel(ctx) // if the rest fails, deletionJob does it
 	if err := d.n.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return err
 	}

@@ -21,6 +21,7 @@ import (
 	"dengbei/chunkstore/repository"
 	"dengbei/node/alarm"
 	"dengbei/node/identity"
+	"dengbei/node/internal/job"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/drill"
@@ -50,17 +51,15 @@ type drillRound struct {
 	Registered bool         `json:"registered"`
 }
 
-// drill gets a record back from every centre with copies of this one's repositories, once in each DrillEvery, as if the files here were gone, and
+// drillJob gets a record back from every centre with copies of this one's repositories, once in each DrillEvery, as if the files here were gone, and
 // compares it with its certificate. Which record it is follows from the public log. What came of it is registered as a signed report.
-func (n *Node) drill(ctx context.Context) {
+func (n *Node) drillJob() job.Job {
 	if n.cfg.DrillEvery == 0 {
-		return
+		return job.Job{}
 	}
-	for ctx.Err() == nil {
-		if err := n.drillDue(ctx, time.Now()); err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) {
-			n.alarm(alarm.Failure, "drills do not take place", err)
-		}
-		sleep(ctx, min(time.Hour, n.cfg.DrillEvery/10))
+	return job.Job{
+		Name: "drill", Every: min(time.Hour, n.cfg.DrillEvery/10), Failure: job.Alarm(alarm.Failure, "drills do not take place"),
+		Run: job.Plain(func(ctx context.Context) error { return n.drillDue(ctx, time.Now()) }),
 	}
 }
 
@@ -113,7 +112,7 @@ func (n *Node) reportDrill(ctx context.Context, r *drill.Report) bool {
 		return false
 	}
 	if err != nil {
-		n.alarm(alarm.Failure, "the report of a drill cannot be registered", err)
+		n.incidents.Raise(alarm.Failure, "the report of a drill cannot be registered", err)
 	}
 	return true
 }
@@ -235,7 +234,7 @@ func (n *Node) drillWith(ctx context.Context, x *registrypb.Receipt, records ite
 		if lacks(err) {
 			t.Cause = drill.Absent
 		}
-		n.alarm(alarm.Holder, "a record could not be got back from a centre that has confirmed to have it",
+		n.incidents.Raise(alarm.Holder, "a record could not be got back from a centre that has confirmed to have it",
 			fmt.Errorf("%s: record %s: %w", x.GetHolder(), last.GetNumber(), err))
 		n.journal.Note(life.AuditFailed, about, nobody, fmt.Sprintf("not got back from %s: %.200s", x.GetHolder(), err))
 	case last == nil: // nothing lies there that could have come back

@@ -13,6 +13,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -254,7 +255,7 @@ func (s drillsService) Run(req *nodepb.RunDrillRequest, stream nodepb.Drills_Run
 		if err := errors.Join(ctx.Err(), stream.Send(&nodepb.RunDrillReply{Trying: "waits for a drill that was due"})); err != nil {
 			return err
 		}
-		sleep(ctx, time.Second/5)
+		job.Sleep(ctx, time.Second/5)
 	}
 	defer n.drilling.Unlock()
 	cp, err := n.ledger.state().LatestCheckpoint()

@@ -20,8 +20,8 @@ func TestDrillThatDidNotTakePlace(t *testing.T) {
 	one := func(yield func(*registrypb.Record, error) bool) { yield(rec, nil) }
 	trial := drill.Trial{Repository: owned}
 	err := o.drillWith(t.Context(), copied, one, &trial)
-	if err != nil || trial.Result != drill.NotRun || trial.Cause != drill.Silent || len(o.incidents()) > 0 {
-		t.Errorf("the holder is accused: %+v, %v, %q", trial, err, o.incidents())
+	if err != nil || trial.Result != drill.NotRun || trial.Cause != drill.Silent || len(o.incidentTexts()) > 0 {
+		t.Errorf("the holder is accused: %+v, %v, %q", trial, err, o.incidentTexts())
 	}
 	if enter(report, trial); report.Result() != drill.NotRun {
 		t.Errorf("the drill comes to %s; want that it was not run", report.Result())

@@ -34,7 +34,7 @@ func TestEscrowSucceedsOnceTheBundleIsRegistered(t *testing.T) {
 	if plain, err := identity.OpenBundle(secret, e.GetBundle()); err != nil || !strings.Contains(string(plain), owned) {
 		t.Errorf("the registered bundle opens to %q, %v", plain, err)
 	}
-	if got := o.incidents(); len(got) != 1 {
+	if got := o.incidentTexts(); len(got) != 1 {
 		t.Errorf("alarms %q; want one about the list", got)
 	}
 }

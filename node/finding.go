@@ -14,6 +14,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/node/identity"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -40,23 +41,18 @@ const (
 	digestsAtOnce = 1 << 17 // and one record more
 )
 
-// run enters lists as records arrive, until ctx ends.
-func (f *fileLists) run(ctx context.Context) {
-	for ctx.Err() == nil {
-		changed, began := f.catalogue.Changed(), time.Now()
-		done, err := f.some(ctx, began)
-		if err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) {
-			f.log.Error("files of records are not entered", "err", err)
-		}
-		if err == nil && done > 0 {
-			sleep(ctx, catalogue.Rest(time.Since(began)))
-			continue
-		}
-		select {
-		case <-ctx.Done():
-		case <-changed:
-		case <-time.After(listsPolling):
-		}
+// job enters lists as records arrive.
+func (f *fileLists) job() job.Job {
+	return job.Job{
+		Name: "file-lists", Every: listsPolling, Changed: f.catalogue.Changed, Failure: job.Log(slog.LevelError, "files of records are not entered"),
+		Run: func(ctx context.Context) (time.Duration, error) {
+			began := time.Now()
+			done, err := f.some(ctx, began)
+			if err == nil && done > 0 {
+				return max(job.Now, catalogue.Rest(time.Since(began))), nil
+			}
+			return 0, err
+		},
 	}
 }
 

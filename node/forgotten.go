@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
+	"time"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/alarm"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/intake"
@@ -62,9 +65,21 @@ func (n *Node) tellForgotten(ctx context.Context, looked int64) (int64, error) {
 		}
 	}
 	if count > 0 {
-		n.alarm(alarm.Lost, "the registry has lost registrations of this centre together with most of its voters",
+		n.incidents.Raise(alarm.Lost, "the registry has lost registrations of this centre together with most of its voters",
 			fmt.Errorf("%d submissions, among them %s: their numbers count no more and may be given to other records; ask the registrants to hand "+
 				"the same in again", count, strings.Join(named, ", ")))
 	}
 	return network.GetRecoveredAtMillis(), nil
+}
+
+// forgottenJob compares this centre's registrations with the registry after each recovery of the network.
+func (n *Node) forgottenJob() job.Job {
+	var looked int64
+	return job.Job{
+		Name: "lost-registrations", Every: time.Minute, Failure: job.Log(slog.LevelInfo, "registrations are not compared with the registry yet"),
+		Run: job.Plain(func(ctx context.Context) (err error) {
+			looked, err = n.tellForgotten(ctx, looked)
+			return err
+		}),
+	}
 }

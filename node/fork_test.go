@@ -31,7 +31,7 @@ func (w *clients) published(t *testing.T) (size uint64) {
 	return size
 }
 
-func alarmsOf(v *voter) string { return strings.Join(v.now().incidents(), "\n") }
+func alarmsOf(v *voter) string { return strings.Join(v.now().incidentTexts(), "\n") }
 
 // A leader with the log's key that says two things of one log is refused by the others, and named there.
 func TestForkedLeaderIsRefusedAndNamed(t *testing.T) {
@@ -174,7 +174,7 @@ func TestChangedLeaderSignsNothing(t *testing.T) {
 		} else if cp, err := leader.ledger.state().LatestCheckpoint(); err == nil && cp.GetSize() == leader.ledger.state().Size() { // then it has nothing to sign
 			w.register(t.Context(), 0, w.submit(0, 1, false))
 		}
-		return slices.ContainsFunc(changed.now().incidents(), func(said string) bool {
+		return slices.ContainsFunc(changed.now().incidentTexts(), func(said string) bool {
 			return strings.Contains(said, "signs nothing in the log's name") && strings.Contains(said, "was changed")
 		})
 	})

@@ -30,12 +30,12 @@ func TestFoundingTriesAgain(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	tries := 0
-	o.foundBy(ctx, func(serverID string) error {
+	o.scheduler.Run(ctx, o.foundingJob(func(serverID string) error {
 		if tries++; tries == 1 {
 			return errors.New("no space left on device")
 		}
 		return o.raft.Bootstrap(serverID)
-	})
+	}))
 	if _, err := os.Stat(foundingPath(o.cfg)); !errors.Is(err, fs.ErrNotExist) || tries != 2 {
 		t.Errorf("after %d tries the network is not founded: %v", tries, err)
 	}

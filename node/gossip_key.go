@@ -9,6 +9,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
@@ -63,19 +64,22 @@ func (s networkService) GossipKey(ctx context.Context, _ *nodepb.GossipKeyReques
 	return &nodepb.GossipKeyReply{Key: key}, err
 }
 
-// followGossipKey keeps this node gossiping under the network's key.
-func (n *Node) followGossipKey(ctx context.Context) {
+// gossipKeyJob keeps this node gossiping under the network's key.
+func (n *Node) gossipKeyJob() job.Job {
 	generation := func() uint64 {
 		network, _ := n.ledger.state().Network() // none has had no other key
 		return network.GetGossipGeneration()
 	}
-	n.whenever(ctx, "the network's gossip key may be another one", time.Hour, generation, func(ctx context.Context) error {
-		key, err := n.fetchGossipKey(ctx)
-		if err != nil {
-			return err
-		}
-		return n.gossip.Rotate(ctx, key)
-	})
+	return job.Job{
+		Name: "gossip-key", Every: time.Hour, Version: generation, Retry: keyRetry, Failure: job.Warn("the network's gossip key may be another one"),
+		Run: job.Plain(func(ctx context.Context) error {
+			key, err := n.fetchGossipKey(ctx)
+			if err != nil {
+				return err
+			}
+			return n.gossip.Rotate(ctx, key)
+		}),
+	}
 }
 
 // fetchGossipKey returns the network's gossip key, which is on this node's disk then.

@@ -13,6 +13,7 @@ import (
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
 	"dengbei/node/alarm"
+	"dengbei/node/internal/incident"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/replication"
@@ -22,10 +23,10 @@ import (
 // healer replaces damaged and missing files of this centre's repositories by verified copies from the holders. A damaged
 // file stays where it is until then: all of it but the damage can still be read.
 type healer struct {
-	keeper   *keeper
-	holdings *holdings
-	alarm    func(kind alarm.Kind, what string, err error)
-	log      *slog.Logger
+	keeper    *keeper
+	holdings  *holdings
+	incidents *incident.Reporter
+	log       *slog.Logger
 }
 
 // healed is one file that was replaced.
@@ -61,7 +62,7 @@ func (h *healer) note(ctx context.Context, x healed) {
 		l.list = append(l.list, x)
 		l.mu.Unlock()
 	}
-	h.alarm(alarm.Healed, "a damaged file was replaced", fmt.Errorf("%s of %s, by the copy of %s", x.File, x.Repository, x.Source))
+	h.incidents.Raise(alarm.Healed, "a damaged file was replaced", fmt.Errorf("%s of %s, by the copy of %s", x.File, x.Repository, x.Source))
 }
 
 // Heal fetches one file of a repository of this centre from the holders. It returns cause if the file is whole after
@@ -194,6 +195,6 @@ func (h *healer) close(repository, why string) error {
 	if known, err := h.keeper.Closed(repository); err != nil || known != "" {
 		return err
 	}
-	h.alarm(alarm.Damaged, "a repository is written no more, the next one takes what comes", fmt.Errorf("%s: %s", repository, why))
+	h.incidents.Raise(alarm.Damaged, "a repository is written no more, the next one takes what comes", fmt.Errorf("%s: %s", repository, why))
 	return h.keeper.Close(repository, why)
 }

@@ -76,14 +76,15 @@ func startOwner(t *testing.T, leads bool) *owner {
 	}
 	l, log := &ledger{fsm: fsm}, slog.New(slog.DiscardHandler)
 	o := &owner{state: fsm.State(), holders: map[string]*holder{}, files: map[string][]byte{}}
-	o.Node = &Node{cfg: cfg, log: log, ledger: l, keys: &keys{}, docs: docs, keeper: newKeeper(cfg, l, docs, log)}
+	o.Node = newNode(cfg, log)
+	o.ledger, o.keys, o.docs, o.keeper = l, &keys{}, docs, newKeeper(cfg, l, docs, log)
 	o.Node.holdings = newHoldings(cfg, l, o.keys, docs, func(id string) (grpc.ClientConnInterface, error) {
 		if h := o.holders[id]; h != nil {
 			return h.conn, nil
 		}
 		return nil, fmt.Errorf("no centre %s", id)
 	}, 1)
-	o.healer = &healer{keeper: o.keeper, holdings: o.holdings, alarm: o.alarm, log: log}
+	o.healer = &healer{keeper: o.keeper, holdings: o.holdings, incidents: o.incidents, log: log}
 	o.keeper.heal, o.keeper.healDocument = o.healer.Heal, o.healer.Document
 	if leads {
 		o.lead(t)

@@ -17,6 +17,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/assignment"
 	"dengbei/node/config"
+	"dengbei/node/internal/job"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -57,19 +58,15 @@ var (
 	_ replication.Peers  = (*holdings)(nil)
 )
 
-// watch turns the state's changes into values for replication, until ctx ends.
-func (h *holdings) watch(ctx context.Context) {
-	for ctx.Err() == nil {
-		wait := h.ledger.state().Changed()
+// job wakes replication after each change of the registry.
+func (h *holdings) job() job.Job {
+	return job.Job{Name: "holdings", Changed: h.ledger.Changed, Run: job.Plain(func(context.Context) error {
 		select {
 		case h.changed <- struct{}{}:
 		default:
 		}
-		select {
-		case <-ctx.Done():
-		case <-wait:
-		}
-	}
+		return nil
+	})}
 }
 
 // Changed implements [replication.Ledger].

@@ -79,7 +79,8 @@ func TestCheckMendsACopy(t *testing.T) {
 
 	cfg := config.Config{DataDir: t.TempDir(), Centre: "330100"}
 	conn := func(string) (grpc.ClientConnInterface, error) { return h.conn, nil } // who serves the owner's files
-	n := &Node{cfg: cfg, log: o.log, ledger: o.ledger, docs: h.store.docs, keeper: newKeeper(cfg, o.ledger, h.store.docs, o.log)}
+	n := newNode(cfg, o.log)
+	n.ledger, n.docs, n.keeper = o.ledger, h.store.docs, newKeeper(cfg, o.ledger, h.store.docs, o.log)
 	n.holdings = newHoldings(cfg, o.ledger, nil, n.docs, conn, 2)
 	var err error
 	n.replicator, err = replication.New(replication.Config{Ledger: n.holdings, Documents: n.docs, Peers: n.holdings, OpenStore: n.holdings.OpenStore,

@@ -15,6 +15,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
@@ -149,22 +150,11 @@ func commandIn(name string, b []byte) (*registrypb.Command, error) {
 	return &registrypb.Command{Kind: &registrypb.Command_PutEvent{PutEvent: e}}, proto.Unmarshal(b, e)
 }
 
-// run registers what is kept until ctx ends.
-func (j *journal) run(ctx context.Context) {
-	for ctx.Err() == nil {
-		n, err := j.some(ctx)
-		if err != nil && ctx.Err() == nil {
-			j.log.Warn("events of records wait for the registry", "err", err)
-			sleep(ctx, 5*time.Second)
-			continue
-		}
-		if n > 0 {
-			continue
-		}
-		select {
-		case <-ctx.Done():
-		case <-j.wake:
-		}
+// job registers the events that are kept.
+func (j *journal) job() job.Job {
+	return job.Job{
+		Name: "events", Changed: func() <-chan struct{} { return j.wake }, Retry: job.Backoff{First: 5 * time.Second},
+		Failure: job.Warn("events of records wait for the registry"), Run: job.Batches(j.some),
 	}
 }
 

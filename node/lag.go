@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/alarm"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
-	"dengbei/registry"
 )
 
 // Counting what holders lack reads much of the log and waits for them, so pages and metrics have the last count.
@@ -62,20 +62,20 @@ func (l *lag) wasAsked() (asked bool) {
 	return asked
 }
 
-// watchLag counts every few minutes for the history, and every few seconds while somebody looks.
-func (n *Node) watchLag(ctx context.Context) {
-	for next := time.Now().Add(lagWhenAsked); ctx.Err() == nil; sleep(ctx, lagWhenAsked) {
-		due := time.Now().After(next)
-		if !n.lag.wasAsked() && !due {
-			continue
-		}
-		err := n.noteLag(ctx, time.Now())
-		if due {
-			next, err = time.Now().Add(lagEvery), errors.Join(err, n.noteDay(ctx))
-		}
-		if err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) {
-			n.alarm(alarm.Failure, "size and lag are not noted", err)
-		}
+// lagJob counts every few minutes for the history, and every few seconds while somebody looks.
+func (n *Node) lagJob() job.Job {
+	next := time.Now().Add(lagWhenAsked)
+	return job.Job{
+		Name: "copy-lag", Every: lagWhenAsked, When: func() bool { return n.lag.wasAsked() || time.Now().After(next) },
+		Failure: job.Alarm(alarm.Failure, "size and lag are not noted"),
+		Run: job.Plain(func(ctx context.Context) error {
+			due := time.Now().After(next)
+			err := n.noteLag(ctx, time.Now())
+			if due {
+				next, err = time.Now().Add(lagEvery), errors.Join(err, n.noteDay(ctx))
+			}
+			return err
+		}),
 	}
 }
 

@@ -62,6 +62,9 @@ func newLedger(raft *consensus.Raft, fsm *registry.FSM, peers *rpc.Peers, self s
 // state returns the replica of the registry.
 func (l *ledger) state() *registry.State { return l.fsm.State() }
 
+// Changed returns a channel that is closed with the next change of the replica.
+func (l *ledger) Changed() <-chan struct{} { return l.state().Changed() }
+
 // Propose has the commands admitted and committed, forwarding them once if another node leads, and returns what each
 // did. It returns when this node has applied them too, or has given up waiting for that. A refusal is an outcome, see
 // [outcomeError]; an error means that nothing is known ([rpc.ErrOutcomeUnknown]) or that nothing was proposed.

@@ -221,9 +221,8 @@ func (v *voter) start() {
 			t.Fatalf("start %s: %v", v.id, err)
 		}
 	}
-	r := &running{Node: &Node{
-		cfg: v.config(), log: slog.New(slog.DiscardHandler), serverID: v.id, witnesses: &witnesses{},
-	}}
+	r := &running{Node: newNode(v.config(), slog.New(slog.DiscardHandler))}
+	r.serverID = v.id
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	var err error
 	r.keys, err = loadKeys(r.cfg, testOrigin)
@@ -270,9 +269,7 @@ func (v *voter) start() {
 	r.ledger = newLedger(r.raft, r.fsm, r.peers, v.id, r.log)
 	r.witnesses = &witnesses{} // takes the cosignatures that come late
 	r.loops.Go(func() { r.ledger.run(r.ctx) })
-	r.loops.Go(func() { r.publisher().run(r.ctx) })
-	r.loops.Go(func() { r.recheck(r.ctx) })
-	r.loops.Go(func() { r.consult(r.ctx) })
+	r.loops.Go(func() { r.scheduler.Run(r.ctx, r.publisher().job(), r.recheckJob(), r.consultJob()) })
 	r.server = rpc.NewServer(rpc.ServerConfig{Current: func(identity.Peer) error { return nil }, Logger: r.log})
 	nodepb.RegisterPeeringServer(r.server, peeringService{n: r.Node})
 	listener := r.mux.Listener(identity.ProtoGRPC)
@@ -300,7 +297,7 @@ func (v *voter) kill() {
 	if err := errors.Join(err, r.mux.Close(), r.fsm.Close()); err != nil {
 		v.c.t.Errorf("stop %s: %v", v.id, err)
 	}
-	v.c.alarms = append(v.c.alarms, r.incidents()...)
+	v.c.alarms = append(v.c.alarms, r.incidentTexts()...)
 }
 
 // lose kills the centre and takes away its state; the Raft log and its snapshots stay.

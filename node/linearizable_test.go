@@ -394,7 +394,7 @@ func (w *clients) settle() {
 		return err == nil && cp.GetSize() == leader.ledger.state().Size()
 	})
 	for _, v := range c.voters {
-		if alarms := append(c.alarms, v.now().incidents()...); len(alarms) > 0 {
+		if alarms := append(c.alarms, v.now().incidentTexts()...); len(alarms) > 0 {
 			c.t.Errorf("%s: nobody forked the log, and yet: %q", v.id, alarms)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"dengbei/node/alarm"
 	"dengbei/node/identity"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -36,17 +37,11 @@ func (n *Node) unsealForCatalogue(rec *registrypb.Record) (catalogue.Details, bo
 
 func (n *Node) isOwn(rec *registrypb.Record) bool { return rec.GetAuthority() == n.cfg.Centre }
 
-// followCatalogue keeps the catalogue up with the state, also when a snapshot puts another state in its place.
-func (n *Node) followCatalogue(ctx context.Context) {
-	for ctx.Err() == nil {
-		err := n.catalogue.Follow(ctx, n.ledger.state())
-		if ctx.Err() != nil {
-			return
-		}
-		if err != nil && !errors.Is(err, registry.ErrClosed) {
-			n.alarm(alarm.Failure, "the catalogue does not follow the registry", err)
-		}
-		sleep(ctx, time.Second)
+// catalogueJob keeps the catalogue up with the state, also when a snapshot puts another state in its place.
+func (n *Node) catalogueJob() job.Job {
+	return job.Job{
+		Name: "catalogue", Every: time.Second, Failure: job.Alarm(alarm.Failure, "the catalogue does not follow the registry"),
+		Run: job.Plain(func(ctx context.Context) error { return n.catalogue.Follow(ctx, n.ledger.state()) }),
 	}
 }
 

@@ -41,14 +41,14 @@ func (n *Node) openLogbook() (err error) {
 			if errors.Is(err, oversight.ErrStranger) {
 				kind = alarm.Strangers
 			}
-			n.alarm(kind, what, err)
+			n.incidents.Raise(kind, what, err)
 		},
 	})
 	n.voucher = vouch.New(vouch.Config{
 		Dir: n.cfg.Path("logbooks"), Book: n.logbook, Registered: n.registeredLogbook, Register: n.registerLogbook, Kept: (&keptLogbooks{n: n}).Ends,
 		Changed: func() <-chan struct{} { return n.ledger.state().Changed() }, Fetch: n.fetchLogbook,
 		Room:  func() error { return keepFree(n.cfg.Path("logbooks"), n.cfg.ReserveBytes/2) },
-		Alarm: n.alarmOf(alarm.Logbook), Logger: n.log,
+		Alarm: n.incidents.For(alarm.Logbook), Logger: n.log,
 	})
 	if cut := n.logbook.Cut(); cut > 0 {
 		n.log.Warn("the logbook was not written to its end; what was left is put aside", "bytes", cut)

@@ -82,7 +82,7 @@ const wayBack = "its bytes were lost at this centre and no copy was found: its r
 // noteLoss remembers whether a record's bytes are lost here.
 func (n *Node) noteLoss(rec *registrypb.Record, lost bool) {
 	if err := n.losses.Note(rec.GetNumber(), lost); err != nil {
-		n.alarm(alarm.Failure, "the list of lost records cannot be kept", err)
+		n.incidents.Raise(alarm.Failure, "the list of lost records cannot be kept", err)
 	}
 }
 

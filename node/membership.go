@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -12,6 +13,7 @@ import (
 	"dengbei/node/consensus"
 	"dengbei/node/gossip"
 	"dengbei/node/identity"
+	"dengbei/node/internal/job"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -216,38 +218,37 @@ func (m *membership) Gossip() []gossip.Peer {
 	return out
 }
 
-// watchRevocations closes the connections of members as they are revoked or demoted, and forgets them as callees.
-func (n *Node) watchRevocations(ctx context.Context) {
+// revocationsJob closes the connections of members as they are revoked or demoted, and forgets them as callees.
+func (n *Node) revocationsJob() job.Job {
 	var last string
-	for ctx.Err() == nil {
-		state := n.ledger.state()
-		wait := state.Changed()
-		all, err := state.AllMembers()
-		if err == nil {
-			revoked, demoted, key := map[string]bool{}, map[string]bool{}, ""
-			for _, m := range all {
-				id := registry.MemberID(m)
-				if !registry.Active(m) {
-					revoked[id] = true
-					key += id + " "
-				} else if !m.GetVoter() && !n.members.counts(id) {
-					demoted[id] = true
-					key += id + "- "
-				}
-			}
-			if key != last {
-				last = key
-				n.mux.CloseWhere(func(s identity.Subject) bool { return s.Account == "" && revoked[s.ServerID()] })
-				n.mux.CloseProto(identity.ProtoRaft, func(s identity.Subject) bool { return demoted[s.ServerID()] })
-				for id := range revoked {
-					n.peers.Forget(id)
-				}
+	run := func(context.Context) error {
+		all, err := n.ledger.state().AllMembers()
+		if err != nil {
+			return err
+		}
+		revoked, demoted, key := map[string]bool{}, map[string]bool{}, ""
+		for _, m := range all {
+			id := registry.MemberID(m)
+			if !registry.Active(m) {
+				revoked[id] = true
+				key += id + " "
+			} else if !m.GetVoter() && !n.members.counts(id) {
+				demoted[id] = true
+				key += id + "- "
 			}
 		}
-		select {
-		case <-ctx.Done():
-		case <-wait:
-			sleep(ctx, 50*time.Millisecond)
+		if key != last {
+			last = key
+			n.mux.CloseWhere(func(s identity.Subject) bool { return s.Account == "" && revoked[s.ServerID()] })
+			n.mux.CloseProto(identity.ProtoRaft, func(s identity.Subject) bool { return demoted[s.ServerID()] })
+			for id := range revoked {
+				n.peers.Forget(id)
+			}
 		}
+		return nil
+	}
+	return job.Job{
+		Name: "revocations", Changed: n.ledger.Changed, Settle: 50 * time.Millisecond,
+		Failure: job.Log(slog.LevelDebug, "revoked members are not known"), Run: job.Plain(run),
 	}
 }

@@ -401,11 +401,11 @@ func TestForgottenRegistrationsAreTakenAgain(t *testing.T) {
 	c.newUnitKey(t)
 
 	looked, err := c.tellForgotten(t.Context(), 0)
-	if all := c.incidents(); err != nil || looked == 0 || len(all) != 1 || !strings.Contains(all[0], id.Hex()) || strings.Contains(all[0], known.Hex()) {
+	if all := c.incidentTexts(); err != nil || looked == 0 || len(all) != 1 || !strings.Contains(all[0], id.Hex()) || strings.Contains(all[0], known.Hex()) {
 		t.Errorf("alarms %q, %v; want one that names the forgotten submission", all, err)
 	}
-	if again, err := c.tellForgotten(t.Context(), looked); err != nil || again != looked || len(c.incidents()) != 1 {
-		t.Errorf("it is told twice: %q, %v", c.incidents(), err)
+	if again, err := c.tellForgotten(t.Context(), looked); err != nil || again != looked || len(c.incidentTexts()) != 1 {
+		t.Errorf("it is told twice: %q, %v", c.incidentTexts(), err)
 	}
 	if r := c.submit(t, "one"); r.GetExisting() || r.GetReceipt() == nil {
 		t.Errorf("answer %v; want the bytes taken again", r)

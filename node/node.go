@@ -15,6 +15,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -30,6 +31,8 @@ import (
 	"dengbei/node/escrow"
 	"dengbei/node/gossip"
 	"dengbei/node/identity"
+	"dengbei/node/internal/incident"
+	"dengbei/node/internal/job"
 	"dengbei/node/links"
 	"dengbei/node/logbook"
 	"dengbei/node/metrics"
@@ -105,6 +108,8 @@ type Node struct {
 	voucher    *vouch.Voucher
 	holders    holders
 	alarms     alarm.Board
+	incidents  *incident.Reporter
+	scheduler  *job.Scheduler
 	notifier   *notify.Notifier
 	metrics    *metrics.Metrics
 	history    history
@@ -127,6 +132,14 @@ type Node struct {
 	drilling  sync.Mutex // held by a drill
 }
 
+// newNode returns a node with nothing opened yet.
+func newNode(cfg config.Config, log *slog.Logger) *Node {
+	n := &Node{cfg: cfg, log: log, suspects: make(chan suspect, 100)}
+	n.incidents = incident.NewReporter(log, &n.alarms)
+	n.scheduler = job.NewScheduler(log, n.incidents)
+	return n
+}
+
 // Addresses are where a running node listens.
 type Addresses struct {
 	Peer, Gossip, Web string
@@ -136,7 +149,7 @@ type Addresses struct {
 // the ports, then leadership is handed over, then the state is closed. ready, if not nil, is called once all ports
 // listen. A node whose quorum is away starts all the same and keeps trying.
 func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Addresses)) (err error) {
-	n := &Node{cfg: cfg, log: log, suspects: make(chan suspect, 100)}
+	n := newNode(cfg, log)
 	var closers []func() error
 	defer func() {
 		for i := len(closers) - 1; i >= 0; i-- {
@@ -188,17 +201,7 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Ad
 
 	work, stop := context.WithCancel(context.WithoutCancel(ctx))
 	var running sync.WaitGroup
-	loops := []func(context.Context){
-		n.ledger.run, n.clock.run, n.desk.run, n.signatory.run, n.stamper.run, n.holdings.watch, n.watchRevocations, n.followCatalogue, n.files.run, n.found,
-		(&reconciler{ledger: n.ledger, standing: &n.standing, log: log}).run,
-		n.publisher().run, n.witnesses.run, n.recheck, n.consult, n.tendKeys,
-		n.replicate, n.journal.run, n.takeCA, n.tendCredentials, n.followVote, n.reportLevel, n.watchStanding, n.watchUnfinished, n.scrub,
-		n.watchSuspects, n.audit, n.drill, n.patrol, n.declare, n.watchSilence, n.followOrders, n.oversight.Run, n.voucher.Register,
-		n.voucher.Copy, n.dropUntrusted, n.followGossipKey, n.keepSessions, n.keepAlarms, n.tell, n.watchLag,
-	}
-	for _, loop := range loops {
-		running.Go(func() { loop(work) })
-	}
+	running.Go(func() { n.scheduler.Run(work, n.jobs()...) })
 	serveFailed := make(chan error, 2)
 	running.Go(func() {
 		if err := server.Serve(grpcListener); err != nil && ctx.Err() == nil {
@@ -385,7 +388,7 @@ func (n *Node) accept(entry []byte) error {
 	}
 	err := n.fsm.State().Acceptable(entry, time.Now().Add(maxAhead).UnixMilli())
 	if err != nil {
-		n.alarm(alarm.Diverged, "this centre keeps an entry of the leader out of the registry", err)
+		n.incidents.Raise(alarm.Diverged, "this centre keeps an entry of the leader out of the registry", err)
 	}
 	return err
 }
@@ -414,10 +417,10 @@ func (n *Node) assemble(onClose func(func() error)) (err error) {
 	n.ledger = newLedger(n.raft, n.fsm, n.peers, n.serverID, n.log)
 	n.clock = n.newClock()
 	n.ledger.fit = n.fit
-	n.keeper = newKeeper(n.cfg, n.ledger, n.docs, n.alarms.Logger(n.log, alarm.Damaged))
+	n.keeper = newKeeper(n.cfg, n.ledger, n.docs, n.incidents.Logger(alarm.Damaged))
 	conn := func(serverID string) (grpc.ClientConnInterface, error) { return n.peers.Conn(serverID) }
 	n.holdings = newHoldings(n.cfg, n.ledger, n.keys, n.docs, conn, serial)
-	n.healer = &healer{keeper: n.keeper, holdings: n.holdings, alarm: n.alarm, log: n.log}
+	n.healer = &healer{keeper: n.keeper, holdings: n.holdings, incidents: n.incidents, log: n.log}
 	n.keeper.heal, n.keeper.healDocument = n.healer.Heal, n.healer.Document
 	if err := checkInspection(n.cfg.Inspection); err != nil {
 		return fmt.Errorf("%w: inspection: %w", config.ErrInvalid, err)
@@ -427,9 +430,9 @@ func (n *Node) assemble(onClose func(func() error)) (err error) {
 	}
 	n.desk = newDesk(n.cfg, n.quarantine, n.keeper, n.ledger, n.keys, n.docs, n.losses, n.log)
 	n.quarantine.Guard((&gate{state: n.fsm.State, time: n.desk.timeFor, places: make(chan struct{}, maxAtGate)}).Check)
-	n.journal = newJournal(n.cfg.Path("events"), n.cfg.Centre, n.ledger, n.sealHidden, n.alarms.Logger(n.log, alarm.Failure))
+	n.journal = newJournal(n.cfg.Path("events"), n.cfg.Centre, n.ledger, n.sealHidden, n.incidents.Logger(alarm.Failure))
 	n.desk.converted = n.noteConversion
-	n.signatory = &signatory{centre: n.cfg.Centre, ledger: n.ledger, keeper: n.keeper, keys: n.keys, alarm: n.alarmOf(alarm.Forged), log: n.log, copies: n.cfg.CertificateCopies}
+	n.signatory = &signatory{centre: n.cfg.Centre, ledger: n.ledger, keeper: n.keeper, keys: n.keys, alarm: n.incidents.For(alarm.Forged), copies: n.cfg.CertificateCopies}
 	if n.stamper, err = n.newStamper(); err != nil {
 		return err
 	}
@@ -484,7 +487,7 @@ func (o observer) Received(repository, _ string, f manifest.File) {
 
 // Damaged implements [replication.Observer].
 func (o observer) Damaged(repository, source, name string) {
-	o.n.alarm(alarm.Holder, "a peer delivered a damaged file", fmt.Errorf("%s of repository %s from %s", name, repository, source))
+	o.n.incidents.Raise(alarm.Holder, "a peer delivered a damaged file", fmt.Errorf("%s of repository %s from %s", name, repository, source))
 }
 
 // Missing implements [replication.Observer].
@@ -504,7 +507,7 @@ func (o observer) Confirmed(r replication.Receipt) {
 
 func (n *Node) replicate(ctx context.Context) {
 	if err := n.replicator.Run(ctx); err != nil && ctx.Err() == nil {
-		n.halt(alarm.Failure, "replication stopped", err)
+		n.incidents.Halt(alarm.Failure, "replication stopped", err)
 	}
 }
 
@@ -562,41 +565,75 @@ func (n *Node) startGossip(onClose func(func() error)) (err error) {
 	return nil
 }
 
-// found writes the first command of a new network's log, on the node that founds it.
-func (n *Node) found(ctx context.Context) { n.foundBy(ctx, n.raft.Bootstrap) }
-
-// foundBy is [Node.found] with what makes this node the first voter. It tries until it succeeds: nothing works before.
-func (n *Node) foundBy(ctx context.Context, bootstrap func(serverID string) error) {
-	b, err := os.ReadFile(foundingPath(n.cfg))
-	if errors.Is(err, fs.ErrNotExist) {
-		return
+// foundingJob writes the first command of a new network's log, on the node that founds it. bootstrap makes this node the first voter.
+func (n *Node) foundingJob(bootstrap func(serverID string) error) job.Job {
+	b, unreadable := os.ReadFile(foundingPath(n.cfg))
+	if errors.Is(unreadable, fs.ErrNotExist) {
+		return job.Job{}
 	}
 	command := &registrypb.FoundNetwork{}
-	if err == nil {
-		err = proto.Unmarshal(b, command)
+	if unreadable == nil {
+		unreadable = proto.Unmarshal(b, command)
 	}
-	if err != nil {
-		n.alarm(alarm.Failure, "the founding of the network cannot be read", err)
-		return
-	}
-	const slowest = 10 * time.Second
-	for delay := 200 * time.Millisecond; ctx.Err() == nil; delay = min(2*delay, slowest) {
-		err := bootstrap(n.serverID)
-		if err == nil || errors.Is(err, consensus.ErrBootstrapped) {
-			break
-		}
-		n.alarm(alarm.Failure, "the network cannot be founded yet", err)
-		sleep(ctx, delay)
-	}
-	for ctx.Err() == nil {
-		_, err := n.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_FoundNetwork{FoundNetwork: command}})
-		if err == nil || errors.Is(err, registry.ErrFounded) {
+	const soon = 200 * time.Millisecond
+	bootstrapped := false
+	return job.Job{
+		Name: "founding", Once: true, Retry: job.Backoff{First: soon, Max: 10 * time.Second},
+		Failure: job.Alarm(alarm.Failure, "the network cannot be founded yet"),
+		Run: func(ctx context.Context) (time.Duration, error) {
+			if unreadable != nil {
+				n.incidents.Raise(alarm.Failure, "the founding of the network cannot be read", unreadable)
+				return 0, job.Final(unreadable)
+			}
+			if !bootstrapped {
+				if err := bootstrap(n.serverID); err != nil && !errors.Is(err, consensus.ErrBootstrapped) {
+					return 0, err
+				}
+				bootstrapped = true
+			}
+			_, err := n.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_FoundNetwork{FoundNetwork: command}})
+			if err != nil && !errors.Is(err, registry.ErrFounded) {
+				return soon, job.Handled(err) // expected until this node has won its first election
+			}
 			if err := os.Remove(foundingPath(n.cfg)); err != nil {
 				n.log.Warn("founding file stays", "err", err)
 			}
 			n.log.Info("network founded", "centre", n.serverID)
-			return
-		}
-		sleep(ctx, 200*time.Millisecond)
+			return 0, nil
+		},
 	}
+}
+
+// jobs lists everything that a running node does in the background.
+func (n *Node) jobs() []job.Job {
+	return []job.Job{
+		job.Loop("proposals", n.ledger.run), n.clock.job(), job.Loop("inspection", n.desk.run), n.desk.registrationJob(), n.signatory.job(), n.stamper.job(), n.holdings.job(),
+		n.revocationsJob(), n.catalogueJob(), n.files.job(), n.foundingJob(n.raft.Bootstrap),
+		(&reconciler{ledger: n.ledger, raft: n.raft, peers: n.peers, standing: &n.standing, log: n.log}).job(),
+		n.publisher().job(), n.witnesses.job(), n.recheckJob(), n.consultJob(), n.keysJob(),
+		job.Loop("replication", n.replicate), n.journal.job(), n.takeCAJob(), n.credentialsJob(), n.voteJob(), n.levelJob(), n.divergenceJob(), n.forgottenJob(), n.unfinishedJob(), n.scrubJob(),
+		job.Loop("suspect-files", n.watchSuspects), n.auditJob(), n.drillJob(), n.reinspectJob(), n.declarationJob(), n.silenceJob(), n.deletionJob(),
+		job.Loop("audit-log", n.oversight.Run), job.Loop("audit-log-head", n.voucher.Register), job.Loop("audit-log-copies", n.voucher.Copy),
+		n.untrustedJob(), n.gossipKeyJob(), n.sessionsJob(), n.alarmsJob(), n.notificationsJob(), n.lagJob(),
+	}
+}
+
+func (n *Node) jobStatus() (all []*nodepb.JobStatus) {
+	for _, s := range n.scheduler.Status() {
+		j := &nodepb.JobStatus{
+			Name: s.Name, Running: s.Running, LastSuccessMillis: millisOf(s.LastSuccess), LastErrorMillis: millisOf(s.LastFailure), Failures: s.Failures,
+		}
+		if s.LastError != nil {
+			j.LastError = jobErrorText(s.LastError)
+		}
+		all = append(all, j)
+	}
+	return all
+}
+
+// jobErrorText cuts an error to a length at which those of all jobs fit into one reply.
+func jobErrorText(err error) string {
+	const maxBytes = 1000
+	text := err.Error()
+	return strings.ToValidUTF8(text[:min(len(text), maxBytes)], "?")
 }

@@ -15,6 +15,7 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/job"
 	"dengbei/node/logbook"
 	"dengbei/node/oversight"
 	"dengbei/node/review"
@@ -30,7 +31,7 @@ func (n *Node) openAccounts() (err error) {
 		return err
 	}
 	for _, file := range n.reviews.Damaged() {
-		n.alarm(alarm.Failure, "a review cannot be read", fmt.Errorf("%s: put it aside; the logbook says what became of it", file))
+		n.incidents.Raise(alarm.Failure, "a review cannot be read", fmt.Errorf("%s: put it aside; the logbook says what became of it", file))
 	}
 	return nil
 }
@@ -116,12 +117,16 @@ func (s *stopped) attest(action string, role identity.Role, p Presence) error {
 	return errors.Join(err, s.oversight.Note(e))
 }
 
-// keepSessions lets sessions outlive a restart.
-func (n *Node) keepSessions(ctx context.Context) {
-	for ctx.Err() == nil {
-		sleep(ctx, time.Minute)
-		if err := n.accounts.Flush(); err != nil {
-			n.log.Warn("sessions may end with the next restart", "err", err)
-		}
+// sessionsJob lets sessions outlive a restart.
+func (n *Node) sessionsJob() job.Job {
+	const failure = "sessions may end with the next restart"
+	return job.Job{
+		Name: "save-sessions", Delay: time.Minute, Every: time.Minute, Failure: job.Warn(failure),
+		Run: job.Plain(func(context.Context) error { return n.accounts.Flush() }),
+		Stop: func() {
+			if err := n.accounts.Flush(); err != nil {
+				n.log.Warn(failure, "err", err)
+			}
+		},
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -80,7 +81,7 @@ func (n *Node) gone(ctx context.Context, m *registrypb.Member) error {
 		return nil // it has the CA, and the registry refuses
 	}
 	answer := n.greet(ctx, id)
-	for end := time.Now().Add(missedWithin); ; sleep(ctx, time.Second) {
+	for end := time.Now().Add(missedWithin); ; job.Sleep(ctx, time.Second) {
 		h, err := n.health(ctx)
 		if err == nil || answered(answer) {
 			err = lost(id, answer, h)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dengbei/node/alarm"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -25,11 +26,11 @@ const (
 	namedInDue  = 5
 )
 
-// patrol inspects the records that are kept here on the schedule of the configuration (定期巡检). It has no memory of its own: when a record was
+// reinspectJob inspects the records that are kept here on the schedule of the configuration (定期巡检). It has no memory of its own: when a record was
 // last inspected stands in the registry, and the catalogue puts that into order.
-func (n *Node) patrol(ctx context.Context) {
+func (n *Node) reinspectJob() job.Job {
 	if n.cfg.Preservation.Every == 0 {
-		return
+		return job.Job{}
 	}
 	limiter := replication.NewLimiter(n.cfg.Preservation.BytesPerSecond)
 	pace := func(ctx context.Context, bytes int) error {
@@ -38,11 +39,12 @@ func (n *Node) patrol(ctx context.Context) {
 		}
 		return limiter.Wait(ctx, bytes)
 	}
-	for ctx.Err() == nil {
-		if _, err := n.patrolRound(ctx, time.Now, pace); err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) {
-			n.log.Warn("records that are due for their inspection wait", "err", err)
-		}
-		sleep(ctx, patrolPause)
+	return job.Job{
+		Name: "reinspect", Every: patrolPause, Failure: job.Warn("records that are due for their inspection wait"),
+		Run: job.Plain(func(ctx context.Context) error {
+			_, err := n.patrolRound(ctx, time.Now, pace)
+			return err
+		}),
 	}
 }
 
@@ -85,7 +87,7 @@ func (n *Node) patrolRound(ctx context.Context, now func() time.Time, pace func(
 				err = fmt.Errorf("failed items: %s", strings.Join(itemsWith(report, fournature.Fail), ", "))
 			}
 			if err != nil && !alarmed { // the others are in the list of what is due
-				n.alarm(alarm.Inspection, "a record that is kept here does not pass its inspection", fmt.Errorf("%s: %w", rec.GetNumber(), err))
+				n.incidents.Raise(alarm.Inspection, "a record that is kept here does not pass its inspection", fmt.Errorf("%s: %w", rec.GetNumber(), err))
 				alarmed = true
 			}
 		}

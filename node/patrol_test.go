@@ -174,7 +174,7 @@ func TestPatrolFindsWhatIsDamaged(t *testing.T) {
 		t.Errorf("looked at %s", got)
 	}
 	number := all[0].GetNumber()
-	if alarms := strings.Join(c.incidents(), "\n"); !strings.Contains(alarms, number) || strings.Contains(alarms, all[1].GetNumber()) {
+	if alarms := strings.Join(c.incidentTexts(), "\n"); !strings.Contains(alarms, number) || strings.Contains(alarms, all[1].GetNumber()) {
 		t.Errorf("alarms %q; want one about %s", alarms, number)
 	}
 	due := func() string {

@@ -11,6 +11,7 @@ import (
 
 	"dengbei/node/alarm"
 	"dengbei/node/consensus"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -225,7 +226,7 @@ func (n *Node) heed(voter string, err error) {
 	out := fmt.Errorf("%s answers: %w: %s", voter, err, backByInvitation)
 	if n.standing.PutOut(out) {
 		n.cosigner.Stop(out)
-		n.halt(alarm.LeftOut, "the network has gone on without this centre, which registers and signs nothing any more", out)
+		n.incidents.Halt(alarm.LeftOut, "the network has gone on without this centre, which registers and signs nothing any more", out)
 	}
 }
 
@@ -242,13 +243,13 @@ func (n *Node) fit(ctx context.Context) error {
 
 const standingEvery = time.Minute
 
-// watchStanding asks the other voters whether the network still counts on this centre. One that was away for long learns it from nobody else.
-func (n *Node) watchStanding(ctx context.Context) {
-	told, looked := "", int64(0)
-	for ctx.Err() == nil {
+// divergenceJob asks the other voters whether the network still counts on this centre. One that was away for long learns it from nobody else.
+func (n *Node) divergenceJob() job.Job {
+	told := ""
+	run := func(ctx context.Context) error {
 		voters, err := n.ledger.state().Voters()
-		if err != nil && !errors.Is(err, registry.ErrClosed) {
-			n.log.Warn("the other voters are not asked", "err", err)
+		if err != nil {
+			return err
 		}
 		var ids []string
 		for _, m := range voters {
@@ -260,12 +261,10 @@ func (n *Node) watchStanding(ctx context.Context) {
 			n.heed(id, at.err)
 			if why := at.GetKeptOut(); why != "" && why != told {
 				told = why
-				n.halt(alarm.LeftOut, "the network does not take this centre's registry back", errors.New(why))
+				n.incidents.Halt(alarm.LeftOut, "the network does not take this centre's registry back", errors.New(why))
 			}
 		}
-		if looked, err = n.tellForgotten(ctx, looked); err != nil && ctx.Err() == nil {
-			n.log.Info("registrations are not compared with the registry yet", "err", err)
-		}
-		sleep(ctx, standingEvery)
+		return nil
 	}
+	return job.Job{Name: "divergence", Every: standingEvery, Failure: job.Warn("the other voters are not asked"), Run: job.Plain(run)}
 }

@@ -12,6 +12,8 @@ import (
 	"golang.org/x/mod/sumdb/note"
 
 	"dengbei/node/alarm"
+	"dengbei/node/consensus"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -29,6 +31,7 @@ const (
 // collects the voters' cosignatures, and has the note registered.
 type publisher struct {
 	ledger *ledger
+	raft   *consensus.Raft
 	logKey func(vkey string) (skey string, err error)
 	vouch  func(tlog.Checkpoint) error // before the log's key signs
 	cosign func(ctx context.Context, voter *registrypb.Member, cp tlog.Checkpoint, signed []byte) (line string, err error)
@@ -50,31 +53,24 @@ var errNoLogKey = errors.New("this voter does not have the key that the log sign
 const unfitFor = 30 * time.Second
 
 func (n *Node) publisher() *publisher {
-	return &publisher{ledger: n.ledger, logKey: n.logKey, vouch: n.cosigner.Vouch, cosign: n.askCosigner, late: n.witnesses.Add,
-		alarm: n.alarmOf(alarm.Diverged), log: n.log}
+	return &publisher{ledger: n.ledger, raft: n.raft, logKey: n.logKey, vouch: n.cosigner.Vouch, cosign: n.askCosigner, late: n.witnesses.Add,
+		alarm: n.incidents.For(alarm.Diverged), log: n.log}
 }
 
-func (p *publisher) run(ctx context.Context) {
-	defer p.asking.Wait()
-	tick := time.NewTicker(publishEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-		if !p.ledger.raft.IsLeader() {
-			continue
-		}
-		err := p.publish(ctx)
-		if errors.Is(err, errOwnLog) || p.unfit(err, time.Now()) { // another centre must lead
-			p.alarm("this centre signs nothing in the log's name", err)
-			err = errors.Join(err, p.ledger.raft.TransferLeadership(ctx, ""))
-		}
-		if err != nil && ctx.Err() == nil {
-			p.log.Warn("checkpoint not published", "err", err)
-		}
+// job publishes checkpoints while this node leads.
+func (p *publisher) job() job.Job {
+	return job.Job{
+		Name: "checkpoints", Delay: publishEvery, Every: publishEvery, When: p.raft.IsLeader, Stop: p.asking.Wait,
+		Failure: job.Warn("checkpoint not published"),
+		Run: func(ctx context.Context) (time.Duration, error) {
+			began := time.Now()
+			err := p.publish(ctx)
+			if errors.Is(err, errOwnLog) || p.unfit(err, time.Now()) { // another centre must lead
+				p.alarm("this centre signs nothing in the log's name", err)
+				err = errors.Join(err, p.raft.TransferLeadership(ctx, ""))
+			}
+			return max(job.Now, publishEvery-time.Since(began)), err // a slow voter must not stretch the period
+		},
 	}
 }
 

@@ -115,7 +115,7 @@ func TestCheckpointFollowsARegistrationWithinTwoSeconds(t *testing.T) {
 	p, _ := c.withSilentVoter(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
-	go func() { defer close(done); p.run(ctx) }()
+	go func() { defer close(done); c.scheduler.Run(ctx, p.job()) }()
 	defer func() { cancel(); <-done }()
 	for range 3 {
 		size, began := c.grow(t, 1), time.Now()

@@ -11,6 +11,7 @@ import (
 	"github.com/transparency-dev/merkle/rfc6962"
 
 	"dengbei/node/alarm"
+	"dengbei/node/internal/job"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
@@ -23,23 +24,20 @@ const (
 	recheckPause   = 250 * time.Millisecond
 )
 
-// recheck makes sure, beginning with the start of the node, that the registry on this disk is still what was registered. If it is not,
+// recheckJob makes sure, beginning with the start of the node, that the registry on this disk is still what was registered. If it is not,
 // this centre countersigns nothing any more.
-func (n *Node) recheck(ctx context.Context) {
-	for ctx.Err() == nil {
-		err := recheckLog(ctx, n.ledger.state(), recheckPause)
-		pause := recheckEvery
-		switch {
-		case err == nil, ctx.Err() != nil:
-		case errors.Is(err, errOwnLog):
-			n.cosigner.Stop(err)
-			n.halt(alarm.Diverged, "this centre countersigns nothing any more", err)
-		case errors.Is(err, registry.ErrClosed): // replaced by a snapshot meanwhile
-			pause = time.Second
-		default:
-			n.alarm(alarm.Diverged, "the registry on this disk cannot be read", err)
-		}
-		sleep(ctx, pause)
+func (n *Node) recheckJob() job.Job {
+	return job.Job{
+		Name: "recheck-log", Every: recheckEvery, Failure: job.Alarm(alarm.Diverged, "the registry on this disk cannot be read"),
+		Run: job.Plain(func(ctx context.Context) error {
+			err := recheckLog(ctx, n.ledger.state(), recheckPause)
+			if errors.Is(err, errOwnLog) && ctx.Err() == nil {
+				n.cosigner.Stop(err)
+				n.incidents.Halt(alarm.Diverged, "this centre countersigns nothing any more", err)
+				return job.Handled(err)
+			}
+			return err
+		}),
 	}
 }
 
@@ -63,7 +61,7 @@ func recheckLog(ctx context.Context, state *registry.State, pause time.Duration)
 			return err
 		}
 		if tree.End() < cp.GetSize() {
-			sleep(ctx, pause)
+			job.Sleep(ctx, pause)
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"dengbei/node/consensus"
+	"dengbei/node/internal/job"
+	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
@@ -16,27 +18,18 @@ import (
 // once they are stable, those that were demoted or revoked let go. It removes nobody for being silent.
 type reconciler struct {
 	ledger   *ledger
+	raft     *consensus.Raft
+	peers    *rpc.Peers
 	standing *standing
 	log      *slog.Logger
 }
 
 const reconcileEvery = time.Second
 
-func (r *reconciler) run(ctx context.Context) {
-	tick := time.NewTicker(reconcileEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-		if !r.ledger.raft.IsLeader() {
-			continue
-		}
-		if err := r.reconcile(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) {
-			r.log.Warn("membership not reconciled", "err", err)
-		}
+func (r *reconciler) job() job.Job {
+	return job.Job{
+		Name: "raft-membership", Delay: reconcileEvery, Every: reconcileEvery, When: r.raft.IsLeader,
+		Failure: job.Warn("membership not reconciled"), Run: job.Plain(r.reconcile),
 	}
 }
 
@@ -45,7 +38,7 @@ func (r *reconciler) reconcile(ctx context.Context) error {
 	if err != nil || len(members) == 0 {
 		return err
 	}
-	health, err := r.ledger.raft.Health()
+	health, err := r.raft.Health()
 	if errors.Is(err, consensus.ErrNoHealth) {
 		return nil // the next time
 	}
@@ -84,17 +77,17 @@ func (r *reconciler) reconcile(ctx context.Context) error {
 // network went on without what a member that was silent then may know. After that each has to answer first.
 func (r *reconciler) mayJoin(ctx context.Context, ids []string) (map[string]bool, error) {
 	may := make(map[string]bool, len(ids))
-	if !r.ledger.raft.Forced() {
+	if !r.raft.Forced() {
 		for _, id := range ids {
 			may[id] = true
 		}
 		return may, nil
 	}
-	for id, at := range positionsOf(ctx, r.ledger.peers, ids) {
+	for id, at := range positionsOf(ctx, r.peers, ids) {
 		if at.err != nil {
 			continue // once it answers
 		}
-		continues, err := r.ledger.raft.Continues(placeOf(at.PositionReply))
+		continues, err := r.raft.Continues(placeOf(at.PositionReply))
 		if err != nil {
 			return may, err
 		}
@@ -119,21 +112,21 @@ func (r *reconciler) settle(ctx context.Context, m *registrypb.Member, s consens
 			return false, err
 		}
 		r.log.Info("leadership is handed over", "centre", next)
-		return true, r.ledger.raft.TransferLeadership(ctx, next)
+		return true, r.raft.TransferLeadership(ctx, next)
 	case in && s.Voter && !votes && !majorityWithout(health, id):
 		return false, fmt.Errorf("%s still votes: without it no majority of the voters would be healthy", id)
 	case in && !registry.Active(m):
 		r.log.Info("revoked member leaves Raft", "centre", id)
-		return s.Voter, r.ledger.raft.Remove(ctx, id)
+		return s.Voter, r.raft.Remove(ctx, id)
 	case registry.Active(m) && !in:
 		r.log.Info("member joins Raft", "centre", id)
-		return false, r.ledger.raft.AddNonvoter(ctx, id)
+		return false, r.raft.AddNonvoter(ctx, id)
 	case votes && !s.Voter && s.Stable && s.CanVote:
 		r.log.Info("member becomes a voter", "centre", id)
-		return true, r.ledger.raft.AddVoter(ctx, id)
+		return true, r.raft.AddVoter(ctx, id)
 	case in && s.Voter && !votes:
 		r.log.Info("voter becomes a non-voter", "centre", id)
-		return true, r.ledger.raft.Demote(ctx, id)
+		return true, r.raft.Demote(ctx, id)
 	}
 	return false, nil
 }

@@ -62,7 +62,7 @@ func (n *Node) Escrow(ctx context.Context, secret identity.Secret, threshold, sh
 	}
 	// The shares count from here on: an error now would have the caller throw them away.
 	if err := n.noteEscrowed(b); err != nil {
-		n.alarm(alarm.Escrow, "the keys are in escrow, and the list of them could not be written: free space, then split again", err)
+		n.incidents.Raise(alarm.Escrow, "the keys are in escrow, and the list of them could not be written: free space, then split again", err)
 	}
 	return nil
 }

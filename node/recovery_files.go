@@ -12,6 +12,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -297,7 +298,7 @@ func (r *recovery) ask(ctx context.Context, repo *registrypb.Repository, try fun
 		if err := r.tell("files, waiting for "+who, 0, 0); err != nil {
 			return err
 		}
-		sleep(ctx, pause)
+		job.Sleep(ctx, pause)
 	}
 }
 

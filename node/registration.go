@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -24,28 +25,18 @@ const (
 	maxBatchBytes       = 1 << 30
 )
 
-// registerLoop turns accepted submissions into registered ones, one batch after the other.
-func (d *desk) registerLoop(ctx context.Context) {
-	const slowest = 5 * time.Second
-	delay := time.Duration(0)
-	for ctx.Err() == nil {
-		wait := d.Changed()
-		progress, err := d.registerOnce(ctx)
-		switch {
-		case err != nil && ctx.Err() == nil:
-			d.log.Warn("registration waits", "err", err)
-			delay = min(max(2*delay, 250*time.Millisecond), slowest)
-			sleep(ctx, delay)
-		case progress:
-			delay = 0
-		default:
-			delay = 0
-			select {
-			case <-ctx.Done():
-			case <-wait:
-			case <-time.After(2 * time.Second):
+// registrationJob turns accepted submissions into registered ones, one batch after the other.
+func (d *desk) registrationJob() job.Job {
+	return job.Job{
+		Name: "registration", Every: 2 * time.Second, Changed: d.Changed, Retry: job.Backoff{First: 250 * time.Millisecond, Max: 5 * time.Second},
+		Failure: job.Warn("registration waits"),
+		Run: func(ctx context.Context) (time.Duration, error) {
+			progress, err := d.registerOnce(ctx)
+			if err == nil && progress {
+				return job.Now, nil
 			}
-		}
+			return 0, err
+		},
 	}
 }
 

@@ -260,7 +260,7 @@ func TestBeginAgain(t *testing.T) {
 	}
 
 	c := startTestCentre(t, cfg)
-	c.takeCA(t.Context())
+	c.scheduler.Run(t.Context(), c.takeCAJob())
 	if holder := c.caHolder(); holder != "330000-2" {
 		t.Errorf("the CA is at %s; want it here", holder)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -72,14 +73,9 @@ func (n *Node) rotation(present, next *signingKeys) (*registrypb.RotateKeys, err
 
 const tendKeysEvery = time.Second
 
-// tendKeys does what changes of keys leave to do: here, and for the network while this centre leads.
-func (n *Node) tendKeys(ctx context.Context) {
-	for ctx.Err() == nil {
-		if err := n.tendKeysOnce(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) {
-			n.log.Warn("a change of keys is not complete yet", "err", err)
-		}
-		sleep(ctx, tendKeysEvery)
-	}
+// keysJob does what changes of keys leave to do: here, and for the network while this centre leads.
+func (n *Node) keysJob() job.Job {
+	return job.Job{Name: "key-rotation", Every: tendKeysEvery, Failure: job.Warn("a change of keys is not complete yet"), Run: job.Plain(n.tendKeysOnce)}
 }
 
 func (n *Node) tendKeysOnce(ctx context.Context) error {

@@ -176,7 +176,7 @@ func TestRotationOutlivesAKill(t *testing.T) {
 	if err != nil || network.GetMember().GetAuthorityVkey() != next.VKey {
 		t.Errorf("commands on this machine go by key %q, %v; want the new one", network.GetMember().GetAuthorityVkey(), err)
 	}
-	bare := &Node{cfg: c.cfg, log: c.log} // a node whose registry is not here yet
+	bare := newNode(c.cfg, c.log) // a node whose registry is not here yet
 	bare.cfg.DataDir = filepath.Join(t.TempDir(), "data")
 	if err := errors.Join(bare.cfg.MakeDataDir(), saveNetwork(bare.cfg, network)); err != nil {
 		t.Fatal(err)

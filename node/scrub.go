@@ -10,6 +10,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/node/alarm"
+	"dengbei/node/internal/job"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/life"
@@ -43,20 +44,21 @@ type keptFiles struct {
 	own  bool // else held for another centre
 }
 
-// scrub reads every file of this centre's repositories, and of those that it holds for others, once in each ScrubEvery: what a disk has
+// scrubJob reads every file of this centre's repositories, and of those that it holds for others, once in each ScrubEvery: what a disk has
 // spoilt is found and replaced while somebody still has a sound copy.
-func (n *Node) scrub(ctx context.Context) {
+func (n *Node) scrubJob() job.Job {
 	if n.cfg.ScrubEvery == 0 {
-		return
+		return job.Job{}
 	}
-	for ctx.Err() == nil {
-		read, err := n.scrubOldest(ctx)
-		if err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) { // else the registry is being replaced
-			n.alarm(alarm.Failure, "a repository cannot be read through", err)
-		}
-		if !read {
-			sleep(ctx, min(time.Hour, n.cfg.ScrubEvery/10))
-		}
+	return job.Job{
+		Name: "scrub", Every: min(time.Hour, n.cfg.ScrubEvery/10), Failure: job.Alarm(alarm.Failure, "a repository cannot be read through"),
+		Run: func(ctx context.Context) (time.Duration, error) {
+			read, err := n.scrubOldest(ctx)
+			if read {
+				return job.Now, err
+			}
+			return 0, err
+		},
 	}
 }
 
@@ -160,7 +162,7 @@ func (n *Node) scrubFiles(ctx context.Context, k keptFiles, at scrubbed, limiter
 			sound, err = n.scrubFile(ctx, store, k.own, f)
 		}
 		if err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) && !chunkstore.Unreached(err) { // the others are to be read all the same
-			n.alarm(alarm.Damaged, "a damaged file cannot be replaced", fmt.Errorf("%s of repository %s: %w", f.Name, id, err))
+			n.incidents.Raise(alarm.Damaged, "a damaged file cannot be replaced", fmt.Errorf("%s of repository %s: %w", f.Name, id, err))
 			at.Left, err = at.Left || !errors.Is(err, rpc.ErrLost), nil
 		}
 		if err != nil {
@@ -177,7 +179,7 @@ func (n *Node) scrubFiles(ctx context.Context, k keptFiles, at scrubbed, limiter
 		}
 	}
 	if gap != nil {
-		n.alarm(alarm.Damaged, "a repository is read through only as far as its files are known", gap)
+		n.incidents.Raise(alarm.Damaged, "a repository is read through only as far as its files are known", gap)
 	} else if k.own || at.Damaged > 0 { // that a copy is sound is for the owner's audits to say
 		kind, about := life.FixityOK, aboutRepository(k.upTo)
 		about.Held = !k.own
@@ -217,7 +219,7 @@ func (n *Node) scrubFile(ctx context.Context, store *backupStore, own bool, f ma
 		}
 	}
 	if err == nil {
-		n.alarm(alarm.Healed, "this centre's disk has spoilt a file, which is replaced", fmt.Errorf("%s of repository %s: %w", f.Name, store.id, errRot))
+		n.incidents.Raise(alarm.Healed, "this centre's disk has spoilt a file, which is replaced", fmt.Errorf("%s of repository %s: %w", f.Name, store.id, errRot))
 	}
 	return false, err
 }
@@ -254,7 +256,7 @@ type suspect struct{ repository, name string }
 // suspect has a file looked at that could not be served, and does not wait for that.
 func (n *Node) suspect(repository, name string, err error) {
 	if !errors.Is(err, fs.ErrNotExist) { // else it may never have been here
-		n.alarm(alarm.Healed, "a file held here is damaged", fmt.Errorf("%s of repository %s: %w", name, repository, err))
+		n.incidents.Raise(alarm.Healed, "a file held here is damaged", fmt.Errorf("%s of repository %s: %w", name, repository, err))
 	}
 	select {
 	case n.suspects <- suspect{repository, name}:
@@ -272,9 +274,9 @@ func (n *Node) watchSuspects(ctx context.Context) {
 		case s = <-n.suspects:
 		}
 		if err := n.lookAt(ctx, s); err != nil && ctx.Err() == nil {
-			n.alarm(alarm.Damaged, "a damaged file cannot be replaced", fmt.Errorf("%s of repository %s: %w", s.name, s.repository, err))
+			n.incidents.Raise(alarm.Damaged, "a damaged file cannot be replaced", fmt.Errorf("%s of repository %s: %w", s.name, s.repository, err))
 		}
-		sleep(ctx, suspectPause)
+		job.Sleep(ctx, suspectPause)
 	}
 }
 

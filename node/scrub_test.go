@@ -137,8 +137,8 @@ func TestScrubComesBackForWhatItCouldNotReplace(t *testing.T) {
 	if err != nil || s.Whole.IsZero() || time.Until(s.Next) > 6*time.Minute {
 		t.Errorf("with a holder away: %+v, %v; want another round within a tenth of the time", s, err)
 	}
-	if len(o.incidents())-strings.Count(fmt.Sprint(o.incidents()), "by the copy of") != 3 {
-		t.Errorf("alarms: %q; want one for each pack, and one for the config, which the registry has", o.incidents())
+	if len(o.incidentTexts())-strings.Count(fmt.Sprint(o.incidentTexts()), "by the copy of") != 3 {
+		t.Errorf("alarms: %q; want one for each pack, and one for the config, which the registry has", o.incidentTexts())
 	}
 }
 

@@ -89,8 +89,11 @@ func (s operationService) Metrics(ctx context.Context, _ *nodepb.MetricsRequest)
 	}
 	safety, err1 := s.n.safety(ctx)
 	status, err2 := networkService{n: s.n}.Status(ctx, nil)
+	if status != nil {
+		status.Jobs = s.n.jobStatus() // the metrics show no text of an error, so every reader of them may know
+	}
 	if err := errors.Join(err1, err2); err != nil && ctx.Err() == nil { // alarms are wanted most now
-		s.n.alarm(alarm.Failure, "some metrics are left out", err)
+		s.n.incidents.Raise(alarm.Failure, "some metrics are left out", err)
 	}
 	text, err := s.n.metrics.Text(metrics.Facts{Status: status, Safety: safety, Alarms: s.n.allAlarms(time.Now()), Credential: s.n.cred.Load().NotAfter()})
 	return &nodepb.MetricsReply{Text: text}, err

@@ -16,6 +16,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -948,7 +949,7 @@ func (s submissionsService) Watch(req *nodepb.WatchSubmissionRequest, stream nod
 		case <-moved:
 		case <-applied:
 		}
-		sleep(stream.Context(), 100*time.Millisecond) // many changes, one look
+		job.Sleep(stream.Context(), 100*time.Millisecond) // many changes, one look
 	}
 }
 

@@ -84,7 +84,7 @@ func (s peeringService) Cosign(ctx context.Context, req *nodepb.CosignRequest) (
 			return &nodepb.CosignReply{Line: line}, nil
 		}
 		if errors.Is(err, rpc.ErrDiverged) {
-			s.n.alarm(alarm.Diverged, "this centre does not countersign what "+caller+" says of the log", err)
+			s.n.incidents.Raise(alarm.Diverged, "this centre does not countersign what "+caller+" says of the log", err)
 			return nil, err
 		}
 		if !errors.Is(err, errBehind) {
@@ -414,6 +414,9 @@ func (s networkService) Status(ctx context.Context, _ *nodepb.StatusRequest) (*n
 			a.Text = a.Kind.What("en")
 		}
 		reply.Alarms = append(reply.Alarms, a.Text)
+	}
+	if detailed {
+		reply.Jobs = n.jobStatus()
 	}
 	reply.WaitingSubmissions, reply.Queues = uint64(n.desk.waiting()), n.desk.queues(time.Now())
 	if reply.Recovering, err = n.keeper.Recovering(); err != nil {

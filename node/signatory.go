@@ -5,9 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"time"
 
+	"dengbei/node/internal/job"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
@@ -21,7 +21,6 @@ type signatory struct {
 	keeper *keeper
 	keys   *keys
 	alarm  func(what string, err error)
-	log    *slog.Logger
 	copies int // other centres that hold a record before its certificate is made
 
 	next  uint64 // the first position that was not looked at
@@ -30,21 +29,11 @@ type signatory struct {
 
 const statementsAtOnce = 256
 
-func (s *signatory) run(ctx context.Context) {
-	for ctx.Err() == nil {
-		wait := s.ledger.state().Changed()
-		n, err := s.some(ctx)
-		switch {
-		case err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed):
-			s.log.Warn("statements not signed", "err", err)
-			sleep(ctx, time.Second)
-		case n == 0:
-			select {
-			case <-ctx.Done():
-			case <-wait:
-				sleep(ctx, 50*time.Millisecond) // one command for what comes together
-			}
-		}
+// job signs the statements of new records.
+func (s *signatory) job() job.Job {
+	return job.Job{
+		Name: "sign-statements", Changed: s.ledger.Changed, Settle: 50 * time.Millisecond, Retry: job.Backoff{First: time.Second},
+		Failure: job.Warn("statements not signed"), Run: job.Batches(s.some),
 	}
 }
 

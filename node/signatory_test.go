@@ -81,7 +81,7 @@ func TestSignatorySignsWhatWasDecided(t *testing.T) {
 		if signed := r.GetStatementSignature() != ""; signed != genuine {
 			t.Errorf("record %s is signed: %t; want %t", r.GetNumber(), signed, genuine)
 		}
-		if alarmed := strings.Contains(strings.Join(c.incidents(), "\n"), r.GetNumber()); alarmed == genuine {
+		if alarmed := strings.Contains(strings.Join(c.incidentTexts(), "\n"), r.GetNumber()); alarmed == genuine {
 			t.Errorf("alarm for record %s: %t; want %t", r.GetNumber(), alarmed, !genuine)
 		}
 	}

@@ -20,7 +20,7 @@ type stopped struct {
 }
 
 func openStopped(cfg config.Config) (s *stopped, err error) {
-	s = &stopped{Node: &Node{cfg: cfg, log: slog.New(slog.DiscardHandler)}}
+	s = &stopped{Node: newNode(cfg, slog.New(slog.DiscardHandler))}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, s.close())

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -19,50 +20,41 @@ import (
 // New keys for what centres know each other by: the CA and their own credentials. Each is on disk before it is registered, and the registry says
 // which one counts, so a node may be killed anywhere. See docs/design/0023-people-and-rights.md.
 
-// whenever calls do at once, and again when what mark says has changed, after a failure, and after every at the latest.
-func (n *Node) whenever(ctx context.Context, what string, every time.Duration, mark func() uint64, do func(context.Context) error) {
-	const look, slowest = time.Second, 5 * time.Minute
-	var next time.Time
-	for seen, delay := uint64(0), look; ctx.Err() == nil; sleep(ctx, look) {
-		if now := mark(); now != seen {
-			seen, delay = now, look
-		} else if time.Now().Before(next) {
-			continue
-		}
-		if err := do(ctx); err == nil {
-			next, delay = time.Now().Add(every), look
-		} else if ctx.Err() == nil {
-			n.log.Warn(what, "err", err)
-			next, delay = time.Now().Add(delay), min(2*delay, slowest)
-		}
-	}
-}
+// keyRetry is the backoff of the jobs that follow a change of keys.
+var keyRetry = job.Backoff{First: time.Second, Max: 5 * time.Minute}
 
-// tendCredentials keeps this centre's credentials from ending, and under the network's CA.
-func (n *Node) tendCredentials(ctx context.Context) {
+// credentialsJob keeps this centre's credentials from ending, and under the network's CA.
+func (n *Node) credentialsJob() job.Job {
 	changes := func() uint64 {
 		network, _ := n.ledger.state().Network() // none has no former CA
 		return uint64(len(network.GetFormerCaCertificates())) + n.halfway.Load()
 	}
-	n.whenever(ctx, "a credential is not renewed yet", 12*time.Hour, changes, func(ctx context.Context) error {
-		if err := n.followCA(); err != nil {
-			return err
-		}
-		return errors.Join(n.changeCredential(ctx, false), n.renewDue(ctx, time.Now()))
-	})
+	return job.Job{
+		Name: "renew-credentials", Every: 12 * time.Hour, Version: changes, Retry: keyRetry, Failure: job.Warn("a credential is not renewed yet"),
+		Run: job.Plain(func(ctx context.Context) error {
+			if err := n.followCA(); err != nil {
+				return err
+			}
+			return errors.Join(n.changeCredential(ctx, false), n.renewDue(ctx, time.Now()))
+		}),
+	}
 }
 
-// dropUntrusted closes connections that were opened with a credential which counts no more.
-func (n *Node) dropUntrusted(ctx context.Context) {
+// untrustedJob closes connections that were opened with a credential which counts no more.
+func (n *Node) untrustedJob() job.Job {
 	const every = 20 * time.Second // twice that is within the minute that docs/security.md promises
-	n.whenever(ctx, "the network's CA is not known", every, func() uint64 { return n.ledger.state().Roster() }, func(context.Context) error {
-		if err := n.followCA(); err != nil {
-			return err
-		}
-		n.mux.CloseUntrusted(n.trust)
-		n.peers.DropUntrusted(every)
-		return nil
-	})
+	return job.Job{
+		Name: "drop-untrusted", Every: every, Version: func() uint64 { return n.ledger.state().Roster() }, Retry: keyRetry,
+		Failure: job.Warn("the network's CA is not known"),
+		Run: job.Plain(func(context.Context) error {
+			if err := n.followCA(); err != nil {
+				return err
+			}
+			n.mux.CloseUntrusted(n.trust)
+			n.peers.DropUntrusted(every)
+			return nil
+		}),
+	}
 }
 
 // followCA has this node trust the CA that its replica names.
@@ -222,7 +214,7 @@ func (n *Node) changeCredential(ctx context.Context, begin bool) error {
 	n.cred.Store(cred)
 	n.peers.Redial()
 	defer n.peers.CloseOld()
-	sleep(ctx, callsEnd)
+	job.Sleep(ctx, callsEnd)
 	return n.registerCredential(ctx, m, cred.Key(), true)
 }
 

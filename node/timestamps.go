@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"dengbei/node/config"
+	"dengbei/node/consensus"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
@@ -66,6 +68,7 @@ type stamper struct {
 	cfg         config.TimeStamps
 	authorities []tsa // asked in this order
 	ledger      *ledger
+	raft        *consensus.Raft
 	keys        *keys
 	client      *http.Client
 	log         *slog.Logger
@@ -76,7 +79,7 @@ type stamper struct {
 }
 
 func (n *Node) newStamper() (*stamper, error) {
-	s := &stamper{centre: n.cfg.Centre, cfg: n.cfg.TimeStamps, ledger: n.ledger, keys: n.keys, log: n.log}
+	s := &stamper{centre: n.cfg.Centre, cfg: n.cfg.TimeStamps, ledger: n.ledger, raft: n.raft, keys: n.keys, log: n.log}
 	for _, c := range s.cfg.Authorities {
 		a, err := openTSA(c)
 		if err != nil {
@@ -96,34 +99,21 @@ func (n *Node) newStamper() (*stamper, error) {
 	return s, nil
 }
 
-func (s *stamper) run(ctx context.Context) {
+// job time-stamps what is published, and renews the newest time-stamp in time.
+func (s *stamper) job() job.Job {
 	if len(s.authorities) == 0 {
-		return
+		return job.Job{}
 	}
-	for ctx.Err() == nil {
-		changed := s.ledger.state().Changed()
-		wait, err := s.stamp(ctx)
-		if ctx.Err() != nil {
-			return
-		}
-		if errors.Is(err, registry.ErrClosed) { // another state has taken its place
-			err = nil
-		}
-		if err != nil {
-			s.log.Warn("the log is not time-stamped", "err", err)
-			wait = s.cfg.Every
-		}
-		s.note(err)
-		if wait > 0 {
-			sleep(ctx, wait)
-			continue
-		}
-		select { // what is published next, or has to be renewed
-		case <-ctx.Done():
-		case <-changed:
-			sleep(ctx, publishEvery)
-		case <-time.After(s.cfg.Every):
-		}
+	return job.Job{
+		Name: "time-stamps", Every: s.cfg.Every, Changed: s.ledger.Changed, Settle: publishEvery, Retry: job.Backoff{First: s.cfg.Every},
+		Failure: job.Warn("the log is not time-stamped"),
+		Run: func(ctx context.Context) (time.Duration, error) {
+			wait, err := s.stamp(ctx)
+			if ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) {
+				s.note(err)
+			}
+			return wait, err
+		},
 	}
 }
 
@@ -157,7 +147,7 @@ func (s *stamper) stamp(ctx context.Context) (wait time.Duration, err error) {
 	if early := s.cfg.Every - time.Since(time.UnixMilli(now.Last.GetRegisteredAtMillis())); now.Last != nil && early > 0 && !now.More {
 		return early, nil // by whichever centre
 	}
-	if s.ledger.raft.Leader() == "" {
+	if s.raft.Leader() == "" {
 		return publishEvery, nil // what cannot be registered is not asked for
 	}
 	if m, err := state.Member(s.centre); err != nil || !m.GetVoter() {

@@ -17,6 +17,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
@@ -315,7 +316,7 @@ func TestTimeStampsAreRenewed(t *testing.T) {
 		if time.Now().After(deadline) {
 			t.Fatal("the time-stamp is not renewed")
 		}
-		sleep(t.Context(), 100*time.Millisecond)
+		job.Sleep(t.Context(), 100*time.Millisecond)
 		if _, err := c.stamper.stamp(t.Context()); err != nil {
 			t.Fatal(err)
 		}

@@ -94,7 +94,8 @@ func TestHolderSaysWhyItWaits(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			cfg := tt.cfg
 			cfg.DataDir, cfg.Centre = t.TempDir(), "330100"
-			n := &Node{cfg: cfg, log: o.log, ledger: o.ledger, docs: source.store.docs}
+			n := newNode(cfg, o.log)
+			n.ledger, n.docs = o.ledger, source.store.docs
 			n.holdings = newHoldings(cfg, o.ledger, nil, n.docs, conn, 2)
 			var err error
 			if n.links, err = links.Open(cfg.Path("paused-links.json"), cfg.Links); err != nil {

@@ -3,27 +3,24 @@ package node
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
+	"dengbei/node/internal/job"
 	"dengbei/registry/intake"
 )
 
-// watchUnfinished removes what deliveries left here that broke off and did not go on, or that were turned down long ago.
-func (n *Node) watchUnfinished(ctx context.Context) {
-	tick := time.NewTicker(time.Hour)
-	defer tick.Stop()
-	n.freeSecret()
-	for {
+// unfinishedJob removes what deliveries left here that broke off and did not go on, or that were turned down long ago.
+func (n *Node) unfinishedJob() job.Job {
+	freeSecret := sync.OnceFunc(n.freeSecret)
+	return job.Job{Name: "tidy-quarantine", Every: time.Hour, Run: job.Plain(func(ctx context.Context) error {
+		freeSecret()
 		n.tidyUnfinished()
 		n.tidyAnnounced(ctx, time.Now())
 		n.freeTurnedDown()
 		n.makeRoom("", 0) // backups and copies need some too
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-	}
+		return nil
+	})}
 }
 
 // tidyUnfinished holds deliveries that broke off to the time and the room that they have.

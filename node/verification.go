@@ -690,7 +690,7 @@ func (n *Node) readAgain(ctx context.Context, rec *registrypb.Record, by string)
 	if err == nil {
 		n.journal.Note(life.FixityOK, aboutRecord(rec), by, "read again for a verification")
 	} else if ctx.Err() == nil { // which need not be the store's fault: a check of it tells
-		n.alarm(alarm.Damaged, "a record that is to be verified cannot be read whole, see `dengbei backup check`", fmt.Errorf("%s: %w", rec.GetNumber(), err))
+		n.incidents.Raise(alarm.Damaged, "a record that is to be verified cannot be read whole, see `dengbei backup check`", fmt.Errorf("%s: %w", rec.GetNumber(), err))
 	}
 	return cmp.Or(ctx.Err(), err)
 }

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"dengbei/node/alarm"
 	"dengbei/node/identity"
+	"dengbei/node/internal/job"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -22,21 +24,11 @@ func (n *Node) canVote() bool {
 	return err == nil && n.cred.Load().Subject.Has(identity.Voter)
 }
 
-// followVote gets this node the credential and the log's key that go with its vote, and another credential when it has lost it.
-func (n *Node) followVote(ctx context.Context) {
-	for ctx.Err() == nil {
-		wait := n.ledger.state().Changed()
-		pause := time.Second // the state changes with every registration
-		if err := n.adoptVote(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) {
-			n.log.Warn("this node's credential does not follow its vote yet", "err", err)
-			pause = 5 * time.Second
-		} else {
-			select {
-			case <-ctx.Done():
-			case <-wait:
-			}
-		}
-		sleep(ctx, pause)
+// voteJob gets this node the credential and the log's key that go with its vote, and another credential when it has lost it.
+func (n *Node) voteJob() job.Job {
+	return job.Job{
+		Name: "vote", Changed: n.ledger.Changed, Settle: time.Second, // the state changes with every registration
+		Retry: job.Backoff{First: 5 * time.Second}, Failure: job.Warn("this node's credential does not follow its vote yet"), Run: job.Plain(n.adoptVote),
 	}
 }
 
@@ -71,18 +63,19 @@ func (n *Node) adoptVote(ctx context.Context) error {
 	return nil
 }
 
-// reportLevel tells the network how new this node's build is, if it does not know.
-func (n *Node) reportLevel(ctx context.Context) {
-	const slowest = time.Minute
-	for delay := 200 * time.Millisecond; ctx.Err() == nil; delay = min(2*delay, slowest) {
-		err := n.tellLevel(ctx)
-		if errors.Is(err, registry.ErrLevel) {
-			n.halt(alarm.Build, "this node's build is too old for the network", err)
-		}
-		if err == nil || errors.Is(err, registry.ErrLevel) {
-			return
-		}
-		sleep(ctx, delay)
+// levelJob tells the network how new this node's build is, if it does not know.
+func (n *Node) levelJob() job.Job {
+	return job.Job{
+		Name: "report-level", Once: true, Retry: job.Backoff{First: 200 * time.Millisecond, Max: time.Minute},
+		Failure: job.Log(slog.LevelDebug, "the level of this build is not registered yet"),
+		Run: job.Plain(func(ctx context.Context) error {
+			err := n.tellLevel(ctx)
+			if errors.Is(err, registry.ErrLevel) {
+				n.incidents.Halt(alarm.Build, "this node's build is too old for the network", err)
+				return job.Final(err)
+			}
+			return err
+		}),
 	}
 }
 

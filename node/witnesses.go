@@ -15,6 +15,7 @@ import (
 
 	"dengbei/node/alarm"
 	"dengbei/node/config"
+	"dengbei/node/internal/job"
 	"dengbei/node/witness"
 	"dengbei/registry"
 	"dengbei/registry/tlog"
@@ -31,7 +32,7 @@ func (n *Node) openWitnesses(onClose func(func() error)) (err error) {
 			return fmt.Errorf("%w: witness_for: %w", config.ErrInvalid, err)
 		}
 	}
-	w := &witnesses{path: n.cfg.Path("witnessed"), state: n.fsm.State, alarm: n.alarmOf(alarm.Diverged), log: n.log}
+	w := &witnesses{path: n.cfg.Path("witnessed"), state: n.fsm.State, alarm: n.incidents.For(alarm.Diverged), log: n.log}
 	for _, c := range n.cfg.Witnesses {
 		a, err := witness.NewAsker(c.VKey, c.URL, n.cfg.ProxyURL())
 		if err != nil {
@@ -101,26 +102,20 @@ func (w *witnesses) Newest() ([]byte, error) {
 	return w.stored, nil
 }
 
-func (w *witnesses) run(ctx context.Context) {
+// job has the newest checkpoint countersigned by the configured witnesses.
+func (w *witnesses) job() job.Job {
 	if len(w.askers) == 0 {
-		return
+		return job.Job{}
 	}
-	tick := time.NewTicker(witnessEvery)
-	defer tick.Stop()
 	var done uint64
 	said := make([]string, len(w.askers)) // what was last wrong with each
-	for {
-		if size, err := w.ask(ctx, done, said); err == nil {
+	return job.Job{Name: "witnesses", Every: witnessEvery, Failure: job.Warn("checkpoint is not witnessed"), Run: job.Plain(func(ctx context.Context) error {
+		size, err := w.ask(ctx, done, said)
+		if err == nil {
 			done = size
-		} else if ctx.Err() == nil {
-			w.log.Warn("checkpoint is not witnessed", "err", err)
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
-	}
+		return err
+	})}
 }
 
 // ask has the latest checkpoint countersigned, unless it was the one of size done, and returns its size once every witness has answered.

@@ -114,7 +114,7 @@ func TestWitnessOfAnotherHistoryRaisesAnAlarm(t *testing.T) {
 			t.Errorf("ask = %d, %v; want it asked again", done, err)
 		}
 	}
-	if got := c.incidents(); len(got) != 1 || !strings.Contains(got[0], "another log under this name") {
+	if got := c.incidentTexts(); len(got) != 1 || !strings.Contains(got[0], "another log under this name") {
 		t.Errorf("alarms are %q; want one", got)
 	}
 	if signed, err := c.witnesses.Newest(); signed != nil || err != nil {

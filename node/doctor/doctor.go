@@ -30,10 +30,12 @@ const (
 
 // Finding is one. It names paths and addresses, but no secret, record or person.
 type Finding struct {
-	Check   string  `json:"check"` // config, disk, credentials, ports, network, clock, versions or alarms
+	Check   string  `json:"check"` // config, disk, credentials, ports, network, clock, versions, alarms or jobs
 	Verdict Verdict `json:"verdict"`
 	Text    string  `json:"text"`
 	Advice  string  `json:"advice,omitempty"`
+	// Detail is the text of an error. It may name records and people, so it stays out of the support bundle.
+	Detail string `json:"detail,omitempty"`
 }
 
 type examination struct {
@@ -45,7 +47,7 @@ func (e *examination) find(check string, v Verdict, advice, format string, args 
 	if v == Good {
 		advice = ""
 	}
-	e.findings = append(e.findings, Finding{check, v, fmt.Sprintf(format, args...), advice})
+	e.findings = append(e.findings, Finding{Check: check, Verdict: v, Text: fmt.Sprintf(format, args...), Advice: advice})
 }
 
 func verdict(bad, look bool) Verdict {

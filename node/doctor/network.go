@@ -40,12 +40,16 @@ func (e *examination) node(ctx context.Context) {
 	var members *nodepb.MembersReply
 	var alarms *nodepb.AlarmsReply
 	var running *nodepb.SettingsReply
+	var state *nodepb.StatusReply
 	err := ask(ctx, e.cfg, home(e.cfg), func(ctx context.Context, c *rpc.Client) (err error) {
 		if members, err = c.Network.Members(ctx, &nodepb.MembersRequest{}); err == nil {
 			alarms, err = c.Operation.Alarms(ctx, &nodepb.AlarmsRequest{})
 		}
 		if err == nil {
 			running, err = c.Operation.Settings(ctx, &nodepb.SettingsRequest{})
+		}
+		if err == nil {
+			state, _ = c.Network.Status(ctx, &nodepb.StatusRequest{}) // without it the jobs are reported as not checked
 		}
 		return err
 	})
@@ -66,10 +70,12 @@ func (e *examination) node(ctx context.Context) {
 	if err != nil {
 		e.find("versions", Look, "restart the node: it may be older than this program", "it does not tell its alarms and settings: %v", err)
 		e.find("alarms", Unknown, "", "not checked")
+		e.jobs(nil)
 		return
 	}
 	e.versions(running, members.GetMembers())
 	e.alarms(alarms.GetAlarms())
+	e.jobs(state.GetJobs())
 }
 
 func (e *examination) stopped(why error) {
@@ -81,7 +87,7 @@ func (e *examination) stopped(why error) {
 			l.Close()
 		}
 	}
-	for _, check := range []string{"network", "clock", "versions", "alarms"} {
+	for _, check := range []string{"network", "clock", "versions", "alarms", "jobs"} {
 		e.find(check, Unknown, "", "not checked while the node does not answer")
 	}
 }

@@ -136,6 +136,13 @@ func (f Facts) status(gauge newGauge) {
 	for _, h := range s.GetHoldings() {
 		missing.Add(float64(h.GetMissing()))
 	}
+	// Prometheus keeps the label "job" for itself.
+	succeeded := gauge("job_last_success_timestamp_seconds", "When a background job last succeeded; 0 for not since the start.", "name")
+	failed := gauge("job_last_error_timestamp_seconds", "When a background job last failed; 0 for not since the start.", "name")
+	for _, j := range s.GetJobs() {
+		succeeded(j.GetName()).Set(float64(j.GetLastSuccessMillis()) / 1000)
+		failed(j.GetName()).Set(float64(j.GetLastErrorMillis()) / 1000)
+	}
 }
 
 func (f Facts) safety(gauge newGauge) {
