@@ -66,7 +66,7 @@ func (n *Node) admitOwn(a rpc.Arrival, bare bool) (identity.Peer, error) {
 		}
 		return p, err
 	}
-	p.Subject, p.Verified, p.Session, p.Limits = n.accountSubject(n.serverID, who.Name, who.Role), true, session.ID, who.Limits
+	p.Subject, p.Verified, p.Session, p.Limits = n.cluster.AccountSubject(n.serverID, who.Name, who.Role), true, session.ID, who.Limits
 	if t := session.Token; t != nil && !opens(t, a.Method) {
 		return p, fmt.Errorf("the API token %s is not for %s: %w", t.Name, access.Short(a.Method), rpc.ErrDenied)
 	}
@@ -100,7 +100,7 @@ func (n *Node) askHome(ctx context.Context, a rpc.Arrival, bare bool) (identity.
 
 // Visitor answers for an officer of this centre who calls another one.
 func (s accountsService) Visitor(_ context.Context, req *nodepb.VisitorRequest) (*nodepb.VisitorReply, error) {
-	p := identity.Peer{Subject: s.n.accountSubject(s.n.serverID, req.GetAccount(), identity.Role(req.GetRole())), Verified: true}
+	p := identity.Peer{Subject: s.n.cluster.AccountSubject(s.n.serverID, req.GetAccount(), identity.Role(req.GetRole())), Verified: true}
 	copy(p.Key[:], req.GetKey())
 	p, err := s.n.admitOwn(rpc.Arrival{Caller: p, Secret: req.GetSecret()}, req.GetBare())
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 
 	"dengbei/node/alarm"
 	"dengbei/node/durable"
+	"dengbei/node/internal/call"
 	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/notify"
@@ -53,43 +54,43 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 		}
 		return err == nil
 	}
-	if !n.hasQuorum() {
+	if !n.cluster.HasQuorum() {
 		add(alarm.Quorum, "no quorum: submissions are received, nothing is registered")
 	}
-	if recovering, err := n.keeper.Recovering(); known(err) && recovering {
+	if recovering, err := n.repos.Recovering(); known(err) && recovering {
 		add(alarm.Recovering, "this centre's repositories are not here, and nothing is registered until `dengbei recover` has run")
 	}
-	if own, err := n.ledger.state().MemberByServerID(n.serverID); err == nil && own.GetDrainingSinceMillis() != 0 {
+	if own, err := n.ledger.State().MemberByServerID(n.serverID); err == nil && own.GetDrainingSinceMillis() != 0 {
 		add(alarm.Draining, fmt.Sprintf("this centre takes nothing new on: run `dengbei network drain %s --undo` if it stays", n.cfg.Centre))
 	}
 	for _, p := range n.links.Pauses() {
 		add(alarm.Paused, fmt.Sprintf("copying to and from centre %s is paused: `dengbei backup resume %[1]s` when it may go on", p.Centre))
 	}
-	if exposed, err := n.notEscrowed(); known(err) {
+	if exposed, err := n.recovery.NotEscrowed(); known(err) {
 		for _, what := range exposed {
 			add(alarm.Escrow, what+"; run `dengbei escrow split`")
 		}
 	}
-	if waiting, err := n.awaitedForLogKey(now); known(err) {
+	if waiting, err := n.cluster.AwaitedForLogKey(now); known(err) {
 		add(alarm.Keys, waiting...)
 	}
-	if holder := n.caHolder(); n.hasCA && holder != "" && holder != n.serverID {
+	if holder := n.cluster.CAHolder(); n.ca.Present() && holder != "" && holder != n.serverID {
 		add(alarm.Keys, fmt.Sprintf("centre %s has the network's CA, and a copy of it lies on this machine too: remove %s, and restart this node",
 			holder, n.cfg.Path("ca")))
 	}
-	add(alarm.Keys, n.endingCredentials(now)...)
+	add(alarm.Keys, n.cluster.EndingCredentials(now)...)
 	if !n.webEnds.IsZero() && now.After(n.webEnds.AddDate(0, -1, 0)) { // browsers that have seen our HSTS let nobody go on after its end
 		add(alarm.Web, fmt.Sprintf("web_certificate ends on %s: get the next one, and restart the node", n.webEnds.Format(time.DateOnly)))
 	}
 	for id, err := range n.quarantine.Damaged() {
 		add(alarm.Stuck, fmt.Sprintf("submission %s in the quarantine cannot be read: %v", id.Hex(), err))
 	}
-	add(alarm.Stuck, n.desk.Stuck()...)
+	add(alarm.Stuck, n.pipeline.Stuck()...)
 	add(alarm.Lost, n.losses.Alarms()...)
-	if short, err := n.fallShort(); known(err) {
+	if short, err := n.offsite.FallShort(); known(err) {
 		add(alarm.Shortfall, short...)
 	}
-	if n.lag.Age() > mostLag {
+	if n.offsite.Lag() > mostLag {
 		add(alarm.Lag, "a holder has lacked records for more than a day: see `dengbei backup holders`")
 	}
 	for _, centre := range n.breaks.Unsteady(now) {
@@ -133,32 +134,24 @@ func (n *Node) notificationsJob() job.Job {
 }
 
 func (n *Node) facts(ctx context.Context) notify.Facts {
-	s, err := n.safety(ctx)
+	s, err := n.offsite.Safety(ctx)
 	if err != nil && ctx.Err() == nil {
 		n.log.Warn("notifications cannot say when the last backup was", "err", err)
 	}
 	now := time.Now()
 	return notify.Facts{At: now, Centre: n.cfg.Centre, Alarms: n.allAlarms(now),
-		BackedUp: timeOf(s.GetBackedUpAtMillis()), Proven: timeOf(s.GetProvenAtMillis()), Unknown: s == nil}
-}
-
-// timeOf is the reverse of [millisOf].
-func timeOf(millis int64) time.Time {
-	if millis == 0 {
-		return time.Time{}
-	}
-	return time.UnixMilli(millis)
+		BackedUp: call.TimeOf(s.GetBackedUpAtMillis()), Proven: call.TimeOf(s.GetProvenAtMillis()), Unknown: s == nil}
 }
 
 func (n *Node) alarmsView() *nodepb.AlarmsReply {
 	reply := &nodepb.AlarmsReply{}
 	for _, a := range n.allAlarms(time.Now()) {
 		reply.Alarms = append(reply.Alarms, &nodepb.Alarm{
-			Id: a.ID(), Kind: string(a.Kind), Severity: string(a.Kind.Severity()), Text: a.Text, SinceMillis: millisOf(a.Since), Times: a.Times,
+			Id: a.ID(), Kind: string(a.Kind), Severity: string(a.Kind.Severity()), Text: a.Text, SinceMillis: call.MillisOf(a.Since), Times: a.Times,
 		})
 	}
 	for _, o := range n.notifier.Outcomes() {
-		x := &nodepb.Notification{Rule: o.Rule, AtMillis: millisOf(o.At)}
+		x := &nodepb.Notification{Rule: o.Rule, AtMillis: call.MillisOf(o.At)}
 		if o.Err != nil {
 			x.Failure = strings.ToValidUTF8(o.Err.Error(), "?")
 		}

@@ -7,6 +7,8 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/ingest"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/intake"
@@ -15,7 +17,7 @@ import (
 // amending hands in one record that takes the place of a registered one, and accepts it.
 func (c *testCentre) amending(t *testing.T, number, content string) digest.Digest {
 	t.Helper()
-	sub := describeUnit(content)
+	sub := fixture.Submission(content)
 	sub.Records[0].Amends = number
 	id := c.receive(t, sub, content)
 	c.accept(t, id)
@@ -27,22 +29,22 @@ func TestAmendedRecordNamesItsSuccessor(t *testing.T) {
 	c := newTestCentre(t)
 	first := c.accepted(t, "one")
 	c.register(t)
-	old := c.records(t, first)[0].GetNumber()
+	old := c.recordsOf(t, first)[0].GetNumber()
 
 	// Of two amendments that were accepted at once the second comes back to its registrant.
 	second, fork := c.amending(t, old, "two"), c.amending(t, old, "fork")
 	c.register(t)
-	now := c.records(t, second)[0].GetNumber()
-	if s := c.phase(t, fork, intake.Returned); s.DecidedBy != "registry" || !strings.Contains(reasonText(s.Reasons[0]), now) {
+	now := c.recordsOf(t, second)[0].GetNumber()
+	if s := c.phase(t, fork, intake.Returned); s.DecidedBy != "registry" || !strings.Contains(ingest.ReasonText(s.Reasons[0]), now) {
 		t.Errorf("the second amendment was returned by %s: %v; want the number of the version in force", s.DecidedBy, s.Reasons)
 	}
 	third := c.amending(t, now, "three")
 	c.register(t)
-	newest := c.records(t, third)[0].GetNumber()
+	newest := c.recordsOf(t, third)[0].GetNumber()
 
 	ctx := c.caller(t, "unit", identity.Registrant)
 	for _, number := range []string{old, now, newest} {
-		v, err := recordsService{n: c.Node}.Show(ctx, &nodepb.ShowRecordRequest{Number: number})
+		v, err := c.Node.recordsService().Show(ctx, &nodepb.ShowRecordRequest{Number: number})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -68,10 +70,10 @@ func TestAmendedRecordNamesItsSuccessor(t *testing.T) {
 		{"no number", "1", "four", registry.ErrNumber},
 		{"the registered amendment", old, "two", nil},
 	} {
-		sub := describeUnit(tt.content)
+		sub := fixture.Submission(tt.content)
 		sub.Records[0].Amends = tt.number
 		id, signature := c.sign(t, sub)
-		if got, err := (submissionsService{n: c.Node}).admit(ctx, sub, signature); !errors.Is(err, tt.want) || got != id {
+		if got, err := c.Node.ingest.Admit(ctx, sub, signature); !errors.Is(err, tt.want) || got != id {
 			t.Errorf("%s: admit = %v; want %v", tt.name, err, tt.want)
 		}
 	}

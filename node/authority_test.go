@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -20,10 +22,10 @@ func TestTakeCA(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
 	ctx := c.caller(t, "operator", identity.Operator)
-	if _, err := (networkService{n: c.Node}).Invite(ctx, &nodepb.InviteRequest{Code: "330000", Replace: true}); !errors.Is(err, registry.ErrCAHolder) {
+	if _, err := (c.Node.networkService()).Invite(ctx, &nodepb.InviteRequest{Code: "330000", Replace: true}); !errors.Is(err, registry.ErrCAHolder) {
 		t.Errorf("Invite in its own place = %v; want ErrCAHolder", err)
 	}
-	if m, err := c.ledger.state().Member("330000"); err != nil || !registry.Active(m) {
+	if m, err := c.ledger.State().Member("330000"); err != nil || !registry.Active(m) {
 		t.Errorf("member %v, %v afterwards; want it active", m, err)
 	}
 
@@ -32,50 +34,50 @@ func TestTakeCA(t *testing.T) {
 		t.Fatal(err)
 	}
 	strange, saved := t.TempDir(), t.TempDir()
-	if err := errors.Join(other.Save(strange), c.ca.Save(saved), os.RemoveAll(c.cfg.Path("ca"))); err != nil {
+	if err := errors.Join(other.Save(strange), c.heldCA(t).Save(saved), os.RemoveAll(c.cfg.Path("ca"))); err != nil {
 		t.Fatal(err)
 	}
-	if err := TakeCA(c.cfg, strange); !errors.Is(err, rpc.ErrInvalid) {
+	if err := cluster.TakeCA(c.cfg, strange); !errors.Is(err, rpc.ErrInvalid) {
 		t.Errorf("TakeCA of another network's = %v; want ErrInvalid", err)
 	}
 	for range 2 { // a crash may have come in between
-		if err := TakeCA(c.cfg, saved); err != nil {
+		if err := cluster.TakeCA(c.cfg, saved); err != nil {
 			t.Fatal(err)
 		}
 	}
-	c.scheduler.Run(t.Context(), c.takeCAJob())
-	if _, err := os.Stat(takingPath(c.cfg)); !errors.Is(err, fs.ErrNotExist) {
+	c.scheduler.Run(t.Context(), c.cluster.TakeCAJob())
+	if _, err := os.Stat(cluster.TakingPath(c.cfg)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the network was not told: %v", err)
 	}
-	network, err := c.ledger.state().Network()
+	network, err := c.ledger.State().Network()
 	if err != nil || network.GetCaHolder() != c.serverID {
 		t.Errorf("the CA is at %q, %v; want %s", network.GetCaHolder(), err, c.serverID)
 	}
 
 	// It goes to another voter, while this one has been brought it before.
-	if err := TakeCA(c.cfg, saved); err != nil {
+	if err := cluster.TakeCA(c.cfg, saved); err != nil {
 		t.Fatal(err)
 	}
-	id := c.enrol(t, memberOf(t, "330100"))
+	id := c.enrol(t, fixture.MemberOf(t, "330100"))
 	move := &registrypb.MoveCA{Code: "330100", Serial: 2}
-	if move.Signature, err = c.ca.Sign(registry.CAStatement(testOrigin, id, 1)); err != nil {
+	if move.Signature, err = c.heldCA(t).Sign(registry.CAStatement(fixture.Origin, id, 1)); err != nil {
 		t.Fatal(err)
 	}
 	c.propose(t, &registrypb.Command{Kind: &registrypb.Command_MoveCa{MoveCa: move}})
 	hourAgo := time.Now().Add(-time.Hour)
-	if err := os.Chtimes(takingPath(c.cfg), hourAgo, hourAgo); err != nil {
+	if err := os.Chtimes(cluster.TakingPath(c.cfg), hourAgo, hourAgo); err != nil {
 		t.Fatal(err)
 	}
-	c.scheduler.Run(t.Context(), c.takeCAJob())
-	if holder := c.caHolder(); holder != id {
+	c.scheduler.Run(t.Context(), c.cluster.TakeCAJob())
+	if holder := c.cluster.CAHolder(); holder != id {
 		t.Errorf("the CA is at %s; want it to stay at %s", holder, id)
 	}
-	if _, err := c.authority(t.Context()); !errors.Is(err, rpc.ErrElsewhere) {
+	if _, err := c.cluster.CA(t.Context()); !errors.Is(err, rpc.ErrElsewhere) {
 		t.Errorf("authority of another member = %v; want ErrElsewhere", err)
 	}
 	operator := rpc.CallerOf(ctx)
 	operator.Session = "signed in"
-	s, err := networkService{n: c.Node}.Status(rpc.WithCaller(ctx, operator), &nodepb.StatusRequest{})
+	s, err := c.Node.networkService().Status(rpc.WithCaller(ctx, operator), &nodepb.StatusRequest{})
 	if alarms := strings.Join(s.GetAlarms(), "\n"); err != nil || !strings.Contains(alarms, c.cfg.Path("ca")) {
 		t.Errorf("alarms %q, %v; want one about the copy that lies here", alarms, err)
 	}

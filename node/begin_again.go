@@ -12,6 +12,10 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/recovery"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -30,8 +34,8 @@ type BeginOptions struct {
 // BeginAgain makes the data directory of a network's only centre from a registry snapshot, after all centres were lost. The centre has a new
 // identity, and goes on with the log, the numbers and the registrants of the old ones once its node is started. Until the last step the
 // directory belongs to no network, and everything may be repeated.
-func BeginAgain(ctx context.Context, cfg config.Config, dir string, o BeginOptions) (_ *Founded, err error) {
-	if err := freshDataDir(cfg); err != nil {
+func BeginAgain(ctx context.Context, cfg config.Config, dir string, o BeginOptions) (_ *cluster.Founded, err error) {
+	if err := cluster.FreshDataDir(cfg); err != nil {
 		return nil, err
 	}
 	d, err := readSnapshot(dir)
@@ -62,12 +66,12 @@ func BeginAgain(ctx context.Context, cfg config.Config, dir string, o BeginOptio
 	if ca, err := identity.LoadCA(o.CA); err == nil && len(ca.Chain) > len(registry.CAs(network)) {
 		return nil, fmt.Errorf("the CA in %s came after this snapshot: take a newer snapshot, or the copy of the CA before: %w", o.CA, rpc.ErrInvalid)
 	}
-	ca, err := bringCA(cfg, o.CA, network.GetName(), network.GetCaCertificate())
+	ca, err := cluster.BringCA(cfg, o.CA, network.GetName(), network.GetCaCertificate())
 	if err != nil {
 		return nil, err
 	}
 	for _, raw := range o.Certificates {
-		if err := bearsOut(state, raw); err != nil {
+		if err := cluster.BearsOut(state, raw); err != nil {
 			return nil, fmt.Errorf("a certificate proves that the network went on after this snapshot: %w: look for a newer one; to go on from "+
 				"here would give its numbers to other records. If there is none, found a new network, and keep this one's certificates and "+
 				"policy files: they hold as they are", err)
@@ -80,11 +84,11 @@ func BeginAgain(ctx context.Context, cfg config.Config, dir string, o BeginOptio
 	if err != nil {
 		return nil, err
 	}
-	if err := issueOwn(cfg, ca, member.GetSerial()); err != nil {
+	if err := cluster.IssueOwn(cfg, ca, member.GetSerial()); err != nil {
 		return nil, err
 	}
-	if _, err := os.Stat(gossipKeyPath(cfg)); errors.Is(err, fs.ErrNotExist) {
-		if err := writeDurable(gossipKeyPath(cfg), newGossipKey()); err != nil {
+	if _, err := os.Stat(cluster.GossipKeyPath(cfg)); errors.Is(err, fs.ErrNotExist) {
+		if err := datadir.WriteFile(cluster.GossipKeyPath(cfg), cluster.NewGossipKey()); err != nil {
 			return nil, err
 		}
 	}
@@ -95,13 +99,13 @@ func BeginAgain(ctx context.Context, cfg config.Config, dir string, o BeginOptio
 	if err := state.Close(); err != nil { // once the directory belongs to the network, nothing may fail that removes its registry
 		return nil, err
 	}
-	err = saveNetwork(cfg, &nodepb.EnrolReply{
+	err = datadir.SaveNetwork(cfg, &nodepb.EnrolReply{
 		Network: d.Network, Origin: d.Origin, Member: member, CaCertificate: ca.Cert.Raw, Members: []*registrypb.Member{member},
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &Founded{ServerID: id, Origin: d.Origin, CAFingerprint: fmt.Sprintf("%x", ca.Fingerprint())}, nil
+	return &cluster.Founded{ServerID: id, Origin: d.Origin, CAFingerprint: fmt.Sprintf("%x", ca.Fingerprint())}, nil
 }
 
 // beginImport removes what an interrupted import has left, and nothing else: a registry that is there may be the last one.
@@ -127,11 +131,11 @@ func inherit(cfg config.Config, state *registry.State, ca *identity.CA, o BeginO
 	if err != nil {
 		return nil, nil, err
 	}
-	k, err := loadKeys(cfg, network.GetOrigin())
+	k, err := keyring.Load(cfg, network.GetOrigin(), nil)
 	if err != nil {
 		return nil, nil, err
 	}
-	bundle, _, _, err := openEscrow(state, cfg.Centre, o.Secret)
+	bundle, _, _, err := recovery.OpenEscrow(state, cfg.Centre, o.Secret)
 	if err != nil {
 		return nil, nil, fmt.Errorf("keys of centre %s: %w", cfg.Centre, err)
 	}
@@ -161,7 +165,7 @@ func inherit(cfg config.Config, state *registry.State, ca *identity.CA, o BeginO
 	if err := k.StoreLogKeys(string(logKey)); err != nil {
 		return nil, nil, err
 	}
-	m, err := describe(cfg, k)
+	m, err := cluster.DescribeMember(cfg, k)
 	if err != nil {
 		return nil, nil, err
 	}

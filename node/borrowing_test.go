@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/storage"
 	"dengbei/registry"
 )
 
@@ -16,14 +18,14 @@ func TestWhoBorrows(t *testing.T) {
 	}
 	backup := func(text string) string {
 		name := o.backup(t, []byte(text))[0].Name
-		if _, err := o.docs.PutBytes(owned, o.chain[len(o.chain)-1]); err != nil {
+		if _, err := o.docs.PutBytes(fixture.Owned, o.chain[len(o.chain)-1]); err != nil {
 			t.Fatal(err)
 		}
 		return name
 	}
 	asks := func(what string, serial uint64, name string, want bool) {
 		t.Helper()
-		if got, err := o.borrows(copyOf{"330100", owned}, serial, name); got != want || err != nil {
+		if got, err := o.storage.Borrows(storage.CopyOf{Holder: "330100", Repository: fixture.Owned}, serial, name); got != want || err != nil {
 			t.Errorf("%s: borrows = %t, %v; want %t", what, got, err, want)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -17,10 +18,10 @@ import (
 // certify signs statements and publishes a checkpoint, as a running node does all the time.
 func (c *testCentre) certify(t *testing.T) {
 	t.Helper()
-	if _, err := c.signatory.some(t.Context()); err != nil {
+	if _, err := c.checkpoint.Signer.Some(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.publisher().publish(t.Context()); err != nil {
+	if err := c.checkpoint.NewPublisher().Publish(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -31,22 +32,22 @@ func TestCancellationTakesTwoOfficers(t *testing.T) {
 	id := c.accepted(t, "one")
 	c.register(t)
 	c.certify(t)
-	number := c.records(t, id)[0].GetNumber()
-	records := recordsService{n: c.Node}
+	number := c.recordsOf(t, id)[0].GetNumber()
+	service := c.Node.recordsService()
 	first, second := c.caller(t, "registrar", identity.Registrar), c.caller(t, "deputy", identity.Registrar)
 	show := &nodepb.ShowRecordRequest{Number: number}
 
-	if s, err := records.Status(first, show); err != nil || s.GetState() != "certified" || len(s.GetFile()) > 0 {
+	if s, err := service.Status(first, show); err != nil || s.GetState() != "certified" || len(s.GetFile()) > 0 {
 		t.Fatalf("Status = %v, %v; want it certified, and no file", s, err)
 	}
-	if _, err := records.PrepareCancellation(first, &nodepb.PrepareCancellationRequest{Number: number, Reason: " "}); !errors.Is(err, rpc.ErrState) {
+	if _, err := service.PrepareCancellation(first, &nodepb.PrepareCancellationRequest{Number: number, Reason: " "}); !errors.Is(err, rpc.ErrState) {
 		t.Errorf("PrepareCancellation without a reason = %v", err)
 	}
-	if _, err := records.Cancel(second, &nodepb.CancelRequest{Number: number}); !errors.Is(err, registry.ErrNotPrepared) {
+	if _, err := service.Cancel(second, &nodepb.CancelRequest{Number: number}); !errors.Is(err, registry.ErrNotPrepared) {
 		t.Errorf("Cancel before a preparation = %v", err)
 	}
 	const reason = "登记有误：误登其他单位的档案"
-	v, err := records.PrepareCancellation(first, &nodepb.PrepareCancellationRequest{Number: number, Reason: reason})
+	v, err := service.PrepareCancellation(first, &nodepb.PrepareCancellationRequest{Number: number, Reason: reason})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,13 +56,13 @@ func TestCancellationTakesTwoOfficers(t *testing.T) {
 		t.Errorf("prepared: %s, %v; want it certified still, for a week", v.GetState(), got)
 	}
 	decision := &nodepb.CancelRequest{Number: number, Seed: v.GetRecord().GetCancellation().GetSeed()}
-	if _, err := records.Cancel(first, decision); !errors.Is(err, registry.ErrSameOfficer) || strings.Count(err.Error(), registry.ErrSameOfficer.Error()) != 1 {
+	if _, err := service.Cancel(first, decision); !errors.Is(err, registry.ErrSameOfficer) || strings.Count(err.Error(), registry.ErrSameOfficer.Error()) != 1 {
 		t.Errorf("Cancel by who prepared it = %v; want ErrSameOfficer, said once", err)
 	}
-	if v, err = records.Cancel(second, decision); err != nil || v.GetState() != "cancelled" || v.GetCancellation().GetDecidedBy() != "deputy@330000" {
+	if v, err = service.Cancel(second, decision); err != nil || v.GetState() != "cancelled" || v.GetCancellation().GetDecidedBy() != "deputy@330000" {
 		t.Fatalf("Cancel = %v, %v; want it cancelled by deputy", v, err)
 	}
-	if again, err := records.Cancel(second, decision); err != nil || again.GetState() != "cancelled" {
+	if again, err := service.Cancel(second, decision); err != nil || again.GetState() != "cancelled" {
 		t.Errorf("Cancel after a lost reply = %v", err)
 	}
 
@@ -69,31 +70,31 @@ func TestCancellationTakesTwoOfficers(t *testing.T) {
 	if err := c.restore(t, number); err != nil {
 		t.Errorf("restore a cancelled record: %v", err)
 	}
-	rec := c.records(t, id)[0]
+	rec := c.recordsOf(t, id)[0]
 	for _, sealed := range [][]byte{rec.GetCancellation().GetSealed(), rec.GetEnded().GetSealed()} {
 		if bytes.Contains(sealed, []byte("误登")) || bytes.Contains(sealed, []byte("deputy")) {
 			t.Error("the registry holds reason or officer in clear")
 		}
 	}
-	stranger := cancellationOf(nil, rec)
+	stranger := records.CancellationOf(nil, rec)
 	if stranger.GetReason() != "" || stranger.GetPreparedBy() != "" || stranger.GetPreparedAtMillis() == 0 {
 		t.Errorf("without keys = %v; want to see that there is one, and no more", stranger)
 	}
 
 	// The certificate is still given out, and says what it is worth; the proof follows the next checkpoint.
-	if _, err := records.Status(first, show); !errors.Is(err, rpc.ErrNotPublished) {
+	if _, err := service.Status(first, show); !errors.Is(err, rpc.ErrNotPublished) {
 		t.Errorf("Status before a checkpoint = %v; want ErrNotPublished", err)
 	}
 	c.certify(t)
-	raw, err := records.Certificate(first, show)
+	raw, err := service.Certificate(first, show)
 	if err != nil || raw.GetStatus().GetState() != "cancelled" || raw.GetStatus().GetEndedAtMillis() != rec.GetEnded().GetAtMillis() {
 		t.Fatalf("Certificate = %v, %v; want it to say that the record is cancelled", raw.GetStatus(), err)
 	}
-	s, err := records.Status(first, show)
+	s, err := service.Status(first, show)
 	if err != nil {
 		t.Fatal(err)
 	}
-	policy, err := c.ledger.state().Policy()
+	policy, err := c.ledger.State().Policy()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,7 +108,7 @@ func TestCancellationTakesTwoOfficers(t *testing.T) {
 	}
 	c.catalogued(t)
 	for state, want := range map[string]int{"cancelled": 1, "certified": 0, "superseded": 0} {
-		if r, err := records.List(first, &nodepb.ListRecordsRequest{State: state}); err != nil || len(r.GetRecords()) != want {
+		if r, err := service.List(first, &nodepb.ListRecordsRequest{State: state}); err != nil || len(r.GetRecords()) != want {
 			t.Errorf("List of what is %s = %v, %v; want %d records", state, r.GetRecords(), err, want)
 		}
 	}
@@ -119,19 +120,19 @@ func TestStatusOfASupersededRecord(t *testing.T) {
 	c := newTestCentre(t)
 	first := c.accepted(t, "one")
 	c.register(t)
-	old := c.records(t, first)[0].GetNumber()
+	old := c.recordsOf(t, first)[0].GetNumber()
 	second := c.amending(t, old, "two")
 	c.register(t)
 	c.certify(t)
-	s, err := recordsService{n: c.Node}.Status(c.caller(t, "unit", identity.Registrant), &nodepb.ShowRecordRequest{Number: old})
+	s, err := c.Node.recordsService().Status(c.caller(t, "unit", identity.Registrant), &nodepb.ShowRecordRequest{Number: old})
 	if err != nil {
 		t.Fatal(err)
 	}
-	policy, err := c.ledger.state().Policy()
+	policy, err := c.ledger.State().Policy()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if e, err := certificate.VerifyStatus(s.GetFile(), policy); err != nil || e.Number != old || e.Successor != c.records(t, second)[0].GetNumber() {
+	if e, err := certificate.VerifyStatus(s.GetFile(), policy); err != nil || e.Number != old || e.Successor != c.recordsOf(t, second)[0].GetNumber() {
 		t.Errorf("VerifyStatus = %+v, %v; want the successor", e, err)
 	}
 }

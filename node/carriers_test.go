@@ -20,6 +20,9 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/node/identity"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/offsite"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -82,9 +85,9 @@ func TestCarriersHaveEverything(t *testing.T) {
 		last = c.accepted(t, text)
 		c.register(t)
 	}
-	number := c.records(t, last)[0].GetNumber()
+	number := c.recordsOf(t, last)[0].GetNumber()
 	ctx := c.caller(t, "wang", identity.Custodian)
-	s := carriersService{n: c.Node}
+	s := offsite.CarriersServer{Service: c.Node.offsite}
 
 	report := func(req *nodepb.ReportCarrierRequest) *nodepb.Carrier {
 		t.Helper()
@@ -96,7 +99,7 @@ func TestCarriersHaveEverything(t *testing.T) {
 	}
 	sets := func() []string {
 		t.Helper()
-		v, err := recordsService{n: c.Node}.Show(ctx, &nodepb.ShowRecordRequest{Number: number})
+		v, err := c.Node.recordsService().Show(ctx, &nodepb.ShowRecordRequest{Number: number})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -132,7 +135,7 @@ func TestCarriersHaveEverything(t *testing.T) {
 	if got := sets(); len(got) > 0 {
 		t.Errorf("before any carrier was read back the record is on sets %v; want none", got)
 	}
-	if due, err := c.dueCarriers(time.Now(), time.Time{}); err != nil || len(due) != len(all) {
+	if due, err := c.offsite.DueCarriers(time.Now(), time.Time{}); err != nil || len(due) != len(all) {
 		t.Errorf("due are %v, %v; want each carrier, which has to be read back", due, err)
 	}
 
@@ -158,7 +161,7 @@ func TestCarriersHaveEverything(t *testing.T) {
 	if got := sets(); !slices.Equal(got, []string{"sealed"}) {
 		t.Errorf("after all were read back the record is on sets %v; want sealed", got)
 	}
-	password, err := identity.ReadPrivate(repositoryPasswordPath(c.cfg, all[0].written.Repository))
+	password, err := identity.ReadPrivate(datadir.RepositoryPasswordPath(c.cfg, all[0].written.Repository))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -176,7 +179,7 @@ func TestCarriersHaveEverything(t *testing.T) {
 
 	// A damaged one is written again, and all others are read.
 	later := time.Now().AddDate(4, 0, 1)
-	due, err := c.dueCarriers(later, time.Time{})
+	due, err := c.offsite.DueCarriers(later, time.Time{})
 	if err != nil || len(due) != 1 || due[0].GetCount() != uint32((len(all)+9)/10) {
 		t.Fatalf("after four years due are %v, %v; want a tenth of %d carriers", due, err, len(all))
 	}
@@ -196,7 +199,7 @@ func TestCarriersWrittenAtOnce(t *testing.T) {
 	c := newTestCentre(t)
 	c.accepted(t, "one")
 	c.register(t)
-	ctx, s := c.caller(t, "wang", identity.Custodian), carriersService{n: c.Node}
+	ctx, s := c.caller(t, "wang", identity.Custodian), offsite.CarriersServer{Service: c.Node.offsite}
 	load := func(number, set string, during func()) (*loadStream, error) {
 		l := &loadStream{ctx: ctx, dir: t.TempDir(), number: number, during: during}
 		return l, s.Load(&nodepb.LoadRequest{Set: set, SizeBytes: 1 << 30, Number: number}, l)
@@ -233,7 +236,7 @@ func TestCarriersThatTheCentreDidNotReport(t *testing.T) {
 	c := newTestCentre(t)
 	c.accepted(t, "one")
 	c.register(t)
-	ctx, s := c.caller(t, "wang", identity.Custodian), carriersService{n: c.Node}
+	ctx, s := c.caller(t, "wang", identity.Custodian), offsite.CarriersServer{Service: c.Node.offsite}
 	l := &loadStream{ctx: ctx, dir: t.TempDir(), number: "K-1"}
 	if err := s.Load(&nodepb.LoadRequest{Set: "sealed", SizeBytes: 1 << 30, Number: "K-1"}, l); err != nil {
 		t.Fatal(err)
@@ -248,7 +251,7 @@ func TestCarriersThatTheCentreDidNotReport(t *testing.T) {
 		}
 	}
 	var sound *registrypb.Event
-	err = c.ledger.state().RepositoryEvents(l.written.Repository, []life.Event{life.Carried}, func(e *registrypb.Event) bool { sound = e; return false })
+	err = c.ledger.State().RepositoryEvents(l.written.Repository, []life.Event{life.Carried}, func(e *registrypb.Event) bool { sound = e; return false })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -260,7 +263,7 @@ func TestCarriersThatTheCentreDidNotReport(t *testing.T) {
 		t.Fatal(err)
 	}
 	invented := &registrypb.Event{Repository: sound.GetRepository()}
-	if err := c.journal.fill(invented, life.Carried, map[string]string{eventCarrier: string(text)}); err != nil {
+	if err := c.outbox.Fill(invented, life.Carried, map[string]string{ledger.EventCarrier: string(text)}); err != nil {
 		t.Fatal(err)
 	}
 	for _, e := range []*registrypb.Event{repeated, invented} {
@@ -298,7 +301,7 @@ func TestCarriersOfOthersAreRefused(t *testing.T) {
 	c.accepted(t, "one")
 	c.register(t)
 	ctx := c.caller(t, "wang", identity.Custodian)
-	s := carriersService{n: c.Node}
+	s := offsite.CarriersServer{Service: c.Node.offsite}
 	l := &loadStream{ctx: ctx, dir: t.TempDir(), number: "K-1"}
 	if err := s.Load(&nodepb.LoadRequest{Set: "sealed", SizeBytes: 1 << 20, Number: "K-1"}, l); !errors.Is(err, rpc.ErrInvalid) {
 		t.Errorf("Load of a carrier without room = %v; want ErrInvalid", err)

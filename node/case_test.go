@@ -15,6 +15,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
@@ -34,14 +37,14 @@ func (c *testCentre) handIn(t *testing.T, unit, content, caseID, batch string, a
 	before := c.unit
 	defer func() { c.unit = before }()
 	c.unit = key
-	sub := describeUnit(content)
+	sub := fixture.Submission(content)
 	sub.Registrant, sub.Batch = unit, batch
 	if caseID != "" {
 		sub.Case, sub.Agencies = caseID, append(slices.Clone(agencies), unit)
 		slices.Sort(sub.Agencies)
 	}
 	id, signature := c.sign(t, sub)
-	if _, err := (submissionsService{n: c.Node}).admit(c.caller(t, unit[len("330000/"):], identity.Registrant), sub, signature); err != nil {
+	if _, err := c.Node.ingest.Admit(c.caller(t, unit[len("330000/"):], identity.Registrant), sub, signature); err != nil {
 		t.Fatal(err)
 	}
 	if got := c.receive(t, sub, content); got != id {
@@ -77,7 +80,7 @@ func TestJointCase(t *testing.T) {
 	ask := func(ctx context.Context) string {
 		t.Helper()
 		c.catalogued(t)
-		r, err := recordsService{n: c.Node}.Case(ctx, &nodepb.CaseRequest{Id: id})
+		r, err := c.Node.recordsService().Case(ctx, &nodepb.CaseRequest{Id: id})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -106,27 +109,27 @@ func TestJointCase(t *testing.T) {
 	}
 
 	t.Run("others learn that there is a case", func(t *testing.T) {
-		rec := c.records(t, first)[0]
+		rec := c.recordsOf(t, first)[0]
 		b, err := proto.Marshal(rec)
 		if err != nil || bytes.Contains(b, []byte("2026-7")) || bytes.Contains(b, []byte("gongan")) {
 			t.Errorf("the registry shows the case, or who takes part, %v", err)
 		}
 		plain, err := c.keys.Unseal(rec.GetSealedCase())
-		if err != nil || len(plain)%casePadding != 0 {
-			t.Errorf("%d sealed bytes, %v; want a multiple of %d", len(plain), err, casePadding)
+		if err != nil || len(plain)%records.CasePadding != 0 {
+			t.Errorf("%d sealed bytes, %v; want a multiple of %d", len(plain), err, records.CasePadding)
 		}
 		stranger := identity.Subject{Network: "test", Code: "330282", Serial: 1, Account: "registrar", Roles: []identity.Role{identity.Registrar}}
-		p, err := c.openCase(rec)
-		if err != nil || !slices.Contains(p.Agencies, "330000/gongan") || c.names(stranger, p) {
+		p, err := records.OpenCase(c.keys, rec)
+		if err != nil || !slices.Contains(p.Agencies, "330000/gongan") || c.records.Names(stranger, p) {
 			t.Errorf("%+v, %v; want it hidden from another centre's officer", p, err)
 		}
-		if err := c.maySearch(stranger, id); !errors.Is(err, rpc.ErrDenied) {
+		if err := c.records.MaySearch(stranger, id); !errors.Is(err, rpc.ErrDenied) {
 			t.Errorf("another centre's officer searches for it: %v", err)
 		}
 	})
 
 	t.Run("lists", func(t *testing.T) {
-		service := recordsService{n: c.Node}
+		service := c.Node.recordsService()
 		for _, tt := range []struct {
 			ctx  context.Context
 			want int
@@ -141,10 +144,10 @@ func TestJointCase(t *testing.T) {
 	})
 
 	t.Run("an agency that nobody knows", func(t *testing.T) {
-		sub := describeUnit("x")
+		sub := fixture.Submission("x")
 		sub.Case, sub.Agencies = id, []string{"330000/nobody", "330000/unit"}
 		_, signature := c.sign(t, sub)
-		_, err := submissionsService{n: c.Node}.admit(c.caller(t, "unit", identity.Registrant), sub, signature)
+		_, err := c.Node.ingest.Admit(c.caller(t, "unit", identity.Registrant), sub, signature)
 		if !errors.Is(err, intake.ErrRule) || !strings.Contains(err.Error(), `"330000/nobody" is no registrant of this network; give the ID`) {
 			t.Errorf("admit = %v; want it refused with the way out", err)
 		}
@@ -159,17 +162,17 @@ func TestBatch(t *testing.T) {
 	c.handIn(t, "330000/unit", "three", "", "另一批")
 	c.handIn(t, "330000/other", "four", "", name)
 	c.catalogued(t)
-	service, officer := submissionsService{n: c.Node}, c.caller(t, "registrar", identity.Registrar)
+	service, officer := ingest.SubmissionsServer{Service: c.Node.ingest}, c.caller(t, "registrar", identity.Registrar)
 	r, err := service.List(officer, &nodepb.ListSubmissionsRequest{Batch: name, Registrant: "330000/unit"})
 	if err != nil || len(r.GetSubmissions()) != 2 || r.GetSubmissions()[0].GetId() != one.Hex() || r.GetSubmissions()[1].GetBatch() != name {
 		t.Errorf("submissions of the batch = %v, %v; want two", r.GetSubmissions(), err)
 	}
-	records, err := recordsService{n: c.Node}.List(officer, &nodepb.ListRecordsRequest{Batch: name, Registrant: "330000/unit"})
+	records, err := c.Node.recordsService().List(officer, &nodepb.ListRecordsRequest{Batch: name, Registrant: "330000/unit"})
 	if err != nil || len(records.GetRecords()) != 2 {
 		t.Errorf("records of the batch = %v, %v; want two", records.GetRecords(), err)
 	}
 	// After a disaster the registry alone knows.
-	if v, err := service.registeredView(two); err != nil || v.GetBatch() != name {
+	if v, err := service.RegisteredView(two); err != nil || v.GetBatch() != name {
 		t.Errorf("registeredView = %v, %v; want the batch", v, err)
 	}
 }

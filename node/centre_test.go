@@ -4,21 +4,21 @@ import (
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"path/filepath"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/config"
-	"dengbei/node/consensus"
 	"dengbei/node/identity"
-	"dengbei/node/internal/job"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/intake"
@@ -29,8 +29,12 @@ import (
 // registry. Tests take the desk's steps one by one.
 type testCentre struct {
 	*Node
-	unit ed25519.PrivateKey // signs what 330000/unit hands in
+	unit  ed25519.PrivateKey // signs what 330000/unit hands in
+	unfit atomic.Pointer[error]
 }
+
+// failProposals has every proposal fail with err from now on; nil ends that.
+func (c *testCentre) failProposals(err error) { c.unfit.Store(&err) }
 
 func newTestCentre(t testing.TB, change ...func(*config.Config)) *testCentre {
 	t.Helper()
@@ -46,7 +50,7 @@ func newTestCentre(t testing.TB, change ...func(*config.Config)) *testCentre {
 	if err := cfg.Validate(); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Found(cfg, FoundOptions{Name: "test", Origin: testOrigin, Quorum: 1}); err != nil {
+	if _, err := cluster.Found(cfg, cluster.FoundOptions{Name: "test", Origin: fixture.Origin, Quorum: 1}); err != nil {
 		t.Fatal(err)
 	}
 	return startTestCentre(t, cfg)
@@ -62,40 +66,22 @@ func startTestCentre(t testing.TB, cfg config.Config) *testCentre {
 		}
 	}
 	n := newNode(cfg, slog.New(slog.DiscardHandler))
-	onClose := func(f func() error) {
-		t.Cleanup(func() {
-			if err := f(); err != nil {
-				t.Error(err)
-			}
-		})
-	}
+	onClose := fixture.CloseWith(t)
 	do(n.open(onClose))
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	do(err)
-	const pulse = 50 * time.Millisecond
-	n.raft, err = consensus.Start(consensus.Config{
-		Dir: cfg.Path("raft"), ServerID: n.serverID, FSM: n.fsm, Listener: listener, Applied: n.fsm.AppliedIndex,
-		Dial:   func(context.Context, string) (net.Conn, error) { return nil, errors.New("nobody else is there") },
-		Timing: consensus.Timing{Heartbeat: pulse, Election: pulse, LeaderLease: pulse, Commit: pulse / 10, Transport: time.Second},
-	})
-	do(err)
-	onClose(n.raft.Close)
-	do(n.assemble(onClose))
-	ctx, stop := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() { n.ledger.run(ctx) })
-	t.Cleanup(func() {
-		stop()
-		running.Wait()
-	})
-	n.scheduler.Run(t.Context(), n.foundingJob(n.raft.Bootstrap))
-	for end := time.Now().Add(10 * time.Second); !n.raft.IsLeader(); job.Sleep(t.Context(), pulse/10) {
-		if time.Now().After(end) {
-			t.Fatal("the centre does not lead")
-		}
-	}
-	n.scheduler.Run(t.Context(), n.consultJob())
+	n.raft = fixture.SoleVoter(t, cfg.Path("raft"), n.serverID, n.fsm)
 	c := &testCentre{Node: n}
+	n.ledger = ledger.New(n.raft, n.fsm, n.peers, n.serverID, func(ctx context.Context) error {
+		if err := c.unfit.Load(); err != nil && *err != nil {
+			return *err
+		}
+		return n.cluster.Fit(ctx)
+	}, n.log)
+	do(n.assemble(onClose))
+	do(n.wire(onClose))
+	fixture.RunUntilEnd(t, n.ledger.Run)
+	n.scheduler.Run(t.Context(), n.cluster.FoundingJob(n.raft.Bootstrap))
+	fixture.AwaitLead(t, n.raft)
+	n.scheduler.Run(t.Context(), n.cluster.ConsultJob())
 	c.newUnitKey(t)
 	return c
 }
@@ -123,17 +109,6 @@ func (c *testCentre) propose(t testing.TB, command *registrypb.Command) *nodepb.
 	return o
 }
 
-// describe describes records of one file each.
-func describeUnit(contents ...string) *intake.Submission {
-	sub := &intake.Submission{Registrant: "330000/unit", Authority: "330000"}
-	for _, text := range contents {
-		sub.Records = append(sub.Records, intake.Record{Title: "a record", Files: []intake.File{{
-			Path: "正文.txt", SizeBytes: int64(len(text)), SHA256: digest.Of([]byte(text)), SM3: digest.OfSM3([]byte(text)),
-		}}})
-	}
-	return sub
-}
-
 func (c *testCentre) sign(t *testing.T, sub *intake.Submission) (digest.Digest, []byte) {
 	t.Helper()
 	id, err := intake.ID(sub)
@@ -146,7 +121,7 @@ func (c *testCentre) sign(t *testing.T, sub *intake.Submission) (digest.Digest, 
 // received takes records of one file each into the quarantine.
 func (c *testCentre) received(t *testing.T, contents ...string) digest.Digest {
 	t.Helper()
-	return c.receive(t, describeUnit(contents...), contents...)
+	return c.receive(t, fixture.Submission(contents...), contents...)
 }
 
 // receive takes a described submission into the quarantine.
@@ -185,7 +160,7 @@ func (c *testCentre) accepted(t *testing.T, contents ...string) digest.Digest {
 func (c *testCentre) accept(t *testing.T, id digest.Digest) {
 	t.Helper()
 	c.inspected(t, id, "PASS")
-	if err := c.desk.Decide(id, "accept", c.officer("registrar"), nil); err != nil {
+	if err := c.pipeline.Decide(id, "accept", c.officer("registrar"), nil); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -197,7 +172,7 @@ func (c *testCentre) inspected(t *testing.T, id digest.Digest, result string) in
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := c.desk.setState(id, func(s *intake.State) error {
+	if err := c.pipeline.SetState(id, func(s *intake.State) error {
 		s.Phase, s.Report, s.Inspection = intake.Inspected, report, result
 		return nil
 	}); err != nil {
@@ -210,7 +185,7 @@ func (c *testCentre) inspected(t *testing.T, id digest.Digest, result string) in
 func (c *testCentre) register(t *testing.T) {
 	t.Helper()
 	for range 20 {
-		progress, err := c.desk.registerOnce(t.Context())
+		progress, err := c.pipeline.RegisterOnce(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -232,9 +207,45 @@ func (c *testCentre) state(t *testing.T, id digest.Digest) intake.State {
 
 // logSecret returns the key with which the log signs.
 func (c *testCentre) logSecret() (string, error) {
-	policy, err := c.ledger.state().Policy()
+	policy, err := c.ledger.State().Policy()
 	if err != nil {
 		return "", err
 	}
 	return c.keys.LogKey(policy.Spec().Logs[0].VKey)
+}
+
+func (c *testCentre) heldCA(t testing.TB) *identity.CA {
+	t.Helper()
+	ca, err := c.ca.Current()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return ca
+}
+
+// rewire builds everything again that is only in memory, as a restart does: after a test has changed the configuration or a part.
+func (n *Node) rewire(t testing.TB) {
+	t.Helper()
+	if err := n.wireParts(); err != nil {
+		t.Fatal(err)
+	}
+	n.rewireServices(t)
+}
+
+// rewireServices builds the services again over the parts that there are.
+func (n *Node) rewireServices(t testing.TB) {
+	t.Helper()
+	if err := n.wireServices(fixture.CloseWith(t)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// reloadKeys reads the keys from the disk again.
+func (c *testCentre) reloadKeys(t testing.TB) {
+	t.Helper()
+	var err error
+	if c.keys, err = keyring.Load(c.cfg, fixture.Origin, c.registeredAuthorityKey); err != nil {
+		t.Fatal(err)
+	}
+	c.rewire(t)
 }

@@ -1,81 +1,29 @@
 package node
 
 import (
-	"context"
 	"errors"
-	"log/slog"
 	"testing"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"dengbei/node/alarm"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
-func TestClockIsJudgedByTheOthers(t *testing.T) {
-	const hour = time.Hour
-	for _, tt := range []struct {
-		name   string
-		others []time.Duration
-		fit    bool
-	}{
-		{"alone", nil, true},
-		{"all agree", []time.Duration{time.Second, -time.Minute}, true},
-		{"another one is wrong", []time.Duration{0, hour}, true},
-		{"another one is behind", []time.Duration{-hour, 0}, true},
-		{"an hour ahead of both", []time.Duration{-hour, -hour}, false},
-		{"an hour behind both", []time.Duration{hour, hour}, false},
-		{"one answers, and this is ahead of it", []time.Duration{-hour}, false},
-		{"one answers, and this is behind it", []time.Duration{hour}, true},
-		{"two of five are behind", []time.Duration{-hour, -hour, 0, 0}, true},
-		{"three of five are behind", []time.Duration{-hour, -hour, -hour, 0}, false},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			if err := judge(tt.others); (err == nil) != tt.fit || err != nil && !errors.Is(err, rpc.ErrNoLeader) {
-				t.Errorf("judge(%v) = %v; want fit %t", tt.others, err, tt.fit)
-			}
-		})
-	}
-}
-
-// A leader with a wrong clock proposes nothing from its first moment on, and leaves.
-func TestWrongClockProposesNothing(t *testing.T) {
+func TestUnfitLeaderProposesNothing(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	asked, left, term := 0, 0, uint64(7)
-	var others []time.Duration
-	judged := &clock{
-		term:   func() uint64 { return term },
-		others: func(context.Context) []time.Duration { asked++; return others },
-		leave:  func(context.Context) error { left++; return nil },
-		alarm:  c.incidents.For(alarm.Clock), log: slog.New(slog.DiscardHandler),
+	c.failProposals(rpc.ErrNoLeader)
+	before := c.ledger.State().Applied()
+	if _, err := c.ledger.ProposeOne(t.Context(), fixture.NoteKeys()); !errors.Is(err, rpc.ErrNoLeader) {
+		t.Errorf("a proposal of a leader that is unfit: %v; want ErrNoLeader", err)
 	}
-	c.ledger.fit = judged.Fit
-	c.newUnitKey(t)
-	c.newUnitKey(t)
-	if asked != 1 || left != 0 {
-		t.Errorf("the others were asked %d times, and leadership was left %d times; want once a term, and never", asked, left)
-	}
-	judged.mu.Lock()
-	judged.wall = judged.wall.Add(-2 * time.Hour) // as if the clock had been put forward since
-	judged.mu.Unlock()
-	c.newUnitKey(t)
-	c.newUnitKey(t)
-	if asked != 2 {
-		t.Errorf("after the clock was set the others were asked %d times; want once more", asked-1)
-	}
-	term, others = 8, []time.Duration{-time.Hour, -time.Hour}
-	before := c.ledger.state().Applied()
-	for range 2 {
-		if _, err := c.ledger.ProposeOne(t.Context(), nil); !errors.Is(err, rpc.ErrNoLeader) {
-			t.Errorf("a proposal of a leader with a wrong clock: %v; want ErrNoLeader", err)
-		}
-	}
-	if now := c.ledger.state().Applied(); now != before || left != 1 || len(c.incidentTexts()) != 1 {
-		t.Errorf("%d entries came, leadership was left %d times, alarms %q; want none, once, one", now-before, left, c.incidentTexts())
+	if now := c.ledger.State().Applied(); now != before {
+		t.Errorf("%d entries came; want none", now-before)
 	}
 }
 
@@ -86,7 +34,7 @@ func TestVotersKeepHarmfulEntriesOut(t *testing.T) {
 	c := newTestCentre(t)
 	entry := func(change func(*registrypb.Command)) []byte {
 		t.Helper()
-		command := noteKeys()
+		command := fixture.NoteKeys()
 		command.AtMillis = time.Now().UnixMilli()
 		change(command)
 		b, err := registry.EncodeEntry(command)
@@ -107,7 +55,7 @@ func TestVotersKeepHarmfulEntriesOut(t *testing.T) {
 		want error
 	}{
 		{"of now", ahead(0), nil},
-		{"of a clock that is a little ahead", ahead(clockTolerance), nil},
+		{"of a clock that is a little ahead", ahead(cluster.ClockTolerance), nil},
 		{"of the day before", ahead(-24 * time.Hour), nil},
 		{"of tomorrow", ahead(24 * time.Hour), registry.ErrFuture},
 		{"of a later build", newer, registry.ErrUnknownKind},

@@ -21,7 +21,7 @@ import (
 // duplicates inspects a submission and returns what it says of archival codes that are registered.
 func (c *testCentre) duplicates(t *testing.T, id digest.Digest) string {
 	t.Helper()
-	if err := c.desk.inspect(t.Context(), id); err != nil {
+	if err := c.pipeline.Inspect(t.Context(), id); err != nil {
 		t.Fatal(err)
 	}
 	b, err := c.quarantine.Report(id)
@@ -61,7 +61,7 @@ func TestCodesAreRegisteredOnce(t *testing.T) {
 	}
 	first := c.number(t, one("330000/unit", "J001-WS-0001", "", "first"))
 	items := c.number(t, catalogue("items"))
-	if behind, err := c.files.isBehind(t.Context(), "330000/unit"); behind || err != nil {
+	if behind, err := c.files.IsBehind(t.Context(), "330000/unit"); behind || err != nil {
 		t.Errorf("a moment after the registration: behind is %t, %v", behind, err)
 	}
 	c.catalogued(t)
@@ -85,7 +85,7 @@ func TestCodesAreRegisteredOnce(t *testing.T) {
 	// What is registered and handed in again, because it was lost, is not inspected, and has its codes all the same.
 	c.emptyQuarantine(t)
 	again := catalogue("items")
-	if err := c.desk.inspect(t.Context(), again); err != nil {
+	if err := c.pipeline.Inspect(t.Context(), again); err != nil {
 		t.Fatal(err)
 	}
 	if b, err := os.ReadFile(filepath.Join(c.quarantine.RecordDir(again, 0), intake.BagCodes)); err != nil || string(b) != "J001-WS-0002\nJ001-WS-0003\n" {

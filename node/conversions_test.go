@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -19,17 +20,17 @@ func TestConversionLeavesTheOriginal(t *testing.T) {
 	c := newTestCentre(t)
 	original := c.registeredRecords(t, "an old format\n")[0]
 	const content = "a new format\n"
-	sub := describeUnit(content)
+	sub := fixture.Submission(content)
 	sub.Records[0].Converts = original.GetNumber()
 	id := c.receive(t, sub, content)
 	c.accept(t, id)
 	c.register(t)
-	converted := c.records(t, id)[0]
+	converted := c.recordsOf(t, id)[0]
 	// A crash before the submission's state was kept: all of it is done again.
-	if err := c.desk.noteConversions(id, []string{converted.GetNumber()}); err != nil {
+	if err := c.pipeline.NoteConversions(id, []string{converted.GetNumber()}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.journal.some(t.Context()); err != nil {
+	if _, err := c.outbox.Some(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	c.catalogued(t)
@@ -37,7 +38,7 @@ func TestConversionLeavesTheOriginal(t *testing.T) {
 	ctx := c.caller(t, "unit", identity.Registrant)
 	show := func(number string) *nodepb.Record {
 		t.Helper()
-		v, err := recordsService{n: c.Node}.Show(ctx, &nodepb.ShowRecordRequest{Number: number, Events: 10})
+		v, err := c.Node.recordsService().Show(ctx, &nodepb.ShowRecordRequest{Number: number, Events: 10})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -57,10 +58,10 @@ func TestConversionLeavesTheOriginal(t *testing.T) {
 		t.Errorf("restore the original: %v", err)
 	}
 
-	sub = describeUnit("another\n")
+	sub = fixture.Submission("another\n")
 	sub.Records[0].Converts = registry.Number{Authority: "330000", Year: 2020, Serial: 1}.String()
 	_, signature := c.sign(t, sub)
-	if _, err := (submissionsService{n: c.Node}).admit(ctx, sub, signature); !errors.Is(err, registry.ErrUnknownRecord) {
+	if _, err := c.Node.ingest.Admit(ctx, sub, signature); !errors.Is(err, registry.ErrUnknownRecord) {
 		t.Errorf("admit of what was converted from nothing = %v; want ErrUnknownRecord", err)
 	}
 }
@@ -70,11 +71,11 @@ func TestAnOriginalOutlivesItsTermAfterAConversion(t *testing.T) {
 	c := newTestCentre(t)
 	records := c.expired(t, "lately", "long ago")
 	for i, want := range []error{rpc.ErrState, nil} {
-		c.noteConversion(records[i].GetNumber(), "another", "330000/unit", time.Now().AddDate(-2-2*i, 0, 0))
-		if _, err := c.journal.some(t.Context()); err != nil {
+		c.pipeline.NoteConversion(records[i].GetNumber(), "another", "330000/unit", time.Now().AddDate(-2-2*i, 0, 0))
+		if _, err := c.outbox.Some(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.Node.appraised(appraisal.Verdict{Number: records[i].GetNumber()}); !errors.Is(err, want) {
+		if _, err := c.Node.preservation.Appraised(appraisal.Verdict{Number: records[i].GetNumber()}); !errors.Is(err, want) {
 			t.Errorf("converted %d years ago: %v; want %v", 2+2*i, err, want)
 		}
 	}

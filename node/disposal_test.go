@@ -1,8 +1,10 @@
 package node
 
 import (
+	"cmp"
 	"encoding/hex"
 	"errors"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -11,10 +13,14 @@ import (
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/check"
 	"dengbei/chunkstore/digest"
-	"dengbei/chunkstore/removal"
 	"dengbei/chunkstore/repository"
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/offsite"
+	"dengbei/node/internal/preservation"
+	"dengbei/node/internal/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -33,20 +39,20 @@ func waiting(d time.Duration) func(*config.Config) {
 // expired registers records of one file each whose retention term ended long ago.
 func (c *testCentre) expired(t *testing.T, contents ...string) []*registrypb.Record {
 	t.Helper()
-	sub := describeUnit(contents...)
+	sub := fixture.Submission(contents...)
 	for i := range sub.Records {
 		sub.Records[i].Metadata = []intake.Element{{Name: "年度", Value: "2001"}, {Name: "保管期限", Value: "10年"}}
 	}
 	id := c.receive(t, sub, contents...)
 	c.accept(t, id)
 	c.register(t)
-	return c.records(t, id)
+	return c.recordsOf(t, id)
 }
 
 // appraised has a group put records on the list of what is to be destroyed.
 func (c *testCentre) appraised(t *testing.T, records ...*registrypb.Record) *nodepb.Disposal {
 	t.Helper()
-	d, err := disposalsService{n: c.Node}.Appraise(c.caller(t, "registrar", identity.Registrar),
+	d, err := preservation.DisposalsServer{Service: c.Node.preservation}.Appraise(c.caller(t, "registrar", identity.Registrar),
 		&nodepb.AppraiseRequest{Report: reportOn(t, records...)})
 	if err != nil {
 		t.Fatal(err)
@@ -80,7 +86,7 @@ func reportUntil(t *testing.T, year int, records ...*registrypb.Record) string {
 // destroyed appraises records, has that approved, and releases them.
 func (c *testCentre) destroyed(t *testing.T, records ...*registrypb.Record) *nodepb.Disposal {
 	t.Helper()
-	s := disposalsService{n: c.Node}
+	s := preservation.DisposalsServer{Service: c.Node.preservation}
 	d := c.appraised(t, records...)
 	if _, err := s.Approve(c.caller(t, "deputy", identity.Registrar), &nodepb.DecideDisposalRequest{Id: d.GetId()}); err != nil {
 		t.Fatal(err)
@@ -96,7 +102,7 @@ func (c *testCentre) destroyed(t *testing.T, records ...*registrypb.Record) *nod
 func (c *testCentre) carry(t *testing.T, number string) {
 	t.Helper()
 	l := &loadStream{ctx: c.caller(t, "archivist", identity.Custodian), dir: t.TempDir(), number: number}
-	s := carriersService{n: c.Node}
+	s := offsite.CarriersServer{Service: c.Node.offsite}
 	if err := s.Load(&nodepb.LoadRequest{Set: number, SizeBytes: 1 << 30, Number: number}, l); err != nil {
 		t.Fatalf("carrier %s: %v", number, err)
 	}
@@ -110,14 +116,14 @@ func (c *testCentre) carry(t *testing.T, number string) {
 }
 
 // sound fails unless the centre's repository is whole, reads back, and is what the registry says.
-func (c *testCentre) sound(t *testing.T, expected ...error) *ownRepository {
+func (c *testCentre) sound(t *testing.T, expected ...error) *storage.Repository {
 	t.Helper()
-	c.keeper.forget("330000-standard-1")
-	own, err := c.keeper.Registered(t.Context(), "330000-standard-1")
+	c.repos.Forget("330000-standard-1")
+	own, err := c.repos.Registered(t.Context(), "330000-standard-1")
 	if err != nil {
 		t.Fatal(err)
 	}
-	findings, err := check.Check(t.Context(), own.repo, check.Options{ReadData: true})
+	findings, err := check.Check(t.Context(), own.Repo, check.Options{ReadData: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -126,31 +132,33 @@ func (c *testCentre) sound(t *testing.T, expected ...error) *ownRepository {
 			t.Errorf("the repository is damaged: %v", f)
 		}
 	}
-	if newest, err := c.keeper.isNewest(own); err != nil || !newest {
+	newest := false
+	if err := c.repos.Write(own, func(*storage.Writer) error { newest = true; return nil }); err != nil || !newest {
 		t.Errorf("its set is the newest: %t, %v", newest, err)
 	}
+	set := c.registeredFiles(t, own)
 	there := 0
 	for _, kind := range chunkstore.Kinds() {
-		for e, err := range own.files.List(t.Context(), kind) {
-			if _, ok := own.set.File(e.Name.String()); err != nil || !ok {
+		for e, err := range own.Files.List(t.Context(), kind) {
+			if _, ok := set.File(e.Name.String()); err != nil || !ok {
 				t.Errorf("%s is on the disk and not in the set, %v", e.Name, err)
 			}
 			there++
 		}
 	}
-	for f := range own.set.Files() {
-		if _, ok := document(f.Name); ok {
+	for f := range set.Files() {
+		if _, ok := storage.DocumentDigest(f.Name); ok {
 			there++
 		}
 	}
-	if there != own.set.Len() {
-		t.Errorf("%d files are there; want %d", there, own.set.Len())
+	if there != set.Len() {
+		t.Errorf("%d files are there; want %d", there, set.Len())
 	}
 	return own
 }
 
-func has(own *ownRepository, content string) bool {
-	return len(own.repo.Locate(repository.DataBlob, repository.IDOf(digest.Of([]byte(content))))) > 0
+func has(own *storage.Repository, content string) bool {
+	return len(own.Repo.Locate(repository.DataBlob, repository.IDOf(digest.Of([]byte(content))))) > 0
 }
 
 func TestOnlyWhatIsOnTheOrderIsDestroyed(t *testing.T) {
@@ -163,12 +171,12 @@ func TestOnlyWhatIsOnTheOrderIsDestroyed(t *testing.T) {
 	c.carry(t, "K-01")
 
 	d := c.destroyed(t, gone...)
-	if due, err := c.dueDisposals(time.Now(), time.Time{}); err != nil || len(due) != 1 || !strings.Contains(due[0].GetText(), "K-01") ||
+	if due, err := c.preservation.DueDisposals(time.Now(), time.Time{}); err != nil || len(due) != 1 || !strings.Contains(due[0].GetText(), "K-01") ||
 		!slices.Equal(d.GetReleases()[0].GetCarriers(), []string{"K-01"}) {
 		t.Errorf("due are %v, %v; want the carrier, which nobody but people can destroy", due, err)
 	}
 	c.carry(t, "K-02")
-	if d.GetState() != disposalDone || len(d.GetReleases()) != 1 || len(d.GetReleases()[0].GetCopies()) != 1 ||
+	if d.GetState() != preservation.DisposalDone || len(d.GetReleases()) != 1 || len(d.GetReleases()[0].GetCopies()) != 1 ||
 		d.GetReleases()[0].GetCopies()[0].GetDeletedAtMillis() == 0 ||
 		!slices.Equal(d.GetReleases()[0].GetWitnesses(), []string{"监销员甲", "监销员乙"}) {
 		t.Errorf("released: %v; want it done, witnessed, and signed for by the centre", d)
@@ -193,7 +201,7 @@ func TestOnlyWhatIsOnTheOrderIsDestroyed(t *testing.T) {
 	// Record and certificate stay, and anybody can be shown what became of it.
 	c.certify(t)
 	show := &nodepb.ShowRecordRequest{Number: gone[0].GetNumber(), Events: 100}
-	service, reader := recordsService{n: c.Node}, c.caller(t, "unit", identity.Registrant)
+	service, reader := c.Node.recordsService(), c.caller(t, "unit", identity.Registrant)
 	v, err := service.Show(reader, show)
 	if err != nil || v.GetState() != "destroyed" || v.GetTitle() != "a record" ||
 		!slices.ContainsFunc(v.GetEvents(), func(e *nodepb.RecordEvent) bool { return e.GetKind() == string(life.Destroy) }) {
@@ -207,7 +215,7 @@ func TestOnlyWhatIsOnTheOrderIsDestroyed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	policy, err := c.ledger.state().Policy()
+	policy, err := c.ledger.State().Policy()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -219,7 +227,7 @@ func TestOnlyWhatIsOnTheOrderIsDestroyed(t *testing.T) {
 		!strings.Contains(e.Refusal().Error(), "destroyed by order") {
 		t.Errorf("VerifyStatus = %+v, %v; want the destruction of that record", e, err)
 	}
-	if err := recheckLog(t.Context(), c.ledger.state(), 0); err != nil {
+	if err := checkpoint.RecheckLog(t.Context(), c.ledger.State(), 0); err != nil {
 		t.Errorf("the log is no longer what its records give: %v", err)
 	}
 
@@ -235,7 +243,7 @@ func TestDisposalTakesTwoAndTime(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t, waiting(time.Hour))
 	records := c.expired(t, "one", "two")
-	s, first, second := disposalsService{n: c.Node}, c.caller(t, "registrar", identity.Registrar), c.caller(t, "deputy", identity.Registrar)
+	s, first, second := preservation.DisposalsServer{Service: c.Node.preservation}, c.caller(t, "registrar", identity.Registrar), c.caller(t, "deputy", identity.Registrar)
 	c.catalogued(t)
 	if due, err := s.Due(first, &nodepb.DueRecordsRequest{}); err != nil || len(due.GetRecords()) != 2 || due.GetRecords()[0].GetFormed() != 2001 {
 		t.Errorf("Due = %v, %v; want the two whose term has ended", due, err)
@@ -252,7 +260,7 @@ func TestDisposalTakesTwoAndTime(t *testing.T) {
 	if _, err := s.Release(second, release); !errors.Is(err, registry.ErrNotAppraised) {
 		t.Errorf("Release before an approval = %v", err)
 	}
-	if d, err := s.Approve(second, decide); err != nil || d.GetState() != disposalApproved ||
+	if d, err := s.Approve(second, decide); err != nil || d.GetState() != preservation.DisposalApproved ||
 		time.Until(time.UnixMilli(d.GetReleasableAtMillis())) < 50*time.Minute {
 		t.Fatalf("Approve = %v, %v; want it approved, and an hour to wait", d, err)
 	}
@@ -263,7 +271,7 @@ func TestDisposalTakesTwoAndTime(t *testing.T) {
 		t.Errorf("Stop without a reason = %v", err)
 	}
 	decide.Reason = "名单有误"
-	if d, err := s.Stop(first, decide); err != nil || d.GetState() != disposalStopped || d.GetStoppedWhy() != "名单有误" {
+	if d, err := s.Stop(first, decide); err != nil || d.GetState() != preservation.DisposalStopped || d.GetStoppedWhy() != "名单有误" {
 		t.Errorf("Stop = %v, %v", d, err)
 	}
 	for _, r := range records {
@@ -279,7 +287,7 @@ func TestARecordThatHasToStayAfterAllIsNotDestroyed(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t, waiting(0))
 	records := c.expired(t, "kept", "converted")
-	s, first, second := disposalsService{n: c.Node}, c.caller(t, "registrar", identity.Registrar), c.caller(t, "deputy", identity.Registrar)
+	s, first, second := preservation.DisposalsServer{Service: c.Node.preservation}, c.caller(t, "registrar", identity.Registrar), c.caller(t, "deputy", identity.Registrar)
 	approved := func(year int, rec *registrypb.Record) (string, error) {
 		d, err := s.Appraise(first, &nodepb.AppraiseRequest{Report: reportUntil(t, year, rec)})
 		if err == nil {
@@ -291,8 +299,8 @@ func TestARecordThatHasToStayAfterAllIsNotDestroyed(t *testing.T) {
 	for i, meanwhile := range []func() error{
 		func() error { _, err := approved(next+1, records[0]); return err },
 		func() error {
-			c.noteConversion(records[1].GetNumber(), "another", "330000/unit", time.Now())
-			_, err := c.journal.some(t.Context())
+			c.pipeline.NoteConversion(records[1].GetNumber(), "another", "330000/unit", time.Now())
+			_, err := c.outbox.Some(t.Context())
 			return err
 		},
 	} {
@@ -319,7 +327,7 @@ func TestHeldRecordStays(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t, waiting(0))
 	records := c.expired(t, "wanted by a court", "nobody wants this")
-	s, first, second := disposalsService{n: c.Node}, c.caller(t, "registrar", identity.Registrar), c.caller(t, "deputy", identity.Registrar)
+	s, first, second := preservation.DisposalsServer{Service: c.Node.preservation}, c.caller(t, "registrar", identity.Registrar), c.caller(t, "deputy", identity.Registrar)
 	d := c.appraised(t, records...)
 	if _, err := s.Approve(second, &nodepb.DecideDisposalRequest{Id: d.GetId()}); err != nil {
 		t.Fatal(err)
@@ -332,7 +340,7 @@ func TestHeldRecordStays(t *testing.T) {
 		t.Errorf("Release while a submission is being registered = %v; want ErrState", err)
 	}
 	c.register(t)
-	if err := c.restore(t, c.records(t, pending)[0].GetNumber()); err != nil {
+	if err := c.restore(t, c.recordsOf(t, pending)[0].GetNumber()); err != nil {
 		t.Errorf("the submission that was being registered: %v", err)
 	}
 	hold := &nodepb.HoldRecordRequest{Number: records[0].GetNumber(), Reason: "法院调查"}
@@ -340,7 +348,7 @@ func TestHeldRecordStays(t *testing.T) {
 		h.GetHolds()[0].GetReason() != "法院调查" {
 		t.Fatalf("Hold = %v, %v", h, err)
 	}
-	if d, err := s.Release(second, release); err != nil || d.GetState() != disposalApproved || d.GetDestroyed() != 1 {
+	if d, err := s.Release(second, release); err != nil || d.GetState() != preservation.DisposalApproved || d.GetDestroyed() != 1 {
 		t.Fatalf("Release = %v, %v; want one of two destroyed", d, err)
 	}
 	if err := c.restore(t, records[0].GetNumber()); err != nil {
@@ -364,24 +372,24 @@ func TestHeldRecordStays(t *testing.T) {
 	if _, err := s.Lift(second, hold); err != nil {
 		t.Fatal(err)
 	}
-	if d, err := s.Release(second, release); err != nil || d.GetState() != disposalDone {
+	if d, err := s.Release(second, release); err != nil || d.GetState() != preservation.DisposalDone {
 		t.Errorf("Release after two = %v, %v; want it done", d, err)
 	}
 	c.sound(t)
 }
 
 // destructionOf returns that of a record, approved and not begun.
-func (c *testCentre) destructionOf(t *testing.T, rec *registrypb.Record) (*destruction, *registrypb.Repository) {
+func (c *testCentre) destructionOf(t *testing.T, rec *registrypb.Record) (*preservation.Destruction, *registrypb.Repository) {
 	t.Helper()
-	s, d, ctx := disposalsService{n: c.Node}, c.appraised(t, rec), c.caller(t, "deputy", identity.Registrar)
+	s, d, ctx := preservation.DisposalsServer{Service: c.Node.preservation}, c.appraised(t, rec), c.caller(t, "deputy", identity.Registrar)
 	_, refused := s.Approve(ctx, &nodepb.DecideDisposalRequest{Id: d.GetId()})
-	found, unknown := s.find(ctx, d.GetId(), true)
-	order, unseen := c.witnessed(ctx, []string{"甲", "乙"})
-	r, err := c.ledger.state().Repository(rec.GetRepository())
+	found, unknown := s.Find(ctx, d.GetId(), true)
+	order, unseen := c.preservation.Witnessed(ctx, []string{"甲", "乙"})
+	r, err := c.ledger.State().Repository(rec.GetRepository())
 	if err := errors.Join(refused, unknown, unseen, err); err != nil {
 		t.Fatal(err)
 	}
-	return &destruction{n: c.Node, id: found.GetAppraisal().GetId(), records: []*registrypb.Record{rec}, order: order}, r
+	return &preservation.Destruction{Service: c.preservation, ID: found.GetAppraisal().GetId(), Records: []*registrypb.Record{rec}, Order: order}, r
 }
 
 // What an order has released goes, whatever comes between it and the deletion, and does not come back with the next backup.
@@ -393,29 +401,37 @@ func TestCrashBetweenOrderAndDeletion(t *testing.T) {
 			c := newTestCentre(t, waiting(0))
 			records := c.expired(t, "doomed", "stays")
 			x, r := c.destructionOf(t, records[0])
-			own, end, err := c.takeRepository(t.Context(), r.GetId())
-			if err != nil {
-				t.Fatal(err)
+			var reply error // to the order, which is registered all the same
+			if mishap == "the reply is lost" {
+				reply = rpc.ErrOutcomeUnknown
 			}
-			before := own.set
-			ordered, err := x.command(t.Context(), r, own)
-			if end(); err != nil || !ordered {
+			ordered := false
+			err := c.storage.Rewrite(t.Context(), r.GetId(), func(w *storage.Rewriter) error {
+				order, surplus, err := x.OrderFor(t.Context(), r, w)
+				if err != nil || order == nil {
+					return err
+				}
+				return w.Release(surplus, func(m *registrypb.Manifest) error {
+					err := x.Register(t.Context(), order, m)
+					ordered = err == nil
+					return cmp.Or(err, reply)
+				})
+			})
+			if !errors.Is(err, reply) || !ordered {
 				t.Fatalf("the order is registered: %t, %v", ordered, err)
 			}
 			switch mishap {
 			case "the process ends":
-				c.keeper.forget(r.GetId())
+				c.repos.Forget(r.GetId())
 				fallthrough
 			case "the deletion fails":
 				records = append(records, c.expired(t, "comes later")...)
-			default:
-				own.set = before
 			}
-			if err := c.followAll(t.Context()); err != nil {
+			if err := c.storage.FollowAll(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			show := &nodepb.ShowDisposalRequest{Id: hex.EncodeToString(x.id)[:8]}
-			v, err := disposalsService{n: c.Node}.Show(c.caller(t, "deputy", identity.Registrar), show)
+			show := &nodepb.ShowDisposalRequest{Id: hex.EncodeToString(x.ID)[:8]}
+			v, err := preservation.DisposalsServer{Service: c.Node.preservation}.Show(c.caller(t, "deputy", identity.Registrar), show)
 			if err != nil || v.GetReleases()[0].GetCopies()[0].GetDeletedAtMillis() == 0 {
 				t.Errorf("Show = %v, %v; want the centre's word for the deletion", v, err)
 			}
@@ -435,41 +451,58 @@ func TestCrashBetweenOrderAndDeletion(t *testing.T) {
 func TestUnansweredRewriteIsDecidedBeforeTheNextBackup(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t, waiting(0))
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	x, r := c.destructionOf(t, c.expired(t, "doomed", "stays")[0])
-	own, end, err := c.takeRepository(t.Context(), r.GetId())
-	must(err)
-	s, done, err := x.store(own)
-	must(err)
-	plan, err := removal.Rewrite(t.Context(), s, x.paths())
-	must(errors.Join(err, done()))
-	added, _, err := c.keeper.added(t.Context(), own, plan.Moves[0].To)
-	must(err)
-	next, err := c.keeper.next(own, "", added, nil)
-	must(err)
-	c.keeper.unanswered.Store(x.rewrite(next))
-	end()
+	dir := c.cfg.Path("repositories", r.GetId(), "snapshots")
+	before := namesIn(t, dir)
+	c.failProposals(rpc.ErrOutcomeUnknown)
+	if _, err := x.Prepare(t.Context(), r); !errors.Is(err, rpc.ErrOutcomeUnknown) {
+		t.Fatalf("prepare = %v; want no answer", err)
+	}
+	c.failProposals(nil)
+	added := slices.DeleteFunc(namesIn(t, dir), func(name string) bool { return slices.Contains(before, name) })
+	if len(added) != 1 {
+		t.Fatalf("the rewrite has added the snapshots %q; want one", added)
+	}
+	rewritten, err := digest.Parse(added[0])
+	if err != nil {
+		t.Fatal(err)
+	}
 
 	c.expired(t, "comes later")
 	// Until the order the old index is there beside the new one, and chance may have put all that stays of a pack into it alone.
-	if _, err := c.sound(t, check.ErrRepeated).repo.LoadSnapshot(t.Context(), plan.Moves[0].To); err != nil || c.keeper.unanswered.Load() != nil {
-		t.Errorf("the rewritten snapshot: %v; want it there, and answered", err)
+	if _, err := c.sound(t, check.ErrRepeated).Repo.LoadSnapshot(t.Context(), rewritten); err != nil {
+		t.Errorf("the rewritten snapshot: %v; want it there", err)
 	}
+	set, gap, err := c.repos.RegisteredSet(t.Context(), r.GetId())
+	if _, registered := set.File("snapshots/" + added[0]); !registered || errors.Join(gap, err) != nil {
+		t.Errorf("the rewritten snapshot is registered: %t, %v, %v; want it registered", registered, gap, err)
+	}
+	c.failProposals(rpc.ErrOutcomeUnknown)
+	if err := c.repos.CatchUp(t.Context()); err != nil {
+		t.Errorf("CatchUp = %v; want the rewrite answered, and not proposed again", err)
+	}
+}
+
+func namesIn(t *testing.T, dir string) (names []string) {
+	t.Helper()
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	return names
 }
 
 // tooEarly puts records on a list that have to be kept.
 func (c *testCentre) tooEarly(t *testing.T) {
 	t.Helper()
-	s, ctx := disposalsService{n: c.Node}, c.caller(t, "registrar", identity.Registrar)
+	s, ctx := preservation.DisposalsServer{Service: c.Node.preservation}, c.caller(t, "registrar", identity.Registrar)
 	for _, tt := range []struct{ formed, retention, want string }{
 		{"2020", "永久", "kept for ever"}, {"2020", "30年", "2050-12-31"}, {"2020", "", "give it one first"},
 	} {
-		sub := describeUnit(tt.retention + tt.formed)
+		sub := fixture.Submission(tt.retention + tt.formed)
 		sub.Records[0].Metadata = []intake.Element{{Name: "年度", Value: tt.formed}, {Name: "保管期限", Value: tt.retention}}
 		if tt.retention == "" {
 			sub.Records[0].Metadata = sub.Records[0].Metadata[:1]
@@ -477,7 +510,7 @@ func (c *testCentre) tooEarly(t *testing.T) {
 		id := c.receive(t, sub, tt.retention+tt.formed)
 		c.accept(t, id)
 		c.register(t)
-		if _, err := s.Appraise(ctx, &nodepb.AppraiseRequest{Report: reportOn(t, c.records(t, id)[0])}); !errors.Is(err, rpc.ErrState) ||
+		if _, err := s.Appraise(ctx, &nodepb.AppraiseRequest{Report: reportOn(t, c.recordsOf(t, id)[0])}); !errors.Is(err, rpc.ErrState) ||
 			!strings.Contains(err.Error(), tt.want) {
 			t.Errorf("retention %q: %v; want it refused, saying %q", tt.retention, err, tt.want)
 		}

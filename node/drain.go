@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"dengbei/node/internal/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -14,7 +15,7 @@ import (
 // Drain has this centre take nothing new on, and says what still depends on its node. Asked again it says how far that is.
 func (s networkService) Drain(ctx context.Context, req *nodepb.DrainRequest) (*nodepb.DrainReply, error) {
 	n := s.n
-	if err := n.own(ctx); err != nil {
+	if err := call.RequireOwnCentre(ctx, n.cfg.Centre); err != nil {
 		return nil, err
 	}
 	if req.GetCode() != n.cfg.Centre {
@@ -30,7 +31,7 @@ func (s networkService) Drain(ctx context.Context, req *nodepb.DrainRequest) (*n
 	if err != nil {
 		return nil, err
 	}
-	m, err := n.ledger.state().MemberByServerID(n.serverID)
+	m, err := n.ledger.State().MemberByServerID(n.serverID)
 	if err != nil || m.GetDrainingSinceMillis() == 0 {
 		return &nodepb.DrainReply{}, err
 	}
@@ -38,7 +39,7 @@ func (s networkService) Drain(ctx context.Context, req *nodepb.DrainRequest) (*n
 	if reply.Waits, err = n.dependents(ctx, m); err != nil {
 		return nil, err
 	}
-	if n.caHolder() == n.serverID {
+	if n.cluster.CAHolder() == n.serverID {
 		reply.Notes = append(reply.Notes, "the network's CA is here: while the node is off nobody is invited, promoted or removed")
 	}
 	return reply, nil
@@ -47,20 +48,20 @@ func (s networkService) Drain(ctx context.Context, req *nodepb.DrainRequest) (*n
 // dependents says what would be missing if this node were switched off now.
 func (n *Node) dependents(ctx context.Context, m *registrypb.Member) ([]string, error) {
 	var waits []string
-	if count := n.desk.waiting(); count > 0 {
+	if count := n.pipeline.Waiting(); count > 0 {
 		waits = append(waits, fmt.Sprintf("%d submissions are received and not registered: see `dengbei submission list`", count))
 	}
 	if n.raft.Leader() == n.serverID {
 		waits = append(waits, "it leads the network: another voter takes over as soon as one is healthy")
 	}
 	if m.GetVoter() {
-		if err := n.votersHold(ctx, m); errors.Is(err, rpc.ErrState) || errors.Is(err, rpc.ErrNoLeader) {
+		if err := n.cluster.VotersHold(ctx, m); errors.Is(err, rpc.ErrState) || errors.Is(err, rpc.ErrNoLeader) {
 			waits = append(waits, err.Error())
 		} else if err != nil {
 			return nil, err
 		}
 	}
-	copies, err := n.ledger.state().CopiesAt(m)
+	copies, err := n.ledger.State().CopiesAt(m)
 	if err != nil {
 		return nil, err
 	}

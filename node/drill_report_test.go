@@ -15,6 +15,9 @@ import (
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -40,7 +43,7 @@ func (s *drillStream) Send(m *nodepb.RunDrillReply) error {
 func (c *testCentre) drillReport(t *testing.T, whole bool) *drill.Report {
 	t.Helper()
 	s := &drillStream{ctx: c.caller(t, "wang", identity.Custodian)}
-	if err := (drillsService{n: c.Node}).Run(&nodepb.RunDrillRequest{Whole: whole}, s); err != nil {
+	if err := (recovery.DrillsServer{Service: c.Node.recovery}).Run(&nodepb.RunDrillRequest{Whole: whole}, s); err != nil {
 		t.Fatal(err)
 	}
 	return c.verified(t, s.last.GetDrill())
@@ -48,7 +51,7 @@ func (c *testCentre) drillReport(t *testing.T, whole bool) *drill.Report {
 
 func (c *testCentre) verified(t *testing.T, d *nodepb.Drill) *drill.Report {
 	t.Helper()
-	policy, err := c.ledger.state().Policy()
+	policy, err := c.ledger.State().Policy()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,32 +68,33 @@ func (c *testCentre) verified(t *testing.T, d *nodepb.Drill) *drill.Report {
 // copyHolder enrols a centre that has a copy of the repository as it is now, and returns the directory of the copy.
 func (c *testCentre) copyHolder(t *testing.T, code string) string {
 	t.Helper()
-	id := c.enrol(t, memberOf(t, code))
+	id := c.enrol(t, fixture.MemberOf(t, code))
 	for _, by := range []string{"330000", code} {
 		c.propose(t, &registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: &registrypb.PutAgreement{
 			Agreement: &registrypb.Agreement{Id: code, Owner: "330000", Holder: code}, By: by,
 		}}})
 	}
-	own, err := c.holdings.store(owned, false)
+	own, err := c.holdings.Store(fixture.Owned, false)
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := filepath.Join(t.TempDir(), owned)
-	copyInto(t, own.files.Dir(), dir)
+	dir := filepath.Join(t.TempDir(), fixture.Owned)
+	copyInto(t, own.Files.Dir(), dir)
 	files, err := chunkstore.Open(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &holder{id: id, store: &backupStore{id: owned, files: files, docs: c.docs, config: own.config}}
+	h := &holder{id: id, store: &storage.Store{ID: fixture.Owned, Files: files, Docs: c.docs, Config: own.Config}}
 	h.serve(t)
-	conn := c.holdings.conn
-	c.holdings.conn = func(server string) (grpc.ClientConnInterface, error) {
+	conn := c.dial
+	c.dial = func(server string) (grpc.ClientConnInterface, error) {
 		if server == id {
 			return h.conn, nil
 		}
 		return conn(server)
 	}
-	m, err := c.ledger.state().Head(owned)
+	c.rewire(t)
+	m, err := c.ledger.State().Head(fixture.Owned)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,9 +102,9 @@ func (c *testCentre) copyHolder(t *testing.T, code string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &registrypb.Receipt{Repository: owned, Manifest: m.GetDigest(), ManifestSequence: m.GetSequence(), Holder: code, HolderSerial: serial,
+	r := &registrypb.Receipt{Repository: fixture.Owned, Manifest: m.GetDigest(), ManifestSequence: m.GetSequence(), Holder: code, HolderSerial: serial,
 		SetRoot: m.GetSetRoot(), Files: m.GetFiles(), SizeBytes: m.GetSizeBytes(), VerifiedAtMillis: 1}
-	r.Signature = ed25519.Sign(receiptKeyOf(code), registry.ReceiptStatement(r))
+	r.Signature = ed25519.Sign(fixture.ReceiptKeyOf(code), registry.ReceiptStatement(r))
 	c.propose(t, &registrypb.Command{Kind: &registrypb.Command_PutReceipt{PutReceipt: &registrypb.PutReceipt{Receipt: r}}})
 	return dir
 }
@@ -151,21 +155,22 @@ func TestDrillReports(t *testing.T) {
 
 	// One that is due does the same by itself, once.
 	c.cfg.DrillEvery = time.Hour
+	c.rewireServices(t)
 	due := time.Now().Add(2 * time.Hour)
 	for range 2 {
-		if err := c.drillDue(t.Context(), due); err != nil {
+		if err := c.recovery.DrillDue(t.Context(), due); err != nil {
 			t.Fatal(err)
 		}
 	}
 	ctx := c.caller(t, "wang", identity.Custodian)
-	list, err := drillsService{n: c.Node}.List(ctx, &nodepb.ListDrillsRequest{})
+	list, err := recovery.DrillsServer{Service: c.Node.recovery}.List(ctx, &nodepb.ListDrillsRequest{})
 	if err != nil || len(list.GetDrills()) != 5 {
 		t.Fatalf("%d drills are registered, %v; want 5", len(list.GetDrills()), err)
 	}
 	if r := c.verified(t, list.GetDrills()[0]); r.By != drill.System || r.Result() != drill.Failed {
 		t.Errorf("the one that was due: %+v", r)
 	}
-	if _, err := (drillsService{n: c.Node}).List(ctx, &nodepb.ListDrillsRequest{Centre: "440000"}); !errors.Is(err, rpc.ErrElsewhere) {
+	if _, err := (recovery.DrillsServer{Service: c.Node.recovery}).List(ctx, &nodepb.ListDrillsRequest{Centre: "440000"}); !errors.Is(err, rpc.ErrElsewhere) {
 		t.Errorf("drills of a centre that is not below this one: %v; want ErrElsewhere", err)
 	}
 }
@@ -178,7 +183,7 @@ func TestOfficersShowThatTheirSharesOpenTheKeys(t *testing.T) {
 	c.certify(t)
 	due := func(in time.Duration) string {
 		t.Helper()
-		items, err := c.dueKeys(time.Now(), time.Now().Add(in))
+		items, err := c.recovery.DueKeys(time.Now(), time.Now().Add(in))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -188,7 +193,7 @@ func TestOfficersShowThatTheirSharesOpenTheKeys(t *testing.T) {
 		return items[0].GetText()
 	}
 	try := func(secret identity.Secret) (*drill.Report, error) {
-		d, err := c.tryKeys(c.caller(t, "operator", identity.Operator), secret)
+		d, err := c.recovery.TryKeys(c.caller(t, "operator", identity.Operator), secret)
 		if err != nil {
 			return nil, err
 		}
@@ -197,7 +202,7 @@ func TestOfficersShowThatTheirSharesOpenTheKeys(t *testing.T) {
 	if _, err := try(identity.Secret{1}); !errors.Is(err, rpc.ErrState) || due(1000*24*time.Hour) != "" {
 		t.Errorf("without a split: %v, due %q", err, due(0))
 	}
-	if err := c.Escrow(t.Context(), identity.Secret{1}, 2, 3); err != nil {
+	if err := c.recovery.Escrow(t.Context(), identity.Secret{1}, 2, 3); err != nil {
 		t.Fatal(err)
 	}
 	if due(24*time.Hour) != "" || !strings.Contains(due(366*24*time.Hour), "never been tried") {
@@ -214,7 +219,7 @@ func TestOfficersShowThatTheirSharesOpenTheKeys(t *testing.T) {
 		t.Errorf("after that %q is due within a year", due(366*24*time.Hour))
 	}
 	// A key that was made since lies in no share.
-	if _, err := c.keeper.Class(t.Context(), "permanent"); err != nil {
+	if _, err := c.repos.Class(t.Context(), "permanent"); err != nil {
 		t.Fatal(err)
 	}
 	if r, err = try(identity.Secret{1}); err != nil || r.Result() != drill.Failed || r.Count(drill.Failed) != 1 {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/approval"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/nodepb"
 	"dengbei/registry/registrypb"
 )
@@ -17,7 +19,7 @@ func TestDue(t *testing.T) {
 	ctx := c.caller(t, "operator", identity.Operator)
 	due := func(days uint32) string {
 		t.Helper()
-		r, err := networkService{n: c.Node}.Due(ctx, &nodepb.DueRequest{Days: days})
+		r, err := c.Node.networkService().Due(ctx, &nodepb.DueRequest{Days: days})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -41,18 +43,18 @@ func TestDue(t *testing.T) {
 
 	// Submissions wait for an officer, then for their registrant.
 	a, b := c.received(t, "one"), c.received(t, "two")
-	if err := c.desk.inspect(t.Context(), a); err != nil {
+	if err := c.pipeline.Inspect(t.Context(), a); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.desk.inspect(t.Context(), b); err != nil {
+	if err := c.pipeline.Inspect(t.Context(), b); err != nil {
 		t.Fatal(err)
 	}
 	want(0, "decision 330000/unit 2; ")
-	if err := c.desk.Decide(a, "return", c.officer("registrar"), []string{"2-1 number missing"}); err != nil {
+	if err := c.pipeline.Decide(a, "return", c.officer("registrar"), []string{"2-1 number missing"}); err != nil {
 		t.Fatal(err)
 	}
 	want(0, "decision 330000/unit 1; correction 330000/unit 1; ")
-	corrected := describeUnit("three")
+	corrected := fixture.Submission("three")
 	corrected.Corrects = a
 	c.receive(t, corrected, "three")
 	want(0, "decision 330000/unit 1; ")
@@ -61,7 +63,7 @@ func TestDue(t *testing.T) {
 	c.accept(t, b)
 	c.register(t)
 	want(0, "copies 330000-standard-1 0; ")
-	c.enrol(t, memberOf(t, "330100"))
+	c.enrol(t, fixture.MemberOf(t, "330100"))
 	now := time.Now()
 	agree := func(id string, until time.Duration, by ...string) {
 		t.Helper()
@@ -72,7 +74,7 @@ func TestDue(t *testing.T) {
 		}
 	}
 	agree("first", 30*24*time.Hour, "330000", "330100")
-	c.enrol(t, memberOf(t, "330200"))
+	c.enrol(t, fixture.MemberOf(t, "330200"))
 	want(7, "copies 330000-standard-1 0; ") // one holder is not enough
 	c.rule(t, func(p *registrypb.Protection) {
 		p.Classes = []*registrypb.ProtectionClass{{Name: "standard", Copies: 2}}
@@ -84,7 +86,7 @@ func TestDue(t *testing.T) {
 	agree("second", 300*24*time.Hour, "330000")
 	want(0, "")
 
-	err := c.signApproval(AutoApproval{Name: "summer", Authority: "330000", Registrant: "*", Results: []string{"PASS"}, ValidUntil: time.Now().Add(time.Hour)})
+	err := c.cluster.SignApproval(approval.Policy{Name: "summer", Authority: "330000", Registrant: "*", Results: []string{"PASS"}, ValidUntil: time.Now().Add(time.Hour)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,7 +94,7 @@ func TestDue(t *testing.T) {
 
 	// What cannot be read hides nothing else.
 	agree("third", 300*24*time.Hour, "330100")
-	if err := os.WriteFile(approvalPath(c.cfg), []byte("{"), 0o600); err != nil {
+	if err := os.WriteFile(approval.Path(c.cfg), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	want(0, "failure 330000 0; agreement third 0; ")

@@ -1,8 +1,6 @@
 package node
 
 import (
-	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -12,8 +10,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
-	"dengbei/node/rpc"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/certificate"
 	"dengbei/registry/tlog"
@@ -22,11 +21,11 @@ import (
 // catalogued has the catalogue take up all that is registered, with the files.
 func (c *testCentre) catalogued(t *testing.T) {
 	t.Helper()
-	if _, err := c.catalogue.CatchUp(t.Context(), c.ledger.state()); err != nil {
+	if _, err := c.catalogue.CatchUp(t.Context(), c.ledger.State()); err != nil {
 		t.Fatal(err)
 	}
 	for range 20 {
-		n, err := c.files.some(t.Context(), time.Now())
+		n, err := c.files.Some(t.Context(), time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -42,14 +41,14 @@ func TestFindFile(t *testing.T) {
 	c := newTestCentre(t)
 	first, second := c.accepted(t, "one", "the form"), c.accepted(t, "two", "the form")
 	c.register(t)
-	service := recordsService{n: c.Node}
+	service := c.Node.recordsService()
 	unit, other, officer := c.caller(t, "unit", identity.Registrant), c.caller(t, "other", identity.Registrant), c.caller(t, "registrar", identity.Registrar)
 
 	c.catalogued(t)
-	if _, err := c.signatory.some(t.Context()); err != nil {
+	if _, err := c.checkpoint.Signer.Some(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.publisher().publish(t.Context()); err != nil {
+	if err := c.checkpoint.NewPublisher().Publish(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	c.catalogued(t)
@@ -84,7 +83,7 @@ func TestFindFile(t *testing.T) {
 
 	t.Run("the answer is a proof", func(t *testing.T) {
 		x := find("one").GetFound()[0]
-		policy, err := c.ledger.state().Policy()
+		policy, err := c.ledger.State().Policy()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -116,7 +115,7 @@ func TestFindFile(t *testing.T) {
 	t.Run("a no says what it does not know", func(t *testing.T) {
 		c.accepted(t, "late")
 		c.register(t)
-		if _, err := c.catalogue.CatchUp(t.Context(), c.ledger.state()); err != nil {
+		if _, err := c.catalogue.CatchUp(t.Context(), c.ledger.State()); err != nil {
 			t.Fatal(err)
 		}
 		if r := find("late"); len(r.GetFound()) > 0 || r.GetSearched()[0].GetUnread() != 1 {
@@ -131,19 +130,19 @@ func TestFindFile(t *testing.T) {
 	t.Run("a lost record is found when it has come back", func(t *testing.T) {
 		id := c.accepted(t, "regained")
 		c.register(t)
-		if _, err := c.catalogue.CatchUp(t.Context(), c.ledger.state()); err != nil {
+		if _, err := c.catalogue.CatchUp(t.Context(), c.ledger.State()); err != nil {
 			t.Fatal(err)
 		}
-		rec := c.records(t, id)[0]
-		c.noteLoss(rec, true)
-		if err := c.catalogue.Postpone(t.Context(), time.Now().Add(listPause), rec.GetSeq()); err != nil { // as after a failure
+		rec := c.recordsOf(t, id)[0]
+		c.losses.Mark(rec, true)
+		if err := c.catalogue.Postpone(t.Context(), time.Now().Add(records.ListPause), rec.GetSeq()); err != nil { // as after a failure
 			t.Fatal(err)
 		}
 		c.catalogued(t)
 		if r := find("regained"); len(r.GetFound()) > 0 || r.GetSearched()[0].GetUnread() != 1 {
 			t.Errorf("while it is lost: %v; want one record not looked through", r)
 		}
-		c.noteLoss(rec, false)
+		c.losses.Mark(rec, false)
 		c.catalogued(t)
 		if r := find("regained"); len(r.GetFound()) != 1 {
 			t.Errorf("afterwards: %v; want it found", r)
@@ -151,9 +150,9 @@ func TestFindFile(t *testing.T) {
 	})
 
 	t.Run("a record that cannot be read is named", func(t *testing.T) {
-		id := c.records(t, first)[0].GetRepository()
-		c.keeper.forget(id)
-		if err := os.Rename(repositoryPasswordPath(c.cfg, id), filepath.Join(t.TempDir(), "password")); err != nil {
+		id := c.recordsOf(t, first)[0].GetRepository()
+		c.repos.Forget(id)
+		if err := os.Rename(datadir.RepositoryPasswordPath(c.cfg, id), filepath.Join(t.TempDir(), "password")); err != nil {
 			t.Fatal(err)
 		}
 		if r := find("one"); len(r.GetFound()) > 0 || r.GetSearched()[0].GetUnread() != 1 || !strings.Contains(r.GetSearched()[0].GetFailure(), numbers[0]) {
@@ -168,64 +167,4 @@ func foundNumbers(r *nodepb.FindRecordsReply) string {
 		out = append(out, x.GetRecord().GetRecord().GetNumber())
 	}
 	return strings.Join(out, " ")
-}
-
-func TestFindScope(t *testing.T) {
-	who := func(code string, role identity.Role) identity.Subject {
-		return identity.Subject{Network: "test", Code: code, Serial: 1, Account: "somebody", Roles: []identity.Role{role}}
-	}
-	members := []string{"330000", "330100", "330102", "330102", "330105", "330200", "330282"}
-	for _, tt := range []struct {
-		name   string
-		who    identity.Subject
-		centre string
-		want   string
-		err    error
-	}{
-		{"a county's officer at home", who("330102", identity.Registrar), "330102", "true []", nil},
-		{"a city's officer at home", who("330100", identity.Registrar), "330100", "true [330102 330105]", nil},
-		{"the province's node asks the county", who("330000", identity.Centre), "330102", "true []", nil},
-		{"a county's officer at the city's node", who("330102", identity.Registrar), "330100", "false [330102]", nil},
-		{"another county's officer", who("330105", identity.Registrar), "330102", "", rpc.ErrDenied},
-		{"another city's node", who("330200", identity.Centre), "330102", "", rpc.ErrDenied},
-		{"a registrant at its centre", who("330102", identity.Registrant), "330102", "true []", nil},
-		{"a registrant above it", who("330102", identity.Registrant), "330100", "", rpc.ErrElsewhere},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			here, below, err := findScope(tt.who, tt.centre, members)
-			if !errors.Is(err, tt.err) {
-				t.Fatalf("findScope: %v; want %v", err, tt.err)
-			}
-			if got := fmt.Sprint(here, below); err == nil && got != tt.want {
-				t.Errorf("findScope = %s; want %s", got, tt.want)
-			}
-		})
-	}
-}
-
-func TestQuestionsAreLimitedPerCaller(t *testing.T) {
-	q := questions{atOnce: maxQuestions, perSec: questionsPerSec}
-	now := time.Now()
-	for i := range maxQuestions {
-		if err := q.Ask("a", now); err != nil {
-			t.Fatalf("question %d: %v", i+1, err)
-		}
-	}
-	if err := q.Ask("a", now); !errors.Is(err, rpc.ErrTooOften) || !strings.Contains(err.Error(), "in 1 s") {
-		t.Errorf("one more at once: %v; want %v and when to ask again", err, rpc.ErrTooOften)
-	}
-	if err := q.Ask("b", now); err != nil {
-		t.Errorf("another caller: %v", err)
-	}
-	if err := q.Ask("a", now.Add(time.Second)); err != nil {
-		t.Errorf("a second later: %v", err)
-	}
-	for i := range 3000 {
-		if err := q.Ask(fmt.Sprint(i), now.Add(time.Duration(i)*time.Second)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if len(q.spent) > 1100 {
-		t.Errorf("%d callers are remembered that asked nothing lately", len(q.spent))
-	}
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/tlog"
@@ -21,10 +23,10 @@ func (w *clients) published(t *testing.T) (size uint64) {
 	for range 3 {
 		w.c.until("a registration", func() bool { return w.register(t.Context(), 0, w.submit(0, 2, false)) })
 	}
-	size = w.c.awaitLeader().ledger.state().Size()
+	size = w.c.awaitLeader().ledger.State().Size()
 	w.c.until("a checkpoint everywhere", func() bool {
 		return !slices.ContainsFunc(w.c.voters, func(v *voter) bool {
-			cp, err := v.now().ledger.state().LatestCheckpoint()
+			cp, err := v.now().ledger.State().LatestCheckpoint()
 			return !v.damaged && (err != nil || cp.GetSize() < size)
 		})
 	})
@@ -36,12 +38,12 @@ func alarmsOf(v *voter) string { return strings.Join(v.now().incidentTexts(), "\
 // A leader with the log's key that says two things of one log is refused by the others, and named there.
 func TestForkedLeaderIsRefusedAndNamed(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, calm)
+	c := newTestNetwork(t, 3, calm)
 	w := &clients{c: c, began: time.Now()}
 	w.found()
 	size := w.published(t)
-	forked := tlog.Checkpoint{Origin: testOrigin, Size: size, Root: rootAt(t, c.voters[0].now().ledger.state(), size-1)}
-	signed := signedAt(t, w.logKey, forked.Size, forked.Root)
+	forked := tlog.Checkpoint{Origin: fixture.Origin, Size: size, Root: fixture.RootAt(t, c.voters[0].now().ledger.State(), size-1)}
+	signed := fixture.SignedAt(t, w.logKey, forked.Size, forked.Root)
 	c.until("an answer to the leader", func() bool {
 		leader := c.awaitLeader()
 		for _, v := range c.voters {
@@ -70,24 +72,24 @@ func TestForkedLeaderIsRefusedAndNamed(t *testing.T) {
 // A centre whose registry was changed on its disk countersigns nothing any more, and it and the leader say so. The others go on.
 func TestChangedReplicaStopsCountersigning(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, calm)
+	c := newTestNetwork(t, 3, calm)
 	w := &clients{c: c, began: time.Now()}
 	w.found()
 	w.published(t)
 	leader := c.awaitLeader().serverID
 	changed := c.voters[slices.IndexFunc(c.voters, func(v *voter) bool { return v.index > 0 && v.id != leader })]
 	changed.kill()
-	records, err := c.voters[0].now().ledger.state().Records(0, 1)
+	records, err := c.voters[0].now().ledger.State().Records(0, 1)
 	if err != nil || len(records) != 1 {
 		t.Fatalf("records %v, %v", records, err)
 	}
-	changed.change(t, recordKey(records[0].GetSeq()), changeTitle)
+	changed.change(t, fixture.RecordKey(records[0].GetSeq()), fixture.ChangeTitle)
 	changed.start()
 	for range 2 { // not only once
 		size := w.published(t)
 		c.until("an alarm of the changed centre", func() bool { return strings.Contains(alarmsOf(changed), "was changed") })
-		root := rootAt(t, c.voters[0].now().ledger.state(), size)
-		if line, err := changed.now().cosigner.Cosign(t.Context(), signedAt(t, w.logKey, size, root)); !errors.Is(err, errOwnLog) {
+		root := fixture.RootAt(t, c.voters[0].now().ledger.State(), size)
+		if line, err := changed.now().cosigner.Cosign(t.Context(), fixture.SignedAt(t, w.logKey, size, root)); !errors.Is(err, checkpoint.ErrOwnLog) {
 			t.Errorf("Cosign of the changed centre = %q, %v; want errOwnLog", line, err)
 		}
 	}
@@ -100,7 +102,7 @@ func TestChangedReplicaStopsCountersigning(t *testing.T) {
 // below it, whoever leads.
 func TestRolledBackCentreSignsNothingTwice(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, calm)
+	c := newTestNetwork(t, 3, calm)
 	w := &clients{c: c, began: time.Now()}
 	w.found()
 	w.published(t)
@@ -133,14 +135,14 @@ func TestRolledBackCentreSignsNothingTwice(t *testing.T) {
 		}
 	}
 	v.start()
-	root := rootAt(t, c.voters[0].now().ledger.state(), size-1)
-	below := signedAt(t, w.logKey, size-1, root)
+	root := fixture.RootAt(t, c.voters[0].now().ledger.State(), size-1)
+	below := fixture.SignedAt(t, w.logKey, size-1, root)
 	c.until("an answer", func() bool {
 		line, err := v.now().cosigner.Cosign(t.Context(), below)
 		if err == nil {
 			t.Fatalf("the centre signs size %d, after %d: %q", size-1, size, line)
 		}
-		return errors.Is(err, errOvertaken)
+		return errors.Is(err, checkpoint.ErrOvertaken)
 	})
 	w.published(t)
 }
@@ -152,26 +154,26 @@ func (v *voter) change(t *testing.T, key []byte, f func(testing.TB, []byte) []by
 	if err != nil || len(dirs) != 1 {
 		t.Fatalf("state of %s: %v, %v", v.id, dirs, err)
 	}
-	changeState(t, dirs[0], key, f)
+	fixture.ChangeState(t, dirs[0], key, f)
 }
 
 // A leader whose tree was changed on its disk signs nothing in the log's name, and lets another centre lead.
 func TestChangedLeaderSignsNothing(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, calm)
+	c := newTestNetwork(t, 3, calm)
 	w := &clients{c: c, began: time.Now()}
 	w.found()
 	size := w.published(t)
 	changed := c.voters[2]
 	changed.kill()
 	changed.damaged = true
-	changed.change(t, []byte{'h', 0, byte(size - 2)}, flipLast) // hash of a leaf at the ragged edge
+	changed.change(t, []byte{'h', 0, byte(size - 2)}, fixture.FlipLast) // hash of a leaf at the ragged edge
 	changed.start()
 	c.until("the changed centre leads and notices", func() bool {
 		leader := c.awaitLeader()
 		if leader.serverID != changed.id {
 			_ = leader.raft.TransferLeadership(t.Context(), changed.id) // it may be behind
-		} else if cp, err := leader.ledger.state().LatestCheckpoint(); err == nil && cp.GetSize() == leader.ledger.state().Size() { // then it has nothing to sign
+		} else if cp, err := leader.ledger.State().LatestCheckpoint(); err == nil && cp.GetSize() == leader.ledger.State().Size() { // then it has nothing to sign
 			w.register(t.Context(), 0, w.submit(0, 1, false))
 		}
 		return slices.ContainsFunc(changed.now().incidentTexts(), func(said string) bool {

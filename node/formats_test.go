@@ -10,6 +10,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
 )
@@ -24,10 +25,10 @@ func TestFormatsInStore(t *testing.T) {
 	const xml, gif = "<?xml version=\"1.0\"?>\n<a/>\n", "GIF89a\x01\x00\x01\x00\x00\x00\x00;"
 	ids := []digest.Digest{c.received(t, xml, gif), c.received(t, gif)}
 	for _, id := range ids {
-		if err := c.desk.inspect(t.Context(), id); err != nil {
+		if err := c.pipeline.Inspect(t.Context(), id); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.desk.Decide(id, "accept", c.officer("registrar"), nil); err != nil {
+		if err := c.pipeline.Decide(id, "accept", c.officer("registrar"), nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -35,7 +36,7 @@ func TestFormatsInStore(t *testing.T) {
 	c.certify(t)
 	c.catalogued(t)
 	ctx := c.caller(t, "registrar", identity.Registrar)
-	r, err := recordsService{n: c.Node}.Formats(ctx, &nodepb.FormatsRequest{})
+	r, err := c.Node.recordsService().Formats(ctx, &nodepb.FormatsRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,11 +47,11 @@ func TestFormatsInStore(t *testing.T) {
 	if want := "fmt/4 2 false, fmt/101 1 true"; strings.Join(got, ", ") != want || r.GetUnread() != 0 {
 		t.Errorf("formats = %s, %d unread; want %s: first what has to be converted", got, r.GetUnread(), want)
 	}
-	list, err := recordsService{n: c.Node}.List(ctx, &nodepb.ListRecordsRequest{FileFormat: "fmt/4"})
+	list, err := c.Node.recordsService().List(ctx, &nodepb.ListRecordsRequest{FileFormat: "fmt/4"})
 	if err != nil || len(list.GetRecords()) != 2 {
 		t.Errorf("records with fmt/4 = %v, %v; want two", list.GetRecords(), err)
 	}
-	sub := describeUnit(xml + " ")
+	sub := fixture.Submission(xml + " ")
 	sub.Records[0].Converts = c.state(t, ids[1]).Numbers[0]
 	c.accept(t, c.receive(t, sub, xml+" "))
 	c.register(t)

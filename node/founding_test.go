@@ -10,33 +10,36 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/fixture"
 	"dengbei/registry/tlog"
 )
 
 // A disk that was full for a moment must not leave a new network without its first entry until somebody restarts it.
 func TestFoundingTriesAgain(t *testing.T) {
 	o := newLeader(t)
-	_, vkey, err := tlog.GenerateLogKey(testOrigin)
+	_, vkey, err := tlog.GenerateLogKey(fixture.Origin)
 	if err != nil {
 		t.Fatal(err)
 	}
-	b, err := proto.Marshal(founding(t, vkey).GetFoundNetwork())
+	b, err := proto.Marshal(fixture.Founding(t, vkey).GetFoundNetwork())
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := writeDurable(foundingPath(o.cfg), b); err != nil {
+	if err := datadir.WriteFile(cluster.FoundingPath(o.cfg), b); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	tries := 0
-	o.scheduler.Run(ctx, o.foundingJob(func(serverID string) error {
+	o.scheduler.Run(ctx, o.cluster.FoundingJob(func(serverID string) error {
 		if tries++; tries == 1 {
 			return errors.New("no space left on device")
 		}
 		return o.raft.Bootstrap(serverID)
 	}))
-	if _, err := os.Stat(foundingPath(o.cfg)); !errors.Is(err, fs.ErrNotExist) || tries != 2 {
+	if _, err := os.Stat(cluster.FoundingPath(o.cfg)); !errors.Is(err, fs.ErrNotExist) || tries != 2 {
 		t.Errorf("after %d tries the network is not founded: %v", tries, err)
 	}
 }

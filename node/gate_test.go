@@ -6,13 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"dengbei/node/internal/fixture"
 	"dengbei/registry/intake"
 )
 
 func TestGateLooksIntoAPlainFolder(t *testing.T) {
 	t.Parallel()
 	const catalogue = "题名,密级\n通知,机密\n"
-	c, sub := newTestCentre(t), describeUnit(catalogue)
+	c, sub := newTestCentre(t), fixture.Submission(catalogue)
 	sub.Records[0].Files[0].Path = "目录.csv"
 	_, signature := c.sign(t, sub)
 	in, err := c.quarantine.Receive(sub, signature, time.Now())

@@ -10,6 +10,8 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/storage"
 	"dengbei/node/rpc"
 )
 
@@ -38,15 +40,15 @@ func TestHealLeavesADamagedFileWhereItIs(t *testing.T) {
 				o.give(t, h, 1)
 			}
 			h.away.Store(tt.away)
-			if _, err := o.docs.PutBytes(owned, o.chain[0]); err != nil {
+			if _, err := o.docs.PutBytes(fixture.Owned, o.chain[0]); err != nil {
 				t.Fatal(err)
 			}
-			store, err := o.holdings.store(owned, true)
+			store, err := o.holdings.Store(fixture.Owned, true)
 			if err != nil {
 				t.Fatal(err)
 			}
 			name := chunkstore.Name{Kind: chunkstore.Pack, ID: pack.SHA256}
-			path := filepath.Join(store.files.Dir(), "data", pack.SHA256.Hex()[:2], pack.SHA256.Hex())
+			path := filepath.Join(store.Files.Dir(), "data", pack.SHA256.Hex()[:2], pack.SHA256.Hex())
 			if err := os.WriteFile(path, []byte("a pack of many blobS"), 0o400); err != nil {
 				t.Fatal(err)
 			}
@@ -55,7 +57,7 @@ func TestHealLeavesADamagedFileWhereItIs(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			err = o.healer.Heal(t.Context(), owned, name, errRead)
+			err = o.repos.Healer.Heal(t.Context(), fixture.Owned, name, errRead)
 			if !errors.Is(err, tt.err) || err != nil && !errors.Is(err, errRead) {
 				t.Errorf("Heal = %v; want %v", err, tt.err)
 			}
@@ -66,10 +68,10 @@ func TestHealLeavesADamagedFileWhereItIs(t *testing.T) {
 			if got, err := os.ReadFile(path); err != nil || string(got) != want {
 				t.Errorf("in its place lies %q, %v; want %q", got, err, want)
 			}
-			if why, err := o.keeper.Closed(owned); err != nil || (why != "") != tt.closed {
+			if why, err := o.repos.Closed(fixture.Owned); err != nil || (why != "") != tt.closed {
 				t.Errorf("closed because of %q, %v; want closed: %t", why, err, tt.closed)
 			}
-			if left, err := store.files.Damaged(); err != nil || len(left) > 0 {
+			if left, err := store.Files.Damaged(); err != nil || len(left) > 0 {
 				t.Errorf("%v lie aside, %v", left, err)
 			}
 		})
@@ -81,22 +83,22 @@ func TestHealWithATroubleOfItsOwn(t *testing.T) {
 	o := newOwner(t)
 	pack := o.backup(t, []byte("config"), []byte("a pack"))[1]
 	o.give(t, o.holder(t, "330100"), 1)
-	if _, err := o.docs.PutBytes(owned, o.chain[0]); err != nil {
+	if _, err := o.docs.PutBytes(fixture.Owned, o.chain[0]); err != nil {
 		t.Fatal(err)
 	}
-	store, err := o.holdings.store(owned, true)
+	store, err := o.holdings.Store(fixture.Owned, true)
 	if err != nil {
 		t.Fatal(err)
 	}
-	tmp := filepath.Join(store.files.Dir(), "tmp")
+	tmp := filepath.Join(store.Files.Dir(), "tmp")
 	if err := errors.Join(os.RemoveAll(tmp), os.WriteFile(tmp, nil, 0o600)); err != nil { // as a disk that takes no writes any more
 		t.Fatal(err)
 	}
-	err = o.healer.Heal(t.Context(), owned, chunkstore.Name{Kind: chunkstore.Pack, ID: pack.SHA256}, fs.ErrNotExist)
-	if err == nil || errors.Is(unreadable(err), rpc.ErrLost) {
+	err = o.repos.Healer.Heal(t.Context(), fixture.Owned, chunkstore.Name{Kind: chunkstore.Pack, ID: pack.SHA256}, fs.ErrNotExist)
+	if err == nil || errors.Is(storage.Unreadable(err), rpc.ErrLost) {
 		t.Errorf("Heal = %v; want an error that does not say that the file is lost", err)
 	}
-	if why, err := o.keeper.Closed(owned); err != nil || why != "" {
+	if why, err := o.repos.Closed(fixture.Owned); err != nil || why != "" {
 		t.Errorf("closed because of %q, %v", why, err)
 	}
 }
@@ -107,7 +109,7 @@ func TestHealBehindAGap(t *testing.T) {
 	h := o.holder(t, "330100")
 	pack := o.backup(t, []byte("config"), []byte("a pack"))[1]
 	h.away.Store(1 << 40)
-	err := o.healer.Heal(t.Context(), owned, chunkstore.Name{Kind: chunkstore.Pack, ID: pack.SHA256}, fs.ErrNotExist)
+	err := o.repos.Healer.Heal(t.Context(), fixture.Owned, chunkstore.Name{Kind: chunkstore.Pack, ID: pack.SHA256}, fs.ErrNotExist)
 	if !errors.Is(err, rpc.ErrAway) {
 		t.Errorf("Heal = %v; want ErrAway", err)
 	}
@@ -115,17 +117,17 @@ func TestHealBehindAGap(t *testing.T) {
 
 // A node that has no file descriptor left calls nothing damaged. Not parallel: the limit is the process's.
 func TestWhatCannotBeOpenedIsNotDamaged(t *testing.T) {
-	files, err := chunkstore.Create(filepath.Join(t.TempDir(), owned))
+	files, err := chunkstore.Create(filepath.Join(t.TempDir(), fixture.Owned))
 	if err != nil {
 		t.Fatal(err)
 	}
-	docs, err := openDocuments(t.TempDir())
+	docs, err := storage.OpenDocuments(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := mendingStore{&backupStore{id: owned, files: files, docs: docs}}
-	pack := fileOf(t, "data/"+digest.Of([]byte("sound")).Hex(), []byte("sound"))
-	put(t, s.backupStore, pack, []byte("sound"))
+	s := storage.RepairingStore{Store: &storage.Store{ID: fixture.Owned, Files: files, Docs: docs}}
+	pack := fixture.FileOf(t, "data/"+digest.Of([]byte("sound")).Hex(), []byte("sound"))
+	put(t, s.Store, pack, []byte("sound"))
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		t.Fatal(err)
@@ -149,49 +151,21 @@ func TestWhatCannotBeOpenedIsNotDamaged(t *testing.T) {
 func TestHealTakesTheConfigFromTheRegistry(t *testing.T) {
 	o := newOwner(t)
 	o.backup(t, []byte("config"))
-	if _, err := o.docs.PutBytes(owned, o.chain[0]); err != nil {
+	if _, err := o.docs.PutBytes(fixture.Owned, o.chain[0]); err != nil {
 		t.Fatal(err)
 	}
-	store, err := o.holdings.store(owned, true)
+	store, err := o.holdings.Store(fixture.Owned, true)
 	if err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(store.files.Dir(), "config")
+	path := filepath.Join(store.Files.Dir(), "config")
 	if err := os.WriteFile(path, []byte("cOnfig"), 0o400); err != nil {
 		t.Fatal(err)
 	}
-	if err := o.healer.Heal(t.Context(), owned, chunkstore.Name{Kind: chunkstore.Config}, fs.ErrNotExist); err != nil {
+	if err := o.repos.Healer.Heal(t.Context(), fixture.Owned, chunkstore.Name{Kind: chunkstore.Config}, fs.ErrNotExist); err != nil {
 		t.Errorf("Heal = %v", err)
 	}
 	if got, err := os.ReadFile(path); err != nil || string(got) != "config" {
 		t.Errorf("the config is %q, %v", got, err)
-	}
-}
-
-// A document that the disk cannot read is to be fetched again, like one that was changed.
-func TestDocumentsThatCannotBeRead(t *testing.T) {
-	if _, err := os.ReadFile("/proc/self/mem"); !errors.Is(err, syscall.EIO) {
-		t.Skip("NOT CHECKED: there is no file here that gives EIO:", err)
-	}
-	docs, err := openDocuments(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	d, err := docs.PutBytes(owned, []byte("report"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	path := docs.path(owned, d)
-	if err := errors.Join(os.Remove(path), os.Symlink("/proc/self/mem", path)); err != nil {
-		t.Fatal(err)
-	}
-	if _, ok, err := (&backupStore{id: owned, docs: docs}).Has(t.Context(), documentName(d)); ok || err != nil {
-		t.Errorf("Has = %t, %v; want it missing", ok, err)
-	}
-	if _, err := docs.PutBytes(owned, []byte("report")); err != nil {
-		t.Fatal(err)
-	}
-	if b, err := docs.Get(owned, d); string(b) != "report" {
-		t.Errorf("after it was put again it is %q, %v", b, err)
 	}
 }

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -21,7 +20,11 @@ import (
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
 	"dengbei/node/config"
-	"dengbei/node/consensus"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/storage"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
@@ -29,9 +32,6 @@ import (
 	"dengbei/replication/manifest"
 	"dengbei/replication/replicationpb"
 )
-
-// owned is the repository whose copies the tests ask for.
-const owned = "330000-standard-1"
 
 // owner is centre 330000 with a replica of the registry, an empty disk, and other centres that may hold its copies.
 type owner struct {
@@ -46,7 +46,7 @@ type owner struct {
 // holder is another centre that serves what the test has put into its store.
 type holder struct {
 	id    string
-	store *backupStore
+	store *storage.Store
 	conn  *grpc.ClientConn
 	away  atomic.Int64 // how many calls fail before the next one is answered
 	asked atomic.Int64
@@ -60,40 +60,35 @@ func newLeader(t *testing.T) *owner { return startOwner(t, true) }
 
 func startOwner(t *testing.T, leads bool) *owner {
 	t.Helper()
-	fsm, err := registry.NewFSM(filepath.Join(t.TempDir(), "state"), registry.Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if err := fsm.Close(); err != nil {
-			t.Error(err)
-		}
-	})
+	fsm := fixture.OpenFSM(t)
 	cfg := config.Config{DataDir: t.TempDir(), Centre: "330000"}
-	docs, err := openDocuments(cfg.Path("documents"))
+	docs, err := storage.OpenDocuments(cfg.Path("documents"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	l, log := &ledger{fsm: fsm}, slog.New(slog.DiscardHandler)
-	o := &owner{state: fsm.State(), holders: map[string]*holder{}, files: map[string][]byte{}}
-	o.Node = newNode(cfg, log)
-	o.ledger, o.keys, o.docs, o.keeper = l, &keys{}, docs, newKeeper(cfg, l, docs, log)
-	o.Node.holdings = newHoldings(cfg, l, o.keys, docs, func(id string) (grpc.ClientConnInterface, error) {
+	o := &owner{Node: newNode(cfg, slog.New(slog.DiscardHandler)), state: fsm.State(), holders: map[string]*holder{}, files: map[string][]byte{}}
+	o.serverID, o.fsm, o.keys, o.docs = "330000-1", fsm, &keyring.Keys{}, docs
+	o.dial = func(id string) (grpc.ClientConnInterface, error) {
 		if h := o.holders[id]; h != nil {
 			return h.conn, nil
 		}
 		return nil, fmt.Errorf("no centre %s", id)
-	}, 1)
-	o.healer = &healer{keeper: o.keeper, holdings: o.holdings, incidents: o.incidents, log: log}
-	o.keeper.heal, o.keeper.healDocument = o.healer.Heal, o.healer.Document
-	if leads {
-		o.lead(t)
 	}
-	_, vkey, err := tlog.GenerateLogKey(testOrigin)
+	if leads {
+		o.raft = fixture.SoleVoter(t, cfg.Path("raft"), o.serverID, fsm)
+		if err := o.raft.Bootstrap(o.serverID); err != nil {
+			t.Fatal(err)
+		}
+		fixture.AwaitLead(t, o.raft)
+	}
+	o.ledger = ledger.New(o.raft, fsm, nil, o.serverID, nil, o.log)
+	fixture.RunUntilEnd(t, o.ledger.Run)
+	o.rewire(t)
+	_, vkey, err := tlog.GenerateLogKey(fixture.Origin)
 	if err != nil {
 		t.Fatal(err)
 	}
-	o.apply(t, founding(t, vkey))
+	o.apply(t, fixture.Founding(t, vkey))
 	o.apply(t, &registrypb.Command{Kind: &registrypb.Command_PutRegistrant{PutRegistrant: &registrypb.PutRegistrant{
 		Registrant: &registrypb.Registrant{Id: "330000/unit", Authority: "330000", Name: "unit", PublicKey: make([]byte, 32)},
 	}}})
@@ -101,58 +96,21 @@ func startOwner(t *testing.T, leads bool) *owner {
 	return o
 }
 
-// lead starts Raft and the loop of proposals.
-func (o *owner) lead(t *testing.T) {
-	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	const pulse = 50 * time.Millisecond
-	o.raft, err = consensus.Start(consensus.Config{
-		Dir: o.cfg.Path("raft"), ServerID: "330000-1", FSM: o.ledger.fsm, Listener: listener, Applied: o.ledger.fsm.AppliedIndex,
-		Dial:   func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed },
-		Timing: consensus.Timing{Heartbeat: pulse, Election: pulse, LeaderLease: pulse, Commit: time.Millisecond, Transport: time.Second},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	t.Cleanup(func() {
-		stop()
-		running.Wait()
-		if err := o.raft.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	if err := o.raft.Bootstrap("330000-1"); err != nil {
-		t.Fatal(err)
-	}
-	*o.ledger = *newLedger(o.raft, o.ledger.fsm, nil, "330000-1", o.log)
-	running.Go(func() { o.ledger.run(ctx) })
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for deadline := time.Now().Add(10 * time.Second); !o.raft.IsLeader(); <-tick.C {
-		if time.Now().After(deadline) {
-			t.Fatal("the only voter does not lead")
-		}
-	}
-}
-
 // apply has a command applied without asking whether a leader would admit it.
 func (o *owner) apply(t *testing.T, c *registrypb.Command) {
 	t.Helper()
 	if o.raft == nil {
-		apply(t, o.state, c)
+		fixture.Apply(t, o.state, c)
 		return
 	}
 	c.AtMillis = 1_790_000_000_000
-	p := &pending{ctx: t.Context(), commands: []*registrypb.Command{c}, done: make(chan struct{})}
-	o.ledger.commit(t.Context(), []*pending{p})
-	err := p.err
+	entry, err := registry.EncodeEntry(c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	results, _, err := o.raft.Propose(t.Context(), entry)
 	if err == nil {
-		err = p.results[0].Err()
+		err = results.([]registry.Result)[0].Err()
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -169,9 +127,9 @@ func (o *owner) repository(t *testing.T, epoch uint32, files ...*registrypb.Repo
 // holder enrols a centre with an agreement for the owner's copies.
 func (o *owner) holder(t *testing.T, code string) *holder {
 	t.Helper()
-	member := memberOf(t, code)
+	member := fixture.MemberOf(t, code)
 	member.Voter = false
-	for _, c := range joining(t, testCA(), member) {
+	for _, c := range fixture.Joining(t, fixture.CA(), member) {
 		o.apply(t, c)
 	}
 	for _, by := range []string{"330000", code} {
@@ -182,15 +140,15 @@ func (o *owner) holder(t *testing.T, code string) *holder {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files, err := chunkstore.Create(filepath.Join(t.TempDir(), owned))
+	files, err := chunkstore.Create(filepath.Join(t.TempDir(), fixture.Owned))
 	if err != nil {
 		t.Fatal(err)
 	}
-	docs, err := openDocuments(t.TempDir())
+	docs, err := storage.OpenDocuments(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &holder{id: registry.MemberID(m), store: &backupStore{id: owned, files: files, docs: docs, config: digest.Of([]byte("config"))}}
+	h := &holder{id: registry.MemberID(m), store: &storage.Store{ID: fixture.Owned, Files: files, Docs: docs, Config: digest.Of([]byte("config"))}}
 	h.serve(t)
 	o.holders[h.id] = h
 	return h
@@ -207,10 +165,10 @@ func (h *holder) serve(t *testing.T) {
 			return nil
 		},
 		Open: func(ctx context.Context, _, name string) (replication.Content, int64, error) {
-			return h.store.content(ctx, name)
+			return h.store.Content(ctx, name)
 		},
 		Document: func(_ context.Context, repository string, d digest.Digest) (replication.Content, int64, error) {
-			return h.store.docs.content(repository, d)
+			return h.store.Docs.Content(repository, d)
 		},
 	})
 	if err != nil {
@@ -243,10 +201,10 @@ func (o *owner) backup(t *testing.T, contents ...[]byte) []manifest.File {
 		if string(b) == "config" {
 			name = "config"
 		}
-		added = append(added, fileOf(t, name, b))
+		added = append(added, fixture.FileOf(t, name, b))
 		o.files[name] = b
 	}
-	d, next, err := manifest.Next(o.set, owned, "", added, nil)
+	d, next, err := manifest.Next(o.set, fixture.Owned, "", added, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -254,7 +212,7 @@ func (o *owner) backup(t *testing.T, contents ...[]byte) []manifest.File {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := &registrypb.Manifest{Digest: digest.Of(text).Bytes(), Repository: owned, Snapshot: fmt.Sprintf("%064x", len(o.chain)),
+	m := &registrypb.Manifest{Digest: digest.Of(text).Bytes(), Repository: fixture.Owned, Snapshot: fmt.Sprintf("%064x", len(o.chain)),
 		SetRoot: d.SetRoot[:], Files: d.SetFiles, SizeBytes: uint64(d.SetBytes), DocumentBytes: uint64(len(text))}
 	if !d.Parent.IsZero() {
 		m.Parent = d.Parent.Bytes()
@@ -267,7 +225,7 @@ func (o *owner) backup(t *testing.T, contents ...[]byte) []manifest.File {
 // register registers a record in a backup with manifest m.
 func (o *owner) register(t *testing.T, m *registrypb.Manifest) {
 	t.Helper()
-	hidden := make([][]byte, len(hiddenFields()))
+	hidden := make([][]byte, len(keyring.HiddenFields()))
 	for i := range hidden {
 		hidden[i] = make([]byte, 32)
 	}
@@ -282,7 +240,7 @@ func (o *owner) register(t *testing.T, m *registrypb.Manifest) {
 func (o *owner) give(t *testing.T, h *holder, manifests int, without ...manifest.File) {
 	t.Helper()
 	for _, text := range o.chain[:manifests] {
-		if _, err := h.store.docs.PutBytes(owned, text); err != nil {
+		if _, err := h.store.Docs.PutBytes(fixture.Owned, text); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -302,11 +260,11 @@ func containsFile(list []manifest.File, f manifest.File) bool {
 	return false
 }
 
-func put(t *testing.T, s *backupStore, f manifest.File, b []byte) {
+func put(t *testing.T, s *storage.Store, f manifest.File, b []byte) {
 	t.Helper()
-	name, err := s.name(f.Name)
+	name, err := s.Name(f.Name)
 	if err == nil {
-		_, err = s.files.Put(t.Context(), name, bytes.NewReader(b))
+		_, err = s.Files.Put(t.Context(), name, bytes.NewReader(b))
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -316,7 +274,7 @@ func put(t *testing.T, s *backupStore, f manifest.File, b []byte) {
 // receipt registers that h holds the set after the newest manifest.
 func (o *owner) receipt(t *testing.T, h *holder) {
 	t.Helper()
-	m, err := o.state.Head(owned)
+	m, err := o.state.Head(fixture.Owned)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -324,17 +282,17 @@ func (o *owner) receipt(t *testing.T, h *holder) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &registrypb.Receipt{Repository: owned, Manifest: m.GetDigest(), ManifestSequence: m.GetSequence(), Holder: code, HolderSerial: serial,
+	r := &registrypb.Receipt{Repository: fixture.Owned, Manifest: m.GetDigest(), ManifestSequence: m.GetSequence(), Holder: code, HolderSerial: serial,
 		SetRoot: m.GetSetRoot(), Files: m.GetFiles(), SizeBytes: m.GetSizeBytes(), VerifiedAtMillis: 1}
-	r.Signature = ed25519.Sign(receiptKeyOf(code), registry.ReceiptStatement(r))
+	r.Signature = ed25519.Sign(fixture.ReceiptKeyOf(code), registry.ReceiptStatement(r))
 	o.apply(t, &registrypb.Command{Kind: &registrypb.Command_PutReceipt{PutReceipt: &registrypb.PutReceipt{Receipt: r}}})
 }
 
 // lost marks the repository as one that a recovery has the password of and not the files.
 func (o *owner) lost(t *testing.T) {
 	t.Helper()
-	for _, path := range []string{repositoryPasswordPath(o.cfg, owned), o.keeper.recoveringMark(owned)} {
-		if err := writeDurable(path, []byte("password\n")); err != nil {
+	for _, path := range []string{datadir.RepositoryPasswordPath(o.cfg, fixture.Owned), o.repos.RecoveringMark(fixture.Owned)} {
+		if err := datadir.WriteFile(path, []byte("password\n")); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -343,18 +301,18 @@ func (o *owner) lost(t *testing.T) {
 // here reports which files of the registered set the owner has, whole.
 func (o *owner) here(t *testing.T) map[string]bool {
 	t.Helper()
-	store, err := o.holdings.store(owned, true)
+	store, err := o.holdings.Store(fixture.Owned, true)
 	if err != nil {
 		t.Fatal(err)
 	}
 	found := map[string]bool{}
 	for f := range o.set.Files() {
-		name, err := store.name(f.Name)
+		name, err := store.Name(f.Name)
 		if err != nil {
 			t.Fatal(err)
 		}
 		name.ID = f.SHA256
-		if store.files.Verify(t.Context(), name) == nil {
+		if store.Files.Verify(t.Context(), name) == nil {
 			found[f.Name] = true
 		}
 	}

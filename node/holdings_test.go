@@ -13,6 +13,9 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -27,7 +30,7 @@ func TestHoldingsTellWhatIsMissing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := newHoldings(config.Config{Centre: "330100"}, o.ledger, nil, nil, nil, serial)
+	h := storage.NewHoldings(config.Config{Centre: "330100"}, o.ledger, nil, nil, nil, serial)
 	sequences := func() []uint64 {
 		t.Helper()
 		all, err := h.Holdings(t.Context())
@@ -80,25 +83,27 @@ func TestCheckMendsACopy(t *testing.T) {
 	cfg := config.Config{DataDir: t.TempDir(), Centre: "330100"}
 	conn := func(string) (grpc.ClientConnInterface, error) { return h.conn, nil } // who serves the owner's files
 	n := newNode(cfg, o.log)
-	n.ledger, n.docs, n.keeper = o.ledger, h.store.docs, newKeeper(cfg, o.ledger, h.store.docs, o.log)
-	n.holdings = newHoldings(cfg, o.ledger, nil, n.docs, conn, 2)
+	n.ledger, n.docs = o.ledger, h.store.Docs
+	n.holdings = storage.NewHoldings(cfg, o.ledger, nil, n.docs, conn, 2)
+	n.repos = storage.NewRepositories(n.holdings, n.incidents, o.log)
 	var err error
 	n.replicator, err = replication.New(replication.Config{Ledger: n.holdings, Documents: n.docs, Peers: n.holdings, OpenStore: n.holdings.OpenStore,
 		CacheDir: cfg.Path("sets")})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := writeDurable(cfg.Path("sets", owned+".set"), o.set.Encode()); err != nil { // as the attempt left it that ended with the receipt
+	n.rewireServices(t)
+	if err := datadir.WriteFile(cfg.Path("sets", fixture.Owned+".set"), o.set.Encode()); err != nil { // as the attempt left it that ended with the receipt
 		t.Fatal(err)
 	}
-	copied, err := n.holdings.store(owned, true)
+	copied, err := n.holdings.Store(fixture.Owned, true)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, f := range files {
 		put(t, copied, f, o.files[f.Name])
 	}
-	pack := filepath.Join(copied.files.Dir(), "data", files[1].SHA256.Hex()[:2], files[1].SHA256.Hex())
+	pack := filepath.Join(copied.Files.Dir(), "data", files[1].SHA256.Hex()[:2], files[1].SHA256.Hex())
 	rot(t, pack)
 
 	ctx, stop := context.WithCancel(t.Context())
@@ -107,7 +112,7 @@ func TestCheckMendsACopy(t *testing.T) {
 	defer running.Wait()
 	defer stop()
 	caller := rpc.WithCaller(ctx, identity.Peer{Subject: identity.Subject{Code: "330100"}})
-	if err := (backupsService{n: n}).Check(&nodepb.CheckRequest{ReadData: true}, &checks{ctx: caller}); err != nil {
+	if err := (n.backupsService()).Check(&nodepb.CheckRequest{ReadData: true}, &checks{ctx: caller}); err != nil {
 		t.Fatal(err)
 	}
 	tick := time.NewTicker(5 * time.Millisecond)

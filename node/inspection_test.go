@@ -6,48 +6,13 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dengbei/node/clamd"
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/inspection"
 	"dengbei/node/nodepb"
-	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/structure/structuretest"
 )
-
-func TestInspectionOf(t *testing.T) {
-	dir := t.TempDir()
-	write := func(name, text string) string {
-		p := filepath.Join(dir, name)
-		if err := os.WriteFile(p, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return p
-	}
-	own := write("yj.yaml", "link: YJ\nversion: own\nblocking: [4-2]\n")
-	broken := write("broken.yaml", "link: YJ\n")
-	unit := write("unit.yaml", "name: unit\nversion: \"1\"\napproval: 档案局\n")
-	for name, row := range map[string]struct {
-		c       config.Inspection
-		version string // of the scheme
-		want    error
-	}{
-		"nothing":                     {config.Inspection{}, "1", nil},
-		"a link":                      {config.Inspection{Scheme: fournature.Preservation}, "1", nil},
-		"all of it":                   {config.Inspection{Scheme: own, MetadataScheme: unit, Clamd: "/run/clamd.ctl"}, "own", nil},
-		"a scheme that is none":       {config.Inspection{Scheme: broken}, "", fournature.ErrScheme},
-		"a scheme that is not there":  {config.Inspection{Scheme: filepath.Join(dir, "x")}, "", os.ErrNotExist},
-		"metadata scheme of no kind":  {config.Inspection{MetadataScheme: own}, "", fournature.ErrMetadataScheme},
-		"a scanner somewhere else":    {config.Inspection{Clamd: "192.0.2.1:3310"}, "", clamd.ErrAddress},
-		"roots that are not there":    {config.Inspection{SignatureRoots: filepath.Join(dir, "x")}, "", os.ErrNotExist},
-		"a scheme where roots belong": {config.Inspection{SignatureRoots: own}, "", errNoRoots},
-	} {
-		scheme, o, err := InspectionOf(row.c)
-		if !errors.Is(err, row.want) || err == nil && (scheme.Version != row.version || (o.Scanner != nil) != (row.c.Clamd != "") || (o.Metadata != nil) != (row.c.MetadataScheme != "")) {
-			t.Errorf("%s: InspectionOf = %s, %+v, %v; want %s, %v", name, scheme.Version, o, err, row.version, row.want)
-		}
-	}
-}
 
 func TestAUnitIsHeldToItsOwnScheme(t *testing.T) {
 	t.Parallel()
@@ -60,7 +25,7 @@ func TestAUnitIsHeldToItsOwnScheme(t *testing.T) {
 			c.Inspection.Units = []config.UnitScheme{{Registrant: registrant, MetadataScheme: file}}
 		})
 		id := c.received(t, "text\n")
-		if err := c.desk.inspect(t.Context(), id); err != nil || c.state(t, id).Inspection == "FAIL" != fails {
+		if err := c.pipeline.Inspect(t.Context(), id); err != nil || c.state(t, id).Inspection == "FAIL" != fails {
 			t.Errorf("with a scheme for %s: %s, %v", registrant, c.state(t, id).Inspection, err)
 		}
 	}
@@ -75,7 +40,7 @@ func TestNoPolicyDecidesOnABrokenSeal(t *testing.T) {
 	c := newTestCentre(t)
 	for content, want := range map[string]bool{string(sealed): true, "text\n": false} {
 		id := c.received(t, content)
-		if err := c.desk.inspect(t.Context(), id); err != nil || c.state(t, id).OfficerOnly != want {
+		if err := c.pipeline.Inspect(t.Context(), id); err != nil || c.state(t, id).OfficerOnly != want {
 			t.Errorf("%.4q: %v; want it left to officers: %t", content, err, want)
 		}
 	}
@@ -93,11 +58,11 @@ func TestWhatAnOfficerFindsClassifiedIsNotKept(t *testing.T) {
 		{"机密★10年 已解密\n", "pass", "return", false}, {"正文\n", "", "refuse", false},
 	} {
 		id := c.received(t, row.text)
-		err := c.desk.inspect(t.Context(), id)
+		err := c.pipeline.Inspect(t.Context(), id)
 		if row.word != "" {
-			err = errors.Join(err, c.desk.Confirm(id, "X-2", row.word, registrar, "已核对"))
+			err = errors.Join(err, c.pipeline.Confirm(id, "X-2", row.word, registrar, "已核对"))
 		}
-		if err := errors.Join(err, c.desk.Decide(id, row.verdict, registrar, []string{"X-2"})); err != nil {
+		if err := errors.Join(err, c.pipeline.Decide(id, row.verdict, registrar, []string{"X-2"})); err != nil {
 			t.Fatal(err)
 		}
 		_, err = os.Stat(c.cfg.Path("quarantine", id.Hex(), "records"))
@@ -107,11 +72,11 @@ func TestWhatAnOfficerFindsClassifiedIsNotKept(t *testing.T) {
 	}
 
 	torn := c.received(t, "机密★10年 断电\n") // a crash comes right after the decision
-	err := errors.Join(c.desk.inspect(t.Context(), torn), c.desk.setState(torn, func(s *intake.State) error {
+	err := errors.Join(c.pipeline.Inspect(t.Context(), torn), c.pipeline.SetState(torn, func(s *intake.State) error {
 		s.Phase, s.DecidedBy, s.Reasons = intake.Refused, registrar.String(), []intake.Reason{{Record: -1, Text: "X-2"}}
 		return nil
 	}))
-	if c.freeSecret(); err != nil || !c.state(t, torn).Freed {
+	if c.ingest.FreeSecret(); err != nil || !c.state(t, torn).Freed {
 		t.Errorf("its files stay after a start: %v", err)
 	}
 }
@@ -131,7 +96,7 @@ func TestAUnitIsToldItsColumns(t *testing.T) {
 			t.Errorf("%s is told %v, %v", account, me.GetColumns(), err)
 		}
 	}
-	if err := os.WriteFile(file, []byte("事由\n"), 0o600); err != nil || checkInspection(c.cfg.Inspection) == nil {
+	if err := os.WriteFile(file, []byte("事由\n"), 0o600); err != nil || inspection.Check(c.cfg.Inspection) == nil {
 		t.Errorf("a file that is no mapping is taken; %v", err)
 	}
 }

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/recovery"
 	"dengbei/node/nodepb"
 )
 
@@ -19,7 +21,8 @@ type checks struct {
 	ctx context.Context
 }
 
-func (c *checks) Context() context.Context      { return c.ctx }
+func (c *checks) Context() context.Context { return c.ctx }
+
 func (c *checks) Send(*nodepb.CheckReply) error { return nil }
 
 func TestEventsAreKeptForEver(t *testing.T) {
@@ -28,38 +31,38 @@ func TestEventsAreKeptForEver(t *testing.T) {
 	one, two := c.accepted(t, "one"), c.accepted(t, "two")
 	c.register(t)
 	c.certify(t)
-	number, other := c.records(t, one)[0].GetNumber(), c.records(t, two)[0].GetNumber()
+	number, other := c.recordsOf(t, one)[0].GetNumber(), c.recordsOf(t, two)[0].GetNumber()
 	ctx := c.caller(t, "wang", identity.Custodian)
 
 	c.restored(t, ctx, &nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{number}}, Reason: "火灾"})
 	// The quorum is away: the event waits on the disk.
 	away, cancel := context.WithCancel(t.Context())
 	cancel()
-	if n, err := c.journal.some(away); err == nil || n > 0 {
+	if n, err := c.outbox.Some(away); err == nil || n > 0 {
 		t.Errorf("some without a quorum = %d, %v; want an error", n, err)
 	}
-	if err := (backupsService{n: c.Node}).Check(&nodepb.CheckRequest{ReadData: true}, &checks{ctx: ctx}); err != nil {
+	if err := (c.Node.backupsService()).Check(&nodepb.CheckRequest{ReadData: true}, &checks{ctx: ctx}); err != nil {
 		t.Fatal(err)
 	}
-	if err := newRecovery(c.Node, nil, quiet).verify(ctx); err != nil {
+	if err := recovery.NewSession(c.recovery, nil, quiet).Verify(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(c.journal.dir, "0-rotten"), []byte("?"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(c.cfg.Path("events"), "0-rotten"), []byte("?"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []int{5, 0} {
-		if n, err := c.journal.some(t.Context()); err != nil || n != want {
+		if n, err := c.outbox.Some(t.Context()); err != nil || n != want {
 			t.Fatalf("some = %d, %v; want %d", n, err, want)
 		}
 	}
-	if left, err := os.ReadDir(c.journal.dir); err != nil || len(left) != 1 || left[0].Name() != ".damaged-0-rotten" {
+	if left, err := os.ReadDir(c.cfg.Path("events")); err != nil || len(left) != 1 || left[0].Name() != ".damaged-0-rotten" {
 		t.Errorf("left over are %v, %v; want the damaged event only", left, err)
 	}
 
 	// show returns the events of a record's repository, sorted, and those of the record alone.
 	show := func(number string) (all string, own []*nodepb.RecordEvent) {
 		t.Helper()
-		v, err := recordsService{n: c.Node}.Show(ctx, &nodepb.ShowRecordRequest{Number: number, Events: 10})
+		v, err := c.Node.recordsService().Show(ctx, &nodepb.ShowRecordRequest{Number: number, Events: 10})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -83,13 +86,13 @@ func TestEventsAreKeptForEver(t *testing.T) {
 		t.Errorf("events of %s = %s and %v; want those of its repository only", other, all, own)
 	}
 	c.restored(t, ctx, &nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{other}}, Drill: true})
-	if n, err := c.journal.some(t.Context()); err != nil || n != 2 {
+	if n, err := c.outbox.Some(t.Context()); err != nil || n != 2 {
 		t.Fatalf("some after a drill = %d, %v; want its two halves", n, err)
 	}
 	if _, own := show(other); len(own) != 1 || own[0].GetKind() != "DRILLED" {
 		t.Errorf("events of %s alone = %v; want the drill", other, own)
 	}
-	kept, err := c.ledger.state().Events(c.records(t, one)[0], 10)
+	kept, err := c.ledger.State().Events(c.recordsOf(t, one)[0], 10)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +100,7 @@ func TestEventsAreKeptForEver(t *testing.T) {
 		if bytes.Contains(e.GetSealed(), []byte("wang")) {
 			t.Errorf("event %s names an officer in clear", e.GetKind())
 		}
-		if v := eventOf(nil, e); v.GetKind() == "" || v.GetBy() != "" || v.GetNote() != "" {
+		if v := ledger.EventOf(nil, e); v.GetKind() == "" || v.GetBy() != "" || v.GetNote() != "" {
 			t.Errorf("without keys an event shows %v; want that it happened, and no more", v)
 		}
 	}

@@ -9,49 +9,13 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
-	"dengbei/node/config"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/storage"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
+	"dengbei/registry/registrypb"
 )
-
-// A repository whose registration failed is complete on disk; the next try must take it up.
-func TestCreateFilesTakesUpAFinishedRepository(t *testing.T) {
-	k := newKeeper(config.Config{DataDir: t.TempDir(), Centre: "330102"}, nil, nil, nil)
-	const id = "330102-standard-1"
-	for _, step := range []string{"an empty disk", "a layout without config", "a finished repository"} {
-		files, err := k.createFiles(id)
-		if err != nil {
-			t.Fatalf("createFiles on %s: %v", step, err)
-		}
-		if files.Dir() != k.dir(id) {
-			t.Errorf("createFiles on %s opened %s; want %s", step, files.Dir(), k.dir(id))
-		}
-		want := chunkstore.Owner{Repository: id, Centre: "330102"}
-		if got, err := chunkstore.OwnerOf(files.Dir()); got != want || err != nil {
-			t.Errorf("createFiles on %s: mark %+v, %v; want %+v", step, got, err, want)
-		}
-		if step == "a layout without config" {
-			if err := os.WriteFile(filepath.Join(k.dir(id), chunkstore.Config.String()), []byte("sealed"), 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-}
-
-func TestClassTakesNoPath(t *testing.T) {
-	dir := t.TempDir()
-	k := newKeeper(config.Config{DataDir: filepath.Join(dir, "data"), Centre: "330102"}, nil, nil, nil)
-	for _, class := range []string{"", "..", "/../../x", "../x", "a/b", "a b", "A", "文书", "1", "-a", strings.Repeat("a", 33)} {
-		if _, err := k.Class(t.Context(), class); !errors.Is(err, rpc.ErrInvalid) {
-			t.Errorf("Class(%q) = %v; want ErrInvalid", class, err)
-		}
-	}
-	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
-		t.Errorf("%d entries were made, %v; want none", len(left), err)
-	}
-}
 
 // The index still names the blobs of packs that are gone: what is handed in again must not be taken for stored.
 func TestSnapshotCountsOnNoLostPack(t *testing.T) {
@@ -67,32 +31,34 @@ func TestSnapshotCountsOnNoLostPack(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(dir, "data", "正文.txt"), text, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			rec := describeUnit(string(text)).Records[0]
+			rec := fixture.Submission(string(text)).Records[0]
 			digests, err := intake.WriteBag(dir, &rec, intake.BagInfo{Submission: digest.Of(text), Registrant: "330000/unit", At: time.Unix(0, 0)})
 			if err != nil {
 				t.Fatal(err)
 			}
-			bags := []bagged{{submission: digest.Of(text), path: "/records/0", dir: dir, digests: digests}}
-			snapshot := func() (*ownRepository, *taken, error) {
+			bags := []storage.Bag{{Submission: digest.Of(text), Path: "/records/0", Dir: dir, Digests: digests}}
+			snapshot := func(register func(*testing.T, *registrypb.Manifest)) (*storage.Repository, *storage.Snapshot, error) {
 				t.Helper()
-				own, err := o.keeper.Class(ctx, "permanent")
+				own, err := o.repos.Class(ctx, "permanent")
 				if err != nil {
 					t.Fatal(err)
 				}
-				s, err := o.keeper.Snapshot(ctx, own, batch{bags: bags}, time.Now())
+				s, err := snapshotInto(t, o.repos, own, storage.Batch{Bags: bags}, register)
 				return own, s, err
 			}
-			own, first, err := snapshot()
+			own, _, err := snapshot(o.register)
 			if err != nil {
 				t.Fatal(err)
 			}
-			o.register(t, first.manifest)
-			own.Registered(first)
-			for f := range own.set.Files() {
+			set, gap, err := o.repos.RegisteredSet(ctx, own.ID)
+			if err := errors.Join(gap, err); err != nil {
+				t.Fatal(err)
+			}
+			for f := range set.Files() {
 				if !strings.HasPrefix(f.Name, "data/") {
 					continue
 				}
-				path := filepath.Join(own.files.Dir(), "data", f.Name[5:7], f.Name[5:])
+				path := filepath.Join(own.Files.Dir(), "data", f.Name[5:7], f.Name[5:])
 				b, err := os.ReadFile(path)
 				if err != nil {
 					t.Fatal(err)
@@ -104,7 +70,7 @@ func TestSnapshotCountsOnNoLostPack(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			_, _, err = snapshot()
+			_, _, err = snapshot(nil)
 			if has {
 				if err != nil {
 					t.Errorf("Snapshot = %v; want the packs fetched", err)
@@ -114,14 +80,14 @@ func TestSnapshotCountsOnNoLostPack(t *testing.T) {
 			if !errors.Is(err, rpc.ErrLost) {
 				t.Errorf("Snapshot that counts on a lost pack = %v; want ErrLost", err)
 			}
-			next, second, err := snapshot()
+			next, second, err := snapshot(nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if next.id != "330000-permanent-2" {
-				t.Errorf("after that it went to %s; want the next repository", next.id)
+			if next.ID != "330000-permanent-2" {
+				t.Errorf("after that it went to %s; want the next repository", next.ID)
 			}
-			if _, _, err := (bagCheck{repo: next.repo}).run(ctx, second.snapshot, bags[0].path, digests); err != nil {
+			if _, _, err := (storage.BagCheck{Repo: next.Repo}).Run(ctx, second.Snapshot, bags[0].Path, digests); err != nil {
 				t.Errorf("the next repository does not hold all of it: %v", err)
 			}
 		})
@@ -149,16 +115,16 @@ func TestRegisteredSetMendsItsDocuments(t *testing.T) {
 			o.give(t, h, tt.has)
 			// The first is missing, the second rotten.
 			for _, text := range o.chain[1:] {
-				if _, err := o.docs.PutBytes(owned, text); err != nil {
+				if _, err := o.docs.PutBytes(fixture.Owned, text); err != nil {
 					t.Fatal(err)
 				}
 			}
 			rotten := digest.Of(o.chain[1])
-			if err := os.WriteFile(o.docs.path(owned, rotten), []byte("rot"), 0o600); err != nil {
+			if err := os.WriteFile(o.docs.Path(fixture.Owned, rotten), []byte("rot"), 0o600); err != nil {
 				t.Fatal(err)
 			}
 			h.away.Store(tt.away)
-			set, gap, err := o.keeper.registeredSet(t.Context(), owned)
+			set, gap, err := o.repos.RegisteredSet(t.Context(), fixture.Owned)
 			if err != nil || !errors.Is(gap, tt.gap) {
 				t.Fatalf("registeredSet: gap %v, %v; want %v", gap, err, tt.gap)
 			}
@@ -168,9 +134,25 @@ func TestRegisteredSetMendsItsDocuments(t *testing.T) {
 			if set.Root() != o.set.Root() {
 				t.Errorf("the set has %d files; want the %d registered ones", set.Len(), o.set.Len())
 			}
-			if _, err := o.docs.Get(owned, rotten); err != nil {
+			if _, err := o.docs.Get(fixture.Owned, rotten); err != nil {
 				t.Errorf("the rotten document is still that: %v", err)
 			}
 		})
 	}
+}
+
+// snapshotInto takes a snapshot, and has it registered if register is not nil.
+func snapshotInto(t *testing.T, k *storage.Repositories, own *storage.Repository, b storage.Batch, register func(*testing.T, *registrypb.Manifest)) (s *storage.Snapshot, err error) {
+	t.Helper()
+	err = k.Write(own, func(w *storage.Writer) error {
+		if s, err = w.Snapshot(t.Context(), b, time.Now()); err == nil && register != nil {
+			register(t, s.Manifest)
+			w.Registered(s)
+		}
+		return err
+	})
+	if s == nil && err == nil {
+		t.Fatal("the repository is not at its newest manifest")
+	}
+	return s, err
 }

@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -52,11 +53,11 @@ func BenchmarkPropose(b *testing.B) {
 	var callers sync.WaitGroup
 	b.ReportAllocs()
 	b.ResetTimer()
-	before := cpuMicros(b)
+	before := fixture.CpuMicros(b)
 	for range 64 {
 		callers.Go(func() {
 			for i := next.Add(1) - 1; i < int64(b.N); i = next.Add(1) - 1 {
-				reply, err := peeringService{n: c.Node}.Propose(ctx, requests[i])
+				reply, err := cluster.PeeringServer{Service: c.Node.cluster}.Propose(ctx, requests[i])
 				if err != nil || reply.GetOutcomes()[0].GetReason() != "" {
 					b.Errorf("Propose = %v, %v", reply, err)
 					return
@@ -65,13 +66,5 @@ func BenchmarkPropose(b *testing.B) {
 		})
 	}
 	callers.Wait()
-	b.ReportMetric(float64(cpuMicros(b)-before)/float64(b.N), "cpu-µs/op")
-}
-
-func cpuMicros(b *testing.B) int64 {
-	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
-	return (u.Utime.Nano() + u.Stime.Nano()) / 1000
+	b.ReportMetric(float64(fixture.CpuMicros(b)-before)/float64(b.N), "cpu-µs/op")
 }

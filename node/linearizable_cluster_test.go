@@ -22,14 +22,20 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
+	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/registrypb"
 )
 
-// cluster is some voters in one process: each with Raft, its log on disk, the state machine, the ledger, its cosigner, the publisher of
+// testNetwork is some voters in one process: each with Raft, its log on disk, the state machine, the ledger, its cosigner, the publisher of
 // checkpoints, and the calls by which they reach each other, under TLS. What lies between any two can be cut in either direction.
-type cluster struct {
+type testNetwork struct {
 	t          *testing.T
 	dir        string
 	ca         *identity.CA
@@ -60,7 +66,7 @@ var (
 
 // voter is one centre of a cluster, up or down.
 type voter struct {
-	c     *cluster
+	c     *testNetwork
 	index int
 	code  string
 	id    string
@@ -82,13 +88,13 @@ type running struct {
 	loops  sync.WaitGroup
 }
 
-func newCluster(t *testing.T, voters int, mood mood) *cluster {
+func newTestNetwork(t *testing.T, voters int, mood mood) *testNetwork {
 	t.Helper()
 	ca, err := identity.CreateCA("test")
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &cluster{t: t, dir: t.TempDir(), ca: ca, trust: identity.NewTrust("test", ca.Cert), wires: newWires(), mood: mood}
+	c := &testNetwork{t: t, dir: t.TempDir(), ca: ca, trust: identity.NewTrust("test", ca.Cert), wires: newWires(), mood: mood}
 	t.Cleanup(c.close)
 	for i := range voters {
 		v := &voter{c: c, index: i, code: fmt.Sprintf("33%02d00", i)}
@@ -120,14 +126,14 @@ func newCluster(t *testing.T, voters int, mood mood) *cluster {
 	return c
 }
 
-func (c *cluster) close() {
+func (c *testNetwork) close() {
 	for _, v := range c.voters {
 		v.kill()
 	}
 	c.wires.close()
 }
 
-func (c *cluster) credential(v *voter) *identity.Current {
+func (c *testNetwork) credential(v *voter) *identity.Current {
 	c.t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -149,7 +155,7 @@ func (c *cluster) credential(v *voter) *identity.Current {
 }
 
 // leader returns a running centre that says it leads, or nil.
-func (c *cluster) leader() *running {
+func (c *testNetwork) leader() *running {
 	for _, v := range c.voters {
 		if r := v.now(); r != nil && r.raft.IsLeader() {
 			return r
@@ -159,7 +165,7 @@ func (c *cluster) leader() *running {
 }
 
 // awaitLeader returns a centre that leads, waiting for one if need be.
-func (c *cluster) awaitLeader() (leader *running) {
+func (c *testNetwork) awaitLeader() (leader *running) {
 	c.t.Helper()
 	c.until("a leader", func() bool {
 		leader = c.leader()
@@ -168,7 +174,7 @@ func (c *cluster) awaitLeader() (leader *running) {
 	return leader
 }
 
-func (c *cluster) until(what string, done func() bool) {
+func (c *testNetwork) until(what string, done func() bool) {
 	c.t.Helper()
 	for end := time.Now().Add(time.Minute); !done(); {
 		if time.Now().After(end) {
@@ -179,7 +185,7 @@ func (c *cluster) until(what string, done func() bool) {
 }
 
 // freeze stops all state machines once they stand at the same entry: leaders go on proposing. They must thaw before the cluster closes.
-func (c *cluster) freeze() (thaw func()) {
+func (c *testNetwork) freeze() (thaw func()) {
 	c.t.Helper()
 	thaw = func() {
 		for _, v := range c.voters {
@@ -225,13 +231,12 @@ func (v *voter) start() {
 	r.serverID = v.id
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	var err error
-	r.keys, err = loadKeys(r.cfg, testOrigin)
+	r.keys, err = keyring.Load(r.cfg, fixture.Origin, nil)
 	must(err)
-	r.fsm, err = registry.NewFSM(r.cfg.Path("state"), registry.Options{CacheBytes: 1 << 20, CheckNote: r.checkNote})
+	r.fsm, err = registry.NewFSM(r.cfg.Path("state"), registry.Options{CacheBytes: 1 << 20, CheckNote: func(c *registrypb.PublishCheckpoint) error { return checkpoint.CheckNote(r.fsm.State(), c) }})
 	must(err)
-	r.cosigner, err = openCosigner(r.cfg.Path("cosigned.json"), r.keys.Cosigner, r.fsm.State)
+	r.cosigner, err = checkpoint.OpenCosigner(r.cfg.Path("cosigned.json"), r.keys.Cosigner, r.fsm.State)
 	must(err)
-	must(r.openWitnesses(func(func() error) {}))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(err)
 	c.wires.connect(v.index, l.Addr().String())
@@ -266,12 +271,14 @@ func (v *voter) start() {
 	})
 	must(err)
 	r.peers = rpc.NewPeers(v.cred, c.trust, "", resolve)
-	r.ledger = newLedger(r.raft, r.fsm, r.peers, v.id, r.log)
-	r.witnesses = &witnesses{} // takes the cosignatures that come late
-	r.loops.Go(func() { r.ledger.run(r.ctx) })
-	r.loops.Go(func() { r.scheduler.Run(r.ctx, r.publisher().job(), r.recheckJob(), r.consultJob()) })
+	r.ledger = ledger.New(r.raft, r.fsm, r.peers, v.id, nil, r.log)
+	must(r.wireServices(func(func() error) {}))
+	r.loops.Go(func() { r.ledger.Run(r.ctx) })
+	r.loops.Go(func() {
+		r.scheduler.Run(r.ctx, r.checkpoint.NewPublisher().Job(), r.checkpoint.RecheckJob(), r.cluster.ConsultJob())
+	})
 	r.server = rpc.NewServer(rpc.ServerConfig{Current: func(identity.Peer) error { return nil }, Logger: r.log})
-	nodepb.RegisterPeeringServer(r.server, peeringService{n: r.Node})
+	nodepb.RegisterPeeringServer(r.server, cluster.PeeringServer{Service: r.Node.cluster})
 	listener := r.mux.Listener(identity.ProtoGRPC)
 	r.loops.Go(func() { _ = r.server.Serve(listener) }) // until it is stopped
 	v.mu.Lock()

@@ -23,6 +23,10 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"dengbei/chunkstore/chunktest"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -86,7 +90,7 @@ type submission struct {
 
 // clients are everybody who talks to a cluster.
 type clients struct {
-	c      *cluster
+	c      *testNetwork
 	logKey string
 	units  []ed25519.PrivateKey
 	began  time.Time
@@ -102,7 +106,7 @@ const authorities = 3 // centres that register; more voters only vote
 
 func linearizableRun(t *testing.T, seed uint64, faults, operations int) int {
 	random := rand.New(rand.NewPCG(seed, 0))
-	c := newCluster(t, 3+2*random.IntN(2), hectic)
+	c := newTestNetwork(t, 3+2*random.IntN(2), hectic)
 	w := &clients{c: c, began: time.Now()}
 	w.found()
 	ctx, stop := context.WithCancel(t.Context())
@@ -140,23 +144,23 @@ func (w *clients) found() {
 			return err == nil
 		})
 	}
-	skey, vkey := newLogKey(t)
+	skey, vkey := fixture.NewLogKey(t)
 	w.logKey = skey
 	var members []*registrypb.Member
 	for _, x := range v {
-		m, err := describe(x.config(), x.now().keys)
+		m, err := cluster.DescribeMember(x.config(), x.now().keys)
 		if err := errors.Join(err, x.now().keys.StoreLogKeys(skey)); err != nil {
 			t.Fatal(err)
 		}
 		m.Voter = true
 		members = append(members, m)
 	}
-	network := founding(t, vkey)
+	network := fixture.Founding(t, vkey)
 	network.GetFoundNetwork().Founder, network.GetFoundNetwork().Quorum = members[0], 0
 	propose(0, network)
 	for i, x := range v {
 		if i > 0 {
-			for _, c := range joining(t, testCA(), members[i]) {
+			for _, c := range fixture.Joining(t, fixture.CA(), members[i]) {
 				propose(0, c)
 			}
 		}
@@ -168,11 +172,11 @@ func (w *clients) found() {
 			t.Fatal(err)
 		}
 		w.units = append(w.units, key)
-		propose(i, putUnit(x.code, public))
-		propose(i, putRepository(x.code))
+		propose(i, fixture.PutUnit(x.code, public))
+		propose(i, fixture.PutRepository(x.code))
 	}
-	propose(0, noteKeys())
-	w.first = v[0].now().ledger.state().Size()
+	propose(0, fixture.NoteKeys())
+	w.first = v[0].now().ledger.State().Size()
 }
 
 // work is one client: it asks until ctx ends.
@@ -279,10 +283,10 @@ func (w *clients) register(ctx context.Context, id int, s *submission) bool {
 		got.lost = true
 	case err != nil:
 		return false // nothing was proposed, and the check holds them to it
-	case errors.Is(outcomeError(outcomes[0]), registry.ErrUnknownRepository):
+	case errors.Is(ledger.OutcomeError(outcomes[0]), registry.ErrUnknownRepository):
 		got.refused = true
 	case outcomes[0].GetReason() != "":
-		w.c.t.Errorf("s%d: %v", s.index, outcomeError(outcomes[0]))
+		w.c.t.Errorf("s%d: %v", s.index, ledger.OutcomeError(outcomes[0]))
 		return false
 	default:
 		got.existing = outcomes[0].GetExisting()
@@ -325,7 +329,7 @@ func (w *clients) read(ctx context.Context, id int, v *voter, level nodepb.ReadL
 	if err := r.ledger.Await(ctx, level); err != nil {
 		return false
 	}
-	view, err := r.ledger.state().View()
+	view, err := r.ledger.State().View()
 	if err != nil {
 		return false // killed meanwhile
 	}
@@ -390,8 +394,8 @@ func (w *clients) settle() {
 		if leader == nil || leader.ledger.Await(c.t.Context(), nodepb.ReadLevel_LINEARIZABLE) != nil {
 			return false
 		}
-		cp, err := leader.ledger.state().LatestCheckpoint()
-		return err == nil && cp.GetSize() == leader.ledger.state().Size()
+		cp, err := leader.ledger.State().LatestCheckpoint()
+		return err == nil && cp.GetSize() == leader.ledger.State().Size()
 	})
 	for _, v := range c.voters {
 		if alarms := append(c.alarms, v.now().incidentTexts()...); len(alarms) > 0 {
@@ -441,7 +445,7 @@ func (w *clients) replay() map[int]registered {
 		t.Fatal(err)
 	}
 	for _, v := range w.c.voters {
-		if got, err := summary(v.now().ledger.state()); err != nil || got != want {
+		if got, err := summary(v.now().ledger.State()); err != nil || got != want {
 			t.Errorf("%s ends with %s, %v; the log gives %s", v.id, got, err, want)
 		}
 	}
@@ -602,7 +606,7 @@ func (w *clients) checkLocal(final map[int]registered, o observation) {
 
 // chaos breaks one thing at a time and mends it.
 type chaos struct {
-	c      *cluster
+	c      *testNetwork
 	random *rand.Rand
 	log    []string
 }
@@ -685,7 +689,7 @@ func registration(code string, id []byte, records int) *registrypb.RegisterSubmi
 	for i := range records {
 		r := &registrypb.NewRecord{OpenSeed: make([]byte, 32), Sealed: []byte{1}, Path: fmt.Sprint("records/", i), Report: make([]byte, 32),
 			DecisionSignature: base64.StdEncoding.EncodeToString(make([]byte, ed25519.SignatureSize))}
-		for range hiddenFields() {
+		for range keyring.HiddenFields() {
 			r.Hidden = append(r.Hidden, make([]byte, 32))
 		}
 		c.Records = append(c.Records, r)
@@ -696,7 +700,7 @@ func registration(code string, id []byte, records int) *registrypb.RegisterSubmi
 // A leader whose state machine lags behind what others have committed does not answer from it.
 func TestLeaderReadsWaitForWhatItsPredecessorsRegistered(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, calm)
+	c := newTestNetwork(t, 3, calm)
 	w := &clients{c: c, began: time.Now()}
 	w.found()
 	old := c.awaitLeader()
@@ -725,7 +729,7 @@ func TestLeaderReadsWaitForWhatItsPredecessorsRegistered(t *testing.T) {
 	}
 	release()
 	c.until("an answer of the leader", func() bool { return heir.ledger.Await(t.Context(), nodepb.ReadLevel_LEADER) == nil })
-	if _, err := heir.ledger.state().Outcome(s.command.GetAuthority(), s.command.GetSubmission()); err != nil {
+	if _, err := heir.ledger.State().Outcome(s.command.GetAuthority(), s.command.GetSubmission()); err != nil {
 		t.Errorf("the new leader says: %v", err)
 	}
 }
@@ -737,7 +741,7 @@ func TestReadsCountNoOldWordOfTheVoters(t *testing.T) {
 		t.Skip("its elections take milliseconds, which the race detector does not leave them")
 	}
 	t.Parallel()
-	c := newCluster(t, 3, hectic)
+	c := newTestNetwork(t, 3, hectic)
 	w := &clients{c: c, began: time.Now()}
 	w.found()
 	shown := false
@@ -798,14 +802,14 @@ func TestReadsCountNoOldWordOfTheVoters(t *testing.T) {
 // Another centre may have applied more than the leader: who has asked there does not find less here.
 func TestLeaderReadsWaitForWhatOthersHaveApplied(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, calm)
+	c := newTestNetwork(t, 3, calm)
 	w := &clients{c: c, began: time.Now()}
 	w.found()
 	var leader *running
 	var late *voter
 	var s *submission
 	found := func(r *running) bool {
-		_, err := r.ledger.state().Outcome(s.command.GetAuthority(), s.command.GetSubmission())
+		_, err := r.ledger.State().Outcome(s.command.GetAuthority(), s.command.GetSubmission())
 		return err == nil
 	}
 	c.until("another centre knows a registration that nobody answers", func() bool {
@@ -837,7 +841,7 @@ func TestLeaderReadsWaitForWhatOthersHaveApplied(t *testing.T) {
 // A leader that has lost its state and replays the log refuses nobody for what it does not know yet.
 func TestLeaderJudgesOnceItHasCaughtUp(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, calm)
+	c := newTestNetwork(t, 3, calm)
 	w := &clients{c: c, began: time.Now()}
 	w.found()
 	v := c.voters[1]

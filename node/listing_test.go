@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -17,7 +18,7 @@ import (
 func TestListRecords(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	service := recordsService{n: c.Node}
+	service := c.Node.recordsService()
 	officer, unit := c.caller(t, "registrar", identity.Registrar), c.caller(t, "other", identity.Registrant)
 	list := func(ctx context.Context, q *nodepb.ListRecordsRequest) (seqs string, next uint64) {
 		t.Helper()
@@ -40,7 +41,7 @@ func TestListRecords(t *testing.T) {
 
 	c.accepted(t, "0", "1", "2")
 	c.register(t)
-	if err := c.publisher().publish(t.Context()); err != nil { // which puts the policy at position 3
+	if err := c.checkpoint.NewPublisher().Publish(t.Context()); err != nil { // which puts the policy at position 3
 		t.Fatal(err)
 	}
 	c.accepted(t, "4", "5")
@@ -61,7 +62,7 @@ func TestListRecords(t *testing.T) {
 
 	if rows, _, err := c.catalogue.List(t.Context(), catalogue.Filter{}); err != nil {
 		t.Error(err)
-	} else if page, err := service.page(officer, rows, 1500); err != nil || len(page) == 0 || len(page) == len(rows) {
+	} else if page, err := c.records.RecordPage(officer, rows, 1500); err != nil || len(page) == 0 || len(page) == len(rows) {
 		t.Errorf("a page of 1,500 bytes has %d of %d records, %v; want some", len(page), len(rows), err)
 	}
 
@@ -77,7 +78,7 @@ func TestListRecords(t *testing.T) {
 		give *nodepb.ListRecordsRequest
 		want error
 	}{
-		{&nodepb.ListRecordsRequest{Limit: mostListed + 1}, rpc.ErrInvalid},
+		{&nodepb.ListRecordsRequest{Limit: call.MaxPageSize + 1}, rpc.ErrInvalid},
 		{&nodepb.ListRecordsRequest{State: "lost"}, rpc.ErrInvalid},
 		{&nodepb.ListRecordsRequest{Area: "330000", Authority: "330000"}, rpc.ErrInvalid},
 		{&nodepb.ListRecordsRequest{Area: "999999"}, registry.ErrUnknownCode},

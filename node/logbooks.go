@@ -20,6 +20,11 @@ import (
 
 	"dengbei/node/alarm"
 	"dengbei/node/identity"
+	"dengbei/node/internal/approval"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/storage"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/oversight"
@@ -46,15 +51,15 @@ func (n *Node) openLogbook() (err error) {
 	})
 	n.voucher = vouch.New(vouch.Config{
 		Dir: n.cfg.Path("logbooks"), Book: n.logbook, Registered: n.registeredLogbook, Register: n.registerLogbook, Kept: (&keptLogbooks{n: n}).Ends,
-		Changed: func() <-chan struct{} { return n.ledger.state().Changed() }, Fetch: n.fetchLogbook,
-		Room:  func() error { return keepFree(n.cfg.Path("logbooks"), n.cfg.ReserveBytes/2) },
+		Changed: func() <-chan struct{} { return n.ledger.State().Changed() }, Fetch: n.fetchLogbook,
+		Room:  func() error { return storage.KeepFree(n.cfg.Path("logbooks"), n.cfg.ReserveBytes/2) },
 		Alarm: n.incidents.For(alarm.Logbook), Logger: n.log,
 	})
 	if cut := n.logbook.Cut(); cut > 0 {
 		n.log.Warn("the logbook was not written to its end; what was left is put aside", "bytes", cut)
 		err = n.oversight.Note(logbook.Entry{Action: oversight.ActionRepair, Outcome: logbook.Done, Reason: "CUT", Object: fmt.Sprint(cut, " bytes")})
 	}
-	start := logbook.Entry{Action: oversight.ActionStart, Outcome: logbook.Done, Object: fmt.Sprint("level ", buildLevel(n.cfg))}
+	start := logbook.Entry{Action: oversight.ActionStart, Outcome: logbook.Done, Object: fmt.Sprint("level ", cluster.BuildLevel(n.cfg))}
 	return errors.Join(err, n.noteConfiguration(), n.oversight.Note(start))
 }
 
@@ -77,14 +82,14 @@ func (n *Node) noteConfiguration() error {
 	if err := n.oversight.Note(changed); err != nil {
 		return err
 	}
-	return writeDurable(path, []byte(after))
+	return datadir.WriteFile(path, []byte(after))
 }
 
 // digestOf returns the SHA-256 of something that a call may change, as this node knows it.
 func (n *Node) digestOf(kind, id string) string {
 	var m proto.Message
 	var err error
-	switch state := n.ledger.state(); kind {
+	switch state := n.ledger.State(); kind {
 	case oversight.Member:
 		m, err = state.Member(id)
 	case oversight.Agreement:
@@ -101,7 +106,7 @@ func (n *Node) digestOf(kind, id string) string {
 		r, err := n.reviews.Get(id, time.Now())
 		return digestOfValue(r, err == nil)
 	case oversight.Policy:
-		b, err := os.ReadFile(approvalPath(n.cfg))
+		b, err := os.ReadFile(approval.Path(n.cfg))
 		return digestOfValue(json.RawMessage(b), err == nil)
 	default:
 		return ""
@@ -118,7 +123,7 @@ func (n *Node) digestOf(kind, id string) string {
 }
 
 func (n *Node) digestOfSubmission(id string) string {
-	sub, err := parseID(id)
+	sub, err := call.ParseID(id)
 	if err != nil {
 		return ""
 	}
@@ -140,7 +145,7 @@ func (n *Node) registeredLogbook(ctx context.Context) (logbook.Position, error) 
 	if err := n.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return logbook.Position{}, err
 	}
-	h, err := n.ledger.state().LogbookHead(n.serverID)
+	h, err := n.ledger.State().LogbookHead(n.serverID)
 	if errors.Is(err, registry.ErrNotFound) {
 		return logbook.Position{}, nil
 	}
@@ -177,7 +182,7 @@ type keptLogbooks struct {
 
 // Ends is for [vouch.Config]. It is called by one goroutine.
 func (k *keptLogbooks) Ends() (map[string]logbook.Position, error) {
-	state := k.n.ledger.state()
+	state := k.n.ledger.State()
 	if roster := state.Roster(); k.state != state || k.roster != roster {
 		members, err := memberIDs(state)
 		if err != nil {
@@ -250,7 +255,7 @@ func (s logbooksService) List(ctx context.Context, _ *nodepb.ListLogbooksRequest
 	if err != nil {
 		return nil, fmt.Errorf("logbooks: %w", err)
 	}
-	state := n.ledger.state()
+	state := n.ledger.State()
 	members, err := memberIDs(state)
 	if err != nil {
 		return nil, err
@@ -300,7 +305,7 @@ func (s logbooksService) Read(req *nodepb.ReadLogbookRequest, stream grpc.Server
 		return err
 	}
 	if caller.Has(identity.Centre) {
-		members, err := memberIDs(n.ledger.state())
+		members, err := memberIDs(n.ledger.State())
 		if err != nil {
 			return err
 		}

@@ -13,6 +13,8 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
+	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/cluster"
 	"dengbei/node/nodepb"
 	"dengbei/node/oversight"
 	"dengbei/node/rpc"
@@ -102,7 +104,7 @@ type rescue struct {
 // survivors answer for the other centres.
 type survivors interface {
 	// Positions says how far each is, or why it does not answer.
-	Positions(ctx context.Context, ids []string) map[string]position
+	Positions(ctx context.Context, ids []string) map[string]cluster.Position
 	// Log reads a centre's log behind an entry that the caller has applied.
 	Log(ctx context.Context, id string, after consensus.Position, f func(consensus.Entry) error) error
 }
@@ -138,11 +140,11 @@ func (r *rescue) find(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	signed, err := readPromise(promisePath(r.cfg))
+	signed, err := checkpoint.ReadPromise(checkpoint.PromisePath(r.cfg))
 	if err != nil {
 		return err
 	}
-	if r.survey.Here.Position, err = describePosition(r.here, state, signed); err != nil {
+	if r.survey.Here.Position, err = cluster.DescribePosition(r.here, state, signed); err != nil {
 		return err
 	}
 	if r.survey.Alone = len(r.voters) == 1 && r.survey.Here.Voter; r.survey.Alone {
@@ -181,7 +183,7 @@ func (r *rescue) ask(ctx context.Context, state *registry.State) error {
 		return err
 	}
 	if r.others == nil {
-		known := &membership{initial: r.members.initial, state: func() *registry.State { return state }}
+		known := r.members.In(state)
 		peers := rpc.NewPeers(r.cred, r.trust, r.cfg.ProxyURL(), known.Resolve)
 		r.onClose(func() error { peers.Close(); return nil })
 		r.others = reachable{peers}
@@ -195,7 +197,7 @@ func (r *rescue) ask(ctx context.Context, state *registry.State) error {
 	}
 	answers := r.others.Positions(ctx, ids)
 	for i, x := range r.survey.Others {
-		r.survey.Others[i].Position, r.survey.Others[i].Silence = answers[x.ServerID].PositionReply, answers[x.ServerID].err
+		r.survey.Others[i].Position, r.survey.Others[i].Silence = answers[x.ServerID].PositionReply, answers[x.ServerID].Err
 	}
 	return ctx.Err()
 }
@@ -214,7 +216,7 @@ func (r *rescue) answered(f func(Survivor)) {
 func (r *rescue) chooseLog(ctx context.Context) {
 	most := r.here
 	r.answered(func(x Survivor) {
-		if p := placeOf(x.Position); !x.Voter && p.Ahead(most) {
+		if p := cluster.PlaceOf(x.Position); !x.Voter && p.Ahead(most) {
 			most, r.survey.From = p, x.ServerID
 		}
 	})
@@ -256,7 +258,7 @@ func (r *rescue) plan(state *registry.State) error {
 	if s.Quorum = network.GetQuorum(); int(s.Quorum) > len(s.Voters) {
 		s.Quorum = 0
 	}
-	ca, err := r.heldCA()
+	ca, err := r.ca.Current()
 	if err != nil {
 		return err
 	}
@@ -311,11 +313,11 @@ func (r *rescue) judge(state *registry.State) error {
 	if _, err := r.keys.LogKey(policy.Spec().Logs[0].VKey); err != nil {
 		r.block("this centre cannot sign the public log: %v", err)
 	}
-	if err := agrees(state, r.survey.Here.Position); err != nil {
+	if err := cluster.Agrees(state, r.survey.Here.Position); err != nil {
 		r.block("this centre has signed more than its registry holds, so its disk was put back from a backup: %v; use another voter", err)
 	}
 	for _, raw := range r.options.Certificates {
-		if err := bearsOut(state, raw); err != nil {
+		if err := cluster.BearsOut(state, raw); err != nil {
 			r.block("a certificate proves that this centre's registry is not the newest: %v", err)
 		}
 	}
@@ -347,7 +349,7 @@ func (r *rescue) judgeOthers(state *registry.State) error {
 	var clocks []time.Duration
 	var failed error
 	r.answered(func(x Survivor) {
-		p := placeOf(x.Position)
+		p := cluster.PlaceOf(x.Position)
 		clocks = append(clocks, time.Until(time.UnixMilli(x.Position.GetNowMillis())))
 		if x.Voter && p.Ahead(r.here) {
 			r.block("voter %s has more of the log, up to entry %d: run this there", x.ServerID, p.Last)
@@ -358,11 +360,11 @@ func (r *rescue) judgeOthers(state *registry.State) error {
 			r.block("centre %s knows for certain of entry %d, which the log here does not hold: the network has to go on from that centre's registry; "+
 				"take an export there, keep raft and state of this node's data directory aside, import it here, and run this again", x.ServerID, p.Applied)
 		}
-		if err := agrees(state, x.Position); err != nil {
+		if err := cluster.Agrees(state, x.Position); err != nil {
 			r.block("centre %s knows another public log: %v", x.ServerID, err)
 		}
 	})
-	if judge(clocks) != nil {
+	if cluster.JudgeClock(clocks) != nil {
 		r.block("the clock of this machine says %s, those of the other centres differ: set it first", time.Now().Format(time.RFC3339))
 	}
 	return failed
@@ -442,8 +444,8 @@ func (r *rescue) follow() error {
 type reachable struct{ peers *rpc.Peers }
 
 // Positions implements [survivors].
-func (r reachable) Positions(ctx context.Context, ids []string) map[string]position {
-	return positionsOf(ctx, r.peers, ids)
+func (r reachable) Positions(ctx context.Context, ids []string) map[string]cluster.Position {
+	return cluster.PositionsOf(ctx, r.peers, ids)
 }
 
 // Log implements [survivors].

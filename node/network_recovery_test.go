@@ -16,6 +16,10 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/consensus"
+	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -71,10 +75,10 @@ func leftAlone(t *testing.T) *left {
 	l := &left{}
 	codes := []string{"330100", "330200", "330300", "330400", "330282"}
 	l.cfg = stoppedCentre(t, func(t *testing.T, c *testCentre) {
-		c.propose(t, putRepository("330000"))
+		c.propose(t, fixture.PutRepository("330000"))
 		l.size = c.grow(t, 3)
 		for i, code := range codes {
-			m := memberOf(t, code)
+			m := fixture.MemberOf(t, code)
 			m.Voter = i < 4
 			c.enrol(t, m)
 		}
@@ -122,12 +126,12 @@ type answers struct {
 	broken    error // after the log
 }
 
-func (a answers) Positions(_ context.Context, ids []string) map[string]position {
-	out := map[string]position{}
+func (a answers) Positions(_ context.Context, ids []string) map[string]cluster.Position {
+	out := map[string]cluster.Position{}
 	for _, id := range ids {
-		out[id] = position{a.positions[id], nil}
+		out[id] = cluster.Position{PositionReply: a.positions[id], Err: nil}
 		if a.positions[id] == nil {
-			out[id] = position{nil, errors.New("no route to host")}
+			out[id] = cluster.Position{PositionReply: nil, Err: errors.New("no route to host")}
 		}
 	}
 	return out
@@ -164,7 +168,7 @@ func (l *left) as(change func(*nodepb.PositionReply)) *nodepb.PositionReply {
 
 func (l *left) certificate(t *testing.T, size uint64, root [32]byte) []byte {
 	t.Helper()
-	return tlog.FormatProof(tlog.ProofFile{Checkpoint: signedAt(t, l.key, size, root)})
+	return tlog.FormatProof(tlog.ProofFile{Checkpoint: fixture.SignedAt(t, l.key, size, root)})
 }
 
 func TestWhoMayGoOn(t *testing.T) {
@@ -205,7 +209,7 @@ func TestWhoMayGoOn(t *testing.T) {
 			}
 			if tt.certified > 0 {
 				var root [32]byte
-				l.open(t, func(s *stopped) { root = rootAt(t, s.fsm.State(), min(tt.certified, l.size)) })
+				l.open(t, func(s *stopped) { root = fixture.RootAt(t, s.fsm.State(), min(tt.certified, l.size)) })
 				o.Certificates = [][]byte{l.certificate(t, tt.certified, root)}
 			}
 			s, err := l.recover(t, o, answers{positions: tt.positions})
@@ -229,11 +233,11 @@ func TestWhoMayGoOn(t *testing.T) {
 	})
 
 	t.Run("although it has signed more than it has", func(t *testing.T) {
-		b, err := json.Marshal(promise{l.size + 1, make([]byte, 32)})
+		b, err := json.Marshal(checkpoint.Promise{Size: l.size + 1, Root: make([]byte, 32)})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := writeDurable(promisePath(l.cfg), b); err != nil {
+		if err := datadir.WriteFile(checkpoint.PromisePath(l.cfg), b); err != nil {
 			t.Fatal(err)
 		}
 		s, err := l.recover(t, RecoverOptions{Lost: gone, Act: true}, answers{})
@@ -254,7 +258,7 @@ func (l *left) takeOver(t *testing.T, cut bool) {
 			t.Fatal(err)
 		}
 	})
-	late := putUnit("330200", make([]byte, 32))
+	late := fixture.PutUnit("330200", make([]byte, 32))
 	late.AtMillis = time.Now().UnixMilli()
 	data, err := registry.EncodeEntry(late)
 	if err != nil {
@@ -296,7 +300,7 @@ func TestNetworkGoesOn(t *testing.T) {
 	l.takeOver(t, false)
 
 	c := startTestCentre(t, l.cfg)
-	state := c.ledger.state()
+	state := c.ledger.State()
 	if _, err := state.Registrant("330200/unit"); err != nil {
 		t.Errorf("what only the county had: %v", err)
 	}
@@ -304,29 +308,29 @@ func TestNetworkGoesOn(t *testing.T) {
 		t.Errorf("a lost voter is %v, %v; want it revoked", m, err)
 	}
 	size := c.grow(t, 1)
-	p := c.publisher()
-	c.cosigner.Stop(errNotConsulted) // as after another start
-	knows := func(at position) func(context.Context, []string) map[string]position {
-		return func(_ context.Context, ids []string) map[string]position {
+	p := c.checkpoint.NewPublisher()
+	c.cosigner.Stop(checkpoint.ErrNotConsulted) // as after another start
+	knows := func(at cluster.Position) func(context.Context, []string) map[string]cluster.Position {
+		return func(_ context.Context, ids []string) map[string]cluster.Position {
 			if !slices.Equal(ids, []string{county}) {
 				t.Errorf("asked are %q; want the only other centre, also without a vote", ids)
 			}
-			return map[string]position{county: at}
+			return map[string]cluster.Position{county: at}
 		}
 	}
-	if err := c.consultOnce(t.Context(), knows(position{PositionReply: &nodepb.PositionReply{PublishedSize: size + 1}})); !errors.Is(err, rpc.ErrDiverged) || !strings.Contains(err.Error(), county) {
+	if err := c.cluster.ConsultOnce(t.Context(), knows(cluster.Position{PositionReply: &nodepb.PositionReply{PublishedSize: size + 1}})); !errors.Is(err, rpc.ErrDiverged) || !strings.Contains(err.Error(), county) {
 		t.Errorf("consult = %v; want ErrDiverged, and who knows more", err)
 	}
-	if err := p.publish(t.Context()); !errors.Is(err, errNotConsulted) {
+	if err := p.Publish(t.Context()); !errors.Is(err, checkpoint.ErrNotConsulted) {
 		t.Errorf("publish = %v; want nothing signed while a centre knows of more", err)
 	}
-	if signed, err := readPromise(promisePath(c.cfg)); err != nil || signed.Size != 0 {
+	if signed, err := checkpoint.ReadPromise(checkpoint.PromisePath(c.cfg)); err != nil || signed.Size != 0 {
 		t.Errorf("signed %+v, %v; want nothing", signed, err)
 	}
-	if err := c.consultOnce(t.Context(), knows(position{err: errors.New("away")})); err != nil {
+	if err := c.cluster.ConsultOnce(t.Context(), knows(cluster.Position{Err: errors.New("away")})); err != nil {
 		t.Fatal(err)
 	}
-	if err := p.publish(t.Context()); err != nil {
+	if err := p.Publish(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	cp, err := state.LatestCheckpoint()
@@ -337,15 +341,15 @@ func TestNetworkGoesOn(t *testing.T) {
 		t.Errorf("policy %s, %v; want one voter", policy.Format(), err)
 	}
 
-	c.heed("330400-5", &rpc.Error{Reason: "NO_LEADER"})
-	if err := c.fit(t.Context()); err != nil {
+	c.cluster.Heed("330400-5", &rpc.Error{Reason: "NO_LEADER"})
+	if err := c.cluster.Fit(t.Context()); err != nil {
 		t.Errorf("fit = %v after another voter had no leader", err)
 	}
-	c.heed("330400-5", &rpc.Error{Reason: "DENIED", Message: "330000-1 was revoked"})
-	if err := c.fit(t.Context()); !errors.Is(err, rpc.ErrNoLeader) || !strings.Contains(err.Error(), "invited again") {
+	c.cluster.Heed("330400-5", &rpc.Error{Reason: "DENIED", Message: "330000-1 was revoked"})
+	if err := c.cluster.Fit(t.Context()); !errors.Is(err, rpc.ErrNoLeader) || !strings.Contains(err.Error(), "invited again") {
 		t.Errorf("fit = %v; want no proposals from a centre that was revoked, and the way back", err)
 	}
-	if _, err := c.ledger.ProposeOne(t.Context(), putUnit("330000", make([]byte, 32))); err == nil {
+	if _, err := c.ledger.ProposeOne(t.Context(), fixture.PutUnit("330000", make([]byte, 32))); err == nil {
 		t.Error("a centre that was revoked proposes")
 	}
 }
@@ -365,21 +369,21 @@ func TestForgottenRegistrationsAreTakenAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	network, err := c.ledger.state().Network()
+	network, err := c.ledger.State().Network()
 	if err != nil {
 		t.Fatal(err)
 	}
-	founder, err := c.ledger.state().Member("330000")
+	founder, err := c.ledger.State().Member("330000")
 	if err != nil {
 		t.Fatal(err)
 	}
-	apply(t, fresh, &registrypb.Command{Kind: &registrypb.Command_FoundNetwork{FoundNetwork: &registrypb.FoundNetwork{
+	fixture.Apply(t, fresh, &registrypb.Command{Kind: &registrypb.Command_FoundNetwork{FoundNetwork: &registrypb.FoundNetwork{
 		Name: network.GetName(), Origin: network.GetOrigin(), CaCertificate: network.GetCaCertificate(), LogVkey: network.GetLogVkey(), Quorum: 1, Founder: founder}}})
 	recovery := &registrypb.RecoverNetwork{Survivor: "330000-1", Quorum: 1}
-	if recovery.Signature, err = c.ca.Sign(registry.RecoveryStatement(testOrigin, recovery)); err != nil {
+	if recovery.Signature, err = c.heldCA(t).Sign(registry.RecoveryStatement(fixture.Origin, recovery)); err != nil {
 		t.Fatal(err)
 	}
-	apply(t, fresh, &registrypb.Command{Kind: &registrypb.Command_RecoverNetwork{RecoverNetwork: recovery}})
+	fixture.Apply(t, fresh, &registrypb.Command{Kind: &registrypb.Command_RecoverNetwork{RecoverNetwork: recovery}})
 	files := filepath.Join(t.TempDir(), "files")
 	applied, err := fresh.Checkpoint(files)
 	if err != nil {
@@ -400,11 +404,11 @@ func TestForgottenRegistrationsAreTakenAgain(t *testing.T) {
 	}
 	c.newUnitKey(t)
 
-	looked, err := c.tellForgotten(t.Context(), 0)
+	looked, err := c.ingest.TellForgotten(t.Context(), 0)
 	if all := c.incidentTexts(); err != nil || looked == 0 || len(all) != 1 || !strings.Contains(all[0], id.Hex()) || strings.Contains(all[0], known.Hex()) {
 		t.Errorf("alarms %q, %v; want one that names the forgotten submission", all, err)
 	}
-	if again, err := c.tellForgotten(t.Context(), looked); err != nil || again != looked || len(c.incidentTexts()) != 1 {
+	if again, err := c.ingest.TellForgotten(t.Context(), looked); err != nil || again != looked || len(c.incidentTexts()) != 1 {
 		t.Errorf("it is told twice: %q, %v", c.incidentTexts(), err)
 	}
 	if r := c.submit(t, "one"); r.GetExisting() || r.GetReceipt() == nil {

@@ -1,38 +1,45 @@
-// Package node is one archive centre's process: the only place where the registry, the chunk store, replication and the
-// network meet.
+// Package node is one archive centre's process. It opens the data directory, wires the services under node/internal to each other
+// and to the ports, and starts and stops them. docs/architecture.md shows the packages.
 //
-// It decides nothing that centres must agree on. It receives deliveries, drives them through inspection and decision to
-// a number, keeps the copies that agreements ask for, publishes checkpoints while it leads, and answers about all of it.
-// Every loop works from durable state and can be killed at any point.
+// It keeps what concerns every service: accounts and admission, the audit log, status, reminders and alarms, the web port, and the
+// commands on a stopped node. It decides nothing that centres must agree on. Every job works from durable state and can be killed at any
+// point.
 package node
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"net"
 	"net/http"
 	"os"
-	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/protobuf/proto"
 
-	"dengbei/chunkstore"
 	"dengbei/node/account"
 	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/consensus"
-	"dengbei/node/escrow"
 	"dengbei/node/gossip"
 	"dengbei/node/identity"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/incident"
+	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/job"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/offsite"
+	"dengbei/node/internal/preservation"
+	"dengbei/node/internal/records"
+	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/retrieval"
+	"dengbei/node/internal/storage"
 	"dengbei/node/links"
 	"dengbei/node/logbook"
 	"dengbei/node/metrics"
@@ -44,14 +51,11 @@ import (
 	"dengbei/node/space"
 	"dengbei/node/tracing"
 	"dengbei/node/vouch"
-	"dengbei/node/witness"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"
-	"dengbei/replication/manifest"
-	"dengbei/replication/replicationpb"
 )
 
 // Node is a running centre. See [Run].
@@ -60,81 +64,75 @@ type Node struct {
 	log      *slog.Logger
 	network  *nodepb.EnrolReply
 	serverID string
-	hasCA    bool // it lies on this machine; see authority
 
-	caMu sync.Mutex   // guards ca, held while its successor takes its place
-	ca   *identity.CA // see heldCA
+	// Keys and credentials.
+	keys  *keyring.Keys
+	ca    *cluster.LocalCA
+	cred  *identity.Current
+	trust *identity.Trust
 
-	keys       *keys
-	cred       *identity.Current
-	trust      *identity.Trust
-	inside     *rpc.Inside // for people at the console
-	webEnds    time.Time   // of the web_certificate that is shown; zero: there is none
-	members    *membership
-	accounts   *account.Store
-	reviews    *review.Store
-	split      atomic.Pointer[split]
-	ceremony   escrow.Ceremony
-	orders     sync.Mutex // held while the centre with the CA decides about a member
-	mux        *identity.Mux
-	fsm        *registry.FSM
-	raft       *consensus.Raft
-	peers      *rpc.Peers
-	ledger     *ledger
-	clock      *clock
-	docs       *documents
-	losses     *losses
-	journal    *journal
-	quarantine *intake.Quarantine
-	keeper     *keeper
-	holdings   *holdings
-	healer     *healer
-	desk       *desk
-	signatory  *signatory
-	stamper    *stamper
-	cosigner   *cosigner
-	witness    *witness.Witness // of other networks' logs; nil if it is none
-	witnesses  *witnesses
+	// The way to other centres, and to the registry.
+	members *cluster.Membership
+	mux     *identity.Mux
+	peers   *rpc.Peers
+	dial    func(serverID string) (grpc.ClientConnInterface, error)
+	gossip  *gossip.Gossip
+	links   *links.Links
+	breaks  links.Breaks
+	fsm     *registry.FSM
+	raft    *consensus.Raft
+	ledger  *ledger.Ledger
+
+	// Parts that several services share.
+	outbox     *ledger.Outbox
+	losses     *ledger.Losses
+	docs       *storage.Documents
+	repos      *storage.Repositories
+	holdings   *storage.Holdings
 	replicator *replication.Replicator
-	links      *links.Links
-	breaks     links.Breaks
-	gossip     *gossip.Gossip
+	cosigner   *checkpoint.Cosigner
 	catalogue  *catalogue.Catalogue
-	files      *fileLists
-	questions  *questions
-	asks       *questions
-	logbook    *logbook.Book
-	oversight  *oversight.Oversight
-	voucher    *vouch.Voucher
-	holders    holders
-	alarms     alarm.Board
-	incidents  *incident.Reporter
-	scheduler  *job.Scheduler
-	notifier   *notify.Notifier
-	metrics    *metrics.Metrics
-	history    history
-	lag        lag
-	tracer     tracing.Tracer
-	recovery   atomic.Pointer[nodepb.RecoveryProgress]
-	reception  *reception
-	titles     titles
-	standing   standing
-	suspects   chan suspect
-	fetching   sync.Map // by copyOf, a *fetching
+	files      *records.FileLists
+	quarantine *intake.Quarantine
+	freeBytes  func() (int64, error) // on the disk of the quarantine
+	pipeline   *ingest.Pipeline
+	asks       *call.Limiter
 
-	recoverMu sync.Mutex    // held by a recovery
-	rotateMu  sync.Mutex    // held while this centre gets new keys
-	renewing  sync.Mutex    // held while this node's credential changes
-	halfway   atomic.Uint64 // counts changes of it that have failed
-	reporting sync.Mutex    // held while a carrier is registered
-	loads     carrierLoads
-	disposing sync.Mutex // held while the content of records is taken out of this centre's repositories
-	drilling  sync.Mutex // held by a drill
+	// The services, from the bottom up.
+	storage      *storage.Service
+	checkpoint   *checkpoint.Service
+	cluster      *cluster.Service
+	offsite      *offsite.Service
+	records      *records.Service
+	retrieval    *retrieval.Service
+	ingest       *ingest.Service
+	preservation *preservation.Service
+	recovery     *recovery.Service
+
+	// People and the web port.
+	accounts *account.Store
+	reviews  *review.Store
+	inside   *rpc.Inside // for people at the console
+	webEnds  time.Time   // of the web_certificate that is shown; zero: there is none
+	holders  holders
+
+	// What the node reports of itself.
+	logbook   *logbook.Book
+	oversight *oversight.Oversight
+	voucher   *vouch.Voucher
+	alarms    alarm.Board
+	incidents *incident.Reporter
+	scheduler *job.Scheduler
+	notifier  *notify.Notifier
+	metrics   *metrics.Metrics
+	tracer    tracing.Tracer
 }
 
 // newNode returns a node with nothing opened yet.
 func newNode(cfg config.Config, log *slog.Logger) *Node {
-	n := &Node{cfg: cfg, log: log, suspects: make(chan suspect, 100)}
+	n := &Node{cfg: cfg, log: log}
+	n.dial = func(serverID string) (grpc.ClientConnInterface, error) { return n.peers.Conn(serverID) }
+	n.freeBytes = func() (int64, error) { return space.Free(n.cfg.Path("quarantine")) }
 	n.incidents = incident.NewReporter(log, &n.alarms)
 	n.scheduler = job.NewScheduler(log, n.incidents)
 	return n
@@ -186,6 +184,12 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Ad
 	if err := n.assemble(onClose); err != nil {
 		return err
 	}
+	if err := n.startGossip(onClose); err != nil {
+		return err
+	}
+	if err := n.wire(onClose); err != nil {
+		return err
+	}
 	server, err := n.rpcServer()
 	if err != nil {
 		return err
@@ -194,9 +198,6 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Ad
 	web, webListener, err := n.webServer()
 	if err != nil {
 		return err
-	}
-	if err := n.startGossip(onClose); err != nil {
-		return errors.Join(err, webListener.Close())
 	}
 
 	work, stop := context.WithCancel(context.WithoutCancel(ctx))
@@ -223,7 +224,7 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Ad
 	case err = <-serveFailed:
 	}
 	log.Info("node is stopping", "centre", n.serverID)
-	n.reception.Close()
+	n.ingest.StopAdmission()
 	stopServer(server)
 	err = errors.Join(err, web.Close())
 	stop()
@@ -251,7 +252,7 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	if err := n.cfg.MakeDataDir(); err != nil {
 		return err
 	}
-	if n.network, err = loadNetwork(n.cfg); err != nil {
+	if n.network, err = datadir.LoadNetwork(n.cfg); err != nil {
 		return err
 	}
 	if err := os.RemoveAll(importingDir(n.cfg)); err != nil { // of an import that was cut off behind its last step
@@ -261,23 +262,19 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	if n.network.GetMember().GetCode() != n.cfg.Centre {
 		return fmt.Errorf("data_dir %s belongs to centre %s, the configuration is for %s, give each centre a directory of its own: %w", n.cfg.DataDir, n.network.GetMember().GetCode(), n.cfg.Centre, config.ErrInvalid)
 	}
-	if n.keys, err = loadKeys(n.cfg, n.network.GetOrigin()); err != nil {
+	if n.keys, err = keyring.Load(n.cfg, n.network.GetOrigin(), n.registeredAuthorityKey); err != nil {
 		return err
 	}
-	cred, err := identity.Load(credentialsDir(n.cfg), nodeCredential)
+	cred, err := identity.Load(datadir.CredentialsDir(n.cfg), cluster.NodeCredential)
 	if err != nil {
 		return fmt.Errorf("node credential: %w", err)
 	}
 	n.cred, n.trust = identity.NewCurrent(cred), identity.NewTrust(n.network.GetNetwork(), cred.CA)
 	n.trust.Follow(cred.CA, cred.Former)
-	if n.ca, err = identity.LoadCA(n.cfg.Path("ca")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if n.docs, err = storage.OpenDocuments(n.cfg.Path("documents")); err != nil {
 		return err
 	}
-	n.hasCA = n.ca != nil
-	if n.docs, err = openDocuments(n.cfg.Path("documents")); err != nil {
-		return err
-	}
-	if n.losses, err = openLosses(n.cfg.Path("lost")); err != nil {
+	if n.losses, err = ledger.OpenLosses(n.cfg.Path("lost"), n.incidents, n.recordIsBack); err != nil {
 		return err
 	}
 	if n.quarantine, err = intake.OpenQuarantine(n.cfg.Path("quarantine")); err != nil {
@@ -287,9 +284,6 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	n.alarms.Load(n.cfg.Path("alarms.json"), time.Now())
 	onClose(n.alarms.Save)
 	n.notifier, n.metrics = notify.Open(n.cfg.Notifications, n.cfg.Path("notified.json"), n.log), metrics.New()
-	if err := n.recall("history", "days", &n.history.days); err != nil {
-		return err
-	}
 	if err := n.openLogbook(); err != nil {
 		return err
 	}
@@ -297,51 +291,38 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	if err := n.openAccounts(); err != nil {
 		return err
 	}
-	n.reception = newReception(n.cfg.ReserveBytes, func() (int64, error) { return space.Free(n.cfg.Path("quarantine")) })
-	n.reception.waits = n.quarantine.WaitingBytes
 	n.fsm, err = registry.NewFSM(n.cfg.Path("state"), registry.Options{
 		CacheBytes:     n.cfg.StateCacheBytes,
 		Level:          n.cfg.Level,
 		DisposalWait:   n.cfg.DisposalWait,
-		CheckNote:      n.checkNote,
-		CheckTimestamp: n.checkTimestamp,
+		CheckNote:      func(c *registrypb.PublishCheckpoint) error { return checkpoint.CheckNote(n.fsm.State(), c) },
+		CheckTimestamp: func(c *registrypb.Timestamp) error { return checkpoint.CheckTimestamp(n.fsm.State(), c) },
 	})
 	if err != nil {
 		return err
 	}
 	onClose(n.fsm.Close)
 	known := append([]*registrypb.Member{n.network.GetMember()}, n.network.GetMembers()...) // the first counts, which has this centre's present keys
-	n.members = &membership{initial: known, state: n.fsm.State}
+	n.members = cluster.NewMembership(known, n.fsm.State)
 	n.trust.Vet = n.members.Vet
-	if err := n.followCA(); err != nil {
+	if n.ca, err = cluster.OpenLocalCA(n.cfg, n.fsm.State); err != nil {
+		return err
+	}
+	if err := cluster.FollowCA(n.fsm.State(), n.trust); err != nil {
 		return err
 	}
 	n.peers = rpc.NewPeers(n.cred, n.trust, n.cfg.ProxyURL(), n.members.Resolve, n.tracer.Client...)
 	onClose(func() error { n.peers.Close(); return nil })
-	n.keys.registered = func() string {
-		m, err := n.members.member(n.serverID)
-		if err != nil {
-			return ""
-		}
-		return m.GetAuthorityVkey()
-	}
 	return nil
 }
 
-// checkNote reports whether a checkpoint is signed and countersigned as the network's policy wants.
-func (n *Node) checkNote(c *registrypb.PublishCheckpoint) error {
-	policy, err := n.fsm.State().Policy()
+// registeredAuthorityKey returns the authority key that the registry knows for this centre, empty if it knows none.
+func (n *Node) registeredAuthorityKey() string {
+	m, err := n.members.Member(n.serverID)
 	if err != nil {
-		return err
+		return ""
 	}
-	cp, err := policy.Check(c.GetNote())
-	if err != nil {
-		return err
-	}
-	if cp.Size != c.GetSize() || string(cp.Root[:]) != string(c.GetRoot()) {
-		return fmt.Errorf("note and command disagree: %w", registry.ErrCheckpointRoot)
-	}
-	return nil
+	return m.GetAuthorityVkey()
 }
 
 func (n *Node) startRaft(onClose func(func() error)) error {
@@ -367,16 +348,19 @@ func (n *Node) startRaft(onClose func(func() error)) error {
 		SnapshotApplied: n.snapshotApplied,
 		Readable:        func(entry []byte) error { return n.fsm.State().Readable(entry) },
 		Accept:          n.accept,
-		Ask:             n.askCondition,
-		Timing:          timing,
-		Logger:          n.log,
+		Ask: func(ctx context.Context, serverID string) (consensus.Condition, error) {
+			return cluster.AskCondition(ctx, n.peers, serverID)
+		},
+		Timing: timing,
+		Logger: n.log,
 	})
 	if err != nil {
 		return err
 	}
 	n.raft = r
-	n.members.raft.Store(r)
+	n.members.RaftStarted(r)
 	onClose(r.Close)
+	n.ledger = ledger.New(r, n.fsm, n.peers, n.serverID, func(ctx context.Context) error { return n.cluster.Fit(ctx) }, n.log)
 	return nil
 }
 
@@ -386,7 +370,7 @@ func (n *Node) accept(entry []byte) error {
 	if !n.cred.Load().Subject.Has(identity.Voter) {
 		return nil
 	}
-	err := n.fsm.State().Acceptable(entry, time.Now().Add(maxAhead).UnixMilli())
+	err := n.fsm.State().Acceptable(entry, time.Now().Add(cluster.MaxAhead).UnixMilli())
 	if err != nil {
 		n.incidents.Raise(alarm.Diverged, "this centre keeps an entry of the leader out of the registry", err)
 	}
@@ -408,149 +392,12 @@ func (n *Node) snapshotApplied(meta consensus.SnapshotMeta) (index uint64, err e
 	return registry.SnapshotIndex(f)
 }
 
-// assemble joins the parts of a centre.
-func (n *Node) assemble(onClose func(func() error)) (err error) {
-	_, serial, err := registry.ParseServerID(n.serverID)
-	if err != nil {
-		return err
-	}
-	n.ledger = newLedger(n.raft, n.fsm, n.peers, n.serverID, n.log)
-	n.clock = n.newClock()
-	n.ledger.fit = n.fit
-	n.keeper = newKeeper(n.cfg, n.ledger, n.docs, n.incidents.Logger(alarm.Damaged))
-	conn := func(serverID string) (grpc.ClientConnInterface, error) { return n.peers.Conn(serverID) }
-	n.holdings = newHoldings(n.cfg, n.ledger, n.keys, n.docs, conn, serial)
-	n.healer = &healer{keeper: n.keeper, holdings: n.holdings, incidents: n.incidents, log: n.log}
-	n.keeper.heal, n.keeper.healDocument = n.healer.Heal, n.healer.Document
-	if err := checkInspection(n.cfg.Inspection); err != nil {
-		return fmt.Errorf("%w: inspection: %w", config.ErrInvalid, err)
-	}
-	if _, _, err := inspectionOfKept(n.cfg); err != nil {
-		return fmt.Errorf("%w: preservation: %w", config.ErrInvalid, err)
-	}
-	n.desk = newDesk(n.cfg, n.quarantine, n.keeper, n.ledger, n.keys, n.docs, n.losses, n.log)
-	n.quarantine.Guard((&gate{state: n.fsm.State, time: n.desk.timeFor, places: make(chan struct{}, maxAtGate)}).Check)
-	n.journal = newJournal(n.cfg.Path("events"), n.cfg.Centre, n.ledger, n.sealHidden, n.incidents.Logger(alarm.Failure))
-	n.desk.converted = n.noteConversion
-	n.signatory = &signatory{centre: n.cfg.Centre, ledger: n.ledger, keeper: n.keeper, keys: n.keys, alarm: n.incidents.For(alarm.Forged), copies: n.cfg.CertificateCopies}
-	if n.stamper, err = n.newStamper(); err != nil {
-		return err
-	}
-	if n.cosigner, err = openCosigner(promisePath(n.cfg), n.keys.Cosigner, n.fsm.State); err != nil {
-		return err
-	}
-	if err := n.openWitnesses(onClose); err != nil {
-		return err
-	}
-	if n.catalogue, err = catalogue.Open(n.cfg.Path("catalogue.db"), catalogue.Options{Unseal: n.unsealForCatalogue, Case: n.caseOf, Listed: n.isOwn, Looked: n.lastLook}); err != nil {
-		return err
-	}
-	onClose(n.catalogue.Close)
-	n.files = &fileLists{centre: n.cfg.Centre, catalogue: n.catalogue, ledger: n.ledger, keeper: n.keeper, keys: n.keys, log: n.log}
-	n.desk.registeredCodes = n.files.registered
-	n.losses.back = func(number string) {
-		n.files.again(number)
-		n.lookAgain(number)
-	}
-	n.questions, n.asks, n.holders = &questions{atOnce: maxQuestions, perSec: questionsPerSec}, &questions{atOnce: asksAtOnce, perSec: asksPerSec}, newHolders()
-	if n.links, err = links.Open(n.cfg.Path("paused-links.json"), n.cfg.Links); err != nil {
-		return err
-	}
-	n.replicator, err = replication.New(replication.Config{
-		Ledger: n.holdings, Documents: n.docs, Peers: n.holdings, OpenStore: n.holdings.OpenStore,
-		CacheDir: n.cfg.Path("sets"), BytesPerSecond: n.cfg.PullBytesPerSecond, RetryMin: 500 * time.Millisecond, RetryMax: 30 * time.Second,
-		Flow: n.fetchFlow, Observer: observer{n}, Logger: n.log,
-	})
-	return err
-}
-
-// observer turns what replication finds into alarms.
-type observer struct{ n *Node }
-
-// Received implements [replication.Observer]. What was moved aside as damaged is of no use any more.
-func (o observer) Received(repository, _ string, f manifest.File) {
-	if _, isDocument := document(f.Name); isDocument {
-		return
-	}
-	store, err := o.n.holdings.store(repository, false)
-	var name chunkstore.Name
-	if err == nil {
-		name, err = store.name(f.Name)
-	}
-	if err == nil {
-		err = store.files.DropDamaged(name)
-	}
-	if err != nil {
-		o.n.log.Warn("damaged file not removed after healing", "repository", repository, "file", f.Name, "err", err)
-	}
-}
-
-// Damaged implements [replication.Observer].
-func (o observer) Damaged(repository, source, name string) {
-	o.n.incidents.Raise(alarm.Holder, "a peer delivered a damaged file", fmt.Errorf("%s of repository %s from %s", name, repository, source))
-}
-
-// Missing implements [replication.Observer].
-func (observer) Missing(string, string, string) {}
-
-// Broke implements [replication.Observer].
-func (o observer) Broke(source string) {
-	if code, _, err := registry.ParseServerID(source); err == nil { // sources are members
-		o.n.breaks.Note(code, time.Now())
-	}
-}
-
-// Confirmed implements [replication.Observer].
-func (o observer) Confirmed(r replication.Receipt) {
-	o.n.log.Info("off-site copy confirmed", "repository", r.Repository, "seq", r.Sequence, "bytes", r.SizeBytes)
-}
-
-func (n *Node) replicate(ctx context.Context) {
-	if err := n.replicator.Run(ctx); err != nil && ctx.Err() == nil {
-		n.incidents.Halt(alarm.Failure, "replication stopped", err)
-	}
-}
-
-func (n *Node) rpcServer() (*grpc.Server, error) {
-	transfer, err := replication.NewServer(replication.ServerConfig{
-		Allow: n.holdings.Allow, Open: n.lend, Document: n.holdings.OpenDocument,
-		Caller:  func(ctx context.Context) string { return rpc.CallerOf(ctx).Subject.Code },
-		Damaged: n.suspect, Flow: n.serveFlow,
-	})
-	if err != nil {
-		return nil, err
-	}
-	s := rpc.NewServer(n.guard(), n.tracer.Server...)
-	nodepb.RegisterEnrolmentServer(s, enrolmentService{n: n})
-	nodepb.RegisterNetworkServer(s, networkService{n: n})
-	nodepb.RegisterSubmissionsServer(s, submissionsService{n: n})
-	nodepb.RegisterRecordsServer(s, recordsService{n: n})
-	nodepb.RegisterVerificationsServer(s, verificationsService{n: n})
-	nodepb.RegisterUsesServer(s, usesService{n: n})
-	nodepb.RegisterBackupsServer(s, backupsService{n: n})
-	nodepb.RegisterCarriersServer(s, carriersService{n: n})
-	nodepb.RegisterPlacementServer(s, placementService{n: n})
-	nodepb.RegisterPeeringServer(s, peeringService{n: n})
-	nodepb.RegisterRegistrantsServer(s, registrantsService{n: n})
-	nodepb.RegisterTransportServer(s, transportService{n: n})
-	nodepb.RegisterDisposalsServer(s, disposalsService{n: n})
-	nodepb.RegisterDrillsServer(s, drillsService{n: n})
-	nodepb.RegisterRecoveryServer(s, recoveryService{n: n})
-	nodepb.RegisterLogbooksServer(s, logbooksService{n: n})
-	nodepb.RegisterAccountsServer(s, accountsService{n: n})
-	nodepb.RegisterReviewsServer(s, reviewsService{n: n})
-	nodepb.RegisterOperationServer(s, operationService{n: n})
-	nodepb.RegisterSupervisionServer(s, supervisionService{n: n})
-	replicationpb.RegisterTransferServer(s, transfer)
-	return s, nil
-}
-
 func (n *Node) startGossip(onClose func(func() error)) (err error) {
 	timing := gossip.WAN()
 	if n.cfg.Timing == "lan" {
 		timing = gossip.Loopback()
 	}
-	key, err := loadGossipKey(n.cfg)
+	key, err := cluster.LoadGossipKey(n.cfg)
 	if err != nil {
 		return err
 	}
@@ -565,75 +412,15 @@ func (n *Node) startGossip(onClose func(func() error)) (err error) {
 	return nil
 }
 
-// foundingJob writes the first command of a new network's log, on the node that founds it. bootstrap makes this node the first voter.
-func (n *Node) foundingJob(bootstrap func(serverID string) error) job.Job {
-	b, unreadable := os.ReadFile(foundingPath(n.cfg))
-	if errors.Is(unreadable, fs.ErrNotExist) {
-		return job.Job{}
-	}
-	command := &registrypb.FoundNetwork{}
-	if unreadable == nil {
-		unreadable = proto.Unmarshal(b, command)
-	}
-	const soon = 200 * time.Millisecond
-	bootstrapped := false
-	return job.Job{
-		Name: "founding", Once: true, Retry: job.Backoff{First: soon, Max: 10 * time.Second},
-		Failure: job.Alarm(alarm.Failure, "the network cannot be founded yet"),
-		Run: func(ctx context.Context) (time.Duration, error) {
-			if unreadable != nil {
-				n.incidents.Raise(alarm.Failure, "the founding of the network cannot be read", unreadable)
-				return 0, job.Final(unreadable)
-			}
-			if !bootstrapped {
-				if err := bootstrap(n.serverID); err != nil && !errors.Is(err, consensus.ErrBootstrapped) {
-					return 0, err
-				}
-				bootstrapped = true
-			}
-			_, err := n.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_FoundNetwork{FoundNetwork: command}})
-			if err != nil && !errors.Is(err, registry.ErrFounded) {
-				return soon, job.Handled(err) // expected until this node has won its first election
-			}
-			if err := os.Remove(foundingPath(n.cfg)); err != nil {
-				n.log.Warn("founding file stays", "err", err)
-			}
-			n.log.Info("network founded", "centre", n.serverID)
-			return 0, nil
-		},
-	}
+// Escrow encrypts this centre's keys under the secret and registers the bundle. Repositories of every class that has an
+// agreement exist afterwards, so that the bundle covers them.
+func (n *Node) Escrow(ctx context.Context, secret identity.Secret, threshold, shares uint32) error {
+	return n.recovery.Escrow(ctx, secret, threshold, shares)
 }
 
-// jobs lists everything that a running node does in the background.
-func (n *Node) jobs() []job.Job {
-	return []job.Job{
-		job.Loop("proposals", n.ledger.run), n.clock.job(), job.Loop("inspection", n.desk.run), n.desk.registrationJob(), n.signatory.job(), n.stamper.job(), n.holdings.job(),
-		n.revocationsJob(), n.catalogueJob(), n.files.job(), n.foundingJob(n.raft.Bootstrap),
-		(&reconciler{ledger: n.ledger, raft: n.raft, peers: n.peers, standing: &n.standing, log: n.log}).job(),
-		n.publisher().job(), n.witnesses.job(), n.recheckJob(), n.consultJob(), n.keysJob(),
-		job.Loop("replication", n.replicate), n.journal.job(), n.takeCAJob(), n.credentialsJob(), n.voteJob(), n.levelJob(), n.divergenceJob(), n.forgottenJob(), n.unfinishedJob(), n.scrubJob(),
-		job.Loop("suspect-files", n.watchSuspects), n.auditJob(), n.drillJob(), n.reinspectJob(), n.declarationJob(), n.silenceJob(), n.deletionJob(),
-		job.Loop("audit-log", n.oversight.Run), job.Loop("audit-log-head", n.voucher.Register), job.Loop("audit-log-copies", n.voucher.Copy),
-		n.untrustedJob(), n.gossipKeyJob(), n.sessionsJob(), n.alarmsJob(), n.notificationsJob(), n.lagJob(),
-	}
-}
-
-func (n *Node) jobStatus() (all []*nodepb.JobStatus) {
-	for _, s := range n.scheduler.Status() {
-		j := &nodepb.JobStatus{
-			Name: s.Name, Running: s.Running, LastSuccessMillis: millisOf(s.LastSuccess), LastErrorMillis: millisOf(s.LastFailure), Failures: s.Failures,
-		}
-		if s.LastError != nil {
-			j.LastError = jobErrorText(s.LastError)
-		}
-		all = append(all, j)
-	}
-	return all
-}
-
-// jobErrorText cuts an error to a length at which those of all jobs fit into one reply.
-func jobErrorText(err error) string {
-	const maxBytes = 1000
-	text := err.Error()
-	return strings.ToValidUTF8(text[:min(len(text), maxBytes)], "?")
+// Recover runs a recovery. It may be repeated at any time: what is back is not fetched again. It gives [rpc.ErrAway]
+// if something is missing and a centre that may have it does not answer, except those whose codes are in without; nothing
+// counts as lost before that. secret is that of any split; nil gives up the repositories whose passwords are not here.
+func (n *Node) Recover(ctx context.Context, secret *identity.Secret, without []string, tell func(phase string, done, total uint64) error) (*nodepb.RecoveryReport, error) {
+	return n.recovery.Recover(ctx, secret, without, tell)
 }

@@ -8,13 +8,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"dengbei/node/account"
 	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/job"
 	"dengbei/node/logbook"
 	"dengbei/node/oversight"
@@ -48,18 +49,18 @@ func (n *Node) firstAccounts() error {
 	return nil
 }
 
-// equip puts both factors of an account into the data directory. A key that is new gets its certificate from [Node.renewDue].
+// equip puts both factors of an account into the data directory. A key that is new gets its certificate from [cluster.Service.RenewDue].
 func (n *Node) equip(name string, role identity.Role, why string) error {
 	if err := n.oversight.Note(logbook.Entry{Action: oversight.ActionEquip, Outcome: logbook.Done, Reason: why, Object: name}); err != nil {
 		return err
 	}
-	dir := credentialsDir(n.cfg)
+	dir := datadir.CredentialsDir(n.cfg)
 	if !identity.HasKey(dir, name) {
 		if err := os.Remove(filepath.Join(dir, name+".crt")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
-	key, err := credentialKey(n.cfg, name)
+	key, err := cluster.CredentialKey(n.cfg, name)
 	if err != nil {
 		return err
 	}
@@ -71,15 +72,10 @@ func (n *Node) equip(name string, role identity.Role, why string) error {
 		return err
 	}
 	password := account.NewOneTimePassword()
-	if err := writeDurable(account.OneTimeFile(dir, name), []byte(password+"\n")); err != nil { // first: else it might count, and be nowhere
+	if err := datadir.WriteFile(account.OneTimeFile(dir, name), []byte(password+"\n")); err != nil { // first: else it might count, and be nowhere
 		return err
 	}
 	return n.accounts.Reset(name, password, time.Now())
-}
-
-// besideNode reports whether the credential of an account can lie beside the node's own.
-func besideNode(name string) bool {
-	return name != nodeCredential && !strings.HasSuffix(name, identity.Next(""))
 }
 
 // RescueAccount lets an officer in again whom nobody else can help, as the only security administrator. It works on the
@@ -91,13 +87,13 @@ func RescueAccount(cfg config.Config, name string) (file string, err error) {
 	}
 	defer func() { err = errors.Join(err, s.close()) }()
 	a, there := s.accounts.Get(name)
-	if !there || a.Closed || !besideNode(name) {
+	if !there || a.Closed || !cluster.BesideNode(name) {
 		return "", fmt.Errorf("account %.64q: %w", name, account.ErrUnknown)
 	}
 	if err := s.equip(name, a.Role, "RESCUE"); err != nil {
 		return "", err
 	}
-	return account.OneTimeFile(credentialsDir(cfg), name), s.accounts.Unlock(name)
+	return account.OneTimeFile(datadir.CredentialsDir(cfg), name), s.accounts.Unlock(name)
 }
 
 // Presence is an officer who stands at the machine of a stopped node.

@@ -10,6 +10,11 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
+	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -20,12 +25,12 @@ import (
 // changeVote gives a centre of the registry the vote or takes it, as the centre with the CA says.
 func (c *testCentre) changeVote(t *testing.T, serverID string, sealedLogKey []byte) {
 	t.Helper()
-	m, err := c.ledger.state().MemberByServerID(serverID)
+	m, err := c.ledger.State().MemberByServerID(serverID)
 	if err != nil {
 		t.Fatal(err)
 	}
 	change := &registrypb.ChangeVote{Code: m.GetCode(), Serial: m.GetSerial(), Voter: !m.GetVoter(), SealedLogKey: sealedLogKey}
-	if change.By, change.Signature, err = c.Node.sign(func(origin string) []byte { return registry.VoteStatement(origin, m, sealedLogKey) }); err != nil {
+	if change.By, change.Signature, err = c.keys.SignStatement(func(origin string) []byte { return registry.VoteStatement(origin, m, sealedLogKey) }); err != nil {
 		t.Fatal(err)
 	}
 	c.propose(t, &registrypb.Command{Kind: &registrypb.Command_ChangeVote{ChangeVote: change}})
@@ -37,15 +42,16 @@ func TestCredentialFollowsTheVote(t *testing.T) {
 	c := newTestCentre(t)
 	other := c.enrolled(t, "330100", c.serve(t))
 	var err error
-	if other.keys, err = loadKeys(other.cfg, testOrigin); err != nil {
+	if other.keys, err = keyring.Load(other.cfg, fixture.Origin, nil); err != nil {
 		t.Fatal(err)
 	}
-	cred, err := identity.Load(credentialsDir(other.cfg), "node")
+	other.rewireServices(t)
+	cred, err := identity.Load(datadir.CredentialsDir(other.cfg), "node")
 	if err != nil {
 		t.Fatal(err)
 	}
 	other.cred.Store(cred)
-	key, err := c.logKeys()
+	key, err := c.cluster.LogKeys()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,10 +59,10 @@ func TestCredentialFollowsTheVote(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	members := &membership{state: c.ledger.state} // of a replica that is up to date
-	c.changeVote(t, other.serverID, nil)          // it was enrolled as a voter
-	behind, _ := logOf(t, 0)                      // of one that was away
-	absent := &membership{state: func() *registry.State { return behind }, initial: []*registrypb.Member{{Code: "330100", Serial: 2, CredentialSha256: memberKeyOf(t, other)}}}
+	members := cluster.NewMembership(nil, c.ledger.State) // of a replica that is up to date
+	c.changeVote(t, other.serverID, nil)                  // it was enrolled as a voter
+	behind, _ := fixture.LogOf(t, 0)                      // of one that was away
+	absent := cluster.NewMembership([]*registrypb.Member{{Code: "330100", Serial: 2, CredentialSha256: memberKeyOf(t, other)}}, func() *registry.State { return behind })
 	var former identity.Peer
 	for _, votes := range []bool{false, true, false} {
 		if other.cred.Load().Subject.Mandate > 0 || votes {
@@ -66,10 +72,10 @@ func TestCredentialFollowsTheVote(t *testing.T) {
 			}
 			c.changeVote(t, other.serverID, with)
 		}
-		if err := other.adoptVote(t.Context()); err != nil {
+		if err := other.cluster.AdoptVote(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := other.canVote(); got != votes {
+		if got := other.cluster.CanVote(); got != votes {
 			t.Errorf("canVote = %t; want %t", got, votes)
 		}
 		peer := identity.Peer{Subject: other.cred.Load().Subject, Verified: true, Key: [32]byte(memberKeyOf(t, other))}
@@ -90,7 +96,7 @@ func TestCredentialFollowsTheVote(t *testing.T) {
 
 func memberKeyOf(t *testing.T, n *Node) []byte {
 	t.Helper()
-	m, err := n.ledger.state().MemberByServerID(n.serverID)
+	m, err := n.ledger.State().MemberByServerID(n.serverID)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,21 +108,21 @@ func TestCheckpointOutlivesAChangeOfVoters(t *testing.T) {
 	t.Parallel()
 	c := newLogCentre(t)
 	c.grow(t, 1)
-	p := c.publisher()
-	ask, crossed := p.cosign, false
-	p.cosign = func(ctx context.Context, voter *registrypb.Member, cp tlog.Checkpoint, signed []byte) (string, error) {
+	p := c.checkpoint.NewPublisher()
+	ask, crossed := p.Cosign, false
+	p.Cosign = func(ctx context.Context, voter *registrypb.Member, cp tlog.Checkpoint, signed []byte) (string, error) {
 		if !crossed {
 			crossed = true
-			c.enrol(t, memberOf(t, "330100"))
+			c.enrol(t, fixture.MemberOf(t, "330100"))
 		}
 		return ask(ctx, voter, cp, signed)
 	}
-	size := c.ledger.state().Size()
-	if err := p.publish(t.Context()); err != nil {
+	size := c.ledger.State().Size()
+	if err := p.Publish(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	p.asking.Wait()
-	cp, policy, err := coveredBy(c.ledger.state(), size-1)
+	p.Wait()
+	cp, policy, err := checkpoint.CoveredBy(c.ledger.State(), size-1)
 	if err != nil || cp.GetSize() != size || !crossed || len(policy.Spec().Witnesses) != 1 {
 		t.Errorf("coveredBy = %v under %v, %v; want the checkpoint that was on its way, under the voter who signed it", cp, policy, err)
 	}
@@ -126,25 +132,25 @@ func TestCheckpointOutlivesAChangeOfVoters(t *testing.T) {
 func TestPolicyOfACheckpointFollowsVotes(t *testing.T) {
 	t.Parallel()
 	c := newLogCentre(t)
-	id := c.enrol(t, memberOf(t, "330100"))
+	id := c.enrol(t, fixture.MemberOf(t, "330100"))
 	var policies []string
 	var positions []uint64
 	for range 3 {
 		for range 2 { // the first proves the policy under which the second is countersigned
 			c.grow(t, 1)
-			p := c.publisher()
-			if err := p.publish(t.Context()); err != nil {
+			p := c.checkpoint.NewPublisher()
+			if err := p.Publish(t.Context()); err != nil {
 				t.Fatal(err)
 			}
-			p.asking.Wait()
+			p.Wait()
 		}
-		positions = append(positions, c.ledger.state().Size()-1)
-		_, policy, err := coveredBy(c.ledger.state(), c.ledger.state().Size()-1)
+		positions = append(positions, c.ledger.State().Size()-1)
+		_, policy, err := checkpoint.CoveredBy(c.ledger.State(), c.ledger.State().Size()-1)
 		if err != nil {
 			t.Fatal(err)
 		}
 		policies = append(policies, string(policy.Format()))
-		m, err := c.ledger.state().MemberByServerID(id)
+		m, err := c.ledger.State().MemberByServerID(id)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -155,71 +161,12 @@ func TestPolicyOfACheckpointFollowsVotes(t *testing.T) {
 		c.changeVote(t, id, key)
 	}
 	for i, before := range policies {
-		_, policy, err := coveredBy(c.ledger.state(), positions[i])
+		_, policy, err := checkpoint.CoveredBy(c.ledger.State(), positions[i])
 		if err != nil || string(policy.Format()) != before {
 			t.Errorf("policy of checkpoint %d has changed since: %v", i, err)
 		}
 		if witness := strings.Contains(before, "witness 330100"); witness != (i != 1) {
 			t.Errorf("policy of checkpoint %d names 330100 as a witness: %t\n%s", i, witness, before)
-		}
-	}
-}
-
-func TestVotersHold(t *testing.T) {
-	members := func(healthy ...string) *nodepb.HealthReply {
-		h := &nodepb.HealthReply{}
-		for _, id := range []string{"330000-1", "330100-2", "330200-3", "330102-4"} {
-			x := &nodepb.MemberHealth{ServerId: id, RaftRole: "voter", Healthy: strings.Contains(strings.Join(healthy, " "), id)}
-			if id == "330102-4" {
-				x.RaftRole, x.Behind = "nonvoter", 900
-			}
-			h.Members = append(h.Members, x)
-		}
-		return h
-	}
-	voter, county := &registrypb.Member{Code: "330200", Serial: 3, Voter: true}, &registrypb.Member{Code: "330102", Serial: 4}
-	for _, tt := range []struct {
-		name  string
-		h     *nodepb.HealthReply
-		m     *registrypb.Member
-		texts []string // nil = allowed
-	}{
-		{"promotion of who keeps up", members("330000-1", "330100-2", "330102-4"), county, nil},
-		{"promotion of who does not", members("330000-1", "330100-2", "330200-3"), county, []string{"330102-4", "900 entries", "network status"}},
-		{"one of three healthy voters goes", members("330000-1", "330100-2", "330200-3"), voter, nil},
-		{"the one that is ill goes", members("330000-1", "330100-2"), voter, nil},
-		{"one goes while another is ill", members("330000-1", "330200-3"), voter, []string{"330200-3", "bring 330100-2 back"}},
-	} {
-		err := holds(tt.h, tt.m)
-		if (err == nil) != (tt.texts == nil) || err != nil && !errors.Is(err, rpc.ErrState) {
-			t.Errorf("%s: %v", tt.name, err)
-		}
-		for _, text := range tt.texts {
-			if err != nil && !strings.Contains(err.Error(), text) {
-				t.Errorf("%s: %q does not say %q", tt.name, err, text)
-			}
-		}
-	}
-}
-
-// One officer may replace a centre that is lost, and only such a one.
-func TestWhoIsLost(t *testing.T) {
-	const id = "330100-2"
-	silence := errors.New("no route to host")
-	for _, tt := range []struct {
-		name    string
-		answer  error
-		healthy bool
-		want    bool
-	}{
-		{"no answer, and the leader misses it", silence, false, true},
-		{"no answer, but it follows the leader", silence, true, false},
-		{"an answer", nil, false, false},
-		{"a refusal", &rpc.Error{Reason: "DENIED"}, false, false},
-	} {
-		h := &nodepb.HealthReply{Members: []*nodepb.MemberHealth{{ServerId: "330000-1", Healthy: true}, {ServerId: id, Healthy: tt.healthy}}}
-		if err := lost(id, tt.answer, h); (err == nil) != tt.want || err != nil && !errors.Is(err, rpc.ErrState) {
-			t.Errorf("%s: %v; want it lost: %t", tt.name, err, tt.want)
 		}
 	}
 }
@@ -230,7 +177,7 @@ func TestHeir(t *testing.T) {
 	c := newTestCentre(t)
 	var ids []string
 	for _, code := range []string{"330100", "330200", "330300", "330400"} {
-		ids = append(ids, c.enrol(t, memberOf(t, code)))
+		ids = append(ids, c.enrol(t, fixture.MemberOf(t, code)))
 	}
 	c.changeVote(t, ids[0], nil)
 	c.propose(t, &registrypb.Command{Kind: &registrypb.Command_DrainMember{DrainMember: &registrypb.DrainMember{Code: "330200", Serial: 3}}})
@@ -238,11 +185,11 @@ func TestHeir(t *testing.T) {
 	for _, id := range ids {
 		health.Members = append(health.Members, consensus.MemberHealth{Server: consensus.Server{ID: id, Voter: true}, Healthy: id != ids[2]})
 	}
-	if next, err := heir(c.ledger.state(), health); err != nil || next != ids[3] {
+	if next, err := cluster.Heir(c.ledger.State(), health); err != nil || next != ids[3] {
 		t.Errorf("heir = %s, %v; want %s: the others lost the vote, will be away, or are ill", next, err, ids[3])
 	}
 	health.Members = health.Members[:4]
-	if next, err := heir(c.ledger.state(), health); !errors.Is(err, errNoHeir) {
+	if next, err := cluster.Heir(c.ledger.State(), health); !errors.Is(err, cluster.ErrNoHeir) {
 		t.Errorf("heir = %s, %v; want errNoHeir", next, err)
 	}
 	health.Members[2].Healthy = false // two of four voters are ill
@@ -250,7 +197,7 @@ func TestHeir(t *testing.T) {
 		without string
 		want    bool
 	}{{ids[2], true}, {ids[0], false}} {
-		if got := majorityWithout(health, tt.without); got != tt.want {
+		if got := cluster.MajorityWithout(health, tt.without); got != tt.want {
 			t.Errorf("majorityWithout(%s) = %t; want %t", tt.without, got, tt.want)
 		}
 	}
@@ -262,7 +209,7 @@ func TestBuildsAreKnown(t *testing.T) {
 	c := newTestCentre(t, func(cfg *config.Config) { cfg.Level = 1 })
 	level := func(want uint32) {
 		t.Helper()
-		if m, err := c.ledger.state().Member("330000"); err != nil || registry.LevelOf(m) != want {
+		if m, err := c.ledger.State().Member("330000"); err != nil || registry.LevelOf(m) != want {
 			t.Errorf("registered level %d, %v; want %d", registry.LevelOf(m), err, want)
 		}
 	}
@@ -272,13 +219,14 @@ func TestBuildsAreKnown(t *testing.T) {
 		t.Errorf("a command of level 2 by a build of level 1 = %v; want ErrUnknownKind", err)
 	}
 	c.cfg.Level = 0
-	if err := c.tellLevel(t.Context()); err != nil {
+	c.rewireServices(t)
+	if err := c.cluster.TellLevel(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	level(registry.BuildLevel)
 
 	c = newTestCentre(t)
-	invited, err := networkService{n: c.Node}.Invite(c.caller(t, "operator", identity.Operator), &nodepb.InviteRequest{Code: "330100"})
+	invited, err := c.Node.networkService().Invite(c.caller(t, "operator", identity.Operator), &nodepb.InviteRequest{Code: "330100"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -298,9 +246,9 @@ func TestBuildsAreKnown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	member := memberOf(t, "330100")
+	member := fixture.MemberOf(t, "330100")
 	member.CredentialSha256, member.Level = sum[:], 1
-	_, err = enrolmentService{n: c.Node}.Enrol(t.Context(), &nodepb.EnrolRequest{Secret: token.Secret[:], Member: member, NodeCsr: csr})
+	_, err = cluster.EnrolmentServer{Service: c.Node.cluster}.Enrol(t.Context(), &nodepb.EnrolRequest{Secret: token.Secret[:], Member: member, NodeCsr: csr})
 	if !errors.Is(err, registry.ErrUnknownKind) || !strings.Contains(err.Error(), "level 1") {
 		t.Errorf("Enrol with an older build = %v; want ErrUnknownKind, and the levels", err)
 	}
@@ -309,7 +257,7 @@ func TestBuildsAreKnown(t *testing.T) {
 	member.Level = registry.BuildLevel
 	for _, recipient := range []string{"age1x", "age1qqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqq5cu47z"} {
 		member.SealingRecipient = recipient
-		_, err = enrolmentService{n: c.Node}.Enrol(t.Context(), &nodepb.EnrolRequest{Secret: token.Secret[:], Member: member, NodeCsr: csr})
+		_, err = cluster.EnrolmentServer{Service: c.Node.cluster}.Enrol(t.Context(), &nodepb.EnrolRequest{Secret: token.Secret[:], Member: member, NodeCsr: csr})
 		if !errors.Is(err, rpc.ErrInvalid) || !strings.Contains(err.Error(), "sealing key") {
 			t.Errorf("Enrol with the sealing key %s = %v; want ErrInvalid", recipient, err)
 		}
@@ -331,18 +279,18 @@ func TestPreparedRemovalIsDue(t *testing.T) {
 	decision := &registrypb.RemoveMember{Code: "330100", Serial: 2, Id: order.GetId(), Officer: "deputy@330000", By: "330000"}
 	due := func(subject, text string) {
 		t.Helper()
-		r, err := networkService{n: c.Node}.Due(c.caller(t, "registrar", identity.Registrar), &nodepb.DueRequest{})
+		r, err := c.Node.networkService().Due(c.caller(t, "registrar", identity.Registrar), &nodepb.DueRequest{})
 		if err != nil || len(r.GetItems()) != 1 || r.GetItems()[0].GetSubject() != subject || !strings.Contains(r.GetItems()[0].GetText(), text) {
 			t.Errorf("Due = %v, %v; want %s: %s", r, err, subject, text)
 		}
 	}
 	var err error
-	if _, order.Signature, err = c.Node.sign(func(origin string) []byte { return registry.PreparationStatement(origin, order) }); err != nil {
+	if _, order.Signature, err = c.keys.SignStatement(func(origin string) []byte { return registry.PreparationStatement(origin, order) }); err != nil {
 		t.Fatal(err)
 	}
 	c.propose(t, &registrypb.Command{Kind: &registrypb.Command_PrepareRemoval{PrepareRemoval: order}})
 	due("330100-2", "approve-removal 330100")
-	if _, decision.Signature, err = c.Node.sign(func(origin string) []byte { return registry.RemovalStatement(origin, decision) }); err != nil {
+	if _, decision.Signature, err = c.keys.SignStatement(func(origin string) []byte { return registry.RemovalStatement(origin, decision) }); err != nil {
 		t.Fatal(err)
 	}
 	c.propose(t, &registrypb.Command{Kind: &registrypb.Command_RemoveMember{RemoveMember: decision}})
@@ -351,7 +299,8 @@ func TestPreparedRemovalIsDue(t *testing.T) {
 	if err := c.startGossip(func(f func() error) { t.Cleanup(func() { f() }) }); err != nil {
 		t.Fatal(err)
 	}
-	again, err := networkService{n: c.Node}.Remove(c.caller(t, "deputy", identity.Registrar), &nodepb.RemoveRequest{Code: "330100", Id: order.GetId()})
+	c.rewireServices(t)
+	again, err := c.Node.networkService().Remove(c.caller(t, "deputy", identity.Registrar), &nodepb.RemoveRequest{Code: "330100", Id: order.GetId()})
 	if err != nil || again.GetServerId() != "330100-2" {
 		t.Errorf("Remove after a lost reply = %v, %v; want the removed centre", again, err)
 	}

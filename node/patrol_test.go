@@ -10,7 +10,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"dengbei/chunkstore"
@@ -18,6 +17,9 @@ import (
 	"dengbei/chunkstore/repository"
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/preservation"
+	"dengbei/node/internal/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/fournature"
@@ -44,7 +46,7 @@ func (c *testCentre) registeredRecords(t *testing.T, contents ...string) (all []
 	for _, text := range contents {
 		id := c.accepted(t, text)
 		c.register(t)
-		all = append(all, c.records(t, id)[0])
+		all = append(all, c.recordsOf(t, id)[0])
 	}
 	c.certify(t)
 	c.catalogued(t)
@@ -55,7 +57,7 @@ func (c *testCentre) registeredRecords(t *testing.T, contents ...string) (all []
 func (c *testCentre) looked(t *testing.T, all []*registrypb.Record) string {
 	t.Helper()
 	for range 10 {
-		if n, err := c.journal.some(t.Context()); err != nil {
+		if n, err := c.outbox.Some(t.Context()); err != nil {
 			t.Fatal(err)
 		} else if n == 0 {
 			break
@@ -67,7 +69,7 @@ func (c *testCentre) looked(t *testing.T, all []*registrypb.Record) string {
 	}
 	var looks []look
 	for i, rec := range all {
-		events, err := c.ledger.state().Events(rec, 100)
+		events, err := c.ledger.State().Events(rec, 100)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -103,7 +105,7 @@ func TestPatrolLooksAtTheOldestFirst(t *testing.T) {
 			}
 			return now
 		}
-		if n, err := c.patrolRound(t.Context(), clock, nil); n != want || err != nil {
+		if n, err := c.preservation.ReinspectRound(t.Context(), clock, nil); n != want || err != nil {
 			t.Errorf("round at %s: %d records, %v; want %d", now, n, err, want)
 		}
 	}
@@ -112,7 +114,7 @@ func TestPatrolLooksAtTheOldestFirst(t *testing.T) {
 
 	// An officer looks at the second one now, so that it comes last.
 	s := &reportStream{ctx: ctx}
-	if err := (recordsService{n: c.Node}).Inspect(&nodepb.ShowRecordRequest{Number: all[1].GetNumber()}, s); err != nil {
+	if err := (c.Node.recordsService()).Inspect(&nodepb.ShowRecordRequest{Number: all[1].GetNumber()}, s); err != nil {
 		t.Fatal(err)
 	}
 	report, err := fournature.ParseReport(s.text)
@@ -133,7 +135,7 @@ func TestPatrolLooksAtTheOldestFirst(t *testing.T) {
 
 	// A catalogue that is filled anew has the order from the events.
 	for _, rec := range all {
-		look, ok := c.lastLook(rec)
+		look, ok := preservation.LastLook(c.cfg.Centre, c.ledger.State(), c.log, rec)
 		if !ok || look.Failed || look.At <= rec.GetRegisteredAtMillis() {
 			t.Errorf("lastLook(%s) = %v, %t; want that of its event", rec.GetNumber(), look, ok)
 		}
@@ -144,12 +146,12 @@ func TestPatrolFindsWhatIsDamaged(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
 	all := c.registeredRecords(t, "one\n", "two\n")
-	own, err := c.keeper.Registered(t.Context(), owned)
+	own, err := c.repos.Registered(t.Context(), fixture.Owned)
 	if err != nil {
 		t.Fatal(err)
 	}
-	at := own.repo.Locate(repository.DataBlob, repository.IDOf(digest.Of([]byte("one\n"))))[0]
-	path := filepath.Join(own.files.Dir(), "data", at.Pack.ID.Hex()[:2], at.Pack.ID.Hex())
+	at := own.Repo.Locate(repository.DataBlob, repository.IDOf(digest.Of([]byte("one\n"))))[0]
+	path := filepath.Join(own.Files.Dir(), "data", at.Pack.ID.Hex()[:2], at.Pack.ID.Hex())
 	whole, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -167,7 +169,7 @@ func TestPatrolFindsWhatIsDamaged(t *testing.T) {
 	broken[at.Blob.Offset+20] ^= 1
 	put(broken)
 	later := func() time.Time { return time.Now().Add(366 * 24 * time.Hour) }
-	if n, err := c.patrolRound(t.Context(), later, nil); n != 2 || err != nil {
+	if n, err := c.preservation.ReinspectRound(t.Context(), later, nil); n != 2 || err != nil {
 		t.Fatalf("round = %d, %v; want both records", n, err)
 	}
 	if got := c.looked(t, all); got != "0 FIXITY_FAILED, 1 FIXITY_OK" {
@@ -179,7 +181,7 @@ func TestPatrolFindsWhatIsDamaged(t *testing.T) {
 	}
 	due := func() string {
 		t.Helper()
-		items, err := c.dueInspections(t.Context())
+		items, err := c.preservation.DueInspections(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -194,7 +196,7 @@ func TestPatrolFindsWhatIsDamaged(t *testing.T) {
 
 	put(whole)
 	s := &reportStream{ctx: c.caller(t, "wang", identity.Custodian)}
-	if err := (recordsService{n: c.Node}).Inspect(&nodepb.ShowRecordRequest{Number: number}, s); err != nil {
+	if err := (c.Node.recordsService()).Inspect(&nodepb.ShowRecordRequest{Number: number}, s); err != nil {
 		t.Fatal(err)
 	}
 	if got := due(); got != "[]" || c.losses.Has(number) {
@@ -203,13 +205,13 @@ func TestPatrolFindsWhatIsDamaged(t *testing.T) {
 
 	// Another centre has a sound copy this time: the record passes, and the report says what happened.
 	put(broken)
-	c.keeper.heal = func(ctx context.Context, repository string, name chunkstore.Name, _ error) error {
+	c.healWith(func(ctx context.Context, repository string, name chunkstore.Name, _ error) error {
 		put(whole)
-		c.healer.note(ctx, healed{repository, name.String(), "330100-1"})
+		c.repos.Healer.Note(ctx, storage.Healed{Repository: repository, File: name.String(), Source: "330100-1"})
 		return nil
-	}
-	report, err := c.look(t.Context(), all[0], "wang", time.Now(), nil)
-	if err != nil || report.Overall != fournature.Warn || !slices.Contains(itemsWith(report, fournature.Warn), "X-8") {
+	})
+	report, err := c.preservation.Reinspect(t.Context(), all[0], "wang", time.Now(), nil)
+	if err != nil || report.Overall != fournature.Warn || !slices.Contains(preservation.ItemsWith(report, fournature.Warn), "X-8") {
 		t.Errorf("look at what was healed = %+v, %v; want a warning in X-8", report, err)
 	}
 }
@@ -217,13 +219,13 @@ func TestPatrolFindsWhatIsDamaged(t *testing.T) {
 // losePacks removes the content of everything that was backed up.
 func (c *testCentre) losePacks(t *testing.T) {
 	t.Helper()
-	own, err := c.keeper.Registered(t.Context(), owned)
+	own, err := c.repos.Registered(t.Context(), fixture.Owned)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for e, err := range own.files.List(t.Context(), chunkstore.Pack) {
+	for e, err := range own.Files.List(t.Context(), chunkstore.Pack) {
 		if err == nil {
-			err = own.files.Remove(t.Context(), e.Name)
+			err = own.Files.Remove(t.Context(), e.Name)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -238,11 +240,11 @@ func TestPatrolPassesOverWhatNobodyCanTell(t *testing.T) {
 	all := c.registeredRecords(t, "one\n")
 	c.losePacks(t)
 	later := func() time.Time { return time.Now().Add(366 * 24 * time.Hour) }
-	for _, why := range []error{rpc.ErrAway, chunkstore.ErrFull, errUnhealed, syscall.EMFILE} {
-		c.keeper.heal = func(_ context.Context, _ string, name chunkstore.Name, cause error) error {
+	for _, why := range []error{rpc.ErrAway, chunkstore.ErrFull, storage.ErrUnhealed, syscall.EMFILE} {
+		c.healWith(func(_ context.Context, _ string, name chunkstore.Name, cause error) error {
 			return fmt.Errorf("%s could not be fetched: %w: %w", name, why, cause)
-		}
-		if n, err := c.patrolRound(t.Context(), later, nil); n != 0 || !errors.Is(err, why) {
+		})
+		if n, err := c.preservation.ReinspectRound(t.Context(), later, nil); n != 0 || !errors.Is(err, why) {
 			t.Errorf("round = %d, %v; want none, and %v", n, err, why)
 		}
 		if got := c.looked(t, all); got != "" || len(c.losses.Alarms()) > 0 {
@@ -251,26 +253,16 @@ func TestPatrolPassesOverWhatNobodyCanTell(t *testing.T) {
 	}
 }
 
-func TestWhatCanWaitLetsRestoresGoFirst(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var p precedence
-		began := time.Now()
-		waited := func(want time.Duration) {
-			t.Helper()
-			if err := p.Wait(t.Context()); err != nil || time.Since(began) != want {
-				t.Errorf("Wait took until %s, %v; want %s", time.Since(began), err, want)
-			}
-		}
-		waited(0)
-		one, two := p.Begin(), p.Begin()
-		go func() {
-			time.Sleep(time.Second)
-			one()
-			time.Sleep(time.Second)
-			two()
-		}()
-		waited(2 * time.Second)
-		defer p.Begin()()
-		waited(2*time.Second + yield) // one that never ends
-	})
+// fakeHealer heals files as a test says, and does the rest as the real one.
+type fakeHealer struct {
+	storage.Healer
+	heal func(ctx context.Context, repository string, name chunkstore.Name, cause error) error
+}
+
+func (h fakeHealer) Heal(ctx context.Context, repository string, name chunkstore.Name, cause error) error {
+	return h.heal(ctx, repository, name, cause)
+}
+
+func (c *testCentre) healWith(heal func(ctx context.Context, repository string, name chunkstore.Name, cause error) error) {
+	c.repos.Healer = fakeHealer{c.repos.Healer, heal}
 }

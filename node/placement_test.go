@@ -13,6 +13,9 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/offsite"
+	"dengbei/node/internal/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -23,7 +26,7 @@ import (
 // rule has two officers change what the classes ask for.
 func (c *testCentre) rule(t *testing.T, change func(*registrypb.Protection)) {
 	t.Helper()
-	s := placementService{n: c.Node}
+	s := offsite.PlacementServer{Service: c.Node.offsite}
 	now, err := s.Protection(c.caller(t, "operator", identity.Operator), &nodepb.ProtectionRequest{})
 	if err != nil {
 		t.Fatal(err)
@@ -34,7 +37,7 @@ func (c *testCentre) rule(t *testing.T, change func(*registrypb.Protection)) {
 	if err != nil || prepared.GetPrepared().GetOfficer() == "" {
 		t.Fatalf("Prepare = %v, %v", prepared, err)
 	}
-	if items, err := c.dueProtection(time.Time{}, time.Time{}); err != nil || len(items) != 1 {
+	if items, err := c.offsite.DueProtection(time.Time{}, time.Time{}); err != nil || len(items) != 1 {
 		t.Errorf("due %v, %v; want the rules that wait for another officer", items, err)
 	}
 	decision := &nodepb.DecideProtectionRequest{Id: prepared.GetPrepared().GetId()}
@@ -53,7 +56,7 @@ func (o *owner) keeps(t *testing.T, x *holder) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := newHoldings(config.Config{Centre: code}, o.ledger, nil, nil, nil, serial)
+	h := storage.NewHoldings(config.Config{Centre: code}, o.ledger, nil, nil, nil, serial)
 	all, err := h.Holdings(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -70,7 +73,7 @@ func (o *owner) keeps(t *testing.T, x *holder) string {
 		out = append(out, fmt.Sprint(refs[len(refs)-1].Sequence))
 	}
 	ctx := rpc.WithCaller(t.Context(), identity.Peer{Subject: identity.Subject{Code: code}})
-	if o.holdings.Allow(ctx, owned) != nil {
+	if o.holdings.Allow(ctx, fixture.Owned) != nil {
 		out = append(out, "refused")
 	}
 	return strings.Join(out, " ")
@@ -105,11 +108,11 @@ func TestNextHolderTakesOver(t *testing.T) {
 		if got := o.keeps(t, spare[0]); got != next {
 			t.Errorf("%s: the next one keeps %q; want %q", what, got, next)
 		}
-		r, err := o.state.Repository(owned)
+		r, err := o.state.Repository(fixture.Owned)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if all, err := o.copiesOf(r); err != nil || len(all) != copies {
+		if all, err := o.offsite.CopiesOf(r); err != nil || len(all) != copies {
 			t.Errorf("%s: %d copies are looked after, %v; want %d", what, len(all), err, copies)
 		}
 	}
@@ -138,7 +141,7 @@ func TestPlanOfACentre(t *testing.T) {
 	c := newTestCentre(t, func(cfg *config.Config) { cfg.Longitude, cfg.Latitude, cfg.HazardZone = 120.1536, 30.2875, "钱塘江" })
 	plan := func() *nodepb.RepositoryPlan {
 		t.Helper()
-		r, err := placementService{n: c.Node}.Plan(c.caller(t, "custodian", identity.Custodian), &nodepb.PlanRequest{})
+		r, err := offsite.PlacementServer{Service: c.Node.offsite}.Plan(c.caller(t, "custodian", identity.Custodian), &nodepb.PlanRequest{})
 		if err != nil || len(r.GetRepositories()) != 1 {
 			t.Fatalf("Plan = %v, %v", r, err)
 		}
@@ -146,7 +149,7 @@ func TestPlanOfACentre(t *testing.T) {
 	}
 	c.accept(t, c.received(t, "one"))
 	c.register(t)
-	near, far := memberOf(t, "330100"), memberOf(t, "330300")
+	near, far := fixture.MemberOf(t, "330100"), fixture.MemberOf(t, "330300")
 	near.LongitudeE6, near.LatitudeE6, far.LongitudeE6, far.LatitudeE6 = 120_209_000, 30_246_000, 120_672_100, 28_000_600
 	near.Domain = &registrypb.FailureDomain{Array: "nas"}
 	far.Domain = &registrypb.FailureDomain{Array: "nas"}
@@ -170,7 +173,7 @@ func TestPlanOfACentre(t *testing.T) {
 		!strings.Contains(warnings, "330100 and 330300 have the same array") {
 		t.Errorf("shortfalls %v, warnings %q; want it to see through two sites on one disk array", p.GetShortfalls(), p.GetWarnings())
 	}
-	alarms, err := c.fallShort()
+	alarms, err := c.offsite.FallShort()
 	if err != nil || len(alarms) != 1 || !strings.Contains(alarms[0], "dengbei backup plan") {
 		t.Errorf("alarms %q, %v", alarms, err)
 	}
@@ -181,6 +184,7 @@ func TestPlanOfACentre(t *testing.T) {
 		t.Errorf("shortfalls %v; want carriers alone", p.GetShortfalls())
 	}
 	c.cfg.CertificateCopies = 3
+	c.rewireServices(t)
 	if p = plan(); len(p.GetShortfalls()) != 2 || p.GetShortfalls()[1].GetLack() != "certificates" {
 		t.Errorf("shortfalls %v; want it to say that no certificate will be made", p.GetShortfalls())
 	}
@@ -192,23 +196,24 @@ func TestDeclaration(t *testing.T) {
 	c := newTestCentre(t, func(cfg *config.Config) { cfg.Domain.Site, cfg.HazardZone = "cellar", "钱塘江" })
 	said := func() *registrypb.Declaration {
 		t.Helper()
-		if full, err := c.declareNow(t.Context()); full || err != nil {
+		if full, err := c.offsite.DeclareNow(t.Context()); full || err != nil {
 			t.Fatal(full, err)
 		}
-		all, err := c.ledger.state().Declarations()
+		all, err := c.ledger.State().Declarations()
 		if err != nil {
 			t.Fatal(err)
 		}
 		return all["330000"]
 	}
-	first, size := said(), c.ledger.state().Applied()
+	first, size := said(), c.ledger.State().Applied()
 	if first.GetSite() != "cellar" || first.GetHazardZone() != "钱塘江" || first.GetRoomBytes() == 0 {
 		t.Errorf("declared %v", first)
 	}
-	if said(); c.ledger.state().Applied() != size {
+	if said(); c.ledger.State().Applied() != size {
 		t.Error("the same again is registered")
 	}
 	c.cfg.Domain.Site = "tower"
+	c.rewireServices(t)
 	if again := said(); again.GetSite() != "tower" {
 		t.Errorf("declared %v after a move", again)
 	}
@@ -238,7 +243,7 @@ func TestSilences(t *testing.T) {
 		{"it is back", time.Second, time.Second, 16 * 24 * time.Hour, "heard"},
 	} {
 		now := began.Add(tt.after)
-		notes, err := silences(o.state, &consensus.Health{Members: []consensus.MemberHealth{{Server: consensus.Server{ID: id},
+		notes, err := offsite.Silences(o.state, &consensus.Health{Members: []consensus.MemberHealth{{Server: consensus.Server{ID: id},
 			Condition: consensus.Condition{LastContact: tt.contact}, Since: now.Add(-tt.since)}}}, now)
 		got := ""
 		for _, c := range notes {
@@ -259,19 +264,19 @@ func TestEmptiedCopyCountsNoMore(t *testing.T) {
 	records := c.expired(t, "one", "two")
 	c.awayHolder(t, "330100")
 	const repository = "330000-standard-1"
-	head, err := c.ledger.state().Head(repository)
+	head, err := c.ledger.State().Head(repository)
 	if err != nil {
 		t.Fatal(err)
 	}
 	receipt := &registrypb.Receipt{Repository: repository, Manifest: head.GetDigest(), ManifestSequence: head.GetSequence(),
 		Holder: "330100", HolderSerial: 2, SetRoot: head.GetSetRoot(), Files: head.GetFiles(), SizeBytes: head.GetSizeBytes(), VerifiedAtMillis: 1}
-	receipt.Signature = ed25519.Sign(receiptKeyOf("330100"), registry.ReceiptStatement(receipt))
+	receipt.Signature = ed25519.Sign(fixture.ReceiptKeyOf("330100"), registry.ReceiptStatement(receipt))
 	c.propose(t, &registrypb.Command{Kind: &registrypb.Command_PutReceipt{PutReceipt: &registrypb.PutReceipt{Receipt: receipt}}})
 	c.propose(t, &registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: &registrypb.PutAgreement{By: "330000",
 		Agreement: &registrypb.Agreement{Id: "330100", Owner: "330000", Holder: "330100", Ended: true}}}})
 	copies := func() uint64 {
 		t.Helper()
-		plans, err := c.plans(false)
+		plans, err := c.offsite.Plans(false)
 		if err != nil || len(plans) != 1 || len(plans[0].GetCopies()) != 1 {
 			t.Fatalf("plans %v, %v; want one with 330100", plans, err)
 		}
@@ -279,7 +284,7 @@ func TestEmptiedCopyCountsNoMore(t *testing.T) {
 	}
 	left := func() int {
 		t.Helper()
-		facts, err := assignment.Read(&c.ledger.state().Reader)
+		facts, err := assignment.Read(&c.ledger.State().Reader)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -293,13 +298,13 @@ func TestEmptiedCopyCountsNoMore(t *testing.T) {
 	if got := copies(); got != head.GetSequence() {
 		t.Errorf("330100 has backup %d; want %d, which it has confirmed", got, head.GetSequence())
 	}
-	orders, err := c.ledger.state().Releases(repository)
+	orders, err := c.ledger.State().Releases(repository)
 	if err != nil || len(orders) != 1 {
 		t.Fatal(orders, err)
 	}
 	done := &registrypb.Deletion{Repository: repository, ManifestSequence: orders[0].GetManifestSequence(),
 		Holder: "330100", HolderSerial: 2, DeletedAtMillis: 1}
-	done.Signature = ed25519.Sign(receiptKeyOf("330100"), registry.DeletionStatement(done))
+	done.Signature = ed25519.Sign(fixture.ReceiptKeyOf("330100"), registry.DeletionStatement(done))
 	c.propose(t, &registrypb.Command{Kind: &registrypb.Command_PutDeletion{PutDeletion: done}})
 	if got := copies(); got != 0 {
 		t.Errorf("330100 has backup %d after it has deleted some of it", got)

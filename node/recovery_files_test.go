@@ -10,20 +10,22 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/recovery"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
 )
 
 // recoverFiles runs the part of a recovery that brings the repository back.
-func (o *owner) recoverFiles(t *testing.T, patience time.Duration, without ...string) (*recovery, error) {
+func (o *owner) recoverFiles(t *testing.T, patience time.Duration, without ...string) (*recovery.Session, error) {
 	t.Helper()
-	r := newRecovery(o.Node, without, quiet)
-	r.patience = patience
-	repo, err := o.state.Repository(owned)
+	r := recovery.NewSession(o.recovery, without, quiet)
+	r.Patience = patience
+	repo, err := o.state.Repository(fixture.Owned)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return r, r.files(t.Context(), repo)
+	return r, r.Files(t.Context(), repo)
 }
 
 // A repository is closed, and what was in it called lost, only if everybody who may have it has answered.
@@ -71,14 +73,14 @@ func TestRecoveryCallsLostOnlyWhatNobodyHas(t *testing.T) {
 			if !errors.Is(err, tt.err) {
 				t.Fatalf("recovery = %v; want %v", err, tt.err)
 			}
-			why, err := o.keeper.Closed(owned)
+			why, err := o.repos.Closed(fixture.Owned)
 			if err != nil || !strings.Contains(why, tt.closed) || (why == "") != (tt.closed == "") {
 				t.Errorf("closed because of %q, %v; want %q", why, err, tt.closed)
 			}
-			if r.lostFrom[owned] != tt.lostFrom || len(r.report.Lost) != tt.lost {
-				t.Errorf("lost from manifest %d on, and %q; want %d, %d files", r.lostFrom[owned], r.report.Lost, tt.lostFrom, tt.lost)
+			if r.LostFrom[fixture.Owned] != tt.lostFrom || len(r.Report.Lost) != tt.lost {
+				t.Errorf("lost from manifest %d on, and %q; want %d, %d files", r.LostFrom[fixture.Owned], r.Report.Lost, tt.lostFrom, tt.lost)
 			}
-			_, err = os.Stat(o.keeper.recoveringMark(owned))
+			_, err = os.Stat(o.repos.RecoveringMark(fixture.Owned))
 			if done := errors.Is(err, fs.ErrNotExist); done != (tt.err == nil) {
 				t.Errorf("the repository counts as back: %t", done)
 			}
@@ -94,7 +96,7 @@ func TestRecoveryCallsLostOnlyWhatNobodyHas(t *testing.T) {
 			if got := o.here(t); len(got) != o.set.Len() {
 				t.Errorf("%d files are back; want %d", len(got), o.set.Len())
 			}
-			if why, err := o.keeper.Closed(owned); err != nil || (why == "") != (tt.closed == "") {
+			if why, err := o.repos.Closed(fixture.Owned); err != nil || (why == "") != (tt.closed == "") {
 				t.Errorf("closed because of %q, %v after the holder is back; want no change", why, err)
 			}
 		})
@@ -105,11 +107,11 @@ func TestRecoveryCallsLostOnlyWhatNobodyHas(t *testing.T) {
 func TestClassPassesOverAClosedRepository(t *testing.T) {
 	o := newOwner(t)
 	o.repository(t, 2, &registrypb.RepositoryFile{Name: "config", Content: []byte("another")})
-	if err := o.keeper.Close(owned, "a pack is lost"); err != nil {
+	if err := o.repos.Close(fixture.Owned, "a pack is lost"); err != nil {
 		t.Fatal(err)
 	}
 	// The second one has no password here, which says that it was chosen.
-	if _, err := o.keeper.Class(t.Context(), "standard"); !errors.Is(err, rpc.ErrRecovering) || !strings.Contains(err.Error(), "330000-standard-2") {
+	if _, err := o.repos.Class(t.Context(), "standard"); !errors.Is(err, rpc.ErrRecovering) || !strings.Contains(err.Error(), "330000-standard-2") {
 		t.Errorf("Class = %v; want the next repository of the class", err)
 	}
 }
@@ -124,17 +126,17 @@ func TestRecoveryMendsAClosedRepository(t *testing.T) {
 	if _, err := o.recoverFiles(t, 0); err != nil {
 		t.Fatal(err)
 	}
-	store, err := o.holdings.store(owned, false)
+	store, err := o.holdings.Store(fixture.Owned, false)
 	if err != nil {
 		t.Fatal(err)
 	}
 	pack := digest.Of([]byte("one")).Hex()
 	for name, rotten := range map[string]string{"config": "cOnfig", "data/" + pack[:2] + "/" + pack: "0ne"} {
-		if err := os.WriteFile(filepath.Join(store.files.Dir(), name), []byte(rotten), 0o400); err != nil {
+		if err := os.WriteFile(filepath.Join(store.Files.Dir(), name), []byte(rotten), 0o400); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := o.keeper.Close(owned, "a pack is damaged"); err != nil {
+	if err := o.repos.Close(fixture.Owned, "a pack is damaged"); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := o.recoverFiles(t, 0); err != nil {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,6 +18,12 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/escrow"
 	"dengbei/node/identity"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/storage"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -52,7 +59,7 @@ func TestRecoveryGoesOnWithoutAPasswordThatIsInNoEscrow(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, vkey, err := tlog.GenerateLogKey(testOrigin)
+	_, vkey, err := tlog.GenerateLogKey(fixture.Origin)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +68,7 @@ func TestRecoveryGoesOnWithoutAPasswordThatIsInNoEscrow(t *testing.T) {
 			Repository: &registrypb.Repository{Id: registry.RepositoryID("330000", class, 1), Owner: "330000", Class: class, Epoch: 1},
 		}}}
 	}
-	commands := []*registrypb.Command{founding(t, vkey), repository("standard"), repository("permanent"), {Kind: &registrypb.Command_PutEscrow{
+	commands := []*registrypb.Command{fixture.Founding(t, vkey), repository("standard"), repository("permanent"), {Kind: &registrypb.Command_PutEscrow{
 		PutEscrow: &registrypb.PutEscrow{Code: "330000", Bundle: bundle, Threshold: 2, Shares: 2},
 	}}, {Kind: &registrypb.Command_PutEscrow{
 		PutEscrow: &registrypb.PutEscrow{Code: "330000", Bundle: []byte("of a thief, or its shares are ashes"), Threshold: 2, Shares: 2},
@@ -79,52 +86,56 @@ func TestRecoveryGoesOnWithoutAPasswordThatIsInNoEscrow(t *testing.T) {
 		}
 	}
 	cfg := config.Config{DataDir: t.TempDir(), Centre: "330000"}
-	l := &ledger{fsm: fsm}
-	n := &Node{cfg: cfg, ledger: l, keys: &keys{dir: cfg.Path("keys"), sealing: []*identity.SealingKey{newSealingKey(t)}}, keeper: newKeeper(cfg, l, nil, nil)}
+	n := newNode(cfg, slog.New(slog.DiscardHandler))
+	n.serverID, n.ledger = "330000-1", ledger.New(nil, fsm, nil, "330000-1", nil, n.log)
+	if n.keys, err = keyring.Load(cfg, fixture.Origin, nil); err != nil {
+		t.Fatal(err)
+	}
+	n.rewire(t)
 	recovering := func(want bool) {
 		t.Helper()
-		if got, err := n.keeper.Recovering(); got != want || err != nil {
+		if got, err := n.repos.Recovering(); got != want || err != nil {
 			t.Errorf("Recovering() = %t, %v; want %t", got, err, want)
 		}
 	}
 	recovering(true)
-	if err := newRecovery(n, nil, quiet).keys(&identity.Secret{2}); !errors.Is(err, rpc.ErrInvalid) || !strings.Contains(err.Error(), "none of the 2") {
+	if err := recovery.NewSession(n.recovery, nil, quiet).Keys(&identity.Secret{2}); !errors.Is(err, rpc.ErrInvalid) || !strings.Contains(err.Error(), "none of the 2") {
 		t.Errorf("keys with other shares = %v; want ErrInvalid", err)
 	}
 	for range 2 { // a recovery may be repeated
-		r := newRecovery(n, nil, quiet)
-		if err := r.keys(&secret); err != nil {
+		r := recovery.NewSession(n.recovery, nil, quiet)
+		if err := r.Keys(&secret); err != nil {
 			t.Fatalf("keys: %v; want it to go on", err)
 		}
-		if !strings.Contains(r.noKey[late], "split 1") || len(r.noKey) != 1 {
-			t.Errorf("without key: %v; want %s alone, and the split", r.noKey, late)
+		if !strings.Contains(r.NoKey[late], "split 1") || len(r.NoKey) != 1 {
+			t.Errorf("without key: %v; want %s alone, and the split", r.NoKey, late)
 		}
-		if r.report.GetSplit() != 1 || r.report.GetSplits() != 2 {
-			t.Errorf("the shares belong to split %d of %d; want 1 of 2", r.report.GetSplit(), r.report.GetSplits())
+		if r.Report.GetSplit() != 1 || r.Report.GetSplits() != 2 {
+			t.Errorf("the shares belong to split %d of %d; want 1 of 2", r.Report.GetSplit(), r.Report.GetSplits())
 		}
 	}
-	if b, err := os.ReadFile(repositoryPasswordPath(cfg, escrowed)); err != nil || string(b) != "password\n" {
+	if b, err := os.ReadFile(datadir.RepositoryPasswordPath(cfg, escrowed)); err != nil || string(b) != "password\n" {
 		t.Errorf("password of %s = %q, %v", escrowed, b, err)
 	}
-	if _, err := os.Stat(repositoryPasswordPath(cfg, late)); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(datadir.RepositoryPasswordPath(cfg, late)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("%s has a password, %v; none would open it", late, err)
 	}
 	recovering(true) // until the files are back
-	if err := os.Remove(n.keeper.recoveringMark(escrowed)); err != nil {
+	if err := os.Remove(n.repos.RecoveringMark(escrowed)); err != nil {
 		t.Fatal(err)
 	}
 	recovering(false)
-	if _, err := n.keeper.load(context.Background(), late, "permanent"); !errors.Is(err, rpc.ErrLost) {
+	if _, err := n.repos.Registered(t.Context(), late); !errors.Is(err, rpc.ErrLost) {
 		t.Errorf("load of a repository whose key is lost = %v; want ErrLost", err)
 	}
 	// What is registered from now on is sealed to a key that the bundle does not have.
-	if got, err := n.notEscrowed(); err != nil || len(got) != 1 || !strings.Contains(got[0], "sealing key") {
+	if got, err := n.recovery.NotEscrowed(); err != nil || len(got) != 1 || !strings.Contains(got[0], "sealing key") {
 		t.Errorf("notEscrowed() = %q, %v; want the new sealing key alone, a split would not help the lost repository", got, err)
 	}
-	if err := n.noteEscrowed(escrow.Bundle{Sealing: n.keys.SealingSecrets(), Passwords: map[string]string{escrowed: "password"}}); err != nil {
+	if err := n.recovery.NoteEscrowed(escrow.Bundle{Sealing: n.keys.SealingSecrets(), Passwords: map[string]string{escrowed: "password"}}); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := n.notEscrowed(); err != nil || len(got) != 0 {
+	if got, err := n.recovery.NotEscrowed(); err != nil || len(got) != 0 {
 		t.Errorf("notEscrowed() after another split = %q, %v; want none", got, err)
 	}
 }
@@ -132,14 +143,16 @@ func TestRecoveryGoesOnWithoutAPasswordThatIsInNoEscrow(t *testing.T) {
 // burn takes from a centre what a disaster takes and a new enrolment does not give back.
 func (c *testCentre) burn(t *testing.T) {
 	t.Helper()
-	for _, path := range []string{repositoriesDir(c.cfg), c.cfg.Path("documents"), c.escrowedPath(), repositoryPasswordPath(c.cfg, owned)} {
+	for _, path := range []string{datadir.RepositoriesDir(c.cfg), c.cfg.Path("documents"), c.recovery.EscrowedFile().Path, datadir.RepositoryPasswordPath(c.cfg, fixture.Owned)} {
 		if err := os.RemoveAll(path); err != nil {
 			t.Fatal(err)
 		}
 	}
 	c.emptyQuarantine(t)
-	c.keeper.forget(owned)
-	c.keys.sealing = []*identity.SealingKey{newSealingKey(t)}
+	if err := os.Remove(c.cfg.Path("keys", "sealing.key")); err != nil {
+		t.Fatal(err)
+	}
+	c.reloadKeys(t)
 }
 
 // A centre that was lost before its first split has no shares to recover with. It must not stand still for ever.
@@ -150,20 +163,21 @@ func TestRecoverWithoutKeys(t *testing.T) {
 	c.accept(t, id)
 	c.register(t)
 	c.certify(t)
-	number := c.records(t, id)[0].GetNumber()
+	number := c.recordsOf(t, id)[0].GetNumber()
 	c.burn(t)
 	ctx := c.caller(t, "operator", identity.Operator)
-	if _, err := c.Recover(ctx, &identity.Secret{1}, nil, quiet); !errors.Is(err, rpc.ErrLost) || !strings.Contains(err.Error(), "--without-keys") {
+	if _, err := c.recovery.Recover(ctx, &identity.Secret{1}, nil, quiet); !errors.Is(err, rpc.ErrLost) || !strings.Contains(err.Error(), "--without-keys") {
 		t.Fatalf("Recover = %v; want ErrLost and the way out", err)
 	}
-	if recovering, err := c.keeper.Recovering(); !recovering || err != nil {
+	if recovering, err := c.repos.Recovering(); !recovering || err != nil {
 		t.Errorf("Recovering = %t, %v; want nothing given up by mistake", recovering, err)
 	}
-	report, err := c.Recover(ctx, nil, nil, quiet)
+	report, err := c.recovery.Recover(ctx, nil, nil, quiet)
 	if err != nil || len(report.GetLost()) != 1 || !strings.Contains(report.GetLost()[0], number) {
 		t.Fatalf("Recover without keys = %v, %v; want record %s lost", report, err, number)
 	}
-	if p := c.recovery.Load(); p.GetPhase() != "done" || p.GetLost() != 1 {
+	safety, err := c.offsite.Safety(t.Context())
+	if p := safety.GetRecovery(); err != nil || p.GetPhase() != "done" || p.GetLost() != 1 {
 		t.Errorf("others are told %v", p)
 	}
 	other := idOf(t, c.submit(t, "two"))
@@ -176,7 +190,7 @@ func TestRecoverWithoutKeys(t *testing.T) {
 	c.register(t)
 	c.readable(t, id, "one")
 	c.readable(t, other, "two")
-	if again := c.records(t, id)[0].GetNumber(); again != number {
+	if again := c.recordsOf(t, id)[0].GetNumber(); again != number {
 		t.Errorf("the record came back as %s; want %s", again, number)
 	}
 }
@@ -190,13 +204,13 @@ func TestRecoveryWithATroubleOfItsOwn(t *testing.T) {
 	c.register(t)
 	c.certify(t)
 	c.losePacks(t)
-	for _, why := range []error{chunkstore.ErrFull, errUnhealed} {
-		c.keeper.heal = func(_ context.Context, _ string, name chunkstore.Name, cause error) error {
+	for _, why := range []error{chunkstore.ErrFull, storage.ErrUnhealed} {
+		c.healWith(func(_ context.Context, _ string, name chunkstore.Name, cause error) error {
 			return fmt.Errorf("%s could not be fetched: %w: %w", name, why, cause)
-		}
-		r := newRecovery(c.Node, nil, quiet)
-		if holds, known := r.verifyRecord(t.Context(), c.records(t, id)[0]); holds || known || len(r.report.GetLost()) > 0 || len(c.losses.Alarms()) > 0 {
-			t.Errorf("with %v: holds %t, known %t, lost %v, alarms %v; want nobody to know", why, holds, known, r.report.GetLost(), c.losses.Alarms())
+		})
+		r := recovery.NewSession(c.recovery, nil, quiet)
+		if holds, known := r.VerifyRecord(t.Context(), c.recordsOf(t, id)[0]); holds || known || len(r.Report.GetLost()) > 0 || len(c.losses.Alarms()) > 0 {
+			t.Errorf("with %v: holds %t, known %t, lost %v, alarms %v; want nobody to know", why, holds, known, r.Report.GetLost(), c.losses.Alarms())
 		}
 	}
 }

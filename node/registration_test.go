@@ -8,7 +8,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -17,10 +16,13 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
+	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/storage"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
+	"dengbei/replication/manifest"
 )
 
 // rot flips a bit in the middle of a file; size and times stay.
@@ -57,12 +59,12 @@ func (c *testCentre) payload(id digest.Digest) string {
 // readable fails the test unless every record of a submission is registered and comes back with its content.
 func (c *testCentre) readable(t *testing.T, id digest.Digest, contents ...string) {
 	t.Helper()
-	records, err := c.ledger.state().RecordsBySubmission("330000", id.Bytes())
+	records, err := c.ledger.State().RecordsBySubmission("330000", id.Bytes())
 	if err != nil || len(records) != len(contents) {
 		t.Fatalf("%d records of %s, %v; want %d", len(records), id.Hex(), err, len(contents))
 	}
 	for i, rec := range records {
-		own, err := c.keeper.Registered(t.Context(), rec.GetRepository())
+		own, err := c.repos.Registered(t.Context(), rec.GetRepository())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,12 +72,12 @@ func (c *testCentre) readable(t *testing.T, id digest.Digest, contents ...string
 		if err != nil {
 			t.Fatal(err)
 		}
-		node, err := restore.Find(t.Context(), own.repo, snapshot, rec.GetContent().GetPath()+"/data/正文.txt")
+		node, err := restore.Find(t.Context(), own.Repo, snapshot, rec.GetContent().GetPath()+"/data/正文.txt")
 		if err != nil {
 			t.Fatalf("%s: %v", rec.GetNumber(), err)
 		}
 		var b strings.Builder
-		if err := restore.Dump(t.Context(), own.repo, node, &b); err != nil || b.String() != contents[i] {
+		if err := restore.Dump(t.Context(), own.Repo, node, &b); err != nil || b.String() != contents[i] {
 			t.Errorf("%s comes back with %d bytes, %v; want the %d that were handed in", rec.GetNumber(), b.Len(), err, len(contents[i]))
 		}
 	}
@@ -85,18 +87,9 @@ func (c *testCentre) phase(t *testing.T, id digest.Digest, want intake.Phase) in
 	t.Helper()
 	s := c.state(t, id)
 	if s.Phase != want {
-		t.Fatalf("submission %s is %s, reasons %v, error %q; want %s", id.Hex(), s.Phase, s.Reasons, c.desk.LastError(id), want)
+		t.Fatalf("submission %s is %s, reasons %v, error %q; want %s", id.Hex(), s.Phase, s.Reasons, c.pipeline.LastError(id), want)
 	}
 	return s
-}
-
-// hurry lets what stands back have its turn now.
-func (c *testCentre) hurry() {
-	c.desk.mu.Lock()
-	defer c.desk.mu.Unlock()
-	for _, s := range c.desk.snags {
-		s.until = time.Time{}
-	}
 }
 
 // One submission that cannot be registered takes no other with it, and nothing is certified that the backup does not hold.
@@ -115,20 +108,20 @@ func TestRegistrationPassesOverWhatIsDamaged(t *testing.T) {
 		}
 		c.readable(t, first, "one", "two")
 		c.readable(t, last, "three")
-		rec, err := c.ledger.state().RecordsBySubmission("330000", first.Bytes())
+		rec, err := c.ledger.State().RecordsBySubmission("330000", first.Bytes())
 		if err != nil {
 			t.Fatal(err)
 		}
-		own, err := c.keeper.Registered(t.Context(), rec[0].GetRepository())
+		own, err := c.repos.Registered(t.Context(), rec[0].GetRepository())
 		if err != nil {
 			t.Fatal(err)
 		}
-		snapshots, _, err := own.repo.Snapshots(t.Context())
+		snapshots, _, err := own.Repo.Snapshots(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, s := range snapshots {
-			if _, err := restore.Find(t.Context(), own.repo, s.ID, bagRoot(rotten)); !errors.Is(err, fs.ErrNotExist) {
+			if _, err := restore.Find(t.Context(), own.Repo, s.ID, ingest.BagRoot(rotten)); !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("snapshot %s holds what was returned: %v", s.ID.Hex(), err)
 			}
 		}
@@ -144,16 +137,16 @@ func TestRegistrationPassesOverWhatIsDamaged(t *testing.T) {
 		c.phase(t, first, intake.Registered)
 		c.phase(t, last, intake.Registered)
 		c.phase(t, culprit, intake.Accepted)
-		if stuck := c.desk.Stuck(); len(stuck) != 1 || !strings.Contains(stuck[0], culprit.Hex()) || !strings.Contains(c.desk.LastError(culprit), "pipe") {
-			t.Errorf("alarms %q, error %q; want the culprit and its reason", stuck, c.desk.LastError(culprit))
+		if stuck := c.pipeline.Stuck(); len(stuck) != 1 || !strings.Contains(stuck[0], culprit.Hex()) || !strings.Contains(c.pipeline.LastError(culprit), "pipe") {
+			t.Errorf("alarms %q, error %q; want the culprit and its reason", stuck, c.pipeline.LastError(culprit))
 		}
 		if err := os.Remove(pipe); err != nil {
 			t.Fatal(err)
 		}
-		c.hurry()
+		c.pipeline.RetryNow()
 		c.register(t)
 		c.readable(t, culprit, "with a pipe")
-		if stuck := c.desk.Stuck(); len(stuck) > 0 {
+		if stuck := c.pipeline.Stuck(); len(stuck) > 0 {
 			t.Errorf("alarms %q; want none any more", stuck)
 		}
 	})
@@ -164,7 +157,7 @@ func TestRegistrationPassesOverWhatIsDamaged(t *testing.T) {
 		c.register(t)
 		c.phase(t, first, intake.Registered)
 		c.phase(t, rotten, intake.Received)
-		if c.desk.LastError(rotten) == "" {
+		if c.pipeline.LastError(rotten) == "" {
 			t.Error("it does not say why it is inspected again")
 		}
 		c.accept(t, rotten)
@@ -174,22 +167,23 @@ func TestRegistrationPassesOverWhatIsDamaged(t *testing.T) {
 }
 
 // unregistered lists the packs of a repository that no manifest names.
-func unregistered(t *testing.T, own *ownRepository) []chunkstore.Name {
+func (c *testCentre) unregistered(t *testing.T, own *storage.Repository) []chunkstore.Name {
 	t.Helper()
 	var out []chunkstore.Name
-	for e, err := range own.files.List(t.Context(), chunkstore.Pack) {
+	set := c.registeredFiles(t, own)
+	for e, err := range own.Files.List(t.Context(), chunkstore.Pack) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, registered := own.set.File(e.Name.String()); !registered {
+		if _, registered := set.File(e.Name.String()); !registered {
 			out = append(out, e.Name)
 		}
 	}
 	return out
 }
 
-func packPath(own *ownRepository, n chunkstore.Name) string {
-	return filepath.Join(own.files.Dir(), "data", n.ID.Hex()[:2], n.ID.Hex())
+func packPath(own *storage.Repository, n chunkstore.Name) string {
+	return filepath.Join(own.Files.Dir(), "data", n.ID.Hex()[:2], n.ID.Hex())
 }
 
 func TestSnapshotIsAsSoundAsItsRepository(t *testing.T) {
@@ -198,14 +192,14 @@ func TestSnapshotIsAsSoundAsItsRepository(t *testing.T) {
 	const shared = "the same text in two records"
 	first := c.accepted(t, shared)
 	c.register(t)
-	own, err := c.keeper.Class(t.Context(), defaultClass)
+	own, err := c.repos.Class(t.Context(), storage.DefaultClass)
 	if err != nil {
 		t.Fatal(err)
 	}
 
 	t.Run("deduplicated against packs that are damaged and that nobody else has", func(t *testing.T) {
 		for _, text := range []string{shared, "BagIt-Version: 1.0\nTag-File-Character-Encoding: UTF-8\n"} {
-			places := own.repo.Locate(repository.DataBlob, repository.IDOf(digest.Of([]byte(text))))
+			places := own.Repo.Locate(repository.DataBlob, repository.IDOf(digest.Of([]byte(text))))
 			if len(places) != 1 {
 				t.Fatalf("%q lies in %d places; want one", text, len(places))
 			}
@@ -214,14 +208,14 @@ func TestSnapshotIsAsSoundAsItsRepository(t *testing.T) {
 		second := c.accepted(t, "another", shared)
 		c.register(t)
 		c.readable(t, second, "another", shared)
-		rec, err := c.ledger.state().RecordsBySubmission("330000", second.Bytes())
+		rec, err := c.ledger.State().RecordsBySubmission("330000", second.Bytes())
 		if err != nil {
 			t.Fatal(err)
 		}
 		if err := c.restore(t, rec[0].GetNumber()); err != nil {
 			t.Errorf("restore: %v", err)
 		}
-		if rec, err = c.ledger.state().RecordsBySubmission("330000", first.Bytes()); err != nil {
+		if rec, err = c.ledger.State().RecordsBySubmission("330000", first.Bytes()); err != nil {
 			t.Fatal(err)
 		}
 		if err := c.restore(t, rec[0].GetNumber()); !errors.Is(err, rpc.ErrLost) {
@@ -230,17 +224,17 @@ func TestSnapshotIsAsSoundAsItsRepository(t *testing.T) {
 	})
 
 	t.Run("a cut-off backup left a damaged pack", func(t *testing.T) {
-		if own, err = c.keeper.Class(t.Context(), defaultClass); err != nil {
+		if own, err = c.repos.Class(t.Context(), storage.DefaultClass); err != nil {
 			t.Fatal(err)
 		}
 		dir := t.TempDir()
 		if err := os.WriteFile(filepath.Join(dir, "file"), []byte("never registered"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := archive.Backup(t.Context(), own.repo, archive.Options{Roots: []archive.Root{{Path: "/x", Source: dir}}}); err != nil {
+		if _, err := archive.Backup(t.Context(), own.Repo, archive.Options{Roots: []archive.Root{{Path: "/x", Source: dir}}}); err != nil {
 			t.Fatal(err)
 		}
-		left := unregistered(t, own)
+		left := c.unregistered(t, own)
 		if len(left) == 0 {
 			t.Fatal("no pack was left")
 		}
@@ -256,34 +250,32 @@ func TestSnapshotIsAsSoundAsItsRepository(t *testing.T) {
 // snapshotted takes an accepted submission into a snapshot and stops before it is registered. change alters its command.
 func (c *testCentre) snapshotted(t *testing.T, id digest.Digest, change func(*registrypb.RegisterSubmission)) {
 	t.Helper()
-	own, err := c.keeper.Class(t.Context(), defaultClass)
+	own, err := c.repos.Class(t.Context(), storage.DefaultClass)
 	if err != nil {
 		t.Fatal(err)
 	}
-	own.mu.Lock()
-	defer own.mu.Unlock()
 	sub, signature, err := c.quarantine.Submission(id)
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := accepted{id: id, sub: sub, signature: signature, state: c.state(t, id)}
-	bags, err := c.desk.prepare(t.Context(), own, &a)
+	a := ingest.Accepted{ID: id, Sub: sub, Signature: signature, State: c.state(t, id)}
+	bags, err := c.pipeline.Prepare(t.Context(), own, &a)
 	if err != nil {
 		t.Fatal(err)
 	}
-	taken, err := c.keeper.Snapshot(t.Context(), own, batch{bags: bags, bodies: a.bodies}, time.Now())
+	taken, err := snapshotInto(t, c.repos, own, storage.Batch{Bags: bags, Bodies: a.Bodies}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	command := a.command(taken.manifest)
+	command := a.Command(taken.Manifest)
 	change(command.GetRegisterSubmission())
 	b, err := proto.Marshal(command)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := c.desk.setState(id, func(s *intake.State) error {
+	if err := c.pipeline.SetState(id, func(s *intake.State) error {
 		s.Phase = intake.Snapshotted
-		s.Snapshot = &intake.Snapshot{Repository: own.id, Snapshot: taken.snapshot.Hex(), Path: bagRoot(id), Manifest: taken.document, Command: b}
+		s.Snapshot = &intake.Snapshot{Repository: own.ID, Snapshot: taken.Snapshot.Hex(), Path: ingest.BagRoot(id), Manifest: taken.Document, Command: b}
 		return nil
 	}); err != nil {
 		t.Fatal(err)
@@ -298,8 +290,8 @@ func TestRegistrationIsHeldUpByNobody(t *testing.T) {
 		next := c.accepted(t, "behind "+id.Hex())
 		c.register(t)
 		c.phase(t, next, intake.Registered)
-		if all := c.desk.Stuck(); len(all) != 1 || !strings.Contains(all[0], id.Hex()) || !strings.Contains(c.desk.LastError(id), why) {
-			t.Errorf("alarms %q, error %q; want submission %s, %q", all, c.desk.LastError(id), id.Hex(), why)
+		if all := c.pipeline.Stuck(); len(all) != 1 || !strings.Contains(all[0], id.Hex()) || !strings.Contains(c.pipeline.LastError(id), why) {
+			t.Errorf("alarms %q, error %q; want submission %s, %q", all, c.pipeline.LastError(id), id.Hex(), why)
 		}
 	}
 
@@ -308,7 +300,7 @@ func TestRegistrationIsHeldUpByNobody(t *testing.T) {
 		c.snapshotted(t, id, func(r *registrypb.RegisterSubmission) { r.Manifest.Repository = "330000-other-1" })
 		stuck(t, id, registry.ErrUnknownRepository.Error())
 		// The snapshots taken meanwhile have dropped its own: it must not be registered with that.
-		c.hurry()
+		c.pipeline.RetryNow()
 		c.register(t)
 		c.phase(t, id, intake.Registered)
 		c.readable(t, id, "refused")
@@ -329,14 +321,14 @@ func TestRegistrationIsHeldUpByNobody(t *testing.T) {
 		if err := os.WriteFile(path, whole, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		c.hurry()
+		c.pipeline.RetryNow()
 		c.register(t)
 		c.readable(t, id, "state")
 	})
 
 	t.Run("a registered submission whose payload cannot be freed", func(t *testing.T) {
 		id := c.accepted(t, "free")
-		if _, err := c.desk.registerOnce(t.Context()); err != nil {
+		if _, err := c.pipeline.RegisterOnce(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		c.phase(t, id, intake.Registered)
@@ -345,4 +337,14 @@ func TestRegistrationIsHeldUpByNobody(t *testing.T) {
 		}
 		stuck(t, id, "stays in the quarantine")
 	})
+}
+
+// registeredFiles returns the files that the manifests of a repository name.
+func (c *testCentre) registeredFiles(t *testing.T, own *storage.Repository) manifest.Set {
+	t.Helper()
+	set, gap, err := c.repos.RegisteredSet(t.Context(), own.ID)
+	if err := errors.Join(gap, err); err != nil {
+		t.Fatal(err)
+	}
+	return set
 }

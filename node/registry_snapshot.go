@@ -20,6 +20,9 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/durable"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/datadir"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -156,7 +159,7 @@ func describeRegistry(view *registry.View, point func(uint64) (consensus.Point, 
 
 // Export sends the registry to this centre's operator.
 func (s networkService) Export(_ *nodepb.ExportRequest, stream nodepb.Network_ExportServer) error {
-	if err := s.n.own(stream.Context()); err != nil {
+	if err := call.RequireOwnCentre(stream.Context(), s.n.cfg.Centre); err != nil {
 		return err
 	}
 	s.n.log.Info("the registry is exported", "to", rpc.CallerOf(stream.Context()).Subject.String())
@@ -327,8 +330,8 @@ func loadSnapshot(ctx context.Context, from string, d *RegistrySnapshot, dir str
 	if err := countersigned(from, state); err != nil {
 		return nil, err
 	}
-	if err := recheckLog(ctx, state, 0); errors.Is(err, errOwnLog) {
-		return nil, fmt.Errorf("%s was changed: %s: %w", from, strings.TrimSuffix(err.Error(), ": "+errOwnLog.Error()), ErrSnapshot)
+	if err := checkpoint.RecheckLog(ctx, state, 0); errors.Is(err, checkpoint.ErrOwnLog) {
+		return nil, fmt.Errorf("%s was changed: %s: %w", from, strings.TrimSuffix(err.Error(), ": "+checkpoint.ErrOwnLog.Error()), ErrSnapshot)
 	} else if err != nil {
 		return nil, err
 	}
@@ -385,7 +388,7 @@ func CheckSnapshot(ctx context.Context, dir, digest, scratch string) (_ *Registr
 // ImportSnapshot gives an enrolled centre that has no registry yet the one of a snapshot to start from, so that it gets only what came
 // later from the others. It may be repeated after a crash. digest, if not empty, is what the snapshot must have.
 func ImportSnapshot(ctx context.Context, cfg config.Config, dir, digest string) (_ *RegistrySnapshot, err error) {
-	network, err := loadNetwork(cfg)
+	network, err := datadir.LoadNetwork(cfg)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,8 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/tlog"
@@ -32,9 +34,9 @@ func exportOf(t *testing.T, cfg config.Config) string {
 // publishing is a centre with some records under a published checkpoint, and some behind it.
 func publishing(t *testing.T, c *testCentre) {
 	t.Helper()
-	c.propose(t, putRepository("330000"))
+	c.propose(t, fixture.PutRepository("330000"))
 	c.grow(t, 3)
-	if err := c.publisher().publish(t.Context()); err != nil {
+	if err := c.checkpoint.NewPublisher().Publish(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	c.grow(t, 2)
@@ -83,7 +85,7 @@ func TestSnapshotIsCheckedAndImported(t *testing.T) {
 	if err != nil || len(states) != 1 {
 		t.Fatalf("states %q, %v", states, err)
 	}
-	changeState(t, states[0], recordKey(1), changeTitle)
+	fixture.ChangeState(t, states[0], fixture.RecordKey(1), fixture.ChangeTitle)
 	otherRecords := exportOf(t, changed)
 
 	for _, tt := range []struct {
@@ -130,7 +132,7 @@ func TestSnapshotIsCheckedAndImported(t *testing.T) {
 		})
 	}
 
-	network, err := loadNetwork(cfg)
+	network, err := datadir.LoadNetwork(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -143,9 +145,9 @@ func TestSnapshotIsCheckedAndImported(t *testing.T) {
 		if err := c.MakeDataDir(); err != nil {
 			t.Fatal(err)
 		}
-		reply := &nodepb.EnrolReply{Network: network.GetNetwork(), Origin: network.GetOrigin(), CaCertificate: network.GetCaCertificate(), Member: memberOf(t, "330100")}
+		reply := &nodepb.EnrolReply{Network: network.GetNetwork(), Origin: network.GetOrigin(), CaCertificate: network.GetCaCertificate(), Member: fixture.MemberOf(t, "330100")}
 		change(reply)
-		if err := saveNetwork(c, reply); err != nil {
+		if err := datadir.SaveNetwork(c, reply); err != nil {
 			t.Fatal(err)
 		}
 		return c
@@ -189,11 +191,11 @@ func TestBeginAgain(t *testing.T) {
 		if secret, _, err = identity.Split("test", "330000", 3, 2); err != nil {
 			t.Fatal(err)
 		}
-		err = errors.Join(writeDurable(repositoryPasswordPath(c.cfg, owned), []byte("password\n")), c.keeper.Close(owned, "so that no real one is needed"))
+		err = errors.Join(datadir.WriteFile(datadir.RepositoryPasswordPath(c.cfg, fixture.Owned), []byte("password\n")), c.repos.Close(fixture.Owned, "so that no real one is needed"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := c.Escrow(t.Context(), secret, 2, 3); err != nil {
+		if err := c.recovery.Escrow(t.Context(), secret, 2, 3); err != nil {
 			t.Fatal(err)
 		}
 		if logKey, err = c.logSecret(); err != nil {
@@ -209,7 +211,7 @@ func TestBeginAgain(t *testing.T) {
 	if err := otherCA.Save(strange); err != nil {
 		t.Fatal(err)
 	}
-	newer := tlog.FormatProof(tlog.ProofFile{Checkpoint: signedAt(t, logKey, 6, [32]byte{1})})
+	newer := tlog.FormatProof(tlog.ProofFile{Checkpoint: fixture.SignedAt(t, logKey, 6, [32]byte{1})})
 	cfg := old
 	cfg.DataDir = filepath.Join(t.TempDir(), "data")
 	good := BeginOptions{CA: old.Path("ca"), Secret: secret, Reason: "flood"}
@@ -229,7 +231,7 @@ func TestBeginAgain(t *testing.T) {
 			if _, err := BeginAgain(t.Context(), cfg, from, o); err == nil || !strings.Contains(err.Error(), tt.want) {
 				t.Errorf("BeginAgain = %v; want an error that says %q", err, tt.want)
 			}
-			if _, err := loadNetwork(cfg); !errors.Is(err, ErrNotEnrolled) {
+			if _, err := datadir.LoadNetwork(cfg); !errors.Is(err, datadir.ErrNotEnrolled) {
 				t.Errorf("the directory belongs to a network: %v", err)
 			}
 		})
@@ -248,31 +250,31 @@ func TestBeginAgain(t *testing.T) {
 		if err != nil || f.ServerID != "330000-2" {
 			t.Fatalf("BeginAgain = %+v, %v; want the next identity", f, err)
 		}
-		if _, err := BeginAgain(t.Context(), cfg, from, good); !errors.Is(err, ErrEnrolled) {
+		if _, err := BeginAgain(t.Context(), cfg, from, good); !errors.Is(err, datadir.ErrEnrolled) {
 			t.Errorf("BeginAgain in a network's directory = %v; want ErrEnrolled", err)
 		}
-		if err := errors.Join(os.Rename(networkPath(cfg), networkPath(cfg)+".late"), os.Mkdir(importingDir(cfg), 0o700)); err != nil {
+		if err := errors.Join(os.Rename(datadir.NetworkPath(cfg), datadir.NetworkPath(cfg)+".late"), os.Mkdir(importingDir(cfg), 0o700)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := os.Rename(networkPath(cfg)+".late", networkPath(cfg)); err != nil {
+	if err := os.Rename(datadir.NetworkPath(cfg)+".late", datadir.NetworkPath(cfg)); err != nil {
 		t.Fatal(err)
 	}
 
 	c := startTestCentre(t, cfg)
-	c.scheduler.Run(t.Context(), c.takeCAJob())
-	if holder := c.caHolder(); holder != "330000-2" {
+	c.scheduler.Run(t.Context(), c.cluster.TakeCAJob())
+	if holder := c.cluster.CAHolder(); holder != "330000-2" {
 		t.Errorf("the CA is at %s; want it here", holder)
 	}
 	size := c.grow(t, 1)
-	rec, err := c.ledger.state().RecordBySeq(size - 1)
+	rec, err := c.ledger.State().RecordBySeq(size - 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if n, err := registry.ParseNumber(rec.GetNumber()); err != nil || n.Serial != 6 {
 		t.Errorf("record %s at %d, %v; want the sixth", rec.GetNumber(), size-1, err)
 	}
-	if err := c.publisher().publish(t.Context()); err != nil {
+	if err := c.checkpoint.NewPublisher().Publish(t.Context()); err != nil {
 		t.Error(err)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/annual"
@@ -17,14 +18,14 @@ import (
 func TestRegularDeliveries(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	s, registrar := registrantsService{n: c.Node}, c.caller(t, "registrar", identity.Registrar)
+	s, registrar := records.RegistrantsServer{Service: c.Node.records}, c.caller(t, "registrar", identity.Registrar)
 	agree := func(days uint32) error {
 		_, err := s.Change(registrar, &nodepb.ChangeUnitRequest{Id: "330000/unit", Change: registry.UnitCorrected, EveryDays: &days})
 		return err
 	}
 	due := func(after int) string {
 		t.Helper()
-		items, err := c.dueDeliveries(t.Context(), time.Now().AddDate(0, 0, after).Add(time.Minute))
+		items, err := c.records.DueDeliveries(t.Context(), time.Now().AddDate(0, 0, after).Add(time.Minute))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -61,7 +62,7 @@ func TestRegularDeliveries(t *testing.T) {
 	c.number(t, c.hand(t, "330000/unit", intake.Record{Title: "年度档案管理情况登记", Report: last}, annual.FileName, string(form.Encode()), later.AddDate(0, 0, 20)))
 	returned := c.hand(t, "330000/unit", intake.Record{Title: "收文"}, "正文.txt", "二", later.AddDate(0, 0, 20))
 	c.inspected(t, returned, "PASS")
-	if err := c.desk.Decide(returned, "return", c.officer("registrar"), []string{"缺件"}); err != nil {
+	if err := c.pipeline.Decide(returned, "return", c.officer("registrar"), []string{"缺件"}); err != nil {
 		t.Fatal(err)
 	}
 	c.catalogued(t)

@@ -6,13 +6,18 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/retrieval"
+	"dengbei/node/internal/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -20,10 +25,10 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// records returns what the registry says of a submission.
-func (c *testCentre) records(t *testing.T, id digest.Digest) []*registrypb.Record {
+// recordsOf returns what the registry says of a submission.
+func (c *testCentre) recordsOf(t *testing.T, id digest.Digest) []*registrypb.Record {
 	t.Helper()
-	records, err := c.ledger.state().RecordsBySubmission("330000", id.Bytes())
+	records, err := c.ledger.State().RecordsBySubmission("330000", id.Bytes())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -34,7 +39,7 @@ func (c *testCentre) restore(t *testing.T, number string) error {
 	t.Helper()
 	c.permit(t, "unit")
 	r := &received{ctx: c.caller(t, "custodian", identity.Custodian)}
-	return usesService{n: c.Node}.Restore(&nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{number}}}, r)
+	return retrieval.UsesServer{Service: c.Node.retrieval}.Restore(&nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{number}}}, r)
 }
 
 func (c *testCentre) emptyQuarantine(t *testing.T) {
@@ -44,7 +49,8 @@ func (c *testCentre) emptyQuarantine(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { q.Close() })
-	c.quarantine, c.desk.quarantine = q, q
+	c.quarantine = q
+	c.rewire(t)
 }
 
 // What a centre has lost for good comes back under its number when its registrant hands it in again.
@@ -54,24 +60,23 @@ func TestLostRecordsAreTakenAgain(t *testing.T) {
 	for _, tt := range []struct {
 		name       string
 		contents   []string
-		lose       func(t *testing.T, own *ownRepository)
+		lose       func(t *testing.T, own *storage.Repository)
 		repository string // where they lie afterwards
 	}{
-		{"packs that nobody has a copy of", []string{"one", "two"}, func(t *testing.T, own *ownRepository) {
-			for e, err := range own.files.List(t.Context(), chunkstore.Pack) {
+		{"packs that nobody has a copy of", []string{"one", "two"}, func(t *testing.T, own *storage.Repository) {
+			for e, err := range own.Files.List(t.Context(), chunkstore.Pack) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if err := own.files.Remove(t.Context(), e.Name); err != nil {
+				if err := own.Files.Remove(t.Context(), e.Name); err != nil {
 					t.Fatal(err)
 				}
 			}
 		}, "330000-standard-2"},
-		{"a repository whose password is in no escrow, and the quarantine", []string{"three"}, func(t *testing.T, own *ownRepository) {
-			if err := errors.Join(writeDurable(c.keeper.closedMark(own.id), nil), os.Remove(repositoryPasswordPath(c.cfg, own.id))); err != nil {
+		{"a repository whose password is in no escrow, and the quarantine", []string{"three"}, func(t *testing.T, own *storage.Repository) {
+			if err := errors.Join(datadir.WriteFile(datadir.RepositoryPasswordPath(c.cfg, own.ID)+".closed", nil), os.Remove(datadir.RepositoryPasswordPath(c.cfg, own.ID))); err != nil {
 				t.Fatal(err)
 			}
-			delete(c.keeper.open, own.id)
 			c.emptyQuarantine(t)
 		}, "330000-standard-3"},
 	} {
@@ -79,7 +84,7 @@ func TestLostRecordsAreTakenAgain(t *testing.T) {
 			id := idOf(t, c.submit(t, tt.contents...))
 			c.accept(t, id)
 			c.register(t)
-			before := c.records(t, id)
+			before := c.recordsOf(t, id)
 			number := before[0].GetNumber()
 			if err := c.restore(t, number); err != nil {
 				t.Fatal(err)
@@ -88,18 +93,18 @@ func TestLostRecordsAreTakenAgain(t *testing.T) {
 				t.Errorf("answer while the bytes are here: %v; want the numbers", r)
 			}
 
-			own, err := c.keeper.Registered(t.Context(), before[0].GetRepository())
+			own, err := c.repos.Registered(t.Context(), before[0].GetRepository())
 			if err != nil {
 				t.Fatal(err)
 			}
 			tt.lose(t, own)
-			if err := c.restore(t, number); !errors.Is(err, rpc.ErrLost) || !strings.Contains(err.Error(), wayBack) {
+			if err := c.restore(t, number); !errors.Is(err, rpc.ErrLost) || !strings.Contains(err.Error(), ledger.LostRemedy) {
 				t.Fatalf("Restore = %v; want ErrLost and the way back", err)
 			}
-			if c.losses, err = openLosses(c.cfg.Path("lost")); err != nil { // as after a restart
+			if c.losses, err = ledger.OpenLosses(c.cfg.Path("lost"), c.incidents, c.recordIsBack); err != nil { // as after a restart
 				t.Fatal(err)
 			}
-			c.desk.losses = c.losses
+			c.rewire(t)
 			if all := c.losses.Alarms(); len(all) != 1 || !strings.Contains(all[0], number) {
 				t.Errorf("alarms %q; want record %s", all, number)
 			}
@@ -107,7 +112,7 @@ func TestLostRecordsAreTakenAgain(t *testing.T) {
 			if r := c.submit(t, tt.contents...); r.GetExisting() || r.GetReceipt().GetSubmission() != id.Hex() {
 				t.Fatalf("answer %v; want a receipt for new bytes", r)
 			}
-			if err := c.desk.inspect(t.Context(), id); err != nil {
+			if err := c.pipeline.Inspect(t.Context(), id); err != nil {
 				t.Fatal(err)
 			}
 			if s := c.phase(t, id, intake.Accepted); !slices.Contains(s.Numbers, number) {
@@ -121,7 +126,7 @@ func TestLostRecordsAreTakenAgain(t *testing.T) {
 			if err := c.restore(t, number); err != nil {
 				t.Error(err)
 			}
-			for i, rec := range c.records(t, id) {
+			for i, rec := range c.recordsOf(t, id) {
 				was, is := commitment(t, before[i]), commitment(t, rec)
 				if rec.GetNumber() != before[i].GetNumber() || was != is || rec.GetRepository() != tt.repository || rec.GetRelocatedAtMillis() == 0 {
 					t.Errorf("record %v; want %s, certified as before, in %s", rec, before[i].GetNumber(), tt.repository)
@@ -136,7 +141,7 @@ func TestLostRecordsAreTakenAgain(t *testing.T) {
 
 func commitment(t *testing.T, rec *registrypb.Record) [32]byte {
 	t.Helper()
-	sum, err := registry.Commitment(testOrigin, rec)
+	sum, err := registry.Commitment(fixture.Origin, rec)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -156,37 +161,37 @@ func TestRegisteredBehindTheReplica(t *testing.T) {
 			id := c.accepted(t, tt.name)
 			c.snapshotted(t, id, func(*registrypb.RegisterSubmission) {})
 			first := c.state(t, id).Snapshot
-			command, err := c.desk.proposal(t.Context(), id)
+			command, err := c.pipeline.Proposal(t.Context(), id)
 			if err != nil {
 				t.Fatal(err)
 			}
 			c.propose(t, proto.CloneOf(command))
 
 			// As if this had not been applied here.
-			own, err := c.keeper.Class(t.Context(), defaultClass)
+			own, err := c.repos.Class(t.Context(), storage.DefaultClass)
 			if err != nil {
 				t.Fatal(err)
 			}
-			bag := bagged{submission: id, path: bagPath(id, 0), dir: c.quarantine.RecordDir(id, 0)}
+			bag := storage.Bag{Submission: id, Path: ingest.BagPath(id, 0), Dir: c.quarantine.RecordDir(id, 0)}
 			sub, _, err := c.quarantine.Submission(id)
 			if err != nil {
 				t.Fatal(err)
 			}
-			a := accepted{id: id, sub: sub, state: c.state(t, id)}
-			if bag.digests, err = c.desk.sameBag(&a, c.records(t, id)[0]); err != nil {
+			a := ingest.Accepted{ID: id, Sub: sub, State: c.state(t, id)}
+			if bag.Digests, err = c.pipeline.SameBag(&a, c.recordsOf(t, id)[0]); err != nil {
 				t.Fatal(err)
 			}
-			second, err := c.keeper.Snapshot(t.Context(), own, batch{bags: []bagged{bag}}, time.Now())
+			second, err := snapshotInto(t, c.repos, own, storage.Batch{Bags: []storage.Bag{bag}}, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
-			command.GetRegisterSubmission().Manifest = second.manifest
+			command.GetRegisterSubmission().Manifest = second.Manifest
 			b, err := proto.Marshal(command)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := c.desk.setState(id, func(s *intake.State) error {
-				s.Snapshot = &intake.Snapshot{Repository: own.id, Snapshot: second.snapshot.Hex(), Path: bagRoot(id), Manifest: second.document, Command: b}
+			if err := c.pipeline.SetState(id, func(s *intake.State) error {
+				s.Snapshot = &intake.Snapshot{Repository: own.ID, Snapshot: second.Snapshot.Hex(), Path: ingest.BagRoot(id), Manifest: second.Document, Command: b}
 				return nil
 			}); err != nil {
 				t.Fatal(err)
@@ -196,20 +201,20 @@ func TestRegisteredBehindTheReplica(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if err := own.files.Remove(t.Context(), chunkstore.Name{Kind: chunkstore.Snapshot, ID: gone}); err != nil {
+				if err := own.Files.Remove(t.Context(), chunkstore.Name{Kind: chunkstore.Snapshot, ID: gone}); err != nil {
 					t.Fatal(err)
 				}
 			}
 			c.register(t)
 			if tt.lost { // that closed the repository, and the next one takes it
-				c.hurry()
+				c.pipeline.RetryNow()
 				c.register(t)
 			}
 			if s := c.phase(t, id, intake.Registered); !s.Freed || len(s.Numbers) != 1 {
 				t.Errorf("state %+v; want it freed, with its number", s)
 			}
 			c.readable(t, id, tt.name)
-			if moved := c.records(t, id)[0].GetSnapshot() != first.Snapshot; moved != tt.lost {
+			if moved := c.recordsOf(t, id)[0].GetSnapshot() != first.Snapshot; moved != tt.lost {
 				t.Errorf("the record was moved: %t; want %t", moved, tt.lost)
 			}
 		})
@@ -222,8 +227,8 @@ func TestALostManifestEndsNoRegistration(t *testing.T) {
 	c := newTestCentre(t)
 	first := c.accepted(t, "one")
 	c.register(t)
-	rec := c.records(t, first)[0]
-	m, err := c.ledger.state().Manifest(rec.GetRepository(), rec.GetManifestSequence())
+	rec := c.recordsOf(t, first)[0]
+	m, err := c.ledger.State().Manifest(rec.GetRepository(), rec.GetManifestSequence())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -231,17 +236,17 @@ func TestALostManifestEndsNoRegistration(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Remove(c.docs.path(rec.GetRepository(), lost)); err != nil {
+	if err := os.Remove(c.docs.Path(rec.GetRepository(), lost)); err != nil {
 		t.Fatal(err)
 	}
-	c.keeper.forget(rec.GetRepository()) // as after a restart
+	c.repos.Forget(rec.GetRepository()) // as after a restart
 	second := c.accepted(t, "two")
-	if _, err := c.desk.registerOnce(t.Context()); !errors.Is(err, rpc.ErrLost) {
+	if _, err := c.pipeline.RegisterOnce(t.Context()); !errors.Is(err, rpc.ErrLost) {
 		t.Errorf("registerOnce = %v; want to hear what is lost", err)
 	}
-	clear(c.desk.backClasses) // which would rest for some seconds
+	c.pipeline.RetryNow() // which would rest for some seconds
 	c.register(t)
-	if got := c.records(t, second)[0].GetRepository(); got == rec.GetRepository() {
+	if got := c.recordsOf(t, second)[0].GetRepository(); got == rec.GetRepository() {
 		t.Errorf("the second record lies in %s, to which nothing can be added", got)
 	}
 	if err := c.restore(t, rec.GetNumber()); err != nil {

@@ -12,6 +12,9 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -44,7 +47,7 @@ func (c *testCentre) serve(t *testing.T) string {
 func (c *testCentre) enrolled(t *testing.T, code, address string) *Node {
 	t.Helper()
 	cfg := config.Config{DataDir: t.TempDir(), Centre: code}
-	key, err := credentialKey(cfg, "node")
+	key, err := cluster.CredentialKey(cfg, "node")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +55,7 @@ func (c *testCentre) enrolled(t *testing.T, code, address string) *Node {
 	if err != nil {
 		t.Fatal(err)
 	}
-	member := memberOf(t, code)
+	member := fixture.MemberOf(t, code)
 	member.CredentialSha256 = sum[:]
 	id := c.enrol(t, member)
 	_, serial, err := registry.ParseServerID(id)
@@ -61,14 +64,14 @@ func (c *testCentre) enrolled(t *testing.T, code, address string) *Node {
 	}
 	for name, s := range map[string]identity.Subject{
 		"node":      {Network: "test", Code: code, Serial: serial, Roles: []identity.Role{identity.Centre}},
-		"operator":  officer("test", code, serial, identity.Operator),
-		"registrar": officer("test", code, serial, identity.Registrar),
+		"operator":  cluster.Officer("test", code, serial, identity.Operator),
+		"registrar": cluster.Officer("test", code, serial, identity.Registrar),
 	} {
-		if err := issueLocally(cfg, c.ca, name, s); err != nil {
+		if err := cluster.IssueLocally(cfg, c.heldCA(t), name, s); err != nil {
 			t.Fatal(err)
 		}
 	}
-	founder, err := c.ledger.state().Member("330000")
+	founder, err := c.ledger.State().Member("330000")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -79,14 +82,19 @@ func (c *testCentre) enrolled(t *testing.T, code, address string) *Node {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { nothing.Close() })
-	own, err := identity.Load(credentialsDir(cfg), nodeCredential)
+	own, err := identity.Load(datadir.CredentialsDir(cfg), cluster.NodeCredential)
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &Node{cfg: cfg, log: slog.New(slog.DiscardHandler), serverID: id, ledger: c.ledger, cred: identity.NewCurrent(own), trust: c.trust, accounts: c.accounts,
-		members: &membership{initial: []*registrypb.Member{founder}, state: func() *registry.State { return nothing }}}
+	n := newNode(cfg, slog.New(slog.DiscardHandler))
+	n.serverID, n.ledger, n.cred, n.trust, n.accounts = id, c.ledger, identity.NewCurrent(own), c.trust, c.accounts
+	n.members = cluster.NewMembership([]*registrypb.Member{founder}, func() *registry.State { return nothing })
+	if n.ca, err = cluster.OpenLocalCA(cfg, c.fsm.State); err != nil {
+		t.Fatal(err)
+	}
 	n.peers = rpc.NewPeers(n.cred, n.trust, "", n.members.Resolve)
 	t.Cleanup(n.peers.Close)
+	n.rewireServices(t)
 	return n
 }
 
@@ -103,20 +111,20 @@ func TestCredentialsAreRenewed(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			before := map[string]*identity.Credential{}
 			load := func(name string) *identity.Credential {
-				cred, err := identity.Load(credentialsDir(tt.node.cfg), name)
+				cred, err := identity.Load(datadir.CredentialsDir(tt.node.cfg), name)
 				if err != nil {
 					t.Fatal(err)
 				}
 				return cred
 			}
-			for _, name := range tt.node.credentialNames() {
+			for _, name := range tt.node.cluster.CredentialNames() {
 				before[name] = load(name)
 			}
 			for _, at := range []struct {
 				days    time.Duration
 				renewed bool
 			}{{700, false}, {740, true}} {
-				if err := tt.node.renewDue(t.Context(), now.Add(at.days*24*time.Hour)); err != nil {
+				if err := tt.node.cluster.RenewDue(t.Context(), now.Add(at.days*24*time.Hour)); err != nil {
 					t.Fatal(err)
 				}
 				for name, old := range before {
@@ -129,21 +137,21 @@ func TestCredentialsAreRenewed(t *testing.T) {
 			if !tt.node.cred.Load().Leaf.Equal(load("node").Leaf) {
 				t.Error("the node goes on with the old credential")
 			}
-			if got := tt.node.endingCredentials(now); len(got) > 0 {
+			if got := tt.node.cluster.EndingCredentials(now); len(got) > 0 {
 				t.Errorf("alarms %q", got)
 			}
-			if got := tt.node.endingCredentials(now.Add(1050 * 24 * time.Hour)); len(got) < 3 || !strings.Contains(got[0], "330000-1") {
+			if got := tt.node.cluster.EndingCredentials(now.Add(1050 * 24 * time.Hour)); len(got) < 3 || !strings.Contains(got[0], "330000-1") {
 				t.Errorf("alarms before the end: %q; want each credential, and whom to look after", got)
 			}
 		})
 	}
 
 	// Whoever stole a credential must not get another key with it.
-	csr, err := requestFor(other.cfg, "thief")
+	csr, err := cluster.RequestFor(other.cfg, "thief")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := other.askForRenewal(t.Context(), csr); !errors.Is(err, rpc.ErrDenied) {
+	if _, err := other.cluster.AskForRenewal(t.Context(), csr); !errors.Is(err, rpc.ErrDenied) {
 		t.Errorf("a node asks for another key: %v; want ErrDenied", err)
 	}
 }

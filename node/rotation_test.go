@@ -11,6 +11,11 @@ import (
 	"time"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/approval"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -21,7 +26,7 @@ import (
 
 func (c *testCentre) rotate(t *testing.T) *nodepb.RotateKeysReply {
 	t.Helper()
-	r, err := networkService{n: c.Node}.RotateKeys(c.caller(t, "operator", identity.Operator), &nodepb.RotateKeysRequest{})
+	r, err := c.Node.networkService().RotateKeys(c.caller(t, "operator", identity.Operator), &nodepb.RotateKeysRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -31,7 +36,7 @@ func (c *testCentre) rotate(t *testing.T) *nodepb.RotateKeysReply {
 // certificateOf returns the certificate of a submission's first record.
 func (c *testCentre) certificateOf(t *testing.T, number string) []byte {
 	t.Helper()
-	r, err := recordsService{n: c.Node}.Certificate(c.caller(t, "registrar", identity.Registrar), &nodepb.ShowRecordRequest{Number: number})
+	r, err := c.Node.recordsService().Certificate(c.caller(t, "registrar", identity.Registrar), &nodepb.ShowRecordRequest{Number: number})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,9 +51,9 @@ func TestRotateKeysWhileRecordsComeIn(t *testing.T) {
 	before := c.accepted(t, "before")
 	c.register(t)
 	c.certify(t)
-	early := c.records(t, before)[0].GetNumber()
+	early := c.recordsOf(t, before)[0].GetNumber()
 	first := c.certificateOf(t, early)
-	kept, err := c.ledger.state().Policy() // what somebody has kept since
+	kept, err := c.ledger.State().Policy() // what somebody has kept since
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +74,7 @@ func TestRotateKeysWhileRecordsComeIn(t *testing.T) {
 	c.register(t)
 	c.certify(t)
 	c.certify(t)
-	text, err := tlog.FormatHistory(mustLinks(t, c.ledger.state()))
+	text, err := tlog.FormatHistory(mustLinks(t, c.ledger.State()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,7 +86,7 @@ func TestRotateKeysWhileRecordsComeIn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, number := range []string{early, c.records(t, unsigned)[0].GetNumber(), c.records(t, late)[0].GetNumber()} {
+	for _, number := range []string{early, c.recordsOf(t, unsigned)[0].GetNumber(), c.recordsOf(t, late)[0].GetNumber()} {
 		raw := c.certificateOf(t, number)
 		var refused []error
 		for _, p := range trail.Policies {
@@ -97,18 +102,17 @@ func TestRotateKeysWhileRecordsComeIn(t *testing.T) {
 	}
 
 	// The old keys go as soon as nothing needs them, and a node that starts again finds the new ones.
-	if err := c.tendKeysOnce(t.Context()); err != nil {
+	if err := c.cluster.TendKeysOnce(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := os.Stat(filepath.Join(c.keys.dir, cosignerKeyFile)); !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(c.cfg.Path("keys", "cosigner.key")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the old cosigner key is still there: %v", err)
 	}
-	again, err := loadKeys(c.cfg, testOrigin)
+	again, err := keyring.Load(c.cfg, fixture.Origin, c.registeredAuthorityKey)
 	if err != nil {
 		t.Fatal(err)
 	}
-	again.registered = c.keys.registered
-	if got, err := again.Signing(); err != nil || got.VKey != now.VKey || len(again.signing) != 1 {
+	if got, err := again.Signing(); err != nil || got.VKey != now.VKey || len(again.Before(now)) != 0 {
 		t.Errorf("after a restart: %v, %v; want the new keys alone", got, err)
 	}
 }
@@ -126,15 +130,7 @@ func mustLinks(t *testing.T, state *registry.State) []tlog.PolicyLink {
 func TestRotationOutlivesAKill(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	restart := func() {
-		t.Helper()
-		k, err := loadKeys(c.cfg, testOrigin)
-		if err != nil {
-			t.Fatal(err)
-		}
-		k.registered = c.keys.registered
-		*c.keys = keys{dir: k.dir, origin: k.origin, code: k.code, registered: k.registered, signing: k.signing, sealing: k.sealing}
-	}
+	restart := func() { c.reloadKeys(t) }
 	signs := func(want string) {
 		t.Helper()
 		if now, err := c.keys.Signing(); err != nil || now.VKey != want {
@@ -149,7 +145,7 @@ func TestRotationOutlivesAKill(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Remove(filepath.Join(next.dir, authorityKeyFile)); err != nil {
+	if err := os.Remove(c.cfg.Path("keys", "signing-0001", "authority.key")); err != nil {
 		t.Fatal(err)
 	}
 	restart()
@@ -162,23 +158,23 @@ func TestRotationOutlivesAKill(t *testing.T) {
 	if next, err = c.keys.Next(present); err != nil { // killed before the answer
 		t.Fatal(err)
 	}
-	command, err := c.rotation(present, next)
+	command, err := c.cluster.RotationCommand(present, next)
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.propose(t, &registrypb.Command{Kind: &registrypb.Command_RotateKeys{RotateKeys: command}})
 	restart()
 	signs(next.VKey)
-	if err := c.tendKeysOnce(t.Context()); err != nil {
+	if err := c.cluster.TendKeysOnce(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	network, err := loadNetwork(c.cfg)
+	network, err := datadir.LoadNetwork(c.cfg)
 	if err != nil || network.GetMember().GetAuthorityVkey() != next.VKey {
 		t.Errorf("commands on this machine go by key %q, %v; want the new one", network.GetMember().GetAuthorityVkey(), err)
 	}
 	bare := newNode(c.cfg, c.log) // a node whose registry is not here yet
 	bare.cfg.DataDir = filepath.Join(t.TempDir(), "data")
-	if err := errors.Join(bare.cfg.MakeDataDir(), saveNetwork(bare.cfg, network)); err != nil {
+	if err := errors.Join(bare.cfg.MakeDataDir(), datadir.SaveNetwork(bare.cfg, network)); err != nil {
 		t.Fatal(err)
 	}
 	for _, dir := range []string{"keys", "credentials"} {
@@ -204,9 +200,11 @@ func TestRotationOutlivesAKill(t *testing.T) {
 func TestOldDiskDoesNotSign(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	old := c.keys.signing
+	old := t.TempDir()
+	copyPrivate(t, filepath.Join(old, "keys"), c.cfg.Path("keys"))
 	c.rotate(t)
-	c.keys.signing = old[:1]
+	c.cfg.DataDir = old
+	c.reloadKeys(t)
 	if _, err := c.keys.Signing(); !errors.Is(err, rpc.ErrState) || !strings.Contains(err.Error(), "enrolled again") {
 		t.Errorf("Signing = %v; want the centre to be enrolled again", err)
 	}
@@ -215,7 +213,7 @@ func TestOldDiskDoesNotSign(t *testing.T) {
 func TestAutoApprovalOutlivesNewKeys(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	if err := c.signApproval(AutoApproval{Name: "daily", Registrant: "*", Results: []string{"PASS"}, ValidUntil: time.Now().Add(time.Hour)}); err != nil {
+	if err := c.cluster.SignApproval(approval.Policy{Name: "daily", Registrant: "*", Results: []string{"PASS"}, ValidUntil: time.Now().Add(time.Hour)}); err != nil {
 		t.Fatal(err)
 	}
 	c.rotate(t)
@@ -223,13 +221,13 @@ func TestAutoApprovalOutlivesNewKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if a, err := loadApproval(c.cfg, now.VKey); err != nil || a == nil || a.Name != "daily" {
+	if a, err := approval.Load(c.cfg, now.VKey); err != nil || a == nil || a.Name != "daily" {
 		t.Errorf("loadApproval = %v, %v; want the policy, signed with the new key", a, err)
 	}
-	if err := c.signApproval(AutoApproval{Name: "weekly", Registrant: "*", Results: []string{"PASS"}, ValidUntil: time.Now().Add(time.Hour)}); err != nil {
+	if err := c.cluster.SignApproval(approval.Policy{Name: "weekly", Registrant: "*", Results: []string{"PASS"}, ValidUntil: time.Now().Add(time.Hour)}); err != nil {
 		t.Fatal(err)
 	}
-	if a, err := loadApproval(c.cfg, now.VKey); err != nil || a.Name != "weekly" {
+	if a, err := approval.Load(c.cfg, now.VKey); err != nil || a.Name != "weekly" {
 		t.Errorf("loadApproval = %v, %v; want what was signed on the command line", a, err)
 	}
 }
@@ -238,10 +236,10 @@ func TestAutoApprovalOutlivesNewKeys(t *testing.T) {
 func TestLogKeyFollowsTheVoters(t *testing.T) {
 	t.Parallel()
 	c := newLogCentre(t)
-	p := c.publisher()
+	p := c.checkpoint.NewPublisher()
 	logKey := func() string {
 		t.Helper()
-		policy, err := c.ledger.state().Policy()
+		policy, err := c.ledger.State().Policy()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -249,16 +247,16 @@ func TestLogKeyFollowsTheVoters(t *testing.T) {
 	}
 	tend := func() {
 		t.Helper()
-		if err := c.tendKeysOnce(t.Context()); err != nil {
+		if err := c.cluster.TendKeysOnce(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		c.grow(t, 1)
-		if err := p.publish(t.Context()); err != nil {
+		if err := p.Publish(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
 	// Registry time stands still after a leader whose clock was ahead.
-	ahead := noteKeys()
+	ahead := fixture.NoteKeys()
 	ahead.AtMillis = time.Now().Add(30 * time.Minute).UnixMilli()
 	entry, err := registry.EncodeEntry(ahead)
 	if err == nil {
@@ -273,9 +271,9 @@ func TestLogKeyFollowsTheVoters(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	size := c.ledger.state().Size()
-	certificate := tlog.FormatProof(tlog.ProofFile{Checkpoint: signedAt(t, skey, size, rootAt(t, c.ledger.state(), size))})
-	leaver := memberOf(t, "330100")
+	size := c.ledger.State().Size()
+	certificate := tlog.FormatProof(tlog.ProofFile{Checkpoint: fixture.SignedAt(t, skey, size, fixture.RootAt(t, c.ledger.State(), size))})
+	leaver := fixture.MemberOf(t, "330100")
 	leaver.SealedLogKey = []byte("sealed")
 	id := c.enrol(t, leaver)
 	c.changeVote(t, id, nil)
@@ -290,13 +288,13 @@ func TestLogKeyFollowsTheVoters(t *testing.T) {
 	if logKey() != second {
 		t.Error("the log changes its key without a reason")
 	}
-	if _, err := (networkService{n: c.Node}).RotateLogKey(c.caller(t, "operator", identity.Operator), &nodepb.RotateLogKeyRequest{}); err != nil {
+	if _, err := (c.Node.networkService()).RotateLogKey(c.caller(t, "operator", identity.Operator), &nodepb.RotateLogKeyRequest{}); err != nil {
 		t.Fatal(err)
 	}
-	if alarms, err := c.awaitedForLogKey(time.Now().Add(time.Hour)); err != nil || len(alarms) != 1 || !strings.Contains(alarms[0], c.serverID) {
+	if alarms, err := c.cluster.AwaitedForLogKey(time.Now().Add(time.Hour)); err != nil || len(alarms) != 1 || !strings.Contains(alarms[0], c.serverID) {
 		t.Errorf("alarms %q, %v; want the voter that has not confirmed the key", alarms, err)
 	}
-	if err := os.Remove(c.keys.logKeyPath()); err != nil { // it is sealed in the registry too
+	if err := os.Remove(c.cfg.Path("keys", "log.key")); err != nil { // it is sealed in the registry too
 		t.Fatal(err)
 	}
 	for range 3 {
@@ -305,7 +303,7 @@ func TestLogKeyFollowsTheVoters(t *testing.T) {
 	if logKey() == second {
 		t.Error("the log keeps its key against the operator's command")
 	}
-	if err := bearsOut(c.ledger.state(), certificate); err != nil {
+	if err := cluster.BearsOut(c.ledger.State(), certificate); err != nil {
 		t.Errorf("a certificate under a former key of the log = %v; want it to bear the log out", err)
 	}
 }

@@ -12,6 +12,11 @@ import (
 	"testing"
 	"time"
 
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/storage"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"
@@ -22,8 +27,12 @@ func newScrubbed(t *testing.T, contents ...string) (*owner, *holder, []manifest.
 	t.Helper()
 	o := newLeader(t)
 	o.cfg.ScrubEvery = time.Hour
-	o.journal = newJournal(t.TempDir(), "330000", o.ledger, func(hiddenValues) ([]byte, error) { return []byte{1}, nil }, o.log)
-	if err := writeDurable(repositoryPasswordPath(o.cfg, owned), []byte("password\n")); err != nil {
+	if err := os.Mkdir(o.cfg.Path("events"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	o.outbox = ledger.NewOutbox(o.cfg.Path("events"), "330000", o.ledger, func(keyring.Hidden) ([]byte, error) { return []byte{1}, nil }, o.log)
+	o.rewireServices(t)
+	if err := datadir.WriteFile(datadir.RepositoryPasswordPath(o.cfg, fixture.Owned), []byte("password\n")); err != nil {
 		t.Fatal(err)
 	}
 	h := o.holder(t, "330100")
@@ -33,7 +42,7 @@ func newScrubbed(t *testing.T, contents ...string) (*owner, *holder, []manifest.
 	}
 	packs := o.backup(t, all...)[1:]
 	o.give(t, h, 1)
-	if _, err := o.docs.PutBytes(owned, o.chain[0]); err != nil {
+	if _, err := o.docs.PutBytes(fixture.Owned, o.chain[0]); err != nil {
 		t.Fatal(err)
 	}
 	slices.SortFunc(packs, func(a, b manifest.File) int { return strings.Compare(a.Name, b.Name) })
@@ -43,7 +52,7 @@ func newScrubbed(t *testing.T, contents ...string) (*owner, *holder, []manifest.
 // What a disk has spoilt is found without anybody asking, and a round that was cut off goes on where it was.
 func TestScrub(t *testing.T) {
 	o, _, packs := newScrubbed(t, "one", "two", "three")
-	store, err := o.holdings.store(owned, true)
+	store, err := o.holdings.Store(fixture.Owned, true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,7 +61,7 @@ func TestScrub(t *testing.T) {
 	}
 	spoil := func(name string) {
 		t.Helper()
-		path := filepath.Join(store.files.Dir(), "data", name[5:7], name[5:])
+		path := filepath.Join(store.Files.Dir(), "data", name[5:7], name[5:])
 		if err := os.Chmod(path, 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -62,13 +71,13 @@ func TestScrub(t *testing.T) {
 	}
 	scrub := func(want bool) {
 		t.Helper()
-		if read, err := o.scrubOldest(t.Context()); read != want || err != nil {
+		if read, err := o.storage.ScrubOldest(t.Context()); read != want || err != nil {
 			t.Fatalf("scrubOldest = %t, %v; want %t", read, err, want)
 		}
 	}
-	kept := func() scrubbed {
+	kept := func() storage.ScrubProgress {
 		t.Helper()
-		s, err := o.scrubbed(owned)
+		s, err := o.storage.ScrubState(fixture.Owned)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -80,7 +89,7 @@ func TestScrub(t *testing.T) {
 	if due := time.Until(kept().Next); due < 59*time.Minute || due > time.Hour {
 		t.Errorf("the first round begins in %s; want an hour", due)
 	}
-	if err := o.keepScrubbed(owned, scrubbed{Next: time.Now()}); err != nil {
+	if err := o.storage.KeepScrubbed(fixture.Owned, storage.ScrubProgress{Next: time.Now()}); err != nil {
 		t.Fatal(err)
 	}
 	scrub(true)
@@ -94,7 +103,7 @@ func TestScrub(t *testing.T) {
 
 	spoil(packs[0].Name)
 	spoil(packs[2].Name)
-	if err := o.keepScrubbed(owned, scrubbed{Next: time.Now().Add(time.Hour), Reading: true, After: packs[1].Name}); err != nil {
+	if err := o.storage.KeepScrubbed(fixture.Owned, storage.ScrubProgress{Next: time.Now().Add(time.Hour), Reading: true, After: packs[1].Name}); err != nil {
 		t.Fatal(err)
 	}
 	scrub(true)
@@ -106,15 +115,15 @@ func TestScrub(t *testing.T) {
 // The owner learns from the registry what a holder's round has found.
 func TestDamageInAHeldCopyIsAnEvent(t *testing.T) {
 	o, _, _ := newScrubbed(t, "one")
-	head, err := o.state.Head(owned)
+	head, err := o.state.Head(fixture.Owned)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for damaged := range 2 {
-		if err := o.scrubFiles(t.Context(), keptFiles{upTo: head}, scrubbed{Reading: true, After: "~", Damaged: damaged}, nil); err != nil {
+		if err := o.storage.ScrubFiles(t.Context(), storage.KeptFiles{UpTo: head}, storage.ScrubProgress{Reading: true, After: "~", Damaged: damaged}, nil); err != nil {
 			t.Fatal(err)
 		}
-		if noted, err := os.ReadDir(o.journal.dir); err != nil || len(noted) != damaged {
+		if noted, err := os.ReadDir(o.cfg.Path("events")); err != nil || len(noted) != damaged {
 			t.Errorf("%d damaged files: events %v, %v", damaged, noted, err)
 		}
 	}
@@ -124,16 +133,16 @@ func TestDamageInAHeldCopyIsAnEvent(t *testing.T) {
 func TestScrubComesBackForWhatItCouldNotReplace(t *testing.T) {
 	o, h, _ := newScrubbed(t, "one", "two")
 	h.away.Store(1 << 40)
-	if _, err := o.holdings.store(owned, true); err != nil {
+	if _, err := o.holdings.Store(fixture.Owned, true); err != nil {
 		t.Fatal(err)
 	}
-	if err := o.keepScrubbed(owned, scrubbed{Next: time.Now()}); err != nil {
+	if err := o.storage.KeepScrubbed(fixture.Owned, storage.ScrubProgress{Next: time.Now()}); err != nil {
 		t.Fatal(err)
 	}
-	if read, err := o.scrubOldest(t.Context()); !read || err != nil {
+	if read, err := o.storage.ScrubOldest(t.Context()); !read || err != nil {
 		t.Fatalf("scrubOldest = %t, %v", read, err)
 	}
-	s, err := o.scrubbed(owned)
+	s, err := o.storage.ScrubState(fixture.Owned)
 	if err != nil || s.Whole.IsZero() || time.Until(s.Next) > 6*time.Minute {
 		t.Errorf("with a holder away: %+v, %v; want another round within a tenth of the time", s, err)
 	}
@@ -149,7 +158,7 @@ func (o *owner) withoutManifest(t *testing.T, h *holder) (id string) {
 	o.apply(t, &registrypb.Command{Kind: &registrypb.Command_PutRepository{PutRepository: &registrypb.PutRepository{
 		Repository: &registrypb.Repository{Id: id, Owner: "330000", Class: "important", Epoch: 1},
 	}}})
-	if err := writeDurable(repositoryPasswordPath(o.cfg, id), []byte("password\n")); err != nil {
+	if err := datadir.WriteFile(datadir.RepositoryPasswordPath(o.cfg, id), []byte("password\n")); err != nil {
 		t.Fatal(err)
 	}
 	m := &registrypb.Manifest{
@@ -162,7 +171,7 @@ func (o *owner) withoutManifest(t *testing.T, h *holder) (id string) {
 	}
 	r := &registrypb.Receipt{Repository: id, Manifest: m.GetDigest(), ManifestSequence: 1, Holder: code, HolderSerial: serial, SetRoot: m.GetSetRoot(),
 		Files: 1, SizeBytes: 1, VerifiedAtMillis: 1}
-	r.Signature = ed25519.Sign(receiptKeyOf(code), registry.ReceiptStatement(r))
+	r.Signature = ed25519.Sign(fixture.ReceiptKeyOf(code), registry.ReceiptStatement(r))
 	o.apply(t, &registrypb.Command{Kind: &registrypb.Command_PutReceipt{PutReceipt: &registrypb.PutReceipt{Receipt: r}}})
 	return id
 }
@@ -170,7 +179,7 @@ func (o *owner) withoutManifest(t *testing.T, h *holder) (id string) {
 // A repository that cannot be read through holds up no other, and a disk that cannot read a sector has lost what is there.
 func TestScrubPassesOverARepositoryThatCannotBeRead(t *testing.T) {
 	o, h, packs := newScrubbed(t, "one")
-	store, err := o.holdings.store(owned, true)
+	store, err := o.holdings.Store(fixture.Owned, true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -179,25 +188,25 @@ func TestScrubPassesOverARepositoryThatCannotBeRead(t *testing.T) {
 	}
 	gone := o.withoutManifest(t, h)
 
-	unreadable := filepath.Join(store.files.Dir(), "data", packs[0].Name[5:7], packs[0].Name[5:])
+	unreadable := filepath.Join(store.Files.Dir(), "data", packs[0].Name[5:7], packs[0].Name[5:])
 	if _, err := os.ReadFile("/proc/self/mem"); !errors.Is(err, syscall.EIO) {
 		t.Skip("NOT CHECKED: there is no file here that gives EIO:", err)
 	}
 	if err := errors.Join(os.Remove(unreadable), os.Symlink("/proc/self/mem", unreadable)); err != nil {
 		t.Fatal(err)
 	}
-	for i, id := range []string{gone, owned} {
-		if err := o.keepScrubbed(id, scrubbed{Next: time.Now().Add(time.Duration(i-2) * time.Minute)}); err != nil {
+	for i, id := range []string{gone, fixture.Owned} {
+		if err := o.storage.KeepScrubbed(id, storage.ScrubProgress{Next: time.Now().Add(time.Duration(i-2) * time.Minute)}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if read, err := o.scrubOldest(t.Context()); !read || err == nil {
+	if read, err := o.storage.ScrubOldest(t.Context()); !read || err == nil {
 		t.Errorf("scrubOldest = %t, %v; want the second read, and what is wrong with the first", read, err)
 	}
 	if b, err := os.ReadFile(unreadable); string(b) != "one" {
 		t.Errorf("where the disk could not be read lies %q, %v; want what the holder has", b, err)
 	}
-	if read, err := o.scrubOldest(t.Context()); read || err == nil {
+	if read, err := o.storage.ScrubOldest(t.Context()); read || err == nil {
 		t.Errorf("after that scrubOldest = %t, %v; want only what is wrong with the first", read, err)
 	}
 }
@@ -206,19 +215,19 @@ func TestScrubPassesOverARepositoryThatCannotBeRead(t *testing.T) {
 func TestScrubGoesAsFarAsTheManifests(t *testing.T) {
 	o, _, packs := newScrubbed(t, "one")
 	o.backup(t, []byte("two")) // whose manifest nobody has
-	if _, err := o.holdings.store(owned, true); err != nil {
+	if _, err := o.holdings.Store(fixture.Owned, true); err != nil {
 		t.Fatal(err)
 	}
-	if err := o.keepScrubbed(owned, scrubbed{Next: time.Now()}); err != nil {
+	if err := o.storage.KeepScrubbed(fixture.Owned, storage.ScrubProgress{Next: time.Now()}); err != nil {
 		t.Fatal(err)
 	}
-	if read, err := o.scrubOldest(t.Context()); !read || err != nil {
+	if read, err := o.storage.ScrubOldest(t.Context()); !read || err != nil {
 		t.Errorf("scrubOldest = %t, %v", read, err)
 	}
 	if !o.here(t)[packs[0].Name] {
 		t.Error("what was missing was not replaced")
 	}
-	if noted, err := os.ReadDir(o.journal.dir); err != nil || len(noted) > 0 {
+	if noted, err := os.ReadDir(o.cfg.Path("events")); err != nil || len(noted) > 0 {
 		t.Errorf("events %v, %v; want none", noted, err)
 	}
 }
@@ -226,7 +235,7 @@ func TestScrubGoesAsFarAsTheManifests(t *testing.T) {
 // A copy held for another centre keeps a damaged file until there is a sound one, and no longer.
 func TestDamagedFilesGoOnceTheyAreReplaced(t *testing.T) {
 	o, _, packs := newScrubbed(t, "one")
-	store, err := o.holdings.store(owned, true)
+	store, err := o.holdings.Store(fixture.Owned, true)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -234,8 +243,8 @@ func TestDamagedFilesGoOnceTheyAreReplaced(t *testing.T) {
 	if err := store.Quarantine(t.Context(), packs[0].Name); err != nil {
 		t.Fatal(err)
 	}
-	observer{o.Node}.Received(owned, "330100-2", packs[0])
-	if left, err := store.files.Damaged(); err != nil || len(left) > 0 {
+	observer{o.Node}.Received(fixture.Owned, "330100-2", packs[0])
+	if left, err := store.Files.Damaged(); err != nil || len(left) > 0 {
 		t.Errorf("aside lie %v, %v; want nothing", left, err)
 	}
 }

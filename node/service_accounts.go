@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"net/netip"
 	"os"
 	"slices"
@@ -16,6 +15,9 @@ import (
 	"dengbei/node/access"
 	"dengbei/node/account"
 	"dengbei/node/identity"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/inspection"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -37,7 +39,7 @@ func (s accountsService) SignIn(ctx context.Context, req *nodepb.SignInRequest) 
 	if err != nil {
 		return nil, err
 	}
-	if err := os.Remove(account.OneTimeFile(credentialsDir(s.n.cfg), session.Account)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(account.OneTimeFile(datadir.CredentialsDir(s.n.cfg), session.Account)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		s.n.log.Warn("the file of a one-time password that was used stays", "err", err)
 	}
 	return s.newSession(secret, session), nil
@@ -47,11 +49,8 @@ func (s accountsService) newSession(secret string, x account.Session) *nodepb.Ne
 	return &nodepb.NewSession{Secret: secret, Session: sessionView(x), CaCertificate: s.n.cred.Load().CA.Raw}
 }
 
-// millisOf is 0 for the zero time.
-func millisOf(t time.Time) int64 { return max(t.UnixMilli(), 0) }
-
 func sessionView(x account.Session) *nodepb.Session {
-	v := &nodepb.Session{Id: x.ID, Account: x.Account, BeganAtMillis: millisOf(x.Began), SeenAtMillis: millisOf(x.Seen), UntilMillis: millisOf(x.Until)}
+	v := &nodepb.Session{Id: x.ID, Account: x.Account, BeganAtMillis: call.MillisOf(x.Began), SeenAtMillis: call.MillisOf(x.Seen), UntilMillis: call.MillisOf(x.Until)}
 	if x.From.IsValid() {
 		v.Address = x.From.String()
 	}
@@ -72,7 +71,7 @@ func (s accountsService) Me(ctx context.Context, req *nodepb.MeRequest) (me *nod
 		Limits: rpc.LimitsMessage(p.Limits), Session: p.Session, Visitor: p.Subject.Code != s.n.cfg.Centre,
 	}
 	if req.GetWithColumns() {
-		me.Columns, err = columnsOf(s.n.cfg.Inspection, registrantOf(p.Subject))
+		me.Columns, err = inspection.Columns(s.n.cfg.Inspection, call.RegistrantOf(p.Subject))
 	}
 	return me, err
 }
@@ -87,7 +86,7 @@ func whose(ctx context.Context, all ...identity.Role) string {
 
 // Sessions lists sessions and API tokens.
 func (s accountsService) Sessions(ctx context.Context, _ *nodepb.SessionsRequest) (*nodepb.SessionsReply, error) {
-	if err := s.n.own(ctx); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
 	reply := &nodepb.SessionsReply{}
@@ -99,7 +98,7 @@ func (s accountsService) Sessions(ctx context.Context, _ *nodepb.SessionsRequest
 
 // Revoke ends a session or API token.
 func (s accountsService) Revoke(ctx context.Context, req *nodepb.RevokeRequest) (*nodepb.RevokeReply, error) {
-	if err := s.n.own(ctx); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
 	return &nodepb.RevokeReply{}, s.n.accounts.Revoke(whose(ctx, identity.Security), cmp.Or(req.GetId(), rpc.CallerOf(ctx).Session))
@@ -107,7 +106,7 @@ func (s accountsService) Revoke(ctx context.Context, req *nodepb.RevokeRequest) 
 
 // AddToken makes an API token for methods that the caller may call.
 func (s accountsService) AddToken(ctx context.Context, req *nodepb.AddTokenRequest) (*nodepb.NewSession, error) {
-	if err := s.n.own(ctx); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
 	caller := rpc.CallerOf(ctx).Subject
@@ -124,16 +123,11 @@ func (s accountsService) AddToken(ctx context.Context, req *nodepb.AddTokenReque
 		}
 		t.Networks = append(t.Networks, p.Masked())
 	}
-	secret, session, err := s.n.accounts.AddToken(caller.Account, t, seconds(req.GetValidSeconds()), time.Now())
+	secret, session, err := s.n.accounts.AddToken(caller.Account, t, call.Seconds(req.GetValidSeconds()), time.Now())
 	if err != nil {
 		return nil, err
 	}
 	return s.newSession(secret, session), nil
-}
-
-// seconds does not overflow.
-func seconds(n int64) time.Duration {
-	return time.Duration(min(max(n, -1), math.MaxInt32)) * time.Second
 }
 
 // unusedAfter is when an account that nobody signs in to is shown as unused (GB/T 22239-2019, 8.1.4.2 c).
@@ -142,7 +136,7 @@ const unusedAfter = 90 * 24 * time.Hour
 func (s accountsService) view(a account.Account) *nodepb.Account {
 	v := &nodepb.Account{
 		Name: a.Name, Role: string(a.Role), Limits: rpc.LimitsMessage(a.Limits), Key: a.Key, State: "active",
-		AddedAtMillis: millisOf(a.Added), SignedInAtMillis: millisOf(a.SignedIn),
+		AddedAtMillis: call.MillisOf(a.Added), SignedInAtMillis: call.MillisOf(a.SignedIn),
 	}
 	if !a.OneTime && !a.PasswordSince.IsZero() {
 		v.PasswordUntilMillis = a.PasswordSince.Add(s.n.cfg.Accounts.PasswordAge).UnixMilli()
@@ -164,7 +158,7 @@ func (s accountsService) view(a account.Account) *nodepb.Account {
 
 // List shows all accounts.
 func (s accountsService) List(ctx context.Context, _ *nodepb.ListAccountsRequest) (*nodepb.ListAccountsReply, error) {
-	if err := s.n.own(ctx); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
 	reply := &nodepb.ListAccountsReply{}
@@ -187,7 +181,7 @@ func (n *Node) assignmentOf(req *nodepb.AddAccountRequest) (account.Assignment, 
 	if err := n.accounts.Assignable(a); err != nil {
 		return a, err
 	}
-	switch _, err := n.ledger.state().Unit(n.cfg.Centre + "/" + a.Name); {
+	switch _, err := n.ledger.State().Unit(n.cfg.Centre + "/" + a.Name); {
 	case err == nil:
 		return a, fmt.Errorf("%s is a unit, and who hands in decides nothing: give the officer another name: %w", a.Name, account.ErrConflict)
 	case !errors.Is(err, registry.ErrNotFound):
@@ -198,7 +192,7 @@ func (n *Node) assignmentOf(req *nodepb.AddAccountRequest) (account.Assignment, 
 
 // Add gives an account its role and its second factor.
 func (s accountsService) Add(ctx context.Context, req *nodepb.AddAccountRequest) (*nodepb.AddAccountReply, error) {
-	if err := s.n.own(ctx); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
 	a, err := s.n.assignmentOf(req)
@@ -207,7 +201,7 @@ func (s accountsService) Add(ctx context.Context, req *nodepb.AddAccountRequest)
 	}
 	reply := &nodepb.AddAccountReply{CaCertificate: s.n.cred.Load().CA.Raw}
 	if a.Key != "" {
-		issued, err := s.n.issue(ctx, req.GetCsr(), a.Name, a.Role)
+		issued, err := s.n.cluster.Issue(ctx, req.GetCsr(), a.Name, a.Role)
 		if err != nil {
 			return nil, err
 		}
@@ -219,7 +213,7 @@ func (s accountsService) Add(ctx context.Context, req *nodepb.AddAccountRequest)
 
 // change does something to the account of somebody else.
 func (s accountsService) change(ctx context.Context, name string, do func(name string) error) (*nodepb.Account, error) {
-	if err := s.n.own(ctx); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
 	if name == rpc.CallerOf(ctx).Subject.Account {

@@ -12,6 +12,7 @@ import (
 
 	"dengbei/node/alarm"
 	"dengbei/node/identity"
+	"dengbei/node/internal/call"
 	"dengbei/node/metrics"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -25,7 +26,7 @@ type operationService struct {
 
 // Alarms implements [nodepb.OperationServer].
 func (s operationService) Alarms(ctx context.Context, _ *nodepb.AlarmsRequest) (*nodepb.AlarmsReply, error) {
-	if err := s.n.own(ctx); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
 	return s.n.alarmsView(), nil
@@ -33,7 +34,7 @@ func (s operationService) Alarms(ctx context.Context, _ *nodepb.AlarmsRequest) (
 
 // Acknowledge implements [nodepb.OperationServer]. Nobody silences what may be about himself: see [alarm.Security].
 func (s operationService) Acknowledge(ctx context.Context, req *nodepb.AcknowledgeRequest) (*nodepb.AlarmsReply, error) {
-	if err := s.n.own(ctx); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
 	all := s.n.allAlarms(time.Now())
@@ -53,7 +54,7 @@ func (s operationService) Acknowledge(ctx context.Context, req *nodepb.Acknowled
 
 // Notify implements [nodepb.OperationServer].
 func (s operationService) Notify(ctx context.Context, _ *nodepb.NotifyRequest) (*nodepb.AlarmsReply, error) {
-	if err := s.n.own(ctx); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
 	if len(s.n.notifier.Test(context.WithoutCancel(ctx), s.n.facts(ctx))) == 0 { // that the caller has left is no failure of a rule
@@ -64,15 +65,15 @@ func (s operationService) Notify(ctx context.Context, _ *nodepb.NotifyRequest) (
 
 // Safety implements [nodepb.OperationServer].
 func (s operationService) Safety(ctx context.Context, _ *nodepb.SafetyRequest) (*nodepb.SafetyReply, error) {
-	if err := s.n.own(ctx); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
-	return s.n.safety(ctx)
+	return s.n.offsite.Safety(ctx)
 }
 
 // Settings implements [nodepb.OperationServer].
 func (s operationService) Settings(ctx context.Context, _ *nodepb.SettingsRequest) (*nodepb.SettingsReply, error) {
-	if err := s.n.own(ctx); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
 	reply := &nodepb.SettingsReply{File: s.n.cfg.File(), Version: version.String(), Changed: s.n.cfg.Changed()}
@@ -84,11 +85,11 @@ func (s operationService) Settings(ctx context.Context, _ *nodepb.SettingsReques
 
 // Metrics implements [nodepb.OperationServer].
 func (s operationService) Metrics(ctx context.Context, _ *nodepb.MetricsRequest) (*nodepb.MetricsReply, error) {
-	if err := s.n.own(ctx); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
-	safety, err1 := s.n.safety(ctx)
-	status, err2 := networkService{n: s.n}.Status(ctx, nil)
+	safety, err1 := s.n.offsite.Safety(ctx)
+	status, err2 := s.n.networkService().Status(ctx, nil)
 	if status != nil {
 		status.Jobs = s.n.jobStatus() // the metrics show no text of an error, so every reader of them may know
 	}

@@ -11,6 +11,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/offsite"
+	"dengbei/node/internal/recovery"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -79,7 +82,7 @@ func (c *testCentre) bring(t *testing.T, dir string) *bringStream {
 		t.Fatal(faults)
 	}
 	s := &bringStream{t: t, ctx: c.caller(t, "operator", identity.Operator), from: o, left: files}
-	if err := (recoveryService{n: c.Node}).Bring(s); err != nil {
+	if err := (recovery.RecoveryServer{Service: c.Node.recovery}).Bring(s); err != nil {
 		t.Fatal(err)
 	}
 	return s
@@ -93,18 +96,18 @@ func TestCentreComesBackFromCarriersAlone(t *testing.T) {
 	for _, text := range []string{"one", "two", "three"} {
 		id := c.accepted(t, text)
 		c.register(t)
-		numbers = append(numbers, c.records(t, id)[0].GetNumber())
+		numbers = append(numbers, c.recordsOf(t, id)[0].GetNumber())
 	}
 	c.certify(t)
 	secret := identity.Secret{1}
-	if err := c.Escrow(t.Context(), secret, 2, 3); err != nil {
+	if err := c.recovery.Escrow(t.Context(), secret, 2, 3); err != nil {
 		t.Fatal(err)
 	}
 	custodian := c.caller(t, "wang", identity.Custodian)
 	var discs []string
 	for {
 		l := &loadStream{ctx: custodian, dir: t.TempDir(), number: "K-" + string(rune('A'+len(discs)))}
-		err := carriersService{n: c.Node}.Load(&nodepb.LoadRequest{Set: "sealed", SizeBytes: 1<<20 + 8*40<<10, Number: l.number}, l)
+		err := offsite.CarriersServer{Service: c.Node.offsite}.Load(&nodepb.LoadRequest{Set: "sealed", SizeBytes: 1<<20 + 8*40<<10, Number: l.number}, l)
 		if errors.Is(err, rpc.ErrState) {
 			break
 		}
@@ -113,7 +116,7 @@ func TestCentreComesBackFromCarriersAlone(t *testing.T) {
 		}
 		description, err := l.written.Encode()
 		if err == nil {
-			_, err = carriersService{n: c.Node}.Report(custodian, &nodepb.ReportCarrierRequest{Description: description, Read: true})
+			_, err = offsite.CarriersServer{Service: c.Node.offsite}.Report(custodian, &nodepb.ReportCarrierRequest{Description: description, Read: true})
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -125,23 +128,22 @@ func TestCentreComesBackFromCarriersAlone(t *testing.T) {
 	}
 	c.permit(t, "unit")
 	c.burn(t)
-	c.holdings.stores = map[string]*backupStore{} // as after a start
 
 	if err := c.restore(t, numbers[2]); !errors.Is(err, rpc.ErrRecovering) {
 		t.Errorf("Restore before the keys are back = %v; want ErrRecovering", err)
 	}
-	if err := newRecovery(c.Node, nil, quiet).keys(&secret); err != nil { // a recovery that has just begun
+	if err := recovery.NewSession(c.recovery, nil, quiet).Keys(&secret); err != nil { // a recovery that has just begun
 		t.Fatal(err)
 	}
 	if err := c.restore(t, numbers[2]); !errors.Is(err, rpc.ErrRecovering) || len(c.losses.Alarms()) > 0 {
 		t.Errorf("Restore before any disc was read = %v, alarms %q; want ErrRecovering, and nothing lost", err, c.losses.Alarms())
 	}
-	if why, err := c.keeper.Closed(owned); err != nil || why != "" {
+	if why, err := c.repos.Closed(fixture.Owned); err != nil || why != "" {
 		t.Errorf("asking too early has closed the repository: %q, %v", why, err)
 	}
 	// Something that was on a disc and is in no manifest any more.
 	stray := digest.Of([]byte("destroyed since")).Hex()
-	place := filepath.Join(discs[0], "data", owned, "data", stray[:2], stray)
+	place := filepath.Join(discs[0], "data", fixture.Owned, "data", stray[:2], stray)
 	if err := errors.Join(os.MkdirAll(filepath.Dir(place), 0o700), os.WriteFile(place, []byte("destroyed since"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
@@ -156,19 +158,19 @@ func TestCentreComesBackFromCarriersAlone(t *testing.T) {
 	if err := c.restore(t, numbers[2]); err != nil {
 		t.Errorf("Restore while the recovery is under way = %v", err)
 	}
-	if recovering, err := c.keeper.Recovering(); err != nil || !recovering {
+	if recovering, err := c.repos.Recovering(); err != nil || !recovering {
 		t.Errorf("Recovering = %t, %v; want the recovery still to be done", recovering, err)
 	}
-	report, err := c.Recover(c.caller(t, "operator", identity.Operator), &secret, nil, quiet)
+	report, err := c.recovery.Recover(c.caller(t, "operator", identity.Operator), &secret, nil, quiet)
 	if err != nil || report.GetRecords() != 3 || len(report.GetLost())+len(report.GetMismatches())+len(report.GetSources()) > 0 {
 		t.Errorf("Recover = %v, %v; want 3 records, and nobody asked", report, err)
 	}
-	own, err := c.keeper.Registered(t.Context(), owned)
+	own, err := c.repos.Registered(t.Context(), fixture.Owned)
 	if err != nil {
 		t.Fatal(err)
 	}
 	strayed := func() bool {
-		_, err := os.Stat(filepath.Join(own.files.Dir(), "data", stray[:2], stray))
+		_, err := os.Stat(filepath.Join(own.Files.Dir(), "data", stray[:2], stray))
 		return err == nil
 	}
 	if strayed() {
@@ -187,7 +189,7 @@ func TestPlan(t *testing.T) {
 	c.register(t)
 	c.copyHolder(t, "330100")
 	ctx := c.caller(t, "operator", identity.Operator)
-	s := recoveryService{n: c.Node}
+	s := recovery.RecoveryServer{Service: c.Node.recovery}
 	if _, err := s.ChangePlan(ctx, &nodepb.ChangePlanRequest{Contacts: []string{"值班室"}, Shares: []string{"1号：馆长"}}); err != nil {
 		t.Fatal(err)
 	}

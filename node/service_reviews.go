@@ -12,6 +12,8 @@ import (
 
 	"dengbei/node/access"
 	"dengbei/node/identity"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/records"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/oversight"
@@ -61,7 +63,7 @@ func (n *Node) actOf(c rpc.Call) (review.Act, error) {
 	caller := c.Caller.Subject
 	act := review.Act{By: caller.Account, Method: access.Short(c.Method), Request: review.Describe(c.Request.(proto.Message))}
 	if !caller.Officer() { // a registrant calls nothing else that is reviewed
-		return act, errNoUse
+		return act, records.ErrNoUse
 	}
 	if caller.ServerID() != n.serverID {
 		return act, fmt.Errorf("%s belongs to centre %s, this is %s: %w", caller, caller.Code, n.cfg.Centre, rpc.ErrDenied)
@@ -97,14 +99,14 @@ type reviewsService struct {
 
 func reviewView(r review.Review) *nodepb.Review {
 	return &nodepb.Review{
-		Id: r.ID, Method: r.Method, Request: r.Request, State: string(r.State), PreparedBy: r.By, PreparedAtMillis: millisOf(r.Prepared),
-		UntilMillis: millisOf(r.Until), Roles: access.Names(deciders(r.Act)), DecidedBy: r.DecidedBy, DecidedAtMillis: millisOf(r.Decided), Reason: r.Reason,
+		Id: r.ID, Method: r.Method, Request: r.Request, State: string(r.State), PreparedBy: r.By, PreparedAtMillis: call.MillisOf(r.Prepared),
+		UntilMillis: call.MillisOf(r.Until), Roles: access.Names(deciders(r.Act)), DecidedBy: r.DecidedBy, DecidedAtMillis: call.MillisOf(r.Decided), Reason: r.Reason,
 	}
 }
 
 // List shows the reviews that concern the caller, a page at a time.
 func (s reviewsService) List(ctx context.Context, req *nodepb.ListReviewsRequest) (*nodepb.ListReviewsReply, error) {
-	if err := s.n.own(ctx); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
 	all, reply := s.n.reviews.List(time.Now()), &nodepb.ListReviewsReply{}
@@ -112,7 +114,7 @@ func (s reviewsService) List(ctx context.Context, req *nodepb.ListReviewsRequest
 		if !concerns(r, rpc.CallerOf(ctx).Subject) || !r.Open() && !req.GetAll() {
 			continue
 		}
-		if reply.Reviews = append(reply.Reviews, reviewView(r)); len(reply.Reviews) == usualListed {
+		if reply.Reviews = append(reply.Reviews, reviewView(r)); len(reply.Reviews) == call.DefaultPageSize {
 			reply.NextAfter = r.ID
 			break
 		}
@@ -122,7 +124,7 @@ func (s reviewsService) List(ctx context.Context, req *nodepb.ListReviewsRequest
 
 // Decide takes the word of the second officer.
 func (s reviewsService) Decide(ctx context.Context, req *nodepb.DecideReviewRequest) (*nodepb.Review, error) {
-	if err := s.n.own(ctx); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
 	caller := rpc.CallerOf(ctx).Subject
@@ -143,7 +145,7 @@ func (s reviewsService) Decide(ctx context.Context, req *nodepb.DecideReviewRequ
 func (n *Node) dueReviews(now, _ time.Time) (items []*nodepb.DueItem, _ error) {
 	for _, r := range n.reviews.List(now) {
 		if r.Open() {
-			items = append(items, &nodepb.DueItem{Kind: "review", Subject: r.ID, SinceMillis: millisOf(r.Prepared),
+			items = append(items, &nodepb.DueItem{Kind: "review", Subject: r.ID, SinceMillis: call.MillisOf(r.Prepared),
 				Text: fmt.Sprintf("%s of %s is %s: see `dengbei review list`", r.Method, r.By, r.State)})
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"dengbei/node/internal/fixture"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/carrier"
 )
@@ -13,7 +14,7 @@ func TestCopyOnCarriersCountsWhileItIsFresh(t *testing.T) {
 	t.Parallel()
 	c, now := newTestCentre(t), time.Now()
 	a := &registrypb.Agreement{ByMedia: &registrypb.MediaHolder{EveryDays: 30}}
-	x := &registrypb.Receipt{Repository: owned, ManifestSequence: 1, VerifiedAtMillis: now.UnixMilli()}
+	x := &registrypb.Receipt{Repository: fixture.Owned, ManifestSequence: 1, VerifiedAtMillis: now.UnixMilli()}
 	var had carrier.Inventory
 	for i := range 2 { // the second takes the place of the first
 		had.Add(now, carrier.Report{Carrier: carrier.Carrier{Number: fmt.Sprint(i), To: carrier.Mark{Manifest: 2}, Written: now.AddDate(0, i, 0)}})
@@ -21,7 +22,7 @@ func TestCopyOnCarriersCountsWhileItIsFresh(t *testing.T) {
 	for i, want := range []time.Time{now.Add(c.cfg.Carriers.MagneticEvery), now.AddDate(0, 0, 30)} { // with all backups, and without the second
 		c.accepted(t, fmt.Sprint("record ", i))
 		c.register(t)
-		if until, why, err := c.countsUntil(a, x, &had); err != nil || until.Sub(want).Abs() > time.Hour {
+		if until, why, err := c.offsite.CountsUntil(a, x, &had); err != nil || until.Sub(want).Abs() > time.Hour {
 			t.Errorf("with %d backups it counts until %s (%s), %v; want %s", i+1, until, why, err, want)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/keyring"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
@@ -21,8 +22,8 @@ func TestSignatorySignsWhatWasDecided(t *testing.T) {
 	c := newTestCentre(t)
 	first := c.accepted(t, "one")
 	c.register(t)
-	rec := c.records(t, first)[0]
-	head, err := c.ledger.state().Head(rec.GetRepository())
+	rec := c.recordsOf(t, first)[0]
+	head, err := c.ledger.State().Head(rec.GetRepository())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,13 +59,14 @@ func TestSignatorySignsWhatWasDecided(t *testing.T) {
 
 	sign := func(copies int) []*registrypb.Record {
 		t.Helper()
-		c.signatory.copies = copies
+		c.cfg.CertificateCopies = copies
+		c.rewireServices(t)
 		for n := 1; n > 0; {
-			if n, err = c.signatory.some(t.Context()); err != nil {
+			if n, err = c.checkpoint.Signer.Some(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 		}
-		records, err := c.ledger.state().Records(0, 10)
+		records, err := c.ledger.State().Records(0, 10)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -96,9 +98,9 @@ func TestNoCertificateForWhatALeaderHasChanged(t *testing.T) {
 	c := newTestCentre(t)
 	c.accepted(t, "one")
 	c.register(t)
-	genuine, err := c.ledger.state().RecordBySeq(0)
-	authorities, unknown := c.ledger.state().Authorities()
-	recipients, unread := readers(c.ledger.state(), "330000")
+	genuine, err := c.ledger.State().RecordBySeq(0)
+	authorities, unknown := c.ledger.State().Authorities()
+	recipients, unread := keyring.Readers(c.ledger.State(), "330000")
 	if err := errors.Join(err, unknown, unread); err != nil {
 		t.Fatal(err)
 	}
@@ -107,26 +109,26 @@ func TestNoCertificateForWhatALeaderHasChanged(t *testing.T) {
 		"the class":   func(r *registrypb.Record, _ map[string]string) { r.Class = "critical" },
 		"the day":     func(r *registrypb.Record, _ map[string]string) { r.ReceivedAtMillis = 1 },
 		"the title":   func(_ *registrypb.Record, f map[string]string) { f["title"] = "another" },
-		"the term":    func(_ *registrypb.Record, f map[string]string) { f[sealedRetention] = "1" },
-		"its absence": func(_ *registrypb.Record, f map[string]string) { delete(f, hiddenEndorsement) },
+		"the term":    func(_ *registrypb.Record, f map[string]string) { f[keyring.SealedRetention] = "1" },
+		"its absence": func(_ *registrypb.Record, f map[string]string) { delete(f, keyring.HiddenEndorsement) },
 	} {
 		r := proto.CloneOf(genuine)
-		hidden, err := c.keys.openRecord(r)
+		hidden, err := c.keys.OpenRecord(r)
 		if err != nil {
 			t.Fatal(err)
 		}
 		change(r, hidden.Fields)
-		plain, err := hidden.encode()
+		plain, err := hidden.Encode()
 		if err == nil {
 			r.Content.Sealed, err = identity.Seal(plain, recipients...)
 		}
 		if err == nil {
-			r.Content.Hidden, err = hidden.digests()
+			r.Content.Hidden, err = hidden.Digests()
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := c.signatory.decided(authorities, r); errors.Is(err, registry.ErrSignature) == (name == "nothing") {
+		if err := c.checkpoint.Signer.Decided(authorities, r); errors.Is(err, registry.ErrSignature) == (name == "nothing") {
 			t.Errorf("with %s changed: %v", name, err)
 		}
 	}
@@ -142,7 +144,7 @@ func TestReportsAreSealed(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.register(t)
-	rec := c.records(t, id)[0]
+	rec := c.recordsOf(t, id)[0]
 	sum, err := digest.FromBytes(digest.SHA256, rec.GetContent().GetSealedReport())
 	if err != nil {
 		t.Fatal(err)
@@ -151,7 +153,7 @@ func TestReportsAreSealed(t *testing.T) {
 	if err != nil || !strings.HasPrefix(string(stored), "age-encryption.org/") {
 		t.Errorf("the stored report begins %.30q, %v; want it sealed", stored, err)
 	}
-	if got, err := (submissionsService{n: c.Node}).registeredReport(t.Context(), id); err != nil || string(got) != string(want) {
+	if got, err := c.Node.ingest.RegisteredReport(t.Context(), id); err != nil || string(got) != string(want) {
 		t.Errorf("registeredReport = %d bytes, %v; want the %d that were decided on", len(got), err, len(want))
 	}
 }

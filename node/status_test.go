@@ -32,7 +32,7 @@ func TestStatusIsOfOneMoment(t *testing.T) {
 		}
 	})
 	for chains := map[uint64][]byte{}; ctx.Err() == nil; {
-		s, err := networkService{n: c.Node}.Status(ctx, nil)
+		s, err := c.Node.networkService().Status(ctx, nil)
 		if before, ok := chains[s.GetAppliedIndex()]; err != nil || ok && !bytes.Equal(before, s.GetStateChain()) {
 			t.Fatalf("two chains at index %d: %v", s.GetAppliedIndex(), err)
 		}
@@ -46,7 +46,7 @@ func TestStatusShowsJobsToTheCentreAlone(t *testing.T) {
 	failing := job.Job{Name: "failing", Run: job.Plain(func(context.Context) error { return job.Final(errors.New("record 7 is unreadable")) })}
 	c.scheduler.Run(t.Context(), failing)
 	status := func(ctx context.Context) map[string]*nodepb.JobStatus {
-		s, err := networkService{n: c.Node}.Status(ctx, nil)
+		s, err := c.Node.networkService().Status(ctx, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -15,6 +15,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/ingest"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -25,7 +28,7 @@ import (
 // caller returns a context of a call by somebody with an account at the centre.
 func (c *testCentre) caller(t *testing.T, account string, role identity.Role) context.Context {
 	t.Helper()
-	return rpc.WithCaller(t.Context(), identity.Peer{Subject: c.accountSubject(c.serverID, account, role), Verified: true})
+	return rpc.WithCaller(t.Context(), identity.Peer{Subject: c.cluster.AccountSubject(c.serverID, account, role), Verified: true})
 }
 
 // submitStream is a delivery of the unit: what it sends, and the answer.
@@ -55,7 +58,7 @@ func (d *submitStream) Send(r *nodepb.SubmitReply) error {
 // deliver makes the delivery of records of one file each.
 func (c *testCentre) deliver(t *testing.T, contents ...string) *submitStream {
 	t.Helper()
-	sub := describeUnit(contents...)
+	sub := fixture.Submission(contents...)
 	_, signature := c.sign(t, sub)
 	description, err := intake.Encode(sub)
 	if err != nil {
@@ -74,7 +77,7 @@ func (c *testCentre) deliver(t *testing.T, contents ...string) *submitStream {
 func (c *testCentre) submit(t *testing.T, contents ...string) *nodepb.SubmitReply {
 	t.Helper()
 	d := c.deliver(t, contents...)
-	if err := (submissionsService{n: c.Node}).Submit(d); err != nil {
+	if err := (ingest.SubmissionsServer{Service: c.Node.ingest}).Submit(d); err != nil {
 		t.Fatal(err)
 	}
 	return d.reply
@@ -109,7 +112,7 @@ func TestSubmittedAgain(t *testing.T) {
 
 	t.Run("after an officer returned it", func(t *testing.T) {
 		id := idOf(t, c.submit(t, "whole"))
-		if err := c.desk.turnBack(id, "officer", intake.Reason{Text: "a page is missing"}); err != nil {
+		if err := c.pipeline.TurnBack(id, "officer", intake.Reason{Text: "a page is missing"}); err != nil {
 			t.Fatal(err)
 		}
 		if r := c.submit(t, "whole"); !r.GetExisting() || r.GetReceipt().GetSubmission() != id.Hex() || r.GetSubmission().GetState() != "received" {
@@ -119,15 +122,16 @@ func TestSubmittedAgain(t *testing.T) {
 
 	t.Run("after its bytes made room", func(t *testing.T) {
 		id := idOf(t, c.submit(t, "old"))
-		if err := c.desk.turnBack(id, "officer", intake.Reason{Text: "a page is missing"}); err != nil {
+		if err := c.pipeline.TurnBack(id, "officer", intake.Reason{Text: "a page is missing"}); err != nil {
 			t.Fatal(err)
 		}
-		c.freeTurnedDown()
+		c.ingest.FreeTurnedDown()
 		if c.state(t, id).Freed {
 			t.Error("its bytes are gone at once")
 		}
 		c.cfg.KeepTurnedDown = 0
-		c.freeTurnedDown()
+		c.rewireServices(t)
+		c.ingest.FreeTurnedDown()
 		if s := c.state(t, id); !s.Freed || len(s.Reasons) != 1 {
 			t.Errorf("state %+v; want its bytes gone, and the reason kept", s)
 		}
@@ -141,7 +145,7 @@ func TestSubmittedAgain(t *testing.T) {
 		if err := os.WriteFile(c.cfg.Path("quarantine", id.Hex(), "state.json"), []byte("rot"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		list, err := submissionsService{n: c.Node}.List(c.caller(t, "registrar", identity.Registrar), &nodepb.ListSubmissionsRequest{})
+		list, err := ingest.SubmissionsServer{Service: c.Node.ingest}.List(c.caller(t, "registrar", identity.Registrar), &nodepb.ListSubmissionsRequest{})
 		if err != nil || len(list.GetSubmissions()) != len(c.quarantine.List(intake.Filter{})) {
 			t.Errorf("List = %d submissions, %v; want all, whatever one of them suffers from", len(list.GetSubmissions()), err)
 		}
@@ -160,11 +164,11 @@ func TestSubmittedAgain(t *testing.T) {
 		if err := os.WriteFile(c.cfg.Path("quarantine", id.Hex(), "submission.json"), []byte("rot"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		err := c.desk.inspect(t.Context(), id)
+		err := c.pipeline.Inspect(t.Context(), id)
 		if err == nil {
 			t.Fatal("it is inspected without its description")
 		}
-		c.desk.fault(t.Context(), id, err)
+		c.pipeline.Fault(t.Context(), id, err)
 		c.phase(t, id, intake.Returned)
 		if r := c.submit(t, "description"); r.GetExisting() || r.GetSubmission().GetState() != "received" {
 			t.Errorf("answer %v; want it received anew", r)
@@ -177,7 +181,7 @@ func TestSubmittedAgain(t *testing.T) {
 			c.accept(t, id)
 		}
 		c.snapshotted(t, answered, func(*registrypb.RegisterSubmission) {})
-		command, err := c.desk.proposal(t.Context(), answered)
+		command, err := c.pipeline.Proposal(t.Context(), answered)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -206,7 +210,7 @@ func TestSubmittedAgain(t *testing.T) {
 	t.Run("with a key that is not registered", func(t *testing.T) {
 		d := c.deliver(t, "whole")
 		d.send[0].GetAnnouncement().Signature[0] ^= 1
-		if err := (submissionsService{n: c.Node}).Submit(d); !errors.Is(err, registry.ErrSignature) {
+		if err := (ingest.SubmissionsServer{Service: c.Node.ingest}).Submit(d); !errors.Is(err, registry.ErrSignature) {
 			t.Errorf("Submit = %v; want ErrSignature", err)
 		}
 	})
@@ -215,7 +219,7 @@ func TestSubmittedAgain(t *testing.T) {
 func TestListSubmissions(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	service, officer := submissionsService{n: c.Node}, c.caller(t, "registrar", identity.Registrar)
+	service, officer := ingest.SubmissionsServer{Service: c.Node.ingest}, c.caller(t, "registrar", identity.Registrar)
 	list := func(q *nodepb.ListSubmissionsRequest) *nodepb.ListSubmissionsReply {
 		t.Helper()
 		r, err := service.List(officer, q)
@@ -244,7 +248,7 @@ func TestListSubmissions(t *testing.T) {
 	for i := range 5 { // with more to say than fits in one message
 		id := c.received(t, fmt.Sprint(i))
 		all = append(all, id.Hex())
-		if err := c.desk.turnBack(id, "officer", intake.Reason{Text: strings.Repeat("x", 1<<20)}); err != nil {
+		if err := c.pipeline.TurnBack(id, "officer", intake.Reason{Text: strings.Repeat("x", 1<<20)}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -262,7 +266,7 @@ func TestListSubmissions(t *testing.T) {
 		t.Errorf("pages list %q while another arrives; want %q", got, all)
 	}
 	c.register(t)
-	backups, err := backupsService{n: c.Node}.List(officer, &nodepb.ListBackupsRequest{})
+	backups, err := c.Node.backupsService().List(officer, &nodepb.ListBackupsRequest{})
 	if err != nil || len(backups.GetRepositories()) != 1 || backups.GetRepositories()[0].GetSnapshots() != 1 {
 		t.Errorf("backups are %v, %v; want a repository that counts one snapshot", backups, err)
 	}
@@ -287,7 +291,7 @@ func TestListSubmissions(t *testing.T) {
 			t.Errorf("List(%v) = %q; want %q", tt.give, got, tt.want)
 		}
 	}
-	for _, q := range []*nodepb.ListSubmissionsRequest{{Limit: mostListed + 1}, {State: "certified"}, {After: all[0]}, {After: "2026-12-17T08:00:00Z/ab"}} {
+	for _, q := range []*nodepb.ListSubmissionsRequest{{Limit: call.MaxPageSize + 1}, {State: "certified"}, {After: all[0]}, {After: "2026-12-17T08:00:00Z/ab"}} {
 		if _, err := service.List(officer, q); !errors.Is(err, rpc.ErrInvalid) {
 			t.Errorf("List(%v): %v; want ErrInvalid", q, err)
 		}
@@ -317,7 +321,7 @@ func TestReportIsLongerThanAMessage(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := &reports{ctx: c.caller(t, "registrar", identity.Registrar)}
-	if err := (submissionsService{n: c.Node}).Report(&nodepb.ShowSubmissionRequest{Id: id.Hex()}, got); err != nil {
+	if err := (ingest.SubmissionsServer{Service: c.Node.ingest}).Report(&nodepb.ShowSubmissionRequest{Id: id.Hex()}, got); err != nil {
 		t.Fatal(err)
 	}
 	for _, p := range got.pieces {
@@ -335,7 +339,7 @@ func TestPackagesAreToldIfAsked(t *testing.T) {
 	c := newTestCentre(t)
 	id := c.received(t, "content")
 	for _, asked := range []bool{false, true} {
-		v, err := (submissionsService{n: c.Node}).Show(c.caller(t, "registrar", identity.Registrar), &nodepb.ShowSubmissionRequest{Id: id.Hex(), Packages: asked})
+		v, err := (ingest.SubmissionsServer{Service: c.Node.ingest}).Show(c.caller(t, "registrar", identity.Registrar), &nodepb.ShowSubmissionRequest{Id: id.Hex(), Packages: asked})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/cluster"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -18,27 +19,28 @@ func TestCopyOfTheCAOutlivesARotation(t *testing.T) {
 	c := newTestCentre(t)
 	rotate := func(fingerprint string, want error) string {
 		t.Helper()
-		r, err := networkService{n: c.Node}.RotateCA(c.caller(t, "operator", identity.Operator), &nodepb.RotateCARequest{Fingerprint: fingerprint})
+		r, err := c.Node.networkService().RotateCA(c.caller(t, "operator", identity.Operator), &nodepb.RotateCARequest{Fingerprint: fingerprint})
 		if !errors.Is(err, want) {
 			t.Fatalf("RotateCA(%q) = %v; want %v", fingerprint, err, want)
 		}
 		return r.GetFingerprint()
 	}
-	stolen := c.ca
+	stolen := c.heldCA(t)
 	abandoned, next := rotate("", nil), rotate("", nil)
 	rotate(abandoned, rpc.ErrInvalid)
 	safe := config.Config{DataDir: t.TempDir()}
-	if _, err := bringCA(safe, c.cfg.Path("ca"), "test", stolen.Cert.Raw); err != nil {
+	if _, err := cluster.BringCA(safe, c.cfg.Path("ca"), "test", stolen.Cert.Raw); err != nil {
 		t.Fatal(err)
 	}
 	rotate(next, nil)
 	for name, known := range map[string]*x509.Certificate{"the old CA": stolen.Cert, "the new one": c.trust.CA()} {
-		other := &Node{cfg: config.Config{DataDir: t.TempDir()}, fsm: c.fsm}
-		var err error
-		if other.ca, err = bringCA(other.cfg, safe.Path("ca"), "test", known.Raw); err == nil {
-			_, err = other.heldCA()
+		other := config.Config{DataDir: t.TempDir()}
+		_, unbrought := cluster.BringCA(other, safe.Path("ca"), "test", known.Raw)
+		local, err := cluster.OpenLocalCA(other, c.fsm.State)
+		if err := errors.Join(unbrought, err); err != nil {
+			t.Fatal(err)
 		}
-		if err != nil || fmt.Sprintf("%x", other.ca.Fingerprint()) != next {
+		if ca, err := local.Current(); err != nil || fmt.Sprintf("%x", ca.Fingerprint()) != next {
 			t.Errorf("a voter with a credential of %s has not the new one: %v", name, err)
 		}
 	}
@@ -47,7 +49,7 @@ func TestCopyOfTheCAOutlivesARotation(t *testing.T) {
 	for _, serial := range []uint64{1, 99} {
 		s := c.cred.Load().Subject
 		s.Serial, s.Generation = serial, 5
-		csr, err := requestFor(safe, "thief")
+		csr, err := cluster.RequestFor(safe, "thief")
 		der, unsigned := stolen.Issue(csr, s)
 		leaf, unread := x509.ParseCertificate(der)
 		if err := errors.Join(err, unsigned, unread); err != nil {

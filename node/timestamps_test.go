@@ -17,6 +17,8 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -50,8 +52,9 @@ func newOffice(t *testing.T, name string, o timestamptest.Options) (*timestampte
 func newStampedCentre(t *testing.T, offices ...config.TimeStamping) *testCentre {
 	t.Helper()
 	c := newTestCentre(t, func(cfg *config.Config) { cfg.AuthoritySM2, cfg.TimeStamps.Authorities = true, offices })
-	c.stamper.cfg.Every = 0
-	if err := c.tendKeysOnce(t.Context()); err != nil {
+	c.cfg.TimeStamps.Every = 0
+	c.rewireServices(t)
+	if err := c.cluster.TendKeysOnce(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	return c
@@ -64,7 +67,7 @@ func (c *testCentre) verify(t *testing.T, raw []byte) *certificate.Verified {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, policy, err := coveredBy(c.ledger.state(), parsed.Index)
+	_, policy, err := checkpoint.CoveredBy(c.ledger.State(), parsed.Index)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +80,7 @@ func (c *testCentre) verify(t *testing.T, raw []byte) *certificate.Verified {
 
 func (c *testCentre) dueStamps(t *testing.T) string {
 	t.Helper()
-	r, err := networkService{n: c.Node}.Due(c.caller(t, "operator", identity.Operator), &nodepb.DueRequest{})
+	r, err := c.Node.networkService().Due(c.caller(t, "operator", identity.Operator), &nodepb.DueRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -98,12 +101,12 @@ func TestSubmissionGetsAStampedCertificate(t *testing.T) {
 	id := c.accepted(t, "one", "two")
 	c.register(t)
 	c.certify(t)
-	number := c.records(t, id)[1].GetNumber()
+	number := c.recordsOf(t, id)[1].GetNumber()
 	plain := c.certificateOf(t, number)
 	if v := c.verify(t, plain); len(v.Times) != 0 || v.SM2Key == "" || !v.Decision.Checked {
 		t.Errorf("%d time-stamps, SM2 key %q, decision checked: %t; want none yet, and both signatures", len(v.Times), v.SM2Key, v.Decision.Checked)
 	}
-	if _, err := c.stamper.stamp(t.Context()); err != nil {
+	if _, err := c.checkpoint.Stamper.Stamp(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	raw := c.certificateOf(t, number)
@@ -117,18 +120,20 @@ func TestSubmissionGetsAStampedCertificate(t *testing.T) {
 	}
 
 	// One request for all that is published, and none while nothing is new. What is registered later changes nothing.
-	if _, err := c.stamper.stamp(t.Context()); err != nil || a.Calls != 1 {
+	if _, err := c.checkpoint.Stamper.Stamp(t.Context()); err != nil || a.Calls != 1 {
 		t.Errorf("%d requests, %v; want one", a.Calls, err)
 	}
 	c.accepted(t, "three")
 	c.register(t)
 	c.certify(t)
-	c.stamper.cfg.Every = time.Hour
-	if wait, err := c.stamper.stamp(t.Context()); err != nil || wait < 50*time.Minute || a.Calls != 1 {
+	c.cfg.TimeStamps.Every = time.Hour
+	c.rewireServices(t)
+	if wait, err := c.checkpoint.Stamper.Stamp(t.Context()); err != nil || wait < 50*time.Minute || a.Calls != 1 {
 		t.Errorf("stamp within the hour = %s, %v after %d requests; want it to wait", wait, err, a.Calls)
 	}
-	c.stamper.cfg.Every = 0
-	if _, err := c.stamper.stamp(t.Context()); err != nil || a.Calls != 2 {
+	c.cfg.TimeStamps.Every = 0
+	c.rewireServices(t)
+	if _, err := c.checkpoint.Stamper.Stamp(t.Context()); err != nil || a.Calls != 2 {
 		t.Errorf("%d requests, %v; want a second one", a.Calls, err)
 	}
 	if !bytes.Equal(c.certificateOf(t, number), raw) {
@@ -139,7 +144,7 @@ func TestSubmissionGetsAStampedCertificate(t *testing.T) {
 	}
 
 	// A cancellation stands on both keys too.
-	records, show := recordsService{n: c.Node}, &nodepb.ShowRecordRequest{Number: number}
+	records, show := c.Node.recordsService(), &nodepb.ShowRecordRequest{Number: number}
 	p, err := records.PrepareCancellation(c.caller(t, "registrar", identity.Registrar), &nodepb.PrepareCancellationRequest{Number: number, Reason: "twice"})
 	if err != nil {
 		t.Fatal(err)
@@ -148,7 +153,7 @@ func TestSubmissionGetsAStampedCertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.certify(t)
-	if s, err := records.Status(c.caller(t, "registrar", identity.Registrar), show); err != nil || !strings.Contains(c.records(t, id)[1].GetEnded().GetSignature(), " ") || len(s.GetFile()) == 0 {
+	if s, err := records.Status(c.caller(t, "registrar", identity.Registrar), show); err != nil || !strings.Contains(c.recordsOf(t, id)[1].GetEnded().GetSignature(), " ") || len(s.GetFile()) == 0 {
 		t.Errorf("Status = %v, %v; want a file signed with both keys", s, err)
 	}
 }
@@ -159,12 +164,12 @@ func TestRegistrationUnderWayGetsTheSM2Signature(t *testing.T) {
 	c := newTestCentre(t, func(cfg *config.Config) { cfg.AuthoritySM2 = true })
 	id := c.accepted(t, "one")
 	c.snapshotted(t, id, func(*registrypb.RegisterSubmission) {})
-	if err := c.tendKeysOnce(t.Context()); err != nil {
+	if err := c.cluster.TendKeysOnce(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	c.register(t)
 	c.certify(t)
-	if v := c.verify(t, c.certificateOf(t, c.records(t, id)[0].GetNumber())); v.SM2Key == "" || !v.Decision.Checked {
+	if v := c.verify(t, c.certificateOf(t, c.recordsOf(t, id)[0].GetNumber())); v.SM2Key == "" || !v.Decision.Checked {
 		t.Errorf("SM2 key %q, decision checked: %t; want both signatures under both", v.SM2Key, v.Decision.Checked)
 	}
 }
@@ -179,16 +184,16 @@ func TestRotationBringsANewSM2Key(t *testing.T) {
 		id := c.accepted(t, content)
 		c.register(t)
 		c.certify(t)
-		return c.records(t, id)[0].GetNumber()
+		return c.recordsOf(t, id)[0].GetNumber()
 	}
 	before := register("before")
-	if _, err := c.stamper.stamp(t.Context()); err != nil {
+	if _, err := c.checkpoint.Stamper.Stamp(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	old := c.verify(t, c.certificateOf(t, before))
 	c.rotate(t)
 	between := register("between")
-	if err := c.tendKeysOnce(t.Context()); err != nil {
+	if err := c.cluster.TendKeysOnce(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	after := register("after")
@@ -201,7 +206,7 @@ func TestRotationBringsANewSM2Key(t *testing.T) {
 	if v := c.verify(t, c.certificateOf(t, after)); v.SM2Key == "" || v.SM2Key == old.SM2Key {
 		t.Errorf("after the rotation: SM2 key %q; want a new one", v.SM2Key)
 	}
-	if _, err := c.stamper.stamp(t.Context()); err != nil {
+	if _, err := c.checkpoint.Stamper.Stamp(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if v := c.verify(t, c.certificateOf(t, after)); len(v.Times) != 1 {
@@ -238,9 +243,9 @@ func TestStamperTakesNothingElseForATimeStamp(t *testing.T) {
 		"a clock ahead":        late{a, time.Hour},
 	} {
 		answers.Store(&h)
-		_, err := c.stamper.stamp(t.Context())
-		c.stamper.note(err)
-		if line, unread := c.ledger.state().Timeline(); err == nil || unread != nil || line.Last != nil {
+		_, err := c.checkpoint.Stamper.Stamp(t.Context())
+		c.checkpoint.Stamper.Note(err)
+		if line, unread := c.ledger.State().Timeline(); err == nil || unread != nil || line.Last != nil {
 			t.Errorf("%s: stamp = %v, registered %v; want an error, and nothing", name, err, line.Last)
 		}
 	}
@@ -249,13 +254,11 @@ func TestStamperTakesNothingElseForATimeStamp(t *testing.T) {
 	}
 
 	// The next one in the list is asked.
-	next, err := openTSA(fallback)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.stamper.authorities = append(c.stamper.authorities, next)
-	_, err = c.stamper.stamp(t.Context())
-	c.stamper.note(err)
+	c.cfg.TimeStamps.Authorities = append(c.cfg.TimeStamps.Authorities, fallback)
+	c.rewireServices(t)
+	c.checkpoint.Stamper.Note(errors.New("the first one has failed"))
+	_, err = c.checkpoint.Stamper.Stamp(t.Context())
+	c.checkpoint.Stamper.Note(err)
 	if err != nil || good.Calls != 1 || c.dueStamps(t) != "" {
 		t.Errorf("stamp = %v after %d requests to the second; due %q", err, good.Calls, c.dueStamps(t))
 	}
@@ -273,23 +276,6 @@ func (l late) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	wrong.ServeHTTP(w, r)
 }
 
-// Another centre's build would stop at what it cannot read. Until all are new, nobody is asked, and records are registered as before.
-func TestOlderBuildsHoldSM2AndTimeStampsUp(t *testing.T) {
-	state := openLog(t, t.TempDir())
-	_, vkey := newLogKey(t)
-	old := founding(t, vkey)
-	old.GetFoundNetwork().GetFounder().Level = 1
-	apply(t, state, old)
-	for _, c := range []*registrypb.Command{
-		{Kind: &registrypb.Command_PutSm2Key{PutSm2Key: &registrypb.PutSM2Key{Authority: "330000"}}},
-		{Kind: &registrypb.Command_PutTimestamp{PutTimestamp: &registrypb.Timestamp{Authority: "330000"}}},
-	} {
-		if err := tooNew(state, c); !errors.Is(err, registry.ErrLevel) {
-			t.Errorf("tooNew(%T) = %v; want ErrLevel", c.GetKind(), err)
-		}
-	}
-}
-
 // A time-stamp whose certificate ends is renewed in time, though nothing new is published; then certificates carry both.
 func TestTimeStampsAreRenewed(t *testing.T) {
 	t.Parallel()
@@ -299,25 +285,22 @@ func TestTimeStampsAreRenewed(t *testing.T) {
 	id := c.accepted(t, "one")
 	c.register(t)
 	c.certify(t)
-	if _, err := c.stamper.stamp(t.Context()); err != nil {
+	if _, err := c.checkpoint.Stamper.Stamp(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	next, err := openTSA(second)
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.stamper.authorities = []tsa{next}
-	if _, err := c.stamper.stamp(t.Context()); err != nil || long.Calls != 0 {
+	c.cfg.TimeStamps.Authorities = []config.TimeStamping{second}
+	c.rewireServices(t)
+	if _, err := c.checkpoint.Stamper.Stamp(t.Context()); err != nil || long.Calls != 0 {
 		t.Errorf("stamp at once = %v, %d requests; want none before its time", err, long.Calls)
 	}
-	number := c.records(t, id)[0].GetNumber()
+	number := c.recordsOf(t, id)[0].GetNumber()
 	alone := c.certificateOf(t, number)
 	for deadline := time.Now().Add(20 * time.Second); long.Calls == 0; {
 		if time.Now().After(deadline) {
 			t.Fatal("the time-stamp is not renewed")
 		}
 		job.Sleep(t.Context(), 100*time.Millisecond)
-		if _, err := c.stamper.stamp(t.Context()); err != nil {
+		if _, err := c.checkpoint.Stamper.Stamp(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -332,11 +315,11 @@ func TestTimeStampsAreRenewed(t *testing.T) {
 	if old := c.verify(t, alone); len(old.Times) != 1 {
 		t.Errorf("the certificate from before has %d time-stamps; want it to hold as it is", len(old.Times))
 	}
-	newest, err := c.ledger.state().Timeline()
+	newest, err := c.ledger.State().Timeline()
 	if err != nil {
 		t.Fatal(err)
 	}
-	items, err := c.dueTimestamps(time.UnixMilli(newest.Last.GetRenewAtMillis()).Add(2*stampOverdue), time.Time{})
+	items, err := c.checkpoint.DueTimestamps(time.UnixMilli(newest.Last.GetRenewAtMillis()).Add(2*checkpoint.StampOverdue), time.Time{})
 	if err != nil || len(items) != 1 || items[0].GetUntilMillis() != newest.Last.GetValidUntilMillis() {
 		t.Errorf("due when nobody renews = %v, %v; want until when the time-stamps last", items, err)
 	}
@@ -350,9 +333,9 @@ func TestRubbishTimeStampTakesNoCertificate(t *testing.T) {
 	id := c.accepted(t, "one")
 	c.register(t)
 	c.certify(t)
-	number := c.records(t, id)[0].GetNumber()
+	number := c.recordsOf(t, id)[0].GetNumber()
 	plain := c.certificateOf(t, number)
-	state := c.ledger.state()
+	state := c.ledger.State()
 	line, err := state.Timeline()
 	if err != nil {
 		t.Fatal(err)
@@ -363,7 +346,7 @@ func TestRubbishTimeStampTakesNoCertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	rubbish.Vkey = now.VKey
-	if rubbish.Signature, err = now.signFor(state, line.LogSize-1, tlog.TokenStatement(testOrigin, rubbish.Token)); err != nil {
+	if rubbish.Signature, err = now.SignFor(state, line.LogSize-1, tlog.TokenStatement(fixture.Origin, rubbish.Token)); err != nil {
 		t.Fatal(err)
 	}
 	entry, err := registry.EncodeEntry(&registrypb.Command{AtMillis: time.Now().UnixMilli(), Kind: &registrypb.Command_PutTimestamp{PutTimestamp: rubbish}})
@@ -379,7 +362,7 @@ func TestRubbishTimeStampTakesNoCertificate(t *testing.T) {
 	c.accepted(t, "two")
 	c.register(t)
 	c.certify(t)
-	if _, err := c.stamper.stamp(t.Context()); err != nil {
+	if _, err := c.checkpoint.Stamper.Stamp(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if v := c.verify(t, c.certificateOf(t, number)); len(v.Times) != 1 || v.Times[0].Authority != "Time Office" {
@@ -395,12 +378,12 @@ func TestAdmitChecksTimeStamps(t *testing.T) {
 	c.accepted(t, "one")
 	c.register(t)
 	c.certify(t)
-	state := c.ledger.state()
+	state := c.ledger.State()
 	line, err := state.Timeline()
 	if err != nil {
 		t.Fatal(err)
 	}
-	token, until, err := c.stamper.askEach(t.Context(), []byte("another text"))
+	token, until, err := c.checkpoint.Stamper.AskEach(t.Context(), []byte("another text"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -415,8 +398,8 @@ func TestAdmitChecksTimeStamps(t *testing.T) {
 	if err := propose([]byte("token"), until); !errors.Is(err, registry.ErrSignature) {
 		t.Errorf("Admit of no token = %v; want ErrSignature", err)
 	}
-	statement := tlog.TimelineStatement(testOrigin, line.LogSize, line.Size, line.Root)
-	if token, until, err = c.stamper.askEach(t.Context(), statement); err != nil {
+	statement := tlog.TimelineStatement(fixture.Origin, line.LogSize, line.Size, line.Root)
+	if token, until, err = c.checkpoint.Stamper.AskEach(t.Context(), statement); err != nil {
 		t.Fatal(err)
 	}
 	if err := propose(token.Raw, until.AddDate(1, 0, 0)); !errors.Is(err, registry.ErrMalformed) {

@@ -12,6 +12,9 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/offsite"
+	"dengbei/node/internal/storage"
 	"dengbei/node/links"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -27,7 +30,7 @@ func TestCopiesSayWhatTheyLack(t *testing.T) {
 	o.backup(t, []byte("two"))
 	o.backup(t, []byte("three"))
 	own := rpc.WithCaller(t.Context(), identity.Peer{Subject: identity.Subject{Code: "330000"}})
-	r, err := transportService{n: o.Node}.Copies(own, &nodepb.CopiesRequest{})
+	r, err := offsite.TransportServer{Service: o.Node.offsite}.Copies(own, &nodepb.CopiesRequest{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,17 +46,17 @@ func TestCopiesSayWhatTheyLack(t *testing.T) {
 	}
 
 	atOnce := func() []*nodepb.OffsiteCopy {
-		r, err := transportService{n: o.Node}.Copies(own, &nodepb.CopiesRequest{AtOnce: true})
+		r, err := offsite.TransportServer{Service: o.Node.offsite}.Copies(own, &nodepb.CopiesRequest{AtOnce: true})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return r.GetCopies()
 	}
-	if c := atOnce()[0]; c.GetNewest() != 3 || c.GetBehindRecords() != 0 || !o.lag.wasAsked() {
+	if c := atOnce()[0]; c.GetNewest() != 3 || c.GetBehindRecords() != 0 || !o.offsite.LagWasAsked() {
 		t.Errorf("before a count: %v; want it to lag, and a count to be asked for", c)
 	}
-	if err := o.noteLag(t.Context(), time.UnixMilli(r.GetCopies()[1].GetBehindSinceMillis()).Add(time.Hour)); err != nil || o.lag.Age() != time.Hour {
-		t.Errorf("lag %s, %v; want that of the oldest record", o.lag.Age(), err)
+	if err := o.offsite.NoteLag(t.Context(), time.UnixMilli(r.GetCopies()[1].GetBehindSinceMillis()).Add(time.Hour)); err != nil || o.offsite.Lag() != time.Hour {
+		t.Errorf("lag %s, %v; want that of the oldest record", o.offsite.Lag(), err)
 	}
 	o.receipt(t, held)
 	o.backup(t, []byte("four"))
@@ -68,7 +71,7 @@ func TestWhoIsNotNeededDoesNotLag(t *testing.T) {
 	for _, code := range []string{"330100", "330200", "330300"} {
 		o.holder(t, code)
 	}
-	if copies, err := o.copiesAskedFor(); err != nil || len(copies) != 2 {
+	if copies, err := o.offsite.CopiesAskedFor(); err != nil || len(copies) != 2 {
 		t.Errorf("copies = %v, %v; want the two that the class needs", copies, err)
 	}
 }
@@ -95,16 +98,24 @@ func TestHolderSaysWhyItWaits(t *testing.T) {
 			cfg := tt.cfg
 			cfg.DataDir, cfg.Centre = t.TempDir(), "330100"
 			n := newNode(cfg, o.log)
-			n.ledger, n.docs = o.ledger, source.store.docs
-			n.holdings = newHoldings(cfg, o.ledger, nil, n.docs, conn, 2)
+			n.ledger, n.docs = o.ledger, source.store.Docs
+			n.holdings = storage.NewHoldings(cfg, o.ledger, nil, n.docs, conn, 2)
 			var err error
 			if n.links, err = links.Open(cfg.Path("paused-links.json"), cfg.Links); err != nil {
 				t.Fatal(err)
 			}
+			n.replicator, err = replication.New(replication.Config{Ledger: n.holdings, Documents: n.docs, Peers: n.holdings, OpenStore: n.holdings.OpenStore,
+				CacheDir: cfg.Path("sets"), Flow: func(ctx context.Context, serverID string, bytes int) error {
+					return offsite.FetchFlow(ctx, n.links, serverID, bytes)
+				}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			n.rewireServices(t)
 			as := func(code string) context.Context {
 				return rpc.WithCaller(t.Context(), identity.Peer{Subject: identity.Subject{Code: code, Account: "operator"}})
 			}
-			s := transportService{n: n}
+			s := offsite.TransportServer{Service: n.offsite}
 			if tt.pause {
 				if _, err := s.Pause(as("330000"), &nodepb.PauseRequest{Centre: "330000"}); !errors.Is(err, rpc.ErrDenied) {
 					t.Errorf("another centre pauses: %v; want %v", err, rpc.ErrDenied)
@@ -112,11 +123,6 @@ func TestHolderSaysWhyItWaits(t *testing.T) {
 				if r, err := s.Pause(as("330100"), &nodepb.PauseRequest{Centre: "330000", Reason: "works on the line"}); err != nil || len(r.GetPauses()) != 1 {
 					t.Fatalf("Pause = %v, %v", r, err)
 				}
-			}
-			n.replicator, err = replication.New(replication.Config{Ledger: n.holdings, Documents: n.docs, Peers: n.holdings, OpenStore: n.holdings.OpenStore,
-				CacheDir: cfg.Path("sets"), Flow: n.fetchFlow})
-			if err != nil {
-				t.Fatal(err)
 			}
 			ctx, stop := context.WithCancel(t.Context())
 			var running sync.WaitGroup
@@ -140,7 +146,7 @@ func TestHolderSaysWhyItWaits(t *testing.T) {
 			if r, err := s.Progress(as("330200"), &nodepb.ProgressRequest{}); err != nil || len(r.GetCopies()) != 0 {
 				t.Errorf("another centre learns %v, %v", r, err)
 			}
-			items, err := n.duePauses(time.Now(), time.Now())
+			items, err := n.offsite.DuePauses(time.Now(), time.Now())
 			if err != nil || (len(items) == 1) != (tt.due != "") || len(items) == 1 && items[0].GetKind() != tt.due {
 				t.Errorf("due are %v, %v; want %q", items, err, tt.due)
 			}
@@ -156,10 +162,11 @@ func TestOwnersAreNeverHeldUp(t *testing.T) {
 	if o.links, err = links.Open(o.cfg.Path("paused-links.json"), []config.Link{{Closed: true}}); err != nil {
 		t.Fatal(err)
 	}
+	o.rewireServices(t)
 	for code, paused := range map[string]bool{"330000": false, "330100": true} {
-		err := o.serveFlow(rpc.WithCaller(t.Context(), identity.Peer{Subject: identity.Subject{Code: code}}), owned, 1<<30)
+		err := o.offsite.ServeFlow(rpc.WithCaller(t.Context(), identity.Peer{Subject: identity.Subject{Code: code}}), fixture.Owned, 1<<30)
 		if errors.Is(err, replication.ErrPaused) != paused || err != nil && !strings.Contains(err.Error(), "configuration") {
-			t.Errorf("%s asks for files of %s: %v; want it paused: %t", code, owned, err, paused)
+			t.Errorf("%s asks for files of %s: %v; want it paused: %t", code, fixture.Owned, err, paused)
 		}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/records"
+	"dengbei/node/internal/retrieval"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -17,7 +19,7 @@ import (
 func (c *testCentre) offer(t *testing.T, req *nodepb.ProposeUnitAgreementRequest) *nodepb.AgreeRequest {
 	t.Helper()
 	req.Id, req.Agreement = cmp.Or(req.GetId(), "330000/unit"), "协议〔2026〕1号"
-	e, err := registrantsService{n: c.Node}.Propose(c.caller(t, "registrar", identity.Registrar), req)
+	e, err := records.RegistrantsServer{Service: c.Node.records}.Propose(c.caller(t, "registrar", identity.Registrar), req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,10 +29,10 @@ func (c *testCentre) offer(t *testing.T, req *nodepb.ProposeUnitAgreementRequest
 // permit has a unit with the key c.unit agree that its records are restored, unless it has.
 func (c *testCentre) permit(t *testing.T, unit string) {
 	t.Helper()
-	ok, err := c.permits("330000/"+unit, false)
+	ok, err := c.records.Permits("330000/"+unit, false)
 	if err == nil && !ok {
 		signed := c.offer(t, &nodepb.ProposeUnitAgreementRequest{Id: "330000/" + unit, Use: true})
-		_, err = registrantsService{n: c.Node}.Agree(c.caller(t, unit, identity.Registrant), signed)
+		_, err = records.RegistrantsServer{Service: c.Node.records}.Agree(c.caller(t, unit, identity.Registrant), signed)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -42,15 +44,15 @@ func TestArchiveOpensWhatAUnitPermits(t *testing.T) {
 	c := newTestCentre(t)
 	c.accepted(t, "deed")
 	c.register(t)
-	s, unit := registrantsService{n: c.Node}, c.caller(t, "unit", identity.Registrant)
+	s, unit := records.RegistrantsServer{Service: c.Node.records}, c.caller(t, "unit", identity.Registrant)
 	what := &nodepb.Selection{Numbers: []string{registry.Number{Authority: "330000", Year: registry.Year(time.Now().UnixMilli()), Serial: 1}.String()}}
 	opens := func(when string, drills, use bool) {
 		t.Helper()
-		if got, err := c.permits("330000/unit", true); got != drills {
+		if got, err := c.records.Permits("330000/unit", true); got != drills {
 			t.Errorf("%s, the node's drills open files: %t, %v", when, got, err)
 		}
 		for _, drill := range []bool{true, false} { // content leaves the node, whatever it is called
-			err := usesService{n: c.Node}.Restore(&nodepb.RestoreRequest{Selection: what, Drill: drill}, &received{ctx: c.caller(t, "keeper", identity.Custodian)})
+			err := retrieval.UsesServer{Service: c.Node.retrieval}.Restore(&nodepb.RestoreRequest{Selection: what, Drill: drill}, &received{ctx: c.caller(t, "keeper", identity.Custodian)})
 			if use && err != nil || !use && !errors.Is(err, rpc.ErrDenied) {
 				t.Errorf("%s, as a drill: %t: %v", when, drill, err)
 			}
@@ -70,7 +72,7 @@ func TestArchiveOpensWhatAUnitPermits(t *testing.T) {
 	opens("while an amendment waits", true, false)
 	sign(use, nil)
 	opens("amended", true, true)
-	if due, err := c.dueUnitAgreements(time.Now(), time.Now().Add(2*time.Hour)); len(due) != 1 {
+	if due, err := c.records.DueUnitAgreements(time.Now(), time.Now().Add(2*time.Hour)); len(due) != 1 {
 		t.Errorf("before its end %v is due, %v", due, err)
 	}
 	if _, err := s.Withdraw(unit, &nodepb.ApplicationRequest{}); err != nil {

@@ -14,6 +14,8 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -44,10 +46,10 @@ func (c *testCentre) hand(t *testing.T, registrant string, rec intake.Record, pa
 // number has a submission inspected, accepted and registered.
 func (c *testCentre) number(t *testing.T, id digest.Digest) string {
 	t.Helper()
-	if err := c.desk.inspect(t.Context(), id); err != nil {
+	if err := c.pipeline.Inspect(t.Context(), id); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.desk.Decide(id, "accept", c.officer("registrar"), nil); err != nil {
+	if err := c.pipeline.Decide(id, "accept", c.officer("registrar"), nil); err != nil {
 		t.Fatal(err)
 	}
 	c.register(t)
@@ -61,7 +63,7 @@ func (c *testCentre) number(t *testing.T, id digest.Digest) string {
 func TestAYearInTheLifeOfAUnit(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	s := registrantsService{n: c.Node}
+	s := records.RegistrantsServer{Service: c.Node.records}
 	registrar, unit := c.caller(t, "registrar", identity.Registrar), c.caller(t, "unit", identity.Registrant)
 	do := func(e *nodepb.UnitEntry, err error) *nodepb.UnitEntry {
 		t.Helper()
@@ -72,7 +74,7 @@ func TestAYearInTheLifeOfAUnit(t *testing.T) {
 	}
 	due := func(kind string) *nodepb.DueItem {
 		t.Helper()
-		r, err := networkService{n: c.Node}.Due(registrar, &nodepb.DueRequest{Days: 400})
+		r, err := c.Node.networkService().Due(registrar, &nodepb.DueRequest{Days: 400})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -110,11 +112,11 @@ func TestAYearInTheLifeOfAUnit(t *testing.T) {
 	do(s.Change(registrar, &nodepb.ChangeUnitRequest{Id: "330000/unit", Change: registry.UnitRenamed, Name: &name}))
 	second := c.number(t, c.hand(t, "330000/unit", intake.Record{Title: "发文"}, "正文.txt", "二", time.Now()))
 	for number, want := range map[string]string{first: "330000/unit 某单位", second: "330000/unit 某委员会"} {
-		rec, err := c.ledger.state().RecordByNumber(number)
+		rec, err := c.ledger.State().RecordByNumber(number)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if hidden, err := c.keys.openRecord(rec); err != nil || hidden.Fields["registrant"] != want {
+		if hidden, err := c.keys.OpenRecord(rec); err != nil || hidden.Fields["registrant"] != want {
 			t.Errorf("record %s is of %q, %v; want %q", number, hidden.Fields["registrant"], err, want)
 		}
 	}
@@ -141,7 +143,7 @@ func TestAYearInTheLifeOfAUnit(t *testing.T) {
 		return c.hand(t, "330000/unit", intake.Record{Title: "年度档案管理情况登记", Report: int(last), Amends: amends}, annual.FileName, text, time.Now())
 	}
 	slip := report("", strings.Replace(string(form.Encode()), "件数: 40", "件数: 四十", 1))
-	if err := c.desk.inspect(t.Context(), slip); err != nil {
+	if err := c.pipeline.Inspect(t.Context(), slip); err != nil {
 		t.Fatal(err)
 	}
 	if st := c.state(t, slip); st.Phase != intake.Returned || !strings.Contains(st.Reasons[0].Text, "line 5, 件数") {
@@ -152,7 +154,7 @@ func TestAYearInTheLifeOfAUnit(t *testing.T) {
 		t.Errorf("report %s registered, and still missing", number)
 	}
 	again := &intake.Submission{Registrant: "330000/unit", Authority: "330000", Records: []intake.Record{{Title: "x", Report: int(last)}}}
-	if err := mayReport(c.ledger.state(), again, digest.Of(nil)); !errors.Is(err, registry.ErrReported) || !strings.Contains(err.Error(), number) {
+	if err := records.MayReport(c.ledger.State(), again, digest.Of(nil)); !errors.Is(err, registry.ErrReported) || !strings.Contains(err.Error(), number) {
 		t.Errorf("a second report: %v; want the number of the first", err)
 	}
 	form.Items = 41
@@ -170,15 +172,15 @@ func TestAYearInTheLifeOfAUnit(t *testing.T) {
 	heir := "某厅"
 	do(s.Change(registrar, &nodepb.ChangeUnitRequest{Id: "330000/heir", Change: registry.UnitEntered, Name: &heir}))
 	do(s.Change(registrar, &nodepb.ChangeUnitRequest{Id: "330000/unit", Change: registry.UnitEnded, Successors: []string{"330000/heir"}}))
-	if _, err := (submissionsService{n: c.Node}).unit(unit); !errors.Is(err, registry.ErrUnitEnded) || !strings.Contains(err.Error(), "330000/heir") {
+	if _, err := c.Node.ingest.Unit(unit); !errors.Is(err, registry.ErrUnitEnded) || !strings.Contains(err.Error(), "330000/heir") {
 		t.Errorf("a unit that is no more hands in: %v; want its successor named", err)
 	}
 	c.credential(t, &nodepb.AddRegistrantRequest{Id: "330000/heir"})
-	successor, err := c.ledger.state().Registrant("330000/heir")
+	successor, err := c.ledger.State().Registrant("330000/heir")
 	if err != nil || successor.GetName() != heir || successor.GetCredentialUntilMillis() <= time.Now().UnixMilli() {
 		t.Fatalf("successor %v, %v", successor, err)
 	}
-	if _, err := c.ledger.state().MayAmend(successor, first); err != nil {
+	if _, err := c.ledger.State().MayAmend(successor, first); err != nil {
 		t.Errorf("the successor may not amend: %v", err)
 	}
 	history := do(s.Show(registrar, &nodepb.ShowUnitRequest{Id: "330000/unit"}))
@@ -202,7 +204,7 @@ func (c *testCentre) credential(t *testing.T, req *nodepb.AddRegistrantRequest) 
 		t.Fatal(err)
 	}
 	req.PublicKey = c.unit.Public().(ed25519.PublicKey)
-	if _, err := (networkService{n: c.Node}).AddRegistrant(c.caller(t, "registrar", identity.Registrar), req); err != nil {
+	if _, err := (c.Node.networkService()).AddRegistrant(c.caller(t, "registrar", identity.Registrar), req); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -211,9 +213,9 @@ func (c *testCentre) credential(t *testing.T, req *nodepb.AddRegistrantRequest) 
 func TestVoluntaryPerson(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	s, registrar, person := registrantsService{n: c.Node}, c.caller(t, "registrar", identity.Registrar), c.caller(t, "p0001", identity.Registrant)
+	s, registrar, person := records.RegistrantsServer{Service: c.Node.records}, c.caller(t, "registrar", identity.Registrar), c.caller(t, "p0001", identity.Registrant)
 	c.credential(t, &nodepb.AddRegistrantRequest{Id: "330000/p0001", Person: "登记人甲", Contact: "某街道1号"})
-	state := c.ledger.state()
+	state := c.ledger.State()
 	u, err := state.Unit("330000/p0001")
 	if err != nil {
 		t.Fatal(err)
@@ -227,7 +229,7 @@ func TestVoluntaryPerson(t *testing.T) {
 			t.Errorf("%T holds the name or address in clear, %v", m, err)
 		}
 	}
-	if name, err := c.keys.nameOf(state, r); err != nil || name != "登记人甲" {
+	if name, err := c.keys.NameOf(state, r); err != nil || name != "登记人甲" {
 		t.Errorf("certificates would name %q, %v", name, err)
 	}
 	other := rpc.WithCaller(t.Context(), identity.Peer{Verified: true, Subject: identity.Subject{Network: "test", Code: "330200", Serial: 2, Account: "registrar", Roles: []identity.Role{identity.Registrar}}})
@@ -262,7 +264,7 @@ func TestVoluntaryPerson(t *testing.T) {
 
 	mayHandIn := func(want error) {
 		t.Helper()
-		if _, err := (submissionsService{n: c.Node}).unit(person); !errors.Is(err, want) {
+		if _, err := c.Node.ingest.Unit(person); !errors.Is(err, want) {
 			t.Errorf("hand in: %v; want %v", err, want)
 		}
 	}
@@ -283,7 +285,7 @@ func TestVoluntaryPerson(t *testing.T) {
 	mayHandIn(registry.ErrNotApproved)
 	decide(true, "", registry.ErrUnitState)
 	apply()
-	if all, err := c.dueUnits(time.Now(), time.Now()); err != nil || len(all) != 1 || all[0].GetKind() != "application" {
+	if all, err := c.records.DueUnits(time.Now(), time.Now()); err != nil || len(all) != 1 || all[0].GetKind() != "application" {
 		t.Errorf("due: %v, %v; want the application", all, err)
 	}
 	decide(false, " ", rpc.ErrInvalid)
@@ -302,7 +304,7 @@ func TestVoluntaryPerson(t *testing.T) {
 func TestQueuesGoByPriority(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	s, registrar := registrantsService{n: c.Node}, c.caller(t, "registrar", identity.Registrar)
+	s, registrar := records.RegistrantsServer{Service: c.Node.records}, c.caller(t, "registrar", identity.Registrar)
 	now := time.Now()
 	ids, names := map[string]digest.Digest{}, map[string]string{}
 	for _, x := range []struct {
@@ -317,7 +319,7 @@ func TestQueuesGoByPriority(t *testing.T) {
 	}
 	const want = "old pensions organ road late " // four days ago is before what came today, whatever the scope
 	var got string
-	for _, sub := range c.desk.due(intake.Filter{}) {
+	for _, sub := range c.pipeline.Due(intake.Filter{}) {
 		got += names[sub.ID.Hex()] + " "
 	}
 	if got != want {
@@ -327,7 +329,7 @@ func TestQueuesGoByPriority(t *testing.T) {
 		t.Helper()
 		req := &nodepb.ListSubmissionsRequest{State: state, Limit: 2}
 		for range 5 {
-			r, err := submissionsService{n: c.Node}.List(registrar, req)
+			r, err := ingest.SubmissionsServer{Service: c.Node.ingest}.List(registrar, req)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -346,7 +348,7 @@ func TestQueuesGoByPriority(t *testing.T) {
 	if got := list(""); got != "old organ road late pensions " {
 		t.Errorf("all are listed as %s; want them as they came", got)
 	}
-	if q := c.desk.queues(now); q[0].GetScope() != "livelihood" || q[0].GetWaiting() != 1 || q[3].GetWaiting() != 2 || q[3].GetOldestMillis() != now.Add(-96*time.Hour).UnixMilli() {
+	if q := c.pipeline.Queues(now); q[0].GetScope() != "livelihood" || q[0].GetWaiting() != 1 || q[3].GetWaiting() != 2 || q[3].GetOldestMillis() != now.Add(-96*time.Hour).UnixMilli() {
 		t.Errorf("queues %v; want one livelihood unit's submission, and two of volunteers since four days", q)
 	}
 	for name, id := range ids {
@@ -354,11 +356,11 @@ func TestQueuesGoByPriority(t *testing.T) {
 			c.accept(t, id)
 		}
 	}
-	_, ready := c.desk.nextBatch(t.Context())
-	if len(ready) != 3 || ready[0].id != ids["pensions"] || c.desk.scopeOf(ready) != registry.Livelihood {
+	_, ready := c.pipeline.NextBatch(t.Context())
+	if len(ready) != 3 || ready[0].ID != ids["pensions"] || c.pipeline.ScopeOf(ready) != registry.Livelihood {
 		t.Errorf("the next backup has %d submissions; want the pensions first", len(ready))
 	}
-	if got := mostUrgent([]*registrypb.Manifest{{Scope: "voluntary"}, {}, {Scope: "gov-unit"}}); got != registry.GovUnit {
+	if got := records.MostUrgent([]*registrypb.Manifest{{Scope: "voluntary"}, {}, {Scope: "gov-unit"}}); got != registry.GovUnit {
 		t.Errorf("most urgent of three backups: %q", got)
 	}
 }
@@ -369,10 +371,10 @@ func TestCasesAreDue(t *testing.T) {
 	year := time.Now().Year()
 	completed := intake.Record{Title: "办件", Metadata: []intake.Element{{Name: "办结时间", Value: fmt.Sprintf("%d-10-12", year-1)}}}
 	id := c.hand(t, "330000/unit", completed, "正文.txt", "一", time.Now())
-	deadline := c.deadlines().Case(time.Date(year-1, 10, 12, 0, 0, 0, 0, time.UTC))
+	deadline := c.records.Deadlines().Case(time.Date(year-1, 10, 12, 0, 0, 0, 0, time.UTC))
 	due := func(horizon time.Time) int {
 		t.Helper()
-		all, err := c.dueCases(time.Now(), horizon)
+		all, err := c.records.DueCases(time.Now(), horizon)
 		if err != nil || len(all) == 1 && all[0].GetUntilMillis() != deadline.UnixMilli() {
 			t.Errorf("due: %v, %v; want %s", all, err, deadline)
 		}

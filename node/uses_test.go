@@ -18,6 +18,11 @@ import (
 	"dengbei/chunkstore/repository"
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/offsite"
+	"dengbei/node/internal/retrieval"
+	"dengbei/node/internal/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/use"
@@ -63,8 +68,8 @@ func (r *received) Send(m *nodepb.RestoreReply) error {
 func (r *received) payload() string {
 	var out []string
 	for i, f := range r.files {
-		if strings.HasPrefix(f.GetPath(), bagPayload) {
-			out = append(out, f.GetPath()[len(bagPayload):]+"="+r.content[i].String())
+		if strings.HasPrefix(f.GetPath(), retrieval.BagPayload) {
+			out = append(out, f.GetPath()[len(retrieval.BagPayload):]+"="+r.content[i].String())
 		}
 	}
 	for _, m := range r.missing {
@@ -79,13 +84,13 @@ func (c *testCentre) restored(t *testing.T, ctx context.Context, req *nodepb.Res
 	if req.GetUse() == "" {
 		c.permit(t, "unit")
 	}
-	r, s := &received{ctx: ctx}, usesService{n: c.Node}
+	r, s := &received{ctx: ctx}, retrieval.UsesServer{Service: c.Node.retrieval}
 	if err := s.Restore(req, r); err != nil {
 		t.Fatal(err)
 	}
 	confirm := &nodepb.ConfirmRestoreRequest{Restore: r.start.GetRestore(), List: digest.Of(nil).Hex()}
 	for _, f := range r.files {
-		if strings.HasPrefix(f.GetPath(), bagPayload) {
+		if strings.HasPrefix(f.GetPath(), retrieval.BagPayload) {
 			confirm.Files, confirm.SizeBytes = confirm.Files+1, confirm.SizeBytes+f.GetSizeBytes()
 		}
 	}
@@ -97,7 +102,7 @@ func (c *testCentre) restored(t *testing.T, ctx context.Context, req *nodepb.Res
 
 // asks is a request as a unit of the centre makes it.
 func (c *testCentre) asks(unit string, what *nodepb.Selection) *nodepb.UseRequest {
-	r := &nodepb.UseRequest{Id: hex.EncodeToString(newDatedID(time.Now())), Selection: what, Purpose: "原件受潮"}
+	r := &nodepb.UseRequest{Id: hex.EncodeToString(ledger.NewDatedID(time.Now())), Selection: what, Purpose: "原件受潮"}
 	r.Signature = ed25519.Sign(c.unit, use.Statement("330000", unit, r))
 	return r
 }
@@ -106,15 +111,15 @@ func (c *testCentre) asks(unit string, what *nodepb.Selection) *nodepb.UseReques
 func TestUseOfAUnitsOwnRecords(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	s := usesService{n: c.Node}
+	s := retrieval.UsesServer{Service: c.Node.retrieval}
 	unit, archive, keeper := c.caller(t, "unit", identity.Registrant), c.caller(t, "wang", identity.Custodian), c.caller(t, "keeper",
 		identity.Custodian)
-	foreign := c.records(t, c.handIn(t, "330000/other", "secret", "", ""))[0].GetNumber()
+	foreign := c.recordsOf(t, c.handIn(t, "330000/other", "secret", "", ""))[0].GetNumber()
 	c.newUnitKey(t)
 	id := c.accepted(t, "deed", "plan")
 	c.register(t)
 	c.catalogued(t)
-	deed, plan := c.records(t, id)[0].GetNumber(), c.records(t, id)[1].GetNumber()
+	deed, plan := c.recordsOf(t, id)[0].GetNumber(), c.recordsOf(t, id)[1].GetNumber()
 	own := &nodepb.Selection{All: true}
 
 	for name, tt := range map[string]struct {
@@ -148,7 +153,7 @@ func TestUseOfAUnitsOwnRecords(t *testing.T) {
 	if err := s.Restore(under(), &received{ctx: unit}); !errors.Is(err, registry.ErrUseNotApproved) {
 		t.Errorf("before the approval: %v; want ErrUseNotApproved", err)
 	}
-	if due, err := c.dueUses(time.Now(), time.Time{}); err != nil || len(due) != 1 || due[0].GetCount() != 1 {
+	if due, err := c.retrieval.DueUses(time.Now(), time.Time{}); err != nil || len(due) != 1 || due[0].GetCount() != 1 {
 		t.Errorf("due are %v, %v; want the request", due, err)
 	}
 	if v, err := s.Decide(archive, &nodepb.DecideUseRequest{Id: asked.GetId(), Approve: true, Restores: 2}); err != nil ||
@@ -196,7 +201,7 @@ func TestUseOfAUnitsOwnRecords(t *testing.T) {
 		t.Errorf("continued once more: %v; want ErrState", err)
 	}
 
-	for n, err := c.journal.some(t.Context()); n > 0; n, err = c.journal.some(t.Context()) {
+	for n, err := c.outbox.Some(t.Context()); n > 0; n, err = c.outbox.Some(t.Context()) {
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -206,16 +211,16 @@ func TestUseOfAUnitsOwnRecords(t *testing.T) {
 		shown.GetRestores()[1].GetNumbers()[0] != plan {
 		t.Errorf("Show = %v, %v; want both restores", shown, err)
 	}
-	history, err := recordsService{n: c.Node}.Show(archive, &nodepb.ShowRecordRequest{Number: deed, Events: 10})
+	history, err := c.Node.recordsService().Show(archive, &nodepb.ShowRecordRequest{Number: deed, Events: 10})
 	if err != nil || len(history.GetEvents()) != 1 || history.GetEvents()[0].GetBy() != "330000/unit" ||
 		!strings.Contains(history.GetEvents()[0].GetNote(), "原件受潮") {
 		t.Errorf("the record's history = %v, %v; want who has it, and why", history.GetEvents(), err)
 	}
-	if r := c.restored(t, keeper, &nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{plan}, Files: []string{sha("plan")}},
+	if r := c.restored(t, keeper, &nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{plan}, Files: []string{fixture.SHA256("plan")}},
 		Payload: true}); r.payload() != "正文.txt=plan" || len(r.files) != 1 {
 		t.Errorf("one file for an keeper: %s", r.payload())
 	}
-	if _, err := c.journal.some(t.Context()); err != nil {
+	if _, err := c.outbox.Some(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	list, err := s.Restores(archive, &nodepb.ListRestoresRequest{})
@@ -223,7 +228,7 @@ func TestUseOfAUnitsOwnRecords(t *testing.T) {
 		"without a request") {
 		t.Errorf("Restores = %v, %v; want the keeper's to be seen", list, err)
 	}
-	if err := c.ledger.state().Uses("330000", nil, false, func(u *registrypb.Use) bool {
+	if err := c.ledger.State().Uses("330000", nil, false, func(u *registrypb.Use) bool {
 		if bytes.Contains(u.GetRequest(), []byte("unit")) || bytes.Contains(u.GetDecision().GetSealed(), []byte("wang")) {
 			t.Error("the registry shows everybody who asks and who approves")
 		}
@@ -237,11 +242,11 @@ func TestUseOfAUnitsOwnRecords(t *testing.T) {
 func TestUseThroughAnOfficer(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	s := usesService{n: c.Node}
+	s := retrieval.UsesServer{Service: c.Node.retrieval}
 	wang, li := c.caller(t, "wang", identity.Custodian), c.caller(t, "li", identity.Custodian)
 	c.handIn(t, "330000/jia", "one", "", "")
-	two := c.records(t, c.handIn(t, "330000/yi", "two", "施工-7", "", "330000/jia"))[0].GetNumber()
-	three := c.records(t, c.handIn(t, "330000/jia", "three", "施工-7", "", "330000/yi"))[0].GetNumber()
+	two := c.recordsOf(t, c.handIn(t, "330000/yi", "two", "施工-7", "", "330000/jia"))[0].GetNumber()
+	three := c.recordsOf(t, c.handIn(t, "330000/jia", "three", "施工-7", "", "330000/yi"))[0].GetNumber()
 	c.propose(t, &registrypb.Command{Kind: &registrypb.Command_PutUnit{PutUnit: &registrypb.PutUnit{Unit: &registrypb.Unit{
 		Id: "330000/jia", Version: 1, Change: registry.UnitEntered, Authority: "330000", Name: "甲局", Fonds: "J001", Scope: string(registry.GovUnit),
 		FromMillis: time.Now().UnixMilli(), NamedFromMillis: time.Now().UnixMilli(), Sealed: []byte("sealed"),
@@ -313,13 +318,13 @@ func TestUseThroughAnOfficer(t *testing.T) {
 func TestWhoMayRestore(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	s := usesService{n: c.Node}
-	foreign := c.records(t, c.handIn(t, "330000/other", "foreign", "", ""))[0].GetNumber()
+	s := retrieval.UsesServer{Service: c.Node.retrieval}
+	foreign := c.recordsOf(t, c.handIn(t, "330000/other", "foreign", "", ""))[0].GetNumber()
 	c.newUnitKey(t)
 	id := c.accepted(t, "own", "more")
 	c.register(t)
 	c.catalogued(t)
-	own, more := c.records(t, id)[0].GetNumber(), c.records(t, id)[1].GetNumber()
+	own, more := c.recordsOf(t, id)[0].GetNumber(), c.recordsOf(t, id)[1].GetNumber()
 	unit, wang := c.caller(t, "unit", identity.Registrant), c.caller(t, "wang", identity.Custodian)
 	approved := func(ctx context.Context, r *nodepb.UseRequest) string {
 		t.Helper()
@@ -374,19 +379,19 @@ func TestRestoreOfPart(t *testing.T) {
 	t.Parallel()
 	media := t.TempDir()
 	c := newTestCentre(t, func(cfg *config.Config) { cfg.Carriers.Loaded = []string{media} })
-	s, keeper := usesService{n: c.Node}, c.caller(t, "keeper", identity.Custodian)
+	s, keeper := retrieval.UsesServer{Service: c.Node.retrieval}, c.caller(t, "keeper", identity.Custodian)
 	var numbers []string
 	var packs []chunkstore.Name
-	var own *ownRepository
+	var own *storage.Repository
 	known := map[chunkstore.Name]bool{}
 	for i := range 3 { // each with packs of its own
 		text := fmt.Sprint("record ", i, strings.Repeat("x", i))
-		numbers = append(numbers, c.records(t, c.registered1(t, text))[0].GetNumber())
+		numbers = append(numbers, c.recordsOf(t, c.registered1(t, text))[0].GetNumber())
 		var err error
-		if own, err = c.keeper.Class(t.Context(), defaultClass); err != nil {
+		if own, err = c.repos.Class(t.Context(), storage.DefaultClass); err != nil {
 			t.Fatal(err)
 		}
-		at := own.repo.Locate(repository.DataBlob, repository.IDOf(digest.Of([]byte(text))))
+		at := own.Repo.Locate(repository.DataBlob, repository.IDOf(digest.Of([]byte(text))))
 		if len(at) != 1 || known[at[0].Pack] {
 			t.Fatalf("record %d lies in %v", i, at)
 		}
@@ -398,10 +403,10 @@ func TestRestoreOfPart(t *testing.T) {
 	if err := os.MkdirAll(l.dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := (carriersService{n: c.Node}).Load(&nodepb.LoadRequest{Set: "sealed", SizeBytes: 1 << 30, Number: l.number}, l); err != nil {
+	if err := (offsite.CarriersServer{Service: c.Node.offsite}).Load(&nodepb.LoadRequest{Set: "sealed", SizeBytes: 1 << 30, Number: l.number}, l); err != nil {
 		t.Fatal(err)
 	}
-	if err := own.files.Remove(t.Context(), packs[1]); err != nil {
+	if err := own.Files.Remove(t.Context(), packs[1]); err != nil {
 		t.Fatal(err)
 	}
 	all := &nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: numbers}, Payload: true}
@@ -409,7 +414,7 @@ func TestRestoreOfPart(t *testing.T) {
 	if err != nil || p.GetElsewhereBytes() == 0 || len(p.GetCarriers()) != 1 || p.GetFiles() != 3 {
 		t.Errorf("Plan = %v, %v; want that some comes from the carrier", p, err)
 	}
-	if err := own.files.Remove(t.Context(), packs[1]); err != nil { // which the plan has brought back
+	if err := own.Files.Remove(t.Context(), packs[1]); err != nil { // which the plan has brought back
 		t.Fatal(err)
 	}
 	r := c.restored(t, keeper, all)
@@ -421,7 +426,7 @@ func TestRestoreOfPart(t *testing.T) {
 	if err := os.RemoveAll(media + "/usb"); err != nil {
 		t.Fatal(err)
 	}
-	if err := own.files.Remove(t.Context(), packs[2]); err != nil {
+	if err := own.Files.Remove(t.Context(), packs[2]); err != nil {
 		t.Fatal(err)
 	}
 	lost := &received{ctx: keeper}

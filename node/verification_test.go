@@ -16,6 +16,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -26,7 +29,7 @@ import (
 // held returns what a verification report says, if it holds under the network's policy.
 func (c *testCentre) held(t *testing.T, raw []byte) *certificate.Report {
 	t.Helper()
-	policy, err := c.ledger.state().Policy()
+	policy, err := c.ledger.State().Policy()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,8 +49,6 @@ func found(r *certificate.Report) string {
 	return string(r.Answer()) + ": " + strings.Join(out, ", ")
 }
 
-func sha(text string) string { return digest.Of([]byte(text)).String() }
-
 // A court asks by way of an officer: for files by their digests, for a record, for its bytes.
 func TestVerificationThroughAnOfficer(t *testing.T) {
 	t.Parallel()
@@ -56,8 +57,8 @@ func TestVerificationThroughAnOfficer(t *testing.T) {
 	c.register(t)
 	c.certify(t)
 	c.catalogued(t)
-	deed, plan := c.records(t, id)[0].GetNumber(), c.records(t, id)[1].GetNumber()
-	service, officer := verificationsService{n: c.Node}, c.caller(t, "registrar", identity.Registrar)
+	deed, plan := c.recordsOf(t, id)[0].GetNumber(), c.recordsOf(t, id)[1].GetNumber()
+	service, officer := records.VerificationsServer{Service: c.Node.records}, c.caller(t, "registrar", identity.Registrar)
 	const court, purpose = "杭州市中级人民法院", "审理土地权属争议"
 	ask := func(q *nodepb.Question) *nodepb.Verification {
 		t.Helper()
@@ -69,23 +70,23 @@ func TestVerificationThroughAnOfficer(t *testing.T) {
 		return v
 	}
 
-	first := ask(&nodepb.Question{Files: []string{sha("deed"), digest.OfSM3([]byte("plan")).String(), sha("forged")}})
+	first := ask(&nodepb.Question{Files: []string{fixture.SHA256("deed"), digest.OfSM3([]byte("plan")).String(), fixture.SHA256("forged")}})
 	r := c.held(t, first.GetReport())
 	if got, want := found(r), "no: file yes "+deed+", file yes "+plan+", file no"; got != want || r.Scope != certificate.ScopeAuthority || r.ID != first.GetId() {
 		t.Errorf("the report says %q about %s, ID %s; want %q", got, r.Scope, r.ID, want)
 	}
-	if root, err := c.ledger.state().Root(r.LogSize); err != nil || root != r.Root || r.LogSize != c.ledger.state().Size() {
-		t.Errorf("the report rests on %d entries with root %x; the log has %d", r.LogSize, r.Root, c.ledger.state().Size())
+	if root, err := c.ledger.State().Root(r.LogSize); err != nil || root != r.Root || r.LogSize != c.ledger.State().Size() {
+		t.Errorf("the report rests on %d entries with root %x; the log has %d", r.LogSize, r.Root, c.ledger.State().Size())
 	}
-	if commitment, err := registry.Commitment(testOrigin, c.records(t, id)[0]); err != nil || r.Records[0].Commitment != commitment {
+	if commitment, err := registry.Commitment(fixture.Origin, c.recordsOf(t, id)[0]); err != nil || r.Records[0].Commitment != commitment {
 		t.Error("the report names another registration than the certificate proves")
 	}
 	for _, tt := range []struct {
 		give *nodepb.Question
 		want string
 	}{
-		{&nodepb.Question{Files: []string{sha("deed")}}, "yes: file yes " + deed},
-		{&nodepb.Question{Number: deed, Files: []string{sha("deed"), sha("plan")}}, "no: record yes " + deed + ", file yes " + deed + ", file no"},
+		{&nodepb.Question{Files: []string{fixture.SHA256("deed")}}, "yes: file yes " + deed},
+		{&nodepb.Question{Number: deed, Files: []string{fixture.SHA256("deed"), fixture.SHA256("plan")}}, "no: record yes " + deed + ", file yes " + deed + ", file no"},
 		{&nodepb.Question{Number: deed, Read: true}, "yes: record yes " + deed + ", content yes " + deed},
 		{&nodepb.Question{Number: registry.Number{Authority: "330000", Year: 2026, Serial: 99}.String()}, "no: record no"},
 	} {
@@ -95,7 +96,7 @@ func TestVerificationThroughAnOfficer(t *testing.T) {
 	}
 
 	t.Run("who asked when is kept, and sealed", func(t *testing.T) {
-		v, err := recordsService{n: c.Node}.Show(officer, &nodepb.ShowRecordRequest{Number: deed, Events: 10})
+		v, err := c.Node.recordsService().Show(officer, &nodepb.ShowRecordRequest{Number: deed, Events: 10})
 		if err != nil || len(v.GetEvents()) != 4 {
 			t.Fatalf("events of %s = %v, %v; want the four questions that it is an answer to", deed, v.GetEvents(), err)
 		}
@@ -110,7 +111,7 @@ func TestVerificationThroughAnOfficer(t *testing.T) {
 		if err != nil || !bytes.Equal(again.GetReport(), first.GetReport()) {
 			t.Errorf("asked for once more: %v; want the same report", err)
 		}
-		err = c.ledger.state().Verifications("330000", nil, false, func(v *registrypb.Verification) bool {
+		err = c.ledger.State().Verifications("330000", nil, false, func(v *registrypb.Verification) bool {
 			b := append(bytes.Clone(v.GetQuestion()), v.GetAnswer()...)
 			for _, secret := range []string{court, purpose, "registrar", "sha256"} {
 				if bytes.Contains(b, []byte(secret)) {
@@ -128,7 +129,7 @@ func TestVerificationThroughAnOfficer(t *testing.T) {
 	})
 
 	t.Run("its registrant learns that somebody asked", func(t *testing.T) {
-		v, err := recordsService{n: c.Node}.Show(c.caller(t, "unit", identity.Registrant), &nodepb.ShowRecordRequest{Number: deed, Events: 10})
+		v, err := c.Node.recordsService().Show(c.caller(t, "unit", identity.Registrant), &nodepb.ShowRecordRequest{Number: deed, Events: 10})
 		if err != nil || len(v.GetEvents()) != 4 || v.GetEvents()[0].GetBy()+v.GetEvents()[0].GetNote() != "" {
 			t.Errorf("events = %v, %v; want neither asker nor purpose", v.GetEvents(), err)
 		}
@@ -157,7 +158,7 @@ func TestVerificationThroughAnOfficer(t *testing.T) {
 	})
 
 	t.Run("a cancelled record", func(t *testing.T) {
-		records := recordsService{n: c.Node}
+		records := c.Node.recordsService()
 		v, err := records.PrepareCancellation(officer, &nodepb.PrepareCancellationRequest{Number: plan, Reason: "重复登记"})
 		if err == nil {
 			_, err = records.Cancel(c.caller(t, "deputy", identity.Registrar), &nodepb.CancelRequest{Number: plan, Seed: v.GetRecord().GetCancellation().GetSeed()})
@@ -166,24 +167,24 @@ func TestVerificationThroughAnOfficer(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.catalogued(t)
-		r := c.held(t, ask(&nodepb.Question{Files: []string{sha("plan")}}).GetReport())
+		r := c.held(t, ask(&nodepb.Question{Files: []string{fixture.SHA256("plan")}}).GetReport())
 		if got := found(r); got != "no: file yes "+plan || r.Records[0].Standing != certificate.Cancelled || r.Records[0].EndedAt.IsZero() {
 			t.Errorf("the report says %q, %+v; want that it was registered and counts no more", got, r.Records)
 		}
 	})
 
 	t.Run("what cannot be read is not denied", func(t *testing.T) {
-		repository := c.records(t, id)[0].GetRepository()
-		c.keeper.forget(repository)
-		if err := os.Rename(repositoryPasswordPath(c.cfg, repository), filepath.Join(t.TempDir(), "password")); err != nil {
+		repository := c.recordsOf(t, id)[0].GetRepository()
+		c.repos.Forget(repository)
+		if err := os.Rename(datadir.RepositoryPasswordPath(c.cfg, repository), filepath.Join(t.TempDir(), "password")); err != nil {
 			t.Fatal(err)
 		}
 		for _, tt := range []struct {
 			give *nodepb.Question
 			want string
 		}{
-			{&nodepb.Question{Files: []string{sha("deed"), sha("forged")}}, "unknown: file unknown, file unknown"},
-			{&nodepb.Question{Number: deed, Files: []string{sha("deed")}, Read: true}, "unknown: record yes " + deed + ", file unknown, content unknown " + deed},
+			{&nodepb.Question{Files: []string{fixture.SHA256("deed"), fixture.SHA256("forged")}}, "unknown: file unknown, file unknown"},
+			{&nodepb.Question{Number: deed, Files: []string{fixture.SHA256("deed")}, Read: true}, "unknown: record yes " + deed + ", file unknown, content unknown " + deed},
 		} {
 			if got := found(c.held(t, ask(tt.give).GetReport())); got != tt.want {
 				t.Errorf("asked for %v: %q; want %q", tt.give, got, tt.want)
@@ -199,18 +200,18 @@ func TestVerificationForARegistrant(t *testing.T) {
 	id := c.accepted(t, "own")
 	c.register(t)
 	c.catalogued(t)
-	number := c.records(t, id)[0].GetNumber()
-	service := verificationsService{n: c.Node}
+	number := c.recordsOf(t, id)[0].GetNumber()
+	service := records.VerificationsServer{Service: c.Node.records}
 	unit, other, officer := c.caller(t, "unit", identity.Registrant), c.caller(t, "registrar", identity.Registrant), c.caller(t, "registrar", identity.Registrar)
 
-	v, err := service.Ask(unit, &nodepb.AskRequest{Question: &nodepb.Question{Files: []string{sha("own")}}})
+	v, err := service.Ask(unit, &nodepb.AskRequest{Question: &nodepb.Question{Files: []string{fixture.SHA256("own")}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if r := c.held(t, v.GetReport()); found(r) != "yes: file yes "+number || r.Scope != certificate.ScopeAsker {
 		t.Errorf("its own file: %q in the scope %s", found(r), r.Scope)
 	}
-	if v, err = service.Ask(other, &nodepb.AskRequest{Question: &nodepb.Question{Files: []string{sha("own")}}}); err != nil {
+	if v, err = service.Ask(other, &nodepb.AskRequest{Question: &nodepb.Question{Files: []string{fixture.SHA256("own")}}}); err != nil {
 		t.Fatal(err)
 	}
 	if r := c.held(t, v.GetReport()); found(r) != "no: file no" || r.Scope != certificate.ScopeAsker {
@@ -220,14 +221,14 @@ func TestVerificationForARegistrant(t *testing.T) {
 		t.Errorf("another one's record: %v; want ErrNotFound", err)
 	}
 
-	wants := &nodepb.AskRequest{Question: &nodepb.Question{Files: []string{sha("own")}, Purpose: "核对往来文件", Others: true}}
+	wants := &nodepb.AskRequest{Question: &nodepb.Question{Files: []string{fixture.SHA256("own")}, Purpose: "核对往来文件", Others: true}}
 	asked := [2]*nodepb.Verification{}
 	for i := range asked {
 		if asked[i], err = service.Ask(other, wants); err != nil || asked[i].GetAnsweredAtMillis() != 0 || len(asked[i].GetReport()) > 0 {
 			t.Fatalf("asked for all records: %v, %v; want it to wait", asked[i], err)
 		}
 	}
-	due, err := networkService{n: c.Node}.Due(officer, &nodepb.DueRequest{})
+	due, err := c.Node.networkService().Due(officer, &nodepb.DueRequest{})
 	if err != nil || !strings.Contains(due.String(), `kind:"verification"`) {
 		t.Errorf("due = %v, %v; want the questions that wait", due, err)
 	}
@@ -264,7 +265,7 @@ func TestVerificationForARegistrant(t *testing.T) {
 	if r, err := service.List(other, &nodepb.ListVerificationsRequest{Number: number}); err != nil || len(r.GetVerifications()) != 2 || len(r.GetVerifications()[0].GetNumbers()) > 0 {
 		t.Errorf("about %s the asker lists %v, %v; want its question about that number and the answer that was issued, not what it was refused", number, r.GetVerifications(), err)
 	}
-	shown, err := recordsService{n: c.Node}.Show(officer, &nodepb.ShowRecordRequest{Number: number, Events: 10})
+	shown, err := c.Node.recordsService().Show(officer, &nodepb.ShowRecordRequest{Number: number, Events: 10})
 	if err != nil || len(shown.GetEvents()) != 4 || !strings.HasPrefix(shown.GetEvents()[3].GetNote(), "refused: 与本单位无关") {
 		t.Errorf("events = %v, %v; want four, the last a refusal", shown.GetEvents(), err)
 	}
@@ -275,12 +276,13 @@ func TestAnOfficerAnswersWhatWasAsked(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
 	c.cfg.AutomaticVerification = false
+	c.rewireServices(t)
 	id := c.accepted(t, "own")
 	c.register(t)
 	c.catalogued(t)
-	service, officer := verificationsService{n: c.Node}, c.caller(t, "registrar", identity.Registrar)
-	for account, want := range map[string]string{"unit": "yes: file yes " + c.records(t, id)[0].GetNumber(), "other": "no: file no"} {
-		v, err := service.Ask(c.caller(t, account, identity.Registrant), &nodepb.AskRequest{Question: &nodepb.Question{Files: []string{sha("own")}}})
+	service, officer := records.VerificationsServer{Service: c.Node.records}, c.caller(t, "registrar", identity.Registrar)
+	for account, want := range map[string]string{"unit": "yes: file yes " + c.recordsOf(t, id)[0].GetNumber(), "other": "no: file no"} {
+		v, err := service.Ask(c.caller(t, account, identity.Registrant), &nodepb.AskRequest{Question: &nodepb.Question{Files: []string{fixture.SHA256("own")}}})
 		if err != nil || v.GetAnsweredAtMillis() != 0 {
 			t.Fatalf("%s asks: %v, %v; want it to wait", account, v, err)
 		}
@@ -293,62 +295,6 @@ func TestAnOfficerAnswersWhatWasAsked(t *testing.T) {
 	}
 }
 
-func TestQuestionsThatCannotBeMeant(t *testing.T) {
-	n := &Node{}
-	subject := func(account string, role identity.Role) identity.Subject {
-		return identity.Subject{Network: "test", Code: "330102", Serial: 1, Account: account, Roles: []identity.Role{role}}
-	}
-	registrar, unit := subject("registrar", identity.Registrar), subject("unit", identity.Registrant)
-	many := make([]string, maxAskedFiles+1)
-	long := strings.Repeat("x", maxAskedText+1)
-	for _, tt := range []struct {
-		name  string
-		who   identity.Subject
-		give  *nodepb.Question
-		proof []byte
-		want  string
-	}{
-		{"nothing", registrar, &nodepb.Question{Purpose: "x"}, nil, "nothing is asked"},
-		{"a certificate and a record", registrar, &nodepb.Question{Purpose: "x", Number: "1"}, []byte("c"), "verified by itself"},
-		{"the digest of a certificate", registrar, &nodepb.Question{Purpose: "x", Certificate: "1"}, nil, "send the file"},
-		{"a certificate of any length", registrar, &nodepb.Question{Purpose: "x"}, make([]byte, maxCertificate+1), "at most 524288"},
-		{"all bytes of all records", registrar, &nodepb.Question{Purpose: "x", Files: []string{sha("")}, Read: true}, nil, "give its number"},
-		{"too many files", registrar, &nodepb.Question{Purpose: "x", Files: many}, nil, "33 files in one question"},
-		{"a file twice", registrar, &nodepb.Question{Purpose: "x", Files: []string{sha("a"), sha("a")}}, nil, "asked for twice"},
-		{"no digest", registrar, &nodepb.Question{Purpose: "x", Files: []string{"a"}}, nil, "digest"},
-		{"an officer without a purpose", registrar, &nodepb.Question{Number: "1", Purpose: " "}, nil, "no purpose"},
-		{"an officer about others' records", registrar, &nodepb.Question{Number: "1", Purpose: "x", Others: true}, nil, "about all records anyway"},
-		{"a registrant about others' records, without a purpose", unit, &nodepb.Question{Number: "1", Others: true}, nil, "no purpose"},
-		{"a registrant for somebody else", unit, &nodepb.Question{Number: "1", Asker: "x"}, nil, "asks for itself"},
-		{"a long purpose", unit, &nodepb.Question{Number: "1", Purpose: long}, nil, "at most 1024 bytes"},
-		{"a registrant for itself", unit, &nodepb.Question{Number: "1"}, nil, ""},
-	} {
-		err := checkQuestion(tt.who, tt.give, tt.proof)
-		if tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)) {
-			t.Errorf("%s: checkQuestion = %v; want %q", tt.name, err, tt.want)
-		}
-	}
-	for _, tt := range []struct {
-		name      string
-		who       identity.Subject
-		give      *nodepb.Question
-		automatic bool
-		want      bool
-	}{
-		{"a registrar", registrar, &nodepb.Question{Asker: "x"}, false, false},
-		{"a registrant about its records", unit, &nodepb.Question{}, true, false},
-		{"a registrant about its records, where officers answer", unit, &nodepb.Question{}, false, true},
-		{"a registrant about others'", unit, &nodepb.Question{Others: true}, true, true},
-		{"the archive for somebody else", subject("wang", identity.Custodian), &nodepb.Question{Asker: "x"}, true, true},
-		{"the archive for itself", subject("wang", identity.Custodian), &nodepb.Question{}, true, false},
-	} {
-		n.cfg.AutomaticVerification = tt.automatic
-		if got := n.waits(tt.who, tt.give); got != tt.want {
-			t.Errorf("%s: waits = %t; want %t", tt.name, got, tt.want)
-		}
-	}
-}
-
 // Whoever has a certificate needs nothing else.
 func TestVerificationForTheHolderOfACertificate(t *testing.T) {
 	t.Parallel()
@@ -356,9 +302,9 @@ func TestVerificationForTheHolderOfACertificate(t *testing.T) {
 	id := c.accepted(t, "deed")
 	c.register(t)
 	c.certify(t)
-	number := c.records(t, id)[0].GetNumber()
+	number := c.recordsOf(t, id)[0].GetNumber()
 	officer := c.caller(t, "registrar", identity.Registrar)
-	got, err := recordsService{n: c.Node}.Certificate(officer, &nodepb.ShowRecordRequest{Number: number})
+	got, err := c.Node.recordsService().Certificate(officer, &nodepb.ShowRecordRequest{Number: number})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -435,16 +381,16 @@ func TestVerificationForTheHolderOfACertificate(t *testing.T) {
 		}
 	}
 	// What somebody made up does not stand in the record's history; it is kept all the same.
-	shown, err := recordsService{n: c.Node}.Show(officer, &nodepb.ShowRecordRequest{Number: number, Events: 10})
+	shown, err := c.Node.recordsService().Show(officer, &nodepb.ShowRecordRequest{Number: number, Events: 10})
 	if err != nil || len(shown.GetEvents()) != 3 || !strings.HasPrefix(shown.GetEvents()[0].GetBy(), "the holder of a certificate, from 127.0.0.1") {
 		t.Errorf("events = %v, %v; want the three verifications", shown.GetEvents(), err)
 	}
-	if r, err := (verificationsService{n: c.Node}).List(officer, &nodepb.ListVerificationsRequest{}); err != nil || len(r.GetVerifications()) != 4 {
+	if r, err := (records.VerificationsServer{Service: c.Node.records}).List(officer, &nodepb.ListVerificationsRequest{}); err != nil || len(r.GetVerifications()) != 4 {
 		t.Errorf("%d verifications, %v; want 4", len(r.GetVerifications()), err)
 	}
 
 	// From an officer's credential a forged one is noted with the record that it was to pass for.
-	v, err := verificationsService{n: c.Node}.Ask(officer, &nodepb.AskRequest{Question: &nodepb.Question{Purpose: "柜台查验"}, Certificate: wrong})
+	v, err := records.VerificationsServer{Service: c.Node.records}.Ask(officer, &nodepb.AskRequest{Question: &nodepb.Question{Purpose: "柜台查验"}, Certificate: wrong})
 	if err != nil || found(c.held(t, v.GetReport())) != "no: certificate no" || len(v.GetNumbers()) != 1 || v.GetQuestion().GetCertificate() != digest.Of(wrong).String() {
 		t.Errorf("a forged one at the desk: %v, %v", v, err)
 	}
@@ -487,6 +433,7 @@ func TestVerificationForTheHolderOfACertificate(t *testing.T) {
 
 	t.Run("where officers answer", func(t *testing.T) {
 		c.cfg.AutomaticVerification = false
+		c.rewireServices(t)
 		if code, text := post("text/plain", short); code != http.StatusForbidden || !strings.Contains(text, "officer") {
 			t.Errorf("%d %q; want it refused", code, text)
 		}
@@ -495,17 +442,17 @@ func TestVerificationForTheHolderOfACertificate(t *testing.T) {
 
 // One list may be readable and the other not.
 func TestNoFileIsDeniedByHalf(t *testing.T) {
-	f := findings{report: &certificate.Report{Unread: 1, Records: []certificate.ReportedRecord{{Number: "1", Standing: certificate.InForce}}, Findings: []certificate.Finding{
+	f := records.Findings{Report: &certificate.Report{Unread: 1, Records: []certificate.ReportedRecord{{Number: "1", Standing: certificate.InForce}}, Findings: []certificate.Finding{
 		{Subject: certificate.SubjectFile, More: true}, {Subject: certificate.SubjectFile, Result: certificate.Yes, Numbers: []string{"1"}},
 		{Subject: certificate.SubjectRecord, Result: certificate.No},
 	}}}
-	f.settle()
-	if got := found(f.report); !strings.HasSuffix(got, ": file unknown, file yes 1, record no") || f.report.Findings[0].More {
+	f.Settle()
+	if got := found(f.Report); !strings.HasSuffix(got, ": file unknown, file yes 1, record no") || f.Report.Findings[0].More {
 		t.Errorf("with a list that cannot be read: %q", got)
 	}
-	f.report.Unread = 0
-	if f.settle(); f.report.Findings[0].Result != certificate.No {
-		t.Errorf("with all lists: %q", found(f.report))
+	f.Report.Unread = 0
+	if f.Settle(); f.Report.Findings[0].Result != certificate.No {
+		t.Errorf("with all lists: %q", found(f.Report))
 	}
 }
 

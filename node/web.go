@@ -32,9 +32,9 @@ func (n *Node) webHandler() http.Handler {
 	mux.HandleFunc("GET /log/checkpoint", n.serveCheckpoint)
 	mux.HandleFunc("GET /log/tile/", n.serveTile)
 	mux.HandleFunc("GET /log/witnessed", n.serveWitnessed)
-	if n.witness != nil {
-		mux.Handle("GET /witness/{$}", n.witness)
-		mux.Handle("POST /witness/add-checkpoint", n.witness)
+	if n.checkpoint.Witness != nil {
+		mux.Handle("GET /witness/{$}", n.checkpoint.Witness)
+		mux.Handle("POST /witness/add-checkpoint", n.checkpoint.Witness)
 	}
 	mux.HandleFunc("GET /verify", n.serveVerifyPage)
 	mux.HandleFunc("POST /verify", n.serveVerification)
@@ -105,12 +105,12 @@ func (n *Node) serveHealth(w http.ResponseWriter, r *http.Request) {
 	}
 	// The client may be gone; there is nobody to tell.
 	_ = json.NewEncoder(w).Encode(map[string]any{
-		"centre": n.serverID, "quorum": leader != "", "log_size": n.ledger.state().Size(),
+		"centre": n.serverID, "quorum": leader != "", "log_size": n.ledger.State().Size(),
 	})
 }
 
 func (n *Node) serveCheckpoint(w http.ResponseWriter, r *http.Request) {
-	cp, err := n.ledger.state().LatestCheckpoint()
+	cp, err := n.ledger.State().LatestCheckpoint()
 	if errors.Is(err, registry.ErrNotFound) {
 		http.Error(w, "no checkpoint published yet", http.StatusNotFound)
 		return
@@ -127,7 +127,7 @@ func (n *Node) serveCheckpoint(w http.ResponseWriter, r *http.Request) {
 
 // serveWitnessed answers the newest published checkpoint with all cosignatures that this node knows of.
 func (n *Node) serveWitnessed(w http.ResponseWriter, _ *http.Request) {
-	signed, err := n.witnesses.Newest()
+	signed, err := n.checkpoint.Witnesses.Newest()
 	if err != nil {
 		n.log.Error("serve witnessed checkpoint", "err", err)
 		http.Error(w, "internal error", http.StatusInternalServerError)
@@ -144,7 +144,7 @@ func (n *Node) serveWitnessed(w http.ResponseWriter, _ *http.Request) {
 
 // serveTile answers hash tiles and entry bundles of the published log.
 func (n *Node) serveTile(w http.ResponseWriter, r *http.Request) {
-	state := n.ledger.state()
+	state := n.ledger.State()
 	cp, err := state.LatestCheckpoint()
 	if err != nil {
 		http.NotFound(w, r)

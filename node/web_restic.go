@@ -62,7 +62,7 @@ func (d *resticDoor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // open returns a repository to its owner's people.
 func (d *resticDoor) open(ctx context.Context, id string) (http.Handler, error) {
 	n := d.n
-	r, err := n.ledger.state().Repository(id)
+	r, err := n.ledger.State().Repository(id)
 	if err != nil {
 		return nil, err
 	}
@@ -78,33 +78,33 @@ func (d *resticDoor) open(ctx context.Context, id string) (http.Handler, error) 
 	if d.repository == id && d.sequence == sequence {
 		return d.view, nil
 	}
-	store, err := n.holdings.store(id, false)
+	store, err := n.holdings.Store(id, false)
 	if err != nil {
 		return nil, err
 	}
-	set, gap, err := n.keeper.setAt(ctx, id, sequence)
+	set, gap, err := n.repos.SetAt(ctx, id, sequence)
 	if err := errors.Join(err, gap); err != nil {
 		return nil, err
 	}
 	registered := restserver.NewRegistered(func(yield func(chunkstore.Entry) bool) {
 		for f := range set.Files() {
 			// Documents have no name there.
-			if name, err := store.name(f.Name); err == nil && !yield(chunkstore.Entry{Name: name, SizeBytes: f.SizeBytes}) {
+			if name, err := store.Name(f.Name); err == nil && !yield(chunkstore.Entry{Name: name, SizeBytes: f.SizeBytes}) {
 				return
 			}
 		}
 	})
-	d.repository, d.sequence, d.view = id, sequence, restserver.Handler(restserver.RegisteredOnly(store.files, registered, nil), n.log)
+	d.repository, d.sequence, d.view = id, sequence, restserver.Handler(restserver.RegisteredOnly(store.Files, registered, nil), n.log)
 	return d.view, nil
 }
 
 // wholeUpTo returns the last manifest of a repository of which this enrolment of the centre has all files.
 func (n *Node) wholeUpTo(r *registrypb.Repository) (uint64, error) {
 	if r.GetOwner() == n.cfg.Centre {
-		head, err := n.ledger.state().Head(r.GetId())
+		head, err := n.ledger.State().Head(r.GetId())
 		return head.GetSequence(), err
 	}
-	receipts, err := n.ledger.state().Receipts(r.GetId())
+	receipts, err := n.ledger.State().Receipts(r.GetId())
 	for _, x := range receipts {
 		if registry.ServerID(x.GetHolder(), x.GetHolderSerial()) == n.serverID {
 			return x.GetManifestSequence(), nil

@@ -13,7 +13,7 @@ import (
 // What the web port serves of the log is read and verified by a client library that knows nothing of ours, while the log grows.
 func TestIndependentClientReadsTheLog(t *testing.T) {
 	c := newLogCentre(t)
-	p := c.publisher()
+	p := c.checkpoint.NewPublisher()
 	server := httptest.NewServer(c.webHandler())
 	defer server.Close()
 	fetcher, err := torchwood.NewTileFetcher(server.URL+"/log/", torchwood.WithHTTPClient(server.Client()))
@@ -26,11 +26,11 @@ func TestIndependentClientReadsTheLog(t *testing.T) {
 	}
 	published := func() tlog.Tree {
 		t.Helper()
-		if err := p.publish(t.Context()); err != nil {
+		if err := p.Publish(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		p.asking.Wait()
-		policy, err := c.ledger.state().Policy()
+		p.Wait()
+		policy, err := c.ledger.State().Policy()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -63,7 +63,7 @@ func TestIndependentClientReadsTheLog(t *testing.T) {
 		}
 		read := int64(0)
 		for i, entry := range client.AllEntries(t.Context(), tree, 0) {
-			if leaf, err := c.ledger.state().Leaf(uint64(i)); err != nil || !bytes.Equal(entry, leaf) {
+			if leaf, err := c.ledger.State().Leaf(uint64(i)); err != nil || !bytes.Equal(entry, leaf) {
 				t.Errorf("entry %d of %d = %x; want %x, %v", i, size, entry, leaf, err)
 			}
 			read++

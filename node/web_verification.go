@@ -14,6 +14,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/console"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
@@ -27,16 +30,16 @@ var verifyPage = template.Must(template.New("verify").Parse(verifyHTML))
 
 // holders bounds what people without a credential may ask: every answer stays in the registry of all centres for ever.
 type holders struct {
-	address     *questions // from one place
-	certificate *questions // about one certificate, whose record's history it fills
-	all         *questions
+	address     *call.Limiter // from one place
+	certificate *call.Limiter // about one certificate, whose record's history it fills
+	all         *call.Limiter
 }
 
 func newHolders() holders {
 	return holders{
-		address:     &questions{atOnce: 20, perSec: 1. / 60},
-		certificate: &questions{atOnce: 5, perSec: 1. / 3600},
-		all:         &questions{atOnce: 100, perSec: 1. / 10},
+		address:     call.NewLimiter(20, 1./60),
+		certificate: call.NewLimiter(5, 1./3600),
+		all:         call.NewLimiter(100, 1./10),
 	}
 }
 
@@ -75,7 +78,7 @@ func languageOf(r *http.Request) string {
 // no other record can be asked for, and what is wrong about a
 // certificate is not said.
 func (n *Node) serveVerification(w http.ResponseWriter, r *http.Request) {
-	r.Body = http.MaxBytesReader(w, r.Body, maxCertificate+4<<10) // and a form around it
+	r.Body = http.MaxBytesReader(w, r.Body, records.MaxCertificate+4<<10) // and a form around it
 	form := strings.HasPrefix(r.Header.Get("Content-Type"), "multipart/form-data")
 	raw, err := n.verifyForHolder(r, form)
 	if err == nil && form {
@@ -91,7 +94,7 @@ func (n *Node) serveVerification(w http.ResponseWriter, r *http.Request) {
 }
 
 func (n *Node) serveReportPage(w http.ResponseWriter, r *http.Request, raw []byte) error {
-	policy, err := n.ledger.state().Policy()
+	policy, err := n.ledger.State().Policy()
 	if err != nil {
 		return err
 	}
@@ -107,11 +110,11 @@ func (n *Node) serveReportPage(w http.ResponseWriter, r *http.Request, raw []byt
 func (n *Node) refuseHolder(w http.ResponseWriter, r *http.Request, err error) {
 	status, authority, address := http.StatusInternalServerError, "", ""
 	text := func(t *certificate.Texts) string { return t.Text("web.failed") }
-	var elsewhere *elsewhereError
+	var elsewhere *records.ElsewhereError
 	switch {
 	case errors.As(err, &elsewhere):
-		status, authority = http.StatusMisdirectedRequest, elsewhere.authority
-		if m, err := n.ledger.state().Member(authority); err == nil && m.GetWebAddress() != "" {
+		status, authority = http.StatusMisdirectedRequest, elsewhere.Authority
+		if m, err := n.ledger.State().Member(authority); err == nil && m.GetWebAddress() != "" {
 			address = "https://" + m.GetWebAddress() + "/verify"
 		}
 		text = func(t *certificate.Texts) string {
@@ -176,8 +179,8 @@ func (n *Node) verifyForHolder(r *http.Request, form bool) ([]byte, error) {
 	if err := n.holders.certificate.Ask(fmt.Sprintf("%x", c.Commitment()), now); err != nil {
 		return nil, err
 	}
-	v, err := n.verify(r.Context(), inquiry{
-		id: newDatedID(now), by: "the holder of a certificate, from " + from, holder: true, question: &nodepb.Question{Files: files}, certificate: raw,
+	v, err := n.records.Verify(r.Context(), records.Inquiry{
+		ID: ledger.NewDatedID(now), By: "the holder of a certificate, from " + from, Holder: true, Question: &nodepb.Question{Files: files}, Certificate: raw,
 	}, "")
 	return v.GetReport(), err
 }

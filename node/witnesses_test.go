@@ -21,7 +21,7 @@ import (
 // witnessFor has a witness elsewhere countersign the log of c.
 func witnessFor(t *testing.T, c *testCentre) *witness.Witness {
 	t.Helper()
-	network, err := c.ledger.state().Network()
+	network, err := c.ledger.State().Network()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,9 +33,7 @@ func witnessFor(t *testing.T, c *testCentre) *witness.Witness {
 	elsewhere := httptest.NewTLSServer(w)
 	t.Cleanup(elsewhere.Close)
 	c.cfg.Witnesses = []config.Witness{{VKey: w.VKey(), URL: elsewhere.URL}}
-	if err := c.openWitnesses(func(f func() error) { t.Cleanup(func() { _ = f() }) }); err != nil {
-		t.Fatal(err)
-	}
+	c.rewireServices(t)
 	return w
 }
 
@@ -43,7 +41,7 @@ func witnessFor(t *testing.T, c *testCentre) *witness.Witness {
 // signature.
 func TestAnotherNetworkWitnessesTheLog(t *testing.T) {
 	c := newLogCentre(t)
-	p := c.publisher()
+	p := c.checkpoint.NewPublisher()
 	w := witnessFor(t, c)
 	web := httptest.NewServer(c.webHandler())
 	defer web.Close()
@@ -71,10 +69,10 @@ func TestAnotherNetworkWitnessesTheLog(t *testing.T) {
 	var done uint64
 	for _, records := range []int{1, 300} {
 		size := c.grow(t, records)
-		if err := p.publish(t.Context()); err != nil {
+		if err := p.Publish(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if done, err = c.witnesses.ask(t.Context(), done, said); err != nil || done != size {
+		if done, err = c.checkpoint.Witnesses.Ask(t.Context(), done, said); err != nil || done != size {
 			t.Fatalf("ask = %d, %v; want %d", done, err, size)
 		}
 		status, signed := witnessed()
@@ -88,7 +86,7 @@ func TestAnotherNetworkWitnessesTheLog(t *testing.T) {
 // A witness that has countersigned another history under the log's own key raises one alarm, however often it is asked.
 func TestWitnessOfAnotherHistoryRaisesAnAlarm(t *testing.T) {
 	c := newLogCentre(t)
-	skey, err := c.logKeys()
+	skey, err := c.cluster.LogKeys()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -105,19 +103,19 @@ func TestWitnessOfAnotherHistoryRaisesAnAlarm(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.grow(t, 2)
-	if err := c.publisher().publish(t.Context()); err != nil {
+	if err := c.checkpoint.NewPublisher().Publish(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	said := make([]string, 1)
 	for range 2 {
-		if done, err := c.witnesses.ask(t.Context(), 0, said); err != nil || done != 0 {
+		if done, err := c.checkpoint.Witnesses.Ask(t.Context(), 0, said); err != nil || done != 0 {
 			t.Errorf("ask = %d, %v; want it asked again", done, err)
 		}
 	}
 	if got := c.incidentTexts(); len(got) != 1 || !strings.Contains(got[0], "another log under this name") {
 		t.Errorf("alarms are %q; want one", got)
 	}
-	if signed, err := c.witnesses.Newest(); signed != nil || err != nil {
+	if signed, err := c.checkpoint.Witnesses.Newest(); signed != nil || err != nil {
 		t.Errorf("witnessed is %q, %v; want nothing", signed, err)
 	}
 }

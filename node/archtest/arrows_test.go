@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,7 +21,7 @@ const module = "dengbei"
 //
 // registry, chunkstore and replication never meet but in chunkstore/digest: TestTreesNeverMeet holds that, whatever stands here.
 func arrows() map[string][]string {
-	return map[string][]string{
+	table := map[string][]string{
 		"chunkstore":            {"chunkstore/digest", "chunkstore/internal/atomicfile"},
 		"chunkstore/digest":     {},
 		"chunkstore/repository": {"chunkstore", "chunkstore/digest", "chunkstore/internal/atomicfile"},
@@ -126,9 +127,6 @@ func arrows() map[string][]string {
 			"node/account", "node/review", // their errors
 			"node/durable",
 		},
-		"node/internal/incident": {"node/alarm"},
-		"node/internal/job":      {"node/alarm", "node/internal/incident", "registry"},
-
 		"node":            {"node/...", "chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/..."},
 		"node/launch":     {},
 		"node/assignment": {"registry", "registry/registrypb", "replication/placement"}, // asks the one with what the other knows
@@ -190,6 +188,8 @@ func arrows() map[string][]string {
 		"deploy/...": {"deploy/bench/process", "deploy/bench/report", "deploy/e2e/network", "node", "node/...", "chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/..."},
 		"docs/...":   {},
 	}
+	maps.Copy(table, nodeArrows())
+	return table
 }
 
 // pkg is what `go list` says of one package, tests apart.
@@ -348,6 +348,10 @@ func TestRulesFindBreaches(t *testing.T) {
 	}{
 		{"an allowed arrow", give("registry", "chunkstore/digest", "registry/tlog"), 0, 0},
 		{"the wiring", give("node", "node/rpc", "registry/intake", "chunkstore"), 0, 0},
+		{"a service to one below it", give("node/internal/ingest", "node/internal/storage", "node/rpc"), 0, 0},
+		{"a service to one above it", give("node/internal/storage", "node/internal/ingest"), 1, 0},
+		{"a service to the wiring", give("node/internal/recovery", "node"), 1, 0},
+		{"a service to the fixtures of tests", give("node/internal/recovery", "node/internal/fixture"), 1, 0},
 		{"an unknown package", give("registry/magic"), 1, 0},
 		{"an arrow up", give("node/identity", "node/rpc"), 1, 0},
 		{"registry to chunkstore", give("registry", "chunkstore/repository"), 1, 1},

@@ -1,0 +1,54 @@
+package node
+
+import (
+	"context"
+
+	"dengbei/node/config"
+	"dengbei/node/consensus"
+	"dengbei/node/internal/approval"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/inspection"
+	"dengbei/registry/fournature"
+)
+
+// Errors of founding, enrolling and starting.
+var (
+	// ErrNotEnrolled is returned when the data directory belongs to no network yet.
+	ErrNotEnrolled = datadir.ErrNotEnrolled
+	// ErrEnrolled is returned when the data directory belongs to a network already.
+	ErrEnrolled = datadir.ErrEnrolled
+	// ErrRunning is returned when a node must stand still and runs.
+	ErrRunning = consensus.ErrRunning
+)
+
+type (
+	// FoundOptions describe a new network.
+	FoundOptions = cluster.FoundOptions
+	// Founded is what a founder needs to know.
+	Founded = cluster.Founded
+	// Enrolled is what a new member needs to know.
+	Enrolled = cluster.Enrolled
+	// AutoApproval is an authority's signed decision to accept submissions without an officer, if they are inside its scope and their
+	// inspection ended well.
+	AutoApproval = approval.Policy
+)
+
+// Found makes the data directory of the first voter of a new network: CA, log key, credentials. The network exists once
+// the node was started. A directory that belongs to a network gives [ErrEnrolled].
+func Found(cfg config.Config, o FoundOptions) (*Founded, error) { return cluster.Found(cfg, o) }
+
+// Enrol joins the network that issued token, into an empty data directory. It may be repeated with the same token after
+// an interruption, from the same directory.
+func Enrol(ctx context.Context, cfg config.Config, token string) (*Enrolled, error) {
+	return cluster.Enrol(ctx, cfg, token)
+}
+
+// TakeCA puts the network's CA, from a copy of its directory, on the centre whose data directory cfg names, which must be a
+// voter. From its next start on the network takes it for the CA's holder, whatever has become of the one before.
+func TakeCA(cfg config.Config, dir string) error { return cluster.TakeCA(cfg, dir) }
+
+// InspectionOf reads the scheme and the options that a centre's inspection settings name.
+func InspectionOf(c config.Inspection) (scheme fournature.Scheme, options fournature.Options, err error) {
+	return inspection.Of(c)
+}

@@ -1,0 +1,117 @@
+package archtest
+
+import (
+	"cmp"
+
+	"go/ast"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// nodeLayers are the packages in node/internal from the bottom up, as in docs/architecture.md. Each imports only those before it, so none
+// sees the node itself.
+func nodeLayers() []string {
+	return []string{
+		"incident", "job", "datadir", "call", "inspection", "keyring", "approval", "ledger",
+		"storage", "checkpoint", "cluster", "offsite", "records", "retrieval", "ingest", "preservation", "recovery",
+		"fixture", // last, for only tests use it
+	}
+}
+
+// nodeArrows returns the rows of [arrows] for nodeLayers.
+func nodeArrows() map[string][]string {
+	allowed := []string{
+		"chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/...",
+		"node/account", "node/alarm", "node/assignment", "node/clamd", "node/config", "node/consensus", "node/coverage", "node/dispatch",
+		"node/durable", "node/escrow", "node/gossip", "node/identity", "node/links", "node/nodepb", "node/rpc", "node/space", "node/use",
+		"node/witness",
+	}
+	table := map[string][]string{}
+	for _, layer := range nodeLayers() {
+		name := "node/internal/" + layer
+		table[name] = slices.Clone(allowed)
+		allowed = append(allowed, name)
+	}
+	return table
+}
+
+// checkLocks returns a sentence for each lock that a package in node/internal gives to others: as an exported or embedded field, or as the
+// unlock function that an exported function returns.
+func checkLocks(s source) []string {
+	if !strings.HasPrefix(s.path, "node/internal/") {
+		return nil
+	}
+	var out []string
+	breach := func(n ast.Node) {
+		out = append(out, s.fset.Position(n.Pos()).String()+" lets a lock leave its package: take a function and call it under the lock")
+	}
+	ast.Inspect(s.file, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.StructType:
+			for _, f := range n.Fields.List {
+				exported := len(f.Names) == 0 || slices.ContainsFunc(f.Names, (*ast.Ident).IsExported)
+				if exported && selects(f.Type, "Mutex", "RWMutex") {
+					breach(f)
+				}
+			}
+		case *ast.FuncDecl:
+			if !n.Name.IsExported() {
+				return true
+			}
+			ast.Inspect(n, func(n ast.Node) bool {
+				if r, ok := n.(*ast.ReturnStmt); ok && slices.ContainsFunc(r.Results, func(e ast.Expr) bool { return selects(e, "Unlock", "RUnlock") }) {
+					breach(r)
+				}
+				return true
+			})
+		}
+		return true
+	})
+	return out
+}
+
+// selects reports whether e is x.name or *x.name for one of the names.
+func selects(e ast.Expr, names ...string) bool {
+	if star, ok := e.(*ast.StarExpr); ok {
+		e = star.X
+	}
+	sel, ok := e.(*ast.SelectorExpr)
+	return ok && slices.Contains(names, sel.Sel.Name)
+}
+
+func TestNoLockLeavesItsPackage(t *testing.T) {
+	for _, s := range sources(t) {
+		for _, breach := range checkLocks(s) {
+			t.Error(breach)
+		}
+	}
+	for text, want := range map[string]int{
+		`type T struct{ mu sync.Mutex }`:                 0,
+		`type T struct{ Mu *sync.Mutex }`:                1,
+		`type T struct{ sync.RWMutex }`:                  1,
+		`func (t T) pause() func() { return mu.Unlock }`: 0,
+		`func (t T) Pause() func() { return mu.Unlock }`: 1,
+	} {
+		if got := checkLocks(parse(t, "node/internal/storage/x.go", "package p; "+text)); len(got) != want {
+			t.Errorf("checkLocks(%s) = %q; want %d", text, got, want)
+		}
+	}
+}
+
+// The wiring stays small, and no package under it grows into a second node.
+func TestPackagesStaySmall(t *testing.T) {
+	lines := map[string]int{}
+	for _, s := range sources(t) {
+		if !strings.Contains(s.path, ".pb.") {
+			lines[path.Dir(s.path)] += s.fset.File(s.file.Pos()).LineCount()
+		}
+	}
+	for name, got := range lines {
+		limit := cmp.Or(map[string]int{"node": 5000, "cmd/dengbei": 1500}[name], 6500)
+		if (below(name, "node") || below(name, "cmd/dengbei")) && got > limit {
+			t.Errorf("package %s has %d lines outside tests; at most %d: split it", name, got, limit)
+		}
+	}
+}

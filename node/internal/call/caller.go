@@ -1,0 +1,29 @@
+package call
+
+import (
+	"context"
+	"fmt"
+
+	"dengbei/node/identity"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+)
+
+// AccountOf names an officer whatever credential he uses.
+func AccountOf(s identity.Subject) string { return s.Account + "@" + s.Code }
+
+// RequireOwnCentre refuses callers of other centres: a node takes orders from its own people only.
+func RequireOwnCentre(ctx context.Context, centre string) error {
+	if caller := rpc.CallerOf(ctx).Subject; caller.Code != centre {
+		return fmt.Errorf("%s belongs to centre %s, this is %s: %w", caller, caller.Code, centre, rpc.ErrDenied)
+	}
+	return nil
+}
+
+// RegistrantOf returns the registrant that an account's credential stands for.
+func RegistrantOf(s identity.Subject) string { return s.Code + "/" + s.Account }
+
+// MayKnow reports whether a caller is an officer who may know what the node of a centre can open of an authority's records.
+func MayKnow(caller identity.Subject, centre, authority string) bool {
+	return !caller.Has(identity.Registrant) && (caller.Code == centre || caller.Code == authority || registry.Supervises(caller.Code, authority))
+}

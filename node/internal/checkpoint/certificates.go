@@ -1,0 +1,94 @@
+package checkpoint
+
+import (
+	"errors"
+	"fmt"
+
+	"dengbei/node/internal/keyring"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/certificate"
+	"dengbei/registry/registrypb"
+	"dengbei/registry/tlog"
+)
+
+// CertificateOf renders the certificate of a record from the state. Rendered anywhere, at any time, it is the same: the
+// checkpoint is the one of CoveredBy, and the signatures are registered. Time-stamps are added at its end as the registry gets
+// them. A node that cannot open the hidden fields discloses none of them.
+// It returns the policy of that checkpoint beside it.
+func CertificateOf(state *registry.State, k *keyring.Keys, rec *registrypb.Record) ([]byte, *tlog.Policy, error) {
+	if rec.GetStatementSignature() == "" {
+		return nil, nil, fmt.Errorf("record %s: its authority has not signed the statement yet: %w", rec.GetNumber(), rpc.ErrNotPublished)
+	}
+	cp, policy, err := CoveredBy(state, rec.GetSeq())
+	if err != nil {
+		return nil, nil, fmt.Errorf("record %s: %w", rec.GetNumber(), err)
+	}
+	network, err := state.Network()
+	if err != nil {
+		return nil, nil, err
+	}
+	proof, err := state.ProveRecord(cp.GetSize(), rec.GetSeq())
+	if err != nil {
+		return nil, nil, err
+	}
+	times, err := timesOf(state, network.GetOrigin(), cp)
+	if err != nil {
+		return nil, nil, err
+	}
+	in := certificate.Input{
+		Policy: policy, OpenSeed: rec.GetContent().GetOpenSeed(), Index: rec.GetSeq(), Hashes: proof, Checkpoint: cp.GetNote(),
+		AuthorityKey: rec.GetStatementVkey(), Signature: rec.GetStatementSignature(), Times: times,
+	}
+	for i, v := range registry.OpenFields(network.GetOrigin(), rec) {
+		in.Values[i] = v
+	}
+	if n := len(rec.GetContent().GetHidden()); n != certificate.HiddenFieldCount {
+		return nil, nil, fmt.Errorf("record %s has %d hidden fields: %w", rec.GetNumber(), n, registry.ErrCorrupt)
+	}
+	for i, h := range rec.GetContent().GetHidden() {
+		copy(in.Hidden[i][:], h)
+	}
+	if hidden, err := k.OpenHidden(rec.GetContent().GetSealed()); err == nil {
+		in.HiddenSeed = hidden.Seed
+		for _, id := range keyring.HiddenFields() {
+			in.Values[id] = hidden.Fields[id.String()]
+		}
+	}
+	raw, err := certificate.Build(in)
+	var refused *certificate.RefusedError
+	for len(in.Times) > 0 && errors.As(err, &refused) && refused.Rule == certificate.RuleTime {
+		in.Times = in.Times[:len(in.Times)-1] // a record is certified also if its time cannot be
+		raw, err = certificate.Build(in)
+	}
+	return raw, policy, err
+}
+
+// CoveredBy returns the checkpoint on which the proof of a position in the log stands, and its policy: the first published one that
+// covers the position since the log has a policy.
+func CoveredBy(state *registry.State, seq uint64) (*registrypb.Checkpoint, *tlog.Policy, error) {
+	for at := seq; ; {
+		cp, err := state.CheckpointCovering(at)
+		if errors.Is(err, registry.ErrNotFound) {
+			return nil, nil, fmt.Errorf("position %d of the log: %w", seq, rpc.ErrNotPublished)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		policy, err := state.PolicyOf(cp)
+		if !errors.Is(err, registry.ErrNotFound) {
+			return cp, policy, err
+		}
+		at = cp.GetSize() // the first position that it does not cover
+	}
+}
+
+// TitleOf returns what this node may know of a record's title and totals.
+func TitleOf(k *keyring.Keys, rec *registrypb.Record) (title string, files, sizeBytes uint64) {
+	title = rec.GetContent().GetTitle()
+	hidden, err := k.OpenHidden(rec.GetContent().GetSealed())
+	if err != nil {
+		return title, 0, 0
+	}
+	return hidden.Title()
+}

@@ -1,0 +1,87 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"dengbei/node/internal/call"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+// DueAgreements are proposals that wait for this centre, and agreements that end and leave their class without that holder.
+func (s *Service) DueAgreements(now, horizon time.Time) ([]*nodepb.DueItem, error) {
+	all, err := s.ledger.State().Agreements("", "")
+	if err != nil {
+		return nil, err
+	}
+	var items []*nodepb.DueItem
+	for _, a := range all {
+		proposed := max(a.GetOwnerApprovedAtMillis(), a.GetHolderApprovedAtMillis())
+		own := a.GetOwner() == s.cfg.Centre && a.GetOwnerApprovedAtMillis() == 0 || a.GetHolder() == s.cfg.Centre && a.GetHolderApprovedAtMillis() == 0
+		until := a.GetUntilMillis()
+		goesOn := func(b *registrypb.Agreement) bool {
+			same := registry.Covers(b, a.GetClass()) || a.GetByMedia() != nil && registry.Ships(b, a.GetClass())
+			return b.GetOwner() == a.GetOwner() && b.GetHolder() == a.GetHolder() && same && registry.InForce(b, until)
+		}
+		switch {
+		case a.GetOwner() != s.cfg.Centre && a.GetHolder() != s.cfg.Centre, a.GetEnded():
+		case own:
+			items = append(items, &nodepb.DueItem{Kind: "agreement", Subject: a.GetId(), SinceMillis: proposed,
+				Text: fmt.Sprintf("%s is to hold backups of %s: answer with `dengbei agreement approve` or `end`", a.GetHolder(), a.GetOwner())})
+		case until != 0 && registry.InForce(a, now.UnixMilli()) && until < horizon.UnixMilli() && !slices.ContainsFunc(all, goesOn):
+			items = append(items, &nodepb.DueItem{Kind: "agreement", Subject: a.GetId(), UntilMillis: until,
+				Text: fmt.Sprintf("after it %s gets no new backups of %s: propose the next one", a.GetHolder(), a.GetOwner())})
+		}
+	}
+	return items, nil
+}
+
+// PutAgreement proposes or approves an agreement between two centres, or ends it, for the one whose node this is.
+func (s NetworkServer) PutAgreement(ctx context.Context, req *nodepb.PutAgreementRequest) (*nodepb.PutAgreementReply, error) {
+	a := req.GetAgreement()
+	if a == nil {
+		return nil, fmt.Errorf("no agreement in the request: %w", rpc.ErrInvalid)
+	}
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return nil, err
+	}
+	if centre := s.cfg.Centre; a.GetOwner() != centre && a.GetHolder() != centre {
+		return nil, fmt.Errorf("an agreement between %s and %s is registered at one of them, this is %s: %w", a.GetOwner(), a.GetHolder(), centre, rpc.ErrElsewhere)
+	}
+	if err := s.ledger.AwaitFounded(ctx); err != nil {
+		return nil, err
+	}
+	_, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: &registrypb.PutAgreement{Agreement: a, By: s.cfg.Centre}}})
+	if err != nil {
+		return nil, err
+	}
+	now, err := s.ledger.State().Agreement(a.GetId())
+	if err != nil {
+		return nil, err
+	}
+	return &nodepb.PutAgreementReply{Agreement: now}, nil
+}
+
+// Agreements lists the agreements that this centre is a party to.
+func (s NetworkServer) Agreements(ctx context.Context, req *nodepb.AgreementsRequest) (*nodepb.AgreementsReply, error) {
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return nil, err
+	}
+	if err := s.ledger.Await(ctx, req.GetLevel()); err != nil {
+		return nil, err
+	}
+	reply := &nodepb.AgreementsReply{}
+	for _, as := range [][2]string{{s.cfg.Centre, ""}, {"", s.cfg.Centre}} {
+		found, err := s.ledger.State().Agreements(as[0], as[1])
+		if err != nil {
+			return nil, err
+		}
+		reply.Agreements = append(reply.Agreements, found...)
+	}
+	return reply, nil
+}

@@ -1,0 +1,42 @@
+package ingest
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"dengbei/node/nodepb"
+	"dengbei/registry/life"
+)
+
+// DueSubmissions has one item for each registrant and kind: a list of thousands helps nobody.
+func (s *Service) DueSubmissions() []*nodepb.DueItem {
+	all := s.records.Unsettled()
+	items := map[[2]string]*nodepb.DueItem{}
+	for _, sub := range all {
+		var kind, text string
+		switch {
+		case sub.Phase == life.Inspected:
+			kind, text = "decision", "to decide on: see `dengbei submission list --state inspected`, then `dengbei record accept`, `return` or `refuse`"
+		case sub.Phase == life.Returned:
+			kind, text = "correction", "returned and not handed in again: remind the registrant"
+		case sub.Phase == life.Announced:
+			kind, text = "parts", "announced, and files are still to come: see `dengbei submission list --state announced`, and remind the registrant"
+		default:
+			continue
+		}
+		item := items[[2]string{kind, sub.Registrant}]
+		if item == nil {
+			item = &nodepb.DueItem{Kind: kind, Subject: sub.Registrant, Text: text, SinceMillis: sub.ChangedAt.UnixMilli()}
+			items[[2]string{kind, sub.Registrant}] = item
+		}
+		item.Count++
+		item.SinceMillis = min(item.SinceMillis, sub.ChangedAt.UnixMilli())
+		if until := s.returnedAt(sub.ID).UnixMilli(); sub.Phase == life.Announced && (item.GetUntilMillis() == 0 || until < item.GetUntilMillis()) {
+			item.UntilMillis = until
+		}
+	}
+	return slices.SortedFunc(maps.Values(items), func(a, b *nodepb.DueItem) int {
+		return cmp.Or(cmp.Compare(b.GetKind(), a.GetKind()), cmp.Compare(a.GetSubject(), b.GetSubject())) // decisions first: they wait for who reads this
+	})
+}

@@ -1,0 +1,179 @@
+package preservation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"dengbei/node/internal/storage"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+	"dengbei/registry/tlog"
+)
+
+// The content of records shares packs and snapshots with that of others, so it leaves a repository in two steps. First what others need is
+// written anew and registered as a backup like any other, and the centres that hold the repository fetch it. Only once all of them have signed
+// for that does an order release the old files. At no moment does anything that stays depend on one copy.
+
+// Destruction takes the content of records out of one repository of this centre.
+type Destruction struct {
+	Service *Service
+	ID      []byte               // of the appraisal
+	Records []*registrypb.Record // whose content goes, wherever it lies
+	Order   *registrypb.ReleaseRecords
+}
+
+// paths returns where the content of the records lies in snapshots.
+func (d *Destruction) paths() []string {
+	var out []string
+	for _, r := range d.Records {
+		out = append(out, "/"+strings.Trim(r.GetContent().GetPath(), "/"))
+	}
+	return out
+}
+
+// Prepare has everything that is to stay of a repository registered in files of its own, and returns which centres do not have them yet.
+func (d *Destruction) Prepare(ctx context.Context, r *registrypb.Repository) (waits []string, err error) {
+	err = d.Service.storage.Rewrite(ctx, r.GetId(), func(w *storage.Rewriter) error {
+		x, err := w.Prepare(ctx, d.ID, d.paths())
+		if err == nil && x != nil {
+			waits, err = d.Service.storage.Behind(r, x.Sequence)
+		}
+		return err
+	})
+	return waits, err
+}
+
+// release has the surplus of a repository released, and deletes it here.
+func (d *Destruction) release(ctx context.Context, r *registrypb.Repository) error {
+	return d.Service.storage.Rewrite(ctx, r.GetId(), func(w *storage.Rewriter) error {
+		order, surplus, err := d.OrderFor(ctx, r, w)
+		if err != nil || order == nil {
+			return err
+		}
+		if err := w.Release(surplus, func(m *registrypb.Manifest) error { return d.Register(ctx, order, m) }); err != nil {
+			return err
+		}
+		ctx := context.WithoutCancel(ctx) // if the rest fails, the job that follows deletion orders does it
+		if err := d.Service.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+			return err
+		}
+		releases, err := d.Service.ledger.State().Releases(r.GetId())
+		if err != nil {
+			return err
+		}
+		return w.Delete(ctx, releases[len(releases)-1])
+	})
+}
+
+// OrderFor returns the order for a repository and the files that it releases, or nil if the repository has nothing of the records.
+// What [Destruction.Prepare] said is found out again.
+func (d *Destruction) OrderFor(ctx context.Context, r *registrypb.Repository, w *storage.Rewriter) (_ *registrypb.ReleaseRecords, surplus []string, err error) {
+	x, err := w.Prepare(ctx, d.ID, d.paths())
+	if err != nil {
+		return nil, nil, err
+	}
+	c := &registrypb.ReleaseRecords{Authority: d.Service.cfg.Centre, Id: d.ID, Sealed: d.Order.GetSealed(), Witnesses: d.Order.GetWitnesses()}
+	if c.Records, err = d.signed(r.GetId()); err != nil {
+		return nil, nil, err
+	}
+	if x == nil && len(c.GetRecords()) == 0 {
+		return nil, nil, nil
+	}
+	if x == nil { // their bytes were lost before
+		x = &storage.Rewritten{}
+	}
+	if behind, err := d.Service.storage.Behind(r, x.Sequence); err != nil {
+		return nil, nil, err
+	} else if len(behind) > 0 { // the plan had to be made anew
+		return nil, nil, fmt.Errorf("repository %s has changed meanwhile, and centres %s first have to fetch something: release again when they have: %w",
+			r.GetId(), strings.Join(behind, ", "), registry.ErrDisposalWaits)
+	}
+	c.Rewritten = x.Sequence
+	for _, m := range x.Moves {
+		if m[1] != "" {
+			c.Moved = append(c.Moved, &registrypb.MovedSnapshot{From: m[0], To: m[1]})
+		}
+	}
+	return c, x.Surplus, nil
+}
+
+// Register signs an order together with the manifest that carries it out, and registers it.
+func (d *Destruction) Register(ctx context.Context, c *registrypb.ReleaseRecords, m *registrypb.Manifest) (err error) {
+	c.Manifest = m
+	if c.Signature, err = d.Service.keys.SignNow(d.Service.ledger.State(), func(origin string) []byte { return registry.OrderStatement(origin, c) }); err != nil {
+		return err
+	}
+	_, err = d.Service.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_ReleaseRecords{ReleaseRecords: c}})
+	return err
+}
+
+// signed returns the authority's word for each record whose backup is in a repository.
+func (d *Destruction) signed(repository string) (out []*registrypb.ReleasedRecord, err error) {
+	for _, r := range d.Records {
+		if r.GetRepository() != repository {
+			continue
+		}
+		signature, err := d.Service.keys.SignNow(d.Service.ledger.State(), func(origin string) []byte { return tlog.DestructionStatement(origin, r.GetNumber(), r.GetSeq()) })
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, &registrypb.ReleasedRecord{Seq: r.GetSeq(), Signature: signature})
+	}
+	return out, nil
+}
+
+// run destroys the content of the records, or returns which centres first have to fetch something.
+func (d *Destruction) run(ctx context.Context) (waits []string, err error) {
+	d.Service.disposing.Lock()
+	defer d.Service.disposing.Unlock()
+	if err := d.Service.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		return nil, err
+	}
+	all, err := d.Service.ledger.State().Repositories(d.Service.cfg.Centre)
+	if err != nil {
+		return nil, err
+	}
+	home := func(r *registrypb.Repository) bool {
+		return slices.ContainsFunc(d.Records, func(x *registrypb.Record) bool { return x.GetRepository() == r.GetId() })
+	}
+	all = slices.DeleteFunc(all, func(r *registrypb.Repository) bool {
+		_, err := d.Service.ledger.State().Manifest(r.GetId(), 1)
+		return errors.Is(err, registry.ErrNotFound) && !home(r) // nothing was ever in it
+	})
+	var open []*registrypb.Repository
+	for _, r := range all {
+		behind, err := d.Prepare(ctx, r)
+		if errors.Is(err, rpc.ErrLost) && !home(r) { // it is closed, and no backup can follow in it
+			d.Service.log.Warn("a repository cannot be looked through for records that are to be destroyed", "repository", r.GetId(), "err", err)
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		open = append(open, r)
+		for _, code := range behind {
+			if !slices.Contains(waits, code) {
+				waits = append(waits, code)
+			}
+		}
+	}
+	if len(waits) > 0 {
+		return waits, nil
+	}
+	// Records count as destroyed with their own repository, so that comes after those with what was stored of them before a loss.
+	slices.SortStableFunc(open, func(a, b *registrypb.Repository) int {
+		rank := map[bool]int{true: 1}
+		return rank[home(a)] - rank[home(b)]
+	})
+	for _, r := range open {
+		if err := d.release(ctx, r); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}

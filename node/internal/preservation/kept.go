@@ -1,0 +1,251 @@
+package preservation
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/chunkstore/repository"
+	"dengbei/chunkstore/restore"
+	"dengbei/node/config"
+	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/inspection"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/storage"
+	"dengbei/node/rpc"
+	"dengbei/registry/catalogue"
+	"dengbei/registry/fournature"
+	"dengbei/registry/intake"
+	"dengbei/registry/reading"
+	"dengbei/registry/registrypb"
+)
+
+// kept is a registered record as it lies in the repository, for the inspection to read.
+type kept struct {
+	ctx    context.Context
+	repo   *repository.Repository
+	record intake.Record
+	nodes  map[string]*repository.Node            // of the payload, by path
+	pace   func(ctx context.Context, n int) error // called for every n bytes read; nil: nothing holds the reading up
+}
+
+// openKept reads the lists of a record's files, which must be those that its certificate commits to, and every other file of its bag but the
+// payload. An error matching [rpc.ErrLost] says that they are not, or that no sound copy is left.
+func openKept(ctx context.Context, bag *storage.RegisteredBag, pace func(context.Context, int) error) (*kept, error) {
+	k := &kept{ctx: ctx, repo: bag.Check.Repo, nodes: map[string]*repository.Node{}, pace: pace}
+	files := map[string]*intake.File{}
+	for _, alg := range []digest.Algorithm{digest.SHA256, digest.SM3} {
+		err := bag.Each(ctx, alg, func(_ []byte, sum digest.Digest, path string) {
+			path = strings.TrimPrefix(path, payloadDir)
+			f := files[path]
+			if f == nil {
+				f = &intake.File{Path: path}
+				files[path] = f
+			}
+			if alg == digest.SM3 {
+				f.SM3 = sum
+			} else {
+				f.SHA256 = sum
+			}
+		})
+		if err != nil {
+			return nil, storage.Unreadable(err)
+		}
+	}
+	var about storage.RecordJSON
+	err := restore.Walk(ctx, k.repo, bag.Root, func(path string, node *repository.Node, err error) error {
+		name := strings.TrimPrefix(path, "/")
+		switch inside, payload := strings.CutPrefix(name, payloadDir); {
+		case err != nil:
+			return storage.Unreadable(err)
+		case node.Type != repository.TypeFile:
+			return nil
+		case payload && files[inside] == nil:
+			return fmt.Errorf("%s is not listed in the manifests: %w", name, rpc.ErrLost)
+		case payload:
+			files[inside].SizeBytes = int64(node.SizeBytes)
+			k.nodes[inside] = node
+			return nil
+		case name == intake.BagRecord:
+			return k.describe(node, &about)
+		}
+		if _, err := io.Copy(io.Discard, k.open(node)); err != nil {
+			return storage.Unreadable(err)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	k.record = intake.Record{Title: about.Title, Opening: about.Opening, Secrecy: about.Secrecy, Metadata: about.Metadata, Form: bag.Hidden.Fields[keyring.SealedPackage]}
+	for _, f := range files {
+		k.record.Files = append(k.record.Files, *f)
+	}
+	slices.SortFunc(k.record.Files, func(a, b intake.File) int { return strings.Compare(a.Path, b.Path) })
+	return k, nil
+}
+
+// payloadDir is where the payload lies in a bag.
+const payloadDir = "data/"
+
+// describe reads what the bag says about its record.
+func (k *kept) describe(node *repository.Node, about *storage.RecordJSON) error {
+	if node.SizeBytes > intake.MaxEncodedBytes {
+		return fmt.Errorf("%s has %d bytes, at most %d: %w", intake.BagRecord, node.SizeBytes, intake.MaxEncodedBytes, rpc.ErrLost)
+	}
+	var text bytes.Buffer
+	if _, err := io.Copy(&text, k.open(node)); err != nil {
+		return storage.Unreadable(err)
+	}
+	if err := json.Unmarshal(text.Bytes(), about); err != nil {
+		return fmt.Errorf("%s: %w: %w", intake.BagRecord, rpc.ErrLost, err)
+	}
+	return nil
+}
+
+func (k *kept) open(node *repository.Node) *keptFile {
+	return &keptFile{file: restore.OpenNode(k.ctx, k.repo, node), kept: k}
+}
+
+// Open gives the inspection a file of the payload.
+func (k *kept) Open(_ int, path string) (io.ReadCloser, error) {
+	node := k.nodes[path]
+	if node == nil {
+		return nil, fmt.Errorf("%s: %w", path, fournature.ErrUnreadable)
+	}
+	return k.open(node), nil
+}
+
+// keptFile is a file in the repository that is read at the pace of its record's inspection.
+type keptFile struct {
+	file *restore.File
+	kept *kept
+}
+
+func (f *keptFile) Read(b []byte) (int, error) {
+	n, err := f.file.Read(b)
+	return n, f.after(n, err)
+}
+
+// ReadAt implements [io.ReaderAt].
+func (f *keptFile) ReadAt(b []byte, off int64) (int, error) {
+	n, err := f.file.ReadAt(b, off)
+	return n, f.after(n, err)
+}
+
+func (f *keptFile) Close() error { return f.file.Close() }
+
+// after says of an error of reading whether the bytes are lost, and keeps the pace.
+func (f *keptFile) after(n int, err error) error {
+	if f.kept.ctx.Err() != nil {
+		return f.kept.ctx.Err()
+	}
+	switch {
+	case err == nil && f.kept.pace != nil:
+		return f.kept.pace(f.kept.ctx, n)
+	case err == nil, errors.Is(err, io.EOF), !errors.Is(storage.Unreadable(err), rpc.ErrLost):
+		return err
+	default:
+		return fmt.Errorf("%w: %w", fournature.ErrUnreadable, err)
+	}
+}
+
+// inspectKept inspects a record that is kept. An error matching [rpc.ErrLost] says that its bag is not the one that was registered; any other
+// that nobody can tell now.
+func (s *Service) inspectKept(ctx context.Context, rec *registrypb.Record, pace func(context.Context, int) error) (*fournature.Report, error) {
+	scheme, options, err := inspection.OfKept(s.cfg)
+	if err != nil {
+		return nil, err
+	}
+	ctx, replaced := storage.CollectHealed(ctx)
+	bag, err := s.repos.OpenBag(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	return s.InspectBag(ctx, rec, bag, scheme, options, pace, func() (fournature.Reading, error) {
+		s, err := s.storedOf(ctx, rec)
+		s.Replaced = len(replaced.All())
+		return s.Reading(time.Now().UTC()), err
+	})
+}
+
+// InspectBag inspects a record wherever its bag lies. afterwards is as in [fournature.Package].
+func (s *Service) InspectBag(ctx context.Context, rec *registrypb.Record, bag *storage.RegisteredBag, scheme fournature.Scheme, options fournature.Options,
+	pace func(context.Context, int) error, afterwards func() (fournature.Reading, error)) (*fournature.Report, error) {
+	k, err := openKept(ctx, bag, pace)
+	if err != nil {
+		return nil, err
+	}
+	p := fournature.Package{
+		Submission: &intake.Submission{Registrant: rec.GetRegistrant(), Authority: rec.GetAuthority(), Records: []intake.Record{k.record}},
+		Open:       k.Open,
+	}
+	options.Now, options.Workers, options.Formats = time.Now().UTC(), 1, s.pipeline.UseFormats()
+	_, sizeBytes := p.Submission.Totals()
+	options.Patience = ingest.InspectionTime + time.Duration(sizeBytes/ingest.InspectionSecondSize)*time.Second
+	if rate := s.cfg.Preservation.BytesPerSecond; rate > 0 && pace != nil {
+		options.Patience += time.Duration(sizeBytes/rate) * time.Second
+	}
+	if err := reading.Add(ctx, &p); err != nil {
+		return nil, err
+	}
+	p.Afterwards = afterwards
+	report, err := fournature.Inspect(ctx, p, scheme, options)
+	if err != nil {
+		return nil, err
+	}
+	report.Submission, err = digest.FromBytes(digest.SHA256, rec.GetSubmission())
+	return report, err
+}
+
+// storedOf gathers what this centre knows about a record beside its bytes.
+func (s *Service) storedOf(ctx context.Context, rec *registrypb.Record) (stored fournature.Stored, err error) {
+	state := s.ledger.State()
+	copies, err := state.OffsiteCopies(rec)
+	if err != nil {
+		return stored, err
+	}
+	holders, err := s.offsite.HoldersOf(rec)
+	if err != nil {
+		return stored, err
+	}
+	stored.Copies, stored.Wanted = len(copies), max(holders, s.cfg.CertificateCopies, 1)
+	look, ok, err := s.catalogue.LastLook(ctx, rec.GetSeq())
+	if err != nil {
+		return stored, err
+	}
+	if !ok {
+		look.At = rec.GetRegisteredAtMillis()
+	}
+	stored.LookedAt, stored.Every = time.UnixMilli(look.At), cmp.Or(s.cfg.Preservation.Every, config.Default().Preservation.Every)
+	next := rec.GetSeq() + 1
+	rows, _, err := s.catalogue.List(ctx, catalogue.Filter{FromSeq: rec.GetSeq(), ToSeq: &next})
+	if err != nil {
+		return stored, err
+	}
+	stored.Catalogued = len(rows) == 1 && rows[0].Number == rec.GetNumber()
+	network, err := state.Network()
+	if err != nil {
+		return stored, err
+	}
+	_, err = checkpoint.RecheckRecord(state, network.GetOrigin(), rec.GetSeq(), rec)
+	if err != nil && !errors.Is(err, checkpoint.ErrOwnLog) {
+		return stored, err
+	}
+	stored.Proven = err == nil
+	_, err = s.repos.InspectionReport(ctx, rec)
+	if ctx.Err() != nil || err != nil && !errors.Is(storage.Unreadable(err), rpc.ErrLost) {
+		return stored, errors.Join(err, ctx.Err())
+	}
+	stored.Reported = err == nil
+	return stored, nil
+}

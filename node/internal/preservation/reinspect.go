@@ -1,0 +1,225 @@
+package preservation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"dengbei/node/alarm"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/job"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/storage"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/catalogue"
+	"dengbei/registry/fournature"
+	"dengbei/registry/life"
+	"dengbei/registry/registrypb"
+	"dengbei/replication"
+)
+
+const (
+	reinspectPause = 10 * time.Minute // between two rounds
+	looksAtOnce    = 64               // records in one question to the catalogue
+	namedInDue     = 5
+)
+
+// reinspectJob inspects the records that are kept here on the schedule of the configuration (定期巡检). It has no memory of its own: when a record was
+// last inspected stands in the registry, and the catalogue puts that into order.
+func (s *Service) reinspectJob() job.Job {
+	if s.cfg.Preservation.Every == 0 {
+		return job.Job{}
+	}
+	limiter := replication.NewLimiter(s.cfg.Preservation.BytesPerSecond)
+	pace := func(ctx context.Context, bytes int) error {
+		if err := s.repos.Urgent.Wait(ctx); err != nil {
+			return err
+		}
+		return limiter.Wait(ctx, bytes)
+	}
+	return job.Job{
+		Name: "reinspect", Every: reinspectPause, Failure: job.Warn("records that are due for their inspection wait"),
+		Run: job.Plain(func(ctx context.Context) error {
+			_, err := s.ReinspectRound(ctx, time.Now, pace)
+			return err
+		}),
+	}
+}
+
+// ReinspectRound inspects what is due, the record first whose last inspection is oldest, while the hours of the configuration last. It returns how
+// many it did. One that cannot be inspected now is passed over until the next round; the error is that of the first.
+func (s *Service) ReinspectRound(ctx context.Context, now func() time.Time, pace func(context.Context, int) error) (done int, first error) {
+	var last catalogue.Look
+	alarmed := false
+	for {
+		due, err := s.catalogue.Looks(ctx, now().Add(-s.cfg.Preservation.Every).UnixMilli(), last, looksAtOnce)
+		if err != nil || len(due) == 0 {
+			return done, errors.Join(first, err)
+		}
+		for _, last = range due {
+			if recovering, err := s.repos.Recovering(); err != nil || recovering || !s.cfg.Preservation.Open(now()) {
+				return done, errors.Join(first, err)
+			}
+			rec, err := s.ledger.State().RecordBySeq(last.Seq)
+			if err != nil {
+				return done, errors.Join(first, err)
+			}
+			if storage.NotDestroyed(rec) != nil {
+				if err := s.catalogue.DropLook(ctx, last.Seq); err != nil {
+					return done, errors.Join(first, err)
+				}
+				continue
+			}
+			report, err := s.Reinspect(ctx, rec, ledger.SystemActor, now(), pace)
+			if ctx.Err() != nil {
+				return done, ctx.Err()
+			}
+			if err != nil && !errors.Is(err, rpc.ErrLost) {
+				if first == nil {
+					first = fmt.Errorf("record %s: %w", rec.GetNumber(), err)
+				}
+				continue
+			}
+			done++
+			if err == nil && report.Overall == fournature.Fail {
+				err = fmt.Errorf("failed items: %s", strings.Join(ItemsWith(report, fournature.Fail), ", "))
+			}
+			if err != nil && !alarmed { // the others are in the list of what is due
+				s.incidents.Raise(alarm.Inspection, "a record that is kept here does not pass its inspection", fmt.Errorf("%s: %w", rec.GetNumber(), err))
+				alarmed = true
+			}
+		}
+	}
+}
+
+// Reinspect inspects a record that is kept, and notes what came of it: as an event in the registry, and for the order of the next. An error matching
+// [rpc.ErrLost] is such an outcome too; after any other nothing is known, and nothing is noted.
+func (s *Service) Reinspect(ctx context.Context, rec *registrypb.Record, by string, now time.Time, pace func(context.Context, int) error) (*fournature.Report, error) {
+	report, err := s.inspectKept(ctx, rec, pace)
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	kind, note, lost := life.FixityOK, "", err != nil
+	switch {
+	case errors.Is(err, rpc.ErrLost):
+		kind, note = life.FixityFailed, ledger.ClipNote(err.Error())
+	case err != nil:
+		return nil, err
+	default:
+		note = fmt.Sprintf("inspection %s %s: %s", report.Scheme.Name, report.Scheme.Version, report.Overall)
+		for _, r := range []fournature.Result{fournature.Fail, fournature.Warn} {
+			if items := ItemsWith(report, r); len(items) > 0 {
+				note += fmt.Sprintf("; %s %s", r, strings.Join(items, " "))
+			}
+		}
+		if failed := ItemsWith(report, fournature.Fail); len(failed) > 0 {
+			kind, lost = life.FixityFailed, slices.Contains(failed, "1-1a") || slices.Contains(failed, "2-7")
+		}
+	}
+	s.losses.Mark(rec, lost)
+	s.outbox.Note(kind, ledger.AboutRecord(rec), by, note)
+	look := catalogue.Look{Seq: rec.GetSeq(), At: now.UnixMilli(), Failed: kind == life.FixityFailed}
+	if err := s.catalogue.PutLook(ctx, look); err != nil {
+		s.log.Warn("an inspection is made again", "number", rec.GetNumber(), "err", err)
+	}
+	return report, err
+}
+
+// ItemsWith lists the items of a report with a result.
+func ItemsWith(r *fournature.Report, result fournature.Result) (ids []string) {
+	for i := range r.Items {
+		if r.Items[i].Settled() == result {
+			ids = append(ids, r.Items[i].ID)
+		}
+	}
+	return ids
+}
+
+// LastLook tells the catalogue when a record of this centre was last inspected. Its bytes were read back when they were stored, too.
+func LastLook(centre string, state *registry.State, log *slog.Logger, rec *registrypb.Record) (catalogue.Look, bool) {
+	if rec.GetAuthority() != centre || storage.NotDestroyed(rec) != nil {
+		return catalogue.Look{}, false
+	}
+	look := catalogue.Look{Seq: rec.GetSeq(), At: max(rec.GetRegisteredAtMillis(), rec.GetRelocatedAtMillis())}
+	e, err := state.NewestEvent(rec.GetSeq(), life.FixityOK, life.FixityFailed)
+	if err != nil && !errors.Is(err, registry.ErrNotFound) && !errors.Is(err, registry.ErrClosed) { // else the catalogue begins anew
+		log.Warn("a record is inspected earlier than it has to be", "number", rec.GetNumber(), "err", err)
+	}
+	if e.GetAtMillis() > look.At {
+		look.At, look.Failed = e.GetAtMillis(), e.GetKind() == string(life.FixityFailed)
+	}
+	return look, true
+}
+
+// LookAgain makes a record due whose bytes have come back.
+func (s *Service) LookAgain(number string) {
+	ctx := context.Background()
+	rec, err := s.ledger.State().RecordByNumber(number)
+	if err == nil {
+		var look catalogue.Look
+		if look, _, err = s.catalogue.LastLook(ctx, rec.GetSeq()); err == nil && look.Failed {
+			look.At = min(look.At, time.Now().Add(-s.cfg.Preservation.Every).UnixMilli())
+			err = s.catalogue.PutLook(ctx, look)
+		}
+	}
+	if err != nil {
+		s.log.Warn("a record that has come back is inspected in its turn", "number", number, "err", err)
+	}
+}
+
+// DueInspections are records that did not pass their last inspection.
+func (s *Service) DueInspections(ctx context.Context) ([]*nodepb.DueItem, error) {
+	failed, all, err := s.catalogue.FailedLooks(ctx, namedInDue)
+	if err != nil || all == 0 {
+		return nil, err
+	}
+	var numbers []string
+	for _, l := range failed {
+		rec, err := s.ledger.State().RecordBySeq(l.Seq)
+		if err != nil {
+			return nil, err
+		}
+		numbers = append(numbers, rec.GetNumber())
+	}
+	return []*nodepb.DueItem{{Kind: "inspection", Subject: s.cfg.Centre, Count: uint32(min(all, 1<<31)), SinceMillis: failed[0].At,
+		Text: fmt.Sprintf("records that did not pass their inspection (长期保存), such as %s: see `dengbei record inspect`", strings.Join(numbers, ", "))}}, nil
+}
+
+// Inspect inspects a record of this centre because an officer wants to know.
+func (s InspectionServer) Inspect(req *nodepb.ShowRecordRequest, stream nodepb.Records_InspectServer) error {
+	ctx := stream.Context()
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return err
+	}
+	rec, err := s.records.FindRecord(ctx, req)
+	if err != nil {
+		return err
+	}
+	if rec.GetAuthority() != s.cfg.Centre {
+		return fmt.Errorf("record %s lies at centre %s, have it inspected there: %w", rec.GetNumber(), rec.GetAuthority(), rpc.ErrElsewhere)
+	}
+	report, err := s.Reinspect(ctx, rec, call.AccountOf(rpc.CallerOf(ctx).Subject), time.Now(), nil)
+	if errors.Is(err, rpc.ErrLost) {
+		return fmt.Errorf("%w; %s", err, ledger.LostRemedy)
+	}
+	if err != nil {
+		return err
+	}
+	text, err := report.Encode()
+	if err != nil {
+		return err
+	}
+	for piece := range slices.Chunk(text, ingest.ReportPiece) {
+		if err := stream.Send(&nodepb.ReportReply{Report: piece}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,70 @@
+// Package preservation looks after records that are kept: it inspects them again on a schedule, and carries out appraisal and disposal when
+// their retention ends.
+package preservation
+
+import (
+	"log/slog"
+	"sync"
+
+	"dengbei/node/config"
+	"dengbei/node/internal/incident"
+	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/job"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/offsite"
+	"dengbei/node/internal/records"
+	"dengbei/node/internal/storage"
+	"dengbei/registry/catalogue"
+)
+
+// Config is what a [Service] works with.
+type Config struct {
+	Node         config.Config
+	Log          *slog.Logger
+	Incidents    *incident.Reporter
+	Keys         *keyring.Keys
+	Ledger       *ledger.Ledger
+	Outbox       *ledger.Outbox
+	Losses       *ledger.Losses
+	Repositories *storage.Repositories
+	Catalogue    *catalogue.Catalogue
+	Pipeline     *ingest.Pipeline
+	Storage      *storage.Service
+	Offsite      *offsite.Service
+	Records      *records.Service
+}
+
+// Service re-inspects records and disposes of them. It is safe for concurrent use.
+type Service struct {
+	cfg       config.Config
+	log       *slog.Logger
+	incidents *incident.Reporter
+	keys      *keyring.Keys
+	ledger    *ledger.Ledger
+	outbox    *ledger.Outbox
+	losses    *ledger.Losses
+	repos     *storage.Repositories
+	catalogue *catalogue.Catalogue
+	pipeline  *ingest.Pipeline
+	storage   *storage.Service
+	offsite   *offsite.Service
+	records   *records.Service
+
+	disposing sync.Mutex // held while the content of records is taken out of this centre's repositories
+}
+
+// New returns the service. Nothing runs before its jobs are started.
+func New(c Config) *Service {
+	return &Service{
+		cfg: c.Node, log: c.Log, incidents: c.Incidents, keys: c.Keys, ledger: c.Ledger, outbox: c.Outbox, losses: c.Losses,
+		repos: c.Repositories, catalogue: c.Catalogue, pipeline: c.Pipeline, storage: c.Storage, offsite: c.Offsite,
+		records: c.Records,
+	}
+}
+
+// Jobs returns the background jobs of the service.
+func (s *Service) Jobs() []job.Job { return []job.Job{s.reinspectJob()} }
+
+// InspectionServer answers the call of the Records service that inspects a stored record.
+type InspectionServer struct{ *Service }

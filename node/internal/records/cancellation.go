@@ -1,0 +1,205 @@
+package records
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"strings"
+	"time"
+
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/certificate"
+	"dengbei/registry/life"
+	"dengbei/registry/registrypb"
+	"dengbei/registry/tlog"
+)
+
+// MaxCancellationReason bounds a reason in bytes: it is sealed into a command.
+const MaxCancellationReason = 4 << 10
+
+// PrepareCancellation registers an officer's wish to cancel a record of this centre's authority. It takes the place of an
+// earlier one.
+func (s RecordsServer) PrepareCancellation(ctx context.Context, req *nodepb.PrepareCancellationRequest) (*nodepb.Record, error) {
+	rec, err := s.cancellable(ctx, req.GetNumber())
+	if err != nil {
+		return nil, err
+	}
+	reason := strings.TrimSpace(req.GetReason())
+	if _, err := life.Next(registry.StateOf(rec), life.Prepare, life.Holds{life.Reasoned: reason != ""}); err != nil {
+		return nil, fmt.Errorf("record %s: %w: %w", rec.GetNumber(), rpc.ErrState, err)
+	}
+	if len(reason) > MaxCancellationReason {
+		return nil, fmt.Errorf("reason of %d bytes, at most %d: %w", len(reason), MaxCancellationReason, rpc.ErrInvalid)
+	}
+	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
+	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{keyring.HiddenReason: reason, keyring.HiddenPreparedBy: by}}
+	rand.Read(hidden.Seed)
+	c := &registrypb.PrepareCancellation{
+		Authority: s.cfg.Centre, Number: rec.GetNumber(), Seq: rec.GetSeq(), Seed: make([]byte, tlog.SeedSize),
+		ExpiresAtMillis: time.Now().Add(s.cfg.CancellationValid).UnixMilli(),
+	}
+	rand.Read(c.Seed)
+	if c.Reason, err = hidden.NoticeDigest(tlog.NoticeReason, reason); err != nil {
+		return nil, err
+	}
+	if c.PreparedBy, err = hidden.NoticeDigest(tlog.NoticePreparedBy, by); err != nil {
+		return nil, err
+	}
+	if c.Sealed, err = s.keys.SealHidden(s.ledger.State(), hidden); err != nil {
+		return nil, err
+	}
+	return s.proposeAbout(ctx, rec, &registrypb.Command{Kind: &registrypb.Command_PrepareCancellation{PrepareCancellation: c}})
+}
+
+// Cancel takes the decision of another officer, and ends the record.
+func (s RecordsServer) Cancel(ctx context.Context, req *nodepb.CancelRequest) (*nodepb.Record, error) {
+	rec, err := s.cancellable(ctx, req.GetNumber())
+	if err != nil {
+		return nil, err
+	}
+	prepared := rec.GetCancellation()
+	if prepared == nil || !bytes.Equal(prepared.GetSeed(), req.GetSeed()) {
+		return nil, fmt.Errorf("record %s: %w", rec.GetNumber(), registry.ErrNotPrepared)
+	}
+	hidden, err := s.keys.OpenHidden(prepared.GetSealed())
+	if err != nil {
+		return nil, fmt.Errorf("record %s: the prepared cancellation cannot be read here, prepare it again: %w: %w", rec.GetNumber(), rpc.ErrState, err)
+	}
+	reason, err := hidden.NoticeDigest(tlog.NoticeReason, hidden.Fields[keyring.HiddenReason])
+	if err != nil || !bytes.Equal(reason, prepared.GetReason()) {
+		return nil, fmt.Errorf("record %s: the log holds another reason than the one sealed with it, prepare it again: %w", rec.GetNumber(), rpc.ErrState)
+	}
+	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
+	hidden.Fields[keyring.HiddenDecidedBy] = by
+	c := &registrypb.CancelRecord{Authority: s.cfg.Centre, Seq: rec.GetSeq(), Seed: prepared.GetSeed()}
+	if c.Officer, err = hidden.NoticeDigest(tlog.NoticePreparedBy, by); err != nil {
+		return nil, err
+	}
+	if c.DecidedBy, err = hidden.NoticeDigest(tlog.NoticeDecidedBy, by); err != nil {
+		return nil, err
+	}
+	if c.Sealed, err = s.keys.SealHidden(s.ledger.State(), hidden); err != nil {
+		return nil, err
+	}
+	state := s.ledger.State()
+	network, err := state.Network()
+	if err != nil {
+		return nil, err
+	}
+	now, err := s.keys.Signing()
+	if err != nil {
+		return nil, err
+	}
+	if c.Signature, err = now.SignFor(state, state.Size(), tlog.CancellationStatement(network.GetOrigin(), rec.GetNumber(), rec.GetSeq())); err != nil {
+		return nil, err
+	}
+	return s.proposeAbout(ctx, rec, &registrypb.Command{Kind: &registrypb.Command_CancelRecord{CancelRecord: c}})
+}
+
+// cancellable returns a record for an officer of the authority that answers for it, as fresh as the registry has it.
+func (s *Service) cancellable(ctx context.Context, number string) (*registrypb.Record, error) {
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return nil, err
+	}
+	rec, err := s.FindRecord(ctx, &nodepb.ShowRecordRequest{Number: number, Level: nodepb.ReadLevel_LINEARIZABLE})
+	if err != nil {
+		return nil, err
+	}
+	if answers, err := s.answersFor(rec.GetAuthority()); err != nil {
+		return nil, err
+	} else if answers != s.cfg.Centre {
+		return nil, fmt.Errorf("record %s is cancelled by authority %s, at its node: %w", rec.GetNumber(), answers, rpc.ErrElsewhere)
+	}
+	return rec, nil
+}
+
+// proposeAbout proposes a command about a record and returns the record after it.
+func (s *Service) proposeAbout(ctx context.Context, rec *registrypb.Record, c *registrypb.Command) (*nodepb.Record, error) {
+	if _, err := s.ledger.ProposeOne(ctx, c); err != nil {
+		return nil, err
+	}
+	rec, err := s.ledger.State().RecordBySeq(rec.GetSeq())
+	if err != nil {
+		return nil, err
+	}
+	return s.recordView(ctx, rec)
+}
+
+// CancellationOf shows what k opens of a record's cancellation, nil if there is none.
+func CancellationOf(k *keyring.Keys, rec *registrypb.Record) *nodepb.Cancellation {
+	prepared := rec.GetCancellation()
+	if prepared == nil {
+		return nil
+	}
+	sealed := prepared.GetSealed()
+	if registry.StateOf(rec) == life.Cancelled {
+		sealed = rec.GetEnded().GetSealed()
+	}
+	hidden, err := k.OpenHidden(sealed)
+	if err != nil {
+		hidden.Fields = nil // others learn that there is one
+	}
+	return &nodepb.Cancellation{
+		Reason: hidden.Fields[keyring.HiddenReason], PreparedBy: hidden.Fields[keyring.HiddenPreparedBy], DecidedBy: hidden.Fields[keyring.HiddenDecidedBy],
+		PreparedAtMillis: prepared.GetPreparedAtMillis(), ExpiresAtMillis: prepared.GetExpiresAtMillis(),
+	}
+}
+
+// Status says whether a record counts. If it does not, the answer holds the file that proves it, rendered from the state: the
+// same at every centre.
+func (s RecordsServer) Status(ctx context.Context, req *nodepb.ShowRecordRequest) (*nodepb.RecordStatus, error) {
+	rec, err := s.FindRecord(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	out := s.statusFor(rec, s.ledger.State().Published(rec.GetSeq()))
+	if rec.GetEnded() == nil {
+		return out, nil
+	}
+	out.File, err = statusOf(s.ledger.State(), rec)
+	return out, err
+}
+
+// statusFor says how far a record got, given whether a published checkpoint covers it.
+func (s *Service) statusFor(rec *registrypb.Record, published bool) *nodepb.RecordStatus {
+	return &nodepb.RecordStatus{
+		Number: rec.GetNumber(), State: PhaseName(stateReached(rec, published)), LogSize: s.ledger.State().Size(),
+		EndedAtMillis: rec.GetEnded().GetAtMillis(), Successor: rec.GetEnded().GetSuccessor(),
+	}
+}
+
+// stateReached is [registry.StateOf], and knows of the certificate.
+func stateReached(rec *registrypb.Record, published bool) life.State {
+	state := registry.StateOf(rec)
+	if next, err := life.Next(state, life.Certify, nil); err == nil && published && rec.GetStatementSignature() != "" {
+		return next
+	}
+	return state
+}
+
+// statusOf renders the status file of a record that has ended.
+func statusOf(state *registry.State, rec *registrypb.Record) ([]byte, error) {
+	ended := rec.GetEnded()
+	cp, policy, err := checkpoint.CoveredBy(state, ended.GetSeq())
+	if err != nil {
+		return nil, fmt.Errorf("notice about record %s: %w", rec.GetNumber(), err)
+	}
+	network, err := state.Network()
+	if err != nil {
+		return nil, err
+	}
+	proof, err := state.ProveRecord(cp.GetSize(), ended.GetSeq())
+	if err != nil {
+		return nil, err
+	}
+	return certificate.BuildStatus(certificate.StatusInput{
+		Policy: policy, Kind: tlog.LeafKind(ended.GetKind()), Values: registry.NoticeValues(network.GetOrigin(), rec), Seed: ended.GetSeed(),
+		Hidden: ended.GetHidden(), Index: ended.GetSeq(), Hashes: proof, Checkpoint: cp.GetNote(),
+	})
+}

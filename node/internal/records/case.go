@@ -1,0 +1,194 @@
+package records
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"dengbei/node/identity"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/catalogue"
+	"dengbei/registry/intake"
+	"dengbei/registry/registrypb"
+)
+
+// CasePart is what a submission says of the case that its records are from. It is sealed to the centres of the agencies that it names, and to
+// those above them. The IDs of cases can be guessed, so not even a digest of one is in the registry: others see that a submission is part
+// of some case.
+type CasePart struct {
+	Case     string   `json:"case"`
+	Agencies []string `json:"agencies"`
+}
+
+// CasePadding is what the sealed text is filled up to a multiple of: its length tells little about how many take part.
+const CasePadding = 1 << 10
+
+// SealCase returns what the registry keeps of a submission's case, nil if there is none.
+func SealCase(state *registry.State, sub *intake.Submission) ([]byte, error) {
+	if sub.Case == "" {
+		return nil, nil
+	}
+	var codes []string
+	for _, agency := range sub.Agencies {
+		r, err := state.Registrant(agency)
+		if errors.Is(err, registry.ErrNotFound) {
+			return nil, &intake.RuleError{Rule: intake.RuleForm, Item: "agencies", What: fmt.Sprintf("%.80q is no registrant of this network", agency),
+				Way: "give the ID under which its centre has registered it, such as 330102/minzheng"}
+		}
+		if err != nil {
+			return nil, err
+		}
+		codes = append(codes, r.GetAuthority())
+	}
+	recipients, err := keyring.Readers(state, codes...)
+	if err != nil {
+		return nil, err
+	}
+	plain, err := json.Marshal(CasePart{sub.Case, sub.Agencies})
+	if err != nil {
+		return nil, fmt.Errorf("case: %w", err)
+	}
+	return identity.Seal(append(plain, bytes.Repeat([]byte(" "), CasePadding-len(plain)%CasePadding)...), recipients...)
+}
+
+// OpenCase returns what a record says of its case, if this centre may know it.
+func OpenCase(k *keyring.Keys, rec *registrypb.Record) (p CasePart, err error) {
+	plain, err := k.Unseal(rec.GetSealedCase())
+	if err == nil {
+		err = json.Unmarshal(plain, &p)
+	}
+	return p, err
+}
+
+// caseOf lets the catalogue find the records of a case.
+func caseOf(k *keyring.Keys, rec *registrypb.Record) string {
+	p, err := OpenCase(k, rec)
+	if err != nil {
+		return "" // sealed to others
+	}
+	return p.Case
+}
+
+// Names reports whether a part was handed in for a caller to see: it names his unit, or one whose records he may read.
+func (s *Service) Names(caller identity.Subject, p CasePart) bool {
+	return slices.ContainsFunc(p.Agencies, func(agency string) bool {
+		code, _, _ := strings.Cut(agency, "/")
+		return caller.Has(identity.Registrant) && agency == call.RegistrantOf(caller) || call.MayKnow(caller, s.cfg.Centre, code)
+	})
+}
+
+// Bounds of one case.
+const (
+	maxCaseRecords = 2_000
+	maxCaseParts   = 100 // of one agency, in an answer
+)
+
+// part is a registered record with what it says of its case.
+type part struct {
+	CasePart
+	rec *registrypb.Record
+}
+
+// Case lists who takes part in a case, and whose records are registered.
+func (s RecordsServer) Case(ctx context.Context, req *nodepb.CaseRequest) (*nodepb.CaseReply, error) {
+	caller := rpc.CallerOf(ctx).Subject
+	if req.GetId() == "" {
+		return nil, fmt.Errorf("which case? give its ID: %w", rpc.ErrInvalid)
+	}
+	if err := s.readCatalogue(ctx, req.GetLevel()); err != nil {
+		return nil, err
+	}
+	var parts []part
+	for filter := (catalogue.Filter{Case: req.GetId(), Limit: call.MaxPageSize}); len(parts) < maxCaseRecords; {
+		rows, _, err := s.catalogue.List(ctx, filter)
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range rows {
+			rec, err := s.ledger.State().RecordBySeq(row.Seq)
+			if err != nil {
+				return nil, err
+			}
+			if p, err := OpenCase(s.keys, rec); err == nil && p.Case == req.GetId() && s.Names(caller, p) {
+				parts = append(parts, part{p, rec})
+			}
+			filter.BeforeSeq = row.Seq
+		}
+		if len(rows) < call.MaxPageSize || filter.BeforeSeq == 0 {
+			break
+		}
+	}
+	slices.Reverse(parts)
+	reply := &nodepb.CaseReply{}
+	for _, together := range joined(parts) {
+		reply.Cases = append(reply.Cases, jointCase(together))
+	}
+	return reply, nil
+}
+
+// joined separates parts that have no agency in common: two offices may number their cases alike.
+func joined(parts []part) [][]part {
+	with := map[string]string{} // agency → one that takes part in the same case, up to one that stands for all of them
+	var first func(agency string) string
+	first = func(agency string) string {
+		if next, ok := with[agency]; ok && next != agency {
+			with[agency] = first(next)
+			return with[agency]
+		}
+		return agency
+	}
+	for _, p := range parts {
+		for _, agency := range p.Agencies {
+			with[first(agency)] = first(p.Agencies[0])
+		}
+	}
+	var out [][]part
+	place := map[string]int{}
+	for _, p := range parts {
+		of := first(p.Agencies[0])
+		i, ok := place[of]
+		if !ok {
+			i = len(out)
+			place[of], out = i, append(out, nil)
+		}
+		out[i] = append(out[i], p)
+	}
+	return out
+}
+
+// jointCase says of each agency that the parts of one case name who names it, and what it has registered.
+func jointCase(parts []part) *nodepb.JointCase {
+	by := map[string]*nodepb.Agency{}
+	out := &nodepb.JointCase{}
+	for _, p := range parts {
+		for _, id := range p.Agencies {
+			a := by[id]
+			if a == nil {
+				a = &nodepb.Agency{Registrant: id}
+				by[id] = a
+				out.Agencies = append(out.Agencies, a)
+			}
+			if from := p.rec.GetRegistrant(); from != id && !slices.Contains(a.GetNamedBy(), from) {
+				a.NamedBy = append(a.NamedBy, from)
+			}
+		}
+		a := by[p.rec.GetRegistrant()] // a description names its own registrant
+		if a == nil {
+			continue
+		}
+		if a.More = len(a.GetParts()) == maxCaseParts; !a.GetMore() {
+			a.Parts = append(a.Parts, &nodepb.CasePart{Number: p.rec.GetNumber(), RegisteredAtMillis: p.rec.GetRegisteredAtMillis(), State: PhaseName(registry.StateOf(p.rec))})
+		}
+	}
+	slices.SortFunc(out.Agencies, func(a, b *nodepb.Agency) int { return cmp.Compare(a.GetRegistrant(), b.GetRegistrant()) })
+	return out
+}

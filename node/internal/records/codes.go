@@ -1,0 +1,96 @@
+package records
+
+import (
+	"context"
+	"time"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/registry/fournature"
+	"dengbei/registry/intake"
+)
+
+// codeKey is what the catalogue finds an archival code (档号) by, as it finds a file by its digest.
+func codeKey(code string) digest.Digest { return digest.Of([]byte("dengbei/archival-code/v1 " + code)) }
+
+// CodesTime is how long the codes of one delivery are looked up, or gathered again.
+const CodesTime = 5 * time.Minute
+
+// Registered returns what looks up, for the inspection of a submission, whether an archival code is registered in the same fonds. Those of a record are
+// found some seconds after its registration.
+func (f *FileLists) Registered(ctx context.Context, sub *intake.Submission) func(record int, code string) (string, error) {
+	var until time.Time
+	var unread error
+	return func(record int, code string) (string, error) {
+		if until.IsZero() {
+			behind, err := f.IsBehind(ctx, sub.Registrant)
+			if err != nil {
+				return "", err
+			}
+			if behind {
+				unread = fournature.ErrUnread
+			}
+			until = time.Now().Add(CodesTime)
+		}
+		if time.Now().After(until) {
+			return "", fournature.ErrUnread
+		}
+		number, err := f.numberOf(ctx, sub.Registrant, code, sub.Records[record].Amends)
+		if err != nil {
+			return "", err
+		}
+		return number, unread
+	}
+}
+
+// IsBehind reports whether a registrant has records whose lists should have been entered long ago: they cannot be read, or the catalogue is being filled
+// anew.
+func (f *FileLists) IsBehind(ctx context.Context, registrant string) (bool, error) {
+	longAgo := time.Now().Add(-ListPause).UnixMilli()
+	watermark, err := f.catalogue.Watermark(ctx)
+	if err != nil {
+		return false, err
+	}
+	next, err := f.ledger.State().Records(watermark, 1)
+	if err != nil || len(next) > 0 && next[0].GetRegisteredAtMillis() < longAgo {
+		return err == nil, err
+	}
+	oldest, err := f.catalogue.OldestUnlisted(ctx, registrant)
+	return oldest != 0 && oldest < longAgo, err
+}
+
+// numberOf returns the number of a record in force, but for the one that is amended, that has an archival code in the fonds of a registrant.
+func (f *FileLists) numberOf(ctx context.Context, registrant, code, amended string) (string, error) {
+	const most = 1 << 16 // units that number their records from 1 have the same codes
+	state := f.ledger.State()
+	seqs, _, err := f.catalogue.Holding(ctx, codeKey(code), "", most)
+	if err != nil {
+		return "", err
+	}
+	for _, seq := range seqs {
+		rec, err := state.RecordBySeq(seq)
+		if err != nil {
+			return "", err
+		}
+		if rec.GetEnded() != nil || rec.GetNumber() == amended {
+			continue
+		}
+		if rec.GetRegistrant() == registrant {
+			return rec.GetNumber(), nil
+		}
+		own, err := state.Unit(registrant)
+		if err != nil {
+			return "", err
+		}
+		other, err := state.Unit(rec.GetRegistrant())
+		if err != nil {
+			return "", err
+		}
+		if own.GetFonds() != "" && own.GetFonds() == other.GetFonds() {
+			return rec.GetNumber(), nil
+		}
+	}
+	if len(seqs) == most {
+		return "", fournature.ErrUnread
+	}
+	return "", nil
+}

@@ -1,0 +1,47 @@
+package records
+
+import (
+	"context"
+	"slices"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/rpc"
+	"dengbei/registry/intake"
+	"dengbei/registry/registrypb"
+)
+
+// within reports whether something of a unit is within the limits of the caller. What cannot be found out is not.
+func (s *Service) within(ctx context.Context, unit string, public func() bool) bool {
+	l := rpc.CallerOf(ctx).Limits
+	if l.None() {
+		return true
+	}
+	u, err := s.ledger.State().Unit(unit)
+	return err == nil && l.Cover(unit, u.GetFonds(), true) && (!l.PublicOnly || public())
+}
+
+// RecordWithin reports whether the limits of the caller's account allow a record.
+func (s *Service) RecordWithin(ctx context.Context, rec *registrypb.Record) bool {
+	return s.within(ctx, rec.GetRegistrant(), func() bool { return s.labelOf(rec) == intake.SecrecyPublic })
+}
+
+// SubmissionWithin is about all records of a submission: they are shown and decided on together.
+func (s *Service) SubmissionWithin(ctx context.Context, id digest.Digest, unit string) bool {
+	return s.within(ctx, unit, func() (public bool) {
+		err := s.quarantine.Recall(ctx, id, func(sub *intake.Submission) error {
+			public = !slices.ContainsFunc(sub.Records, func(r intake.Record) bool { return r.Label() != intake.SecrecyPublic })
+			return nil
+		})
+		return err == nil && public
+	})
+}
+
+// labelOf returns the label of a record, empty if this centre cannot read it.
+func (s *Service) labelOf(rec *registrypb.Record) string {
+	hidden, err := s.keys.OpenHidden(rec.GetContent().GetSealed())
+	if err != nil {
+		return ""
+	}
+	return hidden.Fields[keyring.SealedLabel]
+}

@@ -1,0 +1,214 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"dengbei/node/alarm"
+	"dengbei/node/identity"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/job"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/catalogue"
+	"dengbei/registry/life"
+	"dengbei/registry/registrypb"
+)
+
+// unsealForCatalogue lets the catalogue show what this centre may know of a record. Most records of a large network are sealed to
+// others, and to find that out by trying costs as much as registering one.
+func unsealForCatalogue(centre string, k *keyring.Keys, rec *registrypb.Record) (catalogue.Details, bool) {
+	if !keyring.SealedTo(centre, rec.GetAuthority()) {
+		return catalogue.Details{}, false
+	}
+	hidden, err := k.OpenHidden(rec.GetContent().GetSealed())
+	if err != nil {
+		return catalogue.Details{}, false
+	}
+	title, files, size := hidden.Title()
+	return catalogue.Details{Title: title, Files: files, Bytes: size, Terms: hidden.Terms(), Batch: hidden.Fields[keyring.HiddenBatch], Form: hidden.PackageForm(), Converts: hidden.Fields[keyring.SealedConverts]}, files > 0 || size > 0
+}
+
+// CatalogueOptions lets a catalogue index what a centre may know of records. looked says when a record was last inspected.
+func CatalogueOptions(centre string, k *keyring.Keys, looked func(*registrypb.Record) (catalogue.Look, bool)) catalogue.Options {
+	return catalogue.Options{
+		Unseal: func(rec *registrypb.Record) (catalogue.Details, bool) { return unsealForCatalogue(centre, k, rec) },
+		Case:   func(rec *registrypb.Record) string { return caseOf(k, rec) },
+		Listed: func(rec *registrypb.Record) bool { return rec.GetAuthority() == centre },
+		Looked: looked,
+	}
+}
+
+// catalogueJob keeps the catalogue up with the state, also when a snapshot puts another state in its place.
+func (s *Service) catalogueJob() job.Job {
+	return job.Job{
+		Name: "catalogue", Every: time.Second, Failure: job.Alarm(alarm.Failure, "the catalogue does not follow the registry"),
+		Run: job.Plain(func(ctx context.Context) error { return s.catalogue.Follow(ctx, s.ledger.State()) }),
+	}
+}
+
+// AwaitCatalogue waits a moment until the catalogue has seen the log up to size.
+func (s *Service) AwaitCatalogue(ctx context.Context, size uint64) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	for {
+		changed := s.catalogue.Changed()
+		w, err := s.catalogue.Watermark(ctx)
+		if err != nil || w >= size {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return nil // the answer says how far it is
+		}
+	}
+}
+
+// readCatalogue has the catalogue be as new as a read wants it.
+func (s *Service) readCatalogue(ctx context.Context, level nodepb.ReadLevel) error {
+	if err := s.ledger.Await(ctx, level); err != nil {
+		return err
+	}
+	if level == nodepb.ReadLevel_LOCAL {
+		return nil
+	}
+	return s.AwaitCatalogue(ctx, s.ledger.State().Size())
+}
+
+// List answers from the catalogue and says how far that is.
+func (s RecordsServer) List(ctx context.Context, req *nodepb.ListRecordsRequest) (*nodepb.ListRecordsReply, error) {
+	if err := s.readCatalogue(ctx, req.GetLevel()); err != nil {
+		return nil, err
+	}
+	filter, err := s.filterOf(rpc.CallerOf(ctx).Subject, req)
+	if err != nil {
+		return nil, err
+	}
+	rows, watermark, err := s.listWithin(ctx, filter)
+	if err != nil {
+		return nil, err
+	}
+	reply := &nodepb.ListRecordsReply{Watermark: watermark}
+	if reply.Records, err = s.RecordPage(ctx, rows, call.MaxPageBytes); err != nil {
+		return nil, err
+	}
+	if n := len(reply.GetRecords()); n > 0 && (n == filter.Limit || n < len(rows)) {
+		reply.NextBeforeSeq = rows[n-1].Seq
+	}
+	return reply, nil
+}
+
+// listWithin lists what is within the caller's limits. It goes on until the page is full: where a shorter one ends would tell what was left out.
+func (s *Service) listWithin(ctx context.Context, f catalogue.Filter) (rows []catalogue.Row, _ uint64, _ error) {
+	if rpc.CallerOf(ctx).Limits.None() {
+		return s.catalogue.List(ctx, f)
+	}
+	want := f.Limit
+	for f.Limit = call.MaxPageSize; ; {
+		more, watermark, err := s.catalogue.List(ctx, f)
+		if err != nil {
+			return nil, 0, err
+		}
+		for _, row := range more {
+			rec, err := s.ledger.State().RecordBySeq(row.Seq)
+			if err != nil {
+				return nil, 0, err
+			}
+			if f.BeforeSeq = row.Seq; len(rows) < want && s.RecordWithin(ctx, rec) {
+				rows = append(rows, row)
+			}
+		}
+		if len(rows) == want || len(more) < f.Limit || f.BeforeSeq == 0 {
+			return rows, watermark, nil
+		}
+	}
+}
+
+// RecordPage returns what is known of the first rows, as many as have about so many bytes.
+func (s *Service) RecordPage(ctx context.Context, rows []catalogue.Row, sizeBytes int) (page []*nodepb.Record, err error) {
+	for _, row := range rows {
+		rec, err := s.ledger.State().RecordBySeq(row.Seq)
+		if err != nil {
+			return nil, err
+		}
+		v, err := s.recordView(ctx, rec)
+		if err != nil {
+			return nil, err
+		}
+		page = append(page, v)
+		if sizeBytes -= proto.Size(v); sizeBytes <= 0 {
+			break
+		}
+	}
+	return page, nil
+}
+
+// filterOf returns what a request selects and the caller may ask for.
+func (s *Service) filterOf(caller identity.Subject, req *nodepb.ListRecordsRequest) (catalogue.Filter, error) {
+	f := catalogue.Filter{
+		Registrant: req.GetRegistrant(), Class: req.GetClass(), Case: req.GetCase(), Batch: req.GetBatch(), Form: req.GetForm(), FileFormat: req.GetFileFormat(), Text: req.GetText(), Since: req.GetSinceMillis(), Until: req.GetUntilMillis(),
+		BeforeSeq: req.GetBeforeSeq(), Limit: int(cmp.Or(req.GetLimit(), call.DefaultPageSize)),
+	}
+	if caller.Has(identity.Registrant) {
+		f.Registrant = call.RegistrantOf(caller)
+	}
+	if err := s.MaySearch(caller, req.GetText()+req.GetCase()+req.GetBatch()+req.GetForm()+req.GetFileFormat()); err != nil {
+		return f, err
+	}
+	if f.Limit > call.MaxPageSize {
+		return f, fmt.Errorf("at most %d records in one answer, ask for the next page: %w", call.MaxPageSize, rpc.ErrInvalid)
+	}
+	switch area, authority := req.GetArea(), req.GetAuthority(); {
+	case area != "" && authority != "":
+		return f, fmt.Errorf("area %s and authority %s: name one of them: %w", area, authority, rpc.ErrInvalid)
+	case area != "":
+		codes, err := registry.Area(area)
+		if err != nil {
+			return f, err
+		}
+		f.Authorities = codes
+	case authority != "":
+		f.Authorities = []string{authority}
+	}
+	switch state := life.State(strings.ToUpper(req.GetState())); state {
+	case life.None:
+	case life.Superseded:
+		f.Ended = catalogue.Superseded
+	case life.Cancelled:
+		f.Ended = catalogue.Cancelled
+	case life.Destroyed:
+		f.Ended = catalogue.Destroyed
+	case life.Registered, life.Certified:
+		f.Ended = catalogue.InForce
+		covered, err := s.ledger.State().LatestCheckpoint()
+		if err != nil && !errors.Is(err, registry.ErrNotFound) {
+			return f, err
+		}
+		if size := covered.GetSize(); state == life.Registered {
+			f.FromSeq = size
+		} else {
+			f.ToSeq = &size
+		}
+	default:
+		return f, fmt.Errorf("state %q: want registered, certified, superseded, cancelled or destroyed: %w", req.GetState(), rpc.ErrInvalid)
+	}
+	return f, nil
+}
+
+// MaySearch keeps people of other centres from finding out by search what they may not read: the catalogue knows every
+// title, case and batch that this node can open.
+func (s *Service) MaySearch(caller identity.Subject, text string) error {
+	if text == "" || caller.Has(identity.Registrant) || caller.Code == s.cfg.Centre || registry.Supervises(caller.Code, s.cfg.Centre) {
+		return nil
+	}
+	return fmt.Errorf("%s searches titles, cases, batches and forms at centre %s, not at %s: %w", caller, caller.Code, s.cfg.Centre, rpc.ErrDenied)
+}

@@ -1,0 +1,197 @@
+package records
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/identity"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/life"
+	"dengbei/registry/registrypb"
+)
+
+// RecordsOf returns what was registered of a submission: by the centre, or else by the first other one.
+func RecordsOf(state *registry.State, centre string, id digest.Digest) ([]*registrypb.Record, error) {
+	codes, err := state.AuthoritiesOf(id.Bytes())
+	if err != nil {
+		return nil, err
+	}
+	if len(codes) == 0 {
+		return nil, fmt.Errorf("submission %s: %w", id.Hex(), registry.ErrNotFound)
+	}
+	if !slices.Contains(codes, centre) {
+		centre = codes[0]
+	}
+	return state.RecordsBySubmission(centre, id.Bytes())
+}
+
+// FindRecord returns the record of a number, or the first of a submission ID.
+func (s *Service) FindRecord(ctx context.Context, req *nodepb.ShowRecordRequest) (*registrypb.Record, error) {
+	if err := s.ledger.Await(ctx, req.GetLevel()); err != nil {
+		return nil, err
+	}
+	state := s.ledger.State()
+	rec, err := state.RecordByNumber(req.GetNumber())
+	if errors.Is(err, registry.ErrNumber) {
+		if id, parseErr := digest.Parse(req.GetNumber()); parseErr == nil {
+			var records []*registrypb.Record
+			if records, err = RecordsOf(state, s.cfg.Centre, id); err == nil {
+				rec = records[0]
+			}
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if caller := rpc.CallerOf(ctx).Subject; caller.Has(identity.Registrant) && rec.GetRegistrant() != call.RegistrantOf(caller) {
+		return nil, fmt.Errorf("record %s: %w", req.GetNumber(), rpc.ErrNotFound)
+	}
+	if !s.RecordWithin(ctx, rec) {
+		return nil, fmt.Errorf("record %s is outside the limits of this account: %w", req.GetNumber(), rpc.ErrDenied)
+	}
+	return rec, nil
+}
+
+// Opener returns what opens the hidden fields of a record for a caller: this node's keys for its own people, for those of
+// the centres above the record's, and for the registrant itself; nothing for others, who learn what their own centre
+// could tell them.
+func (s *Service) Opener(caller identity.Subject, rec *registrypb.Record) *keyring.Keys {
+	own := caller.Has(identity.Registrant) && rec.GetRegistrant() == call.RegistrantOf(caller)
+	if own || call.MayKnow(caller, s.cfg.Centre, rec.GetAuthority()) {
+		return s.keys
+	}
+	return nil
+}
+
+// Show returns a record with its copies.
+func (s RecordsServer) Show(ctx context.Context, req *nodepb.ShowRecordRequest) (*nodepb.Record, error) {
+	rec, err := s.FindRecord(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	hidden := s.hidden(ctx, rec)
+	v, err := s.recordViewWith(ctx, rec, hidden)
+	if err != nil {
+		return nil, err
+	}
+	if rec.GetAuthority() == s.cfg.Centre {
+		if v.CarrierSets, err = s.offsite.CarrierSets(rec); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.conversions(ctx, rec, hidden, v); err != nil {
+		return nil, err
+	}
+	if v.Versions, err = versions(s.ledger.State(), rec); err != nil || req.GetEvents() == 0 {
+		return v, err
+	}
+	events, err := s.ledger.State().Events(rec, int(min(req.GetEvents(), ledger.MaxEvents)))
+	caller := rpc.CallerOf(ctx).Subject
+	for _, e := range events {
+		k := s.Opener(caller, rec)
+		if caller.Has(identity.Registrant) && e.GetKind() == string(life.Verified) && e.GetRepository() == "" {
+			k = nil // a court may not want the registrant to know that it asks, and why
+		}
+		v.Events = append(v.Events, ledger.EventOf(k, e))
+	}
+	return v, err
+}
+
+// maxVersions bounds how far a chain of amendments is followed in either direction.
+const maxVersions = 100
+
+// versions returns the chain of amendments that a record stands in, oldest first, or nothing if it stands alone.
+func versions(state *registry.State, rec *registrypb.Record) ([]*nodepb.Version, error) {
+	var out []*nodepb.Version
+	add := func(r *registrypb.Record) {
+		out = append(out, &nodepb.Version{Number: r.GetNumber(), RegisteredAtMillis: r.GetRegisteredAtMillis(), State: PhaseName(registry.StateOf(r))})
+	}
+	var err error
+	for r := rec; len(out) < maxVersions && r.GetContent().GetAmendment() != nil; {
+		if r, err = state.RecordBySeq(r.GetContent().GetAmendment().GetSeq()); err != nil {
+			return nil, err
+		}
+		add(r)
+	}
+	slices.Reverse(out)
+	add(rec)
+	for r := rec; len(out) < 2*maxVersions && r.GetEnded().GetSuccessor() != ""; {
+		if r, err = state.RecordByNumber(r.GetEnded().GetSuccessor()); err != nil {
+			return nil, err
+		}
+		add(r)
+	}
+	if len(out) == 1 {
+		return nil, nil
+	}
+	return out, nil
+}
+
+// hidden returns the hidden fields of a record, nil if the caller may not know them or this node cannot open them. Opening takes as long
+// as all the rest of showing a record.
+func (s *Service) hidden(ctx context.Context, rec *registrypb.Record) *keyring.Hidden {
+	h, err := s.Opener(rpc.CallerOf(ctx).Subject, rec).OpenHidden(rec.GetContent().GetSealed())
+	if err != nil {
+		return nil
+	}
+	return &h
+}
+
+func (s *Service) recordView(ctx context.Context, rec *registrypb.Record) (*nodepb.Record, error) {
+	return s.recordViewWith(ctx, rec, s.hidden(ctx, rec))
+}
+
+func (s *Service) recordViewWith(ctx context.Context, rec *registrypb.Record, hidden *keyring.Hidden) (*nodepb.Record, error) {
+	state := s.ledger.State()
+	v := &nodepb.Record{Record: rec, AppliedIndex: state.Applied(), Title: rec.GetContent().GetTitle()}
+	if hidden != nil {
+		v.Title, v.Files, v.SizeBytes = hidden.Title()
+	}
+	v.Undisclosed = v.GetFiles() == 0 // a record has a file
+	if owner, err := state.Member(rec.GetAuthority()); err == nil {
+		v.Copies = append(v.Copies, &nodepb.Copy{
+			Centre: owner.GetCode(), ServerId: registry.MemberID(owner), Owner: true, VerifiedAtMillis: rec.GetRegisteredAtMillis(), Domain: owner.GetDomain(),
+		})
+	}
+	copies, err := state.OffsiteCopies(rec)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range copies {
+		x := &nodepb.Copy{Centre: c.GetHolder(), ServerId: registry.ServerID(c.GetHolder(), c.GetHolderSerial()), VerifiedAtMillis: c.GetVerifiedAtMillis()}
+		if m, err := state.Member(c.GetHolder()); err == nil {
+			x.Domain = m.GetDomain()
+		}
+		v.Copies = append(v.Copies, x)
+	}
+	v.Published = state.Published(rec.GetSeq())
+	v.State = PhaseName(stateReached(rec, v.GetPublished()))
+	v.Cancellation = CancellationOf(s.Opener(rpc.CallerOf(ctx).Subject, rec), rec)
+	return v, nil
+}
+
+// Certificate renders a record's certificate.
+func (s RecordsServer) Certificate(ctx context.Context, req *nodepb.ShowRecordRequest) (*nodepb.CertificateReply, error) {
+	rec, err := s.FindRecord(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	b, _, err := checkpoint.CertificateOf(s.ledger.State(), s.Opener(rpc.CallerOf(ctx).Subject, rec), rec)
+	if err != nil {
+		return nil, err
+	}
+	reply := &nodepb.CertificateReply{Certificate: b, Number: rec.GetNumber(), Status: s.statusFor(rec, true)}
+	if rec.GetAuthority() == s.cfg.Centre {
+		reply.Title = s.cfg.CertificateTitle
+	}
+	return reply, nil
+}

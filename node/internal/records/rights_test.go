@@ -1,0 +1,80 @@
+package records
+
+import (
+	"errors"
+	"testing"
+
+	"dengbei/node/config"
+	"dengbei/node/identity"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry/registrypb"
+)
+
+// A node opens sealed fields for those who could open them at their own centre.
+func TestOpenerAndSearchGoByTheCallersCentre(t *testing.T) {
+	n := &Service{cfg: config.Config{Centre: "330102"}, keys: &keyring.Keys{}}
+	rec := &registrypb.Record{Authority: "330102", Registrant: "330102/unit"}
+	who := func(code, account string, role identity.Role) identity.Subject {
+		return identity.Subject{Network: "test", Code: code, Serial: 1, Account: account, Roles: []identity.Role{role}}
+	}
+	for _, tt := range []struct {
+		name          string
+		who           identity.Subject
+		opens, search bool
+	}{
+		{"its own registrar", who("330102", "registrar", identity.Registrar), true, true},
+		{"the city above", who("330100", "registrar", identity.Registrar), true, true},
+		{"the province above", who("330000", "custodian", identity.Custodian), true, true},
+		{"another county", who("330282", "registrar", identity.Registrar), false, false},
+		{"a county of the same city", who("330105", "operator", identity.Operator), false, false},
+		{"another city", who("330200", "operator", identity.Operator), false, false},
+		{"the registrant", who("330102", "unit", identity.Registrant), true, true},
+		{"another registrant, whom the filter keeps to its own", who("330102", "other", identity.Registrant), false, true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			if got := n.Opener(tt.who, rec) != nil; got != tt.opens {
+				t.Errorf("opener opens: %t; want %t", got, tt.opens)
+			}
+			if err := n.MaySearch(tt.who, "名单"); (err == nil) != tt.search || err != nil && !errors.Is(err, rpc.ErrDenied) {
+				t.Errorf("maySearch = %v; want allowed %t", err, tt.search)
+			}
+			if err := n.MaySearch(tt.who, ""); err != nil {
+				t.Errorf("maySearch without a text = %v", err)
+			}
+		})
+	}
+	province := &Service{cfg: config.Config{Centre: "330000"}, keys: &keyring.Keys{}}
+	if province.Opener(who("330282", "registrar", identity.Registrar), rec) != nil {
+		t.Error("the province's node opens a county's record for another county")
+	}
+	if province.Opener(who("330102", "registrar", identity.Registrar), rec) == nil {
+		t.Error("the province's node does not open a record for its own authority")
+	}
+}
+
+// An authority answers its own people; those of other centres ask at their own node, whatever their role.
+func TestVerificationsAreForTheCentresOwnPeople(t *testing.T) {
+	n := &Service{cfg: config.Config{Centre: "330102", AutomaticVerification: true}, keys: &keyring.Keys{}}
+	s := VerificationsServer{Service: n}
+	for _, who := range []identity.Subject{
+		{Network: "test", Code: "330100", Serial: 1, Account: "registrar", Roles: []identity.Role{identity.Registrar}}, // above it
+		{Network: "test", Code: "330282", Serial: 1, Account: "unit", Roles: []identity.Role{identity.Registrant}},
+	} {
+		ctx := rpc.WithCaller(t.Context(), identity.Peer{Subject: who, Verified: true})
+		for name, call := range map[string]func() error{
+			"Ask": func() error {
+				_, err := s.Ask(ctx, &nodepb.AskRequest{Question: &nodepb.Question{Number: "1", Purpose: "x"}})
+				return err
+			},
+			"List":   func() error { _, err := s.List(ctx, &nodepb.ListVerificationsRequest{}); return err },
+			"Show":   func() error { _, err := s.Show(ctx, &nodepb.ShowVerificationRequest{}); return err },
+			"Decide": func() error { _, err := s.Decide(ctx, &nodepb.DecideVerificationRequest{}); return err },
+		} {
+			if err := call(); !errors.Is(err, rpc.ErrDenied) {
+				t.Errorf("%s by %s = %v; want ErrDenied", name, who, err)
+			}
+		}
+	}
+}

@@ -1,0 +1,222 @@
+package records
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"dengbei/node/identity"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+	"dengbei/registry/supervision"
+)
+
+type SupervisionServer struct {
+	nodepb.UnimplementedSupervisionServer
+	*Service
+}
+
+// Names of what is sealed with a step.
+const (
+	sealedStep       = "step"
+	sealedSupervised = "unit"
+)
+
+// openMatter returns a matter with so many of its first steps, for the caller and for the rules. It is nil if it is another unit's.
+func (s *Service) openMatter(ctx context.Context, steps []*registrypb.Step, first int) (m *nodepb.Matter, plain []supervision.Step) {
+	caller, last := rpc.CallerOf(ctx).Subject, steps[len(steps)-1]
+	m = &nodepb.Matter{Id: hex.EncodeToString(last.GetMatter()), State: last.GetKind(), UntilMillis: last.GetUntilMillis()}
+	m.Next = slices.DeleteFunc(supervision.Next(last.GetKind()), func(kind string) bool { return !mayStep(caller, kind) })
+	for _, step := range steps[:first] {
+		var x supervision.Step
+		hidden, err := s.keys.OpenHidden(step.GetSealed())
+		if err == nil {
+			err = json.Unmarshal([]byte(hidden.Fields[sealedStep]), &x)
+		}
+		if m.Unit = hidden.Fields[sealedSupervised]; caller.Has(identity.Registrant) && call.RegistrantOf(caller) != m.GetUnit() {
+			return nil, nil
+		}
+		if err != nil { // the key was lost: that there is such a matter is all that is left
+			x, m.Next = supervision.Step{Kind: step.GetKind()}, nil
+		}
+		plain, m.Steps = append(plain, x), append(m.Steps, &nodepb.MatterStep{
+			Kind: x.Kind, Text: x.Text, UntilMillis: step.GetUntilMillis(), Requirement: x.Requirement, Result: x.Result, Evidence: x.Evidence,
+			By: hidden.Fields[sealedBy], AtMillis: step.GetRegisteredAtMillis(),
+		})
+	}
+	return m, plain
+}
+
+// mayStep lets a registrar also note a reply that has come on paper.
+func mayStep(caller identity.Subject, kind string) bool {
+	return caller.Has(identity.Registrar) || caller.Has(identity.Registrant) && kind == supervision.Reply
+}
+
+// List implements [nodepb.SupervisionServer].
+func (s SupervisionServer) List(ctx context.Context, req *nodepb.ListMattersRequest) (*nodepb.ListMattersReply, error) {
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return nil, err
+	}
+	all, err := s.ledger.State().Matters(s.cfg.Centre, nil)
+	reply := &nodepb.ListMattersReply{}
+	for _, steps := range slices.Backward(all) {
+		if req.GetKind() != "" && req.GetKind() != steps[0].GetKind() || req.GetAfter() != "" && hex.EncodeToString(steps[0].GetMatter()) >= req.GetAfter() {
+			continue
+		}
+		if len(reply.GetMatters()) == call.DefaultPageSize {
+			reply.NextAfter = reply.GetMatters()[call.DefaultPageSize-1].GetId()
+			break
+		}
+		if m, _ := s.openMatter(ctx, steps, 1); m != nil {
+			reply.Matters = append(reply.Matters, m)
+		}
+	}
+	return reply, err
+}
+
+// Show implements [nodepb.SupervisionServer].
+func (s SupervisionServer) Show(ctx context.Context, req *nodepb.ShowMatterRequest) (*nodepb.Matter, error) {
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return nil, err
+	}
+	_, m, _, err := s.findMatter(ctx, req.GetId())
+	return m, err
+}
+
+func (s *Service) findMatter(ctx context.Context, text string) (id []byte, _ *nodepb.Matter, _ []supervision.Step, _ error) {
+	if id, err := hex.DecodeString(text); err == nil && len(id) == registry.VerificationIDBytes {
+		all, err := s.ledger.State().Matters(s.cfg.Centre, id)
+		if err != nil {
+			return nil, nil, nil, err
+		}
+		for _, steps := range all {
+			if m, plain := s.openMatter(ctx, steps, len(steps)); m != nil {
+				return id, m, plain, nil
+			}
+		}
+	}
+	return nil, nil, nil, fmt.Errorf("matter %.40q: %w", text, rpc.ErrNotFound)
+}
+
+var errUnseenSteps = fmt.Errorf("the matter has steps that you have not seen: look at it again: %w", rpc.ErrState)
+
+// Add implements [nodepb.SupervisionServer].
+func (s SupervisionServer) Add(ctx context.Context, req *nodepb.AddStepRequest) (_ *nodepb.Matter, err error) {
+	caller, x := rpc.CallerOf(ctx).Subject, req.GetStep()
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return nil, err
+	}
+	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		return nil, err
+	}
+	id, m, before := ledger.NewDatedID(time.Now()), &nodepb.Matter{Unit: req.GetUnit()}, []supervision.Step(nil)
+	if req.GetId() != "" {
+		if id, m, before, err = s.findMatter(ctx, req.GetId()); err != nil {
+			return nil, err
+		}
+	}
+	if int(req.GetSeen()) != len(before) {
+		return nil, errUnseenSteps
+	}
+	step := supervision.Step{Kind: x.GetKind(), Text: x.GetText(), Until: call.TimeOf(x.GetUntilMillis()), Requirement: x.GetRequirement(),
+		Result: x.GetResult(), Evidence: x.GetEvidence()}
+	if err := supervision.Check(before, step, time.Now()); err != nil {
+		return nil, err
+	}
+	if !mayStep(caller, step.Kind) {
+		return nil, fmt.Errorf("a %s is for the authority: %w", step.Kind, rpc.ErrDenied)
+	}
+	if err := s.checkEvidence(m.GetUnit(), step.Evidence); err != nil {
+		return nil, err
+	}
+	plain, err := json.Marshal(step)
+	if err != nil {
+		return nil, err
+	}
+	c := &registrypb.Step{Centre: s.cfg.Centre, Matter: id, Number: req.GetSeen() + 1, Kind: step.Kind, UntilMillis: x.GetUntilMillis()}
+	hidden := keyring.Hidden{Fields: map[string]string{sealedStep: string(plain), sealedSupervised: m.GetUnit(), sealedBy: AskerOf(caller)}}
+	if c.Sealed, err = s.keys.SealHidden(s.ledger.State(), hidden); err != nil {
+		return nil, err
+	}
+	return s.putStep(ctx, c)
+}
+
+func (s *Service) checkEvidence(unit string, numbers []string) error {
+	state := s.ledger.State()
+	if u, err := state.Unit(unit); err != nil || !s.ownUnit(u) {
+		return fmt.Errorf("unit %.80q is none of this authority's, see `dengbei registrant list`: %w", unit, cmp.Or(err, rpc.ErrNotFound))
+	}
+	for _, number := range numbers {
+		rec, err := state.RecordByNumber(number)
+		if err != nil && !errors.Is(err, registry.ErrNotFound) {
+			return err
+		}
+		if rec.GetRegistrant() != unit {
+			return fmt.Errorf("evidence %s is no record of %s: %w", number, unit, rpc.ErrNotFound)
+		}
+	}
+	return nil
+}
+
+// putStep registers a step, unless somebody else's has taken its number.
+func (s *Service) putStep(ctx context.Context, c *registrypb.Step) (*nodepb.Matter, error) {
+	if _, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutStep{PutStep: c}}); err != nil {
+		return nil, err
+	}
+	all, err := s.ledger.State().Matters(c.GetCentre(), c.GetMatter())
+	if err != nil || len(all) == 0 || len(all[0]) < int(c.GetNumber()) {
+		return nil, fmt.Errorf("look at matter %x in a moment: %w", c.GetMatter(), cmp.Or(err, rpc.ErrOutcomeUnknown))
+	}
+	if !bytes.Equal(all[0][c.GetNumber()-1].GetSealed(), c.GetSealed()) {
+		return nil, errUnseenSteps
+	}
+	m, _ := s.openMatter(ctx, all[0], len(all[0]))
+	return m, nil
+}
+
+// DueMatters are checks whose term is near, and those in which it is the authority's turn.
+func (s *Service) DueMatters(_, horizon time.Time) (items []*nodepb.DueItem, _ error) {
+	all, err := s.ledger.State().Matters(s.cfg.Centre, nil)
+	for _, steps := range all {
+		last := steps[len(steps)-1]
+		if steps[0].GetKind() != supervision.Plan || last.GetKind() == supervision.Closure || last.GetUntilMillis() > horizon.UnixMilli() {
+			continue
+		}
+		if _, lost := s.keys.OpenHidden(last.GetSealed()); lost != nil { // without its key nobody can take a step
+			continue
+		}
+		item := &nodepb.DueItem{Kind: "supervision", Subject: hex.EncodeToString(last.GetMatter()), UntilMillis: last.GetUntilMillis(),
+			Text: "a check of a unit stands at its " + last.GetKind() + ": see `dengbei supervision show`"}
+		if item.GetUntilMillis() == 0 {
+			item.SinceMillis = last.GetRegisteredAtMillis()
+		}
+		items = append(items, item)
+	}
+	return items, err
+}
+
+// DueNotices are those that the calling unit has to reply to.
+func (s *Service) DueNotices(ctx context.Context) (items []*nodepb.DueItem, _ error) {
+	all, err := s.ledger.State().Matters(s.cfg.Centre, nil)
+	for _, steps := range all {
+		if steps[len(steps)-1].GetKind() != supervision.Notice {
+			continue
+		}
+		if m, _ := s.openMatter(ctx, steps, 1); m != nil {
+			items = append(items, &nodepb.DueItem{Kind: "supervision", Subject: m.GetId(), UntilMillis: m.GetUntilMillis(),
+				Text: "a notice to mend: see `dengbei supervision show`, and answer with `dengbei supervision add reply`"})
+		}
+	}
+	return items, err
+}

@@ -1,0 +1,130 @@
+package records
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"time"
+
+	"dengbei/node/nodepb"
+	"dengbei/registry"
+)
+
+// Deadlines returns the configured deadlines for records.
+func (s *Service) Deadlines() registry.Deadlines {
+	return registry.Deadlines{CaseYears: s.cfg.CaseDeadlineYears, LookBackYears: s.cfg.LookBackYears}
+}
+
+// tallied gathers items of which a list would be too long: one for each kind and registrant, with what is due first.
+type tallied map[[2]string]*nodepb.DueItem
+
+func (t tallied) add(kind, registrant string, until time.Time, count uint64, text string) {
+	item := t[[2]string{kind, registrant}]
+	if item == nil {
+		item = &nodepb.DueItem{Kind: kind, Subject: registrant, UntilMillis: until.UnixMilli(), Text: text}
+		t[[2]string{kind, registrant}] = item
+	}
+	item.Count = uint32(min(uint64(item.GetCount())+count, math.MaxUint32))
+	item.UntilMillis = min(item.GetUntilMillis(), until.UnixMilli())
+}
+
+func (t tallied) items() []*nodepb.DueItem {
+	return slices.SortedFunc(maps.Values(t), func(a, b *nodepb.DueItem) int {
+		return cmp.Or(cmp.Compare(a.GetKind(), b.GetKind()), cmp.Compare(a.GetSubject(), b.GetSubject()))
+	})
+}
+
+// DueCases are cases (办件) that were handed in and are not archived yet, though they have to be soon, or had to.
+func (s *Service) DueCases(_, horizon time.Time) ([]*nodepb.DueItem, error) {
+	all := s.Unsettled()
+	items := tallied{}
+	for _, sub := range all {
+		if sub.Completed.IsZero() {
+			continue
+		}
+		if until := s.Deadlines().Case(sub.Completed); until.Before(horizon) {
+			items.add("case", sub.Registrant, until, 1, "submissions with cases (办件) not archived yet: decide on them, or remind the registrant of what was returned")
+		}
+	}
+	return items.items(), nil
+}
+
+// remembered is how long after its day a term stays on the list: the node does not know whether people have acted on it.
+const remembered = 366 * 24 * time.Hour
+
+// DueTerms are records to be transferred to the archive, and records whose retention ends. Nothing is deleted for either.
+func (s *Service) DueTerms(ctx context.Context, now, horizon time.Time) ([]*nodepb.DueItem, error) {
+	codes, err := registry.Area(s.cfg.Centre)
+	if err != nil {
+		return nil, err
+	}
+	codes = slices.DeleteFunc(codes, func(code string) bool {
+		d, err := registry.CurrentDivision(code)
+		return err != nil || d.Code != s.cfg.Centre
+	})
+	here, err := registry.DivisionOf(s.cfg.Centre)
+	if err != nil {
+		return nil, err
+	}
+	formed, err := s.catalogue.Formed(ctx, codes)
+	if err != nil {
+		return nil, err
+	}
+	items, units := tallied{}, NewPriority(s.ledger)
+	for _, f := range formed {
+		add := func(kind string, until time.Time, text string) {
+			if until.Before(horizon) && until.After(now.Add(-remembered)) {
+				items.add(kind, f.Registrant, until, f.Records, text)
+			}
+		}
+		if units.Scope(f.Registrant) != registry.Voluntary {
+			add("transfer", registry.Transfer(f.Formed, f.Digitised, here.Level), "records to be transferred (移交) to the archive: agree on a day with the unit")
+		}
+		if f.Retention > 0 {
+			add("retention", s.Deadlines().Retention(f.Formed, f.Retention), "records whose retention term (保管期限) ends: see `dengbei disposal due`, and have them appraised (鉴定); nothing is deleted by itself")
+		}
+	}
+	return items.items(), nil
+}
+
+// DueUnits are applications to decide on, credentials that end, and annual reports of last year that are missing.
+func (s *Service) DueUnits(now, horizon time.Time) ([]*nodepb.DueItem, error) {
+	all, err := s.Units("")
+	if err != nil {
+		return nil, err
+	}
+	var items []*nodepb.DueItem
+	last := uint32(registry.Year(now.UnixMilli()) - 1)
+	missing := &nodepb.DueItem{Kind: "report", Subject: strconv.Itoa(int(last)), SinceMillis: registry.EndOfYear(int(last)).UnixMilli(),
+		Text: fmt.Sprintf("units have not handed in their annual report: see `dengbei report missing --year %d`", last)}
+	for _, u := range all {
+		if u.GetApplication() == registry.ApplicationOpen && u.GetUntilMillis() == 0 {
+			items = append(items, &nodepb.DueItem{Kind: "application", Subject: u.GetId(), SinceMillis: u.GetRegisteredAtMillis(),
+				Text: "applies to hand records in: see `dengbei registrant show`, then `dengbei registrant approve` or `refuse`"})
+		}
+		r, err := s.ledger.State().Registrant(u.GetId())
+		if err != nil && !errors.Is(err, registry.ErrNotFound) {
+			return nil, err
+		}
+		if until := r.GetCredentialUntilMillis(); until != 0 && until < horizon.UnixMilli() && u.GetUntilMillis() == 0 {
+			items = append(items, &nodepb.DueItem{Kind: "credential", Subject: u.GetId(), UntilMillis: until,
+				Text: "after it the unit cannot hand in: make it a new one with `dengbei registrant add --replace`"})
+		}
+		due, err := s.hasToReport(u, last)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := s.ledger.State().Report(last, u.GetId()); due && errors.Is(err, registry.ErrNotFound) {
+			missing.Count++
+		}
+	}
+	if missing.GetCount() > 0 {
+		items = append(items, missing)
+	}
+	return items, nil
+}

@@ -1,0 +1,105 @@
+package records
+
+import (
+	"context"
+	"crypto/ed25519"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"dengbei/node/internal/call"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+// Propose offers a unit an agreement. The one that it has binds until it has signed.
+func (s RegistrantsServer) Propose(ctx context.Context, req *nodepb.ProposeUnitAgreementRequest) (*nodepb.UnitEntry, error) {
+	d, err := s.draft(ctx, req.GetId(), registry.UnitProposed, "")
+	if err != nil {
+		return nil, err
+	}
+	d.unit.Proposal = &registrypb.UnitAgreement{
+		Id: req.GetAgreement(), Version: d.unit.GetVersion(), UntilMillis: req.GetUntilMillis(), Use: req.GetUse(), Drills: req.GetDrills(),
+	}
+	return s.putUnit(ctx, d)
+}
+
+// Agree takes a unit's signature under what was proposed to it.
+func (s RegistrantsServer) Agree(ctx context.Context, req *nodepb.AgreeRequest) (*nodepb.UnitEntry, error) {
+	d, err := s.draft(ctx, call.RegistrantOf(rpc.CallerOf(ctx).Subject), registry.UnitAgreed, "")
+	if err != nil {
+		return nil, err
+	}
+	if d.unit.GetProposal() == nil {
+		return nil, fmt.Errorf("no agreement waits for %s: %w", d.unit.GetId(), rpc.ErrState)
+	}
+	d.unit.Agreement, d.unit.Proposal = proto.CloneOf(d.unit.GetProposal()), nil
+	d.unit.Agreement.Signature = req.GetSignature()
+	return s.putUnit(ctx, d)
+}
+
+// Withdraw ends a unit's agreement, and what was proposed. That permits less, so either side does it alone.
+func (s RegistrantsServer) Withdraw(ctx context.Context, req *nodepb.ApplicationRequest) (*nodepb.UnitEntry, error) {
+	id, err := unitMeant(ctx, req.GetId())
+	if err != nil {
+		return nil, err
+	}
+	d, err := s.draft(ctx, id, registry.UnitWithdrawn, req.GetReason())
+	if err != nil {
+		return nil, err
+	}
+	if d.unit.GetAgreement() == nil && d.unit.GetProposal() == nil {
+		return nil, fmt.Errorf("%s has no agreement: %w", id, rpc.ErrState)
+	}
+	d.unit.Agreement, d.unit.Proposal = nil, nil
+	return s.putUnit(ctx, d)
+}
+
+// Permits reports whether a unit's agreement lets the archive open its records without a request for use: within the node for a drill, or else to
+// give them out. One that was signed with a key which was replaced since permits nothing: that may have been stolen.
+func (s *Service) Permits(unit string, drill bool) (bool, error) {
+	u, err := s.ledger.State().Unit(unit)
+	a := registry.Agreed(u, max(time.Now().UnixMilli(), s.ledger.State().NowMillis()))
+	if !a.GetUse() && !(drill && a.GetDrills()) {
+		return false, err
+	}
+	r, err := s.ledger.State().Registrant(unit)
+	return err == nil && ed25519.Verify(r.GetPublicKey(), registry.UnitAgreementStatement(unit, a), a.GetSignature()), err
+}
+
+// Permitted refuses to give out records without a request for use unless all their units permit that: a copy is no archive that was transferred.
+func (s *Service) Permitted(records []uint64) error {
+	asked := map[string]bool{}
+	for _, seq := range records {
+		rec, err := s.ledger.State().RecordBySeq(seq)
+		if err != nil {
+			return err
+		}
+		unit := rec.GetRegistrant()
+		if !asked[unit] {
+			if asked[unit], err = s.Permits(unit, false); err != nil {
+				return err
+			}
+		}
+		if !asked[unit] {
+			return fmt.Errorf("%s, whose record %s is, has signed no agreement with its present key that permits this (`dengbei registrant agreement`); %w",
+				unit, rec.GetNumber(), ErrNoUse)
+		}
+	}
+	return nil
+}
+
+// DueUnitAgreements are those that end.
+func (s *Service) DueUnitAgreements(now, horizon time.Time) (items []*nodepb.DueItem, _ error) {
+	units, err := s.Units("")
+	for _, u := range units {
+		if a := registry.Agreed(u, now.UnixMilli()); a != nil && registry.Agreed(u, horizon.UnixMilli()) == nil {
+			items = append(items, &nodepb.DueItem{Kind: "agreement", Subject: u.GetId(), UntilMillis: a.GetUntilMillis(),
+				Text: "propose the next one with `dengbei registrant agreement propose`"})
+		}
+	}
+	return items, err
+}

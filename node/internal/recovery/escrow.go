@@ -1,0 +1,97 @@
+package recovery
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+
+	"dengbei/node/identity"
+	"dengbei/node/internal/call"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+)
+
+// split is a secret whose shares are on their way to a disk. It is never written.
+type split struct {
+	id                string
+	secret            identity.Secret
+	threshold, shares uint32
+}
+
+// Split draws a secret, and gives it out as shares for the officers whom two people have named. Whoever asks never has the whole.
+func (s EscrowServer) Split(ctx context.Context, req *nodepb.SplitRequest) (*nodepb.SplitReply, error) {
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return nil, err
+	}
+	x := &split{id: rand.Text(), threshold: req.GetThreshold(), shares: uint32(len(req.GetOfficers()))}
+	if x.threshold < 2 || x.shares < x.threshold || x.shares > identity.MaxShares {
+		return nil, fmt.Errorf("%d of %d shares: want at least 2, of at most %d: %w", x.threshold, x.shares, identity.MaxShares, rpc.ErrInvalid)
+	}
+	secret, shares, err := identity.Split(s.network.GetNetwork(), s.cfg.Centre, int(x.shares), int(x.threshold))
+	if err != nil {
+		return nil, err
+	}
+	reply, seen := &nodepb.SplitReply{Split: x.id}, map[string]bool{}
+	for i, text := range req.GetOfficers() {
+		officer, err := identity.ParseRecipient(text)
+		if err != nil || seen[officer.String()] {
+			return nil, fmt.Errorf("officer %d: want an age recipient that gets no other share: %w", i+1, rpc.ErrInvalid)
+		}
+		seen[officer.String()] = true
+		sealed, err := identity.SealShare(shares[i], officer)
+		if err != nil {
+			return nil, err
+		}
+		reply.Shares = append(reply.Shares, sealed)
+	}
+	x.secret = secret
+	s.split.Store(x)
+	return reply, nil
+}
+
+// Escrow registers this centre's keys, encrypted under the secret of the newest split.
+func (s EscrowServer) Escrow(ctx context.Context, req *nodepb.EscrowRequest) (*nodepb.EscrowReply, error) {
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return nil, err
+	}
+	x := s.split.Load()
+	if x == nil || x.id != req.GetSplit() || !s.split.CompareAndSwap(x, nil) {
+		return nil, fmt.Errorf("the node has started anew since these shares were made, or has made others: split again: %w", rpc.ErrInvalid)
+	}
+	defer clear(x.secret[:])
+	if err := s.Service.Escrow(ctx, x.secret, x.threshold, x.shares); err != nil {
+		return nil, err
+	}
+	return &nodepb.EscrowReply{Network: s.network.GetNetwork(), Code: s.cfg.Centre}, nil
+}
+
+// Present takes an officer's share.
+func (s EscrowServer) Present(ctx context.Context, req *nodepb.PresentRequest) (*nodepb.PresentReply, error) {
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return nil, err
+	}
+	share, err := identity.ParseShare(req.GetShare())
+	if err == nil && (share.Network != s.network.GetNetwork() || share.Code != s.cfg.Centre) {
+		err = fmt.Errorf("it is of centre %s in network %s: %w", share.Code, share.Network, identity.ErrForeignShare)
+	}
+	reply := &nodepb.PresentReply{}
+	if err == nil {
+		reply.Accounts, err = s.ceremony.Present(rpc.CallerOf(ctx).Subject.Account, share)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
+	}
+	return reply, nil
+}
+
+// presented returns the secret of the shares that officers have presented.
+func (s *Service) presented() (identity.Secret, error) {
+	secret, err := s.ceremony.Secret(func(name string) bool {
+		a, _ := s.accounts.Get(name)
+		return a.Active()
+	})
+	if err != nil {
+		err = fmt.Errorf("%w; each officer brings his own with `dengbei escrow present`: %w", err, rpc.ErrInvalid)
+	}
+	return secret, err
+}

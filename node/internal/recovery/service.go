@@ -1,0 +1,86 @@
+// Package recovery brings a lost centre back, and prepares for that: key escrow, drills and the recovery plan. A recovery can be repeated at
+// any point, and counts a record as back only after comparing it with its certificate.
+package recovery
+
+import (
+	"log/slog"
+	"sync"
+	"sync/atomic"
+
+	"dengbei/node/account"
+	"dengbei/node/config"
+	"dengbei/node/escrow"
+	"dengbei/node/internal/incident"
+	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/job"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/offsite"
+	"dengbei/node/internal/preservation"
+	"dengbei/node/internal/records"
+	"dengbei/node/internal/storage"
+	"dengbei/node/nodepb"
+	"dengbei/registry/catalogue"
+)
+
+// Config is what a [Service] works with.
+type Config struct {
+	Node         config.Config
+	Log          *slog.Logger
+	Incidents    *incident.Reporter
+	Network      *nodepb.EnrolReply // as enrolment left it
+	Keys         *keyring.Keys
+	Accounts     *account.Store
+	Ledger       *ledger.Ledger
+	Outbox       *ledger.Outbox
+	Losses       *ledger.Losses
+	Documents    *storage.Documents
+	Repositories *storage.Repositories
+	Holdings     *storage.Holdings
+	Catalogue    *catalogue.Catalogue
+	Pipeline     *ingest.Pipeline
+	Offsite      *offsite.Service
+	Records      *records.Service
+	Preservation *preservation.Service
+}
+
+// Service escrows a centre's keys, runs drills, and recovers the centre. It is safe for concurrent use.
+type Service struct {
+	cfg          config.Config
+	log          *slog.Logger
+	incidents    *incident.Reporter
+	network      *nodepb.EnrolReply
+	keys         *keyring.Keys
+	accounts     *account.Store
+	ledger       *ledger.Ledger
+	outbox       *ledger.Outbox
+	losses       *ledger.Losses
+	docs         *storage.Documents
+	repos        *storage.Repositories
+	holdings     *storage.Holdings
+	catalogue    *catalogue.Catalogue
+	pipeline     *ingest.Pipeline
+	offsite      *offsite.Service
+	records      *records.Service
+	preservation *preservation.Service
+
+	split     atomic.Pointer[split]
+	ceremony  escrow.Ceremony
+	recoverMu sync.Mutex // held by a recovery
+	drilling  sync.Mutex // held by a drill
+}
+
+// New returns the service. Nothing runs before its jobs are started.
+func New(c Config) *Service {
+	return &Service{
+		cfg: c.Node, log: c.Log, incidents: c.Incidents, network: c.Network, keys: c.Keys, accounts: c.Accounts, ledger: c.Ledger,
+		outbox: c.Outbox, losses: c.Losses, docs: c.Documents, repos: c.Repositories, holdings: c.Holdings, catalogue: c.Catalogue,
+		pipeline: c.Pipeline, offsite: c.Offsite, records: c.Records, preservation: c.Preservation,
+	}
+}
+
+// Jobs returns the background jobs of the service.
+func (s *Service) Jobs() []job.Job { return []job.Job{s.drillJob()} }
+
+// EscrowServer answers the calls of the Backups service that split keys and recover with them.
+type EscrowServer struct{ *Service }

@@ -1,0 +1,56 @@
+// Package retrieval gives records back: it takes access requests and their approvals, and streams what an approved request covers. A
+// restore is recorded durably before its first byte leaves the node.
+package retrieval
+
+import (
+	"log/slog"
+
+	"dengbei/node/config"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/offsite"
+	"dengbei/node/internal/records"
+	"dengbei/node/internal/storage"
+	"dengbei/registry/catalogue"
+)
+
+// Config is what a [Service] works with.
+type Config struct {
+	Node         config.Config
+	Log          *slog.Logger
+	Keys         *keyring.Keys
+	Ledger       *ledger.Ledger
+	Outbox       *ledger.Outbox
+	Losses       *ledger.Losses
+	Repositories *storage.Repositories
+	Holdings     *storage.Holdings
+	Catalogue    *catalogue.Catalogue
+	Asks         *call.Limiter // bounds the requests of one account, which stay in the registry for ever
+	Offsite      *offsite.Service
+	Records      *records.Service
+}
+
+// Service answers access requests and restores records. It is safe for concurrent use.
+type Service struct {
+	cfg       config.Config
+	log       *slog.Logger
+	keys      *keyring.Keys
+	ledger    *ledger.Ledger
+	outbox    *ledger.Outbox
+	losses    *ledger.Losses
+	repos     *storage.Repositories
+	holdings  *storage.Holdings
+	catalogue *catalogue.Catalogue
+	asks      *call.Limiter
+	offsite   *offsite.Service
+	records   *records.Service
+}
+
+// New returns the service.
+func New(c Config) *Service {
+	return &Service{
+		cfg: c.Node, log: c.Log, keys: c.Keys, ledger: c.Ledger, outbox: c.Outbox, losses: c.Losses, repos: c.Repositories,
+		holdings: c.Holdings, catalogue: c.Catalogue, asks: c.Asks, offsite: c.Offsite, records: c.Records,
+	}
+}

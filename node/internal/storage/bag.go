@@ -1,0 +1,197 @@
+package storage
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/chunkstore/repository"
+	"dengbei/chunkstore/restore"
+	"dengbei/registry/intake"
+)
+
+// BagCheck reads bags as they lie in a repository and holds them to the digests that their certificates commit to.
+type BagCheck struct {
+	Repo *repository.Repository
+	SM3  bool // compute the SM3 of the payload too; the SHA-256 alone proves it
+}
+
+// Run checks the bag at a path of a snapshot: its payload manifests must be those wanted, every payload file what they list,
+// and the other files readable. It returns how much payload is as it should be, and joins what is wrong with the rest.
+func (c BagCheck) Run(ctx context.Context, snapshot digest.Digest, path string, want intake.BagDigests) (files, sizeBytes uint64, err error) {
+	root, bag, err := c.open(ctx, snapshot, path)
+	if err != nil {
+		return 0, 0, err
+	}
+	sums := map[string]*bagSums{}
+	for _, m := range []struct {
+		name string
+		want digest.Digest
+	}{{intake.BagManifestSHA256, want.ManifestSHA256}, {intake.BagManifestSM3, want.ManifestSM3}} {
+		if err := c.manifest(ctx, bag, m.name, m.want, sums); err != nil {
+			return 0, 0, fmt.Errorf("%s: %w", m.name, err)
+		}
+	}
+	var failed []error
+	err = restore.Walk(ctx, c.Repo, root, func(path string, node *repository.Node, err error) error {
+		if err == nil && node.Type != repository.TypeFile {
+			return nil
+		}
+		name := strings.TrimPrefix(path, "/")
+		payload := strings.HasPrefix(name, "data/")
+		switch listed := sums[name]; {
+		case err != nil:
+		case !payload:
+			err = c.Dump(ctx, node, io.Discard)
+		case listed == nil:
+			err = errors.New("is not listed in the manifests")
+		default:
+			listed.seen = true
+			err = c.file(ctx, node, listed)
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err != nil {
+			failed = append(failed, fmt.Errorf("%s: %w", name, err))
+		} else if payload {
+			files++
+			sizeBytes += node.SizeBytes
+		}
+		return nil
+	})
+	if err != nil {
+		failed = append(failed, err)
+	}
+	for name, listed := range sums {
+		if !listed.seen {
+			failed = append(failed, fmt.Errorf("%s is missing", name))
+		}
+	}
+	return files, sizeBytes, errors.Join(failed...)
+}
+
+// open loads the directory of a bag.
+func (c BagCheck) open(ctx context.Context, snapshot digest.Digest, path string) (root repository.ID, bag *repository.Tree, err error) {
+	at, err := restore.Find(ctx, c.Repo, snapshot, path)
+	if err != nil {
+		return root, nil, err
+	}
+	if at.Subtree == nil {
+		return root, nil, fmt.Errorf("%s is no directory", path)
+	}
+	bag, err = c.Repo.LoadTree(ctx, *at.Subtree)
+	return *at.Subtree, bag, err
+}
+
+// manifest reads a payload manifest of a bag, which must have the digest wanted, into sums.
+func (c BagCheck) manifest(ctx context.Context, bag *repository.Tree, name string, want digest.Digest, sums map[string]*bagSums) error {
+	return c.lines(ctx, bag, name, want, func(_ []byte, sum, path string) {
+		s := sums[path]
+		if s == nil {
+			s = &bagSums{}
+			sums[path] = s
+		}
+		if want.Algorithm() == digest.SM3 {
+			s.sm3 = sum
+		} else {
+			s.sha256 = sum
+		}
+	})
+}
+
+// lines gives each line of a payload manifest (RFC 8493, 2.1.3) as it stands, and the digest and path in it. They count only
+// if the error is nil: the manifest then has the digest wanted.
+func (c BagCheck) lines(ctx context.Context, bag *repository.Tree, name string, want digest.Digest, line func(raw []byte, sum, path string)) error {
+	node := bag.Find(name)
+	if node == nil || node.Type != repository.TypeFile {
+		return errors.New("is missing")
+	}
+	if node.SizeBytes > maxBagManifestBytes {
+		return fmt.Errorf("%d bytes, at most %d", node.SizeBytes, maxBagManifestBytes)
+	}
+	decode := strings.NewReplacer("%0A", "\n", "%0a", "\n", "%0D", "\r", "%0d", "\r", "%25", "%")
+	h := want.Algorithm().New()
+	var rest []byte // begun in the blob before
+	_, err := copyContent(ctx, c.Repo, node, func(b []byte) error {
+		h.Write(b)
+		rest = append(rest, b...)
+		whole := rest[:bytes.LastIndexByte(rest, '\n')+1]
+		for raw := range bytes.Lines(whole) {
+			sum, path, ok := strings.Cut(string(raw[:len(raw)-1]), "  ")
+			if !ok || len(sum) != 2*digest.Size {
+				return fmt.Errorf("line %q is no digest and path", raw)
+			}
+			line(raw, sum, decode.Replace(path))
+		}
+		rest = append(rest[:0], rest[len(whole):]...)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if got := digest.FromHash(want.Algorithm(), h); got != want {
+		return fmt.Errorf("is %s, the certificate says %s", got.Hex(), want.Hex())
+	}
+	if len(rest) > 0 {
+		return fmt.Errorf("ends with %q instead of a whole line", rest)
+	}
+	return nil
+}
+
+// file compares the content of a payload file with the digests listed for it.
+func (c BagCheck) file(ctx context.Context, node *repository.Node, listed *bagSums) error {
+	var sha, sm string
+	switch {
+	case c.SM3:
+		pair := digest.NewPair()
+		if err := c.Dump(ctx, node, pair); err != nil {
+			return err
+		}
+		a, b := pair.Sums()
+		sha, sm = a.Hex(), b.Hex()
+	case len(node.Content) == 1:
+		// The name of its only blob is the digest of the file, and the blob is held to it.
+		if err := c.Dump(ctx, node, io.Discard); err != nil {
+			return err
+		}
+		sha, sm = node.Content[0].Digest().Hex(), listed.sm3
+	default:
+		h := digest.SHA256.New()
+		if err := c.Dump(ctx, node, h); err != nil {
+			return err
+		}
+		sha, sm = digest.FromHash(digest.SHA256, h).Hex(), listed.sm3
+	}
+	if sha != listed.sha256 || sm != listed.sm3 {
+		return errors.New("content differs from the certified digests")
+	}
+	return nil
+}
+
+// Dump writes the content of a file to w. Blobs are loaded ahead where there are several.
+func (c BagCheck) Dump(ctx context.Context, node *repository.Node, w io.Writer) error {
+	if len(node.Content) > 1 {
+		if err := restore.Dump(ctx, c.Repo, node, w); err != nil {
+			return Unreadable(err)
+		}
+		return nil
+	}
+	_, err := copyContent(ctx, c.Repo, node, func(b []byte) error {
+		_, err := w.Write(b)
+		return err
+	})
+	return err
+}
+
+type bagSums struct {
+	sha256, sm3 string
+	seen        bool
+}
+
+// maxBagManifestBytes bounds what is read of a bag manifest.
+const maxBagManifestBytes = 512 << 20

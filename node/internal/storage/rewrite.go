@@ -1,0 +1,216 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"dengbei/chunkstore"
+	"dengbei/chunkstore/digest"
+	"dengbei/chunkstore/removal"
+	"dengbei/chunkstore/repository"
+	"dengbei/node/identity"
+	"dengbei/node/internal/datadir"
+	"dengbei/registry/registrypb"
+)
+
+// Pauser holds up the backup and registration of submissions while a repository is rewritten.
+type Pauser interface {
+	// WhilePaused calls f, or returns an error that names the repository if registration cannot pause now.
+	WhilePaused(repository string, f func() error) error
+}
+
+// Rewriter takes content out of one repository of this centre, for the time of one call of [Service.Rewrite].
+type Rewriter struct {
+	service *Service
+	own     *Repository
+}
+
+// Rewrite calls rewrite as the only writer of a repository of this centre, with its newest set and without what orders have released.
+// Registration is paused first, then the repository is locked: a snapshot takes the two in the same order.
+func (s *Service) Rewrite(ctx context.Context, id string, rewrite func(*Rewriter) error) error {
+	return s.pauser.WhilePaused(id, func() error {
+		k := s.repos
+		if err := k.CatchUp(ctx); err != nil {
+			return err
+		}
+		for range 3 {
+			own, err := k.Registered(ctx, id)
+			if err != nil {
+				return err
+			}
+			newest := false
+			err = k.Write(own, func(*Writer) error {
+				newest = true
+				if err := k.finishDeletions(ctx, id, own.Files, own.set, own.Repo.Reload); err != nil {
+					return err
+				}
+				return rewrite(&Rewriter{service: s, own: own})
+			})
+			if newest || err != nil {
+				return err
+			}
+			k.Forget(id)
+		}
+		return fmt.Errorf("repository %s: %w", id, errGap)
+	})
+}
+
+// Rewritten is what a node remembers between the two steps.
+type Rewritten struct {
+	Paths    []string    `json:"paths"`
+	Sequence uint64      `json:"sequence"` // of the manifest with the new files
+	Moves    [][2]string `json:"moves"`    // snapshots, and what takes their place, if anything does
+	Surplus  []string    `json:"surplus"`  // files that may go
+}
+
+func (r *Rewritten) plan() (*removal.Plan, error) {
+	p := &removal.Plan{}
+	for _, m := range r.Moves {
+		from, err := digest.Parse(m[0])
+		if err != nil {
+			return nil, err
+		}
+		to := digest.Digest{}
+		if m[1] != "" {
+			if to, err = digest.Parse(m[1]); err != nil {
+				return nil, err
+			}
+		}
+		p.Moves = append(p.Moves, removal.Move{From: from, To: to})
+	}
+	for _, s := range r.Surplus {
+		name, err := chunkstore.ParseName(s)
+		if err != nil {
+			return nil, err
+		}
+		p.Surplus = append(p.Surplus, name)
+	}
+	return p, nil
+}
+
+// Prepare writes everything but the content at paths into files of its own and registers these under an appraisal, unless an earlier plan
+// still holds. It returns nil if the repository has nothing at paths.
+func (w *Rewriter) Prepare(ctx context.Context, appraisal []byte, paths []string) (_ *Rewritten, err error) {
+	s, done, err := w.store()
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, done()) }()
+	return w.current(ctx, s, appraisal, paths)
+}
+
+// Release builds the manifest without the surplus files, and calls register to register the order that carries it.
+func (w *Rewriter) Release(surplus []string, register func(*registrypb.Manifest) error) error {
+	t, err := w.service.repos.next(w.own, "", nil, surplus)
+	if err != nil {
+		return err
+	}
+	if err := register(t.Manifest); err != nil {
+		return err
+	}
+	w.own.set = t.next
+	return nil
+}
+
+// store shows the repository to whatever rewrites it. done removes what that has cached.
+func (w *Rewriter) store() (s removal.Store, done func() error, err error) {
+	password, err := identity.ReadPrivate(datadir.RepositoryPasswordPath(w.service.cfg, w.own.ID))
+	if err != nil {
+		return s, nil, fmt.Errorf("password of repository %s: %w", w.own.ID, err)
+	}
+	cache := w.service.cfg.Path("disposal", "tables")
+	if err := os.MkdirAll(cache, 0o700); err != nil {
+		return s, nil, err
+	}
+	return removal.Store{
+		Files: w.service.repos.healing(w.own.ID, w.own.Files),
+		Open: func(ctx context.Context, files repository.Files) (*repository.Repository, error) {
+			tables, err := os.MkdirTemp(cache, "") // each sees another index
+			if err != nil {
+				return nil, err
+			}
+			return repository.Open(ctx, files, strings.TrimSpace(string(password)), repository.Options{CacheDir: tables})
+		},
+		Stays: func(name chunkstore.Name) bool { _, ok := w.own.set.File(name.String()); return ok },
+	}, func() error { return os.RemoveAll(cache) }, nil
+}
+
+// current returns the plan for a repository if it still holds, or makes and registers it anew; nil if the repository has nothing of the records.
+func (w *Rewriter) current(ctx context.Context, s removal.Store, appraisal []byte, paths []string) (*Rewritten, error) {
+	x := &Rewritten{}
+	if err := datadir.LoadProgress(w.service.cfg, w.service.log, "disposal", w.own.ID, x); err != nil {
+		return nil, err
+	}
+	if slices.Equal(x.Paths, paths) {
+		plan, err := x.plan()
+		if err == nil {
+			err = removal.Check(ctx, s, paths, plan)
+		}
+		if err == nil {
+			return x, nil
+		}
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		w.service.log.Info("what is to stay of a repository is written anew", "repository", w.own.ID, "err", err)
+	}
+	if err := dropOrphans(ctx, w.own.Files, w.own.set); err != nil {
+		return nil, fmt.Errorf("repository %s: %w", w.own.ID, err)
+	}
+	plan, err := removal.Rewrite(ctx, s, paths)
+	if err != nil || len(plan.Moves) == 0 {
+		return nil, err
+	}
+	x = &Rewritten{Paths: paths}
+	var snapshots []digest.Digest
+	for _, m := range plan.Moves {
+		move := [2]string{m.From.Hex()}
+		if !m.To.IsZero() {
+			move[1] = m.To.Hex()
+			snapshots = append(snapshots, m.To)
+		}
+		x.Moves = append(x.Moves, move)
+	}
+	for _, name := range plan.Surplus {
+		x.Surplus = append(x.Surplus, name.String())
+	}
+	if x.Sequence, err = w.register(ctx, appraisal, snapshots); err != nil {
+		return nil, err
+	}
+	return x, datadir.SaveProgress(w.service.cfg, "disposal", w.own.ID, x)
+}
+
+// register has the files registered that a repository gained, and returns the number of the newest manifest.
+func (w *Rewriter) register(ctx context.Context, appraisal []byte, snapshots []digest.Digest) (uint64, error) {
+	added, whole, err := w.service.repos.added(ctx, w.own, snapshots...)
+	if err == nil && !whole {
+		err = w.service.repos.complete(ctx, w.own)
+	}
+	if err != nil {
+		return 0, fmt.Errorf("read back %s: %w", w.own.ID, err)
+	}
+	if len(added) == 0 {
+		head, err := w.service.ledger.State().Head(w.own.ID)
+		return head.GetSequence(), err
+	}
+	t, err := w.service.repos.next(w.own, "", added, nil)
+	if err != nil {
+		return 0, err
+	}
+	c := &registrypb.Command{Kind: &registrypb.Command_RewriteBackup{
+		RewriteBackup: &registrypb.RewriteBackup{Authority: w.service.cfg.Centre, Id: appraisal, Manifest: t.Manifest},
+	}}
+	outcome, err := w.service.ledger.ProposeOne(ctx, c)
+	if outcome == nil {
+		w.service.repos.unanswered.Store(c)
+	}
+	if err != nil {
+		return 0, err
+	}
+	w.own.set = t.next
+	return outcome.GetSequence(), w.own.Repo.Reload(ctx) // this replica may not have applied it yet
+}

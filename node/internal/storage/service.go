@@ -1,0 +1,65 @@
+// Package storage keeps a centre's own repositories and the copies that it holds for others. It takes snapshots, repairs damage from
+// other centres, scrubs, and deletes what registered orders release.
+//
+// A repository has one writer at a time: see [Repositories.Write] and [Service.Rewrite]. Nothing is offered for registration before it
+// was read back from disk.
+package storage
+
+import (
+	"log/slog"
+	"sync"
+
+	"dengbei/node/config"
+	"dengbei/node/internal/incident"
+	"dengbei/node/internal/job"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
+	"dengbei/replication"
+)
+
+// Config is what a [Service] works with.
+type Config struct {
+	Node         config.Config
+	Log          *slog.Logger
+	Incidents    *incident.Reporter
+	Keys         *keyring.Keys
+	Ledger       *ledger.Ledger
+	Outbox       *ledger.Outbox
+	Documents    *Documents
+	Repositories *Repositories
+	Holdings     *Holdings
+	Replicator   *replication.Replicator
+	Pauser       Pauser
+}
+
+// Service scrubs and repairs what lies on this node, serves it to peers, and follows deletion orders. It is safe for concurrent use.
+type Service struct {
+	cfg        config.Config
+	log        *slog.Logger
+	incidents  *incident.Reporter
+	keys       *keyring.Keys
+	ledger     *ledger.Ledger
+	outbox     *ledger.Outbox
+	docs       *Documents
+	repos      *Repositories
+	holdings   *Holdings
+	replicator *replication.Replicator
+	pauser     Pauser
+
+	suspects chan suspect
+	fetching sync.Map // by CopyOf, a *fetching
+}
+
+// New returns the service. Nothing runs before its jobs are started.
+func New(c Config) *Service {
+	return &Service{
+		cfg: c.Node, log: c.Log, incidents: c.Incidents, keys: c.Keys, ledger: c.Ledger, outbox: c.Outbox, docs: c.Documents,
+		repos: c.Repositories, holdings: c.Holdings, replicator: c.Replicator, pauser: c.Pauser,
+		suspects: make(chan suspect, 100),
+	}
+}
+
+// Jobs returns the background jobs of the service.
+func (s *Service) Jobs() []job.Job {
+	return []job.Job{s.holdings.job(), s.scrubJob(), job.Loop("suspect-files", s.watchSuspects), s.deletionJob()}
+}

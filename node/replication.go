@@ -1,0 +1,61 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"dengbei/chunkstore"
+	"dengbei/node/alarm"
+	"dengbei/node/internal/storage"
+	"dengbei/registry"
+	"dengbei/replication"
+	"dengbei/replication/manifest"
+)
+
+// observer turns what replication finds into alarms.
+type observer struct{ n *Node }
+
+// Received implements [replication.Observer]. What was moved aside as damaged is of no use any more.
+func (o observer) Received(repository, _ string, f manifest.File) {
+	if _, isDocument := storage.DocumentDigest(f.Name); isDocument {
+		return
+	}
+	store, err := o.n.holdings.Store(repository, false)
+	var name chunkstore.Name
+	if err == nil {
+		name, err = store.Name(f.Name)
+	}
+	if err == nil {
+		err = store.Files.DropDamaged(name)
+	}
+	if err != nil {
+		o.n.log.Warn("damaged file not removed after healing", "repository", repository, "file", f.Name, "err", err)
+	}
+}
+
+// Damaged implements [replication.Observer].
+func (o observer) Damaged(repository, source, name string) {
+	o.n.incidents.Raise(alarm.Holder, "a peer delivered a damaged file", fmt.Errorf("%s of repository %s from %s", name, repository, source))
+}
+
+// Missing implements [replication.Observer].
+func (observer) Missing(string, string, string) {}
+
+// Broke implements [replication.Observer].
+func (o observer) Broke(source string) {
+	if code, _, err := registry.ParseServerID(source); err == nil { // sources are members
+		o.n.breaks.Note(code, time.Now())
+	}
+}
+
+// Confirmed implements [replication.Observer].
+func (o observer) Confirmed(r replication.Receipt) {
+	o.n.log.Info("off-site copy confirmed", "repository", r.Repository, "seq", r.Sequence, "bytes", r.SizeBytes)
+}
+
+func (n *Node) replicate(ctx context.Context) {
+	if err := n.replicator.Run(ctx); err != nil && ctx.Err() == nil {
+		n.incidents.Halt(alarm.Failure, "replication stopped", err)
+	}
+}

@@ -1,0 +1,144 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"dengbei/node/alarm"
+	"dengbei/node/config"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/inspection"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/offsite"
+	"dengbei/node/internal/preservation"
+	"dengbei/node/internal/records"
+	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/retrieval"
+	"dengbei/node/internal/storage"
+	"dengbei/node/links"
+	"dengbei/registry"
+	"dengbei/registry/catalogue"
+	"dengbei/registry/registrypb"
+	"dengbei/replication"
+)
+
+// assemble opens what lies on disk and follows the registry.
+func (n *Node) assemble(onClose func(func() error)) (err error) {
+	if err := inspection.Check(n.cfg.Inspection); err != nil {
+		return fmt.Errorf("%w: inspection: %w", config.ErrInvalid, err)
+	}
+	if _, _, err := inspection.OfKept(n.cfg); err != nil {
+		return fmt.Errorf("%w: preservation: %w", config.ErrInvalid, err)
+	}
+	if n.cosigner, err = checkpoint.OpenCosigner(checkpoint.PromisePath(n.cfg), n.keys.Cosigner, n.fsm.State); err != nil {
+		return err
+	}
+	looked := func(rec *registrypb.Record) (catalogue.Look, bool) {
+		return preservation.LastLook(n.cfg.Centre, n.ledger.State(), n.log, rec)
+	}
+	if n.catalogue, err = catalogue.Open(n.cfg.Path("catalogue.db"), records.CatalogueOptions(n.cfg.Centre, n.keys, looked)); err != nil {
+		return err
+	}
+	onClose(n.catalogue.Close)
+	n.links, err = links.Open(n.cfg.Path("paused-links.json"), n.cfg.Links)
+	return err
+}
+
+// wire builds the parts that keep their state in memory, and then the services on top of them.
+func (n *Node) wire(onClose func(func() error)) error {
+	if err := n.wireParts(); err != nil {
+		return err
+	}
+	n.quarantine.Guard(n.pipeline.Gate())
+	return n.wireServices(onClose)
+}
+
+func (n *Node) wireParts() error {
+	_, serial, err := registry.ParseServerID(n.serverID)
+	if err != nil {
+		return err
+	}
+	n.holdings = storage.NewHoldings(n.cfg, n.ledger, n.keys, n.docs, n.dial, serial)
+	n.repos = storage.NewRepositories(n.holdings, n.incidents, n.log)
+	seal := func(h keyring.Hidden) ([]byte, error) { return n.keys.SealHidden(n.ledger.State(), h) }
+	n.outbox = ledger.NewOutbox(n.cfg.Path("events"), n.cfg.Centre, n.ledger, seal, n.incidents.Logger(alarm.Failure))
+	n.files = records.NewFileLists(n.cfg.Centre, n.catalogue, n.ledger, n.repos, n.log)
+	n.pipeline = ingest.NewPipeline(ingest.PipelineConfig{
+		Node: n.cfg, Log: n.log, Incidents: n.incidents, Keys: n.keys, Ledger: n.ledger, Outbox: n.outbox, Losses: n.losses,
+		Repositories: n.repos, Documents: n.docs, Files: n.files, Quarantine: n.quarantine,
+	})
+	n.asks, n.holders = call.NewLimiter(records.AsksAtOnce, records.AsksPerSec), newHolders()
+	n.replicator, err = replication.New(replication.Config{
+		Ledger: n.holdings, Documents: n.docs, Peers: n.holdings, OpenStore: n.holdings.OpenStore,
+		CacheDir: n.cfg.Path("sets"), BytesPerSecond: n.cfg.PullBytesPerSecond, RetryMin: 500 * time.Millisecond, RetryMax: 30 * time.Second,
+		Flow: func(ctx context.Context, serverID string, bytes int) error {
+			return offsite.FetchFlow(ctx, n.links, serverID, bytes)
+		},
+		Observer: observer{n}, Logger: n.log,
+	})
+	return err
+}
+
+// wireServices builds the services from the bottom up: each knows only those before it.
+func (n *Node) wireServices(onClose func(func() error)) (err error) {
+	n.storage = storage.New(storage.Config{
+		Node: n.cfg, Log: n.log, Incidents: n.incidents, Keys: n.keys, Ledger: n.ledger, Outbox: n.outbox, Documents: n.docs,
+		Repositories: n.repos, Holdings: n.holdings, Replicator: n.replicator, Pauser: n.pipeline,
+	})
+	n.checkpoint, err = checkpoint.Open(checkpoint.Config{
+		Node: n.cfg, Log: n.log, Incidents: n.incidents, ServerID: n.serverID, Network: n.network, Keys: n.keys, Peers: n.peers,
+		Raft: n.raft, Ledger: n.ledger, Cosigner: n.cosigner, Repositories: n.repos,
+	})
+	if err != nil {
+		return err
+	}
+	onClose(n.checkpoint.Close)
+	n.cluster = cluster.New(cluster.Config{
+		Node: n.cfg, Log: n.log, Incidents: n.incidents, ServerID: n.serverID, Network: n.network, Keys: n.keys, CA: n.ca,
+		Credential: n.cred, Trust: n.trust, Accounts: n.accounts, Members: n.members, Mux: n.mux, Peers: n.peers, Gossip: n.gossip,
+		Raft: n.raft, Ledger: n.ledger, Cosigner: n.cosigner,
+	})
+	n.offsite, err = offsite.New(offsite.Config{
+		Node: n.cfg, Log: n.log, Incidents: n.incidents, ServerID: n.serverID, Network: n.network, Keys: n.keys, Raft: n.raft,
+		Ledger: n.ledger, Outbox: n.outbox, Repositories: n.repos, Holdings: n.holdings, Replicator: n.replicator, Links: n.links,
+		Catalogue: n.catalogue, Storage: n.storage, Cluster: n.cluster,
+	})
+	if err != nil {
+		return err
+	}
+	n.records = records.New(records.Config{
+		Node: n.cfg, Incidents: n.incidents, ServerID: n.serverID, Keys: n.keys, Accounts: n.accounts, Peers: n.peers,
+		Ledger: n.ledger, Outbox: n.outbox, Repositories: n.repos, Catalogue: n.catalogue, Files: n.files, Asks: n.asks,
+		Quarantine: n.quarantine, Cluster: n.cluster, Offsite: n.offsite,
+	})
+	n.retrieval = retrieval.New(retrieval.Config{
+		Node: n.cfg, Log: n.log, Keys: n.keys, Ledger: n.ledger, Outbox: n.outbox, Losses: n.losses, Repositories: n.repos,
+		Holdings: n.holdings, Catalogue: n.catalogue, Asks: n.asks, Offsite: n.offsite, Records: n.records,
+	})
+	n.ingest = ingest.New(ingest.Config{
+		Node: n.cfg, Log: n.log, Incidents: n.incidents, ServerID: n.serverID, Keys: n.keys, Ledger: n.ledger, Losses: n.losses,
+		Repositories: n.repos, Quarantine: n.quarantine, Pipeline: n.pipeline, Records: n.records, FreeBytes: n.freeBytes,
+	})
+	n.preservation = preservation.New(preservation.Config{
+		Node: n.cfg, Log: n.log, Incidents: n.incidents, Keys: n.keys, Ledger: n.ledger, Outbox: n.outbox, Losses: n.losses,
+		Repositories: n.repos, Catalogue: n.catalogue, Pipeline: n.pipeline, Storage: n.storage, Offsite: n.offsite,
+		Records: n.records,
+	})
+	n.recovery = recovery.New(recovery.Config{
+		Node: n.cfg, Log: n.log, Incidents: n.incidents, Network: n.network, Keys: n.keys, Accounts: n.accounts, Ledger: n.ledger,
+		Outbox: n.outbox, Losses: n.losses, Documents: n.docs, Repositories: n.repos, Holdings: n.holdings, Catalogue: n.catalogue,
+		Pipeline: n.pipeline, Offsite: n.offsite, Records: n.records, Preservation: n.preservation,
+	})
+	return nil
+}
+
+// recordIsBack has a record that was lost listed and inspected again.
+func (n *Node) recordIsBack(number string) {
+	n.files.Again(number)
+	n.preservation.LookAgain(number)
+}
