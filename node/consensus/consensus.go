@@ -240,7 +240,7 @@ func (r *Raft) open() error {
 	notify := make(chan bool, 16)
 	rc := cfg.raftConfig(logger, notify)
 	rc.NoSnapshotRestoreOnStart = keep
-	if r.raft, err = raft.NewRaft(rc, r.fsm, aheadLog{r.logs, r.trans}, store, snaps, r.trans); err != nil {
+	if r.raft, err = raft.NewRaft(rc, r.fsm, r.logs, store, snaps, r.trans); err != nil {
 		return err
 	}
 	r.trans.member.Store(r.raft)
@@ -382,9 +382,6 @@ func (r *Raft) release() error {
 	}
 	close(r.stop)
 	r.wg.Wait()
-	if r.trans != nil && stopped {
-		r.trans.sending.Wait()
-	}
 	if r.store != nil && stopped { // Raft that still runs must not find its log closed
 		errs = append(errs, r.store.Close())
 	}

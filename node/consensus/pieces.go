@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -19,11 +20,8 @@ type lines struct {
 }
 
 type line struct {
-	room        int            // bytes of the next piece
-	term, index uint64         // of the leader that sent the last piece which was taken, and where that ended
-	indexTerm   uint64         // of the entry there
-	header      raft.RPCHeader // of that piece
-	ahead       *call          // the next one, if it was sent before Raft asked for it
+	room        int    // bytes of the next piece
+	term, index uint64 // of the leader that sent the last piece which was taken, and where that ended
 }
 
 func (l *lines) get(id raft.ServerID) line {
@@ -54,28 +52,24 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 		at = int(l.index - req.PrevLogEntry)
 	}
 	for at < len(req.Entries) {
-		c := l.ahead
-		if l.ahead = nil; at == 0 && c != nil && c.begins(req) {
-			<-c.done
-		} else {
-			c = &call{req: piece(req, at, l.room)}
-			t.send(id, target, c)
-		}
-		if *resp = c.resp; c.err != nil {
+		p, began := piece(req, at, l.room), time.Now()
+		*resp = raft.AppendEntriesResponse{}
+		if err := t.NetworkTransport.AppendEntries(id, target, &p, resp); err != nil {
 			l.room = minPieceBytes
-			return c.err
+			return err
 		}
 		if !resp.Success {
 			l.index = 0
 			return nil
 		}
-		switch at += len(c.req.Entries); {
-		case c.took > t.timeout/2:
+		at += len(p.Entries)
+		switch took := time.Since(began); {
+		case took > t.timeout/2:
 			l.room = max(l.room/2, minPieceBytes)
-		case c.took < t.timeout/16 && at < len(req.Entries): // the room was used
+		case took < t.timeout/16 && at < len(req.Entries): // the room was used
 			l.room = min(2*l.room, maxPieceBytes)
 		}
-		l.term, l.index, l.indexTerm, l.header = req.Term, req.Entries[at-1].Index, req.Entries[at-1].Term, req.RPCHeader
+		l.term, l.index = req.Term, req.Entries[at-1].Index
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package consensus
 
 import (
 	"fmt"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -18,8 +17,7 @@ type transport struct {
 	accept    func(entry []byte) error // see Config.Accept
 	lines     lines
 	committed committed
-	sending   sync.WaitGroup // pieces that were sent ahead
-	timeout   time.Duration  // of a call
+	timeout   time.Duration // of a call
 	asked     chan raft.RPC
 	stop      <-chan struct{}           // closed when nobody is to be asked any more
 	member    atomic.Pointer[raft.Raft] // whom they ask; nil until it runs

@@ -52,22 +52,22 @@ func TestMembershipChangesWhenTheLeaderHasSynced(t *testing.T) {
 	if err := a.raft.DemoteVoter(raft.ServerID(b.id), 0, 0).Error(); err == nil {
 		t.Fatal("the change is made although the disk fails")
 	}
-	a.trans.sending.Wait()
 	a.stop(t, a.Abort)
 	a = n.start("330000", identity.Voter)
 	propose(t, awaitLeader(t, a, b), 9)
 }
 
-// syncingLeader returns three voters, whose leader has begun to sync the number 9 behind a committed 7, and ends with what it is sent. All followers
-// have the entry then.
+// syncingLeader returns three voters, whose leader has begun to sync the number 9 behind a committed 7, and ends with what it is sent.
 func syncingLeader(t *testing.T) (leader *member, followers []*member, index uint64, synced chan<- error, outcome func() (any, uint64, error)) {
 	n := newNetwork(t)
 	disk := make(chan error, 1)
+	var syncing atomic.Bool
 	t.Cleanup(func() { close(disk) })
 	n.adapt = func(c *Config) {
 		c.disk = func(store raft.LogStore) raft.LogStore {
 			return heldLog{store, func(e *raft.Log) error {
 				if string(e.Data) == string(number(9)) && leader.id == c.ServerID && leader.IsLeader() {
+					syncing.Store(true)
 					return <-disk
 				}
 				return nil
@@ -77,17 +77,12 @@ func syncingLeader(t *testing.T) (leader *member, followers []*member, index uin
 	ms := n.trio()
 	leader = awaitLeader(t, ms...)
 	followers, index = others(ms, leader), propose(t, leader, 7)+1
-	for _, m := range followers {
-		until(t, "the leader knows that "+m.id+" has all", func() bool { return leader.trans.lines.get(raft.ServerID(m.id)).index == index-1 })
-	}
 	outcome = leader.Begin(t.Context(), number(9))
-	for _, m := range followers {
-		until(t, m.id+" has the entry while the leader syncs it", func() bool { return m.raft.LastIndex() >= index })
-	}
+	until(t, "the leader syncs the entry", syncing.Load)
 	return leader, followers, index, disk, outcome
 }
 
-func TestEntriesTravelWhileTheLeaderSyncs(t *testing.T) {
+func TestNothingIsCommittedBeforeTheLeaderHasSynced(t *testing.T) {
 	t.Parallel()
 	leader, followers, index, synced, outcome := syncingLeader(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
@@ -104,16 +99,19 @@ func TestEntriesTravelWhileTheLeaderSyncs(t *testing.T) {
 	}
 }
 
-// The followers have an entry that the leader's own disk refused. It leads no more, and all come to the same state.
+// An entry that the leader's own disk refused is applied nowhere, and all come to the same state.
 func TestEntriesThatTheLeaderLoses(t *testing.T) {
 	t.Parallel()
 	leader, followers, _, synced, outcome := syncingLeader(t)
+	term := leader.Term()
 	synced <- errors.New("the disk fails")
 	if _, _, err := outcome(); !errors.Is(err, ErrOutcomeUnknown) {
 		t.Fatalf("Propose = %v; want ErrOutcomeUnknown", err)
 	}
-	index := propose(t, awaitLeader(t, followers...), 100)
-	for _, m := range append(followers, leader) {
-		sees(t, m, index, 116)
+	all := append(followers, leader)
+	until(t, "a later term has begun", func() bool { return awaitLeader(t, all...).Term() > term })
+	index := propose(t, awaitLeader(t, all...), 100)
+	for _, m := range all {
+		sees(t, m, index, 107)
 	}
 }
