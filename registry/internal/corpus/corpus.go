@@ -1,5 +1,6 @@
 // Package corpus gives tests their sample documents. It generates them, unless DENGBEI_CORPUS names a directory of public test files:
-// then the same tests run on files that other programs wrote. CONTRIBUTING.md has the layout of that directory.
+// then the same tests run on files that other programs wrote. That directory has the paths in samples, from the Open Preservation
+// Foundation's format corpus and ofdrw's test resources, and the Library of Congress BagIt conformance suite in bagit/.
 package corpus
 
 import (
