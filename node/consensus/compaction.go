@@ -103,6 +103,9 @@ func (r *Raft) compact() (int64, error) {
 			}
 			break // before a snapshot that was installed lie entries that are of no use
 		}
+		if errors.Is(err, logstore.ErrDamaged) {
+			break // the snapshot takes its place
+		}
 		if err != nil {
 			return 0, fmt.Errorf("read entry %d: %w", i, err)
 		}

@@ -13,8 +13,6 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
-
-	"dengbei/node/consensus/logstore"
 )
 
 const (
@@ -98,6 +96,9 @@ type Config struct {
 
 	// disk stands between Raft and the log store, in tests of a disk that is slow or fails.
 	disk func(raft.LogStore) raft.LogStore
+
+	// fatal is called when a running member needs an entry that is damaged. It ends the process, except in tests.
+	fatal func(error)
 }
 
 func (c Config) withDefaults() (Config, error) {
@@ -126,6 +127,9 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if c.SnapshotInterval == 0 {
 		c.SnapshotInterval = 10 * time.Minute
+	}
+	if c.fatal == nil {
+		c.fatal = exit
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -161,7 +165,7 @@ type Raft struct {
 	cfg     Config
 	raft    *raft.Raft
 	fsm     *countingFSM
-	store   *logstore.Store
+	store   *checkedStore
 	logs    raft.LogStore // store, with its newest entries in memory
 	snaps   raft.SnapshotStore
 	trans   *transport
@@ -202,7 +206,7 @@ func (r *Raft) open() error {
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
 		return err
 	}
-	store, err := logstore.Open(cfg.Dir, 3*time.Second) // another process holding it is a mistake to report, not to wait for
+	store, err := openStore(cfg.Dir, 3*time.Second, cfg.Logger) // another process holding it is a mistake to report, not to wait for
 	if err != nil {
 		return err
 	}
@@ -212,6 +216,9 @@ func (r *Raft) open() error {
 		return err
 	}
 	r.snaps = snaps
+	if err := r.history().check(); err != nil {
+		return err
+	}
 	keep, err := keepsState(cfg, store, snaps)
 	if err != nil {
 		return err
@@ -219,7 +226,7 @@ func (r *Raft) open() error {
 	if err := checkReadable(cfg, store, snaps); err != nil {
 		return err
 	}
-	metered, err := newMeteredLog(cfg, store)
+	metered, err := newMeteredLog(cfg, &guardedLog{checkedStore: store, history: r.history(), cfg: cfg})
 	if err != nil {
 		return err
 	}

@@ -6,8 +6,6 @@ import (
 	"slices"
 
 	"github.com/hashicorp/raft"
-
-	"dengbei/node/consensus/logstore"
 )
 
 // Entry is one entry of the log, as members hand it on.
@@ -44,7 +42,7 @@ type Point struct {
 
 // history is what a member has on disk.
 type history struct {
-	logs  *logstore.Store
+	logs  *checkedStore
 	snaps raft.SnapshotStore
 }
 

@@ -32,7 +32,7 @@ func OpenOffline(dir string) (*Offline, error) {
 }
 
 func openOffline(dir string) (*Offline, error) {
-	store, err := logstore.Open(dir, time.Second)
+	store, err := openStore(dir, time.Second, slog.Default())
 	if errors.Is(err, logstore.ErrLocked) {
 		return nil, fmt.Errorf("open the log in %s: %w", dir, ErrRunning)
 	}

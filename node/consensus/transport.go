@@ -54,6 +54,9 @@ func (t *transport) SetHeartbeatHandler(func(raft.RPC)) {
 // refusal returns why a leader's entries are not appended, nil if they are.
 func (t *transport) refusal(entries []*raft.Log) error {
 	for _, e := range entries {
+		if !intact(e) {
+			return fmt.Errorf("entry %d fails its checksum on arrival: check the leader's disk and memory", e.Index)
+		}
 		if e.Type != raft.LogCommand || t.accept == nil {
 			continue
 		}

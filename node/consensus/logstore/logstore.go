@@ -36,7 +36,7 @@ var (
 	// ErrLocked is returned by [Open] when another Store has the directory.
 	ErrLocked = errors.New("the log is in use")
 
-	// ErrDamaged is returned by [Open] when entries that were synced are missing from the write-ahead log.
+	// ErrDamaged is returned when entries that were synced are missing from the write-ahead log, or cannot be read from bbolt.
 	ErrDamaged = errors.New("entries that others were told of are lost: move the node's data aside and enrol this centre again, its state comes from the others")
 
 	// ErrNoKey is returned for a key that was never set.
@@ -56,6 +56,7 @@ type bolt interface {
 // Store is a [raft.LogStore] and a [raft.StableStore]. It is safe for concurrent use, and reads wait for no disk write.
 type Store struct {
 	bolt
+	dropped bool // set by Open
 
 	writing sync.Mutex // guards the fields below, held over syncs
 	wal     wal
@@ -77,12 +78,15 @@ func Open(dir string, wait time.Duration) (*Store, error) {
 	return open(b, &diskFile{path: filepath.Join(dir, WALFile)})
 }
 
-func openBolt(dir string, wait time.Duration) (*raftboltdb.BoltStore, error) {
-	b, err := raftboltdb.New(raftboltdb.Options{
-		Path: filepath.Join(dir, BoltFile),
-		// The free list is rebuilt at opening instead of being written with every commit.
-		BoltOptions: &bbolt.Options{Timeout: wait, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType},
-	})
+func openBolt(dir string, wait time.Duration) (b *raftboltdb.BoltStore, err error) {
+	path := filepath.Join(dir, BoltFile)
+	if err = checkPages(path, wait); err == nil {
+		err = withoutPanic(func() (err error) {
+			// The free list is rebuilt at opening instead of being written with every commit.
+			b, err = raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: wait, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType}})
+			return err
+		})
+	}
 	if errors.Is(err, bbolterrors.ErrTimeout) {
 		return nil, ErrLocked
 	}
@@ -116,7 +120,8 @@ func (s *Store) replay() (err error) {
 	if err != nil {
 		return err
 	}
-	entries, err := entriesOf(content, salt)
+	entries, torn, err := entriesOf(content, salt)
+	s.dropped = torn
 	switch {
 	case err != nil:
 		return err
@@ -130,6 +135,9 @@ func (s *Store) replay() (err error) {
 	}
 	return s.salt(nil)
 }
+
+// DroppedTail reports whether [Open] dropped a last record of the write-ahead log that was begun and is not whole.
+func (s *Store) DroppedTail() bool { return s.dropped }
 
 // FirstIndex implements [raft.LogStore].
 func (s *Store) FirstIndex() (uint64, error) {
@@ -155,10 +163,18 @@ func (s *Store) GetLog(index uint64, into *raft.Log) error {
 		return raft.ErrLogNotFound
 	}
 	if len(tail) == 0 || index < tail[0].Index {
-		return s.bolt.GetLog(index, into)
+		return withoutPanic(func() error { return s.readBolt(index, into) })
 	}
 	*into = *tail[index-tail[0].Index]
 	return nil
+}
+
+func (s *Store) readBolt(index uint64, into *raft.Log) error {
+	err := s.bolt.GetLog(index, into)
+	if err == nil || errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, bbolterrors.ErrDatabaseNotOpen) {
+		return err
+	}
+	return fmt.Errorf("it cannot be decoded (%.200v): %w", err, ErrDamaged) // the file is mapped, so there are no other errors
 }
 
 // StoreLog implements [raft.LogStore].

@@ -84,10 +84,10 @@ func (w *wal) append(entries []*raft.Log) error {
 	return nil
 }
 
-// entriesOf returns the entries of a file's records with a salt. They follow each other.
-func entriesOf(content, salt []byte) (all []*raft.Log, _ error) {
+// entriesOf returns the entries of a file's records with a salt. They follow each other. torn says that one more was begun.
+func entriesOf(content, salt []byte) (all []*raft.Log, torn bool, _ error) {
 	if len(content) != walBytes {
-		return nil, fmt.Errorf("it has %d bytes, want %d: %w", len(content), walBytes, ErrDamaged)
+		return nil, false, fmt.Errorf("it has %d bytes, want %d: %w", len(content), walBytes, ErrDamaged)
 	}
 	end := 0
 	for {
@@ -96,16 +96,27 @@ func entriesOf(content, salt []byte) (all []*raft.Log, _ error) {
 			break
 		}
 		if all, ok = appendEntries(all, body); !ok {
-			return nil, fmt.Errorf("the record at byte %d does not follow the one before: %w", end, ErrDamaged)
+			return nil, false, fmt.Errorf("the record at byte %d does not follow the one before: %w", end, ErrDamaged)
 		}
 		end += pages(headerBytes + len(body))
 	}
 	for at := end + pageBytes; at < len(content); at += pageBytes {
 		if _, ok := record(content, at, salt); ok { // it was written when the one before was synced
-			return nil, fmt.Errorf("the record at byte %d is not as it was written: %w", end, ErrDamaged)
+			return nil, false, fmt.Errorf("the record at byte %d is not as it was written: %w", end, ErrDamaged)
 		}
 	}
-	return all, nil
+	return all, resembles(content[end:], salt), nil
+}
+
+// resembles reports whether b begins with at least half of the salt's bytes: the damage may be in the salt itself.
+func resembles(b, salt []byte) bool {
+	same := 0
+	for i := range min(len(b), len(salt)) {
+		if b[i] == salt[i] {
+			same++
+		}
+	}
+	return 2*same >= len(salt)
 }
 
 // record returns the bytes of the entries of a whole record at an offset.
