@@ -33,7 +33,7 @@ type Cosigner struct {
 	state func() *registry.State
 
 	mu   sync.Mutex     // guards the rest; held while leaves are hashed and the promise is synced
-	tree *compact.Range // over the leaves under last, or fewer after a restart
+	tree *compact.Range // over the leaves under last; empty before the first Learn
 	last Promise
 	stop error // why nothing is signed, now or any more
 }
@@ -140,11 +140,11 @@ func (c *Cosigner) Learn(others []Promise) error {
 	if have := c.state().Size(); have < largest.Size {
 		return fmt.Errorf("a log of %d leaves was signed, here it has %d: %w", largest.Size, have, rpc.ErrDiverged)
 	}
-	c.tree = leafRanges.NewEmptyRange(0) // an earlier try may have got further than the smallest of these
-	if err := c.compare(signed...); err != nil {
+	tree, err := c.compare(leafRanges.NewEmptyRange(0), signed...) // c.tree may be larger than the smallest of these
+	if err != nil {
 		return err
 	}
-	if err := c.remember(largest); err != nil {
+	if err := c.remember(largest, tree); err != nil {
 		return err
 	}
 	if errors.Is(c.stop, ErrNotConsulted) {
@@ -169,10 +169,11 @@ func (c *Cosigner) promise(cp tlog.Checkpoint) error {
 	if cp.Size < c.last.Size {
 		return c.overtaken(next)
 	}
-	if err := c.compare(c.last, next); err != nil { // the one before, for after a restart the tree is short
+	tree, err := c.compare(c.tree, c.last, next)
+	if err != nil {
 		return err
 	}
-	return c.remember(next)
+	return c.remember(next, tree)
 }
 
 // overtaken says why a checkpoint below the largest signed one is refused. A call that was overtaken by the next one is no fork, unless it
@@ -198,33 +199,34 @@ func (c *Cosigner) overtaken(late Promise) error {
 	return fmt.Errorf("root %x at size %d, here it was %x: %w", late.Root, late.Size, leaves, rpc.ErrDiverged)
 }
 
-// compare recomputes checkpoints from the node's own leaves, from the smallest to the largest. c.mu is held.
-func (c *Cosigner) compare(signed ...Promise) error {
+// compare recomputes checkpoints from the node's own leaves, from the smallest to the largest, and returns the tree of the largest. It
+// leaves tree unchanged.
+func (c *Cosigner) compare(tree *compact.Range, signed ...Promise) (*compact.Range, error) {
 	for _, step := range signed {
 		if step.Size == 0 {
 			continue // nothing was signed yet
 		}
-		tree, root, err := c.grown(c.tree, step.Size)
+		next, root, err := c.grown(tree, step.Size)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if string(root) != string(step.Root) {
-			return c.disagree(step, root)
+			return nil, c.disagree(step, root)
 		}
-		c.tree = tree // only as far as it was compared: the next one to be compared may be smaller than a refused one
+		tree = next
 	}
-	return nil
+	return tree, nil
 }
 
-// remember makes a checkpoint durable as the largest signed one. c.mu is held.
-func (c *Cosigner) remember(p Promise) error {
-	if p.Size == c.last.Size {
-		return nil
+// remember makes a checkpoint durable as the largest signed one, and only then takes its tree: after a failed write, a tree larger than
+// c.last would look like a changed log. c.mu is held.
+func (c *Cosigner) remember(p Promise, tree *compact.Range) error {
+	if p.Size != c.last.Size {
+		if err := promiseFile(c.path).Save(p); err != nil {
+			return fmt.Errorf("remember checkpoint before signing: %w", err)
+		}
 	}
-	if err := promiseFile(c.path).Save(p); err != nil {
-		return fmt.Errorf("remember checkpoint before signing: %w", err)
-	}
-	c.last = p
+	c.last, c.tree = p, tree
 	return nil
 }
 

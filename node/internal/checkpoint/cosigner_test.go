@@ -3,6 +3,7 @@ package checkpoint
 import (
 	"context"
 	"errors"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -79,6 +80,41 @@ func TestCosignerKeepsItsPromiseOverARestart(t *testing.T) {
 	fixture.Grow(t, state, 3, 5)
 	if _, err := c.Cosign(ctx, fixture.SignedAt(t, skey, 5, fixture.RootAt(t, state, 5))); err != nil {
 		t.Errorf("Cosign(size 5) after a restart = %v; want a signature", err)
+	}
+}
+
+func TestCosignerSignsAgainAfterAFailedWrite(t *testing.T) {
+	for name, advance := range map[string]func(*Cosigner, tlog.Checkpoint) error{
+		"Vouch": (*Cosigner).Vouch,
+		"Learn": func(c *Cosigner, cp tlog.Checkpoint) error { return c.Learn([]Promise{{cp.Size, cp.Root[:]}}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			state, _ := fixture.LogOf(t, 5)
+			at := func(size uint64) tlog.Checkpoint {
+				return tlog.Checkpoint{Size: size, Root: fixture.RootAt(t, state, size)}
+			}
+			path := filepath.Join(t.TempDir(), "cosigned.json")
+			c := newTestCosigner(t, state, path)
+			if err := c.Vouch(at(2)); err != nil {
+				t.Fatal(err)
+			}
+			if err := errors.Join(os.Remove(path), os.MkdirAll(filepath.Join(path, "in the way"), 0o700)); err != nil {
+				t.Fatal(err)
+			}
+			for range 2 {
+				if err := advance(c, at(4)); err == nil || errors.Is(err, rpc.ErrDiverged) {
+					t.Errorf("size 4 while the file cannot be written = %v; want the error of the write", err)
+				}
+			}
+			if err := os.RemoveAll(path); err != nil {
+				t.Fatal(err)
+			}
+			for _, size := range []uint64{3, 5} {
+				if err := c.Vouch(at(size)); err != nil {
+					t.Errorf("Vouch(size %d) once the file can be written = %v", size, err)
+				}
+			}
+		})
 	}
 }
 
