@@ -41,7 +41,12 @@ func (n *Node) assemble(onClose func(func() error)) (err error) {
 	looked := func(rec *registrypb.Record) (catalogue.Look, bool) {
 		return preservation.LastLook(n.cfg.Centre, n.ledger.State(), n.log, rec)
 	}
-	if n.catalogue, err = catalogue.Open(n.cfg.Path("catalogue.db"), records.CatalogueOptions(n.cfg.Centre, n.keys, looked)); err != nil {
+	opts := records.CatalogueOptions(n.cfg.Centre, n.keys, looked)
+	opts.Size = func() uint64 { return n.fsm.State().Size() }
+	opts.Damaged = func(err error) {
+		n.incidents.Raise(alarm.Healed, "the catalogue is damaged, and is rebuilt from the registry", err)
+	}
+	if n.catalogue, err = catalogue.Open(n.cfg.Path("catalogue.db"), opts); err != nil {
 		return err
 	}
 	onClose(n.catalogue.Close)

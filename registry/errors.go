@@ -147,6 +147,9 @@ var (
 var (
 	// ErrNotFound is returned when the state holds no such item.
 	ErrNotFound = errors.New("not registered")
+	// ErrRebuilding is returned in place of an answer while the state or the catalogue is rebuilt, as after damage.
+	ErrRebuilding = errors.New("not known while this node rebuilds its data, ask again later")
+
 	// ErrClosed is returned by readers of a state that was closed or replaced by a restored one.
 	ErrClosed = errors.New("state is closed")
 	// ErrCorrupt is returned for a directory, value or snapshot that cannot be read.

@@ -62,10 +62,11 @@ func arrows() map[string][]string {
 		"registry/plan":        {"registry", "registry/page", "registry/registrypb"},
 		"registry/form":        {"registry/locale", "chunkstore/digest", "registry/fournature"}, // prints what an inspection has found
 		"registry/reading":     {"registry/delivery", "registry/fournature", "registry/intake"}, // brings the two together
-		"registry/catalogue":   {"chunkstore/digest", "registry", "registry/registrypb", "registry/tlog"},
+		"registry/catalogue":   {"chunkstore/digest", "registry", "registry/internal/pagesum", "registry/registrypb", "registry/tlog"},
 
 		"registry/locale":              {},
 		"registry/internal/durable":    {},
+		"registry/internal/pagesum":    {},
 		"replication/internal/durable": {},
 
 		"registry/internal/corpus":         {"registry/structure/structuretest"},

@@ -103,6 +103,7 @@ func statusTable() []row {
 		{intake.ErrAborted, codes.Aborted, "SUBMISSION_ABORTED"},
 		{intake.ErrDamaged, codes.DataLoss, "QUARANTINE_DAMAGED"},
 
+		{registry.ErrRebuilding, codes.Unavailable, "REBUILDING"},
 		{registry.ErrSignature, codes.PermissionDenied, "SIGNATURE"},
 		{registry.ErrUnknownRegistrant, codes.PermissionDenied, "UNKNOWN_REGISTRANT"},
 		{registry.ErrCAHolder, codes.FailedPrecondition, "CA_HOLDER"},

@@ -4,6 +4,9 @@
 // It promises nothing by itself. Numbers, digests and proofs are read from the state, and every answer says how far
 // the catalogue is. Deleting the file loses nothing; it is filled again from the state.
 //
+// Every page that is read is checked against a checksum. A damaged file is set aside and filled again. Meanwhile a question whose answer
+// would be incomplete fails with [registry.ErrRebuilding].
+//
 // Titles are cut into single Chinese characters and searched for as phrases, so that any part of a title is found,
 // also one of two characters.
 package catalogue
@@ -15,11 +18,11 @@ import (
 	"fmt"
 	"io/fs"
 	"net/url"
-	"os"
 	"sync"
 
-	_ "modernc.org/sqlite" // the database/sql driver "sqlite"
+	"modernc.org/sqlite"
 
+	"dengbei/registry/internal/pagesum"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )
@@ -71,21 +74,36 @@ type Options struct {
 	// Looked returns when a record that is kept here was last inspected, and what came of it; ok is false for others' records. nil is for none.
 	// See [Catalogue.Looks].
 	Looked func(*registrypb.Record) (look Look, ok bool)
+
+	// Size returns the registry's [Source.Size]. A catalogue that is emptied counts as being rebuilt until it has read that far. nil is 0.
+	Size func() uint64
+
+	// Damaged is told of damage, with the file's name, before the file is replaced. It must not call the catalogue. It may be nil.
+	Damaged func(error)
 }
 
 // Catalogue is an open catalogue. List may be called concurrently with everything; one goroutine at a time follows.
 type Catalogue struct {
-	write *sql.DB // one connection
-	read  *sql.DB
-	opts  Options
-	anew  chan struct{} // a value: the follower is to begin anew
+	path    string
+	opts    Options
+	anew    chan struct{} // a value: the follower is to begin anew
+	emptied chan struct{} // a value: a damaged file was replaced
+
+	swap   sync.RWMutex  // guards the fields below; shared during an operation
+	file   *pagesum.File // nil if no file could be made in the place of a damaged one
+	write  *sql.DB       // one connection
+	read   *sql.DB
+	closed bool
+
+	writing sync.Mutex // guards commits, held for a write transaction
+	commits int64
 
 	mu      sync.Mutex    // guards changed, held for an instant
 	changed chan struct{} // closed and replaced when the watermark has moved
 }
 
 // schemaVersion changes when the tables do, or what is put into them; a file of another version is filled anew.
-const schemaVersion = 14
+const schemaVersion = 15
 
 const schema = `
 CREATE TABLE meta (key TEXT PRIMARY KEY, value INTEGER NOT NULL) WITHOUT ROWID;
@@ -126,7 +144,7 @@ CREATE TABLE formed (
 	authority TEXT, registrant TEXT, year INTEGER, retention INTEGER, digitised INTEGER, records INTEGER,
 	PRIMARY KEY (authority, registrant, year, retention, digitised)
 ) WITHOUT ROWID;
-INSERT INTO meta VALUES ('watermark', 0), ('fresh', 0), ('runs', 0);
+INSERT INTO meta VALUES ('watermark', 0), ('fresh', 0), ('runs', 0), ('goal', 0), ('commits', 0);
 `
 
 const dropAll = `
@@ -139,49 +157,59 @@ DROP TABLE IF EXISTS look; DROP TABLE IF EXISTS format; DROP TABLE IF EXISTS end
 // Open opens the catalogue at path, or makes an empty one. A file that cannot be read or has an older form is replaced
 // by an empty one.
 func Open(path string, opts Options) (*Catalogue, error) {
-	c, err := open(path, opts)
-	if err == nil {
-		return c, nil
+	c := &Catalogue{path: path, opts: opts, anew: make(chan struct{}, 1), emptied: make(chan struct{}, 1), changed: make(chan struct{})}
+	damage, err := c.connect()
+	if errors.Is(err, fs.ErrNotExist) && pagesum.Remains(path) {
+		damage = fmt.Errorf("%s is missing", path)
 	}
-	if err := remove(path); err != nil {
-		return nil, fmt.Errorf("open catalogue %s: %w (%w)", path, ErrCorrupt, err)
-	}
-	if c, err = open(path, opts); err != nil {
-		return nil, fmt.Errorf("open catalogue %s: %w", path, err)
-	}
-	return c, nil
-}
-
-func remove(path string) error {
-	for _, name := range []string{path, path + "-wal", path + "-shm"} {
-		if err := os.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
+	if err != nil {
+		if err := c.create(damage); err != nil {
+			return nil, err
 		}
 	}
-	return nil
-}
-
-func open(path string, opts Options) (*Catalogue, error) {
-	c := &Catalogue{opts: opts, anew: make(chan struct{}, 1), changed: make(chan struct{})}
-	var err error
-	if c.write, err = sql.Open("sqlite", dsn(path, "")); err != nil {
-		return nil, err
-	}
-	c.write.SetMaxOpenConns(1)
-	if err := c.prepare(); err != nil {
-		return nil, errors.Join(err, c.write.Close())
-	}
-	if c.read, err = sql.Open("sqlite", dsn(path, "&_pragma=query_only(1)")); err != nil {
-		return nil, errors.Join(err, c.write.Close())
-	}
-	c.read.SetMaxOpenConns(4)
 	return c, nil
 }
 
-// dsn sets WAL, so that readers do not wait for the follower, and no sync per commit: the file can be filled again.
-func dsn(path, more string) string {
-	u := url.URL{Scheme: "file", Opaque: url.PathEscape(path)}
-	return u.String() + "?_pragma=journal_mode(WAL)&_pragma=synchronous(NORMAL)&_pragma=busy_timeout(10000)" + more
+func (c *Catalogue) size() uint64 {
+	if c.opts.Size == nil {
+		return 0
+	}
+	return c.opts.Size()
+}
+
+// connect opens the file. If damage is why it fails, it returns that too.
+func (c *Catalogue) connect() (damage, err error) {
+	file, err := pagesum.Open(c.path)
+	if err != nil {
+		return nil, err
+	}
+	// WAL, so that readers do not wait for the follower, and no sync per commit: the file can be filled again.
+	u := url.URL{Scheme: "file", Opaque: url.PathEscape(c.path)}
+	dsn := u.String() + "?" + file.Parameters() + "&_pragma=journal_mode(WAL)&_pragma=synchronous(NORMAL)&_pragma=busy_timeout(10000)"
+	write, errWrite := sqlite.NewConnector(dsn)
+	read, errRead := sqlite.NewConnector(dsn + "&_pragma=query_only(1)")
+	if err := errors.Join(errWrite, errRead); err != nil {
+		file.Close()
+		return nil, err
+	}
+	c.file, c.write, c.read = file, sql.OpenDB(write), sql.OpenDB(read)
+	c.write.SetMaxOpenConns(1)
+	c.read.SetMaxOpenConns(4)
+	if err = file.Damage(); err == nil {
+		err = c.prepare()
+	}
+	if err != nil {
+		noteDamage(file, c.path, err)
+		return file.Damage(), errors.Join(err, c.disconnect())
+	}
+	return nil, nil
+}
+
+func (c *Catalogue) disconnect() error {
+	err := errors.Join(c.read.Close(), c.write.Close())
+	c.file.Close()
+	c.file = nil
+	return err
 }
 
 func (c *Catalogue) prepare() error {
@@ -192,36 +220,47 @@ func (c *Catalogue) prepare() error {
 	if err := c.write.QueryRow("SELECT count(*) FROM sqlite_master").Scan(&tables); err != nil {
 		return err
 	}
+	c.commits = 0
 	if version == schemaVersion {
-		_, err := c.Watermark(context.Background())
-		return err
-	}
-	if tables > 0 {
+		if err := c.write.QueryRow("SELECT value FROM meta WHERE key = 'commits'").Scan(&c.commits); err != nil {
+			return err
+		}
+	} else if tables > 0 {
 		return fmt.Errorf("catalogue of form %d, this build reads %d", version, schemaVersion)
 	}
-	return c.reset()
+	if c.file.CheckCommits(c.commits); c.file.Damage() != nil || tables > 0 {
+		return c.file.Damage()
+	}
+	return c.commit(context.Background(), c.empty)
 }
 
 // reset empties the catalogue in one transaction.
 func (c *Catalogue) reset() error {
-	tx, err := c.write.Begin()
-	if err != nil {
+	if err := c.update(context.Background(), c.empty); !errors.Is(err, errEmptied) {
 		return err
 	}
-	defer tx.Rollback() //nolint:errcheck // after a commit there is nothing to roll back
-	if _, err := tx.Exec(dropAll + schema + fmt.Sprintf("PRAGMA user_version = %d", schemaVersion)); err != nil {
-		return err
-	}
-	return tx.Commit()
+	return nil
+}
+
+func (c *Catalogue) empty(tx *sql.Tx) error {
+	_, err := tx.Exec(dropAll + schema + fmt.Sprintf("UPDATE meta SET value = %d WHERE key = 'goal'; PRAGMA user_version = %d", c.size(), schemaVersion))
+	return err
 }
 
 // Close closes the file.
-func (c *Catalogue) Close() error { return errors.Join(c.read.Close(), c.write.Close()) }
+func (c *Catalogue) Close() error {
+	c.swap.Lock()
+	defer c.swap.Unlock()
+	if c.closed = true; c.file == nil {
+		return nil
+	}
+	return c.disconnect()
+}
 
 // Watermark returns the position up to which the catalogue has read: the records before it are in it.
 func (c *Catalogue) Watermark(ctx context.Context) (uint64, error) {
-	var w int64
-	if err := c.write.QueryRowContext(ctx, "SELECT value FROM meta WHERE key = 'watermark'").Scan(&w); err != nil {
+	w, err := view(ctx, c, func(_ *sql.Tx, p progress) (int64, error) { return p.watermark, nil })
+	if err != nil {
 		return 0, fmt.Errorf("watermark of the catalogue: %w", err)
 	}
 	return uint64(w), nil
@@ -301,37 +340,21 @@ const (
 // List returns the records that f selects, newest first unless f.AfterSeq is set, and the watermark that the answer is
 // true for.
 func (c *Catalogue) List(ctx context.Context, f Filter) (rows []Row, watermark uint64, err error) {
-	defer func() {
-		if err != nil {
-			err = fmt.Errorf("list records: %w", err)
+	rows, err = whole(ctx, c, func(tx *sql.Tx, p progress) ([]Row, error) {
+		watermark = uint64(p.watermark)
+		q, err := f.query(ctx, tx, p.watermark)
+		if err != nil || q.text == "" {
+			return nil, err
 		}
-	}()
-	tx, err := c.read.BeginTx(ctx, &sql.TxOptions{ReadOnly: true}) // rows and watermark of one moment
+		return collect(ctx, tx, func(found *sql.Rows, r *Row) error {
+			var seq, files, bytes int64
+			err := found.Scan(&seq, &r.Number, &r.Authority, &r.Registrant, &r.Title, &r.Class, &r.RegisteredAt, &files, &bytes, &r.Submission)
+			r.Seq, r.Files, r.Bytes = uint64(seq), uint64(files), uint64(bytes)
+			return err
+		}, q.text, q.args...)
+	})
 	if err != nil {
-		return nil, 0, err
+		return nil, 0, fmt.Errorf("list records: %w", err)
 	}
-	defer tx.Rollback() //nolint:errcheck // nothing was written
-	var w int64
-	if err := tx.QueryRowContext(ctx, "SELECT value FROM meta WHERE key = 'watermark'").Scan(&w); err != nil {
-		return nil, 0, err
-	}
-	q, err := f.query(ctx, tx, w)
-	if err != nil || q.text == "" {
-		return nil, uint64(w), err
-	}
-	found, err := tx.QueryContext(ctx, q.text, q.args...)
-	if err != nil {
-		return nil, 0, err
-	}
-	defer found.Close()
-	for found.Next() {
-		var r Row
-		var seq, files, bytes int64
-		if err := found.Scan(&seq, &r.Number, &r.Authority, &r.Registrant, &r.Title, &r.Class, &r.RegisteredAt, &files, &bytes, &r.Submission); err != nil {
-			return nil, 0, err
-		}
-		r.Seq, r.Files, r.Bytes = uint64(seq), uint64(files), uint64(bytes)
-		rows = append(rows, r)
-	}
-	return rows, uint64(w), found.Err()
+	return rows, watermark, nil
 }

@@ -42,11 +42,10 @@ type FileList struct {
 // Unlisted returns the positions of at most limit records whose files are to be entered with [Catalogue.PutFiles] now, those
 // first that wait longest.
 func (c *Catalogue) Unlisted(ctx context.Context, now time.Time, limit int) ([]uint64, error) {
-	rows, err := c.read.QueryContext(ctx, "SELECT seq FROM unlisted WHERE due <= ? ORDER BY due, seq LIMIT ?", now.UnixMilli(), limit)
-	if err != nil {
-		return nil, fmt.Errorf("records without a list of files: %w", err)
-	}
-	out, err := positions(rows)
+	out, err := view(ctx, c, func(tx *sql.Tx, _ progress) ([]uint64, error) {
+		return collect(ctx, tx, func(rows *sql.Rows, seq *uint64) error { return rows.Scan(seq) },
+			"SELECT seq FROM unlisted WHERE due <= ? ORDER BY due, seq LIMIT ?", now.UnixMilli(), limit)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("records without a list of files: %w", err)
 	}
@@ -56,37 +55,25 @@ func (c *Catalogue) Unlisted(ctx context.Context, now time.Time, limit int) ([]u
 // OldestUnlisted returns when the first of a registrant's records was registered whose files are not entered, in milliseconds since 1970; 0 if there is
 // none.
 func (c *Catalogue) OldestUnlisted(ctx context.Context, registrant string) (atMillis int64, err error) {
-	err = c.read.QueryRowContext(ctx, "SELECT registered_at FROM unlisted JOIN record USING (seq) WHERE registrant = ? ORDER BY seq LIMIT 1", registrant).Scan(&atMillis)
+	atMillis, err = view(ctx, c, func(tx *sql.Tx, _ progress) (at int64, err error) {
+		err = tx.QueryRowContext(ctx, "SELECT registered_at FROM unlisted JOIN record USING (seq) WHERE registrant = ? ORDER BY seq LIMIT 1", registrant).Scan(&at)
+		return at, err
+	})
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return 0, fmt.Errorf("records of %s without a list of files: %w", registrant, err)
 	}
 	return atMillis, nil
 }
 
-func positions(rows *sql.Rows) (out []uint64, err error) {
-	defer rows.Close()
-	for rows.Next() {
-		var seq int64
-		if err := rows.Scan(&seq); err != nil {
-			return nil, err
-		}
-		out = append(out, uint64(seq))
+// PutFiles enters records with all their files, all or none. Entering them again is not an error.
+func (c *Catalogue) PutFiles(ctx context.Context, lists ...FileList) error {
+	if err := c.update(ctx, func(tx *sql.Tx) error { return putFiles(context.WithoutCancel(ctx), tx, lists) }); err != nil {
+		return fmt.Errorf("enter the files of %d records: %w", len(lists), err)
 	}
-	return out, rows.Err()
+	return nil
 }
 
-// PutFiles enters records with all their files, all or none. Entering them again is not an error.
-func (c *Catalogue) PutFiles(ctx context.Context, lists ...FileList) (err error) {
-	defer func() {
-		if err != nil {
-			err = fmt.Errorf("enter the files of %d records: %w", len(lists), err)
-		}
-	}()
-	tx, err := c.write.BeginTx(ctx, nil)
-	if err != nil {
-		return err
-	}
-	defer tx.Rollback() //nolint:errcheck // after a commit there is nothing to roll back
+func putFiles(ctx context.Context, tx *sql.Tx, lists []FileList) error {
 	added := 0
 	for _, l := range lists {
 		keys := make([]byte, 0, keyBytes*len(l.Digests))
@@ -109,11 +96,9 @@ func (c *Catalogue) PutFiles(ctx context.Context, lists ...FileList) (err error)
 		return err
 	}
 	if fresh >= runKeys {
-		if err := makeRun(ctx, tx); err != nil {
-			return err
-		}
+		return makeRun(ctx, tx)
 	}
-	return tx.Commit()
+	return nil
 }
 
 // makeRun sorts what is fresh into a run.
@@ -172,7 +157,7 @@ func eachFresh(ctx context.Context, tx *sql.Tx, f func(entry)) error {
 func (c *Catalogue) Postpone(ctx context.Context, until time.Time, seqs ...uint64) error {
 	list, err := json.Marshal(seqs)
 	if err == nil {
-		_, err = c.write.ExecContext(ctx, "UPDATE unlisted SET due = ? WHERE seq IN (SELECT value FROM json_each(?))", until.UnixMilli(), string(list))
+		err = c.exec(ctx, "UPDATE unlisted SET due = ? WHERE seq IN (SELECT value FROM json_each(?))", until.UnixMilli(), string(list))
 	}
 	if err != nil {
 		return fmt.Errorf("postpone the files of %d records: %w", len(seqs), err)
@@ -183,17 +168,21 @@ func (c *Catalogue) Postpone(ctx context.Context, until time.Time, seqs ...uint6
 // Holding returns the positions of records that may hold a file, at most limit of them and those first that were entered first, and
 // how many records there are whose files are not entered. An empty registrant stands for all. Of the records returned, few if any do
 // not hold the file; of the others that are entered, none does, unless there are more than limit.
+//
+// During a rebuild, the positions of the log that are not read again yet count as records whose files are not entered.
 func (c *Catalogue) Holding(ctx context.Context, file digest.Digest, registrant string, limit int) (seqs []uint64, unlisted uint64, err error) {
-	defer func() {
-		if err != nil {
-			err = fmt.Errorf("look for file %s: %w", file, err)
-		}
-	}()
-	tx, err := c.read.BeginTx(ctx, &sql.TxOptions{ReadOnly: true}) // all of one moment
+	seqs, err = view(ctx, c, func(tx *sql.Tx, p progress) ([]uint64, error) {
+		seqs, n, err := holding(ctx, tx, file, registrant, limit)
+		unlisted = n + uint64(p.missing())
+		return seqs, err
+	})
 	if err != nil {
-		return nil, 0, err
+		return nil, 0, fmt.Errorf("look for file %s: %w", file, err)
 	}
-	defer tx.Rollback() //nolint:errcheck // nothing was written
+	return seqs, unlisted, nil
+}
+
+func holding(ctx context.Context, tx *sql.Tx, file digest.Digest, registrant string, limit int) (seqs []uint64, unlisted uint64, err error) {
 	var missing, runs int64
 	if registrant == "" {
 		err = tx.QueryRowContext(ctx, "SELECT count(*) FROM unlisted").Scan(&missing)

@@ -23,6 +23,14 @@ func (c *Catalogue) CatchUp(ctx context.Context, src Source) (uint64, error) {
 
 // catchUp is CatchUp until enough says so, which is asked before each batch.
 func (c *Catalogue) catchUp(ctx context.Context, src Source, enough func() bool) (uint64, error) {
+	w, err := c.advance(ctx, src, enough)
+	if errors.Is(err, errEmptied) {
+		return c.advance(ctx, src, enough)
+	}
+	return w, err
+}
+
+func (c *Catalogue) advance(ctx context.Context, src Source, enough func() bool) (uint64, error) {
 	w, err := c.Watermark(ctx)
 	if err != nil {
 		return 0, err
@@ -98,6 +106,8 @@ func (c *Catalogue) Follow(ctx context.Context, src Source) error {
 				more = changed
 			case <-more:
 				again = true
+			case <-c.emptied:
+				again = true
 			case <-c.anew:
 				if err := c.reset(); err != nil {
 					c.Refill()
@@ -155,6 +165,14 @@ func (c *Catalogue) Refill() {
 
 // follows reports whether the last record of the catalogue is the source's.
 func (c *Catalogue) follows(ctx context.Context, src Source, watermark uint64) (bool, error) {
+	return view(ctx, c, func(tx *sql.Tx, p progress) (bool, error) {
+		c.file.CheckPresent()
+		same, err := sameLast(ctx, tx, src, watermark)
+		return same && uint64(p.goal) <= src.Size(), err
+	})
+}
+
+func sameLast(ctx context.Context, tx *sql.Tx, src Source, watermark uint64) (bool, error) {
 	if watermark == 0 {
 		if _, err := src.Records(0, 1); err != nil { // a state that was replaced has to end Follow, also an empty one
 			return false, fmt.Errorf("read the registry at 0: %w", err)
@@ -167,7 +185,7 @@ func (c *Catalogue) follows(ctx context.Context, src Source, watermark uint64) (
 	var seq int64
 	var number string
 	var submission []byte
-	err := c.write.QueryRowContext(ctx, "SELECT seq, number, submission FROM record ORDER BY seq DESC LIMIT 1").Scan(&seq, &number, &submission)
+	err := tx.QueryRowContext(ctx, "SELECT seq, number, submission FROM record ORDER BY seq DESC LIMIT 1").Scan(&seq, &number, &submission)
 	if errors.Is(err, sql.ErrNoRows) { // so far the log has other leaves only
 		first, err := src.Records(0, 1)
 		if err != nil {
@@ -187,13 +205,23 @@ func (c *Catalogue) follows(ctx context.Context, src Source, watermark uint64) (
 
 // add writes the records and the notices between two positions, and the second as the watermark, together.
 func (c *Catalogue) add(ctx context.Context, from, next uint64, records, ended []*registrypb.Record) error {
-	tx, err := c.write.BeginTx(ctx, nil)
-	if err != nil {
+	if err := c.update(ctx, func(tx *sql.Tx) error { return c.insert(ctx, tx, from, next, records, ended) }); err != nil {
 		return err
 	}
-	defer tx.Rollback() //nolint:errcheck // after a commit there is nothing to roll back
+	c.announce()
+	return nil
+}
+
+func (c *Catalogue) insert(ctx context.Context, tx *sql.Tx, from, next uint64, records, ended []*registrypb.Record) error {
 	// The driver starts a goroutine for every statement that could be called off; a batch takes milliseconds.
 	ctx = context.WithoutCancel(ctx)
+	var watermark uint64
+	if err := tx.QueryRowContext(ctx, "SELECT value FROM meta WHERE key = 'watermark'").Scan(&watermark); err != nil {
+		return err
+	}
+	if watermark != from {
+		return errEmptied
+	}
 	insert, err := tx.PrepareContext(ctx, "INSERT INTO record VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, 0)")
 	if err != nil {
 		return err
@@ -272,14 +300,8 @@ func (c *Catalogue) add(ctx context.Context, from, next uint64, records, ended [
 	if err := counted.write(ctx, tx); err != nil {
 		return err
 	}
-	if _, err := tx.ExecContext(ctx, "UPDATE meta SET value = ? WHERE key = 'watermark'", int64(next)); err != nil {
-		return err
-	}
-	if err := tx.Commit(); err != nil {
-		return err
-	}
-	c.announce()
-	return nil
+	_, err = tx.ExecContext(ctx, "UPDATE meta SET value = ? WHERE key = 'watermark'", int64(next))
+	return err
 }
 
 // Kinds of groups: a name in the table begins with one.

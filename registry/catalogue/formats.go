@@ -28,9 +28,11 @@ func putFormats(ctx context.Context, tx *sql.Tx, l FileList) error {
 
 // Converted returns how many of the records that have a file of a format were converted to others.
 func (c *Catalogue) Converted(ctx context.Context, id string) (uint64, error) {
-	var n int64
-	err := c.read.QueryRowContext(ctx, `SELECT count(*) FROM grouped JOIN record USING (seq)
-		WHERE name = ? AND EXISTS (SELECT 1 FROM grouped AS other WHERE other.name = ? || record.number)`, groupFormat+id, groupConverts).Scan(&n)
+	n, err := whole(ctx, c, func(tx *sql.Tx, _ progress) (n int64, err error) {
+		err = tx.QueryRowContext(ctx, `SELECT count(*) FROM grouped JOIN record USING (seq)
+			WHERE name = ? AND EXISTS (SELECT 1 FROM grouped AS other WHERE other.name = ? || record.number)`, groupFormat+id, groupConverts).Scan(&n)
+		return n, err
+	})
 	if err != nil {
 		return 0, fmt.Errorf("converted records with files of format %s: %w", id, err)
 	}
@@ -39,28 +41,15 @@ func (c *Catalogue) Converted(ctx context.Context, id string) (uint64, error) {
 
 // Formats returns the formats of all files that were entered with [Catalogue.PutFiles], by ID, and how many records are to be entered yet.
 func (c *Catalogue) Formats(ctx context.Context) (all []Format, unread uint64, err error) {
-	defer func() {
-		if err != nil {
-			all, err = nil, fmt.Errorf("formats of files: %w", err)
+	all, err = whole(ctx, c, func(tx *sql.Tx, _ progress) ([]Format, error) {
+		if err := tx.QueryRowContext(ctx, "SELECT count(*) FROM unlisted").Scan(&unread); err != nil {
+			return nil, err
 		}
-	}()
-	var left int64
-	if err := c.read.QueryRowContext(ctx, "SELECT count(*) FROM unlisted").Scan(&left); err != nil {
-		return nil, 0, err
-	}
-	rows, err := c.read.QueryContext(ctx, "SELECT id, name, (SELECT count(*) FROM grouped WHERE grouped.name = ? || id) FROM format ORDER BY id", groupFormat)
+		return collect(ctx, tx, func(rows *sql.Rows, f *Format) error { return rows.Scan(&f.ID, &f.Name, &f.Records) },
+			"SELECT id, name, (SELECT count(*) FROM grouped WHERE grouped.name = ? || id) FROM format ORDER BY id", groupFormat)
+	})
 	if err != nil {
-		return nil, 0, err
+		return nil, 0, fmt.Errorf("formats of files: %w", err)
 	}
-	defer rows.Close()
-	for rows.Next() {
-		var f Format
-		var records int64
-		if err := rows.Scan(&f.ID, &f.Name, &records); err != nil {
-			return nil, 0, err
-		}
-		f.Records = uint64(records)
-		all = append(all, f)
-	}
-	return all, uint64(left), rows.Err()
+	return all, unread, nil
 }

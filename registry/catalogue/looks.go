@@ -2,6 +2,7 @@ package catalogue
 
 import (
 	"context"
+	"database/sql"
 	"fmt"
 )
 
@@ -16,7 +17,7 @@ const putLook = "INSERT OR REPLACE INTO look VALUES (?, ?, ?)"
 
 // PutLook notes an inspection in the place of the record's last one.
 func (c *Catalogue) PutLook(ctx context.Context, l Look) error {
-	if _, err := c.write.ExecContext(ctx, putLook, int64(l.Seq), l.At, l.Failed); err != nil {
+	if err := c.exec(ctx, putLook, int64(l.Seq), l.At, l.Failed); err != nil {
 		return fmt.Errorf("note the inspection of record %d: %w", l.Seq, err)
 	}
 	return nil
@@ -24,7 +25,7 @@ func (c *Catalogue) PutLook(ctx context.Context, l Look) error {
 
 // DropLook forgets a record that is kept no more.
 func (c *Catalogue) DropLook(ctx context.Context, seq uint64) error {
-	if _, err := c.write.ExecContext(ctx, "DELETE FROM look WHERE seq = ?", int64(seq)); err != nil {
+	if err := c.exec(ctx, "DELETE FROM look WHERE seq = ?", int64(seq)); err != nil {
 		return fmt.Errorf("forget the inspection of record %d: %w", seq, err)
 	}
 	return nil
@@ -42,8 +43,11 @@ func (c *Catalogue) FailedLooks(ctx context.Context, limit int) (first []Look, a
 	if err != nil || len(first) < limit {
 		return first, uint64(len(first)), err
 	}
-	var n int64
-	if err := c.read.QueryRowContext(ctx, "SELECT count(*) FROM look WHERE failed > 0").Scan(&n); err != nil {
+	n, err := whole(ctx, c, func(tx *sql.Tx, _ progress) (n int64, err error) {
+		err = tx.QueryRowContext(ctx, "SELECT count(*) FROM look WHERE failed > 0").Scan(&n)
+		return n, err
+	})
+	if err != nil {
 		return nil, 0, fmt.Errorf("inspections that failed: %w", err)
 	}
 	return first, uint64(n), nil
@@ -58,25 +62,12 @@ func (c *Catalogue) LastLook(ctx context.Context, seq uint64) (l Look, ok bool, 
 	return all[0], true, nil
 }
 
-func (c *Catalogue) looks(ctx context.Context, query string, args ...any) (all []Look, err error) {
-	defer func() {
-		if err != nil {
-			all, err = nil, fmt.Errorf("inspections of records: %w", err)
-		}
-	}()
-	rows, err := c.read.QueryContext(ctx, query, args...)
+func (c *Catalogue) looks(ctx context.Context, query string, args ...any) ([]Look, error) {
+	all, err := whole(ctx, c, func(tx *sql.Tx, _ progress) ([]Look, error) {
+		return collect(ctx, tx, func(rows *sql.Rows, l *Look) error { return rows.Scan(&l.Seq, &l.At, &l.Failed) }, query, args...)
+	})
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("inspections of records: %w", err)
 	}
-	defer rows.Close()
-	for rows.Next() {
-		var l Look
-		var seq int64
-		if err := rows.Scan(&seq, &l.At, &l.Failed); err != nil {
-			return nil, err
-		}
-		l.Seq = uint64(seq)
-		all = append(all, l)
-	}
-	return all, rows.Err()
+	return all, nil
 }

@@ -98,35 +98,16 @@ func (c *counts) write(ctx context.Context, tx *sql.Tx) error {
 // Statistics returns what was registered, by authority, year and class, and the watermark that it is true for. It is kept
 // as records arrive: asking costs nothing that grows with them.
 func (c *Catalogue) Statistics(ctx context.Context) (all []Tally, watermark uint64, err error) {
-	defer func() {
-		if err != nil {
-			err = fmt.Errorf("statistics: %w", err)
-		}
-	}()
-	tx, err := c.read.BeginTx(ctx, &sql.TxOptions{ReadOnly: true}) // all of one moment
+	all, err = whole(ctx, c, func(tx *sql.Tx, p progress) ([]Tally, error) {
+		watermark = uint64(p.watermark)
+		return collect(ctx, tx, func(rows *sql.Rows, t *Tally) error {
+			return rows.Scan(&t.Authority, &t.Year, &t.Class, &t.Records, &t.Files, &t.Bytes, &t.Ended)
+		}, "SELECT authority, year, class, records, files, bytes, ended FROM tally ORDER BY authority, year, class")
+	})
 	if err != nil {
-		return nil, 0, err
+		return nil, 0, fmt.Errorf("statistics: %w", err)
 	}
-	defer tx.Rollback() //nolint:errcheck // nothing was written
-	var w int64
-	if err := tx.QueryRowContext(ctx, "SELECT value FROM meta WHERE key = 'watermark'").Scan(&w); err != nil {
-		return nil, 0, err
-	}
-	rows, err := tx.QueryContext(ctx, "SELECT authority, year, class, records, files, bytes, ended FROM tally ORDER BY authority, year, class")
-	if err != nil {
-		return nil, 0, err
-	}
-	defer rows.Close()
-	for rows.Next() {
-		var t Tally
-		var records, files, bytes, ended int64
-		if err := rows.Scan(&t.Authority, &t.Year, &t.Class, &records, &files, &bytes, &ended); err != nil {
-			return nil, 0, err
-		}
-		t.Records, t.Files, t.Bytes, t.Ended = uint64(records), uint64(files), uint64(bytes), uint64(ended)
-		all = append(all, t)
-	}
-	return all, uint64(w), rows.Err()
+	return all, watermark, nil
 }
 
 // Units returns the registrants of some authorities that had a record registered before an instant, in milliseconds since 1970.
@@ -135,18 +116,15 @@ func (c *Catalogue) Units(ctx context.Context, authorities []string, before int6
 		return nil, nil
 	}
 	query := "SELECT registrant FROM unit WHERE first_at < ? AND authority IN (?" + strings.Repeat(", ?", len(authorities)-1) + ")"
-	rows, err := c.read.QueryContext(ctx, query, append([]any{before}, anys(authorities)...)...)
+	ids, err := whole(ctx, c, func(tx *sql.Tx, _ progress) ([]string, error) {
+		return collect(ctx, tx, func(rows *sql.Rows, id *string) error { return rows.Scan(id) }, query, append([]any{before}, anys(authorities)...)...)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("list units: %w", err)
 	}
-	defer rows.Close()
 	all := map[string]bool{}
-	for rows.Next() {
-		var id string
-		if err := rows.Scan(&id); err != nil {
-			return nil, fmt.Errorf("list units: %w", err)
-		}
+	for _, id := range ids {
 		all[id] = true
 	}
-	return all, rows.Err()
+	return all, nil
 }

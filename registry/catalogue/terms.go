@@ -55,22 +55,13 @@ func (c *Catalogue) Formed(ctx context.Context, authorities []string) (all []For
 	if len(authorities) == 0 {
 		return nil, nil
 	}
-	rows, err := c.read.QueryContext(ctx, `SELECT registrant, year, retention, digitised, records FROM formed
-		WHERE records > 0 AND authority IN (?`+strings.Repeat(", ?", len(authorities)-1)+") ORDER BY registrant, year, retention, digitised", anys(authorities)...)
+	all, err = whole(ctx, c, func(tx *sql.Tx, _ progress) ([]Formed, error) {
+		return collect(ctx, tx, func(rows *sql.Rows, f *Formed) error {
+			return rows.Scan(&f.Registrant, &f.Terms.Formed, &f.Retention, &f.Digitised, &f.Records)
+		}, `SELECT registrant, year, retention, digitised, records FROM formed
+			WHERE records > 0 AND authority IN (?`+strings.Repeat(", ?", len(authorities)-1)+") ORDER BY registrant, year, retention, digitised", anys(authorities)...)
+	})
 	if err != nil {
-		return nil, fmt.Errorf("years in which records were formed: %w", err)
-	}
-	defer rows.Close()
-	for rows.Next() {
-		var f Formed
-		var records int64
-		if err := rows.Scan(&f.Registrant, &f.Terms.Formed, &f.Retention, &f.Digitised, &records); err != nil {
-			return nil, fmt.Errorf("years in which records were formed: %w", err)
-		}
-		f.Records = uint64(records)
-		all = append(all, f)
-	}
-	if err := rows.Err(); err != nil {
 		return nil, fmt.Errorf("years in which records were formed: %w", err)
 	}
 	return all, nil

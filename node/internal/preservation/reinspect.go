@@ -60,6 +60,9 @@ func (s *Service) ReinspectRound(ctx context.Context, now func() time.Time, pace
 	alarmed := false
 	for {
 		due, err := s.catalogue.Looks(ctx, now().Add(-s.cfg.Preservation.Every).UnixMilli(), last, looksAtOnce)
+		if errors.Is(err, registry.ErrRebuilding) { // the next round finds them
+			return done, first
+		}
 		if err != nil || len(due) == 0 {
 			return done, errors.Join(first, err)
 		}

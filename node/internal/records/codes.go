@@ -38,6 +38,15 @@ func (f *FileLists) Registered(ctx context.Context, sub *intake.Submission) func
 		if err != nil {
 			return "", err
 		}
+		if number == "" && unread == nil { // asked afterwards: the look-up itself may have found damage
+			_, rebuilding, err := f.catalogue.Rebuilding(ctx)
+			if err != nil {
+				return "", err
+			}
+			if rebuilding {
+				unread = fournature.ErrUnread
+			}
+		}
 		return number, unread
 	}
 }

@@ -30,6 +30,9 @@ func (s *Service) conversions(ctx context.Context, rec *registrypb.Record, hidde
 	if rec.GetAuthority() != s.cfg.Centre {
 		return nil
 	}
+	if rebuilding, _, err := s.catalogue.Rebuilding(ctx); err != nil || rebuilding {
+		return err // the record itself comes from the state, and is shown without them
+	}
 	first := rec.GetSeq()
 	rows, _, err := s.catalogue.List(ctx, catalogue.Filter{Converts: rec.GetNumber(), AfterSeq: &first, Limit: maxConversions})
 	for _, row := range rows {
