@@ -101,7 +101,7 @@ func Open(path string, p Policy) (*Store, error) {
 
 func (s *Store) file() durable.JSONFile[content] {
 	read := func(path string) ([]byte, error) { return identity.ReadPrivateUpTo(path, maxFileBytes) }
-	return durable.JSONFile[content]{Path: s.path, Indent: " ", MaxBytes: maxFileBytes, Read: read}
+	return durable.JSONFile[content]{Path: s.path, Indent: " ", MaxBytes: maxFileBytes, Checksum: true, Read: read}
 }
 
 // change has f change a copy of the content, which counts once it is on disk.

@@ -23,6 +23,7 @@ type JSONFile[T any] struct {
 	Newline  bool   // the file ends with a newline
 	MakeDir  bool   // Save makes the directory if it is missing
 	MaxBytes int    // Save refuses more; 0 is no limit
+	Checksum bool   // T is an object, and the file ends with a member by which Load detects a changed value
 
 	// Read replaces [os.ReadFile], for a caller that checks permissions or size first.
 	Read func(path string) ([]byte, error)
@@ -43,7 +44,13 @@ func (f JSONFile[T]) Load(v *T) (found bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if err := json.Unmarshal(data, v); err != nil {
+	if f.Checksum {
+		err = verifyChecksum(data)
+	}
+	if err == nil {
+		err = json.Unmarshal(data, v)
+	}
+	if err != nil {
 		return true, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
 	return true, nil
@@ -66,6 +73,9 @@ func (f JSONFile[T]) encode(v T) (data []byte, err error) {
 		data, err = json.Marshal(v)
 	} else {
 		data, err = json.MarshalIndent(v, "", f.Indent)
+	}
+	if err == nil && f.Checksum {
+		data, err = withChecksum(data)
 	}
 	if err != nil {
 		return nil, err

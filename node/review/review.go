@@ -125,7 +125,7 @@ func Open(dir string, waits time.Duration) (*Store, error) {
 func (s *Store) Damaged() []string { return s.damaged }
 
 func (s *Store) file(id string) durable.JSONFile[Review] {
-	return durable.JSONFile[Review]{Path: filepath.Join(s.dir, id+".json"), Indent: " "}
+	return durable.JSONFile[Review]{Path: filepath.Join(s.dir, id+".json"), Indent: " ", Checksum: true}
 }
 
 func (s *Store) put(r Review) error {

@@ -66,7 +66,7 @@ func (m *memory) check() error {
 // Open returns the witness whose key and promises are in the file at path, for the logs of these verifier keys. Without a file it has a
 // new key. name makes the name of the cosigner from its public key.
 func Open(path string, name func(ed25519.PublicKey) string, logs []string) (*Witness, error) {
-	w := &Witness{file: durable.JSONFile[memory]{Path: path}, logs: map[string][]note.Verifier{}}
+	w := &Witness{file: durable.JSONFile[memory]{Path: path, Checksum: true}, logs: map[string][]note.Verifier{}}
 	for _, vkey := range logs {
 		v, err := note.NewVerifier(vkey)
 		if err != nil {

@@ -1,0 +1,33 @@
+package durable
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"regexp"
+)
+
+// A checksum is the last member of the file's object, so it is replaced together with the content, and a reader that does not know it
+// ignores it. It is the SHA-256 of all bytes before its comma.
+var checksumMember = regexp.MustCompile(`,\n"sha256":"([0-9a-f]{64})"\}\n?$`)
+
+// checksumBytes is the most that checksumMember matches.
+const checksumBytes = 80
+
+func withChecksum(object []byte) ([]byte, error) {
+	members, ok := bytes.CutSuffix(object, []byte("}"))
+	if members = bytes.TrimSpace(members); !ok || len(members) < len(`{"`) {
+		return nil, errors.New("a checksum needs a JSON object with members")
+	}
+	return fmt.Appendf(members, ",\n\"sha256\":\"%x\"}", sha256.Sum256(members)), nil
+}
+
+// verifyChecksum accepts a file without a checksum: earlier releases wrote none. Damage that hides the checksum has not touched the content.
+func verifyChecksum(data []byte) error {
+	m := checksumMember.FindSubmatch(data[max(0, len(data)-checksumBytes):])
+	if m != nil && fmt.Sprintf("%x", sha256.Sum256(data[:len(data)-len(m[0])])) != string(m[1]) {
+		return errors.New("the content does not match its checksum")
+	}
+	return nil
+}
