@@ -55,6 +55,16 @@ func (s *Service) CAHolder() string {
 	return holder
 }
 
+// fromCA explains the failure of a call to the centre with the CA. Passed on as it is, a failure to reach that centre would read as if
+// this node were down.
+func (s *Service) fromCA(err error) error {
+	if answered(err) || errors.Is(err, context.Canceled) {
+		return err
+	}
+	return fmt.Errorf("the network's CA is at centre %s, and only it issues credentials and keys (%v); try again when that centre runs, or if its "+
+		"machine is lost, take a copy of the CA to another voter with `dengbei network take-ca`: %w", s.CAHolder(), err, rpc.ErrAway)
+}
+
 // TakingPath is there from when somebody has brought the CA until the network knows. What counts of it is its time.
 func TakingPath(cfg config.Config) string { return cfg.Path("ca", "taken") }
 

@@ -101,7 +101,7 @@ func (s *Service) fetchGossipKey(ctx context.Context) ([]byte, error) {
 	reply, err := client.GossipKey(ctx, &nodepb.GossipKeyRequest{})
 	switch key := reply.GetKey(); {
 	case err != nil || bytes.Equal(key, have):
-		return have, err
+		return have, s.fromCA(err)
 	case len(key) != gossipKeyBytes:
 		return nil, fmt.Errorf("%s has given a gossip key of %d bytes: %w", holder, len(key), rpc.ErrInvalid)
 	default:

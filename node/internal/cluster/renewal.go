@@ -105,7 +105,8 @@ func (s *Service) AskForRenewal(ctx context.Context, csr []byte) (*nodepb.RenewR
 	if err != nil {
 		return nil, err
 	}
-	return client.Renew(ctx, &nodepb.RenewRequest{Csr: csr})
+	reply, err := client.Renew(ctx, &nodepb.RenewRequest{Csr: csr})
+	return reply, s.fromCA(err)
 }
 
 // renewCentre has the CA, which must be here, certify a key that the registry knows for a centre: with a vote, or none, as it says now.
@@ -174,6 +175,7 @@ func (s *Service) Issue(ctx context.Context, csr []byte, account string, role id
 		reply, err = certify(ca, csr, s.AccountSubject(s.serverID, account, role))
 	} else if client, err = s.peers.Network(s.CAHolder()); err == nil {
 		reply, err = client.Issue(ctx, &nodepb.IssueRequest{Csr: csr, Code: s.cfg.Centre, Account: account, Roles: []string{string(role)}})
+		err = s.fromCA(err)
 	}
 	if err != nil {
 		return nil, err
