@@ -79,6 +79,7 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 			holder, n.cfg.Path("ca")))
 	}
 	add(alarm.Keys, n.cluster.EndingCredentials(now)...)
+	add(alarm.KeyFile, n.integrity.Faults()...)
 	if !n.webEnds.IsZero() && now.After(n.webEnds.AddDate(0, -1, 0)) { // browsers that have seen our HSTS let nobody go on after its end
 		add(alarm.Web, fmt.Sprintf("web_certificate ends on %s: get the next one, and restart the node", n.webEnds.Format(time.DateOnly)))
 	}

@@ -244,7 +244,7 @@ func (n *Node) rewireServices(t testing.TB) {
 func (c *testCentre) reloadKeys(t testing.TB) {
 	t.Helper()
 	var err error
-	if c.keys, err = keyring.Load(c.cfg, fixture.Origin, c.registeredAuthorityKey); err != nil {
+	if c.keys, err = keyring.Load(c.cfg, fixture.Origin, c.registeredMember); err != nil {
 		t.Fatal(err)
 	}
 	c.rewire(t)

@@ -6,37 +6,31 @@ import (
 	"testing"
 
 	"dengbei/node/identity"
-	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/fixture"
 )
 
 // Once the bundle is registered the new shares count, so nothing may make them look useless.
 func TestEscrowSucceedsOnceTheBundleIsRegistered(t *testing.T) {
-	o := newLeader(t)
-	if err := datadir.WriteFile(datadir.RepositoryPasswordPath(o.cfg, fixture.Owned), []byte("password\n")); err != nil {
-		t.Fatal(err)
-	}
-	if err := o.repos.Close(fixture.Owned, "so that no real one is needed"); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.MkdirAll(o.recovery.EscrowedFile().Path+"/in the way", 0o700); err != nil { // as good as a full disk
+	t.Parallel()
+	c := newTestCentre(t)
+	if err := os.MkdirAll(c.recovery.EscrowedFile().Path+"/in the way", 0o700); err != nil { // as good as a full disk
 		t.Fatal(err)
 	}
 	secret, _, err := identity.Split("test", "330000", 3, 2)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := o.recovery.Escrow(t.Context(), secret, 2, 3); err != nil {
+	if err := c.recovery.Escrow(t.Context(), secret, 2, 3); err != nil {
 		t.Errorf("Escrow = %v; want success, the bundle is registered", err)
 	}
-	e, err := o.state.Escrow("330000", 0)
+	e, err := c.ledger.State().Escrow("330000", 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if plain, err := identity.OpenBundle(secret, e.GetBundle()); err != nil || !strings.Contains(string(plain), fixture.Owned) {
 		t.Errorf("the registered bundle opens to %q, %v", plain, err)
 	}
-	if got := o.incidentTexts(); len(got) != 1 {
+	if got := c.incidentTexts(); len(got) != 1 {
 		t.Errorf("alarms %q; want one about the list", got)
 	}
 }

@@ -31,6 +31,7 @@ import (
 	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/incident"
 	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/integrity"
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
@@ -102,6 +103,7 @@ type Node struct {
 	storage      *storage.Service
 	checkpoint   *checkpoint.Service
 	cluster      *cluster.Service
+	integrity    *integrity.Checker
 	offsite      *offsite.Service
 	records      *records.Service
 	retrieval    *retrieval.Service
@@ -262,7 +264,7 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	if n.network.GetMember().GetCode() != n.cfg.Centre {
 		return fmt.Errorf("data_dir %s belongs to centre %s, the configuration is for %s, give each centre a directory of its own: %w", n.cfg.DataDir, n.network.GetMember().GetCode(), n.cfg.Centre, config.ErrInvalid)
 	}
-	if n.keys, err = keyring.Load(n.cfg, n.network.GetOrigin(), n.registeredAuthorityKey); err != nil {
+	if n.keys, err = keyring.Load(n.cfg, n.network.GetOrigin(), n.registeredMember); err != nil {
 		return err
 	}
 	cred, err := identity.Load(datadir.CredentialsDir(n.cfg), cluster.NodeCredential)
@@ -316,13 +318,13 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	return nil
 }
 
-// registeredAuthorityKey returns the authority key that the registry knows for this centre, empty if it knows none.
-func (n *Node) registeredAuthorityKey() string {
+// registeredMember returns this centre as the registry knows it, nil if it does not.
+func (n *Node) registeredMember() *registrypb.Member {
 	m, err := n.members.Member(n.serverID)
 	if err != nil {
-		return ""
+		return nil
 	}
-	return m.GetAuthorityVkey()
+	return m
 }
 
 func (n *Node) startRaft(onClose func(func() error)) error {

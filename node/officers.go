@@ -39,6 +39,10 @@ func (n *Node) openAccounts() (err error) {
 
 // firstAccounts makes the accounts with which a centre begins, as far as they are not there.
 func (n *Node) firstAccounts() error {
+	if _, unknown := n.fsm.State().LogbookHead(n.serverID); unknown == nil && len(n.accounts.List()) == 0 { // the node has run before
+		n.incidents.Raise(alarm.KeyFile, "all accounts are gone, and the first ones are made anew",
+			fmt.Errorf("%s is missing; stop the node and put it back from a copy, or add the officers again", n.cfg.Path("accounts.json")))
+	}
 	for _, role := range account.First() {
 		if a, _ := n.accounts.Get(string(role)); a.PasswordSince.IsZero() && !a.Closed {
 			if err := n.equip(string(role), role, "FIRST_START"); err != nil {

@@ -108,7 +108,7 @@ func TestRotateKeysWhileRecordsComeIn(t *testing.T) {
 	if _, err := os.Stat(c.cfg.Path("keys", "cosigner.key")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the old cosigner key is still there: %v", err)
 	}
-	again, err := keyring.Load(c.cfg, fixture.Origin, c.registeredAuthorityKey)
+	again, err := keyring.Load(c.cfg, fixture.Origin, c.registeredMember)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/inspection"
+	"dengbei/node/internal/integrity"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/offsite"
@@ -108,6 +109,10 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 		Credential: n.cred, Trust: n.trust, Accounts: n.accounts, Members: n.members, Mux: n.mux, Peers: n.peers, Gossip: n.gossip,
 		Raft: n.raft, Ledger: n.ledger, Cosigner: n.cosigner,
 	})
+	n.integrity = integrity.New(integrity.Config{
+		Node: n.cfg, Incidents: n.incidents, ServerID: n.serverID, Network: n.network, Keys: n.keys, CA: n.ca, Accounts: n.accounts,
+		Ledger: n.ledger, Repositories: n.repos,
+	})
 	n.offsite, err = offsite.New(offsite.Config{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, ServerID: n.serverID, Network: n.network, Keys: n.keys, Raft: n.raft,
 		Ledger: n.ledger, Outbox: n.outbox, Repositories: n.repos, Holdings: n.holdings, Replicator: n.replicator, Links: n.links,
@@ -137,7 +142,7 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 	n.recovery = recovery.New(recovery.Config{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, Network: n.network, Keys: n.keys, Accounts: n.accounts, Ledger: n.ledger,
 		Outbox: n.outbox, Losses: n.losses, Documents: n.docs, Repositories: n.repos, Holdings: n.holdings, Catalogue: n.catalogue,
-		Pipeline: n.pipeline, Offsite: n.offsite, Records: n.records, Preservation: n.preservation,
+		Pipeline: n.pipeline, Integrity: n.integrity, Offsite: n.offsite, Records: n.records, Preservation: n.preservation,
 	})
 	return nil
 }

@@ -29,6 +29,7 @@ const (
 	LeftOut     Kind = "left-out"
 	Draining    Kind = "draining"
 	Keys        Kind = "keys"
+	KeyFile     Kind = "key-file"
 	Web         Kind = "web"
 	Space       Kind = "space"
 	Healed      Kind = "healed"
@@ -82,6 +83,7 @@ var kinds = map[Kind]struct {
 	Quorum: {Critical, Network}, Diverged: {Critical, Network}, LeftOut: {Critical, Network}, Draining: {Notice, Network}, Keys: {Warning, Network},
 	Web:   {Warning, Network}, // not the node's: it casts no doubt on records
 	Space: {Critical, Node}, Healed: {Warning, Node}, Clock: {Warning, Node}, Build: {Critical, Node}, Failure: {Warning, Node}, Undelivered: {Warning, Node},
+	KeyFile:     {Critical, Node},
 	Interrupted: {Notice, Node},                                                                     // nothing that was acknowledged is lost by it
 	Forged:      {Critical, Security}, Logbook: {Critical, Security}, Strangers: {Notice, Security}, // anybody can cause it
 }

@@ -15,7 +15,7 @@ import (
 func nodeLayers() []string {
 	return []string{
 		"incident", "job", "datadir", "call", "inspection", "keyring", "approval", "ledger",
-		"storage", "checkpoint", "cluster", "offsite", "records", "retrieval", "ingest", "preservation", "recovery",
+		"storage", "checkpoint", "cluster", "integrity", "offsite", "records", "retrieval", "ingest", "preservation", "recovery",
 		"fixture", // last, for only tests use it
 	}
 }

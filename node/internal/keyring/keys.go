@@ -17,6 +17,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/datadir"
 	"dengbei/node/rpc"
+	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )
 
@@ -27,13 +28,14 @@ type Keys struct {
 	origin, code string
 	sm2          bool // new signing keys get an SM2 key
 
-	// registered returns the authority key that the registry knows for this centre. It tells which of the signing keys are the present
-	// ones; nil or an empty answer stand for the first.
-	registered func() string
+	// registered returns this centre as the registry knows it. That tells which of the signing keys are the present ones; nil, or nil for an
+	// answer, stands for the first.
+	registered func() *registrypb.Member
 
 	mu      sync.Mutex             // guards the rest, held while files are written
 	signing []*SigningKeys         // oldest first; never escrowed
 	sealing []*identity.SealingKey // own first, then those recovered from escrow; escrowed
+	loaded  map[string][]byte      // the files of both, by path
 }
 
 // SigningKeys are what a centre signs with. They are replaced together.
@@ -53,33 +55,33 @@ type SigningKeys struct {
 var errOldKeys = fmt.Errorf("the keys that the registry knows for this centre are not on its disk, was that restored from an old copy? "+
 	"Have the centre enrolled again: %w", rpc.ErrState)
 
-// Load reads the centre's keys and makes those that are missing. registered returns the authority key that the registry knows for the
-// centre; it is nil before there is a registry.
-func Load(cfg config.Config, origin string, registered func() string) (*Keys, error) {
-	k := &Keys{registered: registered, dir: cfg.Path("keys"), origin: origin, code: cfg.Centre, sm2: cfg.AuthoritySM2}
+// Load reads the centre's keys and makes those that are missing. registered returns the centre as the registry knows it;
+// it is nil before there is a registry.
+func Load(cfg config.Config, origin string, registered func() *registrypb.Member) (*Keys, error) {
+	k := &Keys{registered: registered, dir: cfg.Path("keys"), origin: origin, code: cfg.Centre, sm2: cfg.AuthoritySM2, loaded: map[string][]byte{}}
 	if err := os.MkdirAll(k.dir, 0o700); err != nil {
 		return nil, fmt.Errorf("keys: %w", err)
 	}
 	if err := k.loadSigning(); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w; if the file is damaged, %s", err, signingRemedy)
 	}
-	own, err := identity.LoadOrCreateSealingKey(filepath.Join(k.dir, "sealing.key"))
+	own, err := identity.LoadOrCreateSealingKey(filepath.Join(k.dir, sealingKeyFile))
 	if err != nil {
-		return nil, fmt.Errorf("sealing key: %w", err)
+		return nil, fmt.Errorf("sealing key: %w; if the file is damaged, %s", err, sealingRemedy)
 	}
 	k.sealing = []*identity.SealingKey{own}
-	recovered, err := filepath.Glob(filepath.Join(k.dir, "sealing-recovered-*.key"))
+	recovered, err := filepath.Glob(filepath.Join(k.dir, recoveredKeyPrefix+"*.key"))
 	if err != nil {
 		return nil, fmt.Errorf("sealing key: %w", err)
 	}
 	for _, p := range recovered {
 		old, err := identity.LoadOrCreateSealingKey(p)
 		if err != nil {
-			return nil, fmt.Errorf("recovered sealing key: %w", err)
+			return nil, fmt.Errorf("recovered sealing key: %w; if the file is damaged, %s", err, sealingRemedy)
 		}
 		k.sealing = append(k.sealing, old)
 	}
-	return k, nil
+	return k, k.remember(append(recovered, filepath.Join(k.dir, sealingKeyFile))...)
 }
 
 // Names of the files of a centre's signing keys. The first ones lie in the directory of all keys, the others each in one of its own.
@@ -89,6 +91,12 @@ const (
 	authorityKeyFile = "authority.key"
 	sm2KeyFile       = "authority-sm2.key"
 	signingDirFormat = "signing-%04d"
+)
+
+// Names of the files of its sealing keys.
+const (
+	sealingKeyFile     = "sealing.key"
+	recoveredKeyPrefix = "sealing-recovered-"
 )
 
 func (k *Keys) loadSigning() error {
@@ -132,9 +140,9 @@ func (k *Keys) loadOrCreateSigning(dir string) (*SigningKeys, error) {
 		return nil, fmt.Errorf("authority key: %w", err)
 	}
 	if s.VKey, err = tlog.VerifierKey(s.Authority); err != nil {
-		return nil, fmt.Errorf("authority key: %w", err)
+		return nil, fmt.Errorf("authority key: read %s: %w", filepath.Join(dir, authorityKeyFile), err)
 	}
-	return s, nil
+	return s, k.remember(filepath.Join(dir, receiptKeyFile), filepath.Join(dir, cosignerKeyFile), second, filepath.Join(dir, authorityKeyFile))
 }
 
 func loadOrCreateNoteKey(path, name string, generate func(name string) (skey, vkey string, err error)) (string, error) {
@@ -155,19 +163,23 @@ func loadOrCreateNoteKey(path, name string, generate func(name string) (skey, vk
 
 // Signing returns the keys that this centre signs with now.
 func (k *Keys) Signing() (*SigningKeys, error) {
-	vkey := ""
+	var m *registrypb.Member
 	if k.registered != nil {
-		vkey = k.registered()
+		m = k.registered()
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if vkey == "" {
+	if m.GetAuthorityVkey() == "" {
 		return k.signing[0], nil
 	}
-	if i := k.find(vkey); i >= 0 {
-		return k.signing[i], nil
+	i := k.find(m.GetAuthorityVkey())
+	if i < 0 {
+		return nil, errOldKeys
 	}
-	return nil, errOldKeys
+	if err := k.signing[i].checkReceipt(m); err != nil {
+		return nil, err
+	}
+	return k.signing[i], nil
 }
 
 // find returns the place of the signing keys with an authority key, or -1. k.mu is held.
@@ -227,6 +239,7 @@ func (k *Keys) Forget(old *SigningKeys) error {
 		if err := os.Remove(filepath.Join(old.dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("replaced keys: %w", err)
 		}
+		delete(k.loaded, filepath.Join(old.dir, name))
 	}
 	if old.dir != k.dir {
 		if err := os.RemoveAll(old.dir); err != nil {
@@ -310,10 +323,14 @@ next:
 				continue next
 			}
 		}
-		path := filepath.Join(k.dir, fmt.Sprintf("sealing-recovered-%d.key", len(k.sealing)))
+		var path string
+		for n := len(k.sealing); path == "" || k.loaded[path] != nil; n++ { // a file that was moved aside leaves a gap in the numbers
+			path = filepath.Join(k.dir, fmt.Sprintf("%s%d.key", recoveredKeyPrefix, n))
+		}
 		if err := datadir.WriteFile(path, []byte(s.Secret()+"\n")); err != nil {
 			return fmt.Errorf("recovered sealing key: %w", err)
 		}
+		k.loaded[path] = []byte(s.Secret() + "\n")
 		k.sealing = append(k.sealing, s)
 	}
 	return nil
@@ -349,6 +366,9 @@ func (k *Keys) StoreLogKeys(text string) error {
 	all, err := identity.ReadPrivate(k.logKeyPath())
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("log key: %w", err)
+	}
+	if len(all) > 0 && all[len(all)-1] != '\n' { // a damaged end must not swallow the next key
+		all = append(all, '\n')
 	}
 	for skey := range strings.Lines(text) {
 		skey = strings.TrimSpace(skey)

@@ -53,6 +53,11 @@ func (s *Service) Escrow(ctx context.Context, secret identity.Secret, threshold,
 			return err
 		}
 	}
+	// Officers destroy their old shares after a split, so a damaged key must not replace the right one.
+	found, err := s.integrity.Escrowed(ctx)
+	if err := errors.Join(append(found.Faults, err)...); err != nil {
+		return fmt.Errorf("nothing is escrowed: %w", err)
+	}
 	b, err := s.escrowable()
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"dengbei/node/escrow"
 	"dengbei/node/internal/incident"
 	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/integrity"
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
@@ -39,6 +40,7 @@ type Config struct {
 	Holdings     *storage.Holdings
 	Catalogue    *catalogue.Catalogue
 	Pipeline     *ingest.Pipeline
+	Integrity    *integrity.Checker
 	Offsite      *offsite.Service
 	Records      *records.Service
 	Preservation *preservation.Service
@@ -60,6 +62,7 @@ type Service struct {
 	holdings     *storage.Holdings
 	catalogue    *catalogue.Catalogue
 	pipeline     *ingest.Pipeline
+	integrity    *integrity.Checker
 	offsite      *offsite.Service
 	records      *records.Service
 	preservation *preservation.Service
@@ -75,7 +78,7 @@ func New(c Config) *Service {
 	return &Service{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, network: c.Network, keys: c.Keys, accounts: c.Accounts, ledger: c.Ledger,
 		outbox: c.Outbox, losses: c.Losses, docs: c.Documents, repos: c.Repositories, holdings: c.Holdings, catalogue: c.Catalogue,
-		pipeline: c.Pipeline, offsite: c.Offsite, records: c.Records, preservation: c.Preservation,
+		pipeline: c.Pipeline, integrity: c.Integrity, offsite: c.Offsite, records: c.Records, preservation: c.Preservation,
 	}
 }
 

@@ -49,6 +49,9 @@ type Repositories struct {
 
 	mu   sync.Mutex // guards open; held while a repository is opened or made
 	open map[string]*Repository
+
+	checking  sync.Mutex        // guards passwords; held while they are tried
+	passwords map[string][]byte // files that were right, by repository
 }
 
 // Repository is one repository of this centre. Its lock is held during a snapshot.
@@ -64,7 +67,10 @@ type Repository struct {
 
 // NewRepositories returns the repositories of a centre. What is damaged in them is repaired from the centres that h can reach.
 func NewRepositories(h *Holdings, incidents *incident.Reporter, log *slog.Logger) *Repositories {
-	k := &Repositories{cfg: h.cfg, ledger: h.ledger, docs: h.docs, keys: h.keys, log: incidents.Logger(alarm.Damaged), open: map[string]*Repository{}}
+	k := &Repositories{
+		cfg: h.cfg, ledger: h.ledger, docs: h.docs, keys: h.keys, log: incidents.Logger(alarm.Damaged),
+		open: map[string]*Repository{}, passwords: map[string][]byte{},
+	}
 	k.Healer = &healer{repos: k, holdings: h, incidents: incidents, log: log}
 	return k
 }

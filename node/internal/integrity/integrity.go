@@ -1,0 +1,162 @@
+// Package integrity checks the small files of a data directory that a running node does not read again: keys, passwords, credentials
+// and accounts. Damage there would otherwise show only at the next start or in a disaster. What the node holds correctly in memory is
+// written again; the rest is reported with the file's name and the remedy.
+package integrity
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"dengbei/node/account"
+	"dengbei/node/alarm"
+	"dengbei/node/config"
+	"dengbei/node/identity"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/incident"
+	"dengbei/node/internal/job"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/storage"
+	"dengbei/node/nodepb"
+	"dengbei/registry"
+)
+
+// checkEvery is short enough for an alarm within a minute, also where a fault has to be seen twice.
+const checkEvery = 20 * time.Second
+
+// Config is what a [Checker] works with.
+type Config struct {
+	Node         config.Config
+	Incidents    *incident.Reporter
+	ServerID     string
+	Network      *nodepb.EnrolReply // as the node has loaded it
+	Keys         *keyring.Keys
+	CA           *cluster.LocalCA
+	Accounts     *account.Store
+	Ledger       *ledger.Ledger
+	Repositories *storage.Repositories
+}
+
+// Checker checks the files of one node. It is safe for concurrent use.
+type Checker struct {
+	c Config
+
+	checking sync.Mutex // held by a check; guards unreadable
+	// unreadable holds the errors of the last check for what is replaced in several steps, which a check may see half done.
+	unreadable []string
+	faults     atomic.Pointer[[]string]
+}
+
+// New returns a checker that has found nothing yet.
+func New(c Config) *Checker { return &Checker{c: c} }
+
+// Job checks from the start of the node on.
+func (k *Checker) Job() job.Job {
+	return job.Job{Name: "check-key-files", Every: checkEvery, Failure: job.Warn("key files are not checked"), Run: job.Plain(k.Check)}
+}
+
+// Faults names the files that were damaged at the last check, each with its remedy.
+func (k *Checker) Faults() []string {
+	if faults := k.faults.Load(); faults != nil {
+		return *faults
+	}
+	return nil
+}
+
+// Check checks all files once. An error means that some could not be checked.
+func (k *Checker) Check(ctx context.Context) error {
+	k.checking.Lock()
+	defer k.checking.Unlock()
+	found, err := k.Escrowed(ctx)
+	switch repaired, unrepaired := k.c.Accounts.Repair(); {
+	case unrepaired != nil:
+		found.Faults = append(found.Faults, fmt.Errorf("%s is damaged or unreadable and cannot be written again: %w", k.c.Node.Path("accounts.json"), unrepaired))
+	case repaired:
+		k.report(k.c.Node.Path("accounts.json"))
+	}
+	var faults, unreadable []string
+	for _, fault := range found.Faults {
+		faults = append(faults, fault.Error())
+	}
+	for _, fault := range k.load() {
+		if unreadable = append(unreadable, fault.Error()); slices.Contains(k.unreadable, fault.Error()) {
+			faults = append(faults, fault.Error())
+		}
+	}
+	k.unreadable = unreadable
+	k.faults.Store(&faults)
+	return err
+}
+
+// Escrowed checks and repairs the keys and passwords, from which an escrow bundle is made.
+func (k *Checker) Escrowed(ctx context.Context) (datadir.Findings, error) {
+	found, err := k.c.Repositories.CheckPasswords(ctx)
+	state := k.c.Ledger.State()
+	m, unknown := state.MemberByServerID(k.c.ServerID)
+	if unknown == nil {
+		var keys datadir.Findings
+		keys, unknown = k.c.Keys.Check(state, m)
+		found.Add(keys)
+	}
+	if !errors.Is(unknown, registry.ErrNotFound) { // else the replica has just begun
+		err = errors.Join(err, unknown)
+	}
+	for _, path := range found.Repaired {
+		k.report(path)
+	}
+	return found, err
+}
+
+func (k *Checker) report(path string) {
+	k.c.Incidents.Raise(alarm.Healed, "a damaged or missing file was written again from memory", errors.New(path))
+}
+
+// load reads what the next start will read, and returns why that would fail or go wrong.
+func (k *Checker) load() (faults []error) {
+	cfg := k.c.Node
+	const putBack = "put it back from a copy of the data directory before the node is restarted"
+	if _, err := identity.Load(datadir.CredentialsDir(cfg), cluster.NodeCredential); err != nil {
+		faults = append(faults, fmt.Errorf("node.key or node.crt in %s is damaged or missing; %s: %w", datadir.CredentialsDir(cfg), putBack, err))
+	}
+	if k.c.CA.Present() {
+		// A CA that was removed as a whole has moved to another centre.
+		if _, gone := os.Stat(cfg.Path("ca")); !errors.Is(gone, fs.ErrNotExist) {
+			if _, err := identity.LoadCA(cfg.Path("ca")); err != nil {
+				faults = append(faults, fmt.Errorf("the CA in %s is damaged; put its copy back before the node is restarted: %w", cfg.Path("ca"), err))
+			}
+		}
+	}
+	if err := k.checkNetwork(); err != nil {
+		faults = append(faults, fmt.Errorf("%s is damaged or missing; put it back from a copy of the data directory, and restart the node: %v", datadir.NetworkPath(cfg), err))
+	}
+	return faults
+}
+
+// checkNetwork compares what enrolment left on disk with what the node has loaded, and that with the registry.
+func (k *Checker) checkNetwork() error {
+	onDisk, err := datadir.LoadNetwork(k.c.Node)
+	if err != nil {
+		return err
+	}
+	loaded := k.c.Network
+	if registry.MemberID(onDisk.GetMember()) == k.c.ServerID {
+		onDisk.Member = loaded.GetMember() // a change of keys replaces it
+	}
+	if !proto.Equal(onDisk, loaded) {
+		return errors.New("it has changed since the node started")
+	}
+	if n, err := k.c.Ledger.State().Network(); err == nil && (n.GetOrigin() != loaded.GetOrigin() || n.GetName() != loaded.GetNetwork()) {
+		return errors.New("it names another network than the registry")
+	}
+	return nil
+}

@@ -1,0 +1,107 @@
+package storage
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"iter"
+	"strings"
+
+	"dengbei/chunkstore"
+	"dengbei/chunkstore/digest"
+	"dengbei/chunkstore/repository"
+	"dengbei/node/identity"
+	"dengbei/node/internal/datadir"
+	"dengbei/node/rpc"
+	"dengbei/registry/registrypb"
+)
+
+// CheckPasswords tries the password file of each of this centre's repositories on the key files in the registry. A password that was right
+// once in this process is written again if its file is no longer right. A repository whose password has never been here is left to recovery.
+func (k *Repositories) CheckPasswords(ctx context.Context) (f datadir.Findings, err error) {
+	repos, err := k.ledger.State().Repositories(k.cfg.Centre)
+	if err != nil {
+		return f, err
+	}
+	k.checking.Lock()
+	defer k.checking.Unlock()
+	for _, r := range repos {
+		path, right := datadir.RepositoryPasswordPath(k.cfg, r.GetId()), k.passwords[r.GetId()]
+		content, err := identity.ReadPrivate(path)
+		if err == nil && right != nil && bytes.Equal(content, right) {
+			continue // trying a password takes a key derivation
+		}
+		if err == nil {
+			_, err = repository.Open(ctx, registeredKeys(r.GetFiles()), strings.TrimSpace(string(content)), repository.Options{})
+		}
+		switch {
+		case ctx.Err() != nil:
+			return f, ctx.Err()
+		case err == nil:
+			k.passwords[r.GetId()] = content
+		case right != nil:
+			f.Restore(path, right)
+		case !errors.Is(err, fs.ErrNotExist):
+			f.Faults = append(f.Faults, fmt.Errorf("the password in %s does not open repository %s, so nothing in it is backed up or restored; put the "+
+				"file back from a copy of the data directory, or move it aside and run `dengbei recover` with the escrow shares (%v): %w",
+				path, r.GetId(), err, rpc.ErrState))
+		}
+	}
+	return f, nil
+}
+
+// registeredKeys is a read-only repository of the config and key files that the registry holds. Damage on the disk cannot make a right
+// password look wrong there.
+type registeredKeys []*registrypb.RepositoryFile
+
+func (r registeredKeys) content(name chunkstore.Name) ([]byte, error) {
+	for _, f := range r {
+		if f.GetName() == name.String() {
+			return f.GetContent(), nil
+		}
+	}
+	return nil, fs.ErrNotExist
+}
+
+// List implements [repository.Files].
+func (r registeredKeys) List(_ context.Context, kind chunkstore.Kind) iter.Seq2[chunkstore.Entry, error] {
+	return func(yield func(chunkstore.Entry, error) bool) {
+		for _, f := range r {
+			name, err := chunkstore.Name{Kind: chunkstore.Config, ID: digest.Of(f.GetContent())}, error(nil)
+			if f.GetName() != name.String() {
+				name, err = chunkstore.ParseName(f.GetName())
+			}
+			if (err != nil || name.Kind == kind) && !yield(chunkstore.Entry{Name: name, SizeBytes: int64(len(f.GetContent()))}, err) {
+				return
+			}
+		}
+	}
+}
+
+// Open implements [repository.Files].
+func (r registeredKeys) Open(_ context.Context, name chunkstore.Name) (io.ReadCloser, error) {
+	content, err := r.content(name)
+	if err != nil {
+		return nil, err
+	}
+	return io.NopCloser(bytes.NewReader(content)), nil
+}
+
+// ReadRange implements [repository.Files]. Only packs are read in ranges, and there are none.
+func (registeredKeys) ReadRange(context.Context, chunkstore.Name, int64, []byte) error {
+	return fs.ErrNotExist
+}
+
+// Put implements [repository.Files].
+func (registeredKeys) Put(context.Context, chunkstore.Name, io.Reader) (int64, error) {
+	return 0, fs.ErrPermission
+}
+
+// Stage implements [repository.Files].
+func (registeredKeys) Stage(chunkstore.Kind) (chunkstore.Staged, error) { return nil, fs.ErrPermission }
+
+// Remove implements [repository.Files].
+func (registeredKeys) Remove(context.Context, chunkstore.Name) error { return fs.ErrPermission }
