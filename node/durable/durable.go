@@ -2,6 +2,7 @@
 package durable
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"syscall"
+	"time"
 )
 
 // ErrLocked is returned by [Lock] for a file that somebody else has locked.
@@ -42,8 +45,8 @@ func Stream(path string, mode fs.FileMode, replace bool, write func(io.Writer) e
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name()) // nothing is there after a rename
-	if err = f.Chmod(mode); err == nil {
+	defer os.Remove(f.Name())                                  // nothing is there after a rename
+	if err = f.Chmod(mode); err == nil || IsUnsupported(err) { // a file system without modes decides for itself
 		err = write(f)
 	}
 	if err == nil {
@@ -58,7 +61,7 @@ func Stream(path string, mode fs.FileMode, replace bool, write func(io.Writer) e
 	if replace {
 		err = os.Rename(f.Name(), path)
 	} else {
-		err = os.Link(f.Name(), path) // fails if path exists, unlike a rename
+		err = renameNew(f.Name(), path)
 	}
 	if err != nil {
 		return err
@@ -66,7 +69,39 @@ func Stream(path string, mode fs.FileMode, replace bool, write func(io.Writer) e
 	return SyncDir(dir)
 }
 
-// SyncDir makes the names in dir survive power loss, as far as a system lets programs do so: Windows does it by itself.
+// renameNew gives the file at from the name to, unless that is taken. from may stay as a second name.
+func renameNew(from, to string) error {
+	err := os.Link(from, to) // fails if to exists, unlike a rename
+	if err == nil || errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	// exFAT, FAT32 and many shares have no hard links. A lock on the directory keeps apart the processes of this machine.
+	dir, err := os.Open(filepath.Dir(to))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	for end := time.Now().Add(lockWait); errors.Is(lock(dir), ErrLocked); time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			return ErrLocked
+		}
+	}
+	if _, err := os.Lstat(to); !errors.Is(err, fs.ErrNotExist) {
+		return cmp.Or(err, fs.ErrExist)
+	}
+	return os.Rename(from, to)
+}
+
+// lockWait is how long renameNew waits for another process, which holds the lock for one rename.
+const lockWait = 10 * time.Second
+
+// IsUnsupported reports whether err, from setting a mode or from locking, says that the file system has no such thing.
+func IsUnsupported(err error) bool {
+	return errors.Is(err, errors.ErrUnsupported) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOLCK)
+}
+
+// SyncDir makes the names in dir survive power loss, as far as a system lets programs do so: Windows does it by itself, and some
+// network file systems have no call for it.
 func SyncDir(dir string) error {
 	if runtime.GOOS == "windows" {
 		return nil // it opens no directory to be synced; NTFS writes names through its journal
@@ -76,7 +111,7 @@ func SyncDir(dir string) error {
 		return fmt.Errorf("sync %s: %w", dir, err)
 	}
 	defer d.Close()
-	if err := d.Sync(); err != nil {
+	if err := d.Sync(); err != nil && !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
 		return fmt.Errorf("sync %s: %w", dir, err)
 	}
 	return nil
