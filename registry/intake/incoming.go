@@ -453,7 +453,7 @@ func (in *Incoming) store(ctx context.Context, record, i int, r io.Reader) error
 	}
 	if !f.ModTime.IsZero() {
 		// Only a convenience for whoever restores; the description holds the exact value.
-		_ = in.part.Chtimes(name, f.ModTime, f.ModTime)
+		_ = SetModTime(in.part, name, f.ModTime)
 	}
 	if err := in.slot(ctx); err != nil {
 		return breakOff(err)

@@ -117,7 +117,7 @@ func (c *created) Close() error {
 	if err = errors.Join(err, c.File.Close()); err != nil || c.at.IsZero() {
 		return err
 	}
-	return c.root.Chtimes(c.name, c.at, c.at)
+	return intake.SetModTime(c.root, c.name, c.at)
 }
 
 func (w *workshop) write(d intake.TagFile) error {
