@@ -25,6 +25,7 @@ type options struct {
 	history      string
 	roots        string
 	files        string
+	partial      bool
 	json         bool
 	texts        *certificate.Texts
 }
@@ -47,6 +48,7 @@ func parseOptions(args []string, stdout, stderr io.Writer) (*options, int) {
 	fs.StringVar(&o.history, "history", "", "")
 	fs.StringVar(&o.roots, "tsa-roots", "", "")
 	fs.StringVar(&o.files, "files", "", "")
+	fs.BoolVar(&o.partial, "partial", false, "")
 	fs.BoolVar(&o.json, "json", false, "")
 	fs.StringVar(&lang, "lang", lang, "")
 	help := fs.Bool("help", false, "") // defined, so that --lang after it still counts
@@ -87,6 +89,8 @@ func parseOptions(args []string, stdout, stderr io.Writer) (*options, int) {
 		wrong = texts.Text("usage.no_certificate")
 	case len(o.policies) == 0:
 		wrong = texts.Text("usage.no_policy")
+	case o.partial && o.files == "":
+		wrong = texts.Text("usage.partial_files")
 	case o.files != "" && len(o.certificates) > 1:
 		wrong = texts.Text("usage.files_one")
 	}

@@ -153,7 +153,11 @@ func (o *options) one(ctx context.Context, path string, policies []policy, roots
 		out.err = out.verified.CheckTimes(roots)
 	}
 	if out.verified != nil && o.files != "" {
-		report, err := certificate.VerifyFiles(ctx, out.verified, o.files)
+		verify := certificate.VerifyFiles
+		if o.partial {
+			verify = certificate.VerifySomeFiles
+		}
+		report, err := verify(ctx, out.verified, o.files)
 		if err != nil {
 			out.filesErr = err
 		} else {
@@ -267,6 +271,9 @@ func (o *options) print(w io.Writer, out outcome) error {
 	switch {
 	case out.filesErr != nil:
 		text = t.Text("verify.files_unread", "dir", out.dir, "error", out.filesErr.Error())
+	case out.files.Holds() && out.files.Absent > 0:
+		text = t.Text("verify.files_partial", "dir", out.dir, "files", strconv.FormatInt(out.files.Files, 10), "bytes", strconv.FormatInt(out.files.Bytes, 10),
+			"absent", strconv.FormatInt(out.files.Absent, 10))
 	case out.files.Holds():
 		text = t.Text("verify.files_hold", "dir", out.dir, "files", strconv.FormatInt(out.files.Files, 10), "bytes", strconv.FormatInt(out.files.Bytes, 10))
 	default:
@@ -274,6 +281,11 @@ func (o *options) print(w io.Writer, out outcome) error {
 	}
 	if _, err := fmt.Fprintln(w, text); err != nil || out.files == nil {
 		return err
+	}
+	for _, r := range out.files.Renamed {
+		if _, err := fmt.Fprintln(w, t.Text("verify.renamed", "path", r.Path, "registered", r.Registered)); err != nil {
+			return err
+		}
 	}
 	for _, p := range out.files.Problems {
 		detail := ""

@@ -47,7 +47,7 @@ func exitCode(ctx context.Context, err error) int {
 // tell who looked.
 func isRefusedHere(err error) bool {
 	for _, refusal := range []error{registry.ErrInvitation, registry.ErrUnknownCode, identity.ErrToken, node.ErrEnrolled, node.ErrRunning, node.ErrSnapshot,
-		rpc.ErrDenied, account.ErrSignIn, account.ErrNewPassword, recipient.ErrTarget} {
+		rpc.ErrDenied, account.ErrSignIn, account.ErrNewPassword, recipient.ErrTarget, recipient.ErrReadBack} {
 		if errors.Is(err, refusal) {
 			return true
 		}

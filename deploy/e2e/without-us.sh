@@ -8,37 +8,38 @@ set -eu
 fail() { echo "without-us.sh: $*" >&2; exit 1; }
 
 command -v dengbei >/dev/null 2>&1 && fail "dengbei is on PATH: this is to show that it is not needed"
-export RESTIC_PASSWORD_FILE="$1" target="$2"
+export RESTIC_PASSWORD_FILE="$1"
+sheet="$3/README.txt" COPY="$2/copy" TARGET="$2/restored"
 shift 2
-copy="$target/copy" restored="$target/restored"
-mkdir -p "$copy"
+
+# follow runs the sheet's first command that has $1 in it. Its words in capitals are the variables of this script.
+follow() {
+	line=$(sed -n 's/^ \{8\}//p' "$sheet" | grep -F -- "$1" | head -n 1 | sed -E 's/\b(COPY|SOURCE|CARRIER|REPOSITORY|TARGET|ID|SUBMISSION)\b/"$\1"/g')
+	[ -n "$line" ] || fail "the sheet has no command for: $1"
+	eval "$line" || fail "failed: $line"
+}
+
 for dir; do
 	if [ -f "$dir/carrier.json" ]; then
 		(cd "$dir" && sha256sum --quiet -c manifest-sha256.txt)
-		for part in "$dir"/data/*/config; do cp -Rf "${part%/config}/." "$copy"; done
+		CARRIER=$dir REPOSITORY=$(sed -n 's/^  "repository": "\(.*\)",$/\1/p' "$dir/carrier.json")
+		follow 'cp -Rf CARRIER'
 	else
-		cp -Rf "$dir/." "$copy"
+		SOURCE=$dir
+		follow 'cp -Rf SOURCE'
 	fi
 done
 
-sed -n '/^This directory is/,$s/^ \{8\}//p' "$1/README.txt" >"$target/commands"
-
-# follow runs the sheet's command that has the word $1 in it, for the snapshot $2.
-follow() {
-	line=$(grep -F -- "$1" "$target/commands" | head -n 1 | sed "s|THIS_DIRECTORY|$copy|; s| ID | ${2:-ID} |; s|TARGET|$restored|")
-	[ -n "$line" ] || fail "the sheet has no command for: $1"
-	(cd "$copy" && eval "$line")
-}
-
-follow 'sha256sum'
+follow 'find data index'
 follow 'check --read-data' >/dev/null
-snapshots=$(follow ' snapshots' | sed -n 's/^\([0-9a-f]\{8\}\) .*/\1/p')
+snapshots=$(follow '--no-lock snapshots' | sed -n 's/^\([0-9a-f]\{8\}\) .*/\1/p')
 [ -n "$snapshots" ] || fail "there are no snapshots"
-for id in $snapshots; do follow ' restore ' "$id" >/dev/null; done
+for ID in $snapshots; do follow ' restore ' >/dev/null; done
 
 bags=0
-for list in "$restored"/records/*/*/manifest-sha256.txt; do
-	(cd "${list%/*}" && sha256sum --quiet -c manifest-sha256.txt)
+for bag in "$TARGET"/records/*/*; do
+	SUBMISSION=${bag#"$TARGET"/records/}
+	follow '%25'
 	bags=$((bags + 1))
 done
 echo "$bags records"

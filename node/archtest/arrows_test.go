@@ -47,7 +47,7 @@ func arrows() map[string][]string {
 		"registry/life":        {},
 		"registry/registrypb":  {},
 		"registry/tlog":        {"chunkstore/digest"},
-		"registry/certificate": {"registry/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
+		"registry/certificate": {"registry/restored", "registry/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
 		"registry/appraisal":   {"registry/locale"}, // what people write down, whatever a registry is
 		"registry/annual":      {},                  // a form that people fill in, whatever a registry is
 		"registry/intake":      {"registry/internal/durable", "chunkstore/digest", "registry/life"},
@@ -64,6 +64,7 @@ func arrows() map[string][]string {
 		"registry/reading":     {"registry/delivery", "registry/fournature", "registry/intake"}, // brings the two together
 		"registry/catalogue":   {"chunkstore/digest", "registry", "registry/internal/pagesum", "registry/registrypb", "registry/tlog"},
 
+		"registry/restored":            {}, // names that a restore writes and the verifier reads
 		"registry/locale":              {},
 		"registry/internal/durable":    {},
 		"registry/internal/pagesum":    {},
@@ -117,7 +118,7 @@ func arrows() map[string][]string {
 		"node/handover": {
 			"chunkstore/digest", "node/nodepb", "registry", "registry/certificate", "registry/form", "registry/fournature", "registry/transfer",
 		},
-		"node/recipient": {"chunkstore/digest", "node/durable", "node/nodepb", "registry", "registry/intake"},
+		"node/recipient": {"registry/restored", "chunkstore/digest", "node/durable", "node/nodepb", "registry", "registry/intake"},
 		"node/console": { // a client like the command line: it shows what these have
 			"node/rpc", "node/access", "node/alarm", "node/config", "node/gateway", "node/identity", "node/logbook", "node/nodepb", "node/recipient",
 			"node/coverage", "node/handover", "node/sheet", "node/use", "chunkstore/digest", "registry", "registry/...",
@@ -166,7 +167,7 @@ func arrows() map[string][]string {
 			"registry", "registry/...",
 		},
 		"cmd/dengbei/internal/backup": {
-			"chunkstore", "cmd/dengbei/internal/cli", "cmd/dengbei/internal/record", "cmd/dengbei/internal/upload", "cmd/dengbei/term",
+			"node/recipient", "chunkstore", "cmd/dengbei/internal/cli", "cmd/dengbei/internal/record", "cmd/dengbei/internal/upload", "cmd/dengbei/term",
 			"node/durable", "node/escrow", "node/identity", "node/nodepb", "node/rpc", "registry", "replication/carrier", "replication/manifest",
 			"registry/...", "chunkstore/...",
 		},

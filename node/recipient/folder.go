@@ -8,11 +8,14 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path"
 	"path/filepath"
 	"strings"
+	"syscall"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/node/durable"
 	"dengbei/registry/intake"
 )
@@ -21,6 +24,7 @@ import (
 const (
 	journalName = ".restore" // what has come, a line for each item
 	partName    = ".part"    // the file under way
+	probeName   = ".probe"   // an empty directory in which names are tried
 )
 
 // Folder is a directory that gets its name once a restore is complete. Until then it lies beside the target, and whoever restores the same
@@ -53,9 +57,10 @@ func OpenFolder(target, of string, layout Layout, alone string) (*Folder, error)
 	if err := os.Mkdir(partial, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, err
 	}
-	d := &folder{path: partial}
+	d := &folder{tags: map[string]digest.Digest{}}
 	f := &Folder{Recipient: newRecipient(d, layout, alone), dir: d, target: abs, partial: partial}
 	if d.root, err = os.OpenRoot(partial); err == nil {
+		d.names = namer{root: d.root, dirs: map[string]string{".": "."}, kept: map[string]bool{}}
 		err = f.takeUp(of)
 	}
 	if err != nil {
@@ -70,12 +75,12 @@ func (f *Folder) takeUp(of string) (err error) {
 	if d.journal, err = d.root.OpenFile(journalName, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
 		return err
 	}
-	if err := durable.Lock(d.journal); err != nil {
+	if err := durable.Lock(d.journal); err != nil && !durable.IsUnsupported(err) {
 		return fmt.Errorf("another run is at it: %w", err)
 	}
 	lines := bufio.NewReader(d.journal)
 	var good int64
-	whole := true
+	whole, keep := true, map[string]bool{journalName: true, partName: true}
 	for first := true; whole; first = false {
 		line, err := lines.ReadBytes('\n')
 		if errors.Is(err, io.EOF) {
@@ -92,7 +97,7 @@ func (f *Folder) takeUp(of string) (err error) {
 			f.Restore = h.Restore
 		} else {
 			var e entry
-			if whole = json.Unmarshal(line, &e) == nil && f.there(e); !whole { // what follows comes again
+			if whole = json.Unmarshal(line, &e) == nil && f.adopt(e, keep); !whole { // what follows comes again
 				break
 			}
 			if err := f.note(e, false); err != nil {
@@ -101,7 +106,7 @@ func (f *Folder) takeUp(of string) (err error) {
 		}
 		good += int64(len(line))
 	}
-	if err := errors.Join(d.journal.Truncate(good), seek(d.journal, good)); err != nil {
+	if err := errors.Join(d.journal.Truncate(good), seek(d.journal, good), d.sweep(keep)); err != nil {
 		return err
 	}
 	if good == 0 {
@@ -126,17 +131,41 @@ func seek(f *os.File, at int64) error {
 	return err
 }
 
-// there reports whether a file that was noted is still there, by its size.
-func (f *Folder) there(e entry) bool {
+// adopt reports whether a file that was noted is still there, by its size, and adds it and its directories to keep.
+func (f *Folder) adopt(e entry, keep map[string]bool) bool {
 	if e.Gap != nil {
-		return true
+		return e.As == ""
 	}
-	name, err := f.name(&Item{Number: e.Number, Path: e.Path, SizeBytes: e.SizeBytes, SHA256: e.SHA256, SM3: e.SM3})
-	if err != nil {
+	wanted, actual, err := f.where(e)
+	if err != nil || e.SHA256.IsZero() {
 		return false
 	}
-	info, err := f.dir.root.Lstat(filepath.FromSlash(name))
-	return err == nil && info.Mode().IsRegular() && info.Size() == e.SizeBytes
+	info, err := f.dir.root.Lstat(actual)
+	if err != nil || !info.Mode().IsRegular() || info.Size() != e.SizeBytes {
+		return false
+	}
+	f.dir.names.remember(wanted, actual)
+	for ; actual != "."; actual = path.Dir(actual) {
+		keep[actual] = true
+	}
+	return true
+}
+
+// sweep removes what an earlier run wrote and the journal does not have. It would pass for a name that is taken.
+func (d *folder) sweep(keep map[string]bool) error {
+	err := fs.WalkDir(d.root.FS(), ".", func(name string, e fs.DirEntry, err error) error {
+		if err != nil || name == "." || keep[name] {
+			return err
+		}
+		if err := d.root.RemoveAll(name); err != nil || !e.IsDir() {
+			return err
+		}
+		return fs.SkipDir
+	})
+	if err != nil {
+		return err
+	}
+	return d.root.Mkdir(probeName, 0o700)
 }
 
 // Began notes the ID under which the restore goes on after a break.
@@ -182,12 +211,18 @@ func CheckTarget(target string) error {
 	} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	if isMountPoint(target) { // the work would be done beside it, on another medium
+		return fmt.Errorf("%w: %s is the top of a file system: name a new directory in it", ErrTarget, target)
+	}
 	return nil
 }
 
 // Settle gives a directory beside target, whose files are on disk, that name for good.
 func Settle(partial, target string) error {
-	if err := errors.Join(os.Chmod(partial, 0o755), durable.SyncDir(partial)); err != nil {
+	if err := os.Chmod(partial, 0o755); err != nil && !durable.IsUnsupported(err) {
+		return err
+	}
+	if err := durable.SyncDir(partial); err != nil {
 		return err
 	}
 	if err := os.Remove(target); err != nil && !errors.Is(err, fs.ErrNotExist) { // os.Rename takes no directory's place
@@ -201,15 +236,17 @@ func Settle(partial, target string) error {
 
 // folder is a place on the disk. Whatever names it is given, nothing outside is touched.
 type folder struct {
-	path    string
 	of      string
 	root    *os.Root
 	journal *os.File
-	f       *os.File // under way
+	names   namer
+	tags    map[string]digest.Digest // SHA-256 of the files that describe the others
+	f       *os.File                 // under way
+	refused error                    // why the rest of the file under way is thrown away
 }
 
 func (d *folder) begin(_ string, it *Item) (err error) {
-	if d.f != nil { // the line broke, and it goes on
+	if d.f != nil || d.refused != nil { // the line broke, and it goes on
 		return nil
 	}
 	flag := os.O_WRONLY | os.O_CREATE | os.O_TRUNC
@@ -221,11 +258,19 @@ func (d *folder) begin(_ string, it *Item) (err error) {
 }
 
 func (d *folder) write(b []byte) error {
+	if d.refused != nil {
+		return nil
+	}
 	_, err := d.f.Write(b)
+	if errors.Is(err, syscall.EFBIG) { // FAT32 ends at 4 GiB
+		err = d.drop()
+		d.refused = fmt.Errorf("%w: %w", errRefused, syscall.EFBIG)
+	}
 	return err
 }
 
 func (d *folder) drop() error {
+	d.refused = nil
 	err := d.end()
 	if rerr := d.root.Remove(partName); rerr != nil && !errors.Is(rerr, fs.ErrNotExist) {
 		err = errors.Join(err, rerr)
@@ -242,25 +287,28 @@ func (d *folder) end() error {
 	return f.Close()
 }
 
-func (d *folder) commit(name string, it *Item) error {
-	f := d.f
-	err := f.Chmod(it.Mode&0o755 | 0o600) // never writable for others, always for the owner
-	if err == nil {
-		err = f.Sync()
+func (d *folder) commit(name string, it *Item) (string, error) {
+	if refused := d.refused; refused != nil {
+		d.refused = nil
+		return "", refused
+	}
+	err := d.f.Chmod(it.Mode&0o755 | 0o600) // never writable for others, always for the owner
+	if err == nil || durable.IsUnsupported(err) {
+		err = d.f.Sync()
 	}
 	if err = errors.Join(err, d.end()); err != nil {
-		return err
+		return "", err
 	}
-	if it.ModifiedAt.UnixMilli() != 0 {
-		if err := d.root.Chtimes(partName, it.ModifiedAt, it.ModifiedAt); err != nil {
-			return err
+	if it.ModifiedAt.UnixMilli() != 0 && !it.ModifiedAt.IsZero() {
+		_ = intake.SetModTime(d.root, partName, it.ModifiedAt) // not certified, and many targets let only their owner set it
+	}
+	actual, err := d.names.move(partName, name)
+	if errors.Is(err, errRefused) {
+		if err := d.drop(); err != nil {
+			return "", err
 		}
 	}
-	name = filepath.FromSlash(name)
-	if err := d.root.MkdirAll(filepath.Dir(name), 0o755); err != nil {
-		return err
-	}
-	return d.root.Rename(partName, name)
+	return actual, err
 }
 
 func (d *folder) note(e entry) error { return d.line(e) }
@@ -286,25 +334,30 @@ func (d *folder) finish(tags []intake.TagFile) error {
 			return err
 		}
 	}
-	return filepath.WalkDir(d.path, func(p string, e fs.DirEntry, err error) error {
-		if err != nil || !e.IsDir() {
-			return err
-		}
-		return durable.SyncDir(p)
-	})
-}
-
-func (d *folder) tag(name string, r io.Reader) error {
-	if dir := path.Dir(name); dir != "." {
-		if err := d.root.MkdirAll(dir, 0o755); err != nil {
+	if err := d.root.RemoveAll(probeName); err != nil {
+		return err
+	}
+	for _, dir := range d.names.dirs {
+		if err := durable.SyncDir(filepath.Join(d.root.Name(), dir)); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+func (d *folder) tag(name string, r io.Reader) error {
+	dir, err := d.names.dir(path.Dir(name))
+	if err != nil {
+		return err
+	}
+	name = path.Join(dir, path.Base(name))
 	f, err := d.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(f, r)
+	sum := digest.SHA256.New()
+	_, err = io.Copy(f, io.TeeReader(r, sum))
+	d.tags[name] = digest.FromHash(digest.SHA256, sum)
 	if err == nil {
 		err = f.Sync()
 	}
@@ -313,27 +366,33 @@ func (d *folder) tag(name string, r io.Reader) error {
 
 // list makes the list of files from the journal, which may be long.
 func (d *folder) list() error {
-	if err := seek(d.journal, 0); err != nil {
-		return err
-	}
 	r, w := io.Pipe()
 	go func() {
-		lines := json.NewDecoder(d.journal)
-		var h header
-		err := lines.Decode(&h)
-		for err == nil {
-			var e entry
-			if err = lines.Decode(&e); err == nil && e.Gap == nil && strings.HasPrefix(e.Path, payload) {
+		w.CloseWithError(d.entries(func(e entry) (err error) {
+			if e.Gap == nil && strings.HasPrefix(e.Path, payload) {
 				_, err = io.WriteString(w, e.line())
 			}
-		}
-		if errors.Is(err, io.EOF) {
-			err = nil
-		}
-		w.CloseWithError(err)
+			return err
+		}))
 	}()
 	err := d.tag(listName, r)
 	r.CloseWithError(err)
+	return err
+}
+
+// entries calls each for the entries of the journal, until one call fails.
+func (d *folder) entries(each func(entry) error) error {
+	lines := json.NewDecoder(io.NewSectionReader(d.journal, 0, math.MaxInt64))
+	err := lines.Decode(new(header))
+	for err == nil {
+		var e entry
+		if err = lines.Decode(&e); err == nil {
+			err = each(e)
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
 	return err
 }
 

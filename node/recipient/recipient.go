@@ -1,13 +1,16 @@
 // Package recipient takes restored files from a node and writes them to a directory or a tar stream. It believes nothing that it is told: a
-// file counts once its bytes have the digests that were certified. A directory takes up what an earlier run left of the same restore.
+// file counts once its bytes have the digests that were certified. A directory takes up what an earlier run left of the same restore,
+// gives safe names to files whose own it cannot hold, and can be read back.
 package recipient
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"hash"
 	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +18,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/registry"
 	"dengbei/registry/intake"
+	"dengbei/registry/restored"
 )
 
 var (
@@ -64,8 +68,8 @@ type place interface {
 	// begin makes a file, or with an offset goes on with the last one that began.
 	begin(name string, it *Item) error
 	write(b []byte) error
-	// commit ends the file, which is whole, for good.
-	commit(name string, it *Item) error
+	// commit ends the file, which is whole, for good, and returns where it lies. After errRefused nothing of it is kept.
+	commit(name string, it *Item) (string, error)
 	// drop takes back what there is of the file that began.
 	drop() error
 	// note keeps what became of an item, after a commit or for one that is missing.
@@ -96,6 +100,8 @@ type Summary struct {
 	SizeBytes uint64
 	Gaps      []Gap    // what is missing
 	Records   []string // numbers, in the order of their arrival; missing ones too
+
+	Renamed []restored.Rename // files under safe names, by their paths below the target
 }
 
 // Gap is a file, or a record, that was not given out.
@@ -202,10 +208,29 @@ func (r *Recipient) whole() error {
 	if err != nil {
 		return err
 	}
-	if err := r.to.commit(name, it); err != nil {
+	actual, err := r.to.commit(name, it)
+	if errors.Is(err, errRefused) {
+		return r.Missing(Gap{Number: it.Number, Path: it.Path, Why: err.Error(), Reason: "TARGET", Ask: []string{"restore it to another file system"}})
+	}
+	if err != nil {
 		return err
 	}
-	return r.note(entry{Number: it.Number, Path: it.Path, SizeBytes: it.SizeBytes, SHA256: it.SHA256, SM3: it.SM3}, true)
+	e := entry{Number: it.Number, Path: it.Path, SizeBytes: it.SizeBytes, SHA256: sha, SM3: sm}
+	if actual != name {
+		e.As = actual
+	}
+	return r.note(e, true)
+}
+
+// where returns the path below the target that a file should have, and the one that it has.
+func (r *Recipient) where(e entry) (wanted, actual string, err error) {
+	wanted, err = r.name(&Item{Number: e.Number, Path: e.Path, SizeBytes: e.SizeBytes, SHA256: e.SHA256, SM3: e.SM3})
+	return wanted, cmp.Or(e.As, wanted), err
+}
+
+func isNumber(s string) bool {
+	_, err := registry.ParseNumber(s)
+	return err == nil
 }
 
 // Forget takes back what there is of a file that has begun.
@@ -240,6 +265,13 @@ func (r *Recipient) note(e entry, keep bool) error {
 		r.Records = append(r.Records, e.Number)
 	}
 	inside, isPayload := strings.CutPrefix(e.Path, payload)
+	if e.As != "" {
+		wanted, _, err := r.where(e)
+		if err != nil {
+			return err
+		}
+		r.Renamed = append(r.Renamed, restored.Rename{Path: e.As, Registered: wanted})
+	}
 	switch {
 	case e.Gap != nil:
 		r.Gaps = append(r.Gaps, *e.Gap)
@@ -248,7 +280,8 @@ func (r *Recipient) note(e entry, keep bool) error {
 		r.SizeBytes += uint64(e.SizeBytes)
 		fmt.Fprint(r.list, e.line())
 		if r.layout == Bag {
-			r.files = append(r.files, intake.File{Path: e.Number + "/" + inside, SizeBytes: e.SizeBytes, SHA256: e.SHA256, SM3: e.SM3})
+			path := cmp.Or(strings.TrimPrefix(e.As, payload), e.Number+"/"+inside) // a new bag lists its files as they lie
+			r.files = append(r.files, intake.File{Path: path, SizeBytes: e.SizeBytes, SHA256: e.SHA256, SM3: e.SM3})
 		}
 	}
 	return nil
@@ -271,6 +304,10 @@ func (r *Recipient) Finish(at time.Time) error {
 	if missing.Len() > 0 {
 		tags = append(tags, intake.TagFile{Name: missingName, Content: []byte(missing.String())})
 	}
+	mappings := r.mappings()
+	for _, name := range slices.Sorted(maps.Keys(mappings)) {
+		tags = append(tags, intake.TagFile{Name: name, Content: restored.FormatMapping(mappings[name])})
+	}
 	if r.layout == Bag {
 		slices.SortFunc(r.files, func(a, b intake.File) int { return strings.Compare(a.Path, b.Path) })
 		tags = intake.TagFiles(r.files, []intake.Element{{Name: "Bagging-Date", Value: intake.BaggingDate(at)}, intake.PayloadOxum(r.files)}, tags...)
@@ -282,6 +319,7 @@ func (r *Recipient) Finish(at time.Time) error {
 type entry struct {
 	Number    string        `json:"number"`
 	Path      string        `json:"path,omitempty"`
+	As        string        `json:"as,omitempty"` // where it lies below the target, if under a safe name
 	SizeBytes int64         `json:"size_bytes,omitempty"`
 	SHA256    digest.Digest `json:"sha256"`
 	SM3       digest.Digest `json:"sm3"`

@@ -42,9 +42,9 @@ func (a *archive) write(b []byte) error {
 	return err
 }
 
-func (a *archive) commit(string, *Item) error {
+func (a *archive) commit(name string, _ *Item) (string, error) {
 	a.begun = false
-	return a.w.Flush()
+	return name, a.w.Flush()
 }
 
 func (a *archive) drop() error { return errSent }

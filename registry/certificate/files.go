@@ -10,12 +10,14 @@ import (
 	"hash"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"runtime"
 	"slices"
 	"strings"
 	"sync"
 
+	"dengbei/registry/restored"
 	"dengbei/registry/tlog"
 
 	"github.com/emmansun/gmsm/sm3"
@@ -35,12 +37,13 @@ const (
 	ProblemListedOnce        Problem = "listed_once"        // listed in one manifest only
 	ProblemPayload           Problem = "payload"            // number or size of all files differs from what was registered
 	ProblemUnreadable        Problem = "unreadable"         // could not be read to the end
+	ProblemMapping           Problem = "mapping"            // the list of safe names is not one that a restore of this record writes
 )
 
 // Problems returns every problem.
 func Problems() []Problem {
 	return []Problem{ProblemManifestChanged, ProblemManifestMalformed, ProblemChanged, ProblemMissing, ProblemExtra,
-		ProblemNotRegular, ProblemListedOnce, ProblemPayload, ProblemUnreadable}
+		ProblemNotRegular, ProblemListedOnce, ProblemPayload, ProblemUnreadable, ProblemMapping}
 }
 
 // FileProblem is one file that is not as registered.
@@ -55,9 +58,12 @@ type FileReport struct {
 	Files    int64         `json:"files"` // files whose every listed digest was right
 	Bytes    int64         `json:"bytes"` // in them
 	Problems []FileProblem `json:"problems"`
+
+	Renamed []restored.Rename `json:"renamed,omitempty"` // files that were looked for under safe names
+	Absent  int64             `json:"absent,omitempty"`  // registered files that [VerifySomeFiles] did not find
 }
 
-// Holds reports whether every registered file is there, unchanged, and no other.
+// Holds reports whether every registered file is there, unchanged, and no other; those in Absent apart.
 func (r FileReport) Holds() bool { return len(r.Problems) == 0 }
 
 // Undecided reports whether the only problem is that files could not be read.
@@ -98,8 +104,19 @@ func algorithms() [2]algorithm {
 // VerifyFiles compares the bag in dir with what was registered: manifest-sha256.txt and manifest-sm3.txt with the
 // certificate, every file that they list with both digests, and data/ with the lists. What differs is in the report;
 // an error means that nothing can be said: the certificate hides a manifest's digest ([ErrHidden]), dir holds no bag, or
-// ctx ended. Links are never followed. Tag files beside the manifests are not certified and not looked at.
+// ctx ended. Links are never followed. Tag files beside the manifests are not certified and not looked at, except that files
+// may lie under the safe names in [restored.MappingFile].
 func VerifyFiles(ctx context.Context, v *Verified, dir string) (FileReport, error) {
+	return verifyFiles(ctx, v, dir, false)
+}
+
+// VerifySomeFiles is [VerifyFiles] for a bag of which only some files were restored. Those that are not there are counted in Absent and
+// are no problem, unless no file is there at all.
+func VerifySomeFiles(ctx context.Context, v *Verified, dir string) (FileReport, error) {
+	return verifyFiles(ctx, v, dir, true)
+}
+
+func verifyFiles(ctx context.Context, v *Verified, dir string, partial bool) (FileReport, error) {
 	report := FileReport{Problems: []FileProblem{}}
 	for _, a := range algorithms() {
 		if _, ok := v.Value(a.field); !ok {
@@ -138,10 +155,19 @@ func VerifyFiles(ctx context.Context, v *Verified, dir string) (FileReport, erro
 	if usable == 0 {
 		return report, nil // no list to compare with
 	}
-	if err := compare(ctx, root, entries, usable, &report); err != nil {
+	err = applyMapping(ctx, root, entries, &report)
+	if err == nil {
+		err = compare(ctx, root, entries, usable, &report)
+	}
+	if err != nil {
 		return report, fmt.Errorf("compare files of %s: %w", dir, err)
 	}
-	if v.PayloadFiles >= 0 && report.Holds() && (report.Files != v.PayloadFiles || report.Bytes != v.PayloadBytes) {
+	if partial && report.Files > 0 {
+		all := len(report.Problems)
+		report.Problems = slices.DeleteFunc(report.Problems, func(p FileProblem) bool { return p.Problem == ProblemMissing && entries[p.Path] != nil })
+		report.Absent = int64(all - len(report.Problems))
+	}
+	if v.PayloadFiles >= 0 && report.Holds() && report.Absent == 0 && (report.Files != v.PayloadFiles || report.Bytes != v.PayloadBytes) {
 		report.add("data", ProblemPayload, fmt.Sprintf("%d files of %d bytes; registered %d of %d", report.Files, report.Bytes, v.PayloadFiles, v.PayloadBytes))
 	}
 	slices.SortFunc(report.Problems, func(a, b FileProblem) int {
@@ -152,6 +178,52 @@ func VerifyFiles(ctx context.Context, v *Verified, dir string) (FileReport, erro
 
 func (r *FileReport) add(path string, p Problem, detail string) {
 	r.Problems = append(r.Problems, FileProblem{Path: path, Problem: p, Detail: detail})
+}
+
+// applyMapping moves entries to the paths that the bag's mapping file gives them. A mapping with a fault moves none.
+func applyMapping(ctx context.Context, root *os.Root, entries map[string]*entry, report *FileReport) error {
+	switch info, err := root.Lstat(restored.MappingFile); {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case !info.Mode().IsRegular():
+		report.add(restored.MappingFile, ProblemNotRegular, info.Mode().Type().String())
+		return nil
+	}
+	f, err := root.Open(restored.MappingFile)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	list, err := restored.ParseMapping(untilDone{ctx, f}, len(entries))
+	if errors.Is(err, restored.ErrMapping) {
+		report.add(restored.MappingFile, ProblemMapping, err.Error())
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	moved, left := map[string]*entry{}, map[string]bool{}
+	for _, r := range list {
+		if entries[r.Registered] == nil || left[r.Registered] || moved[r.Path] != nil {
+			report.add(restored.MappingFile, ProblemMapping, r.Registered+" is not registered, or is listed twice")
+			return nil
+		}
+		moved[r.Path], left[r.Registered] = entries[r.Registered], true
+	}
+	for _, r := range list {
+		if entries[r.Path] != nil && !left[r.Path] {
+			report.add(restored.MappingFile, ProblemMapping, r.Path+" is the name of another registered file")
+			return nil
+		}
+	}
+	for path := range left {
+		delete(entries, path)
+	}
+	maps.Copy(entries, moved)
+	report.Renamed = list
+	return nil
 }
 
 // compare walks data/ and hashes every listed file on all processors.

@@ -147,20 +147,46 @@ const explanation = `载体 NUMBER，CENTRE 登记备份中心，备份库 REPOS
 ========================================================
 
 本载体存有加密备份的一部分。核对载体：sha256sum -c manifest-sha256.txt
-取回档案：
-1. 把该备份库全部载体中 data/REPOSITORY 目录的内容复制到同一个目录（dengbei carrier join 自动完成，次序不限，并列出缺少的载体）。
-2. 用 restic（或 dengbei repo）打开该目录。密码由登记备份中心保管，也可由持有密钥份额的几位人员用本载体的 escrow.age 共同恢复。
-3. 如有载体缺失，先运行 restic repair index，再恢复其余部分。
+取回档案：dengbei carrier join 把该备份库的全部载体合成一个目录（次序不限，并列出缺少的载体），dengbei carrier restore 凭证书取出一件。
+没有 dengbei 时，按本载体 README.txt 的步骤操作；口令已丢失时，见本文件末尾。
 
 Carrier NUMBER of centre CENTRE, repository REPOSITORY
 ------------------------------------------------------
 
 This carrier has a part of an encrypted backup. To check it: sha256sum -c manifest-sha256.txt
-To get the records back:
-1. Copy what data/REPOSITORY holds on all carriers of the repository into one directory. "dengbei carrier join" does it, in any order, and names
-   the carriers that are missing.
-2. Open that directory with restic (or dengbei repo). The password is at the centre, or in escrow.age, which the officers' shares open.
-3. If a carrier is missing, run restic repair index first, and restore what is left.
+To get the records back: "dengbei carrier join" puts all carriers of the repository together, in any order, and names those that are missing;
+"dengbei carrier restore" then takes out one record by its certificate.
+Without dengbei, follow README.txt on this carrier. If the password is lost, read on.
+
+用密钥份额得到口令 / From the officers' shares to the password
+--------------------------------------------------------------
+
+需要 age 和 python3（apt install age python3）。命令中的大写单词请换成实际的路径。
+You need age and python3 (apt install age python3). Replace the words in capitals with your paths.
+
+ 1. 足够人数的密钥分存人在同一目录下，各用自己的密钥 KEY 打开自己的份额 SHARE：
+    Enough officers each open their SHARE with their KEY, all in one directory:
+        age -d -i KEY SHARE >>shares.txt
+
+ 2. 合成份额，显示通行短语：
+    Combine the shares. This prints a passphrase:
+        echo '
+        import base64, hmac, json, math
+        n = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551
+        shares = [json.loads(line) for line in open("shares.txt")]
+        y = {s["index"]: int(s["share"], 16) for s in shares}
+        secret = sum(y[i] * math.prod(j * pow(j - i, -1, n) for j in y if j != i) for i in y) % n
+        key = hmac.digest(bytes(32), secret.to_bytes(32, "big"), "sha256")
+        derive = lambda use: hmac.digest(key, b"dengbei escrow " + use + b" v1" + bytes([1]), "sha256")
+        assert derive(b"check")[:16].hex() == shares[0]["check"], "too few shares, or shares of different splits"
+        print(base64.b32encode(derive(b"bundle")).decode().rstrip("=").lower())
+        ' | sed 's/^ *//' | python3
+
+ 3. 用该短语打开载体 CARRIER 上的 escrow.age；该载体须是那次分存之后写入的。
+    口令是 "REPOSITORY" 之后引号内的文字。用完后删除 shares.txt。
+    The passphrase opens escrow.age on a CARRIER that was written after that split.
+    The password stands in quotes behind "REPOSITORY". Delete shares.txt when you are done.
+        age -d CARRIER/escrow.age
 `
 
 // Reading is what was found on a carrier.

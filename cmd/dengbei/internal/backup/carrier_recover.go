@@ -23,6 +23,8 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry/certificate"
+	"dengbei/registry/restored"
 	"dengbei/registry/tlog"
 	"dengbei/replication/carrier"
 )
@@ -358,22 +360,18 @@ func carrierRestoreCommand(a *cli.App) *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("read password: %w", err)
 			}
-			err = cli.NewDirectory(target, func(partial string) error {
-				if err := restoreBag(ctx, repo, strings.TrimSpace(string(secret)), "/records/"+submission, partial); err != nil {
-					return fmt.Errorf("record %s: %w", held.Number, err)
-				}
-				_, err := record.CompareFiles(ctx, held, partial)
-				return err
-			})
+			renamed, err := restoreBag(ctx, repo, strings.TrimSpace(string(secret)), "/records/"+submission, held, target)
 			if err != nil {
-				return err
+				return fmt.Errorf("record %s: %w", held.Number, err)
 			}
 			v := struct {
-				Number string `json:"number"`
-				Target string `json:"target"`
-			}{held.Number, filepath.Clean(target)}
+				Number  string            `json:"number"`
+				Target  string            `json:"target"`
+				Renamed []restored.Rename `json:"renamed"`
+			}{held.Number, filepath.Clean(target), term.OrEmpty(renamed)}
 			return a.Print(v, func(w io.Writer) {
 				fmt.Fprintf(w, "%s restored to %s: every file equals its certificate\n", v.Number, v.Target)
+				record.PrintRenamed(w, v.Renamed)
 			})
 		},
 	}
@@ -386,18 +384,18 @@ func carrierRestoreCommand(a *cli.App) *cobra.Command {
 }
 
 // restoreBag writes a directory of some snapshot to target. Each bag lies in the one that was taken when it was registered.
-func restoreBag(ctx context.Context, dir, password, bag, target string) error {
+func restoreBag(ctx context.Context, dir, password, bag string, held *certificate.Verified, target string) ([]restored.Rename, error) {
 	files, err := chunkstore.Open(dir)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	repo, err := repository.Open(ctx, files, password, repository.Options{})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	snapshots, _, err := repo.Snapshots(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	for _, s := range slices.Backward(snapshots) {
 		root, err := restore.Find(ctx, repo, s.ID, bag)
@@ -405,13 +403,12 @@ func restoreBag(ctx context.Context, dir, password, bag, target string) error {
 			continue
 		}
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if root.Subtree == nil {
-			return fmt.Errorf("%s is no directory", bag)
+			return nil, fmt.Errorf("%s is no directory", bag)
 		}
-		_, err = restore.RestoreTree(ctx, repo, *root.Subtree, target, restore.Options{})
-		return err
+		return writeBag(ctx, repo, *root.Subtree, held, target)
 	}
-	return term.Falsef("none of %d snapshots has %s: it lies in another repository, or on a carrier that is missing", len(snapshots), bag)
+	return nil, term.Falsef("none of %d snapshots has %s: it lies in another repository, or on a carrier that is missing", len(snapshots), bag)
 }

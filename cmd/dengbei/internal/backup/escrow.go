@@ -157,6 +157,9 @@ The file is the officer's own: whoever has it and the share has the share.`,
 			if err != nil {
 				return err
 			}
+			if _, err := identity.ReadPrivate(out); errors.Is(err, identity.ErrFileMode) {
+				a.Note("warning: this medium has no file permissions: whoever has it, or uses a machine while it is plugged in, can read %s", out)
+			}
 			v := struct {
 				File      string `json:"file"`
 				Recipient string `json:"recipient"`
@@ -189,11 +192,28 @@ func CombineShares(shares, identityFiles []string) (identity.Secret, error) {
 	return identity.Combine(list)
 }
 
+// maxKeyBytes bounds a file of age identities.
+const maxKeyBytes = 1 << 20
+
+// readOfficerKey refuses a key that others may read, unless it lies on a medium without permissions, such as the officer's USB stick.
+func readOfficerKey(file string) ([]byte, error) {
+	text, err := identity.ReadPrivate(file)
+	if !errors.Is(err, identity.ErrFileMode) || !lacksPermissions(file) {
+		return text, err
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f, maxKeyBytes))
+}
+
 // readShares opens share files with the officers' identities.
 func readShares(shares, identityFiles []string) ([]identity.Share, error) {
 	var ids []age.Identity
 	for _, file := range identityFiles {
-		text, err := identity.ReadPrivate(file)
+		text, err := readOfficerKey(file)
 		if err != nil {
 			return nil, fmt.Errorf("officer's key: %w", err)
 		}

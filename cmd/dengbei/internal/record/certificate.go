@@ -94,8 +94,9 @@ type verification struct {
 
 func certificateVerifyCommand(a *cli.App) *cobra.Command {
 	var policy, roots, files string
+	var partial bool
 	cmd := &cobra.Command{
-		Use:   "verify CERTIFICATE --policy FILE [--tsa-roots FILE] [--files DIR]",
+		Use:   "verify CERTIFICATE --policy FILE [--tsa-roots FILE] [--files DIR [--partial]]",
 		Short: "check a certificate, and files against it; needs no node and no network",
 		Long: `Check a certificate with the keys in the policy file: the checkpoint's signatures, that the record is in the log where the
 certificate says, and the authority's signatures. With --files also that the bag in DIR is, file by file, what was
@@ -106,6 +107,9 @@ dengbei-verify does the same, and with --status also proves that a record ended;
 			if policy == "" {
 				return term.Usagef("give --policy FILE: without keys nothing can be checked")
 			}
+			if partial && files == "" {
+				return term.Usagef("--partial needs --files DIR")
+			}
 			raw, err := os.ReadFile(args[0])
 			if err != nil {
 				return fmt.Errorf("read certificate: %w", err)
@@ -114,7 +118,7 @@ dengbei-verify does the same, and with --status also proves that a record ended;
 			if err != nil {
 				return fmt.Errorf("certificate %s: %w", args[0], err)
 			}
-			v, err := CompareFiles(cmd.Context(), held, files)
+			v, err := CompareFiles(cmd.Context(), held, files, partial)
 			if err != nil && v == nil {
 				return fmt.Errorf("certificate %s: %w", args[0], err)
 			}
@@ -124,6 +128,7 @@ dengbei-verify does the same, and with --status also proves that a record ended;
 	cmd.Flags().StringVar(&policy, "policy", "", "policy `FILE` with the keys to trust (required)")
 	rootsFlag(cmd, &roots)
 	cmd.Flags().StringVar(&files, "files", "", "bag `DIR` to compare with the certificate")
+	cmd.Flags().BoolVar(&partial, "partial", false, "DIR has only some files of the record: check those, and count the others")
 	return cmd
 }
 
@@ -290,8 +295,8 @@ func ReadPolicy(file string) (*tlog.Policy, error) {
 }
 
 // CompareFiles says what a certificate proved, and with dir also whether the bag there is what was registered. Files that differ come with an
-// error that matches term.ErrFalse, and a verification that lists them.
-func CompareFiles(ctx context.Context, held *certificate.Verified, dir string) (*verification, error) {
+// error that matches term.ErrFalse, and a verification that lists them. With partial, files that are not there are only counted.
+func CompareFiles(ctx context.Context, held *certificate.Verified, dir string, partial bool) (*verification, error) {
 	texts, err := certificate.LoadTexts("en")
 	if err != nil {
 		return nil, err
@@ -314,7 +319,11 @@ func CompareFiles(ctx context.Context, held *certificate.Verified, dir string) (
 	if dir == "" {
 		return v, nil
 	}
-	report, err := certificate.VerifyFiles(ctx, held, dir)
+	verify := certificate.VerifyFiles
+	if partial {
+		verify = certificate.VerifySomeFiles
+	}
+	report, err := verify(ctx, held, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -356,6 +365,10 @@ func (v *verification) text(w io.Writer) {
 	if v.Files == nil {
 		fmt.Fprintln(w, "the certificate holds; no files were compared")
 		return
+	}
+	PrintRenamed(w, v.Files.Renamed)
+	if v.Files.Absent > 0 {
+		fmt.Fprintf(w, "not checked\t%d other files of the record, which are not there\n", v.Files.Absent)
 	}
 	for _, p := range v.Files.Problems {
 		fmt.Fprintf(w, "%s\t%s %s\n", p.Problem, term.Safe(p.Path), term.Safe(p.Detail))

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/internal/upload"
 	"dengbei/cmd/dengbei/term"
@@ -22,6 +23,8 @@ import (
 	"dengbei/node/recipient"
 	"dengbei/node/rpc"
 	"dengbei/node/use"
+	"dengbei/registry/intake"
+	"dengbei/registry/restored"
 )
 
 // selectionFlags say which records are meant.
@@ -65,6 +68,9 @@ at once, and is named. What cannot be had is named too, with whom to ask; the re
 A request for use (利用申请) that the archive has approved says what may be restored: see "dengbei use". --use names it; numbers and the other flags take
 less than all of it. A custodian can do without, as after a disaster, once a second officer has approved ("dengbei review"): say why with --reason.
 
+A name that the target refuses or takes for another, as exFAT does with "a:b" or with "A" beside "a", is replaced by a safe one and listed in
+renamed.txt, which verification understands. Exit status 0 says that every file was read back from DIR or FILE and has its certified digest.
+
 DIR appears once it is complete and on disk. If the line breaks, the restore goes on where it was, for a quarter of an hour by itself; after that,
 and after a kill, run the same command again. --dry-run says how much there is, from where it comes, and how long it takes. With --policy each record is
 also compared with its certificate here. With --drill (演练) all of this is done to see that it can be, and nothing is kept: the records' events say when.`,
@@ -81,17 +87,15 @@ also compared with its certificate here. With --drill (演练) all of this is do
 			}
 			if r.layout == "" {
 				r.layout = string(recipient.Records)
-				if len(s.Files) > 0 {
+				if len(s.Files) > 0 && r.policy == "" { // the certificate proves files through the bag's manifests
 					r.layout = string(recipient.Files)
 				}
 			}
 			switch layout := recipient.Layout(r.layout); {
 			case !slices.Contains(recipient.Layouts(), layout):
 				return term.Usagef("--layout %q: want one of %v", r.layout, recipient.Layouts())
-			case layout == recipient.Records && len(s.Files) > 0:
-				return term.Usagef("--layout records is for whole records: files alone make no bag that its certificate proves")
 			case r.policy != "" && (layout != recipient.Records || r.output != ""):
-				return term.Usagef("--policy compares whole records in a directory: leave --layout and -o out")
+				return term.Usagef("--policy compares bags in a directory: leave --layout and -o out")
 			}
 			r.req.Payload = r.layout != string(recipient.Records)
 			return a.WithNode(cmd.Context(), cli.AsCustodian, func(c *rpc.Client) error {
@@ -137,6 +141,10 @@ type restoreView struct {
 	Healed   []HealedView    `json:"healed"`
 	Missing  []recipient.Gap `json:"missing"`
 	Verified bool            `json:"verified"` // against certificates, here
+
+	ReadBack bool              `json:"read_back"` // from the target; standard output cannot be
+	Partial  bool              `json:"partial"`   // only some files of the records were asked for
+	Renamed  []restored.Rename `json:"renamed"`
 }
 
 // HealedView names a repository file that was repaired, and where the good copy came from.
@@ -184,10 +192,9 @@ func restore(ctx context.Context, a *cli.App, c *rpc.Client, r *restoreOptions) 
 		return err
 	}
 	if r.policy != "" {
-		if err := compareRecords(ctx, c, r, v.numbers); err != nil {
+		if v.Verified, err = compareRecords(ctx, c, r, &v); err != nil {
 			return fmt.Errorf("restored to %s, but: %w", r.target, err)
 		}
-		v.Verified = true
 	}
 	confirmRestore(ctx, a, c, &v.restoreView)
 	if v.Target = r.target; r.req.GetDrill() {
@@ -210,6 +217,12 @@ func restoreFolder(ctx context.Context, a *cli.App, c *rpc.Client, r *restoreOpt
 	}
 	r.req.Restore = f.Restore
 	v, err = receive(ctx, a, c, r, f.Recipient, f.Began)
+	if err == nil {
+		p := a.NewProgress("reading back", int64(f.SizeBytes), true)
+		err = f.ReadBack(ctx, func(n int) { p.Add(int64(n)) })
+		p.End()
+		v.ReadBack = err == nil
+	}
 	if err == nil {
 		err = f.Settle()
 	}
@@ -236,12 +249,31 @@ func restoreTar(ctx context.Context, a *cli.App, c *rpc.Client, r *restoreOption
 		if err := write(a.Out); err != nil {
 			return err
 		}
-	} else if err := cli.StreamFileDurable(r.output, 0o600, false, write); err != nil {
-		return err
+	} else {
+		if err := writeArchive(ctx, r.output, write); err != nil {
+			return err
+		}
+		v.ReadBack = true
 	}
 	confirmRestore(ctx, a, c, &v.restoreView)
 	v.Target = r.output
 	return showRestored(a, out, &v.restoreView)
+}
+
+// writeArchive has write make a new file, and reads that back. A file that does not read back is removed.
+func writeArchive(ctx context.Context, path string, write func(io.Writer) error) error {
+	sum := digest.SHA256.New()
+	if err := cli.StreamFileDurable(path, 0o600, false, func(w io.Writer) error { return write(io.MultiWriter(w, sum)) }); err != nil {
+		return err
+	}
+	f, err := os.Open(path)
+	if err == nil {
+		err = errors.Join(recipient.ReadBackFile(ctx, f, digest.FromHash(digest.SHA256, sum), func(int) {}), f.Close())
+	}
+	if err != nil {
+		return errors.Join(fmt.Errorf("%s: %w: %w", path, recipient.ErrReadBack, err), os.Remove(path))
+	}
+	return nil
 }
 
 // receive takes everything that a node gives out for a request, over as many connections as it takes. began is told the ID under which it goes on.
@@ -259,7 +291,7 @@ func receive(ctx context.Context, a *cli.App, c *rpc.Client, r *restoreOptions, 
 				return v, err
 			}
 			v.Number, v.numbers, v.Records, v.Files, v.Bytes, v.List = r.alone(), to.Records, len(to.Records), to.Files, to.SizeBytes, to.List().Hex()
-			v.Healed, v.Missing = HealedOf(end.GetHealed()), term.OrEmpty(to.Gaps)
+			v.Healed, v.Missing, v.Renamed = HealedOf(end.GetHealed()), term.OrEmpty(to.Gaps), term.OrEmpty(to.Renamed)
 			return v, nil
 		case ctx.Err() != nil:
 			return v, fmt.Errorf("restore: %w", ctx.Err())
@@ -312,6 +344,8 @@ func receiveOnce(ctx context.Context, c *rpc.Client, r *restoreOptions, to *reci
 		switch part := m.GetPart().(type) {
 		case *nodepb.RestoreReply_Start:
 			r.req.Restore, v.Restore, total = part.Start.GetRestore(), part.Start.GetRestore(), int64(part.Start.GetSizeBytes())
+			// A request for use may name files too. The node then announces no totals.
+			v.Partial = len(r.req.GetSelection().GetFiles()) > 0 || r.req.GetUse() != "" && part.Start.GetFiles() == 0
 			err = began(part.Start.GetRestore())
 		case *nodepb.RestoreReply_End:
 			return part.End, nil
@@ -327,26 +361,40 @@ func receiveOnce(ctx context.Context, c *rpc.Client, r *restoreOptions, to *reci
 	}
 }
 
-// compareRecords holds every record in the target to its certificate, and that to the keys of a policy file.
-func compareRecords(ctx context.Context, c *rpc.Client, r *restoreOptions, numbers []string) error {
-	for _, number := range numbers {
-		cert, err := c.Records.Certificate(ctx, &nodepb.ShowRecordRequest{Number: number})
-		if err != nil {
-			return fmt.Errorf("certificate %s: %w", number, err)
+// compareRecords holds the files in the target to their certificates, and those to the keys of a policy file. all is false if a record
+// could not be compared because its manifests are reported as missing.
+func compareRecords(ctx context.Context, c *rpc.Client, r *restoreOptions, v *restoreResult) (all bool, err error) {
+	incomplete, unlisted := map[string]bool{}, map[string]bool{}
+	for _, m := range v.Missing {
+		incomplete[m.Number] = true
+		if m.Path == "" || m.Path == intake.BagManifestSHA256 || m.Path == intake.BagManifestSM3 {
+			unlisted[m.Number] = true
 		}
-		dir := r.target
+	}
+	for _, number := range v.numbers {
+		dir, partial := r.target, v.Partial || incomplete[number]
 		if number != r.alone() {
 			dir = filepath.Join(dir, number)
 		}
+		if unlisted[number] || partial && !cli.Exists(filepath.Join(dir, "data")) { // none of its files was asked for, or came
+			continue
+		}
+		cert, err := c.Records.Certificate(ctx, &nodepb.ShowRecordRequest{Number: number})
+		if err != nil {
+			return false, fmt.Errorf("certificate %s: %w", number, err)
+		}
 		held, err := OpenCertificate(cert.GetCertificate(), r.policy, "")
+		if err == nil && held.Number != number {
+			err = term.Falsef("asked for the certificate of %s, the node gave that of %s", number, held.Number)
+		}
 		if err == nil {
-			_, err = CompareFiles(ctx, held, dir)
+			_, err = CompareFiles(ctx, held, dir, partial)
 		}
 		if err != nil {
-			return err
+			return false, err
 		}
 	}
-	return nil
+	return len(unlisted) == 0, nil
 }
 
 // confirmRestore has the node register what is here. It is here whether that succeeds or not.
@@ -373,13 +421,22 @@ func showRestored(a *cli.App, out *term.Console, v *restoreView) error {
 		for _, h := range v.Healed {
 			fmt.Fprintf(w, "healed\t%s from %s\n", term.Safe(h.File), h.Source)
 		}
+		PrintRenamed(w, v.Renamed)
 		for _, m := range v.Missing {
 			fmt.Fprintf(w, "missing\t%s %s: %s\n", m.Number, term.Safe(m.Path), term.Safe(m.Why))
 			for _, who := range m.Ask {
 				fmt.Fprintf(w, "\task %s\n", term.Safe(who))
 			}
 		}
+		if v.Partial {
+			fmt.Fprintln(w, "only some files of the records were asked for")
+		}
+		if v.ReadBack && v.Files > 0 {
+			fmt.Fprintln(w, "every file that was written was read back from the target")
+		}
 		switch {
+		case v.Verified && len(v.Missing) > 0:
+			fmt.Fprintln(w, "every file that was written equals its certificate")
 		case v.Verified:
 			fmt.Fprintln(w, "every file equals its certificate")
 		case v.Files > 0:
@@ -396,6 +453,13 @@ func showRestored(a *cli.App, out *term.Console, v *restoreView) error {
 		return term.Falsef("%s", text)
 	}
 	return errors.New(text + "; try again later")
+}
+
+// PrintRenamed writes a line for each file that lies under a safe name.
+func PrintRenamed(w io.Writer, list []restored.Rename) {
+	for _, r := range list {
+		fmt.Fprintf(w, "renamed\t%s lies as %s\n", term.Safe(r.Registered), term.Safe(r.Path))
+	}
 }
 
 // planRestore prints what a restore would be.

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package backup
+
+func lacksPermissions(string) bool { return false }

@@ -1,0 +1,18 @@
+package recipient
+
+import (
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+)
+
+// dropCache makes the next read of a synced file go to the medium.
+func dropCache(f *os.File) { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) }
+
+// isMountPoint reports whether dir is the top of another file system than its parent.
+func isMountPoint(dir string) bool {
+	var own, parent unix.Stat_t
+	abs, err := filepath.Abs(dir)
+	return err == nil && unix.Stat(abs, &own) == nil && unix.Stat(filepath.Dir(abs), &parent) == nil && own.Dev != parent.Dev
+}
