@@ -1065,6 +1065,7 @@ type JobStatus struct {
 	LastErrorMillis   int64                  `protobuf:"varint,4,opt,name=last_error_millis,json=lastErrorMillis,proto3" json:"last_error_millis,omitempty"`
 	LastError         string                 `protobuf:"bytes,5,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"` // may name records and accounts; a later success keeps it
 	Failures          uint64                 `protobuf:"varint,6,opt,name=failures,proto3" json:"failures,omitempty"`
+	Skipped           bool                   `protobuf:"varint,7,opt,name=skipped,proto3" json:"skipped,omitempty"` // its latest run was not due here, as on a node that does not lead
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -1139,6 +1140,13 @@ func (x *JobStatus) GetFailures() uint64 {
 		return x.Failures
 	}
 	return 0
+}
+
+func (x *JobStatus) GetSkipped() bool {
+	if x != nil {
+		return x.Skipped
+	}
+	return false
 }
 
 // QueueStatus is how the submissions of the units of one scope get on.
@@ -10755,7 +10763,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"recovering\x12$\n" +
 	"\rregistrations\x18\x0f \x01(\x04R\rregistrations\x124\n" +
 	"\x06queues\x18P \x03(\v2\x1c.dengbei.node.v1.QueueStatusR\x06queues\x12.\n" +
-	"\x04jobs\x18Q \x03(\v2\x1a.dengbei.node.v1.JobStatusR\x04jobs\"\xd0\x01\n" +
+	"\x04jobs\x18Q \x03(\v2\x1a.dengbei.node.v1.JobStatusR\x04jobs\"\xea\x01\n" +
 	"\tJobStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\bR\arunning\x12.\n" +
@@ -10763,7 +10771,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x11last_error_millis\x18\x04 \x01(\x03R\x0flastErrorMillis\x12\x1d\n" +
 	"\n" +
 	"last_error\x18\x05 \x01(\tR\tlastError\x12\x1a\n" +
-	"\bfailures\x18\x06 \x01(\x04R\bfailures\"\x82\x01\n" +
+	"\bfailures\x18\x06 \x01(\x04R\bfailures\x12\x18\n" +
+	"\askipped\x18\a \x01(\bR\askipped\"\x82\x01\n" +
 	"\vQueueStatus\x12\x14\n" +
 	"\x05scope\x18\x01 \x01(\tR\x05scope\x12\x18\n" +
 	"\awaiting\x18\x02 \x01(\x04R\awaiting\x12#\n" +
