@@ -15,7 +15,8 @@ import (
 func (n *Node) jobStatus() (all []*nodepb.JobStatus) {
 	for _, s := range n.scheduler.Status() {
 		j := &nodepb.JobStatus{
-			Name: s.Name, Running: s.Running, LastSuccessMillis: call.MillisOf(s.LastSuccess), LastErrorMillis: call.MillisOf(s.LastFailure), Failures: s.Failures,
+			Name: s.Name, Running: s.Running, Skipped: s.Skipped, Failures: s.Failures,
+			LastSuccessMillis: call.MillisOf(s.LastSuccess), LastErrorMillis: call.MillisOf(s.LastFailure),
 		}
 		if s.LastError != nil {
 			j.LastError = jobErrorText(s.LastError)

@@ -25,7 +25,7 @@ func (e *examination) jobs(all []*nodepb.JobStatus) {
 		if j.GetLastErrorMillis() != 0 {
 			text += ", last error " + localTime(j.GetLastErrorMillis())
 		}
-		failing := j.GetLastErrorMillis() > j.GetLastSuccessMillis()
+		failing := j.GetLastErrorMillis() > j.GetLastSuccessMillis() && !j.GetSkipped() // a former leader never tries again
 		e.find("jobs", verdict(false, failing), "remove the cause of the error; the node's log has more", "%s: %s", j.GetName(), text)
 		e.findings[len(e.findings)-1].Detail = j.GetLastError()
 	}

@@ -22,6 +22,8 @@ func TestJobFindings(t *testing.T) {
 			"last success " + localTime(later) + ", last error " + localTime(earlier)},
 		{"fails now", &nodepb.JobStatus{LastSuccessMillis: earlier, LastErrorMillis: later, LastError: "SECRET"}, Look,
 			"last success " + localTime(earlier) + ", last error " + localTime(later)},
+		{"failed before it stopped leading", &nodepb.JobStatus{Skipped: true, LastSuccessMillis: earlier, LastErrorMillis: later}, Good,
+			"last success " + localTime(earlier) + ", last error " + localTime(later)},
 		{"has only failed", &nodepb.JobStatus{Running: true, LastErrorMillis: later, LastError: "SECRET"}, Look,
 			"no run has succeeded yet, last error " + localTime(later)},
 	} {

@@ -25,6 +25,7 @@ const (
 type Status struct {
 	Name        string
 	Running     bool // a run is under way
+	Skipped     bool // its latest run was: see [Job.When]
 	LastSuccess time.Time
 	LastFailure time.Time
 	LastError   error // of the last failure; a later success keeps it
@@ -82,6 +83,7 @@ func (s *Scheduler) loop(ctx context.Context, j Job) {
 	for Sleep(ctx, j.Delay); ctx.Err() == nil; {
 		w := j.watch()
 		if j.When != nil && !j.When() {
+			s.update(j.Name, func(st *Status) { st.Skipped = true })
 			w.await(ctx, j.Every)
 			continue
 		}
@@ -112,7 +114,7 @@ func (s *Scheduler) loop(ctx context.Context, j Job) {
 // runOnce runs a job, and records and reports the result. A run that was cut off by a stop, or by a snapshot that replaced the registry
 // state, is neither a success nor a failure.
 func (s *Scheduler) runOnce(ctx context.Context, j Job) (time.Duration, error) {
-	s.update(j.Name, func(st *Status) { st.Running = true })
+	s.update(j.Name, func(st *Status) { st.Running, st.Skipped = true, false })
 	next, err := j.Run(ctx)
 	cutOff := ctx.Err() != nil || errors.Is(err, registry.ErrClosed)
 	s.update(j.Name, func(st *Status) {

@@ -180,3 +180,15 @@ func TestStopIsNoFailure(t *testing.T) {
 		}
 	})
 }
+
+func TestStatusSaysWhetherAJobIsSkipped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBench()
+		for _, leads := range []bool{false, true, false} {
+			b.runFor(t, time.Minute, Job{Name: "test", Every: time.Hour, When: func() bool { return leads }, Run: Plain(func(context.Context) error { return errDisk })})
+			if got := b.Status()[0]; got.Skipped == leads {
+				t.Errorf("while it leads: %t, the status is %+v", leads, got)
+			}
+		}
+	})
+}
