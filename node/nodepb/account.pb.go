@@ -1156,6 +1156,7 @@ type VisitorRequest struct {
 	Key           []byte                 `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`       // SHA-256 of the key that he has proven to have
 	Secret        string                 `protobuf:"bytes,4,opt,name=secret,proto3" json:"secret,omitempty"` // of his session, which is good for nothing without that key
 	Bare          bool                   `protobuf:"varint,5,opt,name=bare,proto3" json:"bare,omitempty"`    // what he calls needs no session
+	Method        string                 `protobuf:"bytes,6,opt,name=method,proto3" json:"method,omitempty"` // full name of what he calls; empty from an earlier build
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1223,6 +1224,13 @@ func (x *VisitorRequest) GetBare() bool {
 		return x.Bare
 	}
 	return false
+}
+
+func (x *VisitorRequest) GetMethod() string {
+	if x != nil {
+		return x.Method
+	}
+	return ""
 }
 
 type VisitorReply struct {
@@ -1649,13 +1657,14 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x11one_time_password\x18\x01 \x01(\tR\x0foneTimePassword\"Y\n" +
 	"\fLimitRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12/\n" +
-	"\x06limits\x18\x02 \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limits\"|\n" +
+	"\x06limits\x18\x02 \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limits\"\x94\x01\n" +
 	"\x0eVisitorRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\fR\x03key\x12\x16\n" +
 	"\x06secret\x18\x04 \x01(\tR\x06secret\x12\x12\n" +
-	"\x04bare\x18\x05 \x01(\bR\x04bare\"Y\n" +
+	"\x04bare\x18\x05 \x01(\bR\x04bare\x12\x16\n" +
+	"\x06method\x18\x06 \x01(\tR\x06method\"Y\n" +
 	"\fVisitorReply\x12/\n" +
 	"\x06limits\x18\x01 \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limits\x12\x18\n" +
 	"\asession\x18\x02 \x01(\tR\asession\"\xcb\x02\n" +
