@@ -14,7 +14,7 @@ import (
 // sees the node itself.
 func nodeLayers() []string {
 	return []string{
-		"incident", "job", "datadir", "call", "inspection", "keyring", "approval", "ledger",
+		"incident", "job", "datadir", "call", "inspection", "reserve", "rollback", "keyring", "approval", "ledger",
 		"storage", "checkpoint", "cluster", "integrity", "offsite", "records", "retrieval", "ingest", "preservation", "recovery",
 		"fixture", // last, for only tests use it
 	}
@@ -26,7 +26,7 @@ func nodeArrows() map[string][]string {
 		"chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/...",
 		"node/account", "node/alarm", "node/assignment", "node/clamd", "node/config", "node/consensus", "node/coverage", "node/dispatch",
 		"node/durable", "node/escrow", "node/gossip", "node/identity", "node/links", "node/nodepb", "node/rpc", "node/space", "node/use",
-		"node/witness",
+		"node/witness", "node/access", "node/logbook",
 	}
 	table := map[string][]string{}
 	for _, layer := range nodeLayers() {
