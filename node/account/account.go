@@ -77,6 +77,7 @@ type Store struct {
 
 	mu      sync.Mutex // guards the rest, held while the file is written and never while a password is hashed
 	content content
+	write   func(save func() error) error
 	touched bool // the content has changed since the file was written
 }
 
@@ -85,7 +86,7 @@ const maxFileBytes = 16 << 20
 
 // Open reads the accounts in a file that only its owner may read. There are none if it is not there.
 func Open(path string, p Policy) (*Store, error) {
-	s := &Store{path: path, policy: p, hasher: newHasher()}
+	s := &Store{path: path, policy: p, hasher: newHasher(), write: func(save func() error) error { return save() }}
 	c := &s.content
 	found, err := s.file().Load(c)
 	switch {
@@ -97,6 +98,13 @@ func Open(path string, p Policy) (*Store, error) {
 		return nil, fmt.Errorf("accounts: %s is damaged, or not of format %s: put it aside, and the node makes its first accounts anew", path, format)
 	}
 	return s, nil
+}
+
+// WriteWith has every write of the file made by write, which may make room on the disk and call save again.
+func (s *Store) WriteWith(write func(save func() error) error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.write = write
 }
 
 func (s *Store) file() durable.JSONFile[content] {
@@ -112,7 +120,7 @@ func (s *Store) change(f func(*content) error) error {
 	if err := f(&next); err != nil {
 		return err
 	}
-	err := s.file().Save(next)
+	err := s.write(func() error { return s.file().Save(next) })
 	if errors.Is(err, durable.ErrTooLarge) {
 		err = fmt.Errorf("more than %d bytes: %w", maxFileBytes, ErrRule)
 	}

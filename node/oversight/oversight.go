@@ -49,6 +49,9 @@ type Config struct {
 	// Digest returns the SHA-256 of an object in hex, as this node knows it now, or nothing if it knows none.
 	Digest func(kind, id string) string
 
+	// Write, if set, calls write, which appends an entry to Book. It may make room and call it again.
+	Write func(e logbook.Entry, write func() error) error
+
 	// Alarm is told what a person should look at.
 	Alarm func(what string, err error)
 
@@ -93,8 +96,19 @@ func (o *Oversight) Note(e logbook.Entry) error {
 	return err
 }
 
+func (o *Oversight) append(e logbook.Entry) (n uint64, err error) {
+	if o.cfg.Write == nil {
+		return o.cfg.Book.Append(e)
+	}
+	err = o.cfg.Write(e, func() (err error) {
+		n, err = o.cfg.Book.Append(e)
+		return err
+	})
+	return n, err
+}
+
 func (o *Oversight) keep(e logbook.Entry) (uint64, error) {
-	n, err := o.cfg.Book.Append(e)
+	n, err := o.append(e)
 	if err == nil {
 		err = o.cfg.Book.Sync(n)
 	}
@@ -122,7 +136,7 @@ func (o *Oversight) add(e logbook.Entry, alone int) error {
 	if e.Actor == "" && !o.bursts.take(strangers, strangersAlone) {
 		return nil
 	}
-	_, err := o.cfg.Book.Append(e)
+	_, err := o.append(e)
 	return o.unwritten(err)
 }
 
@@ -335,7 +349,7 @@ func (o *Oversight) Run(ctx context.Context) {
 // sum writes what was counted.
 func (o *Oversight) sum(t *tally) {
 	for _, e := range t.end() {
-		if _, err := o.cfg.Book.Append(e); err != nil {
+		if _, err := o.append(e); err != nil {
 			o.cfg.Logger.Error("calls that were counted are not in the logbook", "method", e.Action, "err", err)
 		}
 	}
