@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -20,12 +21,17 @@ func (n *Node) guard() rpc.ServerConfig {
 }
 
 // admit is for [rpc.ServerConfig]. Only an officer's own centre knows whether he still is one, so others ask there with every call.
-func (n *Node) admit(ctx context.Context, a rpc.Arrival) (identity.Peer, error) {
+func (n *Node) admit(ctx context.Context, a rpc.Arrival) (p identity.Peer, err error) {
 	bare := access.Of(a.Method).Has(access.Bare)
 	if a.Caller.Verified && a.Caller.Subject.ServerID() != n.serverID {
-		return n.askHome(ctx, a, bare)
+		p, err = n.askHome(ctx, a, bare)
+	} else {
+		p, err = n.admitOwn(a, bare)
 	}
-	return n.admitOwn(a, bare)
+	if err != nil {
+		return p, err
+	}
+	return p, n.restrict(a.Method, p.Subject.Roles)
 }
 
 // known reports whether this node can tell by itself that a credential counts. Of a visitor's it cannot.
@@ -88,10 +94,10 @@ func (n *Node) askHome(ctx context.Context, a rpc.Arrival, bare bool) (identity.
 	var reply *nodepb.VisitorReply
 	conn, err := n.peers.Conn(s.ServerID())
 	if err == nil {
-		req := &nodepb.VisitorRequest{Account: s.Account, Role: string(s.Roles[0]), Key: p.Key[:], Secret: a.Secret, Bare: bare}
+		req := &nodepb.VisitorRequest{Account: s.Account, Role: string(s.Roles[0]), Key: p.Key[:], Secret: a.Secret, Bare: bare, Method: a.Method}
 		reply, err = nodepb.NewAccountsClient(conn).Visitor(ctx, req)
 	}
-	if err != nil && !rpc.Refused(err) {
+	if err != nil && !rpc.Refused(err) && !errors.Is(err, rpc.ErrRolledBack) {
 		return p, fmt.Errorf("centre %s has to answer for %s (%v): %w", s.Code, s, err, rpc.ErrAway)
 	}
 	p.Session, p.Limits = reply.GetSession(), rpc.LimitsOf(reply.GetLimits())
@@ -103,6 +109,9 @@ func (s accountsService) Visitor(_ context.Context, req *nodepb.VisitorRequest) 
 	p := identity.Peer{Subject: s.n.cluster.AccountSubject(s.n.serverID, req.GetAccount(), identity.Role(req.GetRole())), Verified: true}
 	copy(p.Key[:], req.GetKey())
 	p, err := s.n.admitOwn(rpc.Arrival{Caller: p, Secret: req.GetSecret()}, req.GetBare())
+	if err == nil {
+		err = s.n.restrict(req.GetMethod(), p.Subject.Roles)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -87,6 +87,7 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 		add(alarm.Stuck, fmt.Sprintf("submission %s in the quarantine cannot be read: %v", id.Hex(), err))
 	}
 	add(alarm.Stuck, n.pipeline.Stuck()...)
+	add(alarm.Rollback, n.rollbackAlarms()...)
 	add(alarm.Lost, n.losses.Alarms()...)
 	if short, err := n.offsite.FallShort(); known(err) {
 		add(alarm.Shortfall, short...)

@@ -40,7 +40,7 @@ func (n *Node) openLogbook() (err error) {
 		return err
 	}
 	n.oversight = oversight.New(oversight.Config{
-		Book: n.logbook, Digest: n.digestOf, Refusals: n.cfg.Logbook.AlarmRefusals, Reads: n.cfg.Logbook.AlarmReads, Logger: n.log,
+		Book: n.logbook, Write: n.writeEntry, Digest: n.digestOf, Refusals: n.cfg.Logbook.AlarmRefusals, Reads: n.cfg.Logbook.AlarmReads, Logger: n.log,
 		Alarm: func(what string, err error) {
 			kind := alarm.Logbook
 			if errors.Is(err, oversight.ErrStranger) {
@@ -53,7 +53,7 @@ func (n *Node) openLogbook() (err error) {
 		Dir: n.cfg.Path("logbooks"), Book: n.logbook, Registered: n.registeredLogbook, Register: n.registerLogbook, Kept: (&keptLogbooks{n: n}).Ends,
 		Changed: func() <-chan struct{} { return n.ledger.State().Changed() }, Fetch: n.fetchLogbook,
 		Room:  func() error { return storage.KeepFree(n.cfg.Path("logbooks"), n.cfg.ReserveBytes/2) },
-		Alarm: n.incidents.For(alarm.Logbook), Logger: n.log,
+		Alarm: n.incidents.For(alarm.Logbook), RolledBack: n.detectRollback, Logger: n.log,
 	})
 	if cut := n.logbook.Cut(); cut > 0 {
 		n.log.Warn("the logbook was not written to its end; what was left is put aside", "bytes", cut)
@@ -166,6 +166,9 @@ func (n *Node) registerLogbook(ctx context.Context, end logbook.Position) error 
 	if err != nil {
 		return err
 	}
+	if err := n.rollback.Announce(end); err != nil { // the head matters more
+		n.log.Warn("damage to the audit log would now be taken for a rollback", "err", err)
+	}
 	_, err = n.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutLogbookHead{PutLogbookHead: &registrypb.LogbookHead{
 		Code: code, Serial: serial, Entries: end.Entries, Chain: end.Chain[:],
 	}}})
@@ -218,7 +221,12 @@ func memberIDs(state *registry.State) (ids []string, err error) {
 }
 
 func (n *Node) fetchLogbook(ctx context.Context, serverID string, after, last uint64, f func([]byte) error) error {
-	conn, err := n.peers.Conn(serverID)
+	return n.readLogbookAt(ctx, serverID, serverID, after, last, f)
+}
+
+// readLogbookAt reads the logbook of serverID, or a copy of it, at a centre.
+func (n *Node) readLogbookAt(ctx context.Context, at, serverID string, after, last uint64, f func([]byte) error) error {
+	conn, err := n.peers.Conn(at)
 	if err != nil {
 		return err
 	}
@@ -293,7 +301,7 @@ func (s logbooksService) List(ctx context.Context, _ *nodepb.ListLogbooksRequest
 	return reply, nil
 }
 
-// Read sends a logbook: to an auditor one of his own centre, to a centre this node's own, of which it keeps a copy.
+// Read sends a logbook: to an auditor one of his own centre, to a centre this node's own, of which it keeps a copy, or the copy of its own.
 func (s logbooksService) Read(req *nodepb.ReadLogbookRequest, stream grpc.ServerStreamingServer[nodepb.ReadLogbookReply]) error {
 	n, caller := s.n, rpc.CallerOf(stream.Context()).Subject
 	id := req.GetServerId()
@@ -309,7 +317,8 @@ func (s logbooksService) Read(req *nodepb.ReadLogbookRequest, stream grpc.Server
 		if err != nil {
 			return err
 		}
-		if id != n.serverID || !slices.Contains(vouch.Holders(id, members), caller.ServerID()) {
+		holder := id == n.serverID && slices.Contains(vouch.Holders(id, members), caller.ServerID())
+		if !holder && id != caller.ServerID() {
 			return fmt.Errorf("%s keeps no copy of the logbook of %s: %w", caller, id, rpc.ErrDenied)
 		}
 	} else if caller.Code != code {

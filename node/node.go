@@ -39,7 +39,9 @@ import (
 	"dengbei/node/internal/preservation"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/reserve"
 	"dengbei/node/internal/retrieval"
+	"dengbei/node/internal/rollback"
 	"dengbei/node/internal/storage"
 	"dengbei/node/links"
 	"dengbei/node/logbook"
@@ -114,14 +116,16 @@ type Node struct {
 	// People and the web port.
 	accounts *account.Store
 	reviews  *review.Store
-	inside   *rpc.Inside // for people at the console
-	webEnds  time.Time   // of the web_certificate that is shown; zero: there is none
+	reserve  *reserve.File // of disk space, for sign-ins and suspensions
+	inside   *rpc.Inside   // for people at the console
+	webEnds  time.Time     // of the web_certificate that is shown; zero: there is none
 	holders  holders
 
 	// What the node reports of itself.
 	logbook   *logbook.Book
 	oversight *oversight.Oversight
 	voucher   *vouch.Voucher
+	rollback  *rollback.Store
 	alarms    alarm.Board
 	incidents *incident.Reporter
 	scheduler *job.Scheduler
@@ -132,7 +136,7 @@ type Node struct {
 
 // newNode returns a node with nothing opened yet.
 func newNode(cfg config.Config, log *slog.Logger) *Node {
-	n := &Node{cfg: cfg, log: log}
+	n := &Node{cfg: cfg, log: log, reserve: reserve.New(cfg.Path("reserve"))}
 	n.dial = func(serverID string) (grpc.ClientConnInterface, error) { return n.peers.Conn(serverID) }
 	n.freeBytes = func() (int64, error) { return space.Free(n.cfg.Path("quarantine")) }
 	n.incidents = incident.NewReporter(log, &n.alarms)
@@ -286,6 +290,7 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	n.alarms.Load(n.cfg.Path("alarms.json"), time.Now())
 	onClose(n.alarms.Save)
 	n.notifier, n.metrics = notify.Open(n.cfg.Notifications, n.cfg.Path("notified.json"), n.log), metrics.New()
+	n.openRollback()
 	if err := n.openLogbook(); err != nil {
 		return err
 	}

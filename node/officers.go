@@ -28,6 +28,7 @@ func (n *Node) openAccounts() (err error) {
 	if n.accounts, err = account.Open(n.cfg.Path("accounts.json"), account.Policy(n.cfg.Accounts)); err != nil {
 		return err
 	}
+	n.accounts.WriteWith(n.reserve.Use)
 	if n.reviews, err = review.Open(n.cfg.Path("reviews"), n.cfg.CancellationValid); err != nil {
 		return err
 	}

@@ -128,7 +128,9 @@ func (n *Node) oversee(c rpc.Call, refused error) (rpc.End, error) {
 		return nil, err
 	}
 	return func(reply any, err error) error {
-		err = end(reply, err)
+		if err = end(reply, err); err == nil {
+			n.publishChange(c)
+		}
 		n.metrics.Call(c.Method, err, time.Since(began))
 		return err
 	}, nil

@@ -71,6 +71,10 @@ func (n *Node) actOf(c rpc.Call) (review.Act, error) {
 	if about, ok := c.Request.(interface{ GetAccount() string }); ok {
 		act.About = about.GetAccount()
 	}
+	if req, ok := c.Request.(*nodepb.ReleaseNodeRequest); ok {
+		_, err := n.rollback.Check(req.GetRollback())
+		return act, err
+	}
 	if req, ok := c.Request.(*nodepb.AddAccountRequest); ok {
 		_, err := n.assignmentOf(req)
 		return act, err
@@ -134,6 +138,11 @@ func (s reviewsService) Decide(ctx context.Context, req *nodepb.DecideReviewRequ
 	}
 	if r.By != caller.Account && !slices.ContainsFunc(deciders(r.Act), caller.Has) {
 		return nil, fmt.Errorf("review %s is for the role %s: %w", r.ID, strings.Join(access.Names(deciders(r.Act)), " or "), rpc.ErrDenied)
+	}
+	if method := access.Full(r.Method); req.GetApprove() {
+		if err := s.n.restrict(method, access.Of(method).Roles); err != nil {
+			return nil, err
+		}
 	}
 	if r, err = s.n.reviews.Decide(r.ID, caller.Account, req.GetApprove(), strings.TrimSpace(req.GetReason()), time.Now()); err != nil {
 		return nil, err

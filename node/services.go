@@ -102,5 +102,6 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterAccountsServer(s, accountsService{n: n})
 	nodepb.RegisterReviewsServer(s, reviewsService{n: n})
 	nodepb.RegisterOperationServer(s, operationService{n: n})
+	nodepb.RegisterRollbacksServer(s, rollbacksService{n: n})
 	nodepb.RegisterSupervisionServer(s, records.SupervisionServer{Service: n.records})
 }

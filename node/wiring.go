@@ -76,7 +76,7 @@ func (n *Node) wireParts() error {
 	n.files = records.NewFileLists(n.cfg.Centre, n.catalogue, n.ledger, n.repos, n.log)
 	n.pipeline = ingest.NewPipeline(ingest.PipelineConfig{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, Keys: n.keys, Ledger: n.ledger, Outbox: n.outbox, Losses: n.losses,
-		Repositories: n.repos, Documents: n.docs, Files: n.files, Quarantine: n.quarantine,
+		Repositories: n.repos, Documents: n.docs, Files: n.files, Quarantine: n.quarantine, Restricted: n.rollback.Restricted,
 	})
 	n.asks, n.holders = call.NewLimiter(records.AsksAtOnce, records.AsksPerSec), newHolders()
 	n.replicator, err = replication.New(replication.Config{
@@ -133,6 +133,7 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 	n.ingest = ingest.New(ingest.Config{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, ServerID: n.serverID, Keys: n.keys, Ledger: n.ledger, Losses: n.losses,
 		Repositories: n.repos, Quarantine: n.quarantine, Pipeline: n.pipeline, Records: n.records, FreeBytes: n.freeBytes,
+		NoteReceipt: n.noteReceipt,
 	})
 	n.preservation = preservation.New(preservation.Config{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, Keys: n.keys, Ledger: n.ledger, Outbox: n.outbox, Losses: n.losses,

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 
+	"dengbei/deploy/e2e/network"
 	"dengbei/node/access"
 	"dengbei/node/account"
 	"dengbei/node/console"
@@ -84,8 +85,11 @@ func (d *doors) matrix(t *testing.T) {
 	}
 }
 
-func (d *doors) entries(t *testing.T) (all []logbook.Entry) {
-	must(t, logbook.Read(d.home.Config.Path("logbooks", d.home.ServerID()), 0, 1<<60, func(lines []byte) error {
+func (d *doors) entries(t *testing.T) []logbook.Entry { return auditLog(t, d.home, d.home.ServerID()) }
+
+// auditLog reads the audit log of a node, or the copy of it, on a centre's disk.
+func auditLog(t *testing.T, at *network.Centre, serverID string) (all []logbook.Entry) {
+	must(t, logbook.Read(at.Config.Path("logbooks", serverID), 0, 1<<60, func(lines []byte) error {
 		for line := range bytes.Lines(lines) {
 			e, err := logbook.Parse(bytes.TrimSpace(line))
 			if err != nil {

@@ -200,6 +200,9 @@ func table() map[string]Right {
 		"Operation/Settings":    by(operator, security, auditor, centre).with(Token),
 		"Operation/Metrics":     by(operator, supervisor, centre).with(Token),
 
+		"Rollbacks/Show":    by(operator, security, auditor, registrar, custodian).with(Token),
+		"Rollbacks/Release": by(operator).second(security),
+
 		"Supervision/List": by(registrar, supervisor, registrant).with(Token),
 		"Supervision/Show": by(registrar, supervisor, registrant).with(Token),
 		"Supervision/Add":  by(registrar, registrant),

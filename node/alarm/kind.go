@@ -41,6 +41,7 @@ const (
 	Forged      Kind = "forged"
 	Logbook     Kind = "logbook"
 	Strangers   Kind = "strangers"
+	Rollback    Kind = "rollback"
 )
 
 // Severity says how soon somebody has to act.
@@ -84,6 +85,7 @@ var kinds = map[Kind]struct {
 	Web:   {Warning, Network}, // not the node's: it casts no doubt on records
 	Space: {Critical, Node}, Healed: {Warning, Node}, Clock: {Warning, Node}, Build: {Critical, Node}, Failure: {Warning, Node}, Undelivered: {Warning, Node},
 	KeyFile:     {Critical, Node},
+	Rollback:    {Critical, Node},
 	Interrupted: {Notice, Node},                                                                     // nothing that was acknowledged is lost by it
 	Forged:      {Critical, Security}, Logbook: {Critical, Security}, Strangers: {Notice, Security}, // anybody can cause it
 }

@@ -149,6 +149,9 @@ func (c *console) fail(v *visit, err error) {
 	case codes.Unavailable, codes.DeadlineExceeded, codes.ResourceExhausted:
 		code, key = http.StatusServiceUnavailable, "failed.away"
 	}
+	if errors.Is(err, rpc.ErrRolledBack) {
+		key = "failed.rolled_back"
+	}
 	if errors.Is(err, rpc.ErrOutcomeUnknown) {
 		key = "failed.unknown"
 	}

@@ -124,6 +124,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterReviewsServer(server, nodepb.UnimplementedReviewsServer{})
 	nodepb.RegisterOperationServer(server, nodepb.UnimplementedOperationServer{})
 	nodepb.RegisterSupervisionServer(server, nodepb.UnimplementedSupervisionServer{})
+	nodepb.RegisterRollbacksServer(server, nodepb.UnimplementedRollbacksServer{})
 	nodepb.RegisterEnrolmentServer(server, nodepb.UnimplementedEnrolmentServer{})
 	nodepb.RegisterNetworkServer(server, nodepb.UnimplementedNetworkServer{})
 	nodepb.RegisterSubmissionsServer(server, nodepb.UnimplementedSubmissionsServer{})

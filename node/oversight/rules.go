@@ -197,6 +197,9 @@ func rules() map[string]rule {
 		"/dengbei.node.v1.Operation/Settings":    {way: counted},
 		"/dengbei.node.v1.Operation/Metrics":     {way: counted},
 
+		"/dengbei.node.v1.Rollbacks/Show":    {way: noted},
+		"/dengbei.node.v1.Rollbacks/Release": {way: kept, object: "rollback"},
+
 		"/dengbei.node.v1.Supervision/List": {way: noted},
 		"/dengbei.node.v1.Supervision/Show": {way: noted, object: "id"},
 		"/dengbei.node.v1.Supervision/Add":  {way: kept, object: "id"},

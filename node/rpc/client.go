@@ -64,6 +64,7 @@ type Client struct {
 	Reviews       nodepb.ReviewsClient
 	Operation     nodepb.OperationClient
 	Supervision   nodepb.SupervisionClient
+	Rollbacks     nodepb.RollbacksClient
 
 	// Subject is who the caller is, by its credential; without one, only its network and code are known.
 	Subject identity.Subject
@@ -141,6 +142,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Reviews:       nodepb.NewReviewsClient(conn),
 		Operation:     nodepb.NewOperationClient(conn),
 		Supervision:   nodepb.NewSupervisionClient(conn),
+		Rollbacks:     nodepb.NewRollbacksClient(conn),
 		conn:          conn,
 	}, nil
 }

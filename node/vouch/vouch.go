@@ -43,21 +43,32 @@ type Config struct {
 	// Room returns an error if there is no room for copies.
 	Room func() error
 
+	// RolledBack, if set, is given a registered head that the node's logbook lacks, before anything is done about that. If it reports
+	// true, the alarm is left to it. After an error it is called again.
+	RolledBack func(head logbook.Position) (bool, error)
+
 	Alarm  func(what string, err error)
 	Logger *slog.Logger
 }
 
-// Every is how often the registry is told at most: every centre applies it.
+// Every is how often the registry is told, unless [Voucher.Soon] is called: every centre applies it.
 const Every = time.Minute
+
+// soonest is the shortest time between two heads.
+const soonest = 3 * time.Second
 
 // retry is how long a failure is left alone.
 const retry = 3 * time.Second
+
+// firstRetry is short because a node that has just started knows no leader yet, and a rollback goes unnoticed until it does.
+const firstRetry = 100 * time.Millisecond
 
 // Voucher does it. Its two methods run beside each other.
 type Voucher struct {
 	cfg     Config
 	begun   bool
-	known   uint64             // entries that are registered
+	known   logbook.Position // the registered head
+	soon    chan struct{}
 	pending []logbook.Position // announced in the logbook and not registered yet, oldest first
 	copies  map[string]*logbook.Book
 	later   map[string]time.Time // copies that are not fetched before
@@ -65,16 +76,29 @@ type Voucher struct {
 
 // New returns a Voucher.
 func New(cfg Config) *Voucher {
-	return &Voucher{cfg: cfg, copies: map[string]*logbook.Book{}, later: map[string]time.Time{}}
+	return &Voucher{cfg: cfg, soon: make(chan struct{}, 1), copies: map[string]*logbook.Book{}, later: map[string]time.Time{}}
+}
+
+// Soon has the next head registered within seconds. It does not block.
+func (v *Voucher) Soon() {
+	select {
+	case v.soon <- struct{}{}:
+	default:
+	}
 }
 
 // Register tells the registry how far the node's logbook got, once a minute and only if there is something new, until ctx ends.
 func (v *Voucher) Register(ctx context.Context) {
-	for wait := retry; ctx.Err() == nil; wait = min(2*wait, Every) {
+	for wait := firstRetry; ctx.Err() == nil; wait = min(2*wait, 4*retry) {
 		err := v.register(ctx)
 		if err == nil {
-			pause(ctx, Every)
-			wait = retry / 2
+			pause(ctx, soonest)
+			select {
+			case <-ctx.Done():
+			case <-v.soon:
+			case <-time.After(Every - soonest):
+			}
+			wait = firstRetry / 2
 			continue
 		}
 		v.cfg.Logger.Debug("the registry does not know how far the logbook got", "err", err)
@@ -92,13 +116,18 @@ func pause(ctx context.Context, d time.Duration) {
 }
 
 func (v *Voucher) register(ctx context.Context) error {
-	if !v.begun {
-		if err := v.begin(ctx); err != nil {
+	// Compared every time: a machine that is reverted together with its memory does not start again.
+	known, err := v.cfg.Registered(ctx)
+	if err != nil {
+		return err
+	}
+	if !v.begun || known != v.known {
+		if err := v.begin(known); err != nil {
 			return err
 		}
 	}
 	if len(v.pending) == 0 {
-		if v.cfg.Book.End().Entries <= v.known {
+		if v.cfg.Book.End().Entries <= v.known.Entries {
 			return nil
 		}
 		end, err := v.cfg.Book.Announce()
@@ -114,20 +143,16 @@ func (v *Voucher) register(ctx context.Context) error {
 			v.begun = false // it may be registered all the same
 			return err
 		}
-		v.known, v.pending = v.pending[0].Entries, v.pending[1:]
+		v.known, v.pending = v.pending[0], v.pending[1:]
 	}
 	return nil
 }
 
-// begin finds out where the node was before it started.
-func (v *Voucher) begin(ctx context.Context) error {
-	known, err := v.cfg.Registered(ctx)
-	if err != nil {
-		return err
-	}
+// begin finds the registered head in the node's logbook, and the heads that were announced after it.
+func (v *Voucher) begin(known logbook.Position) error {
 	found := known.Entries == 0
 	var pending []logbook.Position
-	err = logbook.Read(v.own(), max(known.Entries, 1)-1, v.cfg.Book.End().Entries, func(lines []byte) error {
+	err := logbook.Read(v.own(), max(known.Entries, 1)-1, v.cfg.Book.End().Entries, func(lines []byte) error {
 		for line := range bytes.Lines(lines) {
 			line = bytes.TrimSuffix(line, []byte("\n"))
 			e, err := logbook.Parse(line)
@@ -149,8 +174,9 @@ func (v *Voucher) begin(ctx context.Context) error {
 		return err
 	}
 	if !found {
-		v.cfg.Alarm("the logbook was turned back, cut or written anew",
-			fmt.Errorf("entry %d, which the registry knows, is not in it: have the auditor run `dengbei logbook verify`", known.Entries))
+		if err := v.report(known); err != nil {
+			return err
+		}
 		if known.Entries > v.cfg.Book.End().Entries {
 			if err := v.cfg.Book.Continue(known); err != nil {
 				return err
@@ -161,7 +187,19 @@ func (v *Voucher) begin(ctx context.Context) error {
 			pending = nil
 		}
 	}
-	v.begun, v.known, v.pending = true, known.Entries, pending
+	v.begun, v.known, v.pending = true, known, pending
+	return nil
+}
+
+// report says that the logbook lacks the registered head.
+func (v *Voucher) report(head logbook.Position) error {
+	if v.cfg.RolledBack != nil {
+		if rolledBack, err := v.cfg.RolledBack(head); rolledBack || err != nil {
+			return err
+		}
+	}
+	v.cfg.Alarm("the logbook was turned back, cut or written anew",
+		fmt.Errorf("entry %d, which the registry knows, is not in it: have the auditor run `dengbei logbook verify`", head.Entries))
 	return nil
 }
 

@@ -27,6 +27,7 @@ var errAway = errors.New("the quorum is away")
 type registry struct {
 	heads map[string][]logbook.Head
 	away  bool
+	drop  bool // reads are answered, proposals are lost
 	lose  bool // the answer to what was registered
 }
 
@@ -38,7 +39,7 @@ func (r *registry) end(id string) logbook.Position {
 }
 
 func (r *registry) register(id string, end logbook.Position) error {
-	if r.away {
+	if r.away || r.drop {
 		return errAway
 	}
 	if last := r.end(id); last != end {
@@ -148,9 +149,11 @@ func TestEveryAnnouncedHeadIsRegistered(t *testing.T) {
 	do(nil, 1)
 	do(nil, 1)
 	n.note(t, "a")
-	r.away = true
+	r.drop = true
 	do(errAway, 1)
 	n.note(t, "b")
+	do(errAway, 1)
+	r.drop, r.away = false, true
 	do(errAway, 1)
 	r.away = false
 	do(nil, 2)
@@ -164,13 +167,13 @@ func TestEveryAnnouncedHeadIsRegistered(t *testing.T) {
 	n = start(t, r, dir, "330102-2", nil)
 	do(nil, 4)
 	n.note(t, "d")
-	r.away = true
+	r.drop = true
 	if err := n.register(t.Context()); !errors.Is(err, errAway) {
 		t.Fatal(err)
 	}
 	n.stop(t) // announced, and not registered
 
-	r.away = false
+	r.drop = false
 	n = start(t, r, dir, "330102-2", nil)
 	do(nil, 5)
 	do(nil, 5)
@@ -284,5 +287,37 @@ func TestHolders(t *testing.T) {
 	}
 	if alone := Holders("330000-1", members[:1]); len(alone) != 0 {
 		t.Errorf("Holders of the only member = %v", alone)
+	}
+}
+
+// A machine that is reverted together with its memory finds another head in the registry than the one it remembers.
+func TestRollbackWithoutARestart(t *testing.T) {
+	r := &registry{heads: map[string][]logbook.Head{}}
+	n := start(t, r, t.TempDir(), "330102-2", nil)
+	var reported []logbook.Position
+	failure := errAway
+	n.cfg.RolledBack = func(head logbook.Position) (bool, error) {
+		reported = append(reported, head)
+		return true, failure
+	}
+	n.note(t, "start")
+	if err := n.register(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	later := logbook.Position{Entries: 9, Chain: [32]byte{9}}
+	if err := r.register("330102-2", later); err != nil {
+		t.Fatal(err)
+	}
+	if err := n.register(t.Context()); err == nil || n.cfg.Book.End().Entries != 2 {
+		t.Errorf("while the rollback cannot be stored: %v, %d entries; want an error and the evidence kept", err, n.cfg.Book.End().Entries)
+	}
+	failure = nil
+	for range 2 {
+		if err := n.register(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if len(reported) != 2 || reported[1] != later || len(n.alarms) > 0 {
+		t.Errorf("reported %v, alarms %q; want the later head twice and no alarm of the voucher's own", reported, n.alarms)
 	}
 }

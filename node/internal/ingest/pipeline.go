@@ -54,9 +54,10 @@ type Pipeline struct {
 	losses     *ledger.Losses
 	log        *slog.Logger
 
-	incidents *incident.Reporter
-	outbox    *ledger.Outbox
-	files     *records.FileLists
+	incidents  *incident.Reporter
+	outbox     *ledger.Outbox
+	files      *records.FileLists
+	restricted func() bool
 
 	formats  atomic.Pointer[fournature.Formats] // loaded with the first inspection, dropped when there are none for a while
 	lastUsed atomic.Int64                       // when, in milliseconds
@@ -109,13 +110,14 @@ type PipelineConfig struct {
 	Documents    *storage.Documents
 	Files        *records.FileLists
 	Quarantine   *intake.Quarantine
+	Restricted   func() bool // reports that the auto-approval policy must not decide; nil: never
 }
 
 // NewPipeline returns a pipeline that does nothing until its jobs run.
 func NewPipeline(c PipelineConfig) *Pipeline {
 	return &Pipeline{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, keys: c.Keys, ledger: c.Ledger, outbox: c.Outbox, losses: c.Losses,
-		repos: c.Repositories, docs: c.Documents, files: c.Files, quarantine: c.Quarantine,
+		repos: c.Repositories, docs: c.Documents, files: c.Files, quarantine: c.Quarantine, restricted: c.Restricted,
 		wake: make(chan struct{}, 1), busy: map[digest.Digest]string{}, retries: map[digest.Digest]*retryState{}, left: map[digest.Digest]string{},
 		changed: make(chan struct{}), InspectionTime: InspectionTime, backClasses: map[string]time.Time{},
 	}
@@ -337,7 +339,7 @@ func (d *Pipeline) dispatch(ctx context.Context, places chan struct{}, work func
 // policyInForce returns what tells one auto-approval policy from another, empty if none is in force.
 func (d *Pipeline) policyInForce() string {
 	keys, err := d.keys.Deciding()
-	if err != nil {
+	if err != nil || d.isRestricted() {
 		return ""
 	}
 	policy, err := approval.Load(d.cfg, keys...)
@@ -501,7 +503,7 @@ var errChanged = errors.New("the submission has changed meanwhile")
 
 // DecideByPolicy accepts an inspected submission if the auto-approval policy covers it.
 func (d *Pipeline) DecideByPolicy(id digest.Digest, sub *intake.Submission, state intake.State) error {
-	if state.OfficerOnly {
+	if state.OfficerOnly || d.isRestricted() {
 		return nil
 	}
 	keys, err := d.keys.Deciding()

@@ -28,7 +28,8 @@ type Config struct {
 	Quarantine   *intake.Quarantine
 	Pipeline     *Pipeline
 	Records      *records.Service
-	FreeBytes    func() (int64, error) // on the disk of the quarantine
+	FreeBytes    func() (int64, error)               // on the disk of the quarantine
+	NoteReceipt  func(submission, registrant string) // is told of each receipt; may be nil
 }
 
 // Service receives submissions and answers about them; its [Pipeline] moves them on. It is safe for concurrent use.
@@ -45,15 +46,16 @@ type Service struct {
 	pipeline   *Pipeline
 	records    *records.Service
 
-	admission *Admission
-	titles    titles
+	noteReceipt func(submission, registrant string)
+	admission   *Admission
+	titles      titles
 }
 
 // New returns the service. Nothing runs before its jobs are started.
 func New(c Config) *Service {
 	return &Service{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, serverID: c.ServerID, keys: c.Keys, ledger: c.Ledger, losses: c.Losses,
-		repos: c.Repositories, quarantine: c.Quarantine, pipeline: c.Pipeline, records: c.Records,
+		repos: c.Repositories, quarantine: c.Quarantine, pipeline: c.Pipeline, records: c.Records, noteReceipt: c.NoteReceipt,
 		admission: NewAdmission(c.Node.ReserveBytes, c.FreeBytes, c.Quarantine.WaitingBytes),
 	}
 }

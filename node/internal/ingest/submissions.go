@@ -529,6 +529,9 @@ func (s *Service) acknowledge(id digest.Digest) (*nodepb.Receipt, error) {
 	if err != nil && !errors.Is(err, intake.ErrFull) {
 		return nil, fmt.Errorf("receipt of %s: %w", id.Hex(), err)
 	}
+	if s.noteReceipt != nil {
+		s.noteReceipt(id.Hex(), state.Registrant)
+	}
 	return r, nil
 }
 

@@ -1,0 +1,93 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/term"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+)
+
+func nodeRollbackCommand(a *cli.App) *cobra.Command {
+	return a.WithClient(cli.AsOperator, &cobra.Command{
+		Use: "rollback", Short: "show whether the data directory was rolled back, and what was lost (回滚)",
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		r, err := c.Rollbacks.Show(ctx, &nodepb.RollbackRequest{})
+		if err != nil {
+			return err
+		}
+		return printRollback(a, r, r.GetId() != "")
+	})
+}
+
+func nodeReleaseCommand(a *cli.App) *cobra.Command {
+	return a.WithClient(cli.AsOperator, &cobra.Command{
+		Use: "release ROLLBACK-ID", Short: "end the restriction after a rollback; the security administrator has to approve", Args: cobra.ExactArgs(1),
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		r, err := c.Rollbacks.Release(ctx, &nodepb.ReleaseNodeRequest{Rollback: args[0]})
+		if err != nil {
+			return err
+		}
+		return printRollback(a, r, false)
+	})
+}
+
+type rollbackView struct {
+	Restricted bool            `json:"restricted"`
+	ID         string          `json:"id,omitempty"`
+	Detected   string          `json:"detected,omitempty"`
+	Complete   bool            `json:"complete"`
+	Receipts   []lostEntryView `json:"receipts"`
+	Changes    []lostEntryView `json:"changes"`
+}
+
+type lostEntryView struct {
+	Entry  uint64 `json:"entry"`
+	At     string `json:"at"`
+	Actor  string `json:"actor"`
+	Action string `json:"action"`
+	Object string `json:"object"`
+}
+
+func lostEntryViews(entries []*nodepb.LostEntry) []lostEntryView {
+	all := []lostEntryView{}
+	for _, e := range entries {
+		all = append(all, lostEntryView{e.GetNumber(), term.Instant(e.GetAtMillis()), e.GetActor(), e.GetAction(), e.GetObject()})
+	}
+	return all
+}
+
+func printRollback(a *cli.App, r *nodepb.RollbackReply, restricted bool) error {
+	v := rollbackView{Restricted: restricted, ID: r.GetId(), Complete: r.GetComplete(), Receipts: lostEntryViews(r.GetReceipts()), Changes: lostEntryViews(r.GetChanges())}
+	if r.GetDetectedAtMillis() != 0 {
+		v.Detected = term.Instant(r.GetDetectedAtMillis())
+	}
+	return a.Print(v, func(w io.Writer) {
+		if v.ID == "" {
+			fmt.Fprintln(w, "no rollback restricts this node")
+			return
+		}
+		list := func(title string, entries []lostEntryView) {
+			fmt.Fprintf(w, "%s: %d\n", title, len(entries))
+			for _, e := range entries {
+				fmt.Fprintf(w, "  %s  %s  %s  %s\n", e.At, term.Safe(e.Actor), term.Safe(e.Action), term.Safe(e.Object))
+			}
+		}
+		fmt.Fprintf(w, "rollback %s, detected %s\n", term.Safe(v.ID), v.Detected)
+		list("receipts whose submissions must be submitted again", v.Receipts)
+		list("changes to check, and to repeat where they are undone", v.Changes)
+		if !v.Complete {
+			fmt.Fprintln(w, "no complete copy of the audit log has been read: more may be lost, suspensions included")
+		}
+		if restricted {
+			fmt.Fprintln(w, "officers can only read and suspend until: dengbei node release", term.Safe(v.ID))
+		} else {
+			fmt.Fprintln(w, "the node is released")
+		}
+	})
+}

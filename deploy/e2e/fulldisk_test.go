@@ -1,0 +1,94 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"dengbei/deploy/e2e/network"
+	"dengbei/node/identity"
+	"dengbei/node/logbook"
+)
+
+// TestFullDataDirectory fills the disk of one of two voters. Its officers sign in and are suspended meanwhile, and with room again it
+// countersigns without a restart.
+func TestFullDataDirectory(t *testing.T) {
+	t.Parallel()
+	if os.Getenv(network.EnvRun) != "1" {
+		t.Skipf("starts two processes: set %s=1 to run it", network.EnvRun)
+	}
+	n := network.Start(t, programs, []network.Spec{
+		{Code: "330000", Name: "浙江省", Voter: true, Longitude: 120.153, Latitude: 30.267, Holders: []string{"330100"}},
+		{Code: "330100", Name: "杭州市", Voter: true, Longitude: 120.209, Latitude: 30.246, Bare: true},
+	})
+	ctx, province, city := t.Context(), n.Centres[0], n.Centres[1]
+	dir, deputy := city.Config.DataDir, n.Path("deputy")
+	city.AddOfficer(t, "deputy", identity.Registrar, deputy)
+	city.Stop(t)
+	must(t, os.Rename(dir, n.Path("kept")))
+	if err := mountVolume(t, dir); err != nil {
+		must(t, os.RemoveAll(dir), os.Rename(n.Path("kept"), dir))
+		city.Start(t)
+		t.Skip(err)
+	}
+	must(t, os.CopyFS(dir, os.DirFS(n.Path("kept"))), os.Remove(city.Config.Path("reserve")))
+	private(t, dir)
+	city.Start(t)
+	t.Cleanup(func() { city.Stop(t) }) // before its volume goes
+	register := func(title string) *delivery {
+		d := deliver(t, province, title)
+		handIn(ctx, []*delivery{d}, 1).wait(t)
+		d.number = awaitState(t, province, d.ID, "registered").GetNumbers()[0]
+		return d
+	}
+	certified := func(d *delivery) {
+		t.Helper()
+		_, err := awaitCertificate(ctx, d)
+		must(t, err)
+	}
+	certified(register("磁盘未满"))
+	network.Until(t, time.Minute, "the reserve is filled", func(context.Context) error {
+		info, err := os.Stat(city.Config.Path("reserve"))
+		if err == nil && info.Size() < 4<<20 {
+			err = fmt.Errorf("%d bytes", info.Size())
+		}
+		return err
+	})
+
+	resize(t, dir, 0)
+	waiting := register("磁盘已满")
+	signIn := func() error {
+		return n.Alone(ctx, city.Password+"\n", nil, "account", "sign-in", "--credential", deputy, "--config", city.File)
+	}
+	const signIns = 20 // their entries take more than the rest of the log's last page
+	for range signIns {
+		must(t, signIn())
+	}
+	must(t, n.CLI(ctx, nil, "account", "list", "--config", city.File), n.CLI(ctx, nil, "account", "suspend", "deputy", "--config", city.File))
+	if signIn() == nil {
+		t.Error("the suspended officer signs in")
+	}
+	if err := os.WriteFile(city.Config.Path("probe"), make([]byte, 128<<10), 0o600); err == nil {
+		t.Error("the disk is not full")
+	}
+	count := 0
+	for _, e := range auditLog(t, city, city.ServerID()) {
+		if e.Action == "dengbei.node.v1.Accounts/SignIn" && e.Outcome == logbook.Done && e.Actor == "deputy@"+city.ServerID() {
+			count++
+		}
+	}
+	if suspended := logged(t, city, "Accounts/Suspend", "deputy", logbook.Done); count != signIns+1 || !suspended {
+		t.Errorf("the audit log has %d sign-ins, the suspension: %t; want %d and it", count, suspended, signIns+1)
+	}
+
+	resize(t, dir, volumeBytes)
+	certified(waiting)
+	certified(register("磁盘已清理"))
+	for _, c := range n.Centres {
+		if texts := alarmsOf(t, c, "diverged", "rollback"); len(texts) > 0 {
+			t.Errorf("%s takes a full disk for a changed log: %q", c.Code, texts)
+		}
+	}
+}

@@ -1,0 +1,98 @@
+package node
+
+import (
+	"errors"
+	"os"
+	"slices"
+	"testing"
+
+	"dengbei/node/access"
+	"dengbei/node/identity"
+	"dengbei/node/logbook"
+	"dengbei/node/nodepb"
+	"dengbei/node/review"
+	"dengbei/node/rpc"
+	"dengbei/registry/intake"
+)
+
+// rollBack restricts the centre as a detected rollback does, and returns its ID.
+func (c *testCentre) rollBack(t *testing.T) string {
+	t.Helper()
+	if rolledBack, err := c.detectRollback(logbook.Position{Entries: 1000, Chain: [32]byte{1}}); !rolledBack || err != nil {
+		t.Fatalf("detectRollback = %t, %v", rolledBack, err)
+	}
+	s, _ := c.rollback.Current()
+	return s.ID
+}
+
+func TestAfterARollbackOfficersOnlyReadSuspendAndRelease(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	id := c.rollBack(t)
+	for want, methods := range map[error][]string{
+		nil: {"Accounts/SignIn", "Accounts/Suspend", "Rollbacks/Release", "Rollbacks/Show", "Records/Show", "Records/Find", "Logbooks/Read"},
+		rpc.ErrRolledBack: {"Accounts/Unlock", "Accounts/AddToken", "Accounts/Reset", "Submissions/Decide", "Network/AutoApprove", "Uses/Restore",
+			"Disposals/Approve", "Backups/Split", "REST/GET"},
+	} {
+		for _, m := range methods {
+			if err := c.restrict(access.Full(m), access.Of(access.Full(m)).Roles); !errors.Is(err, want) {
+				t.Errorf("%s: %v; want %v", m, err, want)
+			}
+		}
+	}
+	operator := c.cluster.AccountSubject(c.serverID, "operator", identity.Operator)
+	prepare := func(method string, request any) error {
+		_, err := c.review(rpc.Call{Method: method, Caller: identity.Peer{Subject: operator, Verified: true}, Request: request})
+		return err
+	}
+	if err := prepare(nodepb.Rollbacks_Release_FullMethodName, &nodepb.ReleaseNodeRequest{Rollback: "another"}); !errors.Is(err, rpc.ErrState) {
+		t.Errorf("release of another rollback: %v; want ErrState", err)
+	}
+	if err := prepare(nodepb.Rollbacks_Release_FullMethodName, &nodepb.ReleaseNodeRequest{Rollback: id}); !errors.Is(err, review.ErrWaits) {
+		t.Errorf("release by one officer: %v; want ErrWaits", err)
+	}
+	if err := prepare(nodepb.Network_RotateGossipKey_FullMethodName, &nodepb.RotateRequest{}); !errors.Is(err, review.ErrWaits) {
+		t.Fatal(err)
+	}
+	security, reviews := c.caller(t, "security", identity.Security), reviewsService{n: c.Node}
+	waiting, err := reviews.List(security, &nodepb.ListReviewsRequest{})
+	if err != nil || len(waiting.GetReviews()) != 2 {
+		t.Fatalf("reviews %v, %v; want two", waiting, err)
+	}
+	for _, r := range waiting.GetReviews() {
+		want := rpc.ErrRolledBack
+		if r.GetMethod() == "Rollbacks/Release" {
+			want = nil
+		}
+		if _, err := reviews.Decide(security, &nodepb.DecideReviewRequest{Id: r.GetId(), Approve: true}); !errors.Is(err, want) {
+			t.Errorf("approval of %s: %v; want %v", r.GetMethod(), err, want)
+		}
+	}
+}
+
+func TestWhatWasRegisteredBeforeARollbackCannotBeRefused(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	id, earlier := c.received(t, "正文"), t.TempDir()
+	c.inspected(t, id, "PASS")
+	if err := errors.Join(os.CopyFS(earlier, os.DirFS(c.cfg.Path("quarantine"))), c.pipeline.Decide(id, "accept", c.officer("registrar"), nil)); err != nil {
+		t.Fatal(err)
+	}
+	c.register(t)
+	numbers := c.state(t, id).Numbers
+	quarantine, err := intake.OpenQuarantine(earlier)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer quarantine.Close()
+	c.quarantine = quarantine
+	c.rewire(t)
+	release := &nodepb.ReleaseNodeRequest{Rollback: c.rollBack(t)}
+	if _, err := (rollbacksService{n: c.Node}).Release(c.caller(t, "operator", identity.Operator), release); err != nil {
+		t.Fatal(err)
+	}
+	err = c.pipeline.Decide(id, "refuse", c.officer("registrar"), []string{"不予受理"})
+	if got := c.state(t, id).Numbers; !errors.Is(err, rpc.ErrState) || !slices.Equal(got, numbers) {
+		t.Errorf("refusal: %v, numbers %q; want ErrState and %q", err, got, numbers)
+	}
+}
