@@ -86,6 +86,11 @@ type Node struct {
 	raft    *consensus.Raft
 	ledger  *ledger.Ledger
 
+	// Damage to the state.
+	sound    context.Context // ends when damage is found, which is its cause
+	damaged  context.CancelCauseFunc
+	repaired *registry.DamageError // before this run
+
 	// Parts that several services share.
 	outbox     *ledger.Outbox
 	losses     *ledger.Losses
@@ -137,6 +142,7 @@ type Node struct {
 // newNode returns a node with nothing opened yet.
 func newNode(cfg config.Config, log *slog.Logger) *Node {
 	n := &Node{cfg: cfg, log: log, reserve: reserve.New(cfg.Path("reserve"))}
+	n.sound, n.damaged = context.WithCancelCause(context.Background())
 	n.dial = func(serverID string) (grpc.ClientConnInterface, error) { return n.peers.Conn(serverID) }
 	n.freeBytes = func() (int64, error) { return space.Free(n.cfg.Path("quarantine")) }
 	n.incidents = incident.NewReporter(log, &n.alarms)
@@ -149,11 +155,9 @@ type Addresses struct {
 	Peer, Gossip, Web string
 }
 
-// Run starts the centre whose data directory cfg names and returns when ctx has ended and everything has stopped: first
-// the ports, then leadership is handed over, then the state is closed. ready, if not nil, is called once all ports
-// listen. A node whose quorum is away starts all the same and keeps trying.
-func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Addresses)) (err error) {
-	n := newNode(cfg, log)
+// serve is one run of the node, until ctx ends or the state is found damaged.
+func (n *Node) serve(ctx context.Context, ready func(Addresses)) (err error) {
+	cfg, log := n.cfg, n.log
 	var closers []func() error
 	defer func() {
 		for i := len(closers) - 1; i >= 0; i-- {
@@ -168,6 +172,7 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Ad
 	if err := n.open(onClose); err != nil {
 		return err
 	}
+	n.reportRepair()
 	if err := n.markRunning(onClose); err != nil {
 		return err
 	}
@@ -206,7 +211,7 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Ad
 		return err
 	}
 
-	work, stop := context.WithCancel(context.WithoutCancel(ctx))
+	work, stop := context.WithCancel(n.sound)
 	var running sync.WaitGroup
 	running.Go(func() { n.scheduler.Run(work, n.jobs()...) })
 	serveFailed := make(chan error, 2)
@@ -222,11 +227,10 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Ad
 		}
 	})
 	log.Info("node is up", "centre", n.serverID, "peer", n.mux.Addr().String())
-	if ready != nil {
-		ready(Addresses{Peer: n.mux.Addr().String(), Gossip: n.gossip.Address(), Web: webListener.Addr().String()})
-	}
+	ready(Addresses{Peer: n.mux.Addr().String(), Gossip: n.gossip.Address(), Web: webListener.Addr().String()})
 	select {
 	case <-ctx.Done():
+	case <-n.sound.Done():
 	case err = <-serveFailed:
 	}
 	log.Info("node is stopping", "centre", n.serverID)
@@ -302,6 +306,7 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 		CacheBytes:     n.cfg.StateCacheBytes,
 		Level:          n.cfg.Level,
 		DisposalWait:   n.cfg.DisposalWait,
+		Damaged:        func(damage *registry.DamageError) { n.damaged(damage) },
 		CheckNote:      func(c *registrypb.PublishCheckpoint) error { return checkpoint.CheckNote(n.fsm.State(), c) },
 		CheckTimestamp: func(c *registrypb.Timestamp) error { return checkpoint.CheckTimestamp(n.fsm.State(), c) },
 	})
@@ -378,7 +383,7 @@ func (n *Node) accept(entry []byte) error {
 		return nil
 	}
 	err := n.fsm.State().Acceptable(entry, time.Now().Add(cluster.MaxAhead).UnixMilli())
-	if err != nil {
+	if err != nil && n.sound.Err() == nil {
 		n.incidents.Raise(alarm.Diverged, "this centre keeps an entry of the leader out of the registry", err)
 	}
 	return err

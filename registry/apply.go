@@ -34,6 +34,11 @@ func (s *State) Apply(entries []LogEntry) [][]Result {
 	}
 	defer s.gate.leave()
 	t := s.begin()
+	defer func() {
+		if t.seeker != nil { // after a panic: the state could not be closed with it open
+			_ = t.seeker.Close()
+		}
+	}()
 	out := make([][]Result, len(entries))
 	for i, e := range entries {
 		if e.Index <= t.meta.applied {

@@ -57,7 +57,7 @@ func NewFSM(dir string, opts Options) (*FSM, error) {
 	}
 	if !fresh {
 		if f.last, err = parseStateName(strings.TrimSuffix(string(name), "\n")); err != nil {
-			return nil, fmt.Errorf("open registry: %s: %w", filepath.Join(dir, pointerFile), err)
+			return nil, fmt.Errorf("open registry: %w", &DamageError{Path: filepath.Join(dir, pointerFile), Err: err})
 		}
 	}
 	if err := f.sweep(); err != nil {
@@ -116,7 +116,7 @@ func (f *FSM) sweep() error {
 		}
 	}
 	if !found && slices.ContainsFunc(others, func(name string) bool { return strings.HasPrefix(name, statePrefix) }) {
-		return fmt.Errorf("%s names %s, which is missing beside %v: %w", filepath.Join(f.dir, pointerFile), stateName(f.last), others, ErrCorrupt)
+		return &DamageError{Path: filepath.Join(f.dir, pointerFile), Err: fmt.Errorf("it names %s, which is missing beside %v", stateName(f.last), others)}
 	}
 	for _, name := range others {
 		if err := os.RemoveAll(filepath.Join(f.dir, name)); err != nil {
@@ -154,12 +154,24 @@ func (f *FSM) ApplyBatch(logs []*raft.Log) []any {
 		entries[i] = LogEntry{Index: l.Index, Data: l.Data, Configuration: l.Type != raft.LogCommand}
 	}
 	out := make([]any, len(logs))
-	for i, results := range f.State().Apply(entries) {
+	for i, results := range f.apply(entries) {
 		if results != nil {
 			out[i] = results
 		}
 	}
 	return out
+}
+
+// apply returns no results if the state is damaged and somebody was told who will rebuild it. No entry is skipped: such a state is neither
+// read nor written again, and no snapshot is taken of it.
+func (f *FSM) apply(entries []LogEntry) [][]Result {
+	s := f.State()
+	defer func() {
+		if s.damaged != nil && s.gate.watch.found.Load() != nil {
+			_ = recover()
+		}
+	}()
+	return s.Apply(entries)
 }
 
 // Snapshot implements [raft.FSM]: it links the state's files, so that Persist can stream them while entries are applied.
@@ -170,17 +182,25 @@ func (f *FSM) Snapshot() (raft.FSMSnapshot, error) {
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	return &snapshot{dir: dir, applied: applied}, nil
+	return &snapshot{dir: dir, applied: applied, of: f.State()}, nil
 }
 
 type snapshot struct {
 	dir     string
 	applied uint64
+	of      *State
 }
 
 // Persist implements [raft.FSMSnapshot].
 func (s *snapshot) Persist(sink raft.SnapshotSink) error {
-	if err := WriteSnapshot(sink, s.dir, s.applied); err != nil {
+	err := WriteSnapshot(sink, s.dir, s.applied)
+	if err == nil {
+		err = checkCopy(s.dir, s.applied) // afterwards, as it adds a lock file
+	}
+	if damage, ok := errors.AsType[*DamageError](err); ok {
+		s.of.gate.watch.report(strings.Replace(damage.Path, s.dir, s.of.dir, 1), damage.Err)
+	}
+	if err != nil {
 		return errors.Join(err, sink.Cancel())
 	}
 	return sink.Close()
@@ -219,6 +239,9 @@ func openSnapshot(r io.Reader, dir string, opts Options) (*State, error) {
 	}
 	applied, err := ReadSnapshot(r, dir)
 	if err != nil {
+		return nil, err
+	}
+	if err := checkTables(dir); err != nil { // an earlier build did not check what it put into a snapshot
 		return nil, err
 	}
 	if err := syncDir(filepath.Dir(dir)); err != nil {

@@ -38,7 +38,11 @@ const (
 func (s *State) Checkpoint(dir string) (applied uint64, err error) {
 	err = s.reading(func() error {
 		applied = s.Applied()
-		return s.pebble.Checkpoint(dir, pebble.WithFlushedWAL())
+		err := s.pebble.Checkpoint(dir, pebble.WithFlushedWAL())
+		if missing, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(err, fs.ErrNotExist) && filepath.Dir(missing.Path) == filepath.Clean(s.dir) {
+			s.gate.watch.report(missing.Path, err)
+		}
+		return err
 	})
 	if err != nil {
 		return 0, fmt.Errorf("checkpoint of registry state %s: %w", s.dir, err)

@@ -39,6 +39,10 @@ type Options struct {
 
 	// CheckTimestamp is asked by Admit whether a time-stamp's token is one, and over what the command says. nil refuses every one.
 	CheckTimestamp func(*registrypb.Timestamp) error
+
+	// Damaged is called once, by whichever goroutine finds a file of the open state damaged. It must not block or call the state. From then on
+	// reads fail with [ErrClosed] and an [FSM] applies nothing: the state must be closed and rebuilt. If it is nil, applying panics instead.
+	Damaged func(*DamageError)
 }
 
 // State is the registry as this node has applied it. Apply is called by one goroutine at a time; every other method
@@ -53,6 +57,7 @@ type State struct {
 	wait   time.Duration
 	check  func(*registrypb.PublishCheckpoint) error
 
+	damaged   func(*DamageError)
 	checkTime func(*registrypb.Timestamp) error
 	latest    atomic.Pointer[meta]
 	roster    atomic.Uint64 // see Roster
@@ -112,16 +117,22 @@ func openOn(fs vfs.FS, dir string, opts Options) (*State, error) {
 	}
 	cache := pebble.NewCache(size + 2*memTableBytes) // Pebble takes its memtables out of the cache
 	defer cache.Unref()
-	db, err := pebble.Open(dir, pebbleOptions(fs, cache))
+	o, gate := pebbleOptions(fs, cache), newGate()
+	watch := &gate.watch
+	watch.install(o)
+	db, err := openChecked(dir, o)
 	if err != nil {
-		if pebble.IsCorruptionError(err) {
-			err = fmt.Errorf("%w (%w)", ErrCorrupt, err)
-		}
 		return nil, fmt.Errorf("open registry state %s: %w", dir, err)
 	}
-	s := &State{pebble: db, live: newLive(db), dir: dir, level: cmp.Or(opts.Level, BuildLevel), wait: opts.DisposalWait, check: opts.CheckNote, checkTime: opts.CheckTimestamp, changed: make(chan struct{})}
-	s.Reader = Reader{db: s.live, gate: newGate(), head: func() meta { return *s.latest.Load() }}
-	if err := s.load(); err != nil {
+	s := &State{pebble: db, live: newLive(db), dir: dir, level: cmp.Or(opts.Level, BuildLevel), wait: opts.DisposalWait, check: opts.CheckNote, checkTime: opts.CheckTimestamp, damaged: opts.Damaged, changed: make(chan struct{})}
+	s.Reader = Reader{db: s.live, gate: gate, head: func() meta { return *s.latest.Load() }}
+	if err = s.load(); err == nil {
+		watch.state.Store(s)
+	}
+	if damage := watch.found.Load(); damage != nil {
+		err = damage
+	}
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open registry state %s: %w", dir, err), db.Close())
 	}
 	return s, nil
@@ -278,7 +289,9 @@ func (s *State) Digest() ([32]byte, error) {
 
 // gate lets readers in until it is shut.
 type gate struct {
-	mu     sync.Mutex // guards the fields, held for an instant
+	watch watch // damage keeps readers out too
+
+	mu     sync.Mutex // guards the rest, held for an instant
 	inside int
 	closed bool
 	empty  chan struct{} // closed when the gate is shut and the last reader has left
@@ -287,6 +300,9 @@ type gate struct {
 func newGate() *gate { return &gate{empty: make(chan struct{})} }
 
 func (g *gate) enter() error {
+	if g.watch.found.Load() != nil {
+		return errDamaged
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.closed {

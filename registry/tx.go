@@ -48,13 +48,17 @@ func (s *State) begin() *tx {
 
 // commit writes everything and the head at once. No sync: see State.Sync.
 func (t *tx) commit() {
-	if t.seeker != nil {
-		if err := t.seeker.Close(); err != nil {
+	if seeker := t.seeker; seeker != nil {
+		t.seeker = nil
+		if err := seeker.Close(); err != nil {
 			halt("read the state", err)
 		}
 	}
 	t.growTree()
 	t.set(key(keyMeta), t.meta.encode())
+	if damage := t.s.gate.watch.found.Load(); damage != nil {
+		halt("write a batch of entries", damage)
+	}
 	batch := t.batch()
 	if err := t.s.live.write(batch, t.often); err != nil {
 		halt("write a batch of entries", err)

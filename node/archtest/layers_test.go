@@ -16,6 +16,7 @@ func nodeLayers() []string {
 	return []string{
 		"incident", "job", "datadir", "call", "inspection", "reserve", "rollback", "keyring", "approval", "ledger",
 		"storage", "checkpoint", "cluster", "integrity", "offsite", "records", "retrieval", "ingest", "preservation", "recovery",
+		"replica",
 		"fixture", // last, for only tests use it
 	}
 }

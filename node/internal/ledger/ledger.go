@@ -41,6 +41,8 @@ type Ledger struct {
 	log   *slog.Logger
 	fit   func(context.Context) error // whether this node may propose while it leads
 	queue chan *pending
+
+	startedAt uint64 // end of the log at the start, if the state was behind it
 }
 
 // pending is a proposal that waits for its place in a Raft entry.
@@ -60,7 +62,11 @@ func New(raft *consensus.Raft, fsm *registry.FSM, peers *rpc.Peers, self string,
 	if fit == nil {
 		fit = func(context.Context) error { return nil }
 	}
-	return &Ledger{raft: raft, fsm: fsm, peers: peers, self: self, fit: fit, log: log, queue: make(chan *pending, 1024)}
+	l := &Ledger{raft: raft, fsm: fsm, peers: peers, self: self, fit: fit, log: log, queue: make(chan *pending, 1024)}
+	if raft != nil && raft.Behind() {
+		l.startedAt = raft.Condition().LastIndex
+	}
+	return l
 }
 
 // State returns the replica of the registry.

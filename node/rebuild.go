@@ -1,0 +1,61 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"dengbei/node/alarm"
+	"dengbei/node/config"
+	"dengbei/node/internal/replica"
+	"dengbei/registry"
+)
+
+// A node gives up when its state is damaged again after maxRebuilds rebuilds, none of which lasted for stableAfter.
+const (
+	maxRebuilds = 3
+	stableAfter = 10 * time.Minute
+)
+
+// Run starts the centre whose data directory cfg names and returns when ctx has ended and everything has stopped: first
+// the ports, then leadership is handed over, then the state is closed. ready, if not nil, is called once all ports
+// listen. A node whose quorum is away starts all the same and keeps trying.
+//
+// A node that finds its state damaged stops, rebuilds it and starts again, without another call of ready.
+func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Addresses)) error {
+	var repaired *registry.DamageError
+	for rebuilds := 0; ; rebuilds++ {
+		n, began := newNode(cfg, log), time.Now()
+		n.repaired = repaired
+		err := n.serve(ctx, func(a Addresses) {
+			if ready != nil {
+				ready(a)
+			}
+			ready = nil
+		})
+		damage, damaged := errors.AsType[*registry.DamageError](errors.Join(context.Cause(n.sound), err))
+		if !damaged {
+			return err
+		}
+		log.Warn("the state is damaged, and is rebuilt", "err", damage)
+		if time.Since(began) > stableAfter {
+			rebuilds = 0
+		}
+		if rebuilds == maxRebuilds {
+			return fmt.Errorf("%w; it was rebuilt %d times in a row: move the data directory to a sound disk and start the node", damage, rebuilds)
+		}
+		if err := replica.Rebuild(cfg, damage.Applied); err != nil {
+			return fmt.Errorf("%w; it cannot be rebuilt here: %w; if the cause is not a full disk, %s", damage, err, replica.Remedy)
+		}
+		repaired = damage
+	}
+}
+
+// reportRepair raises the alarm for the damage after which this run began.
+func (n *Node) reportRepair() {
+	if n.repaired != nil {
+		n.incidents.Raise(alarm.Healed, "the state was rebuilt from the Raft log, and the old one is in "+n.cfg.Path(replica.AsideDir), n.repaired)
+	}
+}
