@@ -11,6 +11,7 @@ import (
 	"dengbei/node/internal/preservation"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/replica"
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -18,7 +19,7 @@ import (
 	"dengbei/replication/replicationpb"
 )
 
-// Three gRPC services span packages. Each embeds the handlers of its packages; the Unimplemented type that gRPC wants lies one level
+// Four gRPC services span packages. Each embeds the handlers of its packages; the Unimplemented type that gRPC wants lies one level
 // deeper, so that a handler takes precedence over it.
 
 // networkService is about members, agreements and registrants, and asks every part for Status, Due and Drain.
@@ -67,6 +68,16 @@ func (n *Node) recordsService() recordsService {
 	return recordsService{RecordsServer: records.RecordsServer{Service: n.records}, InspectionServer: preservation.InspectionServer{Service: n.preservation}}
 }
 
+// peeringService is what other nodes ask.
+type peeringService struct {
+	cluster.PeeringServer
+	*replica.Comparer
+}
+
+func (n *Node) peeringService() peeringService {
+	return peeringService{cluster.PeeringServer{Service: n.cluster}, n.comparer}
+}
+
 func (n *Node) rpcServer() (*grpc.Server, error) {
 	transfer, err := replication.NewServer(replication.ServerConfig{
 		Allow: n.holdings.Allow, Open: n.storage.Lend, Document: n.holdings.OpenDocument,
@@ -92,7 +103,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterBackupsServer(s, n.backupsService())
 	nodepb.RegisterCarriersServer(s, offsite.CarriersServer{Service: n.offsite})
 	nodepb.RegisterPlacementServer(s, offsite.PlacementServer{Service: n.offsite})
-	nodepb.RegisterPeeringServer(s, cluster.PeeringServer{Service: n.cluster})
+	nodepb.RegisterPeeringServer(s, n.peeringService())
 	nodepb.RegisterRegistrantsServer(s, records.RegistrantsServer{Service: n.records})
 	nodepb.RegisterTransportServer(s, offsite.TransportServer{Service: n.offsite})
 	nodepb.RegisterDisposalsServer(s, preservation.DisposalsServer{Service: n.preservation})
