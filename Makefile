@@ -4,7 +4,7 @@ TAGS ?= hashicorpmetrics
 FUZZ_SECONDS ?= 30
 BENCH_FLAGS ?= --quick
 
-.PHONY: all packages screenshots vuln build release test race fuzz lint generate docs e2e bench ci quick demo clean
+.PHONY: all packages screenshots vuln build release test race fuzz lint generate reference docs e2e bench ci quick demo clean
 
 all: build
 
@@ -47,6 +47,10 @@ lint:
 # generate rewrites the *.pb.go files from their proto files.
 generate:
 	go tool -modfile=.ci/tools/go.mod buf generate --config .ci/buf.yaml --template .ci/buf.gen.yaml
+
+# reference rewrites the pages on commands, configuration and rights from what the programs print.
+reference:
+	go run ./.ci/docscheck -write
 
 vuln:
 	bash .ci/vuln

@@ -1,12 +1,14 @@
 // Command docscheck holds documentation to the programs: every dengbei and dengbei-verify command in a shell block or in
 // backquotes of a Markdown file must exist with the flags shown, every relative link must lead to a file of the tree and to the
-// heading it names, and every test, Go file and package.Name in backquotes must be there.
+// heading it names, and every test, Go file and package.Name in backquotes must be there. The pages on commands, configuration
+// and rights must be what the programs print; -write rewrites them.
 //
-//	docscheck FILE|DIR…
+//	docscheck [-write] [FILE|DIR…]
 package main
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"io/fs"
 	"os"
@@ -18,12 +20,14 @@ import (
 )
 
 func main() {
+	write := flag.Bool("write", false, "rewrite the generated pages in docs/reference")
+	flag.Parse()
 	bin, err := os.MkdirTemp("", "docscheck-")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	findings, err := check(bin, os.Args[1:])
+	findings, err := check(bin, *write, flag.Args())
 	err = errors.Join(err, os.RemoveAll(bin))
 	for _, f := range findings {
 		fmt.Println(f)
@@ -36,13 +40,16 @@ func main() {
 	}
 }
 
-func check(bin string, args []string) (findings []string, err error) {
+func check(bin string, write bool, args []string) (findings []string, err error) {
 	build := exec.Command("go", "build", "-o", bin+"/", "./cmd/...")
 	build.Stderr = os.Stderr
 	if err := build.Run(); err != nil {
 		return nil, fmt.Errorf("build the programs: %w", err)
 	}
 	p := programs{bin: bin, help: map[string]string{}}
+	if findings, err = p.reference(write); err != nil || len(args) == 0 {
+		return findings, err
+	}
 	src, err := readSource(".")
 	if err != nil {
 		return nil, err
