@@ -191,8 +191,7 @@ func TestBeginAgain(t *testing.T) {
 		if secret, _, err = identity.Split("test", "330000", 3, 2); err != nil {
 			t.Fatal(err)
 		}
-		err = errors.Join(datadir.WriteFile(datadir.RepositoryPasswordPath(c.cfg, fixture.Owned), []byte("password\n")), c.repos.Close(fixture.Owned, "so that no real one is needed"))
-		if err != nil {
+		if err := c.repos.Close(fixture.Owned, "so that no real one is needed"); err != nil {
 			t.Fatal(err)
 		}
 		if err := c.recovery.Escrow(t.Context(), secret, 2, 3); err != nil {

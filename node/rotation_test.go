@@ -141,8 +141,7 @@ func TestRotationOutlivesAKill(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	next, err := c.keys.Next(old) // killed while the files are written: one is missing
-	if err != nil {
+	if _, err := c.keys.Next(old); err != nil { // killed while the files are written: one is missing
 		t.Fatal(err)
 	}
 	if err := os.Remove(c.cfg.Path("keys", "signing-0001", "authority.key")); err != nil {
@@ -155,7 +154,8 @@ func TestRotationOutlivesAKill(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if next, err = c.keys.Next(present); err != nil { // killed before the answer
+	next, err := c.keys.Next(present)
+	if err != nil {
 		t.Fatal(err)
 	}
 	command, err := c.cluster.RotationCommand(present, next)

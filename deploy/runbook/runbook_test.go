@@ -142,7 +142,7 @@ func (l *life) upgrade() {
 		m.follow("Upgrade and downgrade 1", "")
 	}
 	l.county.run(newer)
-	l.county.run(dengbei("policy auto-approve --name routine")) // as the changelog asks
+	l.county.run(dengbei("policy auto-approve --name routine"))
 	l.wantRecord()
 	l.t.Log(l.county.follow("The daily look 1", ""))
 

@@ -19,7 +19,7 @@ import (
 )
 
 // New keys for what centres know each other by: the CA and their own credentials. Each is on disk before it is registered, and the registry says
-// which one counts, so a node may be killed anywhere. See docs/design/0023-people-and-rights.md.
+// which one counts, so a node may be killed anywhere. See docs/design/access-control.md.
 
 // keyRetry is the backoff of the jobs that follow a change of keys.
 var keyRetry = job.Backoff{First: time.Second, Max: 5 * time.Minute}
