@@ -23,6 +23,7 @@ import (
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
 	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
@@ -277,7 +278,7 @@ func (v *voter) start() {
 		r.scheduler.Run(r.ctx, r.checkpoint.NewPublisher().Job(), r.checkpoint.RecheckJob(), r.cluster.ConsultJob())
 	})
 	r.server = rpc.NewServer(rpc.ServerConfig{Current: func(identity.Peer) error { return nil }, Logger: r.log})
-	nodepb.RegisterPeeringServer(r.server, r.peeringService())
+	nodepb.RegisterPeeringServer(r.server, cluster.PeeringServer{Service: r.Node.cluster})
 	listener := r.mux.Listener(identity.ProtoGRPC)
 	r.loops.Go(func() { _ = r.server.Serve(listener) }) // until it is stopped
 	v.mu.Lock()

@@ -39,7 +39,6 @@ import (
 	"dengbei/node/internal/preservation"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
-	"dengbei/node/internal/replica"
 	"dengbei/node/internal/reserve"
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/rollback"
@@ -118,7 +117,6 @@ type Node struct {
 	ingest       *ingest.Service
 	preservation *preservation.Service
 	recovery     *recovery.Service
-	comparer     *replica.Comparer
 
 	// People and the web port.
 	accounts *account.Store

@@ -11,7 +11,6 @@ import (
 	"dengbei/node/internal/preservation"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
-	"dengbei/node/internal/replica"
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -19,7 +18,7 @@ import (
 	"dengbei/replication/replicationpb"
 )
 
-// Four gRPC services span packages. Each embeds the handlers of its packages; the Unimplemented type that gRPC wants lies one level
+// Three gRPC services span packages. Each embeds the handlers of its packages; the Unimplemented type that gRPC wants lies one level
 // deeper, so that a handler takes precedence over it.
 
 // networkService is about members, agreements and registrants, and asks every part for Status, Due and Drain.
@@ -68,16 +67,6 @@ func (n *Node) recordsService() recordsService {
 	return recordsService{RecordsServer: records.RecordsServer{Service: n.records}, InspectionServer: preservation.InspectionServer{Service: n.preservation}}
 }
 
-// peeringService is what other nodes ask.
-type peeringService struct {
-	cluster.PeeringServer
-	*replica.Comparer
-}
-
-func (n *Node) peeringService() peeringService {
-	return peeringService{cluster.PeeringServer{Service: n.cluster}, n.comparer}
-}
-
 func (n *Node) rpcServer() (*grpc.Server, error) {
 	transfer, err := replication.NewServer(replication.ServerConfig{
 		Allow: n.holdings.Allow, Open: n.storage.Lend, Document: n.holdings.OpenDocument,
@@ -103,7 +92,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterBackupsServer(s, n.backupsService())
 	nodepb.RegisterCarriersServer(s, offsite.CarriersServer{Service: n.offsite})
 	nodepb.RegisterPlacementServer(s, offsite.PlacementServer{Service: n.offsite})
-	nodepb.RegisterPeeringServer(s, n.peeringService())
+	nodepb.RegisterPeeringServer(s, cluster.PeeringServer{Service: n.cluster})
 	nodepb.RegisterRegistrantsServer(s, records.RegistrantsServer{Service: n.records})
 	nodepb.RegisterTransportServer(s, offsite.TransportServer{Service: n.offsite})
 	nodepb.RegisterDisposalsServer(s, preservation.DisposalsServer{Service: n.preservation})

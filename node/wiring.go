@@ -19,7 +19,6 @@ import (
 	"dengbei/node/internal/preservation"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
-	"dengbei/node/internal/replica"
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/storage"
 	"dengbei/node/links"
@@ -93,7 +92,6 @@ func (n *Node) wireParts() error {
 
 // wireServices builds the services from the bottom up: each knows only those before it.
 func (n *Node) wireServices(onClose func(func() error)) (err error) {
-	n.comparer = replica.NewComparer(replica.Config{ServerID: n.serverID, Raft: n.raft, State: n.ledger.State, Peers: n.peers, Incidents: n.incidents})
 	n.storage = storage.New(storage.Config{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, Keys: n.keys, Ledger: n.ledger, Outbox: n.outbox, Documents: n.docs,
 		Repositories: n.repos, Holdings: n.holdings, Replicator: n.replicator, Pauser: n.pipeline,

@@ -215,14 +215,13 @@ func table() map[string]Right {
 		"REST/POST":   by(custodian), // these two are for locks: no file is written or removed
 		"REST/DELETE": by(custodian),
 
-		"Peering/Propose":     by(centre),
-		"Peering/ReadIndex":   by(centre),
-		"Peering/Cosign":      by(centre),
-		"Peering/Clock":       by(centre),
-		"Peering/StateDigest": by(centre),
-		"Peering/Position":    by(centre),
-		"Peering/Entries":     by(centre),
-		"Peering/Condition":   by(centre),
+		"Peering/Propose":   by(centre),
+		"Peering/ReadIndex": by(centre),
+		"Peering/Cosign":    by(centre),
+		"Peering/Clock":     by(centre),
+		"Peering/Position":  by(centre),
+		"Peering/Entries":   by(centre),
+		"Peering/Condition": by(centre),
 
 		"Transfer/Fetch":    by(centre),
 		"Transfer/Document": by(centre),

@@ -2928,14 +2928,13 @@ var Carriers_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
-	Peering_Propose_FullMethodName     = "/dengbei.node.v1.Peering/Propose"
-	Peering_ReadIndex_FullMethodName   = "/dengbei.node.v1.Peering/ReadIndex"
-	Peering_Cosign_FullMethodName      = "/dengbei.node.v1.Peering/Cosign"
-	Peering_Clock_FullMethodName       = "/dengbei.node.v1.Peering/Clock"
-	Peering_Condition_FullMethodName   = "/dengbei.node.v1.Peering/Condition"
-	Peering_Position_FullMethodName    = "/dengbei.node.v1.Peering/Position"
-	Peering_Entries_FullMethodName     = "/dengbei.node.v1.Peering/Entries"
-	Peering_StateDigest_FullMethodName = "/dengbei.node.v1.Peering/StateDigest"
+	Peering_Propose_FullMethodName   = "/dengbei.node.v1.Peering/Propose"
+	Peering_ReadIndex_FullMethodName = "/dengbei.node.v1.Peering/ReadIndex"
+	Peering_Cosign_FullMethodName    = "/dengbei.node.v1.Peering/Cosign"
+	Peering_Clock_FullMethodName     = "/dengbei.node.v1.Peering/Clock"
+	Peering_Condition_FullMethodName = "/dengbei.node.v1.Peering/Condition"
+	Peering_Position_FullMethodName  = "/dengbei.node.v1.Peering/Position"
+	Peering_Entries_FullMethodName   = "/dengbei.node.v1.Peering/Entries"
 )
 
 // PeeringClient is the client API for Peering service.
@@ -2958,8 +2957,6 @@ type PeeringClient interface {
 	Position(ctx context.Context, in *PositionRequest, opts ...grpc.CallOption) (*PositionReply, error)
 	// Entries gives the log of this node from an entry on.
 	Entries(ctx context.Context, in *EntriesRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[EntriesReply], error)
-	// StateDigest hashes about 4 MiB of this node's state, for a centre that compares it with its own.
-	StateDigest(ctx context.Context, in *StateDigestRequest, opts ...grpc.CallOption) (*StateDigestReply, error)
 }
 
 type peeringClient struct {
@@ -3049,16 +3046,6 @@ func (c *peeringClient) Entries(ctx context.Context, in *EntriesRequest, opts ..
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Peering_EntriesClient = grpc.ServerStreamingClient[EntriesReply]
 
-func (c *peeringClient) StateDigest(ctx context.Context, in *StateDigestRequest, opts ...grpc.CallOption) (*StateDigestReply, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(StateDigestReply)
-	err := c.cc.Invoke(ctx, Peering_StateDigest_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 // PeeringServer is the server API for Peering service.
 // All implementations must embed UnimplementedPeeringServer
 // for forward compatibility.
@@ -3079,8 +3066,6 @@ type PeeringServer interface {
 	Position(context.Context, *PositionRequest) (*PositionReply, error)
 	// Entries gives the log of this node from an entry on.
 	Entries(*EntriesRequest, grpc.ServerStreamingServer[EntriesReply]) error
-	// StateDigest hashes about 4 MiB of this node's state, for a centre that compares it with its own.
-	StateDigest(context.Context, *StateDigestRequest) (*StateDigestReply, error)
 	mustEmbedUnimplementedPeeringServer()
 }
 
@@ -3111,9 +3096,6 @@ func (UnimplementedPeeringServer) Position(context.Context, *PositionRequest) (*
 }
 func (UnimplementedPeeringServer) Entries(*EntriesRequest, grpc.ServerStreamingServer[EntriesReply]) error {
 	return status.Error(codes.Unimplemented, "method Entries not implemented")
-}
-func (UnimplementedPeeringServer) StateDigest(context.Context, *StateDigestRequest) (*StateDigestReply, error) {
-	return nil, status.Error(codes.Unimplemented, "method StateDigest not implemented")
 }
 func (UnimplementedPeeringServer) mustEmbedUnimplementedPeeringServer() {}
 func (UnimplementedPeeringServer) testEmbeddedByValue()                 {}
@@ -3255,24 +3237,6 @@ func _Peering_Entries_Handler(srv interface{}, stream grpc.ServerStream) error {
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type Peering_EntriesServer = grpc.ServerStreamingServer[EntriesReply]
 
-func _Peering_StateDigest_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(StateDigestRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(PeeringServer).StateDigest(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Peering_StateDigest_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(PeeringServer).StateDigest(ctx, req.(*StateDigestRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 // Peering_ServiceDesc is the grpc.ServiceDesc for Peering service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -3303,10 +3267,6 @@ var Peering_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Position",
 			Handler:    _Peering_Position_Handler,
-		},
-		{
-			MethodName: "StateDigest",
-			Handler:    _Peering_StateDigest_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{
