@@ -1,5 +1,4 @@
-// Package replica keeps this node's copy of the registry sound. It rebuilds a damaged state from the Raft snapshot and log, and compares
-// the state's content with that of the voters.
+// Package replica rebuilds this node's copy of the registry from the Raft snapshot and log when it is damaged.
 package replica
 
 import (
