@@ -49,12 +49,12 @@ func arrows() map[string][]string {
 		"registry/tlog":        {"chunkstore/digest"},
 		"registry/certificate": {"registry/restored", "registry/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
 		"registry/appraisal":   {"registry/locale"}, // what people write down, whatever a registry is
-		"registry/annual":      {},                  // a form that people fill in, whatever a registry is
-		"registry/intake":      {"registry/internal/durable", "chunkstore/digest", "registry/life"},
-		"registry/delivery":    {"registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer"},
+		"registry/annual":      {"registry/typed"},  // a form that people fill in, whatever a registry is
+		"registry/intake":      {"registry/typed", "registry/internal/durable", "chunkstore/digest", "registry/life"},
+		"registry/delivery":    {"registry/typed", "registry/internal/table", "registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer"},
 		"registry/plainxml":    {},
 		"registry/transfer":    {}, // names that whoever packs and whoever reads share
-		"registry/fournature":  {"registry/locale", "chunkstore/digest", "registry/intake", "registry/structure"},
+		"registry/fournature":  {"registry/typed", "registry/locale", "chunkstore/digest", "registry/intake", "registry/structure"},
 		"registry/structure":   {"registry/plainxml", "registry/timestamp"}, // the inside of files, whoever asks
 		"registry/page":        {"registry/locale"},                         // how paper looks, whatever stands on it
 		"registry/drill":       {"chunkstore/digest", "registry/page", "registry/tlog"},
@@ -65,6 +65,8 @@ func arrows() map[string][]string {
 		"registry/catalogue":   {"chunkstore/digest", "registry", "registry/internal/pagesum", "registry/registrypb", "registry/tlog"},
 
 		"registry/restored":            {}, // names that a restore writes and the verifier reads
+		"registry/typed":               {}, // values as people type them, so that all readers agree
+		"registry/internal/table":      {"registry/typed"},
 		"registry/locale":              {},
 		"registry/internal/durable":    {},
 		"registry/internal/pagesum":    {},

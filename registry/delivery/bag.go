@@ -17,6 +17,7 @@ import (
 	"golang.org/x/text/transform"
 
 	"dengbei/registry/intake"
+	"dengbei/registry/typed"
 )
 
 // Names that RFC 8493 gives, and the one that bag-info.txt had before 0.96.
@@ -99,7 +100,7 @@ func (b *bag) declaration() (bool, error) {
 	if err != nil || !ok {
 		return false, err
 	}
-	if e := encodingOf(text); e != unicode.UTF8 {
+	if e := typed.Encoding(text); e != unicode.UTF8 {
 		b.fail("bag_declaration_mark", path)
 		return false, nil
 	}

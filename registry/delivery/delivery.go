@@ -14,13 +14,13 @@ const (
 	FormFolder   = "folder"   // files and nothing that describes them; [intake.Record.Form] is "" for it
 	FormBag      = "bagit"    // RFC 8493 and its drafts from 0.93
 	FormTransfer = "dat93"    // transfer package of items (移交信息包), DA/T 93-2022, annex B
-	FormTable    = "table"    // a folder with a catalogue in XLSX or CSV
+	FormTable    = "table"    // a folder with a catalogue that is a table
 	FormEEP      = "eep"      // encapsulated packages (电子文件封装包), DA/T 48-2009
 	FormCase     = "case"     // an e-government case (办件)
 	FormDocument = "document" // an official document (电子公文) with drafts and process sheet
 	FormStream   = "stream"   // what a program wrote to its end, as a dump of a database
 
-	// FormCatalogue is a catalogue in XLSX or CSV by itself, without what it lists. It is never recognised: files may have been forgotten.
+	// FormCatalogue is such a catalogue by itself, without what it lists. It is never recognised: files may have been forgotten.
 	FormCatalogue = "catalogue"
 )
 
@@ -50,6 +50,8 @@ type Options struct {
 	Columns map[string]string
 	// Item, if set, is told every item (件) in the order of the package. Its error ends the reading and is returned.
 	Item func(*Item) error
+	// Listed has Item told the entries of a [FormCatalogue] too, which have no files.
+	Listed bool
 	// Claim, if set, is given each digest that the package states of a file, named by its place in [Tree.Files], in place of a comparison here.
 	// Digests of files in a ZIP or TAR file are always compared.
 	Claim func(file int, algorithm string, sum []byte)
@@ -70,6 +72,8 @@ type Delivery struct {
 	Omitted  map[string]int   // faults beyond that, by item of the inspection
 	// Signed counts the encapsulated packages with signatures of their own, which nobody here checks.
 	Signed int
+	// Notes say how catalogues were read: headings, columns, first entries and skipped rows. They are no faults.
+	Notes []Fault
 }
 
 // Item is one 件, or a volume (案卷) if its 聚合层次 says so.
@@ -101,7 +105,7 @@ func (d *Delivery) Failed() bool {
 }
 
 func newReading(ctx context.Context, t Tree, opt Options) *reading {
-	return &reading{ctx: ctx, opt: opt, tree: t, files: t.Files, out: &Delivery{}, faults: map[faultKind]int{}, checked: map[string]*Checked{}, sheetRoom: maxSheetRoom}
+	return &reading{ctx: ctx, opt: opt, tree: t, files: t.Files, out: &Delivery{}, faults: map[faultKind]int{}, checked: map[string]*Checked{}}
 }
 
 // Read reads the package in t. Whatever is wrong with the package stands in [Delivery.Faults]; an error means that it could not be read,
@@ -153,13 +157,18 @@ func Inside(ctx context.Context, t Tree, form string) (Tree, io.Closer, error) {
 func (r *reading) read(form string) error {
 	switch form {
 	case FormBag:
-		return r.bag()
+		if err := r.bag(); err != nil {
+			return err
+		}
+		return r.bagCatalogue()
 	case FormTransfer:
 		return r.transfer()
 	case FormTable:
 		return r.table(false)
 	case FormCatalogue:
-		r.opt.Item = nil // no item is here: its 档号 stays free for the delivery that brings it
+		if !r.opt.Listed {
+			r.opt.Item = nil // no item is here: its 档号 stays free for the delivery that brings it
+		}
 		return r.table(true)
 	case FormEEP:
 		return r.eep()

@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"dengbei/registry/intake"
+	"dengbei/registry/typed"
 )
 
 // Elements of an encapsulated package, by their names in DA/T 48.
@@ -57,7 +58,7 @@ const eepHeadBytes = 1 << 10
 
 // beginsAsEEP is isEEP for what was read of a file's beginning.
 func (r *reading) beginsAsEEP(i int, head []byte) bool {
-	text, _ := decoded(head) // it may end within a character
+	text, _ := typed.Decode(head) // it may end within a character
 	is := bytes.Contains(text, []byte(eepRoot))
 	if !is && r.tree.Plain != nil && int64(len(head)) == min(r.files[i].SizeBytes, eepHeadBytes) {
 		r.tree.Plain[r.files[i].Path] = true

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"dengbei/registry/intake"
+	"dengbei/registry/typed"
 )
 
 // Embedded is a document that stands in an encapsulated package itself.
@@ -120,7 +121,7 @@ func (t *eepText) seek(to int64) error {
 		if err != nil && err != io.EOF {
 			return err
 		}
-		t.in = encodingOf(head).NewDecoder().Reader(in)
+		t.in = typed.Encoding(head).NewDecoder().Reader(in)
 	}
 	_, err := io.CopyN(io.Discard, t, to-t.at)
 	return err

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 
 	"dengbei/registry/intake"
+	"dengbei/registry/typed"
 )
 
 // Elements by their DA/T 46 names that tie items to their files and folders.
@@ -29,15 +29,8 @@ func value(elements []intake.Element, name string) string {
 	return ""
 }
 
-// codeKey makes archival codes equal that differ in blanks only, as they do between lists and folders.
-func codeKey(code string) string {
-	return strings.Map(func(c rune) rune {
-		if unicode.IsSpace(c) {
-			return -1
-		}
-		return c
-	}, code)
-}
+// codeKey makes archival codes equal that differ only in how they were typed, as they do between lists and folders.
+func codeKey(code string) string { return typed.CodeKey(code) }
 
 // isClassified reports an element that says that what it describes is a secret of state.
 func isClassified(e intake.Element) bool {

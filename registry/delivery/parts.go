@@ -48,6 +48,28 @@ func (r *reading) describedBy(form string) (int, bool) {
 	return 0, false
 }
 
+// showsParts tells a case or an official document from a folder in which an unrelated XML file has the word in its name: the file describes
+// something, or two of the kinds of material are there.
+func (r *reading) showsParts(form string) bool {
+	i, ok := r.describedBy(form)
+	if !ok {
+		return false
+	}
+	describes, all, held := strings.Contains(r.name(i), "元数据"), parts(form), map[int]bool{}
+	for j := range r.files {
+		if k := partOf(all, r.name(j)); j != i && k >= 0 && all[k].required {
+			held[k] = true
+		}
+	}
+	if describes || len(held) > 1 {
+		return true
+	}
+	_, err := newReading(r.ctx, Tree{Files: r.files, Open: r.tree.Open}, Options{}).xml(i, maxMetadataBytes, visitor{leaf: func(_ []string, name, _ string) {
+		describes = describes || slices.Contains([]string{elementTitle, elementCode, "办件编号", "发文字号", "文件编号"}, name)
+	}})
+	return describes || err != nil // which reading it as that form returns
+}
+
 // parted reads an e-government case (办件) or an official document (电子公文): one item of several kinds of material.
 func (r *reading) parted(form string) error {
 	r.look("1-12", 1, 0)

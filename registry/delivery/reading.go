@@ -38,7 +38,8 @@ type reading struct {
 	stated    map[int][]string     // sums of claims by file; see claim
 	bySum     map[string]int       // SHA-256 → place in files; see withSum
 	visit     func(Embedded) error // see [Documents]; nil if nobody asks
-	sheetRoom int64                // what sheets may still take; see afford
+
+	catalogues map[string]*catalogues // by base; see findCatalogues
 }
 
 // withSum returns the index of the first file with a SHA-256, or -1.
@@ -85,6 +86,9 @@ func (r *reading) enter(folder string) {
 // form only there, it enters the folder.
 func (r *reading) recognise(want string) string {
 	matches := func(form string) bool { return form != "" && (want == "" || form == want) }
+	if want == FormTable || want == FormCatalogue { // wherever it lies
+		return want
+	}
 	if form := r.shows(); matches(form) {
 		return form
 	}
@@ -95,6 +99,9 @@ func (r *reading) recognise(want string) string {
 			return form
 		}
 		r.base, r.files, r.first = "", whole, 0
+	}
+	if want == "" && r.hasCatalogue() {
+		return FormTable
 	}
 	return cmp.Or(want, FormFolder)
 }
@@ -107,11 +114,11 @@ func (r *reading) shows() string {
 	if _, ok := r.alike(transfer.CatalogueFile); ok {
 		return FormTransfer
 	}
-	if named, _ := r.catalogueFiles(); len(named) > 0 {
+	if r.namesCatalogue() {
 		return FormTable
 	}
 	for _, form := range []string{FormCase, FormDocument} {
-		if _, ok := r.describedBy(form); ok {
+		if r.showsParts(form) {
 			return form
 		}
 	}

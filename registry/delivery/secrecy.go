@@ -12,14 +12,20 @@ import (
 	"strings"
 
 	"dengbei/registry/intake"
+	"dengbei/registry/internal/table"
 	"dengbei/registry/transfer"
 )
 
 // Classified returns a fault for each file in t that says of something that it is classified. It reads what describes in any form, in whatever
 // folder it lies, and in ZIP and TAR files, up to three deep: the form is the sender's to name, and one package can lie in another. columns are as in [Options].
 func Classified(ctx context.Context, t Tree, columns map[string]string) ([]Fault, error) {
+	faults, err := searchTree(ctx, t, columns, false)
+	return slices.DeleteFunc(faults, func(f Fault) bool { return !f.Fail }), err
+}
+
+func searchTree(ctx context.Context, t Tree, columns map[string]string, everyFile bool) ([]Fault, error) {
 	found := newReading(ctx, t, Options{})
-	err := newReading(ctx, t, Options{Columns: columns}).search(nesting{}, func(path string) { found.fail("item_classified", path) })
+	err := newReading(ctx, t, Options{Columns: columns}).search(nesting{everyFile: everyFile, doubt: found.warn}, func(path string) { found.fail("item_classified", path) })
 	return found.out.Faults, err
 }
 
@@ -30,8 +36,7 @@ func MayDescribe(f intake.File) bool {
 	case ".xml", ".eep", ".zip", ".tar":
 		return true
 	}
-	return isSheet(name) && strings.Contains(name, "目录") || name == bagInfo || name == bagInfoBefore ||
-		strings.EqualFold(name, transfer.ExplanationFile)
+	return mayBeTable(name)
 }
 
 // Limits of a search in containers that lie in containers.
@@ -44,6 +49,9 @@ const (
 type nesting struct {
 	depth int    // containers around it
 	room  *int64 // bytes that may still be unpacked of those within the outermost, so that ratios do not multiply
+
+	everyFile bool                                      // is looked at for a table, whatever its name
+	doubt     func(code, path string, params ...string) // is told what a person has to look at
 }
 
 // affords reports whether a file may be read, and counts it.
@@ -61,7 +69,13 @@ func (n nesting) affords(f intake.File) bool {
 // search tells found of the files that [Classified] is about. What else is wrong with them is noted in r, and for the reader of a form to say.
 func (r *reading) search(at nesting, found func(path string)) error {
 	for i, f := range r.files {
-		if !MayDescribe(f) || !at.affords(f) {
+		if !MayDescribe(f) && !at.everyFile {
+			continue
+		}
+		if !at.affords(f) {
+			if hasTableName(f.Path) {
+				at.doubt("secrecy_table_unread", f.Path, "problem", "its container unpacks to too much")
+			}
 			continue
 		}
 		if err := r.ctx.Err(); err != nil {
@@ -74,7 +88,10 @@ func (r *reading) search(at nesting, found func(path string)) error {
 			continue
 		}
 		secret := false
-		err := r.levels(i, func(name, value string) { secret = secret || isClassified(intake.Element{Name: name, Value: value}) })
+		read, err := r.levels(i, func(name, value string) { secret = secret || isClassified(intake.Element{Name: name, Value: value}) })
+		if err == nil && !read && !secret {
+			secret, err = r.tableSecrecy(i, at.doubt)
+		}
 		if err != nil {
 			return err
 		}
@@ -112,33 +129,31 @@ func (r *reading) searchWithin(i int, kind string, at nesting, found func(path s
 		return nil
 	}
 	at.depth++
+	doubt := at.doubt
+	at.doubt = func(code, path string, params ...string) { doubt(code, r.files[i].Path+"/"+path, params...) }
 	return inner.search(at, found)
 }
 
-// levels tells see the elements of a file that may be secrecy levels, as far as it can be read.
-func (r *reading) levels(i int, see func(name, value string)) error {
+// levels tells see the elements of a file that may be secrecy levels, as far as it can be read. With true the file is known to be no table.
+func (r *reading) levels(i int, see func(name, value string)) (bool, error) {
 	name := strings.ToLower(path.Base(r.files[i].Path))
 	v := visitor{leaf: func(_ []string, name, value string) { see(name, value) }, lenient: true}
-	describes := slices.ContainsFunc([]string{"目录", "元数据", "办件", "公文"}, func(word string) bool { return strings.Contains(name, word) })
-	if size := r.files[i].SizeBytes; describes && path.Ext(name) == ".xml" && size < maxPlainBytes { // most are, and are opened once
+	describes := path.Ext(name) == ".xml" &&
+		slices.ContainsFunc([]string{"目录", "元数据", "办件", "公文"}, func(word string) bool { return strings.Contains(name, word) })
+	if size := r.files[i].SizeBytes; path.Ext(name) == ".xml" && size < maxPlainBytes { // most are, and are opened once
 		b, ok, err := r.whole(i, maxPlainBytes)
 		if err != nil {
-			return err
+			return false, err
 		}
 		if ok && int64(len(b)) == size && !r.beginsAsEEP(i, b[:min(len(b), eepHeadBytes)]) {
-			_, err := r.xmlIn(r.files[i].Path, b, v)
-			return err
+			if describes {
+				_, err = r.xmlIn(r.files[i].Path, b, v)
+			}
+			return !table.MayBeSpreadsheet(b), err
 		}
 	}
 	switch {
-	case isSheet(name):
-		r.sheetRoom = maxSheetRoom // one is held at a time
-		sheets, err := r.sheets(i)
-		for j := range sheets {
-			sheets[j].levels(r.opt.Columns, see)
-		}
-		return err
-	case path.Ext(name) == ".txt":
+	case name == bagInfo || name == bagInfoBefore || strings.EqualFold(name, transfer.ExplanationFile):
 		b, _, err := r.whole(i, maxExplanationBytes)
 		text, _ := Text(b)
 		for line := range strings.FieldsFuncSeq(text, func(c rune) bool { return c == '\r' || c == '\n' }) {
@@ -146,7 +161,7 @@ func (r *reading) levels(i int, see func(name, value string)) error {
 				see(name, value)
 			}
 		}
-		return err
+		return false, err
 	case r.isEEP(i):
 		text := &eepText{open: func() (io.ReadCloser, error) { return r.open(i) }}
 		defer text.close()
@@ -155,34 +170,12 @@ func (r *reading) levels(i int, see func(name, value string)) error {
 			_, err = r.walkXML(r.files[i].Path, &contentFilter{in: bufio.NewReaderSize(text, 64<<10)}, v)
 		}
 		if err == nil || errors.Is(err, errMetadata) {
-			return nil
+			return true, nil
 		}
-		return r.unreadable(i, err)
+		return true, r.unreadable(i, err)
 	case describes:
 		_, err := r.xml(i, maxCatalogueBytes, v)
-		return err
+		return false, err
 	}
-	return nil
-}
-
-// levels tells see the cells below a heading that means the secrecy level, by itself or by what a unit says of it.
-func (s *sheet) levels(columns map[string]string, see func(name, value string)) {
-	headed := map[int]string{}
-	for row, cells := range s.rows {
-		for column, name := range headed {
-			if column < len(cells) {
-				see(name, cells[column])
-			}
-		}
-		if row >= maxHeadingRow {
-			continue
-		}
-		for column, cell := range cells {
-			for _, name := range []string{cell, columns[heading(cell)]} {
-				if isClassified(intake.Element{Name: name, Value: intake.SecrecySecret}) {
-					headed[column] = name
-				}
-			}
-		}
-	}
+	return false, nil
 }

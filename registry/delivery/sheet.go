@@ -1,10 +1,7 @@
 package delivery
 
 import (
-	"bytes"
 	"context"
-	"encoding/csv"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
@@ -12,249 +9,135 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/xuri/excelize/v2"
-
 	"dengbei/registry/intake"
+	"dengbei/registry/internal/table"
 )
 
-// Limits of a catalogue that is a workbook. A row of fifteen cells takes about a kilobyte unpacked.
-const (
-	maxWorkbookBytes = 32 << 20
-	maxUnpackedSheet = 128 << 20
-	maxCells         = 1_000   // in one row
-	maxFormatBytes   = 1 << 10 // of a number format; Excel takes 255 characters
-	maxHeld          = 4 << 20 // elements besides rows and cells
-	maxSheetRoom     = 512 << 20
-)
+// Sheet is one sheet of a workbook, or the only one of a text file: its Name, whether it is Hidden, and its Rows of text cells.
+type Sheet = table.Sheet
 
-// afford reports whether there is room for so many bytes more in the memory that all sheets of a package may take together.
-func (r *reading) afford(sizeBytes int) bool {
-	r.sheetRoom -= int64(sizeBytes)
-	return r.sheetRoom >= 0
-}
+// MaxTableBytes is the largest file that [Sheets] reads.
+const MaxTableBytes = table.MaxBytes
 
-// What a row takes: a header, and if there is something in it at least leastRow, for what is held of its codes, its title and its place in lookups
-// here and in the inspection.
-const (
-	rowHeader = 24
-	leastRow  = 512
-)
-
-// affordRow is afford for a row.
-func (r *reading) affordRow(s *sheet, cells []string) bool {
-	if len(cells) == 0 {
-		return r.afford(rowHeader)
+// Sheets returns the sheets of a table that are not empty, hidden ones too. It knows XLSX, XLS, WPS .et, OpenDocument, dBASE, HTML, XML and
+// separated text by their content. A date cell reads 2024-03-05. The error says why a file cannot be read.
+func Sheets(ctx context.Context, content []byte) ([]Sheet, error) {
+	budget := table.Budget(table.MaxMemory)
+	sheets, err := table.Read(ctx, content, &budget)
+	if err != nil {
+		return nil, err
 	}
-	size := len(s.path) + len(s.name) // of its place
-	for _, cell := range cells {
-		size += 16 + len(cell)
+	return sheets, nil
+}
+
+// Rows returns the first visible sheet of [Sheets]. name is for its errors.
+func Rows(ctx context.Context, name string, content []byte) ([][]string, error) {
+	sheets, err := Sheets(ctx, content)
+	if err != nil {
+		return nil, fmt.Errorf("%q: %w: save it as .xlsx or .csv", name, err)
 	}
-	return r.afford(rowHeader + max(leastRow, size))
-}
-
-// sheet is a table of a workbook, or a CSV file.
-type sheet struct {
-	path string
-	name string // in a workbook
-	rows [][]string
-}
-
-// place names a row as whoever opens the file sees it.
-func (s *sheet) place(row int) string {
-	if s.name == "" {
-		return fmt.Sprintf("%s:%d", s.path, row+1)
+	if i := slices.IndexFunc(sheets, func(s Sheet) bool { return !s.Hidden }); i >= 0 {
+		return sheets[i].Rows, nil
 	}
-	return fmt.Sprintf("%s:%s:%d", s.path, s.name, row+1)
+	return nil, nil
 }
 
-// isSheet knows tables by their names.
-func isSheet(p string) bool {
+// hasTableName reports a file that is a table by its extension, so that it is a fault if it cannot be read as one.
+func hasTableName(p string) bool {
 	switch strings.ToLower(path.Ext(p)) {
-	case ".xlsx", ".csv":
+	case ".xlsx", ".xlsm", ".xlsb", ".xltx", ".xls", ".xlt", ".et", ".ett", ".ods", ".dbf", ".csv", ".tsv":
 		return true
 	}
 	return false
 }
 
-// Rows returns the first visible sheet of an XLSX or CSV file, read with the care that catalogues are. The ending of name says which it is.
-func Rows(ctx context.Context, name string, content []byte) ([][]string, error) {
-	if !isSheet(name) {
-		return nil, fmt.Errorf("%q: save it as .xlsx or .csv", name)
+// mayBeTable is false for a file whose extension is that of a document, an image, a recording or an archive.
+func mayBeTable(p string) bool {
+	switch strings.ToLower(path.Ext(p)) {
+	case ".pdf", ".ofd", ".ceb", ".caj", ".doc", ".docx", ".wps", ".rtf", ".ppt", ".pptx", ".dps", ".odt", ".odp", ".eml", ".msg", ".dwg", ".dxf",
+		".tif", ".tiff", ".jpg", ".jpeg", ".jp2", ".png", ".gif", ".bmp", ".webp", ".svg", ".wav", ".mp3", ".flac", ".aac", ".wma", ".m4a",
+		".mp4", ".mpg", ".mpeg", ".avi", ".mov", ".mxf", ".mkv", ".flv", ".wmv", ".zip", ".tar", ".7z", ".rar", ".gz", ".tgz", ".bz2", ".xz",
+		".zst", ".iso", ".eep", ".p7s", ".sig", ".tsr", ".tst":
+		return false
 	}
-	r := newReading(ctx, Tree{
-		Files: []intake.File{{Path: name, SizeBytes: int64(len(content))}},
-		Open:  func(string) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(content)), nil },
-	}, Options{})
-	all, err := r.sheets(0)
-	if i := slices.IndexFunc(r.out.Faults, func(f Fault) bool { return f.Fail }); i >= 0 {
-		err = fmt.Errorf("%q: %s", name, r.out.Faults[i].Text(LangEn))
-	}
-	if err != nil || len(all) == 0 {
-		return nil, err
-	}
-	return all[0].rows, nil
+	return true
 }
 
-// sheets reads a file of tables. One that cannot be read is a fault.
-func (r *reading) sheets(i int) ([]sheet, error) {
-	r.look("3-1", 1, r.files[i].SizeBytes)
-	if strings.EqualFold(path.Ext(r.files[i].Path), ".csv") {
-		return r.commaSeparated(i)
+// textHeadBytes is how much of a text shows whether it is worth reading as a table.
+const textHeadBytes = 64 << 10
+
+// tableBytes returns the content of a file that may be a table, and nil for one that is none by its beginning. Of a text without the name of
+// a table, wanted judges the beginning. The error is [table.ErrTooLarge], [table.ErrDamaged] or one of reading.
+func (r *reading) tableBytes(i int, wanted func(head []byte) bool) ([]byte, error) {
+	content, err := r.readTable(r.files[i], wanted)
+	if isDamage(err) {
+		return nil, fmt.Errorf("%w: %w", table.ErrDamaged, err)
 	}
-	b, ok, err := r.whole(i, maxWorkbookBytes)
-	if err != nil || !ok {
-		return nil, err
-	}
-	all, err := r.workbook(r.files[i].Path, b)
-	if err != nil {
-		r.fail("sheet_unreadable", r.files[i].Path)
-	}
-	return all, nil
+	return content, err
 }
 
-var errWorkbook = errors.New("no workbook")
-
-// workbook reads the visible sheets of an XLSX file.
-func (r *reading) workbook(p string, content []byte) (all []sheet, err error) {
-	// The library expects what Excel writes. A workbook made to break it must not end the program that looks at it.
-	defer func() {
-		if recover() != nil {
-			all, err = nil, errWorkbook
-		}
-	}()
-	f, err := excelize.OpenReader(bytes.NewReader(content), excelize.Options{
-		UnzipSizeLimit: maxUnpackedSheet, UnzipXMLSizeLimit: maxUnpackedSheet, // all in memory, nothing in temporary files
-		ShortDatePattern: "yyyy-mm-dd", LongDatePattern: "yyyy-mm-dd", CultureInfo: excelize.CultureNameZhCN,
-	})
+func (r *reading) readTable(file intake.File, wanted func(head []byte) bool) ([]byte, error) {
+	if file.SizeBytes <= 0 {
+		return nil, nil
+	}
+	f, err := r.tree.Open(file.Path)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("open %q: %w", file.Path, err)
 	}
 	defer f.Close()
-	if !r.affordable(f) {
-		return nil, errWorkbook
+	var content []byte
+	readTo := func(size int64) error {
+		have := len(content)
+		content = append(content, make([]byte, min(size, file.SizeBytes)-int64(have))...)
+		if _, err := io.ReadFull(f, content[have:]); errors.Is(err, io.ErrUnexpectedEOF) || err == io.EOF {
+			return &damageError{"it is shorter than stated"}
+		} else if err != nil {
+			return fmt.Errorf("read %q: %w", file.Path, err)
+		}
+		return nil
 	}
-	for _, name := range f.GetSheetList() {
-		if visible, err := f.GetSheetVisible(name); err != nil || !visible {
-			continue
-		}
-		if len(name) > intake.MaxNameBytes { // Excel takes 31 characters; it stands in the place of every row
-			return nil, errWorkbook
-		}
-		rows, err := f.Rows(name)
-		if err != nil {
-			return nil, err
-		}
-		s := sheet{path: p, name: name}
-		for rows.Next() {
-			cells, err := rows.Columns()
-			if err != nil || len(s.rows) > maxRows || len(cells) > maxCells || !r.affordRow(&s, cells) {
-				return nil, errors.Join(err, errWorkbook)
-			}
-			s.rows = append(s.rows, cells)
-		}
-		if err := errors.Join(rows.Error(), rows.Close()); err != nil {
-			return nil, err
-		}
-		if len(s.rows) > 0 {
-			all = append(all, s)
-		}
-	}
-	return all, nil
-}
-
-// affordable looks through an open workbook for what would take the library far more memory or time than the file has bytes: it builds texts and applies
-// number formats anew for each cell that refers to them, and holds every element that is neither row nor cell.
-func (r *reading) affordable(f *excelize.File) bool {
-	ok, held := true, 0
-	f.Pkg.Range(func(_, part any) bool {
-		b, _ := part.([]byte)
-		ok = r.afford(len(b))
-		d := xml.NewDecoder(bytes.NewReader(b))
-		d.CharsetReader = f.CharsetReader
-		inText, size := false, 0
-		for ok {
-			t, err := d.RawToken()
-			if err != nil { // the end, or where the library ends too
-				break
-			}
-			switch t := t.(type) {
-			case xml.StartElement:
-				switch t.Name.Local {
-				case "row", "c", "v":
-					continue
-				case "si", "is":
-					inText, size = true, 0
-				}
-				held++
-				ok = held <= maxHeld && !slices.ContainsFunc(t.Attr, func(a xml.Attr) bool {
-					return strings.HasPrefix(a.Name.Local, "formatCode") && len(a.Value) > maxFormatBytes
-				})
-			case xml.EndElement:
-				inText = inText && t.Name.Local != "si" && t.Name.Local != "is"
-			case xml.CharData:
-				size += len(t) + 64*bytes.Count(t, []byte("_x")) // such escapes it undoes one by one, copying the whole text
-				ok = !inText || size <= intake.MaxTextBytes
-			}
-		}
-		return ok
-	})
-	return ok
-}
-
-// maxRows is more than Excel can hold.
-const maxRows = 1 << 20
-
-// commaSeparated reads a CSV file however it was saved: in any encoding that Text knows, with commas, semicolons or tabs.
-func (r *reading) commaSeparated(i int) ([]sheet, error) {
-	b, ok, err := r.whole(i, maxCatalogueBytes)
-	if err != nil || !ok {
-		return nil, err
-	}
-	text, ok := Text(b)
-	if !ok {
-		r.fail("document_encoding", r.files[i].Path)
-		return nil, nil
-	}
-	if !r.afford(len(b)) {
-		r.fail("sheet_unreadable", r.files[i].Path)
-		return nil, nil
-	}
-	s := sheet{path: r.files[i].Path}
-	c := csv.NewReader(strings.NewReader(text))
-	c.Comma, c.LazyQuotes, c.FieldsPerRecord = separator(text), true, -1
-	within := 0 // line ends inside cells, which begin no new row
-	for {
-		cells, err := c.Read()
-		if err == io.EOF {
-			return []sheet{s}, nil
-		}
-		if err != nil || len(cells) > maxCells || len(s.rows) > maxRows || !r.affordRow(&s, cells) {
-			r.fail("sheet_unreadable", s.path)
+	if err := readTo(table.HeadBytes); err != nil {
+		if !mayBeTable(file.Path) && isDamage(err) { // which other items report
 			return nil, nil
 		}
-		line, _ := c.FieldPos(0)
-		if row := line - 1 - within; row > len(s.rows) { // the reader passes over empty lines
-			if row > maxRows || !r.afford(rowHeader*(row-len(s.rows))) {
-				r.fail("sheet_unreadable", s.path)
-				return nil, nil
-			}
-			s.rows = append(s.rows, make([][]string, row-len(s.rows))...)
-		}
-		for _, cell := range cells {
-			within += strings.Count(cell, "\n")
-		}
-		s.rows = append(s.rows, cells)
+		return nil, err
 	}
+	named, large := hasTableName(file.Path), file.SizeBytes > table.MaxBytes
+	switch at, seeks := f.(io.ReaderAt); table.Sniff(content) {
+	case table.Other:
+		if !named {
+			return nil, nil
+		}
+	case table.Text:
+		if err := readTo(textHeadBytes); err != nil || (!named || large) && !wanted(content) {
+			return nil, err
+		}
+	case table.Zip:
+		if !named && (seeks && !table.IsWorkbook(at, file.SizeBytes) || !seeks && large) {
+			return nil, nil
+		}
+	case table.Compound:
+		if large && !mayBeTable(file.Path) {
+			return nil, nil
+		}
+	}
+	if large {
+		return nil, fmt.Errorf("%w: more than %d MB", table.ErrTooLarge, table.MaxBytes>>20)
+	}
+	if err := readTo(file.SizeBytes); err != nil {
+		return nil, err
+	}
+	return content, nil
 }
 
-// separator is the sign that the first line has most of.
-func separator(text string) rune {
-	line, _, _ := strings.Cut(text, "\n")
-	best := ','
-	for _, c := range ";\t" {
-		if strings.Count(line, string(c)) > strings.Count(line, string(best)) {
-			best = c
-		}
+// tableProblem returns the code of the fault for an error of the table reader, and "" for any other error.
+func tableProblem(err error) string {
+	switch {
+	case errors.Is(err, table.ErrEncoding):
+		return "document_encoding"
+	case errors.Is(err, table.ErrNotTable), errors.Is(err, table.ErrDamaged), errors.Is(err, table.ErrEncrypted), errors.Is(err, table.ErrUnsupported),
+		errors.Is(err, table.ErrTooLarge):
+		return "sheet_unreadable"
 	}
-	return best
+	return ""
 }

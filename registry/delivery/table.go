@@ -1,68 +1,17 @@
 package delivery
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
-	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
-
-	"github.com/xuri/excelize/v2"
 
 	"dengbei/registry/intake"
-	"dengbei/registry/transfer"
+	"dengbei/registry/internal/table"
+	"dengbei/registry/typed"
 )
-
-// elementColumn is under which a description keeps how a column of the catalogue is called in DA/T 46, as "文件标题=题名".
-const elementColumn = "目录列对应"
-
-// Columns returns the mapping of columns that a description was made with, for [Options.Columns].
-func Columns(elements []intake.Element) map[string]string {
-	m := map[string]string{}
-	for _, e := range elements {
-		if column, name, ok := strings.Cut(e.Value, "="); ok && e.Name == elementColumn {
-			m[column] = name
-		}
-	}
-	return m
-}
-
-// ParseColumns reads the mapping of a unit's catalogues: on each line the heading of a column, "=" and the name of DA/T 46 that it stands for.
-// Empty lines and those that begin with # are passed over. A line that is none gives its number and false.
-func ParseColumns(b []byte) (m map[string]string, wrongLine int, ok bool) {
-	m = map[string]string{}
-	text, ok := Text(b)
-	if !ok {
-		return nil, 1, false
-	}
-	for n, line := range strings.Split(strings.ReplaceAll(text, "\r\n", "\n"), "\n") {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
-			continue
-		}
-		column, name, ok := strings.Cut(line, "=")
-		if column, name = heading(column), strings.TrimSpace(name); !ok || column == "" || name == "" {
-			return nil, n + 1, false
-		}
-		m[column] = name
-	}
-	return m, 0, true
-}
-
-// heading is what a column is called, without the blanks and line breaks that centre it.
-func heading(s string) string { return codeKey(s) }
-
-// elementNames are the headings in use for elements of DA/T 46. Others are kept as they are.
-var elementNames = map[string]string{
-	"档案号": elementCode, "归档号": elementCode,
-	"文件题名": elementTitle, "标题": elementTitle, "案卷题名": elementTitle, "文件标题": elementTitle,
-	"文号": "文件编号", "发文字号": "文件编号",
-	"成文日期": "日期", "文件日期": "日期", "形成日期": "日期", "归档年度": "年度",
-	"文件名": elementFileName, "电子文件名": elementFileName, "原文": elementFileName, "原文路径": elementFileName, "文件路径": elementFileName,
-	"文件大小": elementFileSize, "文件格式": elementFormat, "序号": transfer.Sequence,
-}
 
 // Levels of aggregation (DA/T 46 M1).
 const (
@@ -70,111 +19,43 @@ const (
 	levelVolume  = "案卷"
 )
 
-// catalogued is one sheet with its columns named.
-type catalogued struct {
-	*sheet
-	names   []string // of elements, by column; "" is passed over
-	first   int      // row below the headings
-	number  int      // 顺序号 of the row before
-	volumes bool     // 案卷目录
-}
-
-// table is the state of reading a folder with a catalogue.
-type table struct {
+// listing is the state of reading the rows of catalogues.
+type listing struct {
 	*reading
-	alone      bool // the catalogue has come without what it lists
-	codes      map[string]bool
-	volumes    map[string]bool // by 档号 and 案卷号
-	drawings   map[string]bool
-	byName     map[string]span   // name of a file → where it is
-	byStem     map[string]span   // name without its extension → the files in one folder that have it
-	folders    map[string][]span // name of a folder → files below it
-	referenced map[int]bool
+	alone    bool             // the catalogue has come without what it lists
+	items    bool             // there are rows that are no volumes
+	stated   []intake.Element // of the package, for rows that do not say
+	codes    map[string]bool
+	volumes  map[string]bool // by 档号 and 案卷号
+	drawings map[string]bool
+	number   int // 顺序号 of the row before
 }
 
-// span is files that follow each other: first up to but not including end. It is empty if the same name leads to several places.
-type span struct {
-	first, end int
-	within     string // their paths begin with it
-}
-
-// catalogueFiles returns the tables at the top, and those of them with 目录 in their names: the files that describe the others.
-func (r *reading) catalogueFiles() (named, tables []int) {
-	for i := range r.files {
-		if name := r.name(i); !strings.Contains(name, "/") && isSheet(name) && !strings.HasPrefix(name, "~$") {
-			tables = append(tables, i)
-			if strings.Contains(name, "目录") {
-				named = append(named, i)
-			}
-		}
-	}
-	return named, tables
-}
-
-// table reads a folder with a catalogue in XLSX or CSV: of items, or of volumes (案卷目录) and what is in them (卷内目录).
+// table reads a folder with a catalogue: of items, or of volumes (案卷目录) and what is in them (卷内目录).
 func (r *reading) table(alone bool) error {
 	r.look("1-12", 0, 0)
-	files, tables := r.catalogueFiles()
-	if alone || len(files) == 0 && len(tables) == 1 {
-		files = tables
+	var found *catalogues
+	if alone {
+		found = r.allCatalogues()
+	} else {
+		found = r.findCatalogues(true)
 	}
-	if len(files) == 0 {
+	if found.err != nil {
+		return found.err
+	}
+	if len(found.taken) == 0 {
 		r.fail("table_missing", "")
 		return nil
 	}
-	t := &table{reading: r, alone: alone, codes: map[string]bool{}, volumes: map[string]bool{}, drawings: map[string]bool{},
-		referenced: map[int]bool{}}
-	var all []catalogued
-	for _, i := range files {
-		r.look("1-12", 1, r.files[i].SizeBytes)
-		t.referenced[i] = true
-		sheets, err := r.sheets(i)
-		if err != nil {
-			return err
-		}
-		var strange []string // sheets that nobody understands
-		for j := range sheets {
-			if c, ok := t.headings(&sheets[j]); ok {
-				all = append(all, c)
-			} else {
-				strange = append(strange, sheets[j].name)
-			}
-		}
-		if len(strange) == len(sheets) && len(sheets) > 0 {
-			r.fail("table_headings", r.files[i].Path)
-			continue
-		}
-		for _, name := range strange {
-			r.warn("table_headings", r.files[i].Path+":"+name)
-		}
-	}
-	t.index()
-	// Volumes first, so that what is in them can be told to belong somewhere.
-	for _, volumes := range []bool{true, false} {
-		for i := range all {
-			if all[i].volumes != volumes {
-				continue
-			}
-			if err := t.read(&all[i]); err != nil {
-				return err
-			}
-		}
-	}
-	for i := range r.files {
-		switch {
-		case t.referenced[i] || isSystemFile(r.files[i].Path):
-		case alone:
-			r.fail("catalogue_not_alone", r.files[i].Path)
-		default:
-			r.warn("table_file_unlisted", r.files[i].Path)
-		}
+	if err := r.list(found, alone, nil); err != nil {
+		return err
 	}
 	if alone {
-		if r.out.Items == 0 && len(all) > 0 {
-			r.fail("catalogue_empty", all[0].path)
+		if c := found.taken[0]; r.out.Items == 0 && len(c.sheets) > 0 {
+			r.fail("catalogue_empty", c.path)
 		}
 		// Title, code and terms are those of what is not here, and must not seem to be registered. Its secrecy holds for its entry too.
-		r.common = append(slices.DeleteFunc(r.common, func(e intake.Element) bool { return e.Name != "密级" }),
+		r.common = append(slices.DeleteFunc(r.common, func(e intake.Element) bool { return e.Name != table.Level }),
 			intake.Element{Name: "内容描述", Value: fmt.Sprintf("仅目录，不含原文（%d 条）", r.out.Items)})
 	}
 	elements := slices.Clone(r.common)
@@ -186,290 +67,93 @@ func (r *reading) table(alone bool) error {
 	return nil
 }
 
-// maxHeadingRow is how far down in a sheet its headings may stand.
-const maxHeadingRow = 20
-
-// headings finds the row that names the columns: the first that has 档号 or 题名 and something else. Above it stands what the table is called.
-func (t *table) headings(s *sheet) (catalogued, bool) {
-	for row := range min(len(s.rows), maxHeadingRow) {
-		c := catalogued{sheet: s, first: row + 1}
-		known, filled := false, 0
-		for _, cell := range s.rows[row] {
-			name := heading(cell)
-			if mapped, ok := t.opt.Columns[name]; ok {
-				name = mapped
-			} else if usual, ok := elementNames[name]; ok {
-				name = usual
-			}
-			if name != "" {
-				filled++
-			}
-			known = known || name == elementCode || name == elementTitle
-			c.names = append(c.names, name)
+// allCatalogues takes every table for a catalogue, since nothing else may be there.
+func (r *reading) allCatalogues() *catalogues {
+	found, budget := &catalogues{listed: make([]bool, len(r.files))}, table.Budget(table.MaxMemory)
+	for i, f := range r.files {
+		if !mayBeTable(f.Path) || isSystemFile(f.Path) {
+			continue
 		}
-		if known && filled > 1 {
-			called := path.Base(s.path) + s.name
-			c.volumes = strings.Contains(called, "案卷") && !strings.Contains(called, "卷内")
-			return c, true
+		c := &catalogue{file: i, path: f.Path}
+		if found.err = r.openCatalogue(c, &budget); found.err != nil {
+			break
+		}
+		if len(c.sheets) > 0 || hasTableName(f.Path) {
+			found.taken = append(found.taken, c)
 		}
 	}
-	return catalogued{}, false
+	return found
 }
 
-// index makes files known by their names alone.
-func (t *table) index() {
-	t.byName, t.byStem = make(map[string]span, len(t.files)), make(map[string]span, len(t.files))
-	add := func(m map[string]span, name string, i int, within string) {
-		s, known := m[name]
-		switch {
-		case !known:
-			s = span{i, i + 1, within}
-		case s.first < s.end && s.within == within:
-			s.end = i + 1
-		default:
-			s.end = s.first
-		}
-		m[name] = s
+// bagCatalogue reads the catalogue in the payload of a bag that is whole, if there is one.
+func (r *reading) bagCatalogue() error {
+	if r.has(bagFetch) || value(r.out.Metadata, "Bag-Count") != "" {
+		return nil
 	}
-	for i := range t.files {
-		p := t.files[i].Path
-		name := fold(path.Base(p))
-		add(t.byName, name, i, p)
-		ext := path.Ext(name)
-		add(t.byStem, strings.TrimSuffix(name, ext), i, p[:len(p)-len(path.Ext(p))])
+	base, files, first := r.base, r.files, r.first
+	defer func() { r.base, r.files, r.first = base, files, first }()
+	r.enter(base + bagPayload)
+	found := r.findCatalogues(false)
+	if found.err != nil || !slices.ContainsFunc(found.taken, func(c *catalogue) bool { return len(c.sheets) > 0 }) {
+		return found.err
 	}
+	return r.list(found, false, r.out.Metadata)
 }
 
-func (t *table) read(c *catalogued) error {
-	for row := c.first; row < len(c.rows); row++ {
-		if err := t.ctx.Err(); err != nil {
-			return err
-		}
-		it := Item{Path: c.place(row)}
-		for column, cell := range c.rows[row] {
-			if column < len(c.names) && c.names[column] != "" && strings.TrimSpace(cell) != "" {
-				if e, ok := t.element(c.path, c.names[column], cell); ok {
-					it.Metadata = append(it.Metadata, e)
+// list passes on the rows of catalogues as items, and notes how they were read and which files they leave out.
+func (r *reading) list(found *catalogues, alone bool, stated []intake.Element) error {
+	l := &listing{reading: r, alone: alone, stated: stated, codes: map[string]bool{}, volumes: map[string]bool{}, drawings: map[string]bool{}}
+	described := slices.Clone(found.listed)
+	for _, c := range found.taken {
+		described[c.file] = true
+		r.examine(c)
+		l.items = l.items || slices.ContainsFunc(c.sheets, func(s *catalogueSheet) bool { return !s.volumes })
+	}
+	for _, pair := range found.rivals {
+		described[pair[1].file] = true
+		r.fault("table_two", pair[0].naming == pair[1].naming, pair[1].path, []string{"first", pair[0].path, "second", pair[1].path})
+	}
+	// Volumes first, so that what is in them can be told to belong somewhere.
+	for _, volumes := range []bool{true, false} {
+		for _, c := range found.taken {
+			for n, row := range c.rows {
+				if n == 0 || c.rows[n-1].sheet != row.sheet {
+					l.number = 0
+				}
+				if row.sheet.volumes != volumes {
+					continue
+				}
+				if err := cmp.Or(r.ctx.Err(), l.read(row)); err != nil {
+					return err
 				}
 			}
 		}
-		if len(it.Metadata) == 0 {
-			continue
-		}
-		if c.volumes && value(it.Metadata, elementLevel) == "" {
-			it.Metadata = append(it.Metadata, intake.Element{Name: elementLevel, Value: levelVolume})
-		}
-		t.values(c, row, &it)
-		t.belongs(c, row, &it)
-		if !c.volumes && !t.alone {
-			t.content(c, row, &it)
-		}
-		if len(it.Files) == 1 { // of several, a cell does not say which it means
-			it.declare(it.Files[0], value(it.Metadata, elementFormat))
-		}
-		if err := t.item(&it); err != nil {
-			return err
+	}
+	for _, c := range found.taken {
+		r.explain(c)
+	}
+	for i := range r.files {
+		switch {
+		case described[i] || isSystemFile(r.files[i].Path):
+		case alone:
+			r.fail("catalogue_not_alone", r.files[i].Path)
+		default:
+			r.warn("table_file_unlisted", r.files[i].Path)
 		}
 	}
 	return nil
 }
 
-// cell notes what is wrong with one cell, by row and column as Excel shows them.
-func (t *table) cell(code string, c *catalogued, row int, element string, params ...string) {
-	cell := strconv.Itoa(row + 1)
-	if column := slices.Index(c.names, element); column >= 0 {
-		if name, err := excelize.CoordinatesToCellName(column+1, row+1); err == nil {
-			cell = name
-		}
-	}
-	t.fail(code, c.path, append(params, "row", strconv.Itoa(row+1), "cell", cell, "sheet", sheetNote(c.name), "column", element)...)
+// place names a row as whoever opens the file sees it.
+func (r *row) place() string {
+	return r.catalogue.place(r.sheet.name) + ":" + strconv.Itoa(r.Row+1)
 }
 
-var (
-	year       = regexp.MustCompile(`^(19|20)[0-9]{2}$`)
-	wholeCount = regexp.MustCompile(`^[0-9]{1,7}$`)
-)
-
-// values looks at cells whose form is the same everywhere.
-func (t *table) values(c *catalogued, row int, it *Item) {
-	for _, rule := range []string{"1-3", "1-4", "1-8", "2-4"} {
-		t.look(rule, 1, 0)
+func (c *catalogue) place(sheet string) string {
+	if sheet == "" {
+		return c.path
 	}
-	for _, name := range []string{elementCode, elementTitle} {
-		if value(it.Metadata, name) == "" && (name == elementTitle || slices.Contains(c.names, name)) {
-			t.cell("cell_empty", c, row, name)
-		}
-	}
-	if code := codeKey(value(it.Metadata, elementCode)); code != "" {
-		if t.codes[code] {
-			t.cell("cell_code_twice", c, row, elementCode, "value", code)
-		}
-		t.codes[code] = true
-	}
-	if drawing := value(it.Metadata, "图号"); drawing != "" {
-		key := value(it.Metadata, "项目号") + "\x00" + drawing + "\x00" + value(it.Metadata, "版本")
-		if t.drawings[key] {
-			t.cell("cell_drawing_twice", c, row, "图号", "value", drawing)
-		}
-		t.drawings[key] = true
-	}
-	if n, err := strconv.Atoi(value(it.Metadata, transfer.Sequence)); err == nil {
-		t.look("2-6", 1, 0)
-		if c.number != 0 && n != c.number+1 && n != 1 { // it begins anew with each volume
-			t.cell("cell_sequence", c, row, transfer.Sequence, "value", strconv.Itoa(n), "before", strconv.Itoa(c.number))
-		}
-		c.number = n
-	}
-	terms := (&intake.Record{Metadata: it.Metadata}).Terms()
-	for _, e := range it.Metadata {
-		ok := true
-		switch e.Name {
-		case "年度":
-			ok = year.MatchString(e.Value)
-		case "页数", "件数":
-			ok = wholeCount.MatchString(e.Value)
-		case "日期":
-			ok = isDate(e.Value)
-		case "保管期限":
-			ok = terms.Retention != 0 || e.Value == "长期" || e.Value == "短期" // as it was until 2006, and is in courts
-		case "密级":
-			ok = slices.Contains([]string{"公开", "限制", "内部", "国内", "GK", "XZ", "无"}, strings.ToUpper(e.Value)) || isClassified(e)
-		}
-		if !ok {
-			t.cell("cell_value", c, row, e.Name, "value", e.Value)
-		}
-	}
-}
-
-// isDate knows a day, a month or a year in the ways that catalogues write them.
-func isDate(s string) bool {
-	for _, layout := range []string{"2006-1-2", "20060102", "2006/1/2", "2006.1.2", "2006年1月2日", "2006-1", "200601", "2006年1月", "2006", "2006年", "2006-1-2 15:04:05"} {
-		if at, err := time.Parse(layout, s); err == nil {
-			return at.Year() > 1000
-		}
-	}
-	return false
-}
-
-// belongs is that an item lies in a volume that the other catalogue has.
-func (t *table) belongs(c *catalogued, row int, it *Item) {
-	if c.volumes {
-		for _, name := range []string{elementCode, "案卷号"} {
-			if v := codeKey(value(it.Metadata, name)); v != "" {
-				t.volumes[v] = true
-			}
-		}
-		return
-	}
-	if len(t.volumes) == 0 {
-		return
-	}
-	for _, name := range []string{"案卷档号", "案卷号"} {
-		v := codeKey(value(it.Metadata, name))
-		if v == "" {
-			continue
-		}
-		if !t.volumes[v] {
-			t.cell("cell_volume", c, row, name, "value", v)
-		}
-		return
-	}
-}
-
-// content finds the files of an item: those that its row names, or the folder or file that is called like its 档号.
-func (t *table) content(c *catalogued, row int, it *Item) {
-	t.look("1-11", 1, 0)
-	t.look("2-11", 1, 0)
-	names := strings.FieldsFunc(value(it.Metadata, elementFileName), func(c rune) bool { return strings.ContainsRune(";；\r\n", c) })
-	taken := map[[2]int]bool{} // a cell can name a document in many formats thousands of times
-	for _, name := range names {
-		s := t.locate(name)
-		if s.first == s.end {
-			t.cell("cell_file", c, row, elementFileName, "value", name)
-			continue
-		}
-		if at := [2]int{s.first, s.end}; !taken[at] {
-			taken[at] = true
-			t.take(it, s)
-		}
-		i := s.first
-		if size := value(it.Metadata, elementFileSize); len(names) == 1 && s.end == i+1 && wholeCount.MatchString(size) {
-			t.look("1-10", 1, 0)
-			if actual := strconv.FormatInt(t.files[i].SizeBytes, 10); size != actual {
-				t.cell("cell_size", c, row, elementFileSize, "value", size, "actual", actual)
-			}
-		}
-	}
-	code := value(it.Metadata, elementCode)
-	if len(names) > 0 || code == "" {
-		return
-	}
-	if s := t.locate(code); s.first < s.end {
-		t.take(it, s)
-		return
-	}
-	if !t.folder(it, code) {
-		t.cell("cell_content", c, row, elementCode, "value", code)
-	}
-}
-
-func (t *table) take(it *Item, s span) {
-	for i := s.first; i < s.end; i++ {
-		t.referenced[i] = true
-		it.Files = append(it.Files, t.files[i].Path)
-	}
-}
-
-// folder takes all files below the folders that have the name of a 档号.
-func (t *table) folder(it *Item, code string) bool {
-	if t.folders == nil {
-		t.folders = map[string][]span{}
-		for i := range t.files {
-			t.within(i)
-		}
-	}
-	all, ok := t.folders[codeKey(code)]
-	for _, s := range all {
-		t.take(it, s)
-	}
-	if ok {
-		t.folders[codeKey(code)] = nil // a row that has the code again has a fault already, and there may be a million
-	}
-	return ok
-}
-
-// within enters a file under the folders that it lies in.
-func (t *table) within(i int) {
-	name := t.name(i)
-	for at, begin := 0, 0; at < len(name); at++ {
-		if name[at] != '/' {
-			continue
-		}
-		key := codeKey(name[begin:at])
-		begin = at + 1
-		all := t.folders[key]
-		if n := len(all); n > 0 && strings.HasPrefix(name, all[n-1].within) { // also one that is called like the folder around it
-			all[n-1].end = i + 1
-		} else if t.afford(128) {
-			t.folders[key] = append(all, span{i, i + 1, name[:begin]})
-		}
-	}
-}
-
-// locate finds a file by what a catalogue says of it: its path, with either slash; or its name if only one has it; or that without the extension, which
-// an item in several formats has several times.
-func (t *table) locate(name string) span {
-	name = strings.TrimPrefix(strings.ReplaceAll(strings.TrimSpace(name), `\`, "/"), "./")
-	if i, ok := t.alike(name); ok {
-		return span{first: i, end: i + 1}
-	}
-	if strings.Contains(name, "/") {
-		return span{}
-	}
-	if s, ok := t.byName[fold(name)]; ok {
-		return s
-	}
-	return t.byStem[fold(name)]
+	return c.path + ":" + sheet
 }
 
 // sheetNote goes behind a cell's name.
@@ -478,4 +162,201 @@ func sheetNote(name string) string {
 		return ""
 	}
 	return ", " + name
+}
+
+func (l *listing) read(r *row) error {
+	it := Item{Path: r.place()}
+	for column, cell := range r.Cells[:min(len(r.Cells), len(r.Columns))] {
+		if name := r.Columns[column].Element; name != "" && (!typed.IsPlaceholder(cell) || name == table.Title && cell == "无") {
+			l.add(r, &it, name, cell, column)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Stated)) {
+		if value(it.Metadata, name) == "" {
+			l.add(r, &it, name, r.Stated[name], -1)
+		}
+	}
+	for _, name := range []string{table.Fonds, table.Year, table.Retention, table.Level} {
+		if v := value(l.stated, name); v != "" && value(it.Metadata, name) == "" && !codeSays(&it, name) {
+			it.Metadata = append(it.Metadata, intake.Element{Name: name, Value: v})
+		}
+	}
+	if r.sheet.volumes && value(it.Metadata, elementLevel) == "" {
+		it.Metadata = append(it.Metadata, intake.Element{Name: elementLevel, Value: levelVolume})
+	}
+	twice := l.identity(r, &it)
+	l.belongs(r, &it)
+	for _, i := range r.files {
+		it.Files = append(it.Files, l.files[i].Path)
+	}
+	if !l.alone && !twice && (!r.sheet.volumes || !l.items) {
+		l.content(r, &it)
+	}
+	if len(it.Files) == 1 { // of several, a cell does not say which it means
+		it.declare(it.Files[0], value(it.Metadata, elementFormat))
+	}
+	return l.item(&it)
+}
+
+// codeSays reports whether an item has an element in its code.
+func codeSays(it *Item, element string) bool {
+	_, _, _, ok := typed.CodeParts(value(it.Metadata, table.Code))
+	return ok && element != table.Level
+}
+
+// add gives an item the value of a cell, and notes what is wrong with it.
+func (l *listing) add(r *row, it *Item, name, cell string, column int) {
+	e, ok := l.element(r.catalogue.path, name, strings.ReplaceAll(cell, "\r\n", "\n"))
+	if !ok {
+		return
+	}
+	v, advice := normalised(name, e.Value)
+	if advice != "" {
+		l.cellAt("cell_value", r, column, name, "value", e.Value, "example", advice)
+	} else {
+		e.Value = v
+	}
+	if e.Value != "" {
+		it.Metadata = append(it.Metadata, e)
+	}
+}
+
+// Serial numbers that are taken for days in a column of dates: those of five digits from 1970 on. A smaller one may be a year and a month.
+const firstSerial, lastSerial = 25_569, 73_050
+
+// lastYear refuses slips of the keyboard, and 240305 as May 2403.
+const lastYear = 2099
+
+// normalised returns a value as items hold it, or examples of what to write instead. Spellings of the standards are kept, since a unit's
+// scheme may ask for them.
+func normalised(element, v string) (_, advice string) {
+	switch element {
+	case table.Code, table.VolumeCode:
+		return typed.Code(v), ""
+	case table.Year:
+		if year, ok := typed.ParseYear(v); ok && year <= lastYear {
+			return strconv.Itoa(year), ""
+		}
+		return "", "2024"
+	case "页数", "件数":
+		if n, ok := typed.ParseCount(v); ok && n < 10_000_000 {
+			return strconv.Itoa(n), ""
+		}
+		return "", "12"
+	case table.Date:
+		if n, ok := typed.ParseCount(v); ok && n == 0 && len(v) == 8 || v == "不详" || v == "日期不详" {
+			return "", ""
+		} else if ok && n >= firstSerial && n <= lastSerial {
+			v = table.SerialTime(float64(n), false).Format("2006-01-02")
+		}
+		day, ok := typed.ParseDate(v)
+		if !ok || day.Year > lastYear {
+			return "", "20240305 / 2024-03-05 / 20240300"
+		}
+		if strings.ContainsFunc(v, func(c rune) bool { return !strings.ContainsRune("0123456789-./年月日", c) }) {
+			return day.String(), ""
+		}
+	case table.Retention:
+		term, ok := typed.ParseTerm(v)
+		if !ok {
+			return "", "永久 / 30年 / 10年"
+		}
+		if v != "Y" && v != "定期"+term.String() && v != "D"+strconv.Itoa(int(term)) {
+			return term.String(), ""
+		}
+	case table.Level:
+		if typed.ParseLevel(v) == typed.UnknownLevel {
+			return "", "公开 / 内部 / 商业秘密"
+		}
+	}
+	return v, ""
+}
+
+// cell notes what is wrong with one cell, by row and column as Excel shows them.
+func (l *listing) cell(code string, r *row, element string, params ...string) {
+	l.cellAt(code, r, r.Index(element), element, params...)
+}
+
+func (l *listing) cellAt(code string, r *row, column int, element string, params ...string) {
+	number := strconv.Itoa(r.Row + 1)
+	cell := number
+	if column >= 0 {
+		cell = table.ColumnName(column) + number
+	}
+	l.fail(code, r.catalogue.path, append(params, "row", number, "cell", cell, "sheet", sheetNote(r.sheet.name), "column", element)...)
+}
+
+// identity checks that an item has a title, and a code and numbers of its own. It reports whether a row before has the code, and so the files.
+func (l *listing) identity(r *row, it *Item) (twice bool) {
+	for _, rule := range []string{"1-3", "1-4", "1-8", "2-4"} {
+		l.look(rule, 1, 0)
+	}
+	for _, name := range []string{elementCode, elementTitle} {
+		if value(it.Metadata, name) == "" && (name == elementTitle || r.Index(name) >= 0) {
+			l.cell("cell_empty", r, name)
+		}
+	}
+	if code := value(it.Metadata, elementCode); code != "" {
+		if twice = l.codes[codeKey(code)]; twice {
+			l.cell("cell_code_twice", r, elementCode, "value", code)
+		}
+		l.codes[codeKey(code)] = true
+	}
+	if drawing := value(it.Metadata, "图号"); drawing != "" {
+		key := value(it.Metadata, "项目号") + "\x00" + drawing + "\x00" + value(it.Metadata, "版本")
+		if l.drawings[key] {
+			l.cell("cell_drawing_twice", r, "图号", "value", drawing)
+		}
+		l.drawings[key] = true
+	}
+	if n, ok := typed.ParseCount(value(it.Metadata, table.Sequence)); ok {
+		l.look("2-6", 1, 0)
+		if l.number != 0 && n != l.number+1 && n != 1 { // it begins anew with each volume
+			l.cell("cell_sequence", r, table.Sequence, "value", strconv.Itoa(n), "before", strconv.Itoa(l.number))
+		}
+		l.number = n
+	}
+	return twice && len(r.missing) == 0
+}
+
+// belongs is that an item lies in a volume that the other catalogue has.
+func (l *listing) belongs(r *row, it *Item) {
+	key := func(element string) string { return strings.Join(wordsOf(value(it.Metadata, element)).loose, "-") }
+	if r.sheet.volumes {
+		l.volumes[key(elementCode)], l.volumes[key(elementVolume)] = true, true
+		return
+	}
+	for _, name := range []string{table.VolumeCode, elementVolume} {
+		if v := value(it.Metadata, name); v != "" && len(l.volumes) > 0 {
+			if !l.volumes[key(name)] {
+				l.cell("cell_volume", r, name, "value", v)
+			}
+			return
+		}
+	}
+}
+
+// content reports a row without its files.
+func (l *listing) content(r *row, it *Item) {
+	l.look("1-11", 1, 0)
+	l.look("2-11", 1, 0)
+	for _, name := range r.missing {
+		l.cell("cell_file", r, elementFileName, "value", name)
+	}
+	switch code := value(it.Metadata, elementCode); {
+	case len(r.missing) > 0:
+	case len(r.files) == 0 && code != "":
+		l.cell("cell_content", r, elementCode, "value", code)
+	case len(r.files) == 0 && r.Index(elementCode) >= 0:
+		l.cell("cell_unmatched", r, elementCode, "value", value(it.Metadata, elementTitle))
+	case len(r.files) == 0:
+		l.cell("cell_unmatched", r, elementTitle, "value", value(it.Metadata, elementTitle))
+	case len(r.files) == 1 && r.Value(table.FileName) != "":
+		if size, err := strconv.ParseInt(value(it.Metadata, elementFileSize), 10, 64); err == nil {
+			l.look("1-10", 1, 0)
+			if actual := l.files[r.files[0]].SizeBytes; size != actual {
+				l.cell("cell_size", r, elementFileSize, "value", strconv.FormatInt(size, 10), "actual", strconv.FormatInt(actual, 10))
+			}
+		}
+	}
 }

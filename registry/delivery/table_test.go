@@ -13,6 +13,8 @@ import (
 	"github.com/xuri/excelize/v2"
 	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
+
+	"dengbei/registry/internal/table"
 )
 
 // xlsx writes a workbook with one sheet for each name.
@@ -234,64 +236,17 @@ func TestACatalogueByItself(t *testing.T) {
 	}
 }
 
-// TestCostlyWorkbooks: a small file can have rows that take gigabytes, or hours.
-func TestCostlyWorkbooks(t *testing.T) {
-	wide := make([]string, maxCells)
-	wide[0], wide[maxCells-1] = "档号", "题名"
-	rows := make([][]string, 20)
-	for i := range rows {
-		rows[i] = wide
-	}
-	for name, row := range map[string]struct {
-		room int64
-		rows [][]string
-		want bool
-	}{
-		"wide rows":              {maxSheetRoom, rows, true},
-		"wide rows, no room":     {1 << 20, rows, false},
-		"a long text":            {maxSheetRoom, [][]string{{"档号", strings.Repeat("题", 30_000)}}, false},
-		"a text full of escapes": {maxSheetRoom, [][]string{{"档号", strings.Repeat("_x0041_", 4000)}}, false},
-	} {
-		r := &reading{sheetRoom: row.room}
-		if _, err := r.workbook("目录.xlsx", []byte(xlsx(t, map[string][][]string{"目录": row.rows}))); (err == nil) != row.want {
-			t.Errorf("%s: %v", name, err)
-		}
-	}
-}
-
 // TestCostlyCatalogues: so can a CSV file.
 func TestCostlyCatalogues(t *testing.T) {
-	if d := read(t, map[string]string{"目录.csv": "档号,题名" + strings.Repeat("\n", maxRows+10) + "a,b"}, Options{}); codes(d) != "sheet_unreadable!" {
+	if d := read(t, map[string]string{"目录.csv": "档号,题名" + strings.Repeat("\n", table.MaxRows+10) + "a,b"}, Options{}); codes(d) != "sheet_unreadable!" {
 		t.Errorf("empty lines: %s", codes(d))
 	}
-	wide := strings.Repeat(",密级", maxCells-2)
+	wide := strings.Repeat(",密级", table.MaxColumns-2)
 	csv := "档号,题名" + wide + strings.Repeat("\na,b"+strings.ReplaceAll(wide, "密级", "x"), 1000)
 	ctx, stop := context.WithTimeout(t.Context(), 20*time.Second) // each cell looked at with all others takes minutes
 	defer stop()
 	if d, err := Read(ctx, tree(map[string]string{"目录.csv": csv}), Options{}); err != nil || !strings.Contains(codes(d), "cell_value!") {
 		t.Errorf("many cells of one kind: %v", err)
-	}
-}
-
-// TestRoomOfCatalogues: what is kept of a catalogue is bounded over all its rows, however short they and however many its files are.
-func TestRoomOfCatalogues(t *testing.T) {
-	many := func(row string) string { return "档号,题名" + strings.Repeat("\n"+row, 2000) + "\na,b" }
-	for name, row := range map[string]struct {
-		csv  string
-		room int64
-		want string
-	}{
-		"empty rows":          {many(""), 50_000, "sheet_unreadable!"},
-		"empty rows and room": {many(""), 60_000, ""},
-		"short rows":          {many("1"), 1_000_000, "sheet_unreadable!"},
-		"short rows and room": {many("1"), 1_100_000, ""},
-	} {
-		in := tree(map[string]string{"目录.csv": row.csv})
-		r := &reading{ctx: t.Context(), tree: in, files: in.Files, out: &Delivery{}, sheetRoom: row.room}
-		r.faults, r.checked = map[faultKind]int{}, map[string]*Checked{}
-		if _, err := r.commaSeparated(0); err != nil || codes(r.out) != row.want {
-			t.Errorf("%s: faults = %q, %v; want %q", name, codes(r.out), err, row.want)
-		}
 	}
 }
 

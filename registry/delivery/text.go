@@ -8,60 +8,13 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/simplifiedchinese"
-	"golang.org/x/text/encoding/unicode"
+	"dengbei/registry/typed"
 )
 
-// encodingOf guesses how a text was saved: UTF-8 or UTF-16, with or without a byte-order mark, or else GB18030, which covers GBK and GB2312. A
-// sample, or a file that was cut off, may end within a character.
-func encodingOf(b []byte) encoding.Encoding {
-	switch {
-	case bytes.HasPrefix(b, []byte("\xEF\xBB\xBF")):
-		return unicode.UTF8BOM
-	case bytes.HasPrefix(b, []byte("\xFF\xFE")), bytes.HasPrefix(b, []byte("\xFE\xFF")):
-		return unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)
-	case len(b) >= 2 && b[0] != 0 && b[1] == 0:
-		return unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
-	case len(b) >= 2 && b[0] == 0 && b[1] != 0:
-		return unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
-	case utf8.Valid(b[:len(b)-cutOff(b)]):
-		return unicode.UTF8
-	default:
-		return simplifiedchinese.GB18030
-	}
-}
-
-// cutOff returns how many bytes at the end of b are the beginning of a character in UTF-8.
-func cutOff(b []byte) int {
-	for n := 1; n < utf8.UTFMax && n <= len(b); n++ {
-		if tail := b[len(b)-n:]; utf8.RuneStart(tail[0]) {
-			if utf8.FullRune(tail) {
-				return 0
-			}
-			return n
-		}
-	}
-	return 0
-}
-
-// Text returns b as UTF-8 without a byte-order mark; false if it is text in none of the ways above.
+// Text returns b as UTF-8 without a byte-order mark; false if it is text in no [typed.Encoding].
 func Text(b []byte) (string, bool) {
-	text, ok := decoded(b)
+	text, ok := typed.Decode(b)
 	return string(text), ok
-}
-
-// decoded is [Text], and may return b itself.
-func decoded(b []byte) ([]byte, bool) {
-	e := encodingOf(b)
-	if e == unicode.UTF8 && cutOff(b) == 0 {
-		return b, true
-	}
-	if e == unicode.UTF8 {
-		return bytes.ToValidUTF8(b, []byte("\uFFFD")), true
-	}
-	out, err := e.NewDecoder().Bytes(b)
-	return out, err == nil && (!bytes.Contains(out, []byte("\uFFFD")) || e != simplifiedchinese.GB18030)
 }
 
 // maxLineBytes holds a digest and the longest path, with every byte of it escaped.

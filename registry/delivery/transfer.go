@@ -8,6 +8,7 @@ import (
 
 	"dengbei/registry/intake"
 	"dengbei/registry/transfer"
+	"dengbei/registry/typed"
 )
 
 const maxExplanationBytes = 1 << 20
@@ -256,7 +257,7 @@ func isMetadata(p string) bool {
 func (r *reading) sums(stated []intake.Element, items []transferred) {
 	if n := countOf(stated); n != "" {
 		r.look("2-1", len(items), 0)
-		if declared, err := strconv.Atoi(strings.TrimRight(n, " 件")); err != nil || declared != len(items) {
+		if declared, ok := typed.ParseCount(n); !ok || declared != len(items) {
 			r.fail("transfer_count", "", "declared", n, "actual", strconv.Itoa(len(items)))
 		}
 	}

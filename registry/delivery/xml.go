@@ -11,6 +11,7 @@ import (
 	"golang.org/x/text/encoding/simplifiedchinese"
 
 	"dengbei/registry/plainxml"
+	"dengbei/registry/typed"
 )
 
 // Limits of an XML document.
@@ -29,7 +30,7 @@ func xmlText(b []byte) ([]byte, bool) {
 		s, err := simplifiedchinese.GB18030.NewDecoder().Bytes(b)
 		return s, err == nil
 	}
-	return decoded(b)
+	return typed.Decode(b)
 }
 
 // visitor is told the elements of an XML document as they end. around are the names of the elements around it, the outermost first; it is

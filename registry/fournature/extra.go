@@ -18,6 +18,11 @@ func (in *inspection) secrecy(i *ItemResult) {
 		if intake.CheckRecordSecrecy(n, &in.p.Submission.Records[n]) != nil {
 			i.find("secrecy_refused", Fail, n, "", nil)
 		}
+		if in.p.SecrecyDoubts != nil {
+			for _, f := range in.p.SecrecyDoubts(n) {
+				i.add(f)
+			}
+		}
 	}
 }
 

@@ -51,6 +51,8 @@ type Package struct {
 	Items func(record int, visit func(Described) error) error
 	// Classified returns the paths of a record's files that say of something that it is classified. It is asked if the scheme has X-1. Nil: none do.
 	Classified func(ctx context.Context, record int) ([]string, error)
+	// SecrecyDoubts returns what Classified could not read or judge in a record, as findings that leave X-1 to a person. Nil: nothing.
+	SecrecyDoubts func(record int) []Finding
 	// Registered returns the number of the record in force, but for one that the given record amends, that has an archival code (档号) without
 	// blanks; "" if there is none. With it may come an error matching [ErrUnread], which is a finding; any other ends the inspection. Nil: nobody
 	// here has a registry.

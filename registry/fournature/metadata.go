@@ -14,6 +14,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/registry/intake"
+	"dengbei/registry/typed"
 )
 
 // ErrMetadataScheme is returned for bytes that are no metadata scheme.
@@ -249,15 +250,14 @@ func (d *describing) typed(kind, v string) (known, sane bool) {
 	const firstYear = 1949
 	switch kind {
 	case typeCount:
-		n, err := strconv.Atoi(v)
-		return err == nil, n >= 1
+		n, ok := typed.ParseCount(v)
+		return ok, n >= 1
 	case typeYear:
-		n, err := strconv.Atoi(v)
-		return err == nil && len(v) == 4, n >= firstYear && n <= d.now.Year()+1
-	default: // dates are read as everywhere else
-		r := intake.Record{Metadata: []intake.Element{{Name: "办结时间", Value: v}}}
-		at := r.Terms().CompletedAt
-		return !at.IsZero(), at.Year() >= firstYear && at.Before(d.now.Add(24*time.Hour))
+		n, ok := typed.ParseYear(v)
+		return ok, n >= firstYear && n <= d.now.Year()+1
+	default:
+		day, ok := typed.ParseDate(v)
+		return ok, day.Year >= firstYear && day.Start(time.FixedZone("UTC+8", 8*60*60)).Before(d.now.Add(24*time.Hour))
 	}
 }
 
@@ -269,20 +269,10 @@ func special(s string) bool {
 	})
 }
 
-// withoutBlanks is how archival codes are compared.
-func withoutBlanks(s string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsSpace(r) {
-			return -1
-		}
-		return r
-	}, s)
-}
-
 // archivalCode is 1-7: the 档号 follows the grammar, and says the same year and term as the metadata.
 func (d *describing) archivalCode(o *Described, values map[string][]string) {
 	for _, v := range values[elementCode] {
-		code := withoutBlanks(v)
+		code := typed.Code(v)
 		if code == "" || d.scheme.code == nil {
 			continue
 		}
@@ -291,12 +281,14 @@ func (d *describing) archivalCode(o *Described, values map[string][]string) {
 			i.find("code_grammar", d.fail(), o.Record, o.Path, map[string]string{"code": clip(v)})
 			continue
 		}
+		_, _, codeTerm, _ := typed.CodeParts(code)
 		for segment := range strings.FieldsFuncSeq(code, func(r rune) bool { return r == '·' || r == '-' }) {
 			var element string
 			differs := false
 			if n, err := strconv.Atoi(segment); err == nil && len(segment) == 4 && n >= 1900 && n < 2100 && strings.Contains(code, "·"+segment) {
-				element, differs = elementYear, !says(values[elementYear], segment)
-			} else if term := retention(segment); term != 0 && strings.Contains(code, "·"+segment) {
+				element, differs = elementYear, !saysYear(values[elementYear], n)
+			} else if term := retention(segment); term != 0 && (segment[0] < '0' || segment[0] > '9' || strings.HasSuffix(segment, "年")) &&
+				(strings.Contains(code, "·"+segment) || term == int(codeTerm)) {
 				element = elementRetention
 				differs = len(values[element]) > 0 && retention(values[element][0]) != term
 			}
@@ -307,16 +299,19 @@ func (d *describing) archivalCode(o *Described, values map[string][]string) {
 	}
 }
 
-// says reports whether values, if there are any, hold want.
-func says(values []string, want string) bool {
-	return len(values) == 0 || slices.Contains(values, want)
+// saysYear reports whether values, if there are any, hold a year.
+func saysYear(values []string, want int) bool {
+	return len(values) == 0 || slices.ContainsFunc(values, func(v string) bool {
+		year, _ := typed.ParseYear(v)
+		return year == want
+	})
 }
 
 // unique is 1-8: one archival code is for one item; other numbers and titles that come twice are for a person to compare.
 func (d *describing) unique(o *Described, values map[string][]string) {
 	for _, element := range []string{elementCode, elementNumber, elementTitle} {
 		for _, v := range values[element] {
-			if v = withoutBlanks(v); v == "" {
+			if v = typed.Code(v); v == "" {
 				continue
 			}
 			key := v
@@ -344,7 +339,7 @@ func (d *describing) unique(o *Described, values map[string][]string) {
 // ArchivalCodes returns the archival codes (档号) among elements as they are compared: without blanks.
 func ArchivalCodes(elements []intake.Element) (codes []string) {
 	for _, e := range elements {
-		if code := withoutBlanks(e.Value); e.Name == elementCode && code != "" {
+		if code := typed.Code(e.Value); e.Name == elementCode && code != "" {
 			codes = append(codes, code)
 		}
 	}

@@ -3,25 +3,9 @@ package intake
 import (
 	"cmp"
 	"fmt"
-	"slices"
-	"strings"
-	"unicode"
+
+	"dengbei/registry/typed"
 )
-
-// secrecyElements are the names under which a metadata element carries the secrecy level (DA/T 46 密级), without blanks.
-func secrecyElements() []string {
-	return []string{"密级", "secrecy", "securitylevel"}
-}
-
-// withoutBlanks also makes equal what is spaced out, as secrecy marks are on paper.
-func withoutBlanks(s string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsSpace(r) {
-			return -1
-		}
-		return r
-	}, s)
-}
 
 // CheckSecrecy is the gate X-1: nothing above XZ may enter, neither by the record's code nor by a 密级 element of its
 // metadata. It returns a [*RuleError] of [RuleSecrecy]. What it refuses must not be stored.
@@ -53,19 +37,13 @@ func CheckRecordSecrecy(ordinal int, r *Record) error {
 
 // Classified returns the code of the level above XZ that a 密级 element names, and "" for any other element or level.
 func (e Element) Classified() string {
-	if !slices.Contains(secrecyElements(), strings.ToLower(withoutBlanks(e.Name))) {
-		return ""
-	}
-	return classified(e.Value)
-}
-
-// classified returns the code of a level above XZ that v names, or "".
-func classified(v string) string {
-	v = strings.ToUpper(withoutBlanks(v))
-	for _, l := range []struct{ code, word string }{{SecrecyTop, "绝密"}, {SecrecyConfidential, "机密"}, {SecrecySecret, "秘密"}} {
-		if v == l.code || strings.HasPrefix(v, l.word) {
-			return l.code
-		}
+	switch level, _ := typed.LevelOf(e.Name, e.Value); level {
+	case typed.TopSecret:
+		return SecrecyTop
+	case typed.Confidential:
+		return SecrecyConfidential
+	case typed.Secret:
+		return SecrecySecret
 	}
 	return ""
 }
@@ -84,11 +62,10 @@ const TradeSecret = "trade-secret"
 func (r *Record) Label() string {
 	label := cmp.Or(r.Secrecy, SecrecyPublic)
 	for _, e := range r.Metadata {
-		switch v := strings.ToUpper(withoutBlanks(e.Value)); {
-		case !slices.Contains(secrecyElements(), strings.ToLower(withoutBlanks(e.Name))):
-		case strings.Contains(v, "商业秘密"), strings.Contains(v, "商业机密"), strings.Contains(v, "商密"):
+		switch level, ok := typed.LevelOf(e.Name, e.Value); {
+		case level == typed.TradeSecret:
 			return TradeSecret
-		case !slices.Contains([]string{"", SecrecyPublic, "公开", "公开级", "无", "非密", "非涉密"}, v):
+		case ok && level != typed.Public:
 			label = SecrecyRestricted
 		}
 	}

@@ -18,7 +18,7 @@ import (
 )
 
 // version changes when readers find other things in the same package.
-const version = "4"
+const version = "5"
 
 // manyFiles is from how many files of a record on it pays to remember what they are not.
 const manyFiles = 16
@@ -44,6 +44,7 @@ func Add(ctx context.Context, p *fournature.Package) error {
 		}
 	}
 	plain := make([]map[string]bool, len(records)) // of those that were searched, until they are looked into
+	doubts := map[int][]fournature.Finding{}
 	p.Classified = func(ctx context.Context, record int) (paths []string, err error) {
 		if classified[record] {
 			return nil, nil
@@ -53,12 +54,18 @@ func Add(ctx context.Context, p *fournature.Package) error {
 			plain[record] = map[string]bool{}
 		}
 		t.Plain = plain[record]
-		faults, err := delivery.Classified(ctx, t, delivery.Columns(records[record].Metadata))
+		faults, err := delivery.Secrecy(ctx, t, delivery.Columns(records[record].Metadata))
+		delete(doubts, record)
 		for i := range faults {
-			paths = append(paths, faults[i].Path)
+			if f := &faults[i]; f.Fail {
+				paths = append(paths, f.Path)
+			} else {
+				doubts[record] = append(doubts[record], finding(f, record, fournature.Open))
+			}
 		}
 		return paths, err
 	}
+	p.SecrecyDoubts = func(record int) []fournature.Finding { return doubts[record] }
 	p.Items = func(record int, visit func(fournature.Described) error) error {
 		if !describes[record] {
 			return nil
@@ -137,10 +144,22 @@ func of(ctx context.Context, ordinal int, r *intake.Record, open func(int, strin
 			out.Omitted[f.Rule]++
 			continue
 		}
-		out.Faults = append(out.Faults, fournature.Fault{Item: f.Rule, Finding: fournature.Finding{Code: f.Code, Result: result, Record: ordinal, Path: f.Path,
-			Params: f.Params, Message: message(f)}})
+		out.Faults = append(out.Faults, fournature.Fault{Item: f.Rule, Finding: finding(f, ordinal, result)})
+	}
+	for i := range found.Notes {
+		if f := &found.Notes[i]; kept["notes"] < maxNotes && kept[f.Rule+string(fournature.Fail)]+kept[f.Rule+string(fournature.Warn)] < fournature.MaxFindings-maxNotes {
+			kept["notes"]++
+			out.Faults = append(out.Faults, fournature.Fault{Item: f.Rule, Finding: finding(f, ordinal, fournature.Pass)})
+		}
 	}
 	return out, found.Items, nil
+}
+
+// maxNotes is how many lines a report has on how catalogues were read.
+const maxNotes = 100
+
+func finding(f *delivery.Fault, record int, result fournature.Result) fournature.Finding {
+	return fournature.Finding{Code: f.Code, Result: result, Record: record, Path: f.Path, Params: f.Params, Message: message(f)}
 }
 
 // message says what is wrong, what to do, and where the rule stands.

@@ -1,0 +1,70 @@
+package delivery
+
+import (
+	"cmp"
+	"strings"
+
+	"dengbei/registry/intake"
+	"dengbei/registry/internal/table"
+	"dengbei/registry/typed"
+)
+
+// Fields are the elements of an item that others search and compute with, each in one spelling. What the delivery does not say is zero.
+type Fields struct {
+	Title       string
+	Code        string // 档号
+	Number      string // 文件编号
+	Author      string // 责任者
+	Date        typed.Date
+	Year        int    // 年度, or else that of the code or the date
+	Fonds       string // 全宗号, or else that of the code
+	Volume      string // 案卷档号, or else 案卷号
+	Retention   typed.Term
+	Opening     string // [intake.OpeningOpen] or [intake.OpeningControlled]
+	TradeSecret bool
+	Restricted  bool // its 密级 is not known to mean public
+	IsVolume    bool // it describes a volume (案卷), and no item in one
+}
+
+// Fields reads the metadata of an item of any form.
+func (it *Item) Fields() Fields {
+	byElement := map[string]string{}
+	for _, e := range it.Metadata {
+		if element := table.Names(nil).Element(e.Name); !typed.IsPlaceholder(e.Value) && (byElement[element] == "" || element == e.Name && value(it.Metadata, element) == e.Value) {
+			byElement[element] = e.Value
+		}
+	}
+	f := Fields{
+		Title: cmp.Or(byElement[table.Title], value(it.Metadata, table.Title)), Code: typed.Code(byElement[table.Code]), Number: byElement[table.Number],
+		Author: byElement[table.Author], Volume: typed.Code(cmp.Or(byElement[table.VolumeCode], byElement[elementVolume])),
+		Opening: opening(byElement["开放利用意见"]), IsVolume: byElement[elementLevel] == levelVolume,
+	}
+	f.Date, _ = typed.ParseDate(byElement[table.Date])
+	fonds, codeYear, codeTerm, _ := typed.CodeParts(f.Code)
+	year, _ := typed.ParseYear(byElement[table.Year])
+	f.Year, f.Fonds = cmp.Or(year, codeYear, f.Date.Year), cmp.Or(typed.Code(byElement[table.Fonds]), fonds)
+	if f.Retention, _ = typed.ParseTerm(byElement[table.Retention]); byElement[table.Retention] == "" {
+		f.Retention = codeTerm
+	}
+	label := (&intake.Record{Metadata: it.Metadata}).Label()
+	yes, known := typed.ParseYesNo(byElement[elementTradeSecret])
+	f.TradeSecret = label == intake.TradeSecret || yes || !known && byElement[elementTradeSecret] != ""
+	f.Restricted = label != intake.SecrecyPublic || f.TradeSecret
+	return f
+}
+
+const (
+	elementVolume      = "案卷号"
+	elementTradeSecret = "商业秘密"
+)
+
+// opening reads an opening opinion. One that is not understood does not open the item.
+func opening(v string) string {
+	switch v = strings.ToUpper(typed.Compact(v)); v {
+	case "":
+		return ""
+	case intake.OpeningOpen, "开放", "公开", "主动公开", "可开放", "可以开放", "予以开放", "已开放", "向社会开放", "是":
+		return intake.OpeningOpen
+	}
+	return intake.OpeningControlled
+}

@@ -1,0 +1,325 @@
+package delivery
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+	"unicode"
+
+	"dengbei/registry/internal/table"
+	"dengbei/registry/typed"
+)
+
+// matcher gives the rows of catalogues their files.
+type matcher struct {
+	*reading
+	rows   []*row
+	listed []bool // by file
+	own    map[int]bool
+	names  *nameIndex // made when a row first names a file
+}
+
+// match finds the files of each row: those that it names, those whose path has its 档号 (DA/T 31), and where neither leads anywhere those that
+// are called by its number or title. It returns by file whether a row has it.
+func (r *reading) match(all []*catalogue) []bool {
+	m := &matcher{reading: r, listed: make([]bool, len(r.files)), own: map[int]bool{}}
+	items := slices.ContainsFunc(all, func(c *catalogue) bool {
+		return slices.ContainsFunc(c.sheets, func(s *catalogueSheet) bool { return !s.volumes })
+	})
+	var volumes []*row
+	for _, c := range all {
+		m.own[c.file] = true
+		for _, row := range c.rows {
+			if row.files, row.missing, row.certain = nil, nil, false; row.sheet.volumes && items {
+				volumes = append(volumes, row)
+			} else {
+				m.rows = append(m.rows, row)
+			}
+		}
+	}
+	for _, row := range m.rows {
+		m.byName(row)
+	}
+	code := func(r *row) string { return r.Value(table.Code) }
+	m.byKey(m.rows, code, true)
+	for _, row := range m.rows {
+		row.certain = len(row.files) > 0
+	}
+	m.byPages()
+	m.byNumber(all)
+	m.byKey(volumes, code, true) // covers and lists of contents
+	for _, row := range m.rows {
+		slices.Sort(row.files)
+		row.files = slices.Compact(row.files)
+	}
+	return m.listed
+}
+
+func (m *matcher) take(r *row, file int) {
+	if file != r.catalogue.file {
+		r.files, m.listed[file] = append(r.files, file), true
+	}
+}
+
+// byNumber serves rows that name no file and have no code, and catalogues none of whose codes leads to a file. Such keys are short, so they hold
+// only below the catalogue's own folder if there are several, and only the first kind that fits any file is used.
+func (m *matcher) byNumber(all []*catalogue) {
+	number := func(r *row) string { return cmp.Or(r.Value(table.ItemNumber), r.Value(table.Sequence)) }
+	within := func(element string) func(*row) string {
+		return func(r *row) string {
+			if r.Value(element) == "" || number(r) == "" {
+				return ""
+			}
+			return r.Value(element) + "-" + number(r)
+		}
+	}
+	lastOfCode := func(r *row) string {
+		code := typed.Code(r.Value(table.Code))
+		return code[strings.LastIndexByte(code, '-')+1:]
+	}
+	element := func(name string) func(*row) string { return func(r *row) string { return r.Value(name) } }
+	withoutCode := func(key func(*row) string) func(*row) string {
+		return func(r *row) string {
+			if r.Value(table.Code) != "" {
+				return ""
+			}
+			return key(r)
+		}
+	}
+	folders := map[string]bool{}
+	for _, c := range all {
+		folders[path.Dir(c.path)] = true
+	}
+	open := map[string][]*row{} // by folder
+	for _, c := range all {
+		folder, codesLead := "", slices.ContainsFunc(c.rows, func(r *row) bool { return len(r.files) > 0 && r.Value(table.FileName) == "" })
+		if dir := path.Dir(c.path); len(folders) > 1 && dir != "." {
+			folder = dir + "/"
+		}
+		for _, r := range c.rows {
+			if len(r.files) == 0 && r.Value(table.FileName) == "" && !r.sheet.volumes && (!codesLead || r.Value(table.Code) == "") {
+				open[folder] = append(open[folder], r)
+			}
+		}
+	}
+	for _, c := range all { // in a fixed order
+		for _, folder := range []string{path.Dir(c.path) + "/", ""} {
+			rows := open[folder]
+			delete(open, folder)
+			for _, key := range []func(*row) string{
+				within(table.VolumeCode), within(elementVolume), within("盒号"), within(table.Retention), within(table.Year), element(table.Number),
+				element(table.Title), element(table.ItemNumber), lastOfCode, withoutCode(element(table.Sequence)),
+			} {
+				if len(rows) == 0 || m.byKeyIn(folder, rows, key, false) {
+					break
+				}
+			}
+		}
+	}
+}
+
+// words is a path or a key cut into letters, digits and Chinese, so that signs, case and width do not count.
+type words struct {
+	exact, loose []string // loose is without the zeros before numbers
+	begins       []bool   // the word begins the name of a folder or file
+}
+
+// maxWords is more than a path of ten folders with codes has.
+const maxWords = 96
+
+func wordsOf(s string) (w words) {
+	s = strings.ToUpper(typed.Narrow(s))
+	start, kind, begins := 0, 0, true
+	for at, c := range s + "/" {
+		k := 0
+		switch {
+		case c >= '0' && c <= '9':
+			k = 1
+		case c >= 'A' && c <= 'Z':
+			k = 2
+		case unicode.IsLetter(c) || unicode.IsNumber(c):
+			k = 3
+		}
+		if k != kind && kind != 0 && len(w.exact) < maxWords {
+			word := s[start:at]
+			w.exact, w.begins, begins = append(w.exact, word), append(w.begins, begins), false
+			if kind == 1 {
+				word = cmp.Or(strings.TrimLeft(word, "0"), "0")
+			}
+			w.loose = append(w.loose, word)
+		}
+		if k != kind {
+			start, kind = at, k
+		}
+		begins = begins || c == '/'
+	}
+	return w
+}
+
+// keyTree leads word by word to the row that has a key.
+type keyTree struct {
+	next map[keyStep]int32
+	rows []*row // by node; nil where no key ends, or where several rows have it
+	ends []bool
+}
+
+type keyStep struct {
+	from int32
+	word string
+}
+
+func newKeyTree() *keyTree {
+	return &keyTree{next: map[keyStep]int32{}, rows: []*row{nil}, ends: []bool{false}}
+}
+
+// add enters a key. One that comes again stays with its first row if keepFirst, and else leads nowhere.
+func (t *keyTree) add(key []string, r *row, keepFirst bool) {
+	var node int32
+	for _, word := range key {
+		next, ok := t.next[keyStep{node, word}]
+		if !ok {
+			next = int32(len(t.rows))
+			t.next[keyStep{node, word}], t.rows, t.ends = next, append(t.rows, nil), append(t.ends, false)
+		}
+		node = next
+	}
+	if !t.ends[node] {
+		t.rows[node], t.ends[node] = r, true
+	} else if !keepFirst {
+		t.rows[node] = nil
+	}
+}
+
+// longest returns the row with the longest key that path begins with. With pages, a code may have a page number of three or four digits
+// joined to it.
+func (t *keyTree) longest(path []string, pages bool) (r *row, length int) {
+	var node int32
+	for n, word := range path {
+		next, ok := t.next[keyStep{node, word}]
+		for digits := 3; !ok && pages && n > 1 && digits <= 4 && len(word) > digits+1 && word[0] <= '9'; digits++ {
+			next, ok = t.next[keyStep{node, word[:len(word)-digits]}]
+		}
+		if !ok {
+			break
+		}
+		if node = next; t.rows[node] != nil {
+			r, length = t.rows[node], n+1
+		}
+	}
+	return r, length
+}
+
+func (m *matcher) byKey(rows []*row, key func(*row) string, isCode bool) {
+	m.byKeyIn("", rows, key, isCode)
+}
+
+// byKeyIn gives each file below a folder that has no row yet to the row with the longest key in its path, and reports whether there was one.
+func (m *matcher) byKeyIn(folder string, rows []*row, key func(*row) string, isCode bool) (found bool) {
+	exact, loose := newKeyTree(), newKeyTree()
+	for _, r := range rows {
+		if w := wordsOf(key(r)); len(w.exact) > 0 {
+			exact.add(w.exact, r, isCode)
+			loose.add(w.loose, r, false)
+		}
+	}
+	if len(exact.next) == 0 {
+		return false
+	}
+	first, _ := m.find(strings.TrimPrefix(folder, m.base))
+	for i := first; i < len(m.files) && strings.HasPrefix(m.files[i].Path, folder) && m.ctx.Err() == nil; i++ {
+		if m.listed[i] || isSystemFile(m.files[i].Path) || m.own[i] && namingOf(m.files[i].Path) != unnamed && !isCode {
+			continue
+		}
+		name := m.files[i].Path // the folder of the package may be part of a code
+		if !isCode {
+			name = name[max(len(folder), len(m.base)):]
+		}
+		if r := bestRow(wordsOf(withoutExtension(name)), exact, loose, isCode); r != nil && (!m.own[i] || isOwnContent(name, key(r))) {
+			m.take(r, i)
+			found = true
+		}
+	}
+	return found
+}
+
+// isOwnContent reports whether a table is the content of an item, and no list of contents that lies in the folder of a volume.
+func isOwnContent(name, key string) bool {
+	return namingOf(name) != ownName || len(wordsOf(path.Base(name)).exact) > len(wordsOf(key).exact)
+}
+
+// leastInnerWords is how many words a key must have to count in the middle of a name, as in "001_Z109-WS·2024·Y-0001".
+const leastInnerWords = 4
+
+// bestRow prefers the longest key, then the outermost, since files in the folder of an item are its pages.
+func bestRow(w words, exact, loose *keyTree, isCode bool) (best *row) {
+	most := 0
+	for start := range w.exact {
+		r, length := exact.longest(w.exact[start:], isCode)
+		if other, n := loose.longest(w.loose[start:], false); n > length {
+			r, length = other, n
+		}
+		if length > most && (w.begins[start] || length >= leastInnerWords) {
+			best, most = r, length
+		}
+	}
+	return best
+}
+
+// withoutExtension keeps what follows a dot if that is a number, as in Z109.2024.0001.
+func withoutExtension(name string) string {
+	if ext := path.Ext(name); len(ext) <= 6 && strings.ContainsFunc(ext, unicode.IsLetter) {
+		return name[:len(name)-len(ext)]
+	}
+	return name
+}
+
+// byPages serves volumes that were scanned page by page into one folder: an item has the pages from its 页号 up to that of the next.
+func (m *matcher) byPages() {
+	type pages struct {
+		first, last int
+		row         *row
+	}
+	byVolume := map[string][]pages{}
+	var volumes []*row // one for each, which collects its files
+	volumeOf := map[*row]string{}
+	for _, r := range m.rows {
+		w, code := wordsOf(r.Value("页号")), typed.CodeKey(r.Value(table.Code))
+		volume := cmp.Or(typed.CodeKey(r.Value(table.VolumeCode)), code[:max(strings.LastIndexByte(code, '-'), 0)])
+		if len(r.files) > 0 || len(w.loose) == 0 || volume == "" {
+			continue
+		}
+		p := pages{row: r}
+		if p.first, _ = typed.ParseCount(w.loose[0]); len(w.loose) > 1 {
+			p.last, _ = typed.ParseCount(w.loose[1])
+		} else if n, _ := typed.ParseCount(r.Value("页数")); n > 0 {
+			p.last = p.first + n - 1
+		}
+		if byVolume[volume] == nil {
+			v := &row{catalogue: r.catalogue}
+			volumes, volumeOf[v] = append(volumes, v), volume
+		}
+		byVolume[volume] = append(byVolume[volume], p)
+	}
+	m.byKey(volumes, func(v *row) string { return volumeOf[v] }, true)
+	for _, v := range volumes {
+		items := byVolume[volumeOf[v]]
+		slices.SortStableFunc(items, func(a, b pages) int { return a.first - b.first })
+		for _, i := range v.files {
+			m.listed[i] = false
+			w := wordsOf(withoutExtension(m.name(i)))
+			if len(w.loose) == 0 || !isImage(m.name(i)) {
+				continue
+			}
+			page, ok := typed.ParseCount(w.loose[len(w.loose)-1])
+			at, _ := slices.BinarySearchFunc(items, page+1, func(p pages, page int) int { return p.first - page })
+			if ok && at > 0 && (items[at-1].last == 0 || page <= items[at-1].last) {
+				m.take(items[at-1].row, i)
+			}
+		}
+	}
+}
+
+func isImage(name string) bool {
+	return slices.Contains([]string{".jpg", ".jpeg", ".tif", ".tiff", ".jp2", ".png", ".bmp"}, strings.ToLower(path.Ext(name)))
+}

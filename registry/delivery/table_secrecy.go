@@ -1,0 +1,56 @@
+package delivery
+
+import (
+	"context"
+	"errors"
+	"strconv"
+
+	"dengbei/registry/internal/table"
+)
+
+// Secrecy is [Classified], but it looks into every file for a table, whatever the file is called. Beside the faults that fail, it returns
+// warnings for what a person has to look at: tables that cannot be read, and secrecy marks under no heading.
+func Secrecy(ctx context.Context, t Tree, columns map[string]string) ([]Fault, error) {
+	return searchTree(ctx, t, columns, true)
+}
+
+// tableSecrecy looks at every sheet of a file if it is a table. It reports a classified one, and notes any doubt under the file's path.
+func (r *reading) tableSecrecy(i int, doubt func(code, path string, params ...string)) (bool, error) {
+	file, names := r.files[i], table.Names(r.opt.Columns)
+	named := hasTableName(file.Path) && !isSystemFile(file.Path)
+	content, err := r.tableBytes(i, func(head []byte) bool { return table.MayBeMarked(head, names) })
+	isText := table.Sniff(content) == table.Text
+	var sheets []Sheet
+	if content != nil && (!isText || table.MayBeMarked(content, names) || named && !table.IsKnownText(content)) {
+		budget := table.Budget(table.MaxMemory)
+		sheets, err = table.Read(r.ctx, content, &budget)
+	}
+	if err != nil && tableProblem(err) == "" {
+		return false, err
+	}
+	type mark struct {
+		sheet string
+		row   int
+	}
+	var doubtful *mark
+	for j := range sheets {
+		s := &sheets[j]
+		if isText && !named && !s.HasHeadings(names) { // prose, which item X-2 reads
+			continue
+		}
+		switch found, row := s.Secrecy(names); {
+		case found == table.Classified:
+			return true, nil
+		case found == table.Doubtful && doubtful == nil:
+			doubtful = &mark{s.Name, row}
+		}
+	}
+	switch {
+	case doubtful != nil:
+		doubt("secrecy_cell", file.Path, "row", strconv.Itoa(doubtful.row+1), "sheet", sheetNote(doubtful.sheet))
+	case err == nil, errors.Is(err, table.ErrNotTable) && (!named || isText):
+	case named, content == nil && errors.Is(err, table.ErrTooLarge), table.ShowsTable(content, names):
+		doubt("secrecy_table_unread", file.Path, "problem", err.Error())
+	}
+	return false, nil
+}

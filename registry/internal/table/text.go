@@ -1,0 +1,170 @@
+package table
+
+import (
+	"bytes"
+	"encoding/csv"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+
+	"dengbei/registry/typed"
+)
+
+// text reads separated values, or the markup that programs save under the name of a workbook.
+func (b *builder) text(content []byte) error {
+	text, known := typed.Decode(content)
+	var err error
+	switch head := bytes.ToLower(bytes.TrimSpace(text[:min(len(text), HeadBytes)])); {
+	case bytes.HasPrefix(head, []byte("mime-version:")) && bytes.Contains(head, []byte("x-document-type: workbook")):
+		err = ErrUnsupported
+	case !bytes.HasPrefix(head, []byte("<")) || !markupStart.Match(head):
+		err = b.separated(string(text))
+	case bytes.Contains(head, []byte("urn:schemas-microsoft-com:office:spreadsheet")) && bytes.Contains(head, []byte("workbook ")) && !bytes.Contains(head, []byte("<html")),
+		bytes.Contains(head, []byte("opendocument.spreadsheet")):
+		err = b.xmlSheets(text)
+	default:
+		err = b.html(text)
+	}
+	if err == nil && !known {
+		return ErrEncoding
+	}
+	return err
+}
+
+// MayBeSpreadsheet is false for XML that is no table to [Read].
+func MayBeSpreadsheet(content []byte) bool {
+	head, _ := typed.Decode(content[:min(len(content), HeadBytes)])
+	head = bytes.ToLower(bytes.TrimSpace(head))
+	return !markupStart.Match(head) || bytes.Contains(head, []byte("spreadsheet")) || bytes.Contains(head, []byte("<table")) || bytes.Contains(head, []byte("<html"))
+}
+
+var (
+	markupStart   = regexp.MustCompile(`^<[?!a-z]|^<[^,\t>]+>[^,\t]*<`)
+	separatorLine = regexp.MustCompile(`^"?sep=(.)"?[,;\t]*\n`)
+	blankRuns     = regexp.MustCompile(`[ \x{3000}]{2,}|\x{3000}`)
+)
+
+// separated reads CSV with any usual separator and line end. Rows are numbered as a spreadsheet shows them.
+func (b *builder) separated(text string) error {
+	text = strings.TrimRight(text, "\x00\x1A")
+	text = strings.ReplaceAll(strings.ReplaceAll(strings.ReplaceAll(text, "\r\r\n", "\n"), "\r\n", "\n"), "\r", "\n")
+	comma := separator(text)
+	if m := separatorLine.FindStringSubmatch(text); m != nil && strings.Contains(separators, m[1]) {
+		comma, text = []rune(m[1])[0], text[len(m[0]):]
+	}
+	if comma == 0 { // columns that are lined up with blanks, or a single one
+		comma, text = '\t', blankRuns.ReplaceAllString(text, "\t")
+	}
+	for line := range strings.Lines(text) { // the library would hold all cells of a row first
+		if len(line) > 1<<20 && strings.Count(line, string(comma)) > 1<<16 {
+			return errDimensions
+		}
+	}
+	c := csvReader(text, comma)
+	within := 0 // line ends inside cells, which begin no new row
+	for {
+		cells, err := c.Read()
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return damaged(err)
+		}
+		line, _ := c.FieldPos(0)
+		row := line - 1 - within
+		for i, cell := range cells {
+			breaks := strings.Count(cell, "\n")
+			if breaks > 0 && swallowsRows(cell, comma) {
+				return b.unquoted(text, comma)
+			}
+			within += breaks
+			cells[i] = unguarded(cell)
+		}
+		if err := b.setRow(row, cells); err != nil {
+			return err
+		}
+	}
+}
+
+func csvReader(text string, comma rune) *csv.Reader {
+	c := csv.NewReader(strings.NewReader(text))
+	c.Comma, c.LazyQuotes, c.FieldsPerRecord, c.ReuseRecord = comma, true, -1, true
+	c.TrimLeadingSpace = comma != '\t'
+	return c
+}
+
+// swallowsRows reports a cell that began with a quotation mark that was meant as text: each of its lines has separators, and it holds a lone
+// quotation mark or runs to the end of a line.
+func swallowsRows(cell string, comma rune) bool {
+	if !strings.Contains(cell, `"`) && !strings.HasSuffix(cell, "\n") && strings.Count(cell, string(comma)) < 3*(strings.Count(cell, "\n")+1) {
+		return false
+	}
+	lines := strings.Split(strings.TrimRight(cell, "\n"), "\n")
+	return !slices.ContainsFunc(lines, func(line string) bool { return line != "" && !strings.ContainsRune(line, comma) })
+}
+
+// unquoted reads the text again with one row on each line, so that a stray quotation mark hides no rows.
+func (b *builder) unquoted(text string, comma rune) error {
+	b.sheet.Rows = nil
+	row := 0
+	for line := range strings.Lines(text) {
+		line = strings.TrimSuffix(line, "\n")
+		cells := strings.Split(line, string(comma))
+		if strings.Contains(line, `"`) {
+			c := csvReader(line, comma)
+			c.LazyQuotes = false
+			if quoted, err := c.Read(); err == nil {
+				cells = quoted
+			}
+		}
+		for i := range cells {
+			cells[i] = unguarded(cells[i])
+		}
+		if err := b.setRow(row, cells); err != nil {
+			return err
+		}
+		row++
+	}
+	return nil
+}
+
+// unguarded removes what exports put around a value so that Excel keeps it as text: ="0001" and '0001.
+func unguarded(cell string) string {
+	if inner, ok := strings.CutPrefix(cell, `="`); ok && strings.HasSuffix(inner, `"`) {
+		return strings.ReplaceAll(inner[:len(inner)-1], `""`, `"`)
+	}
+	if len(cell) > 1 && cell[0] == '\'' && strings.IndexByte("0123456789=+-@", cell[1]) >= 0 && !strings.HasSuffix(cell, "'") {
+		return cell[1:]
+	}
+	return cell
+}
+
+const separators = ",\t;|，；"
+
+// separator returns the sign that splits the first lines into the most cells in rows of equal length, or 0. A row of headings decides.
+func separator(text string) (best rune) {
+	sample, most := text[:min(len(text), 32<<10)], 0
+	for _, comma := range separators {
+		if !strings.ContainsRune(sample, comma) {
+			continue
+		}
+		c, rowsOf, score, headings := csvReader(sample, comma), map[int]int{}, 0, 0
+		for range maxHeadingRow {
+			cells, err := c.Read()
+			if err != nil {
+				break
+			}
+			rowsOf[len(cells)]++
+			score = max(score, rowsOf[len(cells)]*rowsOf[len(cells)]*min(len(cells)-1, 8))
+			headings = max(headings, known(cells[:min(len(cells), MaxColumns)], Names(nil)))
+		}
+		if headings > 1 {
+			score += headings << 20
+		}
+		if score > most {
+			best, most = comma, score
+		}
+	}
+	return best
+}

@@ -1,0 +1,299 @@
+package table
+
+import (
+	"archive/zip"
+	"bytes"
+	"encoding/xml"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"strconv"
+	"strings"
+
+	"github.com/xuri/excelize/v2"
+)
+
+// Limits of the XML of a workbook.
+const (
+	maxFormatBytes = 1 << 10 // of a number format; Excel takes 255 characters
+	maxHeld        = 4 << 20 // elements besides rows and cells
+)
+
+// IsWorkbook reports whether a ZIP file is a workbook. One whose directory cannot be read is none.
+func IsWorkbook(r io.ReaderAt, sizeBytes int64) bool {
+	z, _ := zip.NewReader(r, sizeBytes) // it is returned with a complaint about names too
+	return z != nil && workbookIn(z) != ""
+}
+
+// workbookIn returns "xlsx", "xlsb", "ods" or "".
+func workbookIn(z *zip.Reader) string {
+	for _, f := range z.File {
+		switch name := strings.ToLower(strings.ReplaceAll(f.Name, `\`, "/")); {
+		case name == "xl/workbook.bin":
+			return "xlsb"
+		case strings.HasPrefix(name, "xl/") && strings.HasSuffix(name, ".xml") && !strings.HasPrefix(name, "xl/theme/") && strings.Contains(name, "workbook"):
+			return "xlsx"
+		case name == "mimetype":
+			if kind, err := unpack(f, 128); err == nil && bytes.Contains(kind, []byte("opendocument.spreadsheet")) {
+				return "ods"
+			}
+		}
+	}
+	return ""
+}
+
+func unpack(f *zip.File, limit uint64) ([]byte, error) {
+	if f.UncompressedSize64 > limit {
+		return nil, fmt.Errorf("%w: more than %d MB unpacked", ErrTooLarge, limit>>20)
+	}
+	r, err := f.Open()
+	if err != nil {
+		return nil, damaged(err)
+	}
+	defer r.Close()
+	b, err := io.ReadAll(r) // which fails beyond the stated size
+	if err != nil {
+		return nil, damaged(err)
+	}
+	return b, nil
+}
+
+func (b *builder) zipped(content []byte) error {
+	z, err := zip.NewReader(bytes.NewReader(content), int64(len(content)))
+	if z == nil {
+		return damaged(err)
+	}
+	switch workbookIn(z) {
+	case "":
+		return ErrNotTable
+	case "xlsb":
+		return ErrUnsupported
+	case "ods":
+		return b.openDocument(z)
+	}
+	var unpacked uint64
+	for _, f := range z.File {
+		if unpacked += min(f.UncompressedSize64, maxUnpacked+1); unpacked > maxUnpacked {
+			return fmt.Errorf("%w: more than %d MB unpacked", ErrTooLarge, maxUnpacked>>20)
+		}
+	}
+	return b.xlsx(content)
+}
+
+// xlsx takes the values of cells from the library, and what its streaming reader does not tell from a survey of the parts.
+func (b *builder) xlsx(content []byte) (err error) {
+	defer func() { // the library expects what Excel writes
+		if p := recover(); p != nil {
+			err = damaged(fmt.Errorf("%v", p))
+		}
+	}()
+	// All in memory, nothing in temporary files.
+	f, err := excelize.OpenReader(bytes.NewReader(content), excelize.Options{UnzipSizeLimit: maxUnpacked, UnzipXMLSizeLimit: maxUnpacked, RawCellValue: true})
+	if err != nil {
+		return damaged(err)
+	}
+	defer f.Close()
+	s, err := b.survey(f)
+	if err != nil {
+		return err
+	}
+	if len(f.GetSheetList()) == 0 {
+		return damaged(errors.New("it has no sheets"))
+	}
+	for _, sheet := range f.WorkBook.Sheets.Sheet {
+		part := s.parts[s.targets[sheet.ID]]
+		if part == nil {
+			return damaged(fmt.Errorf("sheet %q is missing", sheet.Name))
+		}
+		if err := b.beginSheet(sheet.Name, sheet.State != "" && sheet.State != "visible"); err != nil {
+			return err
+		}
+		b.merges = part.merges
+		if err := b.xlsxRows(f, sheet.Name); err != nil {
+			return err
+		}
+		for _, c := range part.numbers {
+			if int(c.row) >= len(b.sheet.Rows) {
+				continue
+			}
+			cells := b.sheet.Rows[c.row]
+			if n, err := strconv.ParseFloat(cellAt(cells, int(c.column)), 64); err == nil {
+				cells[c.column] = s.format(int(c.style)).text(n, s.from1904)
+			}
+		}
+	}
+	return nil
+}
+
+func (b *builder) xlsxRows(f *excelize.File, name string) error {
+	rows, err := f.Rows(name)
+	if err != nil {
+		return damaged(err)
+	}
+	defer rows.Close()
+	for row := 0; row < MaxRows && rows.Next(); row++ {
+		cells, err := rows.Columns(excelize.Options{RawCellValue: true})
+		if err != nil {
+			return damaged(err)
+		}
+		if err := b.setRow(row, cells); err != nil {
+			return err
+		}
+	}
+	if err := rows.Error(); err != nil {
+		return damaged(err)
+	}
+	return nil
+}
+
+// survey is what the parts of a workbook say besides the values of cells.
+type survey struct {
+	targets  map[string]string // relationship of the workbook → key in parts
+	parts    map[string]*part
+	formats  []numberFormat // by style
+	from1904 bool
+	held     int
+}
+
+type part struct {
+	merges  []merge
+	numbers []numberCell
+}
+
+type numberCell struct{ row, column, style int32 }
+
+func (s *survey) format(style int) numberFormat {
+	if style < 0 || style >= len(s.formats) {
+		return numberFormat{}
+	}
+	return s.formats[style]
+}
+
+// survey reads every part to its end, since the library takes a syntax error for the end of a sheet. It also refuses what would take the library
+// far more memory or time than the file has bytes.
+func (b *builder) survey(f *excelize.File) (s *survey, err error) {
+	s = &survey{targets: map[string]string{}, parts: map[string]*part{}}
+	f.Pkg.Range(func(key, content any) bool {
+		name, _ := key.(string)
+		data, _ := content.([]byte)
+		if name = strings.ToLower(name); strings.HasPrefix(name, "xl/") && (strings.HasSuffix(name, ".xml") || strings.HasSuffix(name, ".rels")) {
+			d := xml.NewDecoder(bytes.NewReader(data))
+			d.CharsetReader = f.CharsetReader
+			err = b.surveyPart(s, name, d)
+		}
+		return err == nil
+	})
+	if err != nil || f.Styles == nil || f.Styles.CellXfs == nil {
+		return s, err
+	}
+	custom := map[int]numberFormat{}
+	if f.Styles.NumFmts != nil {
+		for _, n := range f.Styles.NumFmts.NumFmt {
+			custom[n.NumFmtID] = formatOf(n.NumFmtID, n.FormatCode[:min(len(n.FormatCode), maxFormatBytes)])
+		}
+	}
+	s.formats = make([]numberFormat, len(f.Styles.CellXfs.Xf))
+	for i, xf := range f.Styles.CellXfs.Xf {
+		if xf.NumFmtID == nil {
+			continue
+		}
+		format, ok := custom[*xf.NumFmtID]
+		if !ok {
+			format = formatOf(*xf.NumFmtID, "")
+		}
+		s.formats[i] = format
+	}
+	return s, nil
+}
+
+func (b *builder) surveyPart(s *survey, name string, d *xml.Decoder) error {
+	p := &part{}
+	s.parts[name] = p
+	var (
+		row, column     = 0, 0 // from 1
+		number          *numberCell
+		inText          bool
+		depth, textSize int
+	)
+	for {
+		t, err := d.RawToken()
+		switch {
+		case err == io.EOF && depth == 0:
+			return b.ctx.Err()
+		case err != nil:
+			return damaged(fmt.Errorf("%s: %w", name, err))
+		}
+		switch t := t.(type) {
+		case xml.StartElement:
+			depth++
+			switch t.Name.Local {
+			case "row":
+				next := whole(attribute(t, "r"), row+1)
+				if next <= row || next > MaxRows { // the library would put its cells elsewhere
+					return damaged(fmt.Errorf("%s: row %d follows row %d", name, next, row))
+				}
+				row, column = next, 0
+				continue
+			case "c":
+				column, number = column+1, nil
+				if c, _, err := excelize.CellNameToCoordinates(attribute(t, "r")); err == nil {
+					column = c
+				}
+				if kind := attribute(t, "t"); (kind == "" || kind == "n") && row > 0 {
+					number = &numberCell{int32(row - 1), int32(column - 1), int32(whole(attribute(t, "s"), 0))}
+				}
+				continue
+			case "v":
+				if number != nil {
+					p.numbers, number = append(p.numbers, *number), nil
+				}
+				continue
+			case "si", "is":
+				inText, textSize = true, 0
+			case "mergeCell":
+				first, last, _ := strings.Cut(attribute(t, "ref"), ":")
+				c, top, _ := excelize.CellNameToCoordinates(first)
+				_, bottom, _ := excelize.CellNameToCoordinates(last)
+				p.merges = append(p.merges, merge{top - 1, bottom - 1, c - 1})
+			case "workbookPr":
+				s.from1904 = s.from1904 || attribute(t, "date1904") == "1" || attribute(t, "date1904") == "true"
+			case "Relationship":
+				if target := strings.ToLower(strings.ReplaceAll(attribute(t, "Target"), `\`, "/")); path.Dir(name) == "xl/_rels" {
+					if !strings.HasPrefix(target, "/") {
+						target = "/xl/" + target
+					}
+					s.targets[attribute(t, "Id")] = path.Clean(target)[1:]
+				}
+			}
+			if s.held++; s.held > maxHeld {
+				return fmt.Errorf("%w: more than %d elements", ErrTooLarge, maxHeld)
+			}
+		case xml.EndElement:
+			depth--
+			inText = inText && t.Name.Local != "si" && t.Name.Local != "is"
+		case xml.CharData:
+			// The library undoes such escapes one by one, copying the whole text.
+			if textSize += len(t) + 64*bytes.Count(t, []byte("_x")); inText && textSize > maxCellBytes {
+				return fmt.Errorf("%w: a cell of more than %d KB", ErrTooLarge, maxCellBytes>>10)
+			}
+		}
+	}
+}
+
+func attribute(e xml.StartElement, name string) string {
+	for _, a := range e.Attr {
+		if a.Name.Local == name {
+			return a.Value
+		}
+	}
+	return ""
+}
+
+// whole reads a number of rows or columns, which is never negative; otherwise stands for one that is missing or none.
+func whole(s string, otherwise int) int {
+	if n, err := strconv.ParseUint(strings.TrimSpace(s), 10, 30); err == nil {
+		return int(n)
+	}
+	return otherwise
+}

@@ -1,0 +1,102 @@
+package typed
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// Date is a day, or as much of it as is known: Day, or Month and Day, may be zero.
+type Date struct{ Year, Month, Day int }
+
+// String is "2024-03-05", "2024-03" or "2024", and "" for the zero Date.
+func (d Date) String() string {
+	switch {
+	case d.Year == 0:
+		return ""
+	case d.Month == 0:
+		return strconv.Itoa(d.Year)
+	case d.Day == 0:
+		return fmt.Sprintf("%d-%02d", d.Year, d.Month)
+	}
+	return fmt.Sprintf("%d-%02d-%02d", d.Year, d.Month, d.Day)
+}
+
+// Start returns when the day, month or year begins.
+func (d Date) Start(zone *time.Location) time.Time {
+	return time.Date(d.Year, time.Month(max(d.Month, 1)), max(d.Day, 1), 0, 0, 0, 0, zone)
+}
+
+func (d Date) valid() bool {
+	return isYear(d.Year) && d.Month <= 12 && (d.Day == 0 || d.Month > 0 && d.Start(time.UTC).Day() == d.Day)
+}
+
+func isYear(n int) bool { return n > 1000 && n <= 9999 }
+
+// maxValueBytes is more than any date, count or term takes.
+const maxValueBytes = 128
+
+var (
+	timeOfDay = regexp.MustCompile(`(?i)(?:[ T]+|(日) *)(?:上午|下午)? *[0-9]{1,2}[:时点][0-9:.分秒]* *(?:[AP]M|Z|[+-][0-9:]{2,5})?$`)
+	weekday   = regexp.MustCompile(`[ ,(]*(?:星期|周)[一二三四五六日天]\)?$`)
+	digitDate = regexp.MustCompile(`^([0-9]{4})(?:([0-9]{2})(?:([0-9]{2})(?:T?[0-2][0-9][0-5][0-9](?:[0-5][0-9])?Z?)?)?)?$`)
+	yearFirst = regexp.MustCompile(`^([0-9]{4})(?:[-/.年 ]+([0-9]{1,2})(?:[-/.月 ]+([0-9]{1,2}))?)? *(?:[年月日号.]|月份)?$`)
+	yearLast  = regexp.MustCompile(`^([0-9]{1,2})[-/.]([0-9]{1,2})[-/.]([0-9]{4})$`)
+	dateRange = regexp.MustCompile(`^(.{4,}?) *(?:[-~至到]|--) *([0-9]{4}.*)$`)
+	dateSigns = strings.NewReplacer("。", ".", "·", ".", "、", ".", "—", "-", "–", "-", `\`, "/", "□", "0", "元月", "1月", "[", "", "]", "")
+)
+
+// ParseDate reads 20240305, 2024-03-05, 2024.3.5, 2024年3月5日 or 二〇二四年三月五日, with or without a time of day. Zeros stand for an unknown
+// month or day (DA/T 18). Of a period it returns the beginning. 3/5/2024 is ambiguous and refused.
+func ParseDate(s string) (Date, bool) {
+	if len(s) > maxValueBytes {
+		return Date{}, false
+	}
+	s = strings.TrimSpace(Narrow(s))
+	if d, ok := oneDate(s); ok { // most are
+		return d, true
+	}
+	s = arabic(dateSigns.Replace(weekday.ReplaceAllString(s, "")))
+	if d, ok := oneDate(weekday.ReplaceAllString(timeOfDay.ReplaceAllString(s, "$1"), "")); ok {
+		return d, true
+	}
+	for _, layout := range []string{"2-Jan-2006", "2 Jan 2006", "2 January 2006", "Jan 2, 2006", "January 2, 2006"} {
+		if at, err := time.Parse(layout, s); err == nil && isYear(at.Year()) {
+			return Date{at.Year(), int(at.Month()), at.Day()}, true
+		}
+	}
+	if m := dateRange.FindStringSubmatch(s); m != nil {
+		if _, ok := oneDate(m[2]); ok {
+			return oneDate(m[1])
+		}
+	}
+	return Date{}, false
+}
+
+func oneDate(s string) (Date, bool) {
+	var d Date
+	if m := digitDate.FindStringSubmatch(s); m != nil {
+		d = Date{number(m[1]), number(m[2]), number(m[3])}
+	} else if m := yearFirst.FindStringSubmatch(s); m != nil {
+		d = Date{number(m[1]), number(m[2]), number(m[3])}
+	} else if m := yearLast.FindStringSubmatch(s); m != nil {
+		if a, b := number(m[1]), number(m[2]); min(a, b) > 0 && (a == b || max(a, b) > 12) {
+			d = Date{number(m[3]), min(a, b), max(a, b)}
+		}
+	}
+	if !d.valid() {
+		return Date{}, false
+	}
+	return d, true
+}
+
+// ParseYear reads 2024, 2024年, 2024年度 or 二〇二四.
+func ParseYear(s string) (int, bool) {
+	s = strings.TrimSuffix(strings.TrimSuffix(Compact(s), "度"), "年")
+	if n, ok := ParseCount(arabic(s)); ok && isYear(n) {
+		return n, true
+	}
+	return 0, false
+}
