@@ -39,6 +39,7 @@ import (
 	"dengbei/node/internal/preservation"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/render"
 	"dengbei/node/internal/reserve"
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/rollback"
@@ -105,6 +106,7 @@ type Node struct {
 	freeBytes  func() (int64, error) // on the disk of the quarantine
 	pipeline   *ingest.Pipeline
 	asks       *call.Limiter
+	renderer   *render.Renderer
 
 	// The services, from the bottom up.
 	storage      *storage.Service

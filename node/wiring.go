@@ -19,6 +19,7 @@ import (
 	"dengbei/node/internal/preservation"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/render"
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/storage"
 	"dengbei/node/links"
@@ -51,6 +52,8 @@ func (n *Node) assemble(onClose func(func() error)) (err error) {
 		return err
 	}
 	onClose(n.catalogue.Close)
+	n.renderer = render.New(render.Config(n.cfg.Viewer))
+	onClose(n.renderer.Close)
 	n.links, err = links.Open(n.cfg.Path("paused-links.json"), n.cfg.Links)
 	return err
 }

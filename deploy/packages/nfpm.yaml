@@ -21,6 +21,6 @@ scripts:
   postinstall: deploy/packages/installed.sh
   preremove: deploy/packages/removing.sh
 overrides:
-  deb: {depends: [passwd]}
-  rpm: {depends: [/usr/sbin/useradd]}
+  deb: {depends: [passwd], recommends: [fonts-wqy-microhei], suggests: [fonts-arphic-uming, fonts-arphic-ukai, tesseract-ocr-chi-sim]}
+  rpm: {depends: [/usr/sbin/useradd], recommends: [wqy-microhei-fonts]}
 rpm: {buildhost: dengbei}

@@ -14,7 +14,7 @@ import (
 // sees the node itself.
 func nodeLayers() []string {
 	return []string{
-		"incident", "job", "datadir", "call", "inspection", "reserve", "rollback", "keyring", "approval", "ledger",
+		"incident", "job", "datadir", "call", "inspection", "render", "reserve", "rollback", "keyring", "approval", "ledger",
 		"storage", "checkpoint", "cluster", "integrity", "offsite", "records", "retrieval", "ingest", "preservation", "recovery",
 		"replica",
 		"fixture", // last, for only tests use it
@@ -35,6 +35,12 @@ func nodeArrows() map[string][]string {
 		table[name] = slices.Clone(allowed)
 		allowed = append(allowed, name)
 	}
+	// The parts of the render worker read files and know nothing of the node.
+	const render = "node/internal/render"
+	table[render] = []string{render + "/document"}
+	table[render+"/document"] = []string{render + "/fonts", render + "/ofd", "registry/..."}
+	table[render+"/ofd"] = []string{render + "/fonts", "registry/..."}
+	table[render+"/fonts"] = nil
 	return table
 }
 

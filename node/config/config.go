@@ -143,6 +143,9 @@ type Config struct {
 	// Inspection says what is looked at in deliveries, and with what.
 	Inspection Inspection `yaml:"inspection"`
 
+	// Viewer says how files are displayed, and how their text is read for search.
+	Viewer Viewer `yaml:"viewer"`
+
 	// ScrubEvery is how often the node reads every file of its repositories, and of those that it holds for others, to find and replace what the disk has
 	// spoilt. It takes up to half of the time for that, and reads no faster than it has to, or than scrub_rate. Default 720h; 0 = never.
 	ScrubEvery time.Duration `yaml:"scrub_every"`
@@ -391,6 +394,7 @@ func Default() Config {
 		AutomaticVerification: true,
 		TimeStamps:            TimeStamps{Every: time.Hour, RenewBefore: 90 * 24 * time.Hour},
 		Traces:                Traces{Percent: 1},
+		Viewer:                Viewer{Timeout: 30 * time.Second, MemoryBytes: 1 << 30},
 		ScrubEvery:            30 * 24 * time.Hour,
 		ScrubRate:             8 << 20,
 		AuditEvery:            24 * time.Hour,
@@ -512,7 +516,7 @@ func (c *Config) Validate() error {
 	}
 	return cmp.Or(below("carriers", c.Carriers.validate()), below("accounts", c.Accounts.validate()), below("preservation", c.Preservation.validate()),
 		below("time_stamps", c.TimeStamps.validate()), below("notifications", c.Notifications.validate()), below("traces", c.Traces.validate()),
-		below("inspection", c.Inspection.validate()))
+		below("inspection", c.Inspection.validate()), below("viewer", c.Viewer.validate()))
 }
 
 // Traces says where OpenTelemetry spans go.

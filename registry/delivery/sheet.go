@@ -19,6 +19,12 @@ type Sheet = table.Sheet
 // MaxTableBytes is the largest file that [Sheets] reads.
 const MaxTableBytes = table.MaxBytes
 
+// Errors of [Sheets] for a table that is not damaged.
+var (
+	ErrTableEncrypted = table.ErrEncrypted
+	ErrTableTooLarge  = table.ErrTooLarge
+)
+
 // Sheets returns the sheets of a table that are not empty, hidden ones too. It knows XLSX, XLS, WPS .et, OpenDocument, dBASE, HTML, XML and
 // separated text by their content. A date cell reads 2024-03-05. The error says why a file cannot be read.
 func Sheets(ctx context.Context, content []byte) ([]Sheet, error) {

@@ -1,0 +1,38 @@
+package config
+
+import "time"
+
+// Viewer is how the node draws pages of files and reads their text. Both happen in worker processes, one for each job.
+type Viewer struct {
+	// Timeout is how long one page may take. Default 30s, at least 1s.
+	Timeout time.Duration `yaml:"timeout"`
+
+	// MemoryBytes is how much memory a worker may use. Default 1 GiB, at least 512 MiB.
+	MemoryBytes int64 `yaml:"memory_bytes"`
+
+	// CacheDir keeps the compiled PDF engine, which saves some seconds whenever a worker starts. It may be deleted at any time, and nobody
+	// else may be able to write to it. Default: /var/cache/dengbei under systemd, otherwise ~/.cache/dengbei.
+	CacheDir string `yaml:"cache_dir" is:"path"`
+
+	// FontDir is searched for Chinese fonts beside /usr/share/fonts. Default /usr/local/share/fonts.
+	FontDir string `yaml:"font_dir" is:"path"`
+
+	// Tesseract is the program that reads the text of scans, such as /usr/bin/tesseract. It needs the language chi_sim. Empty (default): scans
+	// have no text.
+	Tesseract string `yaml:"tesseract"`
+
+	// LibreOffice is the program that turns Word and PowerPoint files into pages, such as /usr/bin/soffice. It runs as the node's user, so keep
+	// it up to date. Empty (default): they are displayed as text.
+	LibreOffice string `yaml:"libreoffice"`
+}
+
+// validate accepts zero, which stands for the default.
+func (v Viewer) validate() error {
+	switch {
+	case v.Timeout != 0 && v.Timeout < time.Second:
+		return invalid("timeout", "timeout %s, want at least 1s", v.Timeout)
+	case v.MemoryBytes != 0 && v.MemoryBytes < 512<<20:
+		return invalid("memory_bytes", "memory_bytes %d, want at least 512 MiB", v.MemoryBytes)
+	}
+	return nil
+}

@@ -1,0 +1,149 @@
+package document
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"strings"
+	"unicode/utf16"
+
+	"github.com/richardlehane/mscfb"
+	"golang.org/x/text/encoding/charmap"
+)
+
+// readCompound reads the binary formats of Word, Excel and PowerPoint, which WPS Office writes too. An offset that points outside its
+// stream panics, which the engine reports as damage.
+func readCompound(f File) (*flow, error) {
+	c, err := mscfb.New(f.Content)
+	if err != nil {
+		return nil, err
+	}
+	streams := map[string]*mscfb.File{}
+	for _, entry := range c.File {
+		if len(entry.Path) == 0 { // not of an embedded object
+			streams[entry.Name] = entry
+		}
+	}
+	read := func(name string) ([]byte, error) {
+		if streams[name] == nil {
+			return nil, fmt.Errorf("stream %s is missing", name)
+		}
+		return readWhole(streams[name], streams[name].Size)
+	}
+	switch {
+	case streams["EncryptedPackage"] != nil:
+		if content, err := readSheets(f); err == nil { // a workbook that is only protected against changes
+			return content, nil
+		}
+		return nil, ErrEncrypted
+	case streams["EncryptedSummary"] != nil:
+		return nil, ErrEncrypted
+	case streams["WordDocument"] != nil:
+		text, err := wordText(read)
+		return officeText(text), err
+	case streams["Workbook"] != nil, streams["Book"] != nil:
+		return readSheets(f)
+	case streams["PowerPoint Document"] != nil:
+		records, err := read("PowerPoint Document")
+		return officeText(slideText(records)), err
+	}
+	return nil, ErrUnsupported
+}
+
+// wordText follows the piece table: MS-DOC 2.4.1.
+func wordText(read func(stream string) ([]byte, error)) (string, error) {
+	const (
+		word97                 = 0xC0
+		encrypted, secondTable = 0x0100, 0x0200
+		clxField               = 0x01A2
+		compressed             = 1 << 30
+	)
+	le := binary.LittleEndian
+	doc, err := read("WordDocument")
+	if err != nil {
+		return "", err
+	}
+	flags, tableName := le.Uint16(doc[10:]), "0Table"
+	switch {
+	case flags&encrypted != 0:
+		return "", ErrEncrypted
+	case le.Uint16(doc[2:]) < word97:
+		return "", fmt.Errorf("%w: Word 95 or older", ErrUnsupported)
+	case flags&secondTable != 0:
+		tableName = "1Table"
+	}
+	table, err := read(tableName)
+	if err != nil {
+		return "", err
+	}
+	clx := table[le.Uint32(doc[clxField:]):]
+	for clx[0] == 1 { // formatting
+		clx = clx[3+int(le.Uint16(clx[1:])):]
+	}
+	if clx[0] != 2 {
+		return "", errors.New("the piece table is missing")
+	}
+	count, plc := (int(le.Uint32(clx[1:]))-4)/12, clx[5:]
+	var text strings.Builder
+	for i := 0; i < count && text.Len() <= 2*maxShownBytes; i++ {
+		chars := int(le.Uint32(plc[4*i+4:]) - le.Uint32(plc[4*i:]))
+		if at := int(le.Uint32(plc[4*(count+1)+8*i+2:])); at&compressed != 0 {
+			text.WriteString(fromWindows1252(doc[(at-compressed)/2:][:chars]))
+		} else {
+			text.WriteString(fromUTF16(doc[at:][:2*chars]))
+		}
+	}
+	return withoutWordMarks(text.String()), nil
+}
+
+// withoutWordMarks drops the instructions of fields and turns the marks of paragraphs and cells into white space.
+func withoutWordMarks(text string) string {
+	const cellEnd, fieldBegin, fieldResult, fieldEnd = "\x07", 0x13, 0x14, 0x15
+	instruction := false
+	return strings.Map(func(r rune) rune {
+		switch {
+		case r == fieldBegin, r == fieldResult, r == fieldEnd:
+			instruction = r == fieldBegin
+		case instruction:
+		case r == '\r', r == '\v', r == '\f':
+			return '\n'
+		case r >= ' ', r == '\t':
+			return r
+		}
+		return -1
+	}, strings.NewReplacer(cellEnd+cellEnd, "\r", cellEnd, "\t").Replace(text))
+}
+
+// slideText collects the text atoms of MS-PPT, except those of master slides.
+func slideText(records []byte) string {
+	const headerBytes, mainMaster, textChars, textBytes = 8, 0x03F8, 0x0FA0, 0x0FA8
+	var text strings.Builder
+	for len(records) >= headerBytes {
+		container, kind := records[0]&0x0F == 0x0F, binary.LittleEndian.Uint16(records[2:])
+		size := min(int(binary.LittleEndian.Uint32(records[4:])), len(records)-headerBytes)
+		records = records[headerBytes:]
+		switch {
+		case container && kind != mainMaster:
+			continue // its records follow
+		case kind == textChars:
+			text.WriteString(fromUTF16(records[:size]) + "\r")
+		case kind == textBytes:
+			text.WriteString(fromWindows1252(records[:size]) + "\r")
+		}
+		records = records[size:]
+	}
+	return withoutWordMarks(text.String())
+}
+
+func fromUTF16(b []byte) string {
+	units := make([]uint16, len(b)/2)
+	for i := range units {
+		units[i] = binary.LittleEndian.Uint16(b[2*i:])
+	}
+	return string(utf16.Decode(units))
+}
+
+func fromWindows1252(b []byte) string {
+	text, _ := charmap.Windows1252.NewDecoder().Bytes(b) // every byte decodes
+	return string(text)
+}

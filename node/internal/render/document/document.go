@@ -1,0 +1,292 @@
+// Package document reads the formats that the viewer displays. Except for [Detect] and [PlainText], it trusts a file to end and to fit into
+// memory, so it belongs in the worker process of package render.
+package document
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"image"
+	"image/jpeg"
+	"io"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/klippa-app/go-pdfium"
+
+	"dengbei/node/internal/render/fonts"
+)
+
+// Errors that describe a file; see package render.
+var (
+	ErrUnsupported = errors.New("this format cannot be displayed")
+	ErrDamaged     = errors.New("the file is damaged")
+	ErrEncrypted   = errors.New("the file is protected by a password")
+	ErrLimit       = errors.New("the file exceeds the viewer's limits")
+	ErrNoPage      = errors.New("the file has no such page")
+)
+
+// errSetup marks a failure of this machine, which says nothing about the file.
+var errSetup = errors.New("check the viewer section of the configuration")
+
+const (
+	// MaxTextBytes bounds extracted text: some 350,000 Chinese characters.
+	MaxTextBytes = 1 << 20
+
+	maxShownBytes = 8 << 20   // of text that is laid out as pages
+	maxWholeBytes = 128 << 20 // of a file or a part of one that must be in memory
+	maxJPEGBytes  = 3 << 20   // fits into a gRPC message
+	pagePixels    = 1754      // the longer side: A4 at 150 dpi
+	ocrPixels     = 3508      // A4 at 300 dpi
+	maxOCRPages   = 100
+	maxTextTime   = 20 * time.Minute // then the text found so far is the result
+)
+
+// Config is what an [Engine] works with.
+type Config struct {
+	Timeout                time.Duration // for one page
+	MemoryBytes            int64
+	CacheDir, TempDir      string
+	FontDirs               [2]string // PDFium looks in two
+	Tesseract, LibreOffice string
+	Step                   func(limit time.Duration) // announces a step that has its own time limit
+}
+
+// Engine reads one file at a time. It loads fonts and the PDF engine when they are first needed.
+type Engine struct {
+	cfg       Config
+	fontSet   *fonts.Set
+	pdfPool   pdfium.Pool
+	pdf       pdfium.Pdfium
+	converted conversion
+}
+
+// NewEngine returns an engine.
+func NewEngine(c Config) *Engine { return &Engine{cfg: c} }
+
+func (e *Engine) fonts() *fonts.Set {
+	if e.fontSet == nil {
+		e.fontSet = fonts.Load(e.cfg.FontDirs[:])
+	}
+	return e.fontSet
+}
+
+// File is a file of a known kind.
+type File struct {
+	Name    string
+	Kind    Kind
+	Content *io.SectionReader
+}
+
+// Notes says how a page differs from the original.
+type Notes struct {
+	TextOnly    bool // an Office file without its layout and pictures
+	Truncated   bool // the pages end before the file does
+	FontMissing bool // no Chinese font is installed
+	Incomplete  bool // something on the page could not be drawn
+}
+
+// Page is one page with its watermark.
+type Page struct {
+	JPEG  []byte
+	Pages int
+	Notes Notes
+}
+
+// document is an open file. Pages count from 0.
+type document interface {
+	pages() int
+	// draw returns a page whose longer side has about so many pixels.
+	draw(page, pixels int, notes *Notes) (*image.RGBA, error)
+	text(page int) (string, error)
+	close()
+}
+
+// flow is a file without pages of its own: running text, or tables.
+type flow struct {
+	text   string
+	sheets []sheet
+	notes  Notes
+}
+
+// open returns either a document or a flow.
+func (e *Engine) open(f File) (document, *flow, error) {
+	var doc document
+	var content *flow
+	var err error
+	switch f.Kind {
+	case PDF:
+		doc, err = e.openPDF(f.Content)
+	case Image:
+		doc = picture{f.Content}
+	case TIFF:
+		doc, err = openTIFF(f.Content)
+	case Delimited:
+		if content, err = readSheets(f); err == nil {
+			break
+		}
+		fallthrough // it is text in any case
+	case Plain:
+		content = &flow{}
+		content.text, content.notes.Truncated, err = PlainText(f.Content, f.Content.Size(), maxShownBytes)
+	case Workbook:
+		content, err = readSheets(f)
+	case Zipped:
+		doc, content, err = e.openZipped(f)
+	case Compound:
+		content, err = readCompound(f)
+	case RTF:
+		content, err = readRTF(f.Content)
+	default:
+		err = ErrUnsupported
+	}
+	return doc, content, err
+}
+
+// Page draws a page, counted from 1.
+func (e *Engine) Page(f File, number int, large bool, watermark string) (page Page, err error) {
+	defer blame(&err)
+	doc, err := e.paginate(f, &page.Notes)
+	if err != nil {
+		return page, err
+	}
+	defer doc.close()
+	if page.Pages = doc.pages(); page.Pages == 0 {
+		return page, errors.New("it has no pages")
+	}
+	if number < 1 || number > page.Pages {
+		return page, ErrNoPage
+	}
+	pixels := pagePixels
+	if large {
+		pixels *= 2
+	}
+	img, err := doc.draw(number-1, pixels, &page.Notes)
+	if err != nil {
+		return page, err
+	}
+	img = e.watermark(img, watermark)
+	page.Notes.FontMissing = page.Notes.FontMissing || e.fonts().Lacks(watermark)
+	page.JPEG, err = encode(img)
+	return page, err
+}
+
+func (e *Engine) paginate(f File, notes *Notes) (document, error) {
+	doc, content, err := e.open(f)
+	if err != nil || content == nil {
+		return doc, err
+	}
+	if content.notes.TextOnly && e.cfg.LibreOffice != "" {
+		// The text is still worth showing if the conversion fails, and the page says that it is only the text.
+		if doc, err := e.convert(f); err == nil {
+			return doc, nil
+		}
+	}
+	*notes = content.notes
+	if content.sheets != nil {
+		return layOutSheets(e.fonts(), content.sheets), nil
+	}
+	return layOutText(e.fonts(), content.text), nil
+}
+
+func encode(img *image.RGBA) ([]byte, error) {
+	var b bytes.Buffer
+	for _, quality := range []int{85, 50, 15} {
+		b.Reset()
+		if err := jpeg.Encode(&b, img, &jpeg.Options{Quality: quality}); err != nil || b.Len() <= maxJPEGBytes {
+			return b.Bytes(), err
+		}
+	}
+	return nil, fmt.Errorf("%w: the page has too much detail", ErrLimit)
+}
+
+// Text returns the text of a file. Pages without text go through Tesseract if it is configured.
+func (e *Engine) Text(f File) (_ string, err error) {
+	defer blame(&err)
+	doc, content, err := e.open(f)
+	switch {
+	case errors.Is(err, ErrUnsupported):
+		return "", nil
+	case err != nil:
+		return "", err
+	case content != nil:
+		return clip(content.text+sheetText(content.sheets), MaxTextBytes), nil
+	}
+	defer doc.close()
+	var all strings.Builder
+	var failure error
+	began, recognised := time.Now(), 0
+	for page := 0; page < doc.pages() && all.Len() < MaxTextBytes && time.Since(began) < maxTextTime; page++ {
+		e.cfg.Step(e.cfg.Timeout)
+		text, err := doc.text(page)
+		if err == nil && e.cfg.Tesseract != "" && looksScanned(text) && recognised < maxOCRPages {
+			var more string
+			more, err = e.recognise(doc, page)
+			text, recognised = text+"\n"+more, recognised+1
+		}
+		if errors.Is(err, errSetup) {
+			return "", err
+		}
+		if err != nil { // the other pages are still worth finding
+			failure = err
+		}
+		if text = strings.TrimSpace(text); text != "" {
+			all.WriteString(joinLines(text) + "\n")
+		}
+	}
+	if all.Len() == 0 {
+		return "", failure
+	}
+	return clip(all.String(), MaxTextBytes), nil
+}
+
+// joinLines removes the line breaks that fall within Chinese running text, where they may split a word or a name.
+func joinLines(text string) string {
+	const fullLine = 16 // characters; a shorter line is a heading or ends a paragraph
+	var out strings.Builder
+	previous := ""
+	for line := range strings.Lines(text) {
+		line = strings.TrimRight(line, " \r\n")
+		last, _ := utf8.DecodeLastRuneInString(previous)
+		first, _ := utf8.DecodeRuneInString(line)
+		if out.Len() > 0 && (utf8.RuneCountInString(previous) < fullLine || !unicode.Is(unicode.Han, last) || !unicode.Is(unicode.Han, first)) {
+			out.WriteByte('\n')
+		}
+		out.WriteString(line)
+		previous = line
+	}
+	return out.String()
+}
+
+// blame turns a panic into an error, and counts an error without a known cause as damage.
+func blame(err *error) {
+	if p := recover(); p != nil {
+		*err = fmt.Errorf("%v", p)
+	}
+	for _, known := range []error{nil, ErrUnsupported, ErrDamaged, ErrEncrypted, ErrLimit, ErrNoPage, errSetup} {
+		if errors.Is(*err, known) {
+			return
+		}
+	}
+	*err = fmt.Errorf("%w: %w", ErrDamaged, *err)
+}
+
+// clip returns at most so many bytes of text, as valid UTF-8 without space around it.
+func clip(text string, maxBytes int) string {
+	return strings.TrimSpace(strings.ToValidUTF8(text[:min(len(text), maxBytes)], ""))
+}
+
+// readWhole reads what must be in memory at once.
+func readWhole(r io.Reader, sizeBytes int64) ([]byte, error) {
+	if sizeBytes < 0 || sizeBytes > maxWholeBytes {
+		return nil, fmt.Errorf("%w: more than %d MiB", ErrLimit, maxWholeBytes>>20)
+	}
+	b := make([]byte, sizeBytes)
+	_, err := io.ReadFull(r, b)
+	return b, err
+}
+
+// fromStart returns a reader of all of r with a position of its own.
+func fromStart(r *io.SectionReader) *io.SectionReader { return io.NewSectionReader(r, 0, r.Size()) }

@@ -1,0 +1,139 @@
+package document
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"image"
+	"image/draw"
+	_ "image/gif" // for image.Decode
+	_ "image/png" // likewise
+	"io"
+
+	_ "golang.org/x/image/bmp" // likewise
+)
+
+// maxImagePixels is more than A0 at 300 dpi.
+const maxImagePixels = 150_000_000
+
+func checkSize(c image.Config) error {
+	if c.Width <= 0 || c.Height <= 0 {
+		return fmt.Errorf("an image of %d by %d pixels", c.Width, c.Height)
+	}
+	if int64(c.Width)*int64(c.Height) > maxImagePixels {
+		return fmt.Errorf("%w: an image of %d by %d pixels", ErrLimit, c.Width, c.Height)
+	}
+	return nil
+}
+
+func decodeImage(content *io.SectionReader) (image.Image, error) {
+	c, _, err := image.DecodeConfig(bufio.NewReader(fromStart(content)))
+	if err == nil {
+		err = checkSize(c)
+	}
+	if err != nil {
+		return nil, err
+	}
+	img, _, err := image.Decode(bufio.NewReader(fromStart(content)))
+	return img, err
+}
+
+// picture is a file with one image.
+type picture struct{ content *io.SectionReader }
+
+func (picture) pages() int               { return 1 }
+func (picture) text(int) (string, error) { return "", nil }
+func (picture) close()                   {}
+
+func (p picture) draw(_, pixels int, _ *Notes) (*image.RGBA, error) {
+	img, err := decodeImage(p.content)
+	if err != nil {
+		return nil, err
+	}
+	return orient(shrink(img, pixels), exifOrientation(p.content)), nil
+}
+
+// exifOrientation returns how a camera was held, or 0.
+func exifOrientation(jpeg *io.SectionReader) uint32 {
+	const app1, startOfScan = 0xE1, 0xDA
+	var head [10]byte
+	for at := int64(2); ; at += 2 + int64(binary.BigEndian.Uint16(head[2:])) {
+		if _, err := jpeg.ReadAt(head[:], at); err != nil || head[0] != 0xFF || head[1] == startOfScan {
+			return 0
+		}
+		if head[1] == app1 && bytes.HasPrefix(head[4:], []byte("Exif")) {
+			exif, err := openTIFF(io.NewSectionReader(jpeg, at+int64(len(head)), 1<<16))
+			if err != nil || len(exif.directories) == 0 {
+				return 0
+			}
+			return exif.directories[0].tags[tagOrientation]
+		}
+	}
+}
+
+func blank(width, height int) *image.RGBA {
+	img := image.NewRGBA(image.Rect(0, 0, width, height))
+	draw.Draw(img, img.Rect, image.White, image.Point{}, draw.Src)
+	return img
+}
+
+// shrink puts src on white and averages squares of pixels, so that the longer side has at most one and a half times so many. Unlike a
+// general scaler it needs memory for one row only.
+func shrink(src image.Image, pixels int) *image.RGBA {
+	b := src.Bounds()
+	limit := pixels * 3 / 2
+	factor := (max(b.Dx(), b.Dy()) + limit - 1) / limit
+	dst := blank((b.Dx()+factor-1)/factor, (b.Dy()+factor-1)/factor)
+	row, sums := blank(b.Dx(), 1), make([]int, dst.Stride)
+	for y := range dst.Rect.Dy() {
+		clear(sums)
+		rows := min(factor, b.Dy()-y*factor)
+		for i := range rows {
+			draw.Draw(row, row.Rect, image.White, image.Point{}, draw.Src)
+			draw.Draw(row, row.Rect, src, b.Min.Add(image.Pt(0, y*factor+i)), draw.Over)
+			for x := range b.Dx() {
+				sum, pixel := sums[x/factor*4:][:4], row.Pix[x*4:][:4]
+				sum[0], sum[1], sum[2] = sum[0]+int(pixel[0]), sum[1]+int(pixel[1]), sum[2]+int(pixel[2])
+			}
+		}
+		for x := range dst.Rect.Dx() {
+			count := rows * min(factor, b.Dx()-x*factor)
+			for c := range 3 {
+				dst.Pix[y*dst.Stride+x*4+c] = uint8(sums[x*4+c] / count)
+			}
+		}
+	}
+	return dst
+}
+
+// orient turns and mirrors an image as TIFF's Orientation tag says.
+func orient(src *image.RGBA, orientation uint32) *image.RGBA {
+	if orientation < 2 || orientation > 8 {
+		return src
+	}
+	transposed := orientation >= 5
+	flipX := orientation == 2 || orientation == 3 || orientation == 6 || orientation == 7
+	flipY := orientation == 3 || orientation == 4 || orientation == 7 || orientation == 8
+	w, h := src.Rect.Dx(), src.Rect.Dy()
+	if transposed {
+		w, h = h, w
+	}
+	dst := image.NewRGBA(image.Rect(0, 0, w, h))
+	for y := range h {
+		for x := range w {
+			sx, sy := x, y
+			if flipX {
+				sx = w - 1 - x
+			}
+			if flipY {
+				sy = h - 1 - y
+			}
+			if transposed {
+				sx, sy = sy, sx
+			}
+			dst.SetRGBA(x, y, src.RGBAAt(sx, sy))
+		}
+	}
+	return dst
+}

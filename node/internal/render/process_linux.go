@@ -1,0 +1,31 @@
+package render
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"syscall"
+)
+
+// executable is the running program, even after an upgrade has replaced its file.
+func executable() (string, error) { return "/proc/self/exe", nil }
+
+// isolate gives the worker and the programs that it runs a process group, and ends it when the node dies.
+func isolate(cmd *exec.Cmd) {
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
+}
+
+func killGroup(p *os.Process) {
+	_ = syscall.Kill(-p.Pid, syscall.SIGKILL) // it may have ended already
+}
+
+// memoryOf returns the resident memory of a process that is not backed by files, or 0 if it is unknown. See proc_pid_statm(5).
+//
+// It is polled, because a resource limit does not hold for Go: the runtime reserves its heap beforehand.
+func memoryOf(p *os.Process) int64 {
+	var size, resident, shared int64
+	if statm, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.Pid)); err == nil {
+		_, _ = fmt.Sscan(string(statm), &size, &resident, &shared)
+	}
+	return (resident - shared) * int64(os.Getpagesize())
+}

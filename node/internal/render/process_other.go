@@ -1,0 +1,19 @@
+//go:build !linux
+
+package render
+
+import (
+	"os"
+	"os/exec"
+)
+
+func executable() (string, error) { return os.Executable() }
+
+func isolate(*exec.Cmd) {}
+
+func killGroup(p *os.Process) {
+	_ = p.Kill() // it may have ended already
+}
+
+// memoryOf is unknown outside Linux, where only the limits on image size and on the PDF engine's memory apply.
+func memoryOf(*os.Process) int64 { return 0 }

@@ -1,0 +1,71 @@
+package render
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"dengbei/node/internal/render/document"
+)
+
+// The parent and the worker exchange gob values on the worker's standard input and output. The parent sends its Config once, and then a
+// request for each file. The worker answers with messages, of which the last has the result.
+
+// blockBytes is the unit in which the worker reads a file.
+const blockBytes = 256 << 10
+
+type request struct {
+	Name      string
+	Kind      document.Kind
+	SizeBytes int64
+	View      *View // nil asks for the text
+}
+
+// message has one of its fields set.
+type message struct {
+	Read   *read         // the parent answers with the block's bytes
+	Step   time.Duration // a new step begins, which may take so long
+	Result *result
+}
+
+type read struct{ Block int64 }
+
+type result struct {
+	Text    string
+	Page    Page
+	Failure string
+	Cause   int // of Failure: an index into causes, from 1; 0 if the file is not the cause
+}
+
+func causes() []error {
+	return []error{ErrUnsupported, ErrEncrypted, ErrLimit, ErrNoPage, ErrDamaged}
+}
+
+func (r *result) fail(err error) {
+	r.Failure = err.Error()
+	for i, cause := range causes() {
+		if errors.Is(err, cause) {
+			r.Cause = i + 1
+			return
+		}
+	}
+}
+
+func (r *result) err() error {
+	switch {
+	case r.Failure == "":
+		return nil
+	case r.Cause < 1 || r.Cause > len(causes()):
+		return fmt.Errorf("render worker: %.300s", r.Failure)
+	}
+	return fileError{fmt.Sprintf("%.300s", r.Failure), causes()[r.Cause-1]}
+}
+
+// fileError is an error of the worker, whose text already names the cause.
+type fileError struct {
+	text  string
+	cause error
+}
+
+func (e fileError) Error() string { return e.text }
+func (e fileError) Unwrap() error { return e.cause }

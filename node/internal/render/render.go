@@ -1,0 +1,125 @@
+// Package render draws pages of submitted files and extracts their text.
+//
+// Files are untrusted, so they are parsed in a worker process with limits on time and memory. The worker is the running executable, started
+// again with an environment mark. It starts on first use, serves one file after another, and is replaced after a crash or a limit. It reads a
+// file through its parent, and only the parts that it needs.
+//
+// The package does not decide who may see a file.
+package render
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"dengbei/node/internal/render/document"
+)
+
+// Errors that describe a file. Trying again gives the same result. Any other error is that of the context, of reading the content, or of
+// starting the worker.
+var (
+	// ErrUnsupported is returned for a format that cannot be displayed.
+	ErrUnsupported = document.ErrUnsupported
+	// ErrDamaged is returned for a file that cannot be read as what it claims to be, or that crashes the worker.
+	ErrDamaged = document.ErrDamaged
+	// ErrEncrypted is returned for a file that needs a password.
+	ErrEncrypted = document.ErrEncrypted
+	// ErrLimit is returned for a file that needs more time or memory than the worker has.
+	ErrLimit = document.ErrLimit
+	// ErrNoPage is returned for a page that the file does not have.
+	ErrNoPage = document.ErrNoPage
+)
+
+// MaxTextBytes bounds the result of [Renderer.Text].
+const MaxTextBytes = document.MaxTextBytes
+
+// Config sets up a [Renderer]. The zero value works.
+type Config struct {
+	Timeout     time.Duration // for one page; default 30 s
+	MemoryBytes int64         // of one worker; default 1 GiB
+	CacheDir    string        // for the compiled PDF engine; default: the service's or the user's cache directory
+	FontDir     string        // searched beside /usr/share/fonts; default /usr/local/share/fonts
+	Tesseract   string        // the program; empty: scans have no text
+	LibreOffice string        // the program; empty: Office files are displayed as text
+}
+
+// Renderer draws pages and extracts text. It is safe for concurrent use.
+type Renderer struct {
+	cfg Config
+	// Separate workers, so that a person never waits behind background indexing.
+	pages, texts *worker
+}
+
+// New returns a renderer. It starts no process yet.
+func New(c Config) *Renderer {
+	c.Timeout = cmp.Or(c.Timeout, 30*time.Second)
+	c.MemoryBytes = cmp.Or(c.MemoryBytes, 1<<30)
+	c.CacheDir = cmp.Or(c.CacheDir, defaultCacheDir())
+	c.FontDir = cmp.Or(c.FontDir, "/usr/local/share/fonts")
+	return &Renderer{cfg: c, pages: newWorker(c), texts: newWorker(c)}
+}
+
+func defaultCacheDir() string {
+	if dir := os.Getenv("CACHE_DIRECTORY"); dir != "" { // set by systemd
+		return dir
+	}
+	dir, err := os.UserCacheDir()
+	if err != nil {
+		return ""
+	}
+	return filepath.Join(dir, "dengbei")
+}
+
+// Close ends the workers. Calls under way and later calls fail.
+func (r *Renderer) Close() error {
+	r.pages.close()
+	r.texts.close()
+	return nil
+}
+
+// Text returns the text of a file as valid UTF-8, cut at [MaxTextBytes]. It returns "" and nil if the file has no text, which includes
+// unsupported formats and, without Tesseract, scans. Plain text needs no process.
+func (r *Renderer) Text(ctx context.Context, name string, content io.ReaderAt, size int64) (string, error) {
+	kind, err := document.Detect(name, content, size)
+	switch {
+	case err != nil:
+		return "", err
+	case kind == document.Plain, kind == document.Delimited:
+		text, _, err := document.PlainText(content, size, MaxTextBytes)
+		return text, err
+	case kind == document.Unknown, kind.IsImage() && r.cfg.Tesseract == "":
+		return "", nil
+	}
+	res, err := r.texts.do(ctx, request{Name: name, Kind: kind, SizeBytes: size}, content)
+	return res.Text, err
+}
+
+// View says which page to draw, and how.
+type View struct {
+	Page      int    // from 1
+	Large     bool   // twice the resolution
+	Watermark string // repeated across the page
+}
+
+// Page is one page of a file.
+type Page struct {
+	JPEG  []byte
+	Pages int // of the file
+	Notes document.Notes
+}
+
+// Page draws one page of a file. With [ErrNoPage], Pages is set.
+func (r *Renderer) Page(ctx context.Context, name string, content io.ReaderAt, size int64, v View) (Page, error) {
+	kind, err := document.Detect(name, content, size)
+	switch {
+	case err != nil:
+		return Page{}, err
+	case kind == document.Unknown:
+		return Page{}, ErrUnsupported
+	}
+	res, err := r.pages.do(ctx, request{Name: name, Kind: kind, SizeBytes: size, View: &v}, content)
+	return res.Page, err
+}
