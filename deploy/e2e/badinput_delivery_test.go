@@ -286,7 +286,7 @@ func badAnnouncements(t *testing.T, b *badNetwork) {
 		{"absolute path", `/etc/passwd`, []string{"rule X-7 path safety", `"/etc/passwd": absolute path`, "relative to the delivery folder"}},
 		{"drive", `C:/x`, []string{"rule X-7 path safety", `"C:/x": absolute path`, "relative to the delivery folder"}},
 		{"NUL", `a\u0000b`, []string{"rule X-7 path safety", `"a\x00b"`, "NUL byte", "rename the file"}},
-		{"256 bytes", strings.Repeat("x", 256), []string{"rule X-7 path safety", "256 bytes, the limit is 255", "shorten the name"}},
+		{"256 bytes", strings.Repeat("x", 256), []string{"rule X-7 path safety", "256 characters, the limit is 255", "shorten the name"}},
 		{"backslash", `..\\x`, []string{"rule X-7 path safety", "contains a backslash", "rename the file"}},
 		{"empty path", ``, []string{"rule X-7 path safety", "empty path", "give every file a name"}},
 	} {

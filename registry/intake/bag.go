@@ -21,6 +21,7 @@ const (
 	BagManifestSM3    = "manifest-sm3.txt"
 	BagRecord         = "dengbei/record.json"
 	BagCodes          = "dengbei/codes.txt" // see [Quarantine.PutCodes]
+	BagNames          = "dengbei/names.txt" // see [StoredPath]
 	bagDeclaration    = "bagit.txt"
 	bagInfoName       = "bag-info.txt"
 	bagTagManifest    = "tagmanifest-sha256.txt"
@@ -59,7 +60,7 @@ func WriteBag(dir string, rec *Record, info BagInfo) (BagDigests, error) {
 		return fail(err)
 	}
 	defer root.Close()
-	files := sorted(rec.Files)
+	files := sorted(asStored(rec.Files))
 	if err := comparePayload(root, files); err != nil {
 		return fail(err)
 	}
@@ -67,6 +68,9 @@ func WriteBag(dir string, rec *Record, info BagInfo) (BagDigests, error) {
 		return fail(err)
 	}
 	more := []TagFile{{BagRecord, info.RecordJSON}}
+	if names := longNames(rec.Files); names != nil {
+		more = append(more, TagFile{BagNames, names})
+	}
 	codes, err := readBounded(root, BagCodes, maxCodesBytes)
 	if err == nil {
 		more = append(more, TagFile{BagCodes, codes})
@@ -137,7 +141,7 @@ func PackageDigests(files []File) (sha256, sm3 digest.Digest) {
 	if len(files) == 1 {
 		return files[0].SHA256, files[0].SM3
 	}
-	files = sorted(files)
+	files = sorted(asStored(files))
 	return digest.Of(manifest(files, (*File).sha256)), digest.OfSM3(manifest(files, (*File).sm3))
 }
 

@@ -15,7 +15,7 @@ const (
 	MaxSegments     = 128
 )
 
-// CheckPath reports whether p is safe to create below a directory: relative, slash separated, valid UTF-8, without
+// CheckPath reports whether the [StoredPath] of p is safe to create below a directory: relative, slash separated, valid UTF-8, without
 // empty, "." or ".." segments, NUL or backslash, and within the limits. Newlines and any script are allowed.
 // The error is a [*RuleError] of [RulePathSafety].
 func CheckPath(p string) error {
@@ -42,8 +42,8 @@ func CheckPath(p string) error {
 			return pathError(p, "name_empty", "empty segment", "write one / between names and none at the end")
 		case seg == "." || seg == "..":
 			return pathError(p, "name_absolute", fmt.Sprintf("segment %q leaves or repeats its folder", seg), "give the path relative to the delivery folder, without . and ..")
-		case len(seg) > MaxSegmentBytes:
-			return pathError(p, "path_long", fmt.Sprintf("a name of %d bytes, the limit is %d", len(seg), MaxSegmentBytes), "shorten the name")
+		case len(seg) > MaxSegmentBytes && nameLength(seg) > maxNameLength:
+			return pathError(p, "path_long", fmt.Sprintf("a name of %d characters, the limit is %d", nameLength(seg), maxNameLength), "shorten the name")
 		}
 	}
 	return nil

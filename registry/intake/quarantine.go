@@ -573,7 +573,7 @@ func holds(ctx context.Context, r io.Reader, f *File) (bool, error) {
 
 // payloadPath is where a file lies inside its submission.
 func payloadPath(record int, path string) string {
-	return filepath.Join(recordsName, strconv.Itoa(record), payloadName, filepath.FromSlash(path))
+	return filepath.Join(recordsName, strconv.Itoa(record), payloadName, filepath.FromSlash(StoredPath(path)))
 }
 
 // PutReport stores the inspection report of id, replacing an earlier one, and returns its SHA-256 for the state. Set the

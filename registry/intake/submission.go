@@ -252,7 +252,10 @@ func (r *Record) validate(ordinal int) error {
 	if len(r.Files) == 0 {
 		return &RuleError{Rule: RuleStructure, Item: item, What: "holds no file", Way: "add the record's files or leave the record out"}
 	}
-	return checkFiles(r.Files)
+	if err := checkFiles(r.Files); err != nil || !hasLongNames(r.Files) {
+		return err
+	}
+	return checkFiles(asStored(r.Files)) // a short name may be another file's own
 }
 
 // checkFiles checks every file, and that no two need the same name: neither twice the same path, nor one path as a
