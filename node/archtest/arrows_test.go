@@ -51,12 +51,12 @@ func arrows() map[string][]string {
 		"registry/appraisal":   {"registry/locale"}, // what people write down, whatever a registry is
 		"registry/annual":      {"registry/typed"},  // a form that people fill in, whatever a registry is
 		"registry/intake":      {"registry/typed", "registry/internal/durable", "chunkstore/digest", "registry/life"},
-		"registry/delivery":    {"registry/typed", "registry/internal/table", "registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer"},
+		"registry/delivery":    {"registry/typed", "registry/internal/table", "registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer", "registry/internal/unpack"},
 		"registry/plainxml":    {},
 		"registry/transfer":    {}, // names that whoever packs and whoever reads share
-		"registry/fournature":  {"registry/typed", "registry/locale", "chunkstore/digest", "registry/intake", "registry/structure"},
-		"registry/structure":   {"registry/plainxml", "registry/timestamp"}, // the inside of files, whoever asks
-		"registry/page":        {"registry/locale"},                         // how paper looks, whatever stands on it
+		"registry/fournature":  {"registry/typed", "registry/locale", "chunkstore/digest", "registry/intake", "registry/structure", "registry/internal/unpack"},
+		"registry/structure":   {"registry/plainxml", "registry/timestamp", "registry/internal/unpack"},
+		"registry/page":        {"registry/locale"}, // how paper looks, whatever stands on it
 		"registry/drill":       {"chunkstore/digest", "registry/page", "registry/tlog"},
 		"registry/supervision": {"registry/page"},
 		"registry/plan":        {"registry", "registry/page", "registry/registrypb"},
@@ -70,6 +70,7 @@ func arrows() map[string][]string {
 		"registry/locale":              {},
 		"registry/internal/durable":    {},
 		"registry/internal/pagesum":    {},
+		"registry/internal/unpack":     {},
 		"replication/internal/durable": {},
 
 		"registry/internal/corpus":         {"registry/structure/structuretest"},

@@ -252,6 +252,10 @@ type Inspection struct {
 	// for malicious programs, and reports say so. What a daemon that is named here has not looked at holds a delivery up.
 	Clamd string `yaml:"clamd"`
 
+	// ClamdMaxBytes is the daemon's MaxFileSize. It calls a larger member of an archive clean without scanning it, so anything larger is left to an
+	// officer. 0: 26214400 (25 MB).
+	ClamdMaxBytes int64 `yaml:"clamd_max_bytes"`
+
 	// SignatureRoots is a PEM file with the root certificates that vouch for signatures and seals in files. Empty: officers have to.
 	SignatureRoots string `yaml:"signature_roots" is:"path"`
 }
@@ -274,6 +278,9 @@ func (i Inspection) For(registrant string) Inspection {
 }
 
 func (i Inspection) validate() error {
+	if i.ClamdMaxBytes < 0 {
+		return fmt.Errorf("clamd_max_bytes is %d: want the daemon's MaxFileSize in bytes", i.ClamdMaxBytes)
+	}
 	for n, u := range i.Units {
 		twice := slices.ContainsFunc(i.Units[:n], func(o UnitScheme) bool { return o.Registrant == u.Registrant })
 		if twice || !strings.Contains(u.Registrant, "/") || u.MetadataScheme == "" && u.Columns == "" {

@@ -254,13 +254,15 @@ var escapes = strings.NewReplacer("%0A", "\n", "%0a", "\n", "%0D", "\r", "%0d", 
 // locate finds the file that a line of a manifest names. A path that no tool should write and that can be understood is a warning.
 func (b *bag) locate(m *manifest, n int, listed string) (int, bool) {
 	source, line := b.base+m.name, strconv.Itoa(n)
-	path := listed
-	if i, ok := b.find(path); ok {
-		return i, b.placed(m, line, path)
+	path := escapes.Replace(listed)
+	spellings := []string{listed, path}
+	if b.strict { // from 1.0 on a path is decoded first; some tools still write it as it is
+		slices.Reverse(spellings)
 	}
-	path = escapes.Replace(path)
-	if i, ok := b.find(path); ok {
-		return i, b.placed(m, line, path)
+	for _, spelling := range spellings {
+		if i, ok := b.find(spelling); ok {
+			return i, b.placed(m, line, spelling)
+		}
 	}
 	if plain := strings.TrimPrefix(strings.TrimPrefix(path, "*"), "./"); plain != path {
 		b.warn("bag_path_style", source, "line", line, "file", listed)
@@ -330,7 +332,11 @@ func (b *bag) complete() error {
 			}
 		}
 		if without != "" && (b.strict || in == 0) {
-			b.fail("bag_file_unlisted", b.files[i].Path, "source", without)
+			code := "bag_file_unlisted"
+			if isSystemFile(b.files[i].Path) {
+				code = "bag_system_file_unlisted"
+			}
+			b.fail(code, b.files[i].Path, "source", without)
 		}
 	}
 	b.fetched()

@@ -21,12 +21,7 @@ import (
 	"golang.org/x/text/encoding/simplifiedchinese"
 
 	"dengbei/registry/intake"
-)
-
-// Containers that a package can lie in.
-const (
-	containerZip = "zip"
-	containerTar = "tar"
+	"dengbei/registry/internal/unpack"
 )
 
 // Limits of a container. Its directory is held in memory, a ZIP's several times over; what it unpacks to never is.
@@ -42,8 +37,8 @@ const (
 // packed is one file in a container.
 type packed struct {
 	file   intake.File
-	zip    *zip.File // nil in a TAR
-	offset int64     // in a TAR
+	zip    *zip.File // nil in other containers
+	offset int64     // in a TAR file or a spool
 }
 
 // containerOf returns what kind of container the only file of a tree is, by its name: an office document is a ZIP file too. In a form that takes files as
@@ -52,13 +47,7 @@ func containerOf(t Tree, form string) string {
 	if len(t.Files) != 1 || form == FormFolder || form == FormStream {
 		return ""
 	}
-	switch strings.ToLower(path.Ext(t.Files[0].Path)) {
-	case ".zip":
-		return containerZip
-	case ".tar":
-		return containerTar
-	}
-	return ""
+	return string(unpack.KindByName(t.Files[0].Path))
 }
 
 // unpack goes on with the files inside the container that is the only file of the tree. The returned closer ends that.
@@ -73,21 +62,30 @@ func (r *reading) unpack(kind string) (io.Closer, error) {
 		return nil, fmt.Errorf("read %q: files of this tree cannot be read as a container", r.files[0].Path)
 	}
 	outer, size := r.files[0].Path, r.files[0].SizeBytes
-	r.look("3-8", 0, 0)
-	r.look("3-7", 0, 0)
 	var all []packed
-	if kind == containerZip {
+	end := io.Closer(f)
+	switch unpack.Kind(kind) {
+	case unpack.Zip:
 		all, err = r.zip(outer, at, size)
-	} else {
+	case unpack.Tar:
 		all, err = r.tar(outer, at, size)
+	default:
+		spool := new(spooled)
+		spool.archive, end = f, spool
+		all, at, err = r.spool(outer, unpack.Kind(kind), at, size, spool)
+	}
+	if errors.Is(err, unpack.ErrUnsupported) || errors.Is(err, unpack.ErrLimit) { // it stays an ordinary file, which the inspection calls unread
+		return end, nil
 	}
 	if err != nil {
-		f.Close()
+		end.Close()
 		return nil, fmt.Errorf("read %q: %w", outer, err)
 	}
+	r.look("3-8", 0, 0)
+	r.look("3-7", 0, 0)
 	r.fill(all, at)
 	r.container = kind
-	return f, nil
+	return end, nil
 }
 
 // fill makes files of a container the tree.
@@ -171,6 +169,9 @@ func damaged(err error) error {
 // keep reports whether a file of a container can be one of the package, and notes it if not. Folders are passed over, and hold nothing themselves:
 // what lay in one would be handed in unseen.
 func (r *reading) keep(name string, mode fs.FileMode, empty bool) bool {
+	if name == "" && empty { // the folder itself, as "./"
+		return false
+	}
 	if intake.CheckPath(strings.TrimSuffix(name, "/")) != nil {
 		r.fail("container_path", name, "name", strconv.Quote(clip(name)))
 		return false
@@ -200,9 +201,9 @@ func (r *reading) zip(outer string, at io.ReaderAt, size int64) ([]packed, error
 		return nil, nil
 	}
 	// A reader goes on as long as headers follow each other, whatever the file says of their number.
-	ration := &rationed{at: io.NewSectionReader(at, 0, size), left: maxZipDirectory} // a place that it has not is damage, not a disk that fails
+	ration := &unpack.Limited{At: io.NewSectionReader(at, 0, size), Left: maxZipDirectory} // a place that it has not is damage, not a disk that fails
 	z, err := zip.NewReader(ration, size)
-	if errors.Is(err, errRation) || err == nil && len(z.File) > maxZipEntries {
+	if errors.Is(err, unpack.ErrLimit) || err == nil && len(z.File) > maxZipEntries {
 		r.fail("container_many", outer, "limit", strconv.Itoa(maxZipEntries))
 		return nil, nil
 	}
@@ -213,14 +214,15 @@ func (r *reading) zip(outer string, at io.ReaderAt, size int64) ([]packed, error
 		r.fail("container_damaged", outer)
 		return nil, nil
 	}
-	ration.left = math.MaxInt64
+	ration.Left = math.MaxInt64
+	unpack.RegisterMethods(z)
 	local := localNames(z.File)
 	var (
 		all              []packed
 		stored, unpacked uint64
 	)
 	for _, f := range z.File {
-		name := zipName(f, local)
+		name := unpack.CleanName(zipName(f, local))
 		const nothing = 5 // bytes that it takes to pack none
 		if !r.keep(name, f.Mode(), f.UncompressedSize64 == 0 && f.CompressedSize64 <= nothing) {
 			continue
@@ -233,7 +235,7 @@ func (r *reading) zip(outer string, at io.ReaderAt, size int64) ([]packed, error
 			return nil, nil
 		case f.Flags&1 != 0:
 			r.fail("container_encrypted", name)
-		case f.Method != zip.Store && f.Method != zip.Deflate:
+		case !unpack.HasMethod(f.Method):
 			r.fail("container_method", name, "method", strconv.Itoa(int(f.Method)))
 		case f.UncompressedSize64 > maxEntryBytes && f.UncompressedSize64/max(f.CompressedSize64, 1) > maxRatio:
 			r.fail("container_bomb", name, "size", strconv.FormatUint(f.UncompressedSize64, 10))
@@ -301,6 +303,9 @@ func (r *reading) tar(outer string, at io.ReaderAt, size int64) ([]packed, error
 		}
 		h, err := t.Next()
 		if err == io.EOF {
+			if n := len(all); n > 0 && !unpack.HasTarEnd(all[n-1].offset+all[n-1].file.SizeBytes, size) {
+				r.fail("container_damaged", outer)
+			}
 			return all, nil
 		}
 		if disk := (*fs.PathError)(nil); errors.As(err, &disk) {
@@ -314,11 +319,11 @@ func (r *reading) tar(outer string, at io.ReaderAt, size int64) ([]packed, error
 			r.fail("container_many", outer, "limit", strconv.Itoa(intake.MaxFiles))
 			return nil, nil
 		}
-		name := strings.TrimPrefix(h.Name, "./")
-		if !utf8.ValidString(name) {
-			name = fromLocal(name)
+		name, mode := unpack.CleanName(h.Name), h.FileInfo().Mode()
+		if h.Typeflag == tar.TypeLink {
+			mode |= fs.ModeSymlink
 		}
-		if h.Typeflag == tar.TypeXGlobalHeader || name == "" || !r.keep(name, h.FileInfo().Mode(), h.Size == 0) {
+		if h.Typeflag == tar.TypeXGlobalHeader || !r.keep(name, mode, h.Size == 0) {
 			continue
 		}
 		if h.Typeflag != tar.TypeReg || h.PAXRecords["GNU.sparse.major"] != "" || h.PAXRecords["GNU.sparse.map"] != "" {
@@ -342,23 +347,6 @@ func modified(at time.Time) time.Time {
 		return time.Time{}
 	}
 	return at.UTC()
-}
-
-// rationed gives so many bytes and no more.
-type rationed struct {
-	at   io.ReaderAt
-	left int64
-}
-
-var errRation = errors.New("the directory is too large")
-
-func (r *rationed) ReadAt(b []byte, off int64) (int, error) {
-	if r.left != math.MaxInt64 {
-		if r.left -= int64(len(b)); r.left < 0 {
-			return 0, errRation
-		}
-	}
-	return r.at.ReadAt(b, off)
 }
 
 // zipEntries returns how many entries a ZIP file claims to have (APPNOTE 4.3.14-16), because a reader may make room for them before it has

@@ -9,7 +9,7 @@ import (
 )
 
 // Forms that a package can have. One that lies in a ZIP or a TAR file has "+zip" or "+tar" behind its form, as "bagit+zip"; a folder in one
-// is just "zip" or "tar".
+// is just "zip" or "tar". So it is with the other archives: 7z, rar, iso, tgz, tbz2, txz and tzst.
 const (
 	FormFolder   = "folder"   // files and nothing that describes them; [intake.Record.Form] is "" for it
 	FormBag      = "bagit"    // RFC 8493 and its drafts from 0.93
@@ -131,6 +131,9 @@ func Read(ctx context.Context, t Tree, opt Options) (*Delivery, error) {
 		return nil, err
 	}
 	if err := r.verify(); err != nil {
+		return nil, err
+	}
+	if err := r.otherBags(form); err != nil {
 		return nil, err
 	}
 	r.finish(form)

@@ -28,7 +28,7 @@ type reading struct {
 	base      string        // folder of the package in the tree with a slash at its end, or ""
 	files     []intake.File // those of the tree below base, with their whole paths
 	first     int           // place of files[0] in the tree
-	container string        // "zip" or "tar" if the package lies in one
+	container string        // kind of the archive that the package lies in, if any
 	out       *Delivery
 	faults    map[faultKind]int
 	checked   map[string]*Checked

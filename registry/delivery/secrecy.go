@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -13,11 +12,12 @@ import (
 
 	"dengbei/registry/intake"
 	"dengbei/registry/internal/table"
+	"dengbei/registry/internal/unpack"
 	"dengbei/registry/transfer"
 )
 
 // Classified returns a fault for each file in t that says of something that it is classified. It reads what describes in any form, in whatever
-// folder it lies, and in ZIP and TAR files, up to three deep: the form is the sender's to name, and one package can lie in another. columns are as in [Options].
+// folder it lies, and in archives, up to three deep: the form is the sender's to name, and one package can lie in another. columns are as in [Options].
 func Classified(ctx context.Context, t Tree, columns map[string]string) ([]Fault, error) {
 	faults, err := searchTree(ctx, t, columns, false)
 	return slices.DeleteFunc(faults, func(f Fault) bool { return !f.Fail }), err
@@ -32,18 +32,14 @@ func searchTree(ctx context.Context, t Tree, columns map[string]string, everyFil
 // MayDescribe reports by its name alone whether [Classified] opens a file.
 func MayDescribe(f intake.File) bool {
 	name := strings.ToLower(path.Base(f.Path))
-	switch path.Ext(name) {
-	case ".xml", ".eep", ".zip", ".tar":
+	if ext := path.Ext(name); ext == ".xml" || ext == ".eep" || unpack.KindByName(name) != "" {
 		return true
 	}
 	return mayBeTable(name)
 }
 
-// Limits of a search in containers that lie in containers.
-const (
-	maxNesting     = 3        // containers around a file
-	maxNestedBytes = 16 << 20 // of one within another, which is held in memory
-)
+// maxNesting is how many containers around a file are opened.
+const maxNesting = 3
 
 // nesting is where a search is.
 type nesting struct {
@@ -73,19 +69,19 @@ func (r *reading) search(at nesting, found func(path string)) error {
 			continue
 		}
 		if !at.affords(f) {
-			if hasTableName(f.Path) {
-				at.doubt("secrecy_table_unread", f.Path, "problem", "its container unpacks to too much")
-			}
+			at.doubt("secrecy_archive_unread", f.Path)
 			continue
 		}
 		if err := r.ctx.Err(); err != nil {
 			return err
 		}
-		if kind := containerOf(Tree{Files: r.files[i : i+1]}, ""); kind != "" {
-			if err := r.searchWithin(i, kind, at, func(path string) { found(f.Path + "/" + path) }); err != nil {
+		if kind := r.archiveKind(i); kind != "" {
+			if err := r.searchWithin(i, string(kind), at, func(path string) { found(f.Path + "/" + path) }); err != nil {
 				return err
 			}
-			continue
+			if unpack.KindByName(f.Path) != "" { // any other may be a workbook too
+				continue
+			}
 		}
 		secret := false
 		read, err := r.levels(i, func(name, value string) { secret = secret || isClassified(intake.Element{Name: name, Value: value}) })
@@ -104,27 +100,21 @@ func (r *reading) search(at nesting, found func(path string)) error {
 
 // searchWithin is search in a file that is a container.
 func (r *reading) searchWithin(i int, kind string, at nesting, found func(path string)) error {
-	one := Tree{Files: r.files[i : i+1], Open: r.tree.Open}
 	switch at.depth {
 	case maxNesting:
+		at.doubt("secrecy_archive_unread", r.files[i].Path)
 		return nil
 	case 0:
 		at.room = new(maxRatio * min(r.files[i].SizeBytes, math.MaxInt64/maxRatio))
-	default: // an entry can be read from its beginning only
-		b, ok, err := r.whole(i, maxNestedBytes)
-		if err != nil || !ok {
-			return err
-		}
-		one.Open = func(string) (io.ReadCloser, error) {
-			return section{io.NewSectionReader(bytes.NewReader(b), 0, int64(len(b)))}, nil
-		}
 	}
-	inner := newReading(r.ctx, one, r.opt)
-	end, err := inner.unpack(kind)
+	inner, end, err := r.openArchive(i, kind)
 	if err != nil {
 		return err
 	}
 	defer end.Close()
+	if inner.container == "" || inner.out.Failed() {
+		at.doubt("secrecy_archive_unread", r.files[i].Path)
+	}
 	if inner.container == "" {
 		return nil
 	}

@@ -135,6 +135,9 @@ func (w *window) EofSlice(off int64, l int) ([]byte, error) {
 
 // ReadAt implements [io.ReaderAt].
 func (w *window) ReadAt(p []byte, off int64) (int, error) {
+	if end := off + int64(len(p)); w.middle != nil && off >= int64(len(w.head)) && end >= off && end <= w.size-int64(len(w.tail)) { // without a copy
+		return w.middle.ReadAt(p, off)
+	}
 	b, err := w.Slice(off, len(p))
 	n := copy(p, b)
 	if n == len(p) {

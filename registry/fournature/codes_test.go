@@ -92,7 +92,7 @@ func TestPhrasesAreInChinese(t *testing.T) {
 					return true
 				}
 				f, ok := call.Fun.(*ast.Ident)
-				if !ok || f.Name != "damaged" && f.Name != "unopened" && f.Name != "broken" {
+				if !ok || f.Name != "damaged" && f.Name != "unopened" && f.Name != "broken" && f.Name != "archiveUnread" && f.Name != "undecoded" {
 					return true
 				}
 				ast.Inspect(call.Args[len(call.Args)-1], func(node ast.Node) bool {

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"encoding/xml"
-	"errors"
 	"io"
 	"io/fs"
 	"math"
@@ -15,6 +14,9 @@ import (
 	"sync"
 
 	"github.com/klauspost/compress/flate"
+	"golang.org/x/text/encoding/simplifiedchinese"
+
+	"dengbei/registry/internal/unpack"
 )
 
 // Limits of a ZIP container that is opened to recognise its format.
@@ -52,16 +54,17 @@ func openZip(w *window) (*zip.Reader, *problem) {
 		return nil, tooLarge()
 	}
 	// A reader goes on as long as headers follow each other, whatever the file says of their size and place.
-	r := &rationed{w: w, left: maxZipDirectoryBytes + 1<<17}
+	r := &unpack.Limited{At: w, Left: maxZipDirectoryBytes + 1<<17}
 	z, err := zip.NewReader(r, w.size)
-	if r.left < 0 {
+	if r.Left < 0 {
 		return nil, tooLarge()
 	}
 	if err != nil {
 		return nil, damaged("the ZIP container's directory cannot be read")
 	}
-	r.left = math.MaxInt64
+	r.Left = math.MaxInt64
 	z.RegisterDecompressor(zip.Deflate, inflate)
+	unpack.RegisterMethods(z)
 	bomb := func(entry string, unpacked uint64) *problem {
 		return &problem{item: "3-3", code: "container_bomb", result: Warn, params: map[string]string{"entry": strconv.Quote(clip(entry)), "size": strconv.FormatUint(unpacked, 10)}}
 	}
@@ -121,21 +124,6 @@ func (f *inflater) Close() (err error) {
 	return err
 }
 
-// rationed gives so many bytes of a window and no more.
-type rationed struct {
-	w    *window
-	left int64 // below zero once more was wanted
-}
-
-func (r *rationed) ReadAt(p []byte, off int64) (int, error) {
-	if r.left -= int64(len(p)); r.left < 0 {
-		return 0, errRation
-	}
-	return r.w.ReadAt(p, off)
-}
-
-var errRation = errors.New("the directory is too large")
-
 // zipEntries returns how many entries the container claims to have: a reader may make room for them before it has seen one.
 func zipEntries(w *window) (uint64, bool) {
 	const recordLen = 22 // APPNOTE 4.3.16
@@ -170,7 +158,7 @@ func zip64Entries(w *window, at int64) uint64 {
 // root is OFD in its namespace.
 func recogniseOFD(z *zip.Reader) (FileFormat, bool) {
 	for _, f := range z.File {
-		if f.Name != "OFD.xml" {
+		if strings.TrimPrefix(unpack.CleanName(f.Name), "/") != "OFD.xml" {
 			continue
 		}
 		r, err := f.Open()
@@ -179,6 +167,9 @@ func recogniseOFD(z *zip.Reader) (FileFormat, bool) {
 		}
 		defer r.Close()
 		dec := xml.NewDecoder(io.LimitReader(r, maxOFDRootBytes))
+		dec.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) {
+			return simplifiedchinese.GB18030.NewDecoder().Reader(r), nil
+		} // the root is ASCII
 		for {
 			t, err := dec.Token()
 			if err != nil {

@@ -141,7 +141,7 @@ func FuzzRecognise(f *testing.F) {
 		}
 		c := new(capture)
 		c.Write(b)
-		lookInside(t.Context(), name, c, bytes.NewReader(b), formats, nil)
+		lookInside(t.Context(), name, c, bytes.NewReader(b), formats, lookOptions{})
 	})
 }
 
@@ -158,7 +158,7 @@ func TestHostileCompoundFiles(t *testing.T) {
 		"counts two billion FAT sectors":       put(44, 1<<31),
 		"counts two billion DIFAT sectors":     put(72, 1<<31),
 		"has sectors of 32 KiB":                func(b []byte) { b[30] = 15 },
-		"has no directory":                     put(48, oleEndOfChain),
+		"has no directory":                     put(48, 0xFFFFFFFE),
 		"has its directory past the end":       put(48, 1<<20),
 		"has a directory that runs in a circle": func(b []byte) {
 			at := binary.LittleEndian.Uint32(b[48:])
@@ -169,8 +169,8 @@ func TestHostileCompoundFiles(t *testing.T) {
 			binary.LittleEndian.PutUint32(b[fat+int(at)*4:], at)
 		},
 		"has a stream of two gigabytes": func(b []byte) {
-			for at := directory; at < directory+512; at += oleEntryBytes {
-				if b[at+66] == oleStream {
+			for at := directory; at < directory+512; at += 128 {
+				if b[at+66] == 2 {
 					binary.LittleEndian.PutUint32(b[at+120:], 1<<31)
 					return
 				}

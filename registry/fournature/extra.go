@@ -11,6 +11,7 @@ import (
 
 // secrecy is X-1: nothing above the highest level that this network takes.
 func (in *inspection) secrecy(i *ItemResult) {
+	i.take(in.contained[i.ID])
 	for _, f := range in.classified {
 		i.find("secrecy_refused", Fail, f.record, f.path, nil)
 	}
@@ -43,7 +44,7 @@ func (in *inspection) search(ctx context.Context) (found []fileOf, _ error) {
 	return found, nil
 }
 
-// marks is X-2: no secrecy marks in titles and names, nor in the text with which files begin. The word alone warns. A printed mark holds the
+// marks is X-2: no secrecy marks in titles and names, nor in the text of files. The word alone warns. A printed mark holds the
 // delivery up until a person has looked, whatever the scheme says: what is registered is copied to other centres for good.
 func (in *inspection) marks(i *ItemResult) {
 	in.contents(i)
@@ -141,12 +142,12 @@ func (in *inspection) persons(i *ItemResult) {
 	}
 }
 
-// inText is what find in the text with which a file begins.
+// inText is what find in a piece of the text of a file.
 func (in *inspection) inText(e *examined, text string) []problem {
 	var found []problem
 	if mark := markIn(text); mark != "" {
 		in.marked.Store(true)
-		found = append(found, problem{item: "X-2", code: "secrecy_mark_text", result: Open, params: map[string]string{"mark": clip(mark)}})
+		found = append(found, problem{item: "X-2", code: "secrecy_mark_text", result: Open, params: map[string]string{"mark": clip(strings.ReplaceAll(mark, "\n", ""))}})
 	}
 	if in.p.Submission.Records[e.record].Opening == intake.OpeningOpen {
 		if kind := personal(text); kind != "" {
@@ -183,6 +184,9 @@ func (in *inspection) paths(i *ItemResult) {
 		if err := intake.CheckPath(e.file.Path); err != nil {
 			i.find("path_unsafe", Fail, e.record, strings.ToValidUTF8(clip(e.file.Path), "\uFFFD"), map[string]string{"problem": err.Error()})
 			continue
+		}
+		if stored := intake.StoredPath(e.file.Path); stored != e.file.Path {
+			i.find("path_shortened", Pass, e.record, e.file.Path, map[string]string{"stored": stored})
 		}
 		for _, w := range intake.PathWarnings(e.file.Path) {
 			i.find("path_"+string(w), Warn, e.record, e.file.Path, nil)

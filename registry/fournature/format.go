@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -18,6 +19,8 @@ import (
 	"github.com/richardlehane/siegfried/pkg/config"
 	"github.com/richardlehane/siegfried/pkg/core"
 	"github.com/richardlehane/siegfried/pkg/static"
+
+	"dengbei/registry/internal/unpack"
 )
 
 // Formats recognises formats by content with the signatures built into the program. They are loaded on first use and
@@ -88,13 +91,14 @@ type recognised struct {
 	found  []problem // what speaks against it
 	zip    *zip.Reader
 	closed bool // it is too dangerous, or too damaged, to look inside
+	proof  bool // it is a signature or time-stamp, and was parsed as one
 }
 
 // recognise tells the format of a non-empty file.
 func (f *Formats) recognise(ctx context.Context, name string, c *capture, middle io.ReaderAt) recognised {
 	var r recognised
 	if format, ok := recogniseProof(name, c); ok {
-		return recognised{format: format}
+		return recognised{format: format, proof: true}
 	}
 	w := c.window(nil)
 	if isZip(c.head) || isOLE(c.head) {
@@ -118,8 +122,10 @@ func (f *Formats) recognise(ctx context.Context, name string, c *capture, middle
 		}
 	}
 	if isOLE(c.head) {
-		if p := checkOLE(w, f.reads); p != nil {
-			return recognised{found: []problem{*p}, closed: true}
+		if err := unpack.CheckCompound(w, w.size, f.reads); errors.Is(err, unpack.ErrLimit) {
+			return recognised{found: []problem{*tooLarge()}, closed: true}
+		} else if err != nil {
+			return recognised{found: []problem{*damaged(err.Error())}, closed: true}
 		}
 	}
 	if bytes.HasPrefix(c.head, []byte("RIFF")) && isDeepRIFF(w) {
@@ -178,6 +184,9 @@ func (f *Formats) match(ctx context.Context, name string, w *window) (format Fil
 		return FileFormat{}, unknown
 	}
 	format = FileFormat{Registry: v[0], ID: v[1], Name: v[2], Version: v[3], MIME: v[4], Basis: v[6]}
+	if isPDFA(&format) {
+		format.Basis = "its own claim, not validated; " + format.Basis
+	}
 	if len(ids) > 1 {
 		var all []string
 		for _, id := range ids {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"slices"
 
 	"github.com/emmansun/gmsm/smx509"
 
@@ -17,6 +18,11 @@ var remarks = map[structure.Code]struct {
 }{
 	structure.Damaged:  {"3-4", Warn},
 	structure.Unopened: {"3-4", Open},
+
+	structure.Unexamined:    {"3-4", Open},
+	structure.Undecoded:     {"3-4", Open},
+	structure.ArchiveUnread: {"3-4", Open},
+	structure.Restricted:    {"3-8", Warn},
 
 	structure.Encrypted: {"3-8", Fail}, // 国办发〔2023〕26号, art. 9: decrypted before it is archived
 	structure.Entities:  {"3-8", Fail},
@@ -44,9 +50,20 @@ var remarks = map[structure.Code]struct {
 	structure.ClaimBroken: {"3-4", Warn},
 }
 
-// lookInside recognises a file that was read into c, looks inside, and returns the beginning of its text too.
-func lookInside(ctx context.Context, name string, c *capture, middle io.ReaderAt, formats *Formats, roots *smx509.CertPool) (FileFormat, []problem, string) {
-	ctx, cancel := context.WithTimeout(ctx, structure.Patience)
+// lookOptions say how one file is looked into.
+type lookOptions struct {
+	roots     *smx509.CertPool
+	isPackage bool         // see [structure.File]
+	text      func(string) // is given its text in pieces; may be nil
+}
+
+// unsearched is about a file in which nobody has looked for encryption and active content. Unlike a container that may hide other files, it holds
+// no delivery up.
+var unsearched = problem{item: "3-8", code: "not_searched", result: Open}
+
+// lookInside recognises a file that was read into c, looks inside, and says how far that got.
+func lookInside(ctx context.Context, name string, c *capture, middle io.ReaderAt, formats *Formats, opt lookOptions) (FileFormat, []problem, structure.Result) {
+	ctx, cancel := context.WithTimeout(ctx, structure.PatienceFor(c.size))
 	defer cancel()
 	r := formats.recognise(ctx, name, c, middle)
 	// Nobody has seen whether anything in it is encrypted.
@@ -55,10 +72,17 @@ func lookInside(ctx context.Context, name string, c *capture, middle io.ReaderAt
 	}
 	const slow, unsought = "it takes too long to read", "the file was not looked through"
 	if ctx.Err() != nil {
-		return FileFormat{}, []problem{problemOf(structure.TooSlow()), unseen(slow)}, ""
+		return FileFormat{}, []problem{problemOf(structure.TooSlow()), unseen(slow)}, structure.Result{}
 	}
 	if r.closed {
-		return r.format, append(r.found, unseen("its content cannot be opened safely")), ""
+		const unsafe = "its content cannot be opened safely"
+		if r.found[0].item != "3-4" {
+			r.found = append(r.found, problemOf(structure.Remark{Code: structure.Unopened, Params: map[string]string{"reason": unsafe}}))
+		}
+		return r.format, append(r.found, unseen(unsafe)), structure.Result{}
+	}
+	if r.proof {
+		return r.format, nil, structure.Result{Searched: true}
 	}
 	if middle == nil && c.size > 2*edgeBytes {
 		const once = "its content can be read once only"
@@ -69,18 +93,36 @@ func lookInside(ctx context.Context, name string, c *capture, middle io.ReaderAt
 		case structure.IsLockedPDF(c.window(nil), c.size): // that stands at an end of the file
 			r.found = append(r.found, problemOf(structure.Remark{Code: structure.Encrypted, Params: map[string]string{"part": "PDF"}}))
 		case bytes.HasPrefix(c.head, []byte("%PDF-")):
-			r.found = append(r.found, problemOf(structure.Remark{Code: structure.SignatureUnread, Params: map[string]string{"problem": unsought}}))
+			r.found = append(r.found, unsearched, problemOf(structure.Remark{Code: structure.SignatureUnread, Params: map[string]string{"problem": unsought}}))
+		default:
+			r.found = append(r.found, unsearched)
 		}
-		return r.format, r.found, ""
+		return r.format, r.found, structure.Result{}
 	}
-	found, text := structure.Look(ctx, structure.File{Content: c.window(middle), Size: c.size, Zip: r.zip, Roots: roots})
-	for _, remark := range found {
-		r.found = append(r.found, problemOf(remark))
+	if opt.text == nil {
+		opt.text = func(string) {}
+	}
+	seen := structure.Examine(ctx, structure.File{Content: c.window(middle), Size: c.size, Zip: r.zip, Roots: opt.roots, Package: opt.isPackage}, opt.text)
+	isDamaged := slices.ContainsFunc(seen.Remarks, func(r structure.Remark) bool { return r.Code == structure.Damaged })
+	for _, remark := range seen.Remarks {
+		p := problemOf(remark)
+		if isDamaged && (remark.Code == structure.Undecoded || remark.Code == structure.Unexamined) { // a person looks at the file anyway
+			continue
+		}
+		if r.found = append(r.found, p); remark.Code == structure.ArchiveUnread { // its members may be anything
+			for _, p.item = range []string{"3-8", "4-2", "X-1"} {
+				r.found = append(r.found, p)
+			}
+		} else if p.result == Fail { // encrypted, or otherwise closed to the reader
+			r.found = append(r.found, problemOf(structure.Remark{Code: structure.Unopened, Params: map[string]string{"reason": "see item 3-8"}}))
+		}
 	}
 	if ctx.Err() != nil {
 		r.found = append(r.found, unseen(slow))
+	} else if !seen.Searched && !slices.ContainsFunc(r.found, func(p problem) bool { return p.item == "3-8" && p.result != Warn }) {
+		r.found = append(r.found, unsearched)
 	}
-	return r.format, r.found, text
+	return r.format, r.found, seen
 }
 
 func problemOf(r structure.Remark) problem {

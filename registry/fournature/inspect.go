@@ -1,7 +1,6 @@
 package fournature
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -21,6 +20,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/registry/intake"
+	"dengbei/registry/internal/unpack"
 	"dengbei/registry/structure"
 )
 
@@ -81,6 +81,9 @@ type Options struct {
 	Metadata *MetadataScheme  // of the unit; nil: the default one
 	Scanner  Scanner          // nil: there is none, and a person has to say
 	Roots    *smx509.CertPool // who is believed about the certificates of signatures; nil: nobody
+	// ScanLimitBytes is the largest file or member of an archive that the scanner scans; 0 means [DefaultScanLimitBytes]. It calls larger members
+	// clean without a word, so they are left to a person.
+	ScanLimitBytes int64
 	// Patience is for how long files are looked into and scanned; 0 means as long as it takes. What is left then is read for its digests only, and the
 	// items concerned are left to a person.
 	Patience time.Duration
@@ -162,9 +165,11 @@ type inspection struct {
 	described  *describing
 	byPath     map[fileOf]*FileFormat // nil until a format is declared
 
-	marked                 atomic.Bool  // a text has a secrecy mark
-	unpacked               map[int]bool // records that are one container whose files were looked at
-	textless, textlessOpen bool         // there is a file whose text only a person can read; one that is open to everybody
+	marked                 atomic.Bool    // a text has a secrecy mark
+	unexamined             map[string]int // files by item; see lists
+	hiddenContent          bool           // a container was not opened
+	unpacked               map[int]bool   // records that are one container whose files were looked at
+	textless, textlessOpen bool           // there is a file whose text only a person can read; one that is open to everybody
 
 	engineTool   Tool
 	engineFrom   time.Time
@@ -223,7 +228,7 @@ type examined struct {
 	others      map[string]string // further digests in hex, by algorithm
 	format      *FileFormat
 	problems    []problem // until they are noted
-	textless    bool      // none of its text was read
+	textless    bool      // some of its text was not read
 	read        bool
 }
 
@@ -420,9 +425,6 @@ func (in *inspection) unopened(f Inner) []problem {
 	return found
 }
 
-// maxHeld is how much of a file within a container is held in memory, where it cannot be read twice.
-const maxHeld = 32 << 20
-
 func (in *inspection) lookWithin(ctx context.Context, e *examined, f Inner, r *reader) error {
 	file, err := f.Open()
 	if err != nil {
@@ -430,7 +432,8 @@ func (in *inspection) lookWithin(ctx context.Context, e *examined, f Inner, r *r
 	}
 	defer file.Close()
 	again, _ := file.(io.ReaderAt)
-	r.held = r.held[:0]
+	defer r.held.Close()
+	var unheld error
 	var scan *watch
 	if f.Encoded {
 		scan = in.watch(in.looking)
@@ -438,31 +441,49 @@ func (in *inspection) lookWithin(ctx context.Context, e *examined, f Inner, r *r
 	}
 	err = r.read(ctx, file, func(b []byte) {
 		scan.write(b)
-		if again == nil && f.SizeBytes <= maxHeld {
-			r.held = append(r.held, b...)
+		if again == nil && unheld == nil {
+			_, unheld = r.held.Write(b)
 		}
 	})
 	if err != nil {
 		return err
 	}
-	if again == nil && f.SizeBytes <= maxHeld {
-		again = bytes.NewReader(r.held)
+	if again == nil && unheld == nil {
+		again = &r.held
 	}
 	e.size = r.capture.size
-	in.look(e, r, again)
+	largest := in.look(e, r, again, false)
 	e.problems = append(e.problems, scan.end()...)
+	if f.Encoded { // of the others, the container has said it
+		largest = max(largest, e.size)
+	}
+	e.problems = append(e.problems, in.beyondScanner(largest)...)
 	return nil
 }
 
-// look recognises a file that was read, and notes what is wrong inside.
-func (in *inspection) look(e *examined, r *reader, again io.ReaderAt) {
+// look recognises a file that was read and notes what is wrong inside. It returns the size of its largest member.
+func (in *inspection) look(e *examined, r *reader, again io.ReaderAt, isPackage bool) (largestMember int64) {
 	if e.size == 0 {
-		return
+		return 0
 	}
-	var text string
-	*e.format, e.problems, text = lookInside(in.looking, e.file.Path, r.capture, again, in.opt.Formats, in.opt.Roots)
-	e.problems = append(e.problems, in.inText(e, text)...)
-	e.textless = text == "" || strings.HasPrefix(e.format.MIME, "image/") || bytes.HasPrefix(r.capture.head, []byte(`{\rtf`)) // which escapes 中文
+	var inText []problem
+	var seen structure.Result
+	*e.format, e.problems, seen = lookInside(in.looking, e.file.Path, r.capture, again, in.opt.Formats, lookOptions{roots: in.opt.Roots, isPackage: isPackage, text: func(piece string) {
+		for _, p := range in.inText(e, piece) {
+			if !slices.ContainsFunc(inText, func(before problem) bool { return before.item == p.item }) {
+				inText = append(inText, p)
+			}
+		}
+	}})
+	e.problems = append(e.problems, inText...)
+	e.textless = !seen.AllText || isPackage || strings.HasPrefix(e.format.MIME, "image/")
+	return seen.LargestMember
+}
+
+// isPackage reports whether a file is the archive that its record was delivered in, whose members [Package.Inside] visits.
+func (in *inspection) isPackage(e *examined) bool {
+	r := &in.p.Submission.Records[e.record]
+	return in.p.Inside != nil && len(r.Files) == 1 && !slices.Contains([]string{"", "folder", "stream"}, r.Form) && unpack.KindByName(e.file.Path) != ""
 }
 
 // noteTextless notes a file of a record whose text only a person can read.
@@ -491,7 +512,7 @@ func (in *inspection) list() error {
 type reader struct {
 	capture *capture
 	buf     []byte
-	held    []byte // a file whose content can be read once only
+	held    unpack.Spool // a file whose content can be read once only
 	sums    digest.Pairs
 }
 
@@ -553,15 +574,22 @@ func (in *inspection) examine(ctx context.Context, o opened, r *reader) error {
 		return nil
 	}
 	again, _ := f.(io.ReaderAt)
-	in.look(e, r, again)
-	e.problems = append(e.problems, scan.end()...)
+	largest := in.look(e, r, again, in.isPackage(e))
+	if verdict := scan.end(); verdict != nil {
+		e.problems = append(e.problems, verdict...)
+	} else {
+		e.problems = append(e.problems, in.beyondScanner(max(e.size, largest))...)
+	}
 	return nil
 }
 
 // note keeps what was found in a file, as far as reports list it.
 func (in *inspection) note(e *examined) {
 	for _, p := range e.problems {
-		in.contained.on(p.item).find(p.code, p.result, e.record, e.file.Path, p.params)
+		in.hiddenContent = in.hiddenContent || p.item == "3-8" && p.result == Open && p.code != unsearched.code
+		if in.lists(p.item, p.code) {
+			in.contained.on(p.item).find(p.code, p.result, e.record, e.file.Path, p.params)
+		}
 	}
 	e.problems = nil
 }
@@ -569,6 +597,7 @@ func (in *inspection) note(e *examined) {
 // contents gives an item what was found in files while they were read.
 func (in *inspection) contents(i *ItemResult) {
 	i.take(in.contained[i.ID])
+	in.countUnlisted(i)
 	i.Files, i.Bytes = in.here+len(in.formats)-len(in.seen), in.bytes
 	if in.left != "" {
 		i.find("structure_left", Open, -1, "", map[string]string{"reason": in.left})

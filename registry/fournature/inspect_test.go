@@ -96,7 +96,7 @@ func TestInspectGoodPackage(t *testing.T) {
 		return names, nil
 	}
 	r := inspect(t, p)
-	if got := found(r); r.Overall != Warn || !slices.Equal(got, []string{"1-1c seal_broken WARN 印章已损.ofd"}) { // it was altered after it was sealed
+	if got := found(r); r.Overall != Warn || !slices.Equal(got, []string{"1-1c seal_broken WARN 印章已损.ofd", "3-4 content_undecoded MANUAL word97.doc"}) { // it was altered after it was sealed
 		t.Fatalf("overall = %s, findings %v; want WARN for the seal alone", r.Overall, got)
 	}
 	want := map[string]string{"印章已损.ofd": "dengbei ofd", "pdfa-1b.pdf": "pronom fmt/354", "image.png": "pronom fmt/12",
@@ -161,12 +161,12 @@ func TestInspectFindings(t *testing.T) {
 			[]string{"1-14 description_invalid FAIL", "2-1 count_differs FAIL", "2-7 file_missing FAIL ../b.png", "X-7 path_unsafe FAIL ../b.png"}},
 		"a device name":           {map[string][]byte{"aux.png": png}, nil, Warn, []string{"X-7 path_device_name WARN aux.png"}},
 		"an empty file":           {map[string][]byte{"a.txt": nil}, nil, Warn, []string{"2-7 file_empty WARN a.txt"}},
-		"an unknown format":       {map[string][]byte{"a.qqq": {0, 1, 2, 3, 250, 251, 252, 253}}, nil, Warn, []string{"3-3 format_unknown WARN a.qqq"}},
+		"an unknown format":       {map[string][]byte{"a.qqq": {0, 1, 2, 3, 250, 251, 252, 253}}, nil, Warn, []string{"3-3 format_unknown WARN a.qqq", "3-4 not_examined MANUAL a.qqq", "3-8 not_searched MANUAL a.qqq"}},
 		"a wrong extension":       {map[string][]byte{"a.pdf": png}, nil, Warn, []string{"3-3 format_extension WARN a.pdf"}},
 		"an OFD called zip":       {map[string][]byte{"a.zip": corpus.File(t, "印章已损.ofd")}, nil, Warn, []string{"1-1c seal_broken WARN a.zip", "3-3 format_extension WARN a.zip"}},
 		"a PDF without header":    {map[string][]byte{"a.pdf": corpus.File(t, "no-header.pdf")}, nil, Warn, []string{"3-3 format_unknown WARN a.pdf"}},
-		"a PDF without xref":      {map[string][]byte{"a.pdf": corpus.File(t, "no-xref.pdf")}, nil, Warn, []string{"3-4 structure_damaged WARN a.pdf"}},
-		"a PDF cut off":           {map[string][]byte{"a.pdf": corpus.File(t, "pdfa-1b.pdf")[:30000]}, nil, Warn, []string{"3-4 structure_damaged WARN a.pdf"}},
+		"a PDF without xref":      {map[string][]byte{"a.pdf": corpus.File(t, "no-xref.pdf")}, nil, Warn, []string{"3-4 structure_damaged WARN a.pdf", "3-8 not_searched MANUAL a.pdf"}},
+		"a PDF cut off":           {map[string][]byte{"a.pdf": corpus.File(t, "pdfa-1b.pdf")[:30000]}, nil, Warn, []string{"3-4 structure_damaged WARN a.pdf", "3-8 not_searched MANUAL a.pdf"}},
 		"a PNG cut off":           {map[string][]byte{"b.png": png[:len(png)-500]}, nil, Warn, []string{"3-3 format_unknown WARN b.png", "3-4 structure_damaged WARN b.png"}},
 		"an ODT cut off":          {map[string][]byte{"a.odt": odt[:len(odt)-100]}, nil, Pending, []string{"3-4 structure_damaged WARN a.odt", "3-8 structure_left MANUAL a.odt"}},
 		"a container that is one": {map[string][]byte{"a.odt": odt}, nil, Open, nil},
@@ -316,7 +316,7 @@ func TestSlowFileHoldsUp(t *testing.T) {
 	cancel()
 	c := new(capture)
 	c.Write(corpus.File(t, "pdfa-1b.pdf"))
-	_, problems, _ := lookInside(ctx, "a.pdf", c, nil, sharedFormats(), nil)
+	_, problems, _ := lookInside(ctx, "a.pdf", c, nil, sharedFormats(), lookOptions{})
 	if !slices.ContainsFunc(problems, func(p problem) bool { return p.item == "3-8" && p.result == Open }) {
 		t.Errorf("problems = %v; want 3-8 open", problems)
 	}
@@ -333,14 +333,14 @@ func TestLargeFileWithinAContainer(t *testing.T) {
 		content string
 		want    Result
 	}{
-		"a PDF":                 {pdf("/Root 1 0 R"), Pass},
+		"a PDF":                 {pdf("/Root 1 0 R"), Open},
 		"a PDF with a password": {pdf("/Root 1 0 R/Encrypt 5 0 R"), Fail},
 		"an office document":    {string(zipped(t, map[string]io.Reader{"word/document.xml": bytes.NewReader(noise)})), Open},
-		"a film":                {"\x00\x00\x00\x18ftypmp42" + string(noise), Pass},
+		"a film":                {"\x00\x00\x00\x18ftypmp42" + string(noise), Open},
 	} {
 		c, got := new(capture), Pass
 		c.Write([]byte(row.content))
-		_, problems, _ := lookInside(t.Context(), "a", c, nil, sharedFormats(), nil)
+		_, problems, _ := lookInside(t.Context(), "a", c, nil, sharedFormats(), lookOptions{})
 		for _, p := range problems {
 			if p.item == "3-8" {
 				got = p.result
@@ -437,7 +437,7 @@ func TestFindingsAreBounded(t *testing.T) {
 
 // TestEveryCodeHasATextInBothLanguages takes the codes from the sources, so a new one cannot be forgotten.
 func TestEveryCodeHasATextInBothLanguages(t *testing.T) {
-	var want []string
+	want := []string{"member"}
 	for _, i := range Items() {
 		want = append(want, "item."+i.ID)
 		if i.needs != needNothing {

@@ -31,11 +31,11 @@ func (in *inspection) counts(i *ItemResult) {
 func beyond(stored []string, files []intake.File) []string {
 	described := make(map[string]struct{}, len(files))
 	for i := range files {
-		described[files[i].Path] = struct{}{}
+		described[intake.StoredPath(files[i].Path)] = struct{}{}
 	}
 	var extra []string
 	for _, p := range stored {
-		if _, ok := described[p]; !ok {
+		if _, ok := described[intake.StoredPath(p)]; !ok {
 			extra = append(extra, p)
 		}
 	}

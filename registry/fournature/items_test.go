@@ -136,7 +136,7 @@ func examples(t *testing.T) map[string][2]example {
 		"3-3": file("a.png", png, pdf),
 		"3-4": file("a.pdf", pdf, pdf[:len(pdf)/2]),
 		"3-5": {{files: map[string][]byte{"a.png": png}}, {files: map[string][]byte{"a.doc": corpus.File(t, "word97.doc")}}},
-		"3-8": file("a.xml", []byte(`<?xml version="1.0"?><a/>`), []byte(`<?xml version="1.0"?><!DOCTYPE a [<!ENTITY x "y">]><a>&x;</a>`)),
+		"3-8": file("a.xml", []byte(`<?xml version="1.0"?><a/>`), []byte(`<?xml version="1.0"?><!DOCTYPE a [<!ENTITY x SYSTEM "other.xml">]><a>&x;</a>`)),
 		"4-1": {{files: text, options: Options{Scanner: fakeScanner{made: at(), verdict: findsEvil}}}, {files: text, options: Options{Scanner: fakeScanner{made: at().AddDate(-1, 0, 0), verdict: findsEvil}}}},
 		"4-2": {{files: text, options: Options{Scanner: fakeScanner{made: at(), verdict: findsEvil}}},
 			{files: map[string][]byte{"a.txt": []byte("an evil text")}, options: Options{Scanner: fakeScanner{made: at(), verdict: findsEvil}}}},

@@ -47,10 +47,13 @@ func text(lang, code string, params map[string]string) string {
 	}
 	var pairs []string
 	for k, v := range params {
-		if lang == LangZh && (k == "problem" || k == "reason" || k == "kind") {
+		if lang == LangZh && (k == "problem" || k == "reason" || k == "kind" || k == "part") {
 			v = phrases().Replace(v)
 		}
 		pairs = append(pairs, "{"+k+"}", v)
+	}
+	if params["member"] != "" {
+		t = catalogue()[lang]["member"] + t
 	}
 	return strings.NewReplacer(pairs...).Replace(t)
 }

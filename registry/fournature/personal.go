@@ -8,7 +8,7 @@ import (
 )
 
 // secrecyMark is a mark as printed on a document of state (保密法实施条例, 国家秘密标志): the level, a star, and perhaps the term.
-var secrecyMark = regexp.MustCompile(`(绝\s*密|机\s*密|秘\s*密)\s*[★☆]\s*([0-9一二三四五六七八九十]+\s*[年月]|长期|启用前)?`)
+var secrecyMark = regexp.MustCompile(`[绝絕机機秘][\s\p{Z}]*密[\s\p{Z}]*[★☆]\s*([0-9一二三四五六七八九十]+\s*[年月]|长期|启用前)?`)
 
 // markIn returns the first secrecy mark in a text, or "".
 func markIn(text string) string {
@@ -42,7 +42,7 @@ func longNumbers(s string) iter.Seq[string] {
 			for at < len(s) && '0' <= s[at] && s[at] <= '9' {
 				at++
 			}
-			if at-from < 15 {
+			if at-from < 15 || at-from != 18 && from > 1 && s[from-1] == '.' && '0' <= s[from-2] && s[from-2] <= '9' { // the decimals of a cell
 				continue
 			}
 			to := at

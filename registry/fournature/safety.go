@@ -1,6 +1,7 @@
 package fournature
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -34,6 +35,19 @@ const (
 	// oldSignatures is from when on the signatures of an engine are too old to rely on.
 	oldSignatures = 30 * 24 * time.Hour
 )
+
+// DefaultScanLimitBytes is MaxFileSize as clamd is usually set up.
+const DefaultScanLimitBytes = 25 << 20
+
+// beyondScanner says of a file or member that is larger than the scanner's limit that it was not scanned.
+func (in *inspection) beyondScanner(sizeBytes int64) []problem {
+	limit := cmp.Or(in.opt.ScanLimitBytes, DefaultScanLimitBytes)
+	if in.opt.Scanner == nil || sizeBytes <= limit {
+		return nil
+	}
+	return []problem{{item: "4-2", code: "scan_beyond_limit", result: Open,
+		params: map[string]string{"size": strconv.FormatInt(sizeBytes, 10), "limit": strconv.FormatInt(limit, 10)}}}
+}
 
 // startEngine asks the engine who it is.
 func (in *inspection) startEngine(ctx context.Context) {

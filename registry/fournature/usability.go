@@ -3,6 +3,7 @@ package fournature
 import (
 	"cmp"
 	"slices"
+	"strings"
 )
 
 // longTerm is 3-5: the content is in a format that the scheme counts on for long.
@@ -10,6 +11,9 @@ func (in *inspection) longTerm(i *ItemResult) {
 	i.Files, i.Bytes = in.here, in.bytes
 	for n := range in.formats {
 		f := &in.formats[n]
+		if isPDFA(f) && slices.Contains(in.scheme.LongTerm, f.ID) && in.lists(i.ID, "claim_unvalidated") {
+			i.find("claim_unvalidated", Open, f.Record, f.Path, map[string]string{"format": strings.TrimSpace("PDF/A " + f.Version)})
+		}
 		if f.Size == 0 || slices.Contains(in.scheme.LongTerm, f.ID) {
 			continue
 		}
@@ -19,7 +23,11 @@ func (in *inspection) longTerm(i *ItemResult) {
 		}
 		i.find("format_short_lived", Warn, f.Record, f.Path, map[string]string{"format": f.Name, "id": f.ID})
 	}
+	in.countUnlisted(i)
 }
+
+// isPDFA reports a file whose metadata say that it is PDF/A, which is all that the recogniser goes by.
+func isPDFA(f *FileFormat) bool { return strings.Contains(f.Name, "PDF/A") }
 
 // packing is 3-8: nothing in the delivery is encrypted, packed in a way of its own, or starts a program when it is opened.
 func (in *inspection) packing(i *ItemResult) {
@@ -28,6 +36,9 @@ func (in *inspection) packing(i *ItemResult) {
 		if f := &in.formats[n]; f.ID != "" && slices.Contains(in.scheme.Refused, f.ID) {
 			i.find("format_refused", Fail, f.Record, f.Path, map[string]string{"format": f.Name, "id": f.ID})
 		}
+	}
+	if i.Result == Open && !in.hiddenContent && in.left == "" { // only formats without a reader: an archive takes those too
+		i.Blocking = false
 	}
 }
 

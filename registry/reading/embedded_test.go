@@ -64,7 +64,7 @@ func (f *finder) Verdict() (string, error) {
 
 func TestEmbeddedDocumentsAreLookedAt(t *testing.T) {
 	eep := encapsulate("公开", "长.txt", strings.Repeat("正文\n", 50_000), `C:\收文\通知.txt`, "机密★10年\n关于某事的通知\n",
-		"实体.xml", `<?xml version="1.0"?><!DOCTYPE a [<!ENTITY x "y">]><a>&x;</a>`, "..", malicious)
+		"实体.xml", `<?xml version="1.0"?><!DOCTYPE a [<!ENTITY x SYSTEM "other.xml">]><a>&x;</a>`, "..", malicious)
 	gb, err := simplifiedchinese.GB18030.NewEncoder().String(strings.Replace(eep, "UTF-8", "GB18030", 1))
 	must(t, err)
 	var packed strings.Builder

@@ -128,8 +128,8 @@ func TestNestedContainersAreSearchedWithinBounds(t *testing.T) {
 		if err := Bar(t.Context(), p.Submission, p.Open); err != nil {
 			t.Errorf("%s was searched: %v", name, err)
 		}
-		if items := inspected(t, p); items["X-2"].Result != fournature.Open {
-			t.Errorf("%s: X-2 is %s; want it left to a person", name, items["X-2"].Result)
+		if items := inspected(t, p); items["X-1"].Result != fournature.Open {
+			t.Errorf("%s: X-1 is %s; want it left to a person", name, items["X-1"].Result)
 		}
 	}
 }
@@ -158,9 +158,11 @@ func TestEmbeddedDocumentsInAnyForm(t *testing.T) {
 }
 
 func TestTextsOfAPackageInAZIPFileAreRead(t *testing.T) {
-	for form, want := range map[string]fournature.Result{"zip": fournature.Pass, "": fournature.Open} {
-		if i := inspected(t, packageOf(form, files{"a.zip": zipped(t, files{"a.txt": "正文"})}))["X-2"]; i.Result != want {
-			t.Errorf("as %q: X-2 is %s; want %s", form, i.Result, want)
+	for _, form := range []string{"zip", ""} {
+		for text, want := range map[string]fournature.Result{"正文": fournature.Pass, "机密★": fournature.Open} {
+			if i := inspected(t, packageOf(form, files{"a.zip": zipped(t, files{"a.txt": text})}))["X-2"]; i.Result != want || len(i.Findings) > 1 {
+				t.Errorf("%s as %q: X-2 is %s with %d findings; want %s", text, form, i.Result, len(i.Findings), want)
+			}
 		}
 	}
 }

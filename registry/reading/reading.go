@@ -18,7 +18,7 @@ import (
 )
 
 // version changes when readers find other things in the same package.
-const version = "5"
+const version = "6"
 
 // manyFiles is from how many files of a record on it pays to remember what they are not.
 const manyFiles = 16
@@ -31,12 +31,15 @@ func Add(ctx context.Context, p *fournature.Package) error {
 	classified := map[int]bool{}            // records whose reader has said so
 	describes := make([]bool, len(records)) // whether there is an item in it
 	for i := range records {
-		if records[i].Form == "" {
+		if records[i].Form == "" && !delivery.MayHoldBags(records[i].Files) {
 			continue
 		}
 		found, items, err := of(ctx, i, &records[i], open, kept)
 		if err != nil {
 			return fmt.Errorf("read record %d as %s: %w", i, records[i].Form, err)
+		}
+		if records[i].Form == "" && !slices.Contains(found.Items, "1-13") { // there was no bag after all
+			continue
 		}
 		p.Readings, describes[i] = append(p.Readings, *found), items > 0
 		if slices.ContainsFunc(found.Faults, func(f fournature.Fault) bool { return f.Item == string(intake.RuleSecrecy) }) {
@@ -118,7 +121,7 @@ func tree(ordinal int, r *intake.Record, open func(int, string) (io.ReadCloser, 
 func of(ctx context.Context, ordinal int, r *intake.Record, open func(int, string) (io.ReadCloser, error), kept map[string]int) (out *fournature.Reading, items int, err error) {
 	out = &fournature.Reading{Tool: fournature.Tool{Name: "dengbei-delivery", Version: version, Data: r.Form}}
 	found, err := delivery.Read(ctx, tree(ordinal, r, open), delivery.Options{
-		Form: r.Form, Columns: delivery.Columns(r.Metadata),
+		Form: cmp.Or(r.Form, delivery.FormFolder), Columns: delivery.Columns(r.Metadata),
 		Claim: func(file int, algorithm string, sum []byte) { out.Digests.Add(ordinal, file, algorithm, sum) },
 	})
 	if err != nil {

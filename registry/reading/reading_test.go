@@ -58,7 +58,7 @@ func TestFaultsOfManyRecords(t *testing.T) {
 func TestFilesWithinAPackage(t *testing.T) {
 	var b bytes.Buffer
 	z := zip.NewWriter(&b)
-	for _, f := range [][2]string{{"收文/1.txt", "机密★10年\n关于某事的通知\n"}, {"收文/2.txt", "\x89PNG\r\n\x1a\n" + strings.Repeat("x", 3<<20)}, {"收文/3.xml", `<?xml version="1.0"?><!DOCTYPE a [<!ENTITY x "y">]><a>&x;</a>`}} {
+	for _, f := range [][2]string{{"收文/1.txt", "机密★10年\n关于某事的通知\n"}, {"收文/2.txt", "\x89PNG\r\n\x1a\n" + strings.Repeat("x", 3<<20)}, {"收文/3.xml", `<?xml version="1.0"?><!DOCTYPE a [<!ENTITY x SYSTEM "other.xml">]><a>&x;</a>`}} {
 		w, err := z.Create(f[0])
 		if err == nil {
 			_, err = io.WriteString(w, f[1])

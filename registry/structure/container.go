@@ -3,44 +3,172 @@ package structure
 import (
 	"archive/zip"
 	"bytes"
-	"context"
-	"encoding/binary"
 	"errors"
 	"io"
-	"path"
-	"slices"
+	"io/fs"
+	"maps"
 	"strconv"
 	"strings"
 
-	"github.com/richardlehane/mscfb"
+	"dengbei/registry/internal/unpack"
 )
 
-// maxUnpackedBytes is how much of a container is unpacked to see whether its check sums hold.
-const maxUnpackedBytes = 256 << 20
+// Limits of what is unpacked from one file.
+const (
+	maxUnpackedBytes = 1 << 30 // or maxRatio times its size, if that is more
+	maxRatio         = 200
+	maxDepth         = 3  // archives around a file; a document in the innermost is still read
+	maxMemberRemarks = 20 // of one code
+)
 
-const oleMagic = "\xD0\xCF\x11\xE0\xA1\xB1\x1A\xE1"
+var errRoom = errors.New("it unpacks to far more than its size")
 
-func lookZip(ctx context.Context, f File) ([]Remark, string) {
+func archiveUnread(reason string) Remark {
+	return Remark{Code: ArchiveUnread, Params: map[string]string{"reason": reason}}
+}
+
+// zip examines a ZIP file as a document or as an archive.
+func (x *examiner) zip(f File) []Remark {
+	unpack.RegisterMethods(f.Zip)
 	for _, e := range f.Zip.File {
-		name := clip(e.Name)
 		switch {
 		case e.Flags&1 != 0: // APPNOTE 4.4.4
-			return []Remark{{Code: Encrypted, Params: map[string]string{"part": name}}}, ""
-		case e.Method != zip.Store && e.Method != zip.Deflate:
-			return []Remark{{Code: Packing, Params: map[string]string{"entry": name, "method": strconv.Itoa(int(e.Method))}}}, ""
+			return encrypted(unpack.CleanName(e.Name))
+		case !unpack.HasMethod(e.Method):
+			return []Remark{{Code: Packing, Params: map[string]string{"entry": clip(e.Name), "method": strconv.Itoa(int(e.Method))}}}
 		}
 	}
 	if part := lockedPart(f.Zip); part != "" {
-		return []Remark{{Code: Encrypted, Params: map[string]string{"part": part}}}, ""
+		return encrypted(part)
 	}
-	text, remark := unpack(ctx, f.Zip)
-	if remark != nil {
-		return []Remark{*remark}, text
+	if isDocument(f.Zip) {
+		return x.document(f)
 	}
-	if _, err := entry(f.Zip, "OFD.xml"); err == nil {
-		return lookOFD(ctx, f), text
+	return x.members(f, func(visit func(unpack.Member) error) error { return unpack.WalkZip(f.Zip, f.Size, visit) })
+}
+
+// archive examines an archive that nobody has opened yet.
+func (x *examiner) archive(f File, kind unpack.Kind) []Remark {
+	if kind != unpack.Zip {
+		return x.members(f, func(visit func(unpack.Member) error) error { return unpack.Walk(kind, f.Content, f.Size, visit) })
 	}
-	return nil, text
+	var err error
+	if f.Zip, err = unpack.OpenZip(f.Content, f.Size); err != nil {
+		return x.unpackRemarks(err)
+	}
+	return x.zip(f)
+}
+
+// members examines each file of an archive.
+func (x *examiner) members(f File, walk func(visit func(unpack.Member) error) error) []Remark {
+	if x.depth >= maxDepth {
+		return []Remark{archiveUnread("it lies within too many other archives")}
+	}
+	var found memberRemarks
+	var spool unpack.Spool
+	err := walk(func(m unpack.Member) error {
+		name := unpack.CleanName(m.Name)
+		if f.Package || !m.Mode.IsRegular() {
+			return x.unpack(m, io.Discard)
+		}
+		x.text.line(name)
+		remarks, err := x.member(f, m, &spool)
+		if m.SizeBytes < 0 && errors.Is(err, unpack.ErrLimit) { // one compressed file, such as a dump, hides no others
+			remarks, err = []Remark{unopened("the entry is too large")}, nil
+		}
+		found.add(name, remarks)
+		return err
+	})
+	return append(found.all, x.unpackRemarks(err)...)
+}
+
+// member examines one member of f like a file of its own.
+func (x *examiner) member(f File, m unpack.Member, spool *unpack.Spool) ([]Remark, error) {
+	inner := File{Roots: f.Roots}
+	if section, ok := m.Content.(*io.SectionReader); ok {
+		if err := x.take(m.SizeBytes); err != nil {
+			return nil, err
+		}
+		x.room -= m.SizeBytes
+		inner.Content, inner.Size = section, m.SizeBytes
+	} else {
+		defer spool.Close()
+		if err := x.unpack(m, spool); err != nil {
+			return nil, err
+		}
+		inner.Content, inner.Size = spool, spool.Size()
+	}
+	if inner.Size == 0 {
+		return nil, nil
+	}
+	x.depth++
+	defer func() { x.depth-- }()
+	return x.file(inner), x.ctx.Err()
+}
+
+// take notes the size of a member, and refuses one that there is no room for.
+func (x *examiner) take(sizeBytes int64) error {
+	if x.largest = max(x.largest, sizeBytes); sizeBytes > x.room {
+		return errRoom
+	}
+	return x.ctx.Err()
+}
+
+// unpack reads a member to its end, where its checksum is compared.
+func (x *examiner) unpack(m unpack.Member, to io.Writer) error {
+	if err := x.take(m.SizeBytes); err != nil {
+		return err
+	}
+	n, err := copyUntilDone(x.ctx, to, io.LimitReader(m.Content, x.room+1))
+	if err == nil {
+		err = x.take(n)
+	}
+	x.room = max(x.room-n, 0)
+	return err
+}
+
+// unpackRemarks says what an error of unpacking means.
+func (x *examiner) unpackRemarks(err error) []Remark {
+	var disk *fs.PathError
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, unpack.ErrEncrypted):
+		return encrypted("ZIP, 7z, RAR")
+	case x.ctx.Err() != nil:
+		return []Remark{archiveUnread("it takes too long to read")}
+	case errors.Is(err, errRoom):
+		return []Remark{archiveUnread("it unpacks to far more than its size")}
+	case errors.Is(err, unpack.ErrLimit):
+		return []Remark{archiveUnread("it has too many members, too large a member or too large a dictionary")}
+	case errors.Is(err, unpack.ErrUnsupported):
+		return []Remark{archiveUnread(clip(err.Error()))}
+	case errors.As(err, &disk):
+		return []Remark{archiveUnread("its content cannot be read again")}
+	}
+	x.unsearched = true
+	return []Remark{damaged("container: " + clip(err.Error()))}
+}
+
+// memberRemarks collects remarks about members. An archive of a thousand like files needs no thousand like remarks.
+type memberRemarks struct {
+	all    []Remark
+	counts map[Code]int
+}
+
+func (m *memberRemarks) add(member string, remarks []Remark) {
+	for _, r := range remarks {
+		if m.counts == nil {
+			m.counts = map[Code]int{}
+		}
+		if m.counts[r.Code]++; m.counts[r.Code] > maxMemberRemarks {
+			continue
+		}
+		params := map[string]string{}
+		maps.Copy(params, r.Params)
+		params["member"] = strings.TrimSuffix(clip(member)+"/"+params["member"], "/")
+		m.all = append(m.all, Remark{Code: r.Code, Params: params})
+	}
 }
 
 // lockedPart names the part by which a document is encrypted inside its container, or is empty.
@@ -65,105 +193,4 @@ func onlyFonts(encryption []byte) bool {
 	methods := bytes.Count(encryption, []byte("EncryptionMethod"))
 	fonts := bytes.Count(encryption, []byte("http://www.idpf.org/2008/embedding")) + bytes.Count(encryption, []byte("http://ns.adobe.com/pdf/enc#RC"))
 	return fonts > 0 && methods <= 2*fonts // a tag, and perhaps its end
-}
-
-// unpack reads every entry, so that its check sum is compared, and collects the text of documents.
-func unpack(ctx context.Context, z *zip.Reader) (string, *Remark) {
-	var text strings.Builder
-	left, document := int64(maxUnpackedBytes), isDocument(z)
-	for _, e := range z.File {
-		if ctx.Err() != nil || int64(e.UncompressedSize64) > left || int64(e.UncompressedSize64) < 0 {
-			r := unopened("the container is too large to unpack all of it")
-			return text.String(), &r
-		}
-		left -= int64(e.UncompressedSize64)
-		r, err := e.Open()
-		if err != nil {
-			d := damaged("container: " + clip(e.Name) + ": " + clip(err.Error()))
-			return text.String(), &d
-		}
-		if document && text.Len() < textRoom(e.Name) {
-			s, _ := readXML(io.LimitReader(r, 4*maxTextBytes)) // the beginning of a document is none; the rest is read below
-			text.WriteString(s)
-		}
-		_, err = io.Copy(io.Discard, r)
-		r.Close()
-		if err != nil {
-			d := damaged("container: " + clip(e.Name) + ": " + clip(err.Error()))
-			return text.String(), &d
-		}
-	}
-	return text.String(), nil
-}
-
-// isDocument tells OFD, OOXML and OpenDocument from containers of any files.
-func isDocument(z *zip.Reader) bool {
-	return slices.ContainsFunc([]string{"OFD.xml", "[Content_Types].xml", "word/document.xml", "META-INF/manifest.xml"}, func(name string) bool {
-		_, err := entry(z, name)
-		return err == nil
-	})
-}
-
-// textRoom is up to how much text an entry is still read, if a document keeps there what a reader sees. Marks stand in headers, which come after
-// the body.
-func textRoom(name string) int {
-	stem, ok := strings.CutSuffix(path.Base(name), ".xml")
-	switch stem = strings.TrimRight(stem, "0123456789"); {
-	case ok && slices.Contains([]string{"Content", "document", "content", "sharedStrings", "slide"}, stem):
-		return maxTextBytes
-	case ok && (stem == "header" || stem == "footer"), name == "styles.xml": // where OpenDocument has them
-		return 4 * maxTextBytes
-	default:
-		return 0
-	}
-}
-
-// lookOLE looks into the files of older office programs for signs of a password: MS-OFFCRYPTO 2.3.1, MS-XLS 2.4.117 and MS-DOC 2.5.2. The caller
-// has checked that the chains in the file end.
-func lookOLE(f File) []Remark {
-	r, err := mscfb.New(io.NewSectionReader(f.Content, 0, f.Size))
-	if err != nil {
-		return []Remark{damaged("compound file: " + clip(err.Error()))}
-	}
-	for {
-		e, err := r.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return []Remark{damaged("compound file: " + clip(err.Error()))}
-		}
-		locked := false
-		switch e.Name {
-		case "EncryptedPackage":
-			locked = true
-		case "Workbook", "Book":
-			locked = hasFilePass(e)
-		case "WordDocument":
-			var fib [12]byte
-			_, err := io.ReadFull(e, fib[:])
-			locked = err == nil && binary.LittleEndian.Uint16(fib[10:])&0x0100 != 0
-		}
-		if locked {
-			return []Remark{{Code: Encrypted, Params: map[string]string{"part": clip(e.Name)}}}
-		}
-	}
-}
-
-// hasFilePass looks for the record that says a workbook is encrypted, which stands among the first.
-func hasFilePass(r io.Reader) bool {
-	const filePass, first = 0x2F, 32
-	for range first {
-		var h [4]byte
-		if _, err := io.ReadFull(r, h[:]); err != nil {
-			return false
-		}
-		if binary.LittleEndian.Uint16(h[:]) == filePass {
-			return true
-		}
-		if _, err := io.CopyN(io.Discard, r, int64(binary.LittleEndian.Uint16(h[2:]))); err != nil {
-			return false
-		}
-	}
-	return false
 }

@@ -2,13 +2,7 @@ package structure
 
 import (
 	"bytes"
-	"crypto/ecdsa"
-	"crypto/rsa"
-	"crypto/sha1"
 	"crypto/sha256"
-	"crypto/sha512"
-	"crypto/x509"
-	"encoding/asn1"
 	"encoding/base64"
 	"encoding/pem"
 	"errors"
@@ -16,8 +10,6 @@ import (
 	"io"
 
 	"github.com/emmansun/gmsm/pkcs7"
-	"github.com/emmansun/gmsm/sm2"
-	"github.com/emmansun/gmsm/sm3"
 	"github.com/emmansun/gmsm/smx509"
 
 	"dengbei/registry/timestamp"
@@ -60,50 +52,29 @@ func (d *Detached) signature() []Remark {
 
 // signedBy checks the signature of one signer.
 func (d *Detached) signedBy(s *signature, p7 *pkcs7.PKCS7) []Remark {
-	if len(p7.Content) > 0 { // it has a copy of what it signs
-		sum, err := d.sum(timestamp.SHA256, sha256.New())
-		if err != nil {
-			return []Remark{unread(SignatureUnread, unreadable)}
-		}
-		if own := sha256.Sum256(p7.Content); !bytes.Equal(sum, own[:]) {
-			return []Remark{broken(SignatureBroken, s.signer, s.differs)}
-		}
-		return s.judge(p7, p7.Verify())
+	if len(p7.Content) == 0 {
+		return s.judge(p7, verifySigner(p7, d.sum))
 	}
-	signer := &p7.Signers[0]
-	algorithm, h := digestBy(signer.DigestAlgorithm.Algorithm)
-	key := p7.GetOnlySigner().PublicKey
-	if _, isRSA := key.(*rsa.PublicKey); h == nil || isRSA && algorithm == timestamp.SM3 {
-		return []Remark{unread(SignatureUnread, "digests by "+signer.DigestAlgorithm.Algorithm.String())}
+	sum, err := d.sum(timestamp.SHA256, sha256.New())
+	own := sha256.Sum256(p7.Content)
+	fits := bytes.Equal(sum, own[:]) // it has a copy of what it signs, or else a digest
+	if err == nil && !fits {
+		fits, err = isDigest(p7.Content, d.sum)
 	}
-	bare := len(signer.AuthenticatedAttributes) == 0 // signs the file's digest, and not attributes with it
-	if key, ok := key.(*ecdsa.PublicKey); ok && bare && sm2.IsSM2PublicKey(key) {
-		var err error
-		if h, err = sm2.NewHash(key); err != nil { // the signer goes into the digest: GB/T 32918.2, 5.5
-			return []Remark{unread(SignatureUnread, clip(err.Error()))}
-		}
-		algorithm = ""
-	}
-	sum, err := d.sum(algorithm, h)
-	if err != nil {
+	switch {
+	case err != nil:
 		return []Remark{unread(SignatureUnread, unreadable)}
-	}
-	p7.Content = sum
-	outcome := p7.VerifyAsDigest()
-	if bare && outcome != nil && !errors.Is(outcome, x509.ErrUnsupportedAlgorithm) {
+	case !fits:
 		return []Remark{broken(SignatureBroken, s.signer, s.differs)}
 	}
-	return s.judge(p7, outcome)
+	return s.judge(p7, verifySigner(p7, digestsOf(p7.Content)))
 }
 
 // stamp reads a time-stamp that is alone, or in the reply that brought it.
 func (d *Detached) stamp() Remark {
 	t, err := tokenIn(d.Value)
-	switch {
-	case errors.Is(err, timestamp.ErrSignature):
-		return broken(StampBroken, "", "its signature does not hold")
-	case err != nil:
-		return unread(StampUnread, "its value cannot be read")
+	if err != nil {
+		return stampFault(err)
 	}
 	sum, err := d.sum(t.Hash, t.Hash.New())
 	if err != nil {
@@ -161,26 +132,8 @@ func (d *Detached) sum(algorithm timestamp.Hash, h hash.Hash) ([]byte, error) {
 	if sum := d.Known[string(algorithm)]; sum != nil {
 		return sum, nil
 	}
-	if err := d.Read(h); err != nil {
-		return nil, err
+	if d.Read(h) != nil {
+		return nil, errors.New(unreadable)
 	}
 	return h.Sum(nil), nil
-}
-
-// digestBy returns the digest that a signature names. SHA-1, which time-stamps may not have, has the name "sha1".
-func digestBy(oid asn1.ObjectIdentifier) (timestamp.Hash, hash.Hash) {
-	switch {
-	case oid.Equal(pkcs7.OIDDigestAlgorithmSHA1):
-		return "sha1", sha1.New()
-	case oid.Equal(pkcs7.OIDDigestAlgorithmSHA256):
-		return timestamp.SHA256, sha256.New()
-	case oid.Equal(pkcs7.OIDDigestAlgorithmSHA384):
-		return timestamp.SHA384, sha512.New384()
-	case oid.Equal(pkcs7.OIDDigestAlgorithmSHA512):
-		return timestamp.SHA512, sha512.New()
-	case oid.Equal(pkcs7.OIDDigestAlgorithmSM3), oid.Equal(pkcs7.OIDDigestAlgorithmSM2SM3):
-		return timestamp.SM3, sm3.New()
-	default:
-		return "", nil
-	}
 }

@@ -3,41 +3,45 @@ package structure
 import (
 	"bufio"
 	"bytes"
+	"compress/lzw"
+	"context"
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
-	"image"
-	_ "image/gif" // the formats that are decoded
-	"image/jpeg"
-	_ "image/png"
 	"io"
+	"sync"
+
+	"github.com/klauspost/compress/zlib"
 )
 
-// Limits of an image that is decoded whole; larger ones are followed by their structure only.
+// Images are decoded as streams and never held in memory, whatever their size.
+
+// Limits of an image. No program writes as much.
 const (
-	maxPixels     = 16 << 20
-	maxImageBytes = 1 << 20
+	maxChunks       = 1 << 20 // of a PNG, or boxes of a JPEG 2000 file
+	maxDecodedBytes = 16 << 30
 )
 
-// Limits of what is followed. No program writes as many.
-const (
-	maxChunks  = 1 << 20 // of a PNG, or boxes of a JPEG 2000 file
-	maxPages   = 10_000  // of a TIFF file
-	maxNumbers = 1 << 22 // strips and tiles of all its pages
+var (
+	errTooMany   = errors.New("an image of more parts than any program writes")
+	errImageSize = errors.New("its data do not fit its width and height")
 )
 
-var errTooMany = errors.New("an image of more parts than any program writes")
+// noDecoderError names content that may be sound and has no decoder here.
+type noDecoderError string
+
+func (e noDecoderError) Error() string { return string(e) }
+
+const errImageLarge = noDecoderError("an image this large")
 
 const (
 	pngMagic  = "\x89PNG\r\n\x1a\n"
 	jp2Magic  = "\x00\x00\x00\x0cjP  \r\n\x87\n"
-	tiffLE    = "II*\x00"
-	tiffBE    = "MM\x00*"
 	jpegMagic = "\xff\xd8\xff"
 )
 
-func isImage(head []byte) bool {
-	for _, magic := range []string{pngMagic, jp2Magic, tiffLE, tiffBE, jpegMagic, "GIF87a", "GIF89a"} {
+func hasPrefix(head []byte, magics ...string) bool {
+	for _, magic := range magics {
 		if bytes.HasPrefix(head, []byte(magic)) {
 			return true
 		}
@@ -45,93 +49,154 @@ func isImage(head []byte) bool {
 	return false
 }
 
-func lookImage(f File, head []byte) []Remark {
-	var err error
-	switch {
-	case bytes.HasPrefix(head, []byte(pngMagic)):
-		err = followPNG(f)
-	case bytes.HasPrefix(head, []byte(jp2Magic)):
-		return remarkOf(followJP2(f))
-	case bytes.HasPrefix(head, []byte(jpegMagic)):
-		if err = endOfJPEG(f); err == nil && f.Size <= maxImageBytes && isSoundJPEG(f) {
-			return nil
-		}
-	case bytes.HasPrefix(head, []byte(tiffLE)):
-		return remarkOf(followTIFF(f, binary.LittleEndian))
-	case bytes.HasPrefix(head, []byte(tiffBE)):
-		return remarkOf(followTIFF(f, binary.BigEndian))
-	default:
-		err = followGIF(f)
-	}
-	if err == nil {
-		err = decode(f)
-	}
-	return remarkOf(err)
+func isImage(head []byte) bool {
+	return hasPrefix(head, pngMagic, jp2Magic, jpegMagic, "GIF87a", "GIF89a") || isTIFF(head) || isBMP(head)
 }
 
-// endOfJPEG wants the end marker, after which some programs append a little.
-func endOfJPEG(f File) error {
-	tail := make([]byte, min(f.Size, 4096))
-	if n, _ := f.Content.ReadAt(tail, f.Size-int64(len(tail))); !bytes.Contains(tail[:n], []byte("\xff\xd9")) {
-		return errors.New("a JPEG without its end marker")
+func checkImage(ctx context.Context, f File, head []byte) error {
+	switch {
+	case hasPrefix(head, pngMagic):
+		return checkPNG(ctx, f)
+	case hasPrefix(head, jp2Magic):
+		if err := followJP2(f); err != nil {
+			return err
+		}
+		return noDecoderError("JPEG 2000")
+	case hasPrefix(head, jpegMagic):
+		return checkJPEG(f)
+	case isTIFF(head):
+		return checkTIFF(ctx, f, head)
+	case isBMP(head):
+		return checkBMP(f, head)
+	default:
+		return checkGIF(ctx, f)
 	}
-	return nil
 }
 
 func remarkOf(err error) []Remark {
-	if err == nil {
+	var part noDecoderError
+	switch {
+	case err == nil:
 		return nil
+	case errors.As(err, &part):
+		return []Remark{undecoded(string(part))}
 	}
 	return []Remark{damaged("image: " + clip(err.Error()))}
 }
 
-// decode decodes a small image, and of a larger one what says how large it is.
-func decode(f File) error {
-	config, _, err := image.DecodeConfig(io.NewSectionReader(f.Content, 0, f.Size))
-	if err == nil && f.Size <= maxImageBytes && config.Width > 0 && config.Height > 0 && config.Width <= maxPixels/config.Height {
-		_, _, err = image.Decode(io.NewSectionReader(f.Content, 0, f.Size))
+var copyBuffers = sync.Pool{New: func() any { return new([32 << 10]byte) }}
+
+// copyUntilDone is [io.Copy] that ends with ctx, also while a decoder makes much out of little input.
+func copyUntilDone(ctx context.Context, to io.Writer, from io.Reader) (int64, error) {
+	buffer := copyBuffers.Get().(*[32 << 10]byte)
+	defer copyBuffers.Put(buffer)
+	return io.CopyBuffer(untilDone{ctx, to}, struct{ io.Reader }{from}, buffer[:])
+}
+
+type untilDone struct {
+	ctx context.Context
+	to  io.Writer
+}
+
+func (w untilDone) Write(b []byte) (int, error) {
+	if err := w.ctx.Err(); err != nil {
+		return 0, err
 	}
-	var unsupported jpeg.UnsupportedError
-	if errors.As(err, &unsupported) { // valid, and nothing that this decoder knows
+	return w.to.Write(b)
+}
+
+// decodesTo reads a decoder to its end, which must come after at least least and at most most bytes.
+func decodesTo(ctx context.Context, decoder io.Reader, least, most int64) error {
+	n, err := copyUntilDone(ctx, io.Discard, io.LimitReader(decoder, most+1))
+	switch {
+	case n < least && (err == nil || errors.Is(err, io.ErrUnexpectedEOF)), n > most:
+		return errImageSize
+	case errors.Is(err, io.ErrUnexpectedEOF): // some programs leave out the end code
 		return nil
 	}
 	return err
 }
 
-// followPNG reads every chunk and its check sum (ISO/IEC 15948, 5.3).
-func followPNG(f File) error {
-	r := io.NewSectionReader(f.Content, int64(len(pngMagic)), f.Size-int64(len(pngMagic)))
-	buf := make([]byte, 64<<10)
+// inflater is a zlib reader that is reused: a file can have thousands of streams.
+type inflater struct{ io.ReadCloser }
+
+func (z *inflater) reset(in io.Reader) (err error) {
+	if z.ReadCloser != nil {
+		return z.ReadCloser.(zlib.Resetter).Reset(in, nil)
+	}
+	r, err := zlib.NewReader(in)
+	if err == nil {
+		z.ReadCloser = r
+	}
+	return err
+}
+
+// checkPNG reads every chunk and its checksum, and unpacks the image data (ISO/IEC 15948, 5.3 and 10).
+func checkPNG(ctx context.Context, f File) error {
+	var data []io.Reader
+	var header [13]byte
+	at := int64(len(pngMagic))
 	for range maxChunks {
 		var h [8]byte
-		if _, err := io.ReadFull(r, h[:]); err != nil {
+		if n, _ := f.Content.ReadAt(h[:], at); n < len(h) {
 			return errors.New("a PNG without its last chunk")
 		}
-		sum := crc32.NewIEEE()
-		sum.Write(h[4:])
-		length := int64(binary.BigEndian.Uint32(h[:]))
-		if n, err := io.CopyBuffer(onlyWriter{sum}, io.LimitReader(r, length), buf); err != nil || n < length {
+		length, sum := int64(binary.BigEndian.Uint32(h[:])), crc32.NewIEEE()
+		var want [4]byte
+		if n, _ := f.Content.ReadAt(want[:], at+8+length); n < len(want) {
 			return errors.New("a PNG that ends within a chunk")
 		}
-		var want [4]byte
-		if _, err := io.ReadFull(r, want[:]); err != nil {
-			return errors.New("a PNG that ends within a chunk")
+		if _, err := copyUntilDone(ctx, sum, io.NewSectionReader(f.Content, at+4, 4+length)); err != nil {
+			return err
 		}
 		if binary.BigEndian.Uint32(want[:]) != sum.Sum32() {
 			return errors.New("a PNG chunk with another check sum")
 		}
-		if string(h[4:]) == "IEND" {
-			return nil
+		content := io.NewSectionReader(f.Content, at+8, length)
+		switch at += 12 + length; string(h[4:]) {
+		case "IHDR":
+			if _, err := io.ReadFull(content, header[:]); err != nil {
+				return err
+			}
+		case "IDAT":
+			data = append(data, content)
+		case "IEND":
+			return checkPNGData(ctx, header, io.MultiReader(data...))
 		}
 	}
 	return errTooMany
 }
 
-// onlyWriter keeps io.CopyBuffer to its buffer.
-type onlyWriter struct{ io.Writer }
+func checkPNGData(ctx context.Context, header [13]byte, data io.Reader) error {
+	width, height := int64(binary.BigEndian.Uint32(header[:])), int64(binary.BigEndian.Uint32(header[4:]))
+	bits := int64(header[8]) * map[byte]int64{0: 1, 2: 3, 3: 1, 4: 2, 6: 4}[header[9]]
+	if width == 0 || height == 0 || bits == 0 {
+		return errImageSize
+	}
+	if (width*bits+7)/8 > maxDecodedBytes/height {
+		return errImageLarge
+	}
+	passes := [][4]int64{{0, 0, 1, 1}} // first column and row, and the steps between them
+	if header[12] == 1 {
+		passes = [][4]int64{{0, 0, 8, 8}, {4, 0, 8, 8}, {0, 4, 4, 8}, {2, 0, 4, 4}, {0, 2, 2, 4}, {1, 0, 2, 2}, {0, 1, 1, 2}}
+	}
+	var size int64
+	for _, p := range passes {
+		if columns := ceilDiv(width-p[0], p[2]); columns > 0 {
+			size += (1 + ceilDiv(columns*bits, 8)) * ceilDiv(height-p[1], p[3])
+		}
+	}
+	z, err := zlib.NewReader(data)
+	if err != nil {
+		return err
+	}
+	return decodesTo(ctx, z, size, size)
+}
 
-// followGIF goes from block to block of a GIF up to its trailer (GIF89a, 12-27).
-func followGIF(f File) error {
+func ceilDiv(a, b int64) int64 { return (a + b - 1) / b }
+
+// checkGIF decodes every frame of a GIF up to its trailer (GIF89a, 12-27).
+func checkGIF(ctx context.Context, f File) error {
 	const (
 		header, frame                  = 13, 9 // bytes
 		hasColours                     = 0x80
@@ -146,27 +211,70 @@ func followGIF(f File) error {
 		return cut
 	}
 	for {
-		kind, err := r.ReadByte()
-		ok := err == nil
-		switch {
-		case ok && kind == trailer:
+		block := &gifBlock{in: r}
+		switch kind, err := r.ReadByte(); {
+		case err == nil && kind == trailer:
 			return nil
-		case ok && kind == extension:
-			ok = skip(1)
-		case ok && kind == descriptor:
-			_, err = io.ReadFull(r, head[:frame])
-			ok = err == nil && colours(head[frame-1]) && skip(1)
+		case err == nil && kind == extension && skip(1):
+		case err == nil && kind == descriptor:
+			if _, err := io.ReadFull(r, head[:frame]); err != nil || !colours(head[frame-1]) {
+				return cut
+			}
+			width, _ := r.ReadByte() // the decoder refuses 0
+			pixels := int64(binary.LittleEndian.Uint16(head[4:])) * int64(binary.LittleEndian.Uint16(head[6:]))
+			if err := decodesTo(ctx, lzw.NewReader(block, lzw.LSB, int(width)), pixels, pixels); err != nil {
+				return err
+			}
 		default:
-			ok = false
+			return cut
 		}
-		for n := byte(1); ok && n > 0; { // a block is pieces of so many bytes, and ends with an empty one
-			n, err = r.ReadByte()
-			ok = err == nil && skip(int(n))
-		}
-		if !ok {
+		if _, err := io.Copy(io.Discard, block); err != nil {
 			return cut
 		}
 	}
+}
+
+// gifBlock reads the pieces of a block, each of which begins with its length, up to the empty one.
+type gifBlock struct {
+	in    *bufio.Reader
+	left  byte
+	ended bool
+}
+
+func (g *gifBlock) Read(b []byte) (n int, err error) {
+	if g.left == 0 && !g.ended {
+		if g.left, err = g.in.ReadByte(); err != nil {
+			return 0, io.ErrUnexpectedEOF
+		}
+		g.ended = g.left == 0
+	}
+	if g.ended {
+		return 0, io.EOF
+	}
+	if n, err = g.in.Read(b[:min(len(b), int(g.left))]); err != nil {
+		return 0, io.ErrUnexpectedEOF
+	}
+	g.left -= byte(n)
+	return n, nil
+}
+
+// isBMP knows a Windows bitmap by the length of its header, as two letters say little.
+func isBMP(head []byte) bool {
+	return len(head) >= 54 && hasPrefix(head, "BM") && hasPrefix(head[14:], "\x28\x00\x00\x00", "\x6c\x00\x00\x00", "\x7c\x00\x00\x00")
+}
+
+// checkBMP wants all rows of an uncompressed bitmap, in which any bytes are valid.
+func checkBMP(f File, head []byte) error {
+	const plain, bitFields = 0, 3
+	number := func(at int) int64 { return int64(int32(binary.LittleEndian.Uint32(head[at:]))) }
+	if method := number(30); method != plain && method != bitFields {
+		return noDecoderError("BMP RLE")
+	}
+	row, rows := 4*ceilDiv(number(18)*int64(head[28]), 32), max(number(22), -number(22))
+	if row <= 0 || rows == 0 || rows > (f.Size-number(10))/row {
+		return errImageSize
+	}
+	return nil
 }
 
 // followJP2 walks the boxes of a JPEG 2000 file (ISO/IEC 15444-1, I.4); the code stream ends with its marker.
@@ -201,99 +309,4 @@ func followJP2(f File) error {
 		at += length
 	}
 	return errTooMany
-}
-
-// Tags of TIFF 6.0.
-const (
-	tiffStripOffsets = 273
-	tiffStripCounts  = 279
-	tiffTileOffsets  = 324
-	tiffTileCounts   = 325
-)
-
-// followTIFF walks the directories of a TIFF file: every strip and tile lies within the file.
-func followTIFF(f File, order binary.ByteOrder) error {
-	cut := errors.New("a TIFF file that ends within its pages")
-	read := func(at int64, n int) ([]byte, error) {
-		if at < 0 || at+int64(n) > f.Size {
-			return nil, cut
-		}
-		b := make([]byte, n)
-		if got, err := f.Content.ReadAt(b, at); got < n {
-			return nil, errors.Join(cut, err)
-		}
-		return b, nil
-	}
-	b, err := read(4, 4)
-	if err != nil {
-		return err
-	}
-	left, first := maxNumbers, int64(order.Uint32(b))
-	if first == 0 {
-		return errors.New("a TIFF file without a page")
-	}
-	for at, page := first, 0; at != 0; page++ {
-		if page == maxPages {
-			return errTooMany
-		}
-		if b, err = read(at, 2); err != nil {
-			return err
-		}
-		n := int(order.Uint16(b))
-		if b, err = read(at+2, 12*n+4); err != nil {
-			return err
-		}
-		numbers := map[uint16][]int64{}
-		for ; n > 0; n-- {
-			tag := order.Uint16(b)
-			switch tag {
-			case tiffStripOffsets, tiffStripCounts, tiffTileOffsets, tiffTileCounts:
-				if numbers[tag], err = tiffNumbers(b[:12], order, read); err != nil {
-					return err
-				}
-				if left -= len(numbers[tag]); left < 0 { // a directory can name the same numbers again and again
-					return errTooMany
-				}
-			}
-			b = b[12:]
-		}
-		for _, pair := range [][2]uint16{{tiffStripOffsets, tiffStripCounts}, {tiffTileOffsets, tiffTileCounts}} {
-			offsets, counts := numbers[pair[0]], numbers[pair[1]]
-			for i := range min(len(offsets), len(counts)) {
-				if offsets[i]+counts[i] > f.Size {
-					return cut
-				}
-			}
-		}
-		at = int64(order.Uint32(b))
-	}
-	return nil
-}
-
-// tiffNumbers returns the values of a directory entry of type SHORT or LONG.
-func tiffNumbers(b []byte, order binary.ByteOrder, read func(int64, int) ([]byte, error)) ([]int64, error) {
-	const short, long, most = 3, 4, 1 << 20
-	kind, count, size := order.Uint16(b[2:]), order.Uint32(b[4:]), 4
-	if kind == short {
-		size = 2
-	}
-	if kind != short && kind != long || count > most {
-		return nil, errors.New("a TIFF directory that no reader follows")
-	}
-	values := b[8:12]
-	if int(count)*size > 4 {
-		var err error
-		if values, err = read(int64(order.Uint32(b[8:])), int(count)*size); err != nil {
-			return nil, err
-		}
-	}
-	out := make([]int64, count)
-	for i := range out {
-		if kind == short {
-			out[i] = int64(order.Uint16(values[2*i:]))
-		} else {
-			out[i] = int64(order.Uint32(values[4*i:]))
-		}
-	}
-	return out, nil
 }

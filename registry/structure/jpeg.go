@@ -54,7 +54,7 @@ type jpegTables struct{ dc, ac *jpegCodes }
 var jpegWalks = sync.Pool{New: func() any { return new(jpegWalk) }}
 
 // isSoundJPEG reports a JPEG of one sequential scan, as most are, in which every code can be read up to the end marker. [image/jpeg] then decodes it without
-// an error. Otherwise nothing is known, and the file has to be decoded.
+// an error. Otherwise nothing is known, and [checkJPEG] reads the file more slowly.
 func isSoundJPEG(f File) bool {
 	w := jpegWalks.Get().(*jpegWalk)
 	defer jpegWalks.Put(w)

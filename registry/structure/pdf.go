@@ -2,7 +2,6 @@ package structure
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"io"
 	"maps"
@@ -10,6 +9,7 @@ import (
 	"runtime"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/pdfcpu/pdfcpu/pkg/pdfcpu"
@@ -26,14 +26,71 @@ const (
 // withoutFiles keeps the PDF reader from making a folder with its settings in somebody's home.
 var withoutFiles = sync.OnceFunc(func() { model.ConfigPath = "disable" })
 
-func lookPDF(ctx context.Context, f File) []Remark {
-	encrypted := []Remark{{Code: Encrypted, Params: map[string]string{"part": "PDF"}}}
-	problem := followPDF(f)
+// pdfStart returns where the header of a PDF is, or -1. Readers accept up to 1,024 bytes before it.
+func pdfStart(head []byte) int {
+	at := bytes.Index(head[:min(len(head), 1024+len("%PDF-"))], []byte("%PDF-"))
+	if at > 0 && !headerAndObject.Match(head[at:]) { // a text may speak of PDF
+		return -1
+	}
+	return at
+}
+
+var headerAndObject = regexp.MustCompile(`(?s)^%PDF-[0-9]\.[0-9].*[0-9]\s+[0-9]+\s+obj`)
+
+// pdfFile is a PDF without the bytes that some programs put before and after it.
+type pdfFile struct {
+	File       // from where its offsets count, up to the end of the last line
+	whole File // as it is, which signatures cover
+	start int64
+}
+
+func openPDF(f File, head []byte) pdfFile {
+	const maxPadding = 1 << 20
+	p := pdfFile{File: f, whole: f, start: int64(pdfStart(head))}
+	for tail := make([]byte, min(f.Size, 1024)); p.Size > max(f.Size-maxPadding, int64(len(tail))); {
+		n, _ := f.Content.ReadAt(tail, p.Size-int64(len(tail)))
+		padding := n - len(bytes.TrimRight(tail[:n], "\x00 \t\r\n"))
+		if p.Size -= int64(padding); padding < len(tail) {
+			break
+		}
+	}
+	p.Size = min(f.Size, p.Size+int64(len("\r\n")))
+	shifted := File{Content: io.NewSectionReader(f.Content, p.start, p.Size-p.start), Size: p.Size - p.start, Roots: f.Roots}
+	before := p.start
+	if p.start > 0 && followPDF(shifted) == "" { // the bytes were put there afterwards
+		p.File, before = shifted, 0
+	}
+	if version := head[p.start:]; before > 0 || laterVersion.Match(version) { // the library wants a version that it knows, and wants it first
+		p.Content = withHeader{p.Content, []byte("%PDF-2.0" + strings.Repeat(" ", int(before)))}
+	}
+	return p
+}
+
+var laterVersion = regexp.MustCompile(`^%PDF-(1\.[89]|2\.[1-9])`)
+
+// withHeader shows a file with other first bytes.
+type withHeader struct {
+	in     io.ReaderAt
+	header []byte
+}
+
+func (w withHeader) ReadAt(b []byte, off int64) (int, error) {
+	n, err := w.in.ReadAt(b, off)
+	if off >= 0 && off < int64(len(w.header)) {
+		copy(b[:n], w.header[off:])
+	}
+	return n, err
+}
+
+// pdf examines a PDF.
+func (x *examiner) pdf(whole File, head []byte) []Remark {
+	f := openPDF(whole, head)
+	problem := followPDF(f.File)
 	switch {
-	case (problem != "" || f.Size > maxPDFBytes) && isLocked(f):
-		return encrypted
+	case (problem != "" || f.Size > maxPDFBytes) && isLocked(f.File):
+		return encrypted("PDF")
 	case problem != "":
-		return []Remark{damaged(problem)}
+		return x.unreadPDF(whole, problem)
 	case f.Size > maxPDFBytes:
 		return []Remark{unopened("a PDF this large is followed by its table of contents only")}
 	}
@@ -42,18 +99,39 @@ func lookPDF(ctx context.Context, f File) []Remark {
 	conf.Cmd, conf.Offline, conf.Optimize = model.VALIDATE, true, false
 	conf.Limits.MaxStreamBytes, conf.Limits.MaxDecodeBytes = maxPDFBytes, 2*maxPDFBytes
 	conf.Limits.MaxObjectCount, conf.Limits.MaxXRefEntries = maxPDFObjects, maxPDFObjects
-	doc, err := pdfcpu.ReadWithContext(ctx, &guarded{in: io.NewSectionReader(f.Content, 0, f.Size), left: 1<<20 + 8*f.Size}, conf)
+	doc, err := pdfcpu.ReadWithContext(x.ctx, &guarded{in: io.NewSectionReader(f.Content, 0, f.Size), left: 1<<20 + 8*f.Size}, conf)
 	switch {
-	case errors.Is(err, pdfcpu.ErrWrongPassword), err != nil && isLocked(f), err == nil && (doc.Encrypt != nil || doc.E != nil):
-		return encrypted
-	case ctx.Err() != nil:
-		return nil // Look says so
+	case errors.Is(err, pdfcpu.ErrWrongPassword), err != nil && isLocked(f.File):
+		return encrypted("PDF")
+	case x.ctx.Err() != nil:
+		return nil // the caller says so
 	case err != nil, !canUnpack(doc): // what the reader says may depend on the order in which it looks
-		return []Remark{damaged("a PDF whose objects cannot be read")}
+		return x.unreadPDF(whole, "a PDF whose objects cannot be read")
 	}
-	remarks := inside(ctx, f, doc)
-	if !hasPages(doc) {
-		remarks = append([]Remark{damaged("a PDF whose catalogue or pages are not as ISO 32000 wants them")}, remarks...)
+	var remarks []Remark
+	if doc.Encrypt != nil || doc.E != nil { // it has opened with the empty password
+		remarks = append(remarks, Remark{Code: Restricted, Params: map[string]string{"part": "PDF"}})
+	}
+	pages, ok := pagesOf(doc)
+	if !ok {
+		remarks = append(remarks, damaged("a PDF whose catalogue or pages are not as ISO 32000 wants them"))
+	}
+	remarks = append(remarks, x.pdfObjects(f, doc)...)
+	x.pdfText(doc, pages)
+	return remarks
+}
+
+// unreadPDF is for a damaged PDF, whose signatures must not go unmentioned.
+func (x *examiner) unreadPDF(f File, problem string) []Remark {
+	x.unsearched = true
+	remarks := []Remark{damaged(problem)}
+	const word = "/ByteRange"
+	b := make([]byte, min(f.Size, 1<<20))
+	for at := int64(0); at < f.Size; at += 1<<20 - int64(len(word)) {
+		n, _ := f.Content.ReadAt(b, at)
+		if bytes.Contains(b[:n], []byte(word)) {
+			return append(remarks, unread(SignatureUnread, "the file was not looked through"))
+		}
 	}
 	return remarks
 }
@@ -103,36 +181,48 @@ func canUnpack(doc *model.Context) bool {
 	return true
 }
 
-// hasPages follows the catalogue to the pages (ISO 32000-1, 7.7.2 and 7.7.3). The library's validation would look at more, and never come back from
+// pdfPage is a page with the resources that it has or inherits.
+type pdfPage struct {
+	node      types.Object
+	resources types.Object
+}
+
+// pagesOf follows the catalogue to the pages (ISO 32000-1, 7.7.2 and 7.7.3). The library's validation would look at more, and never come back from
 // references that lead in a circle.
-func hasPages(doc *model.Context) bool {
+func pagesOf(doc *model.Context) (pages []pdfPage, ok bool) {
 	catalogue, err := doc.Catalog()
 	if err != nil {
-		return false
+		return nil, false
 	}
-	met, left, pages := map[int]bool{}, []types.Object{catalogue["Pages"]}, 0
+	met, left := map[int]bool{}, []pdfPage{{node: catalogue["Pages"]}}
 	for len(left) > 0 {
-		ref, ok := left[len(left)-1].(types.IndirectRef)
+		p := left[len(left)-1]
 		left = left[:len(left)-1]
+		ref, ok := p.node.(types.IndirectRef)
 		if !ok || met[ref.ObjectNumber.Value()] {
-			return false
+			return pages, false
 		}
 		met[ref.ObjectNumber.Value()] = true
 		node, err := doc.DereferenceDict(ref)
 		if err != nil || node.Type() == nil {
-			return false
+			return pages, false
+		}
+		if own := node["Resources"]; own != nil {
+			p.resources = own
 		}
 		if *node.Type() == "Page" {
-			pages++
+			pages = append(pages, p)
 			continue
 		}
 		kids, err := doc.DereferenceArray(node["Kids"])
 		if err != nil {
-			return false
+			return pages, false
 		}
-		left = append(left, kids...)
+		for _, kid := range slices.Backward(kids) {
+			left = append(left, pdfPage{kid, p.resources})
+		}
 	}
-	return pages > 0
+	return pages, len(pages) > 0
 }
 
 // tableOf returns where the file's end says that the table of its objects is, or what is wrong with that end.
@@ -200,9 +290,9 @@ var encryptEntry = regexp.MustCompile(`/Encrypt\s*(?:<<|[0-9]+\s+[0-9]+\s+R)`)
 
 // IsLockedPDF reports whether a file is a PDF that says by its trailer that it is encrypted, as far as content shows it.
 func IsLockedPDF(content io.ReaderAt, size int64) bool {
-	head := make([]byte, len("%PDF-"))
+	head := make([]byte, headBytes)
 	n, _ := content.ReadAt(head, 0)
-	return string(head[:n]) == "%PDF-" && isLocked(File{Content: content, Size: size})
+	return pdfStart(head[:n]) >= 0 && isLocked(File{Content: content, Size: size})
 }
 
 // isLocked tells an encrypted PDF by its trailer, whatever else is wrong with it. That stands at the end, or where the table begins if this is a stream
@@ -219,9 +309,10 @@ func isLocked(f File) bool {
 	return false
 }
 
-// inside looks for what runs and for what is signed, in the order of object numbers.
-func inside(ctx context.Context, f File, doc *model.Context) []Remark {
+// pdfObjects decodes the streams, and looks for what runs and for what is signed, in the order of object numbers.
+func (x *examiner) pdfObjects(f pdfFile, doc *model.Context) []Remark {
 	var remarks, signatures []Remark
+	ctx, streams := x.ctx, pdfStreams{x: x, file: f.File, doc: doc}
 	signed, unread := 0, false
 	active, pdfa := map[string]bool{}, claim{broken: map[string]bool{}}
 	for _, number := range slices.Sorted(maps.Keys(doc.Table)) {
@@ -241,13 +332,16 @@ func inside(ctx context.Context, f File, doc *model.Context) []Remark {
 			}
 		}
 		pdfa.look(doc, o)
+		if sd, ok := o.(types.StreamDict); ok {
+			streams.check(number, &sd)
+		}
 		dictionaries(o, 0, func(d types.Dict) {
 			if kind := runs(d); kind != "" {
 				active[kind] = true
 			}
 			if a := d.ArrayEntry("ByteRange"); a != nil {
 				if signed++; signed <= maxSignatures {
-					signatures = append(signatures, pdfSignature(f, d, a)...)
+					signatures = append(signatures, f.signature(d, a)...)
 				}
 			}
 		})
@@ -255,6 +349,7 @@ func inside(ctx context.Context, f File, doc *model.Context) []Remark {
 	if unread {
 		remarks = append(remarks, damaged("a PDF whose objects cannot be read"))
 	}
+	remarks = append(remarks, streams.remarks()...)
 	if pdfa.finish(ctx); pdfa.made {
 		for _, clause := range slices.Sorted(maps.Keys(pdfa.broken)) {
 			remarks = append(remarks, Remark{Code: ClaimBroken, Params: map[string]string{"clause": clause}})
@@ -305,9 +400,13 @@ func dictionaries(o types.Object, depth int, visit func(types.Dict)) {
 	}
 }
 
-// pdfSignature holds a signature dictionary (ISO 32000-1, 12.8.1) against the bytes that it covers.
-func pdfSignature(f File, d types.Dict, ranges types.Array) []Remark {
+// signature holds a signature dictionary (ISO 32000-1, 12.8.1) against the bytes that it covers.
+func (p pdfFile) signature(d types.Dict, ranges types.Array) []Remark {
 	var at [4]int64
+	if len(ranges) > len(at) && len(ranges)%2 == 0 {
+		return []Remark{unread(SignatureUnread, "it covers no two ranges of the file")}
+	}
+	f := p.whole
 	for i, o := range ranges {
 		n, ok := o.(types.Integer)
 		if !ok || len(ranges) != len(at) || n < 0 || int64(n) > f.Size {
@@ -318,12 +417,15 @@ func pdfSignature(f File, d types.Dict, ranges types.Array) []Remark {
 	if at[0] != 0 || at[0]+at[1] >= at[2] || at[2]+at[3] > f.Size {
 		return []Remark{broken(SignatureBroken, "", "it covers no two ranges of the file")}
 	}
+	if shifted := io.NewSectionReader(f.Content, p.start, f.Size-p.start); p.start > 0 && !isValue(f, at[1], at[2]) { // it was signed before bytes were put in front
+		f.Content, f.Size = shifted, shifted.Size()
+	}
 	if !isValue(f, at[0]+at[1], at[2]) {
 		return []Remark{broken(SignatureBroken, "", "it leaves out more of the file than its own value")}
 	}
 	raw, err := contents(d)
 	if err != nil {
-		return []Remark{broken(SignatureBroken, "", "its value cannot be read")}
+		return []Remark{unread(SignatureUnread, "its value cannot be read")}
 	}
 	covered := make([]byte, at[1]+at[3])
 	n, _ := f.Content.ReadAt(covered[:at[1]], 0)
@@ -337,10 +439,17 @@ func pdfSignature(f File, d types.Dict, ranges types.Array) []Remark {
 	}
 	s := signature{covers: "0-" + strconv.FormatInt(at[2]+at[3], 10) + "/" + strconv.FormatInt(f.Size, 10), roots: f.Roots}
 	remarks := s.check(raw, covered)
-	if at[2]+at[3] < f.Size {
+	if at[2]+at[3] < f.Size && !isPadding(f, at[2]+at[3]) {
 		remarks = append(remarks, Remark{Code: SignaturePartial, Params: map[string]string{"signer": s.signer, "covers": s.covers}})
 	}
 	return remarks
+}
+
+// isPadding reports whether a file has only blanks and zeros from a place on.
+func isPadding(f File, from int64) bool {
+	b := make([]byte, min(f.Size-from, 1<<20))
+	n, _ := f.Content.ReadAt(b, from)
+	return from+int64(n) == f.Size && len(bytes.Trim(b, "\x00 \t\r\n")) == 0
 }
 
 // isValue reports whether nothing but a string in hex lies between two places (ISO 32000-1, 12.8.1). Anything else there could be changed at will,

@@ -66,15 +66,15 @@ func (c *claim) look(doc *model.Context, o types.Object) {
 // finish looks into contents of pages, which takes longer than all the rest, if the PDF calls itself PDF/A.
 func (c *claim) finish(ctx context.Context) {
 	for i := range c.contents {
-		if !c.made || c.broken[lzw] || ctx.Err() != nil {
+		if !c.made || c.broken[clauseLZW] || ctx.Err() != nil {
 			return
 		}
 		s := c.contents[i]
 		if s.DecodeWithLimit(maxContentBytes) == nil && bytes.Contains(s.Content, []byte("/LZW")) && hasInlineLZW(s.Content) {
-			c.broken[lzw] = true
+			c.broken[clauseLZW] = true
 		}
 	}
 }
 
-// lzw is the clause against that compression.
-const lzw = "ISO 19005-2 6.1.10"
+// clauseLZW is the clause against that compression.
+const clauseLZW = "ISO 19005-2 6.1.10"

@@ -1,14 +1,13 @@
 package structure
 
 import (
-	"archive/zip"
 	"bytes"
 	"context"
 	"crypto/md5"
 	"crypto/sha1"
 	"crypto/sha256"
+	"crypto/sha512"
 	"encoding/base64"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"hash"
@@ -20,6 +19,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/emmansun/gmsm/sm2"
 	"github.com/emmansun/gmsm/sm3"
 	"github.com/emmansun/gmsm/smx509"
 	"golang.org/x/crypto/cryptobyte"
@@ -44,6 +44,7 @@ type (
 		SignedValue string
 		Info        struct {
 			SignatureDateTime string
+			Seal              struct{ BaseLoc string }
 			References        struct {
 				CheckMethod string `xml:"CheckMethod,attr"`
 				References  []struct {
@@ -61,88 +62,49 @@ const (
 	maxSignatures = 32
 )
 
-// ofd is an OFD document.
-type ofd struct {
-	entries map[string]*zip.File
-	shown   []string          // documents that a reader begins with
-	twice   string            // name that two entries have, of which a reader may show either
-	sums    map[string][]byte // of entries, by method and name: signatures may name an entry again and again
-	roots   *smx509.CertPool
-}
-
-// decode reads an entry, named as from inside another entry.
-func (o *ofd) decode(from, name string, v any) (at string, raw []byte, err error) {
-	if at = name; !strings.HasPrefix(name, "/") {
-		at = path.Join("/", path.Dir(from), name)
-	}
-	f := o.entries[strings.TrimPrefix(at, "/")]
-	if f == nil {
-		return at, nil, fmt.Errorf("%s is not there", clip(at))
-	}
-	if raw, err = readEntry(f); err != nil {
-		return at, nil, fmt.Errorf("%s: %w", clip(at), err)
-	}
-	if v == nil {
-		return at, raw, nil
-	}
-	dec := xml.NewDecoder(bytes.NewReader(raw))
-	dec.CharsetReader = charset
-	if err := dec.Decode(v); err != nil {
-		return at, nil, fmt.Errorf("%s: %w", clip(at), err)
-	}
-	return at, raw, nil
-}
-
-// lookOFD follows an OFD document from its root to its documents and signatures.
-func lookOFD(ctx context.Context, f File) []Remark {
-	o := &ofd{entries: make(map[string]*zip.File), sums: make(map[string][]byte), roots: f.Roots}
-	for _, e := range f.Zip.File {
-		name := strings.TrimPrefix(e.Name, "/")
-		if o.entries[name] != nil && o.twice == "" {
-			o.twice = name
-		}
-		o.entries[name] = e
-	}
-	var root ofdRoot
-	if _, _, err := o.decode("/", "OFD.xml", &root); err != nil {
-		return []Remark{damaged("OFD: " + err.Error())}
-	}
-	var remarks []Remark
-	signatures := 0
-	if len(root.Bodies) > maxDocuments {
-		return []Remark{damaged(fmt.Sprintf("OFD: there are more than %d documents", maxDocuments))}
-	}
-	for _, body := range root.Bodies {
-		if ctx.Err() != nil {
-			return remarks // Look says so
-		}
-		at, _, err := o.decode("/", body.DocRoot, new(struct{}))
-		if err != nil {
-			remarks = append(remarks, damaged("OFD: "+err.Error()))
-		}
-		o.shown = append(o.shown, strings.TrimPrefix(at, "/"))
-	}
-	for _, body := range root.Bodies {
+// seals checks the signatures and seals of an OFD document.
+func (o *ofd) seals(ctx context.Context) (remarks []Remark) {
+	type located struct{ list, name string }
+	var all []located
+	for _, body := range o.root.Bodies {
 		if body.Signatures == "" || ctx.Err() != nil {
 			continue
 		}
 		var list ofdSignatures
 		at, _, err := o.decode("/", body.Signatures, &list)
 		if err != nil {
-			remarks = append(remarks, broken(SealBroken, "", err.Error()))
+			remarks = append(remarks, sealUnreadable(err))
 			continue
 		}
+		o.signing[at] = true
 		for _, s := range list.Signatures {
-			if signatures++; signatures > maxSignatures {
-				return append(remarks, tooManySignatures(SealUnread))
-			}
-			if ctx.Err() != nil {
-				return remarks
-			}
-			remarks = append(remarks, o.seal(at, s.BaseLoc)...)
+			all = append(all, located{at, s.BaseLoc})
 		}
 	}
+	checked := all[:min(len(all), maxSignatures)]
+	for _, l := range checked { // first, because a seal does not cover those made after it
+		var s ofdSignature
+		if at, _, err := o.decode(l.list, l.name, &s); err == nil {
+			o.signing[at], o.signing[o.locate(at, s.SignedValue)], o.signing[o.locate(at, s.Info.Seal.BaseLoc)] = true, true, true
+		}
+	}
+	for _, l := range checked {
+		if ctx.Err() == nil {
+			remarks = append(remarks, o.seal(l.list, l.name)...)
+		}
+	}
+	if len(all) > len(checked) {
+		remarks = append(remarks, tooManySignatures(SealUnread))
+	}
 	return remarks
+}
+
+// sealUnreadable is the remark about a part of a seal that cannot be read. Only one that is gone breaks the seal.
+func sealUnreadable(err error) Remark {
+	if errors.Is(err, errNoPart) {
+		return broken(SealBroken, "", err.Error())
+	}
+	return unread(SealUnread, clip(err.Error()))
 }
 
 func tooManySignatures(code Code) Remark {
@@ -154,11 +116,11 @@ func (o *ofd) seal(list, name string) []Remark {
 	var s ofdSignature
 	at, raw, err := o.decode(list, name, &s)
 	if err != nil {
-		return []Remark{broken(SealBroken, "", err.Error())}
+		return []Remark{sealUnreadable(err)}
 	}
 	_, value, err := o.decode(at, s.SignedValue, nil)
 	if err != nil {
-		return []Remark{broken(SealBroken, "", err.Error())}
+		return []Remark{sealUnreadable(err)}
 	}
 	signer := sealerOf(value)
 	if o.twice != "" {
@@ -170,7 +132,8 @@ func (o *ofd) seal(list, name string) []Remark {
 	}
 	covered := map[string]bool{}
 	for _, ref := range s.Info.References.References {
-		sum, err := o.sum(method, strings.TrimPrefix(ref.FileRef, "/"))
+		name := o.locate("/", ref.FileRef)
+		sum, err := o.sum(method, name)
 		if err != nil {
 			return []Remark{broken(SealBroken, signer, clip(ref.FileRef)+" is covered by it and cannot be read")}
 		}
@@ -178,7 +141,7 @@ func (o *ofd) seal(list, name string) []Remark {
 		if err != nil || !bytes.Equal(want, sum) {
 			return []Remark{broken(SealBroken, signer, clip(ref.FileRef)+" was changed after it")}
 		}
-		covered[strings.TrimPrefix(ref.FileRef, "/")] = true
+		covered[name] = true
 	}
 	covers := fmt.Sprintf("%d/%d", len(covered), len(o.entries))
 	var remarks []Remark
@@ -207,7 +170,7 @@ func (o *ofd) uncovered(covered map[string]bool) string {
 		case "OFD.xml", "Signatures.xml", "Signature.xml", "SignedValue.dat", "Seal.esl": // the first two name the signatures, and change with each
 			continue
 		}
-		if !covered[name] && !strings.HasSuffix(name, "/") {
+		if !covered[name] && !o.signing[name] && !strings.HasSuffix(name, "/") {
 			return name
 		}
 	}
@@ -225,6 +188,10 @@ func hashOf(method string) func() hash.Hash {
 		return sha1.New
 	case "SHA256", "2.16.840.1.101.3.4.2.1":
 		return sha256.New
+	case "SHA384", "2.16.840.1.101.3.4.2.2":
+		return sha512.New384
+	case "SHA512", "2.16.840.1.101.3.4.2.3":
+		return sha512.New
 	default:
 		return nil
 	}
@@ -332,10 +299,13 @@ func checkSeal(der, signatureXML []byte, covers string, roots *smx509.CertPool) 
 	if err != nil {
 		return unread(SealUnread, "certificate: "+clip(err.Error()))
 	}
-	if sum := sm3.Sum(signatureXML); !bytes.Equal(sum[:], s.digest) {
+	if !sm2.IsSM2PublicKey(cert.PublicKey) {
+		return unread(SealUnread, "its algorithm is not known here")
+	}
+	if !isDigestOf(s.digest, signatureXML) {
 		return broken(SealBroken, nameOf(cert), "what it covers was changed after it")
 	}
-	if err := cert.CheckSignature(smx509.SM2WithSM3, s.signed, s.signature); err != nil {
+	if err := cert.CheckSignature(smx509.SM2WithSM3, s.signed, sm2InDER(s.signature)); err != nil {
 		return broken(SealBroken, nameOf(cert), "its signature does not hold")
 	}
 	if !s.at.IsZero() && (s.at.Before(cert.NotBefore) || s.at.After(cert.NotAfter)) {

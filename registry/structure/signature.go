@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/rsa"
-	"crypto/sha1"
 	"crypto/x509"
 	"encoding/asn1"
 	"errors"
@@ -148,28 +147,25 @@ func (s *signature) each(raw []byte, most int, look func(*pkcs7.PKCS7) []Remark)
 func (s *signature) check(der, covered []byte) []Remark {
 	s.differs = "the bytes were changed after it"
 	return s.each(der, 1, func(p7 *pkcs7.PKCS7) []Remark {
-		if len(p7.Content) == 0 {
-			p7.Content = covered
-		} else if sum := sha1.Sum(covered); string(p7.Content) != string(sum[:]) && string(p7.Content) != string(covered) { // adbe.pkcs7.sha1
-			return []Remark{broken(SignatureBroken, s.signer, s.differs)}
+		content := covered
+		if len(p7.Content) > 0 { // a copy, or a digest as in adbe.pkcs7.sha1 and GB/T 35275
+			if content = p7.Content; !bytes.Equal(content, covered) && !isDigestOf(content, covered) {
+				return []Remark{broken(SignatureBroken, s.signer, s.differs)}
+			}
 		}
-		return s.judge(p7, p7.Verify())
+		return s.judge(p7, verifySigner(p7, digestsOf(content)))
 	})
 }
 
 // judge says what the outcome of a signature's verification means, and what the time-stamps over it hold.
 func (s *signature) judge(p7 *pkcs7.PKCS7, outcome error) []Remark {
-	var differs *pkcs7.MessageDigestMismatchError
-	var late *pkcs7.InvalidSigningTimeError
 	switch {
-	case errors.As(outcome, &differs):
+	case errors.Is(outcome, errOtherContent):
 		return []Remark{broken(SignatureBroken, s.signer, s.differs)}
-	case errors.As(outcome, &late):
-		return []Remark{broken(SignatureBroken, s.signer, "its certificate was not valid at "+late.SigningTime.UTC().Format(time.RFC3339))}
-	case errors.Is(outcome, x509.ErrUnsupportedAlgorithm):
-		return []Remark{unread(SignatureUnread, clip(outcome.Error()))}
+	case errors.Is(outcome, errSignatureValue):
+		return []Remark{broken(SignatureBroken, s.signer, outcome.Error())}
 	case outcome != nil:
-		return []Remark{broken(SignatureBroken, s.signer, clip(outcome.Error()))}
+		return []Remark{unread(SignatureUnread, clip(outcome.Error()))}
 	}
 	var at time.Time // unknown if it does not say
 	for _, attribute := range p7.Signers[0].AuthenticatedAttributes {
@@ -178,6 +174,9 @@ func (s *signature) judge(p7 *pkcs7.PKCS7, outcome error) []Remark {
 				return []Remark{unread(SignatureUnread, "its time cannot be read")}
 			}
 		}
+	}
+	if cert := p7.GetOnlySigner(); !at.IsZero() && (at.Before(cert.NotBefore) || at.After(cert.NotAfter)) {
+		return []Remark{broken(SignatureBroken, s.signer, "its certificate was not valid at "+at.UTC().Format(time.RFC3339))}
 	}
 	remarks := []Remark{vouched(SignatureHolds, SignatureUntrusted, p7.GetOnlySigner(), p7.Certificates, s.roots, at, s.covers)}
 	for _, attribute := range p7.Signers[0].UnauthenticatedAttributes {
@@ -223,12 +222,20 @@ func nameOf(c *smx509.Certificate) string {
 func stamp(raw, covered []byte, roots *smx509.CertPool) Remark {
 	t, err := timestamp.Parse(raw)
 	if err != nil {
-		return broken(StampBroken, "", "its value cannot be read")
+		return stampFault(err)
 	}
 	if t.Covers(covered) != nil {
 		return broken(StampBroken, t.Authority(), "the bytes were changed after it")
 	}
 	return vouchedStamp(t, roots)
+}
+
+// stampFault is the remark about a token that [timestamp.Parse] refuses: broken only if its signature was checked and does not fit.
+func stampFault(err error) Remark {
+	if errors.Is(err, timestamp.ErrSignature) {
+		return broken(StampBroken, "", "its signature does not hold")
+	}
+	return unread(StampUnread, "its value cannot be read, lacks the authority's certificate, or uses an algorithm such as SHA-1")
 }
 
 // vouchedStamp says of a time-stamp that holds whether its authority's certificate leads to a root that is believed.

@@ -1,13 +1,15 @@
 // Package structure looks inside files, as far as is needed to say whether they open, whether anything in them is encrypted or runs, and
 // what their signatures, seals and time-stamps hold.
 //
-// It decides nothing: what a remark means for a delivery is for the reader to say. Files are hostile: nothing is executed, fetched or
-// written, and what would take more than a bounded amount of memory or time is left with a remark that says so.
+// It decides nothing: what a remark means for a delivery is for the reader to say. Files are hostile: nothing is executed or
+// fetched, only large members of archives are written (to a temporary file), and what would take more than a bounded amount of memory or time
+// is left with a remark that says so.
 package structure
 
 import (
 	"archive/zip"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -18,6 +20,8 @@ import (
 	"time"
 
 	"github.com/emmansun/gmsm/smx509"
+
+	"dengbei/registry/internal/unpack"
 )
 
 // File is what is looked at.
@@ -28,12 +32,14 @@ type File struct {
 	Zip *zip.Reader
 	// Roots are whose certificates are believed in signatures, seals and time-stamps. Nil: nobody's.
 	Roots *smx509.CertPool
+	// Package says that the caller examines the members of this archive itself. They are then only unpacked.
+	Package bool
 }
 
 // Remark is one thing that stands out in a file.
 type Remark struct {
 	Code   Code
-	Params map[string]string // for the text of the code
+	Params map[string]string // for the text of the code; "member" is the path within the file, if the remark is about a member
 }
 
 // Code says what a remark is about. The values are stable.
@@ -47,6 +53,11 @@ const (
 	Active    Code = "active_content"    // kind: what would run when the file is opened
 	Entities  Code = "xml_entities"      // an XML document that declares entities
 	Packing   Code = "packing_unknown"   // entry, method
+
+	Unexamined    Code = "not_examined"       // there is no reader for its format
+	Undecoded     Code = "content_undecoded"  // part: its structure is sound, and there is no decoder for this content
+	ArchiveUnread Code = "archive_unread"     // reason: some of its members were not seen
+	Restricted    Code = "encrypted_openable" // part: encrypted, but it opens without a password
 
 	ClaimBroken Code = "claim_broken" // clause: a PDF that calls itself PDF/A and has what that forbids, as far as it is looked for
 
@@ -71,67 +82,138 @@ const (
 // Codes returns every code.
 func Codes() []Code {
 	return []Code{Damaged, Unopened, Encrypted, Active, Entities, Packing, ClaimBroken, SignatureHolds, SignatureUntrusted, SignatureBroken, SignaturePartial, SignatureUnread,
-		SealHolds, SealUntrusted, SealBroken, SealPartial, SealUnread, StampHolds, StampUntrusted, StampBroken, StampUnread}
+		SealHolds, SealUntrusted, SealBroken, SealPartial, SealUnread, StampHolds, StampUntrusted, StampBroken, StampUnread,
+		Unexamined, Undecoded, ArchiveUnread, Restricted}
 }
 
 // Patience is how long one file may take. A reader that is slower is stopped where it can be.
 const Patience = time.Minute
 
-// maxTextBytes is how much text of a file is returned.
-const maxTextBytes = 64 << 10
+// PatienceFor is [Patience] and the time to decode a file of that size on a slow machine.
+func PatienceFor(sizeBytes int64) time.Duration {
+	const bytesPerSecond = 1 << 20
+	return Patience + time.Duration(min(sizeBytes, 1<<40)/bytesPerSecond)*time.Second
+}
 
 // headBytes is how much of a file tells what it is.
 const headBytes = 4096
 
 var heads = sync.Pool{New: func() any { return new([headBytes]byte) }}
 
-// Look returns what stands out in f, in an order that the same file always gives, and the beginning of the text in it, as far as its format
-// gives text away cheaply: plain text, XML, OFD and the XML formats of office programs. It ends early with ctx.
-func Look(ctx context.Context, f File) (remarks []Remark, text string) {
-	ctx, cancel := context.WithTimeout(ctx, Patience)
+// Result is what [Examine] found, and how far it got.
+type Result struct {
+	Remarks []Remark // in an order that the same file always gives
+	// AllText says that all the text a person would see was read. It is false for pictures, and for documents that contain some.
+	AllText bool
+	// Searched says that all of the file was searched for encryption and active content.
+	Searched bool
+	// LargestMember is the unpacked size of the largest member of an archive or document, at any depth.
+	LargestMember int64
+}
+
+// Examine reads f as far as its format has a reader, and remarks on what it did not read. It passes the text in f to text in overlapping pieces
+// of some 64 KiB. It ends early with ctx.
+func Examine(ctx context.Context, f File, text func(string)) Result {
+	ctx, cancel := context.WithTimeout(ctx, PatienceFor(f.Size))
 	defer cancel()
+	x := &examiner{ctx: ctx, text: newTextSink(text), room: max(maxUnpackedBytes, maxRatio*min(f.Size, 1<<50))}
+	remarks := x.file(f)
+	x.text.close()
+	return Result{Remarks: remarks, AllText: !x.textLeft, Searched: !x.unsearched, LargestMember: x.largest}
+}
+
+// Look returns the remarks of [Examine], and the beginning of the text.
+func Look(ctx context.Context, f File) (remarks []Remark, text string) {
+	r := Examine(ctx, f, func(piece string) { text = cmp.Or(text, piece) })
+	return r.Remarks, text
+}
+
+// examiner is the state of one [Examine], shared with the members of the file.
+type examiner struct {
+	ctx                  context.Context
+	text                 *textSink
+	textLeft, unsearched bool
+	depth                int   // archives and documents around the current file
+	room                 int64 // bytes that may still be unpacked, so that ratios do not multiply
+	largest              int64
+}
+
+// file examines the file or one of its members.
+func (x *examiner) file(f File) (remarks []Remark) {
 	room := heads.Get().(*[headBytes]byte)
 	defer heads.Put(room)
 	clear(room[:]) // a file may be shorter than it is said to be
 	head := room[:min(f.Size, headBytes)]
 	defer func() {
 		if recover() != nil { // a reader that trips over hostile bytes has not opened the file
-			remarks, text = []Remark{damaged("a reader of this format fails on it")}, ""
+			remarks, x.unsearched = []Remark{damaged("a reader of this format fails on it")}, true
 		}
-		if ctx.Err() != nil {
-			remarks = append(remarks, TooSlow())
+		if x.ctx.Err() != nil { // a reader that was stopped has found no damage
+			remarks = append(slices.DeleteFunc(remarks, func(r Remark) bool { return r.Code == Damaged }), TooSlow())
 		}
-		if slices.ContainsFunc(remarks, func(r Remark) bool { return r.Code == Unopened }) {
+		if has(remarks, Unopened) {
 			remarks = append(remarks, unsought(f, head)...)
 		}
+		x.unsearched = x.unsearched || has(remarks, Unopened, Unexamined, ArchiveUnread)
+		x.textLeft = x.textLeft || x.unsearched || has(remarks, Damaged, Encrypted, Packing, Entities, Undecoded)
 	}()
 	if _, err := f.Content.ReadAt(head, 0); err != nil && !errors.Is(err, io.EOF) {
-		return []Remark{unopened("its content cannot be read again")}, ""
+		return []Remark{unopened("its content cannot be read again")}
 	}
-	f.Content = &patient{f.Content, ctx}
-	switch {
-	case f.Zip != nil:
-		return lookZip(ctx, f)
-	case bytes.HasPrefix(head, []byte("%PDF-")):
-		return lookPDF(ctx, f), ""
-	case bytes.HasPrefix(head, []byte(oleMagic)):
-		return lookOLE(f), ""
-	case isImage(head):
-		return lookImage(f, head), ""
-	case looksLikeXML(head):
-		if remarks, text = lookXML(io.NewSectionReader(f.Content, 0, f.Size), f.Size); len(remarks) > 0 || text == "" {
-			text += plainText(f, head) // a person sees what the parser did not get to
-		}
-		return remarks, text
-	default:
-		return nil, plainText(f, head)
+	f.Content = &patient{f.Content, x.ctx}
+	return x.byFormat(f, head)
+}
+
+func (x *examiner) byFormat(f File, head []byte) []Remark {
+	if f.Zip != nil {
+		return x.zip(f)
 	}
+	if bytes.HasPrefix(head, []byte(oleMagic)) {
+		return x.ole(f)
+	}
+	if isImage(head) {
+		x.textLeft = true
+		return remarkOf(checkImage(x.ctx, f, head))
+	}
+	if looksLikeXML(head) {
+		return x.xml(f, head)
+	}
+	if kind := unpack.KindOf(f.Content, f.Size); kind != "" {
+		return x.archive(f, kind)
+	}
+	if pdfStart(head) >= 0 {
+		return x.pdf(f, head)
+	}
+	if follow := mediaFormat(head); follow != nil {
+		x.textLeft = true
+		return checkMedia(f, follow)
+	}
+	if x.plainText(f, head) {
+		return nil
+	}
+	if z, err := unpack.OpenZip(f.Content, f.Size); err == nil && len(z.File) > 0 { // some programs put bytes of their own first
+		f.Zip = z
+		return append(x.zip(f), Remark{Code: Unexamined})
+	}
+	return []Remark{{Code: Unexamined}}
+}
+
+func has(remarks []Remark, codes ...Code) bool {
+	return slices.ContainsFunc(remarks, func(r Remark) bool { return slices.Contains(codes, r.Code) })
+}
+
+func encrypted(part string) []Remark {
+	return []Remark{{Code: Encrypted, Params: map[string]string{"part": clip(part)}}}
+}
+
+func undecoded(part string) Remark {
+	return Remark{Code: Undecoded, Params: map[string]string{"part": part}}
 }
 
 // unsought says of a file of a format that is signed inside that it was not looked through for signatures.
 func unsought(f File, head []byte) []Remark {
 	const problem = "the file was not looked through"
-	if bytes.HasPrefix(head, []byte("%PDF-")) {
+	if f.Zip == nil && pdfStart(head) >= 0 {
 		return []Remark{unread(SignatureUnread, problem)}
 	}
 	if f.Zip != nil {
@@ -179,7 +261,7 @@ func clip(s string) string {
 func entry(z *zip.Reader, name string) (*zip.File, error) {
 	name = strings.TrimPrefix(name, "/")
 	for _, f := range z.File {
-		if strings.TrimPrefix(f.Name, "/") == name {
+		if strings.TrimPrefix(unpack.CleanName(f.Name), "/") == name {
 			return f, nil
 		}
 	}

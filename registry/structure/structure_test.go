@@ -195,10 +195,10 @@ func repetitiveTIFF() []byte {
 	return append(b, make([]byte, 4+4*strips)...)
 }
 
-// tiff is a TIFF file of one strip.
+// tiff is a TIFF file of one strip of four pixels.
 func tiff(strip string) []byte {
-	head := "II*\x00\x08\x00\x00\x00" + "\x02\x00" + "\x11\x01\x04\x00\x01\x00\x00\x00\x26\x00\x00\x00" + "\x17\x01\x04\x00\x01\x00\x00\x00\x04\x00\x00\x00" + "\x00\x00\x00\x00"
-	return []byte(head + strip)
+	b := tiffOf(tiffPlain, 8, 4, 1, []byte("1234"))
+	return append(b[:len(b)-4], strip...)
 }
 
 // jp2 is a JPEG 2000 file as far as its boxes go.
@@ -208,7 +208,7 @@ func jp2(stream string) []byte {
 
 func TestLook(t *testing.T) {
 	sound, png, odt, doc := corpus.File(t, "pdfa-1b.pdf"), corpus.File(t, "image.png"), corpus.File(t, "text.odt"), corpus.File(t, "word97.doc")
-	locked := zipped(t, "a.txt", "secret")
+	large, locked := largeGIF(t), zipped(t, "a.txt", "secret")
 	for _, at := range []int{6, bytes.Index(locked, []byte("PK\x01\x02")) + 8} {
 		locked[at] |= 1
 	}
@@ -245,23 +245,23 @@ func TestLook(t *testing.T) {
 		"a PDF/A with an image by Flate":    {pdfA("", "q BI /W 1 /H 1 /F /Fl ID x EI Q"), ""},
 		"a PDF that runs something":         {pdfA("/OpenAction<</Type/Action/S/JavaScript/JS(a)>>", "q Q"), "active_content"},
 		"a PDF that wants a password":       {encryptedPDF(t, "user"), "encrypted"},
-		"a PDF that forbids things":         {encryptedPDF(t, ""), "encrypted"},
+		"a PDF that forbids things":         {encryptedPDF(t, ""), "encrypted_openable"},
 		"a PNG":                             {png, ""},
 		"a PNG with one other bit":          {flipped(png, len(png)/2), "structure_damaged"},
 		"a PNG cut off":                     {png[:len(png)-20], "structure_damaged"},
 		"a TIFF":                            {tiff("1234"), ""},
 		"a TIFF cut off":                    {tiff("123"), "structure_damaged"},
 		"a TIFF without a page":             {[]byte("II*\x00\x00\x00\x00\x00"), "structure_damaged"},
-		"a large GIF":                       {largeGIF(t), ""},
-		"a large GIF cut off":               {largeGIF(t)[:maxImageBytes+1000], "structure_damaged"},
+		"a large GIF":                       {large, ""},
+		"a large GIF cut off":               {large[:len(large)/2], "structure_damaged"},
 		"a TIFF that repeats itself":        {repetitiveTIFF(), "structure_damaged"},
-		"a JPEG 2000":                       {jp2("\xff\x4f....\xff\xd9"), ""},
+		"a JPEG 2000":                       {jp2("\xff\x4f....\xff\xd9"), "content_undecoded"},
 		"a JPEG 2000 without its last byte": {jp2("\xff\x4f....\xff"), "structure_damaged"},
 		"an ODT":                            {odt, ""},
 		"an ODT with a password":            {zipped(t, "content.xml", "<a/>", "META-INF/manifest.xml", "<m><encryption-data/></m>"), "encrypted"},
 		"a ZIP with a password":             {locked, "encrypted"},
 		"a ZIP packed by LZMA":              {packed, "packing_unknown"},
-		"a DOC":                             {doc, ""},
+		"a DOC":                             {doc, "content_undecoded"},
 		"XML":                               {[]byte(`<?xml version="1.0"?><a><b>text</b></a>`), ""},
 		"XML that fetches":                  {[]byte(`<?xml version="1.0"?><!DOCTYPE a [<!ENTITY x SYSTEM "file:///etc/passwd">]><a>&x;</a>`), "xml_entities"},
 		"XML that does not end":             {[]byte(`<?xml version="1.0"?><a><b>text</b>`), "structure_damaged"},
@@ -279,7 +279,7 @@ func TestLook(t *testing.T) {
 
 // TestUncovered: OFD.xml may be left out of a seal, so it must not lead to another document.
 func TestUncovered(t *testing.T) {
-	o := &ofd{entries: map[string]*zip.File{"OFD.xml": nil, "Doc_0/Document.xml": nil, "Doc_1/Seal.esl": nil}, shown: []string{"Doc_0/Document.xml"}}
+	o := &ofd{parts: parts{entries: map[string]*zip.File{"OFD.xml": nil, "Doc_0/Document.xml": nil, "Doc_1/Seal.esl": nil}}, shown: []string{"Doc_0/Document.xml"}}
 	covered := map[string]bool{"Doc_0/Document.xml": true}
 	if name := o.uncovered(covered); name != "" {
 		t.Errorf("uncovered = %s", name)
@@ -290,10 +290,10 @@ func TestUncovered(t *testing.T) {
 	}
 }
 
-// largeGIF is one that is not decoded.
+// largeGIF is one of more than a megabyte.
 func largeGIF(t testing.TB) []byte {
 	t.Helper()
-	frame := image.NewPaletted(image.Rect(0, 0, 2000, 2000), palette.Plan9)
+	frame := image.NewPaletted(image.Rect(0, 0, 1000, 1000), palette.Plan9)
 	rand.Read(frame.Pix)
 	var b bytes.Buffer
 	if err := gif.EncodeAll(&b, &gif.GIF{Image: []*image.Paletted{frame}, Delay: []int{0}}); err != nil {
@@ -486,7 +486,7 @@ func FuzzLook(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	for _, b := range [][]byte{signed, sealedFile, tiff("1234"), jp2("\xff\x4f....\xff\xd9"), []byte(`<?xml version="1.0"?><a/>`), corpus.File(f, "no-xref.pdf")} {
+	for _, b := range [][]byte{signed, sealedFile, tiff("1234"), jp2("\xff\x4f....\xff\xd9"), []byte(`<?xml version="1.0"?><a/>`), corpus.File(f, "no-xref.pdf"), corpus.File(f, "word97.doc")} {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -2,156 +2,150 @@ package structure
 
 import (
 	"bytes"
-	"encoding/xml"
-	"errors"
-	"fmt"
+	"html"
 	"io"
-	"strings"
 	"sync"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/ianaindex"
 	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
-	"dengbei/registry/plainxml"
 )
 
-// Limits of an XML document that is read whole.
+// Limits of text.
 const (
-	maxXMLBytes = 32 << 20
-	maxXMLDepth = 256
+	pieceBytes     = 64 << 10  // passed on at once
+	overlapBytes   = 128       // of one piece that begin the next, so that no mark or number is cut in two
+	maxPlainBytes  = 256 << 20 // read of a plain text file
+	maxNumberBytes = 32
 )
 
-func looksLikeXML(head []byte) bool {
-	return bytes.HasPrefix(bytes.TrimLeft(bytes.TrimPrefix(head, []byte("\xef\xbb\xbf")), " \t\r\n"), []byte("<?xml"))
+var pieces = sync.Pool{New: func() any { return new([pieceBytes]byte) }}
+
+// textSink passes text on in overlapping pieces.
+type textSink struct {
+	to      func(string)
+	buffer  *[pieceBytes]byte
+	length  int
+	written int64 // in all
 }
 
-// charset reads what an XML document declares: GBK and GB 2312 are parts of GB 18030.
-func charset(label string, r io.Reader) (io.Reader, error) {
-	switch strings.ToLower(label) {
-	case "gbk", "gb2312", "gb18030":
-		return simplifiedchinese.GB18030.NewDecoder().Reader(r), nil
-	}
-	e, err := ianaindex.IANA.Encoding(label)
-	if err != nil || e == nil {
-		return nil, fmt.Errorf("unknown encoding %q", clip(label))
-	}
-	return e.NewDecoder().Reader(r), nil
+func newTextSink(to func(string)) *textSink {
+	return &textSink{to: to, buffer: pieces.Get().(*[pieceBytes]byte)}
 }
 
-var errEntities = errors.New("declares entities")
-
-// readXML reads a document to its end: every tag closes, nothing is declared that a reader would have to fetch or multiply. The text is what came
-// before an error.
-func readXML(r io.Reader) (text string, err error) {
-	head := xmlHeads.Get().(*bytes.Buffer)
-	defer xmlHeads.Put(head)
-	head.Reset()
-	n, err := head.ReadFrom(io.LimitReader(r, maxPlainXMLBytes))
-	if err != nil {
-		text, _ = decodeXML(head)
-		return text, err
-	}
-	if n < maxPlainXMLBytes {
-		room := texts.Get().(*[maxTextBytes]byte)
-		defer texts.Put(room)
-		b := room[:0]
-		if plainxml.Walk(head.Bytes(), maxXMLDepth, plainxml.Visitor{Text: func(data []byte) { b = appendText(b, data) }}) {
-			return string(b), nil
+func (t *textSink) write(b []byte) {
+	for t.written += int64(len(b)); len(b) > 0; {
+		n := copy(t.buffer[t.length:], b)
+		if b, t.length = b[n:], t.length+n; t.length == pieceBytes {
+			end := t.boundary(pieceBytes - 1)
+			t.to(string(t.buffer[:end]))
+			t.length = copy(t.buffer[:], t.buffer[t.boundary(end-overlapBytes):])
 		}
 	}
-	return decodeXML(io.MultiReader(head, r))
 }
 
-// maxPlainXMLBytes is up to which size a document is held in memory, for [plainxml.Walk].
-const maxPlainXMLBytes = 1 << 20
-
-var xmlHeads = sync.Pool{New: func() any { return new(bytes.Buffer) }}
-
-// texts is where the text of a file is put together.
-var texts = sync.Pool{New: func() any { return new([maxTextBytes]byte) }}
-
-// appendText adds what stands between two tags to the text of a document, while there is room.
-func appendText(text, data []byte) []byte {
-	if data = bytes.TrimSpace(data); len(data) == 0 || len(text) >= maxTextBytes {
-		return text
-	}
-	return append(append(text, data[:min(len(data), maxTextBytes)]...), '\n')
+// line writes s and ends the line.
+func (t *textSink) line(s string) {
+	t.write([]byte(s))
+	t.write([]byte{'\n'})
 }
 
-// decodeXML is [readXML] for any document.
-func decodeXML(r io.Reader) (text string, err error) {
-	var b []byte
-	dec := xml.NewDecoder(r)
-	dec.CharsetReader = charset
-	for depth, elements := 0, 0; ; {
-		t, err := dec.Token() // at the end of the input it wants every element closed
-		if err == io.EOF {
-			if elements == 0 {
-				return string(b), errors.New("a document without an element")
-			}
-			return string(b), nil
+// boundary returns a place at or shortly before at that is within no character or number.
+func (t *textSink) boundary(at int) int {
+	for range maxNumberBytes {
+		if before := t.buffer[at-1]; utf8.RuneStart(t.buffer[at]) && (before < '0' || before > '9') {
+			break
 		}
+		at--
+	}
+	return at
+}
+
+func (t *textSink) close() {
+	if t.length > 0 {
+		t.to(string(t.buffer[:t.length]))
+	}
+	pieces.Put(t.buffer)
+}
+
+// encodedText are the marks of formats that are written as text and keep their content encoded.
+var encodedText = []string{`{\rtf`, "%!PS", "-----BEGIN PGP MESSAGE", "-----BEGIN AGE", "age-encryption.org/"}
+
+// plainText passes on the text of a file in UTF-8, GB 18030 or, with a byte order mark, UTF-16. It reports whether all of the file is such text.
+func (x *examiner) plainText(f File, head []byte) bool {
+	var in io.Reader = io.NewSectionReader(f.Content, 0, min(f.Size, maxPlainBytes))
+	if isUTF16(head) {
+		in = unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Reader(in)
+	} else if bytes.IndexByte(head, 0) >= 0 {
+		return false
+	}
+	buffer := pieces.Get().(*[pieceBytes]byte)
+	defer pieces.Put(buffer)
+	all := f.Size <= maxPlainBytes && !hasPrefix(head, encodedText...)
+	for kept := 0; ; {
+		n, err := io.ReadFull(in, buffer[kept:])
+		piece := buffer[:kept+n]
+		if err == nil {
+			piece = piece[:textBoundary(piece)]
+		}
+		text, ok := decodeText(piece)
+		if !ok || err != nil && err != io.EOF && err != io.ErrUnexpectedEOF {
+			return false
+		}
+		if bytes.Contains(text, []byte("&#")) { // HTML
+			text = []byte(html.UnescapeString(string(text)))
+		}
+		x.text.write(text)
+		all = all && bytes.IndexByte(text, 0) < 0 && !hasEncodedPart(text)
 		if err != nil {
-			return string(b), err
+			return all
 		}
-		switch t := t.(type) {
-		case xml.StartElement:
-			elements++
-			if depth++; depth > maxXMLDepth {
-				return string(b), fmt.Errorf("elements nest deeper than %d", maxXMLDepth)
-			}
-		case xml.EndElement:
-			depth--
-		case xml.Directive:
-			if bytes.Contains(t, []byte("<!ENTITY")) {
-				return string(b), errEntities
-			}
-		case xml.CharData:
-			b = appendText(b, t)
-		}
+		kept = copy(buffer[:], buffer[len(piece):])
 	}
 }
 
-func lookXML(r io.Reader, sizeBytes int64) ([]Remark, string) {
-	if sizeBytes > maxXMLBytes {
-		text, _ := readXML(io.LimitReader(r, 4*maxTextBytes)) // the beginning of a document is none
-		return []Remark{unopened("an XML document this large is not read here")}, text
-	}
-	text, err := readXML(r)
-	switch {
-	case errors.Is(err, errEntities):
-		return []Remark{{Code: Entities}}, text
-	case err != nil:
-		return []Remark{damaged("XML: " + clip(err.Error()))}, text
-	}
-	return nil, text
-}
-
-// plainText returns the beginning of a text file in UTF-8, GB 18030 or, with a byte order mark, UTF-16, and nothing of other files.
-func plainText(f File, head []byte) string {
-	wide := bytes.HasPrefix(head, []byte("\xff\xfe")) || bytes.HasPrefix(head, []byte("\xfe\xff"))
-	if !wide && bytes.IndexByte(head, 0) >= 0 {
-		return ""
-	}
-	room := texts.Get().(*[maxTextBytes]byte)
-	defer texts.Put(room)
-	b := room[:min(f.Size, maxTextBytes)]
-	n, _ := f.Content.ReadAt(b, 0) // what cannot be read is reported by whoever hashes the file
-	if b = b[:n]; wide {
-		decoded, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewDecoder().Bytes(b) // what is no character is replaced
-		return string(decoded)
-	}
-	for cut := 0; cut < utf8.UTFMax && cut < len(b); cut++ { // the end may fall into a character
-		if utf8.Valid(b[:len(b)-cut]) {
-			return string(b[:len(b)-cut])
+// hasEncodedPart knows mail and web pages with parts that are no readable text.
+func hasEncodedPart(text []byte) bool {
+	for _, mark := range []string{"Encoding: base64", "Encoding: quoted-printable", ";base64,"} {
+		if bytes.Contains(text, []byte(mark)) {
+			return true
 		}
 	}
-	decoded, _, err := transform.Bytes(simplifiedchinese.GB18030.NewDecoder(), b)
-	if err != nil || bytes.Count(decoded, []byte("\uFFFD"))*100 > len(decoded) {
-		return ""
+	return false
+}
+
+// textBoundary returns where to cut b so that no character is split, in UTF-8 or in GB 18030.
+func textBoundary(b []byte) int {
+	for at := len(b); at > len(b)/2; at-- {
+		if b[at-1] < '0' { // in neither is it part of a longer character
+			return at
+		}
 	}
-	return string(decoded)
+	at := len(b) - 1
+	for at > len(b)-utf8.UTFMax && !utf8.RuneStart(b[at]) {
+		at--
+	}
+	if utf8.Valid(b[:at]) {
+		return at
+	}
+	for at = 0; at < len(b)-1; at++ {
+		if b[at] > 0x80 {
+			at++
+		}
+	}
+	return at
+}
+
+// decodeText returns a piece of text in UTF-8, or false if it is none. Each piece is judged by itself, since a file may begin in ASCII.
+func decodeText(b []byte) ([]byte, bool) {
+	for cut := 0; cut < utf8.UTFMax && cut <= len(b); cut++ { // the file may end within a character
+		if utf8.Valid(b[:len(b)-cut]) && (cut == 0 || !utf8.FullRune(b[len(b)-cut:])) {
+			return b[:len(b)-cut], true
+		}
+	}
+	if valid := bytes.ToValidUTF8(b, nil); (len(b)-len(valid))*10 < len(valid)-utf8.RuneCount(valid) { // UTF-8 with a few stray bytes
+		return valid, true
+	}
+	decoded, err := simplifiedchinese.GB18030.NewDecoder().Bytes(b)
+	return decoded, err == nil && bytes.Count(decoded, []byte("\uFFFD"))*100 <= len(decoded)
 }

@@ -2,6 +2,7 @@ package timestamp
 
 import (
 	"bytes"
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/rsa"
 	"crypto/sha1" //nolint:gosec // names a certificate in tokens of the older kind, and signs nothing
@@ -46,6 +47,7 @@ var (
 	oidMessageDigest = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 9, 4}
 	oidSigningCert   = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 9, 16, 2, 12}
 	oidSigningCertV2 = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 9, 16, 2, 47}
+	oidPSS           = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 1, 10} // RFC 4056
 	oidExtKeyUsage   = asn1.ObjectIdentifier{2, 5, 29, 37}
 )
 
@@ -172,12 +174,13 @@ func readAccuracy(info *cryptobyte.String) (time.Duration, error) {
 // checkSigner reads a SignerInfo (RFC 5652, 5.3), finds its certificate and checks what it signed: that the content is this TSTInfo.
 func (t *Token) checkSigner(der, tst cryptobyte.String) error {
 	var version int
-	var who, algorithm, element, attributes, signature cryptobyte.String
+	var who, algorithm, scheme, element, attributes, signature cryptobyte.String
 	var tag cryptoasn1.Tag
-	var digestOID asn1.ObjectIdentifier
+	var digestOID, schemeOID asn1.ObjectIdentifier
 	if !der.ReadASN1Integer(&version) || !der.ReadAnyASN1(&who, &tag) || !der.ReadASN1(&algorithm, cryptoasn1.SEQUENCE) ||
 		!algorithm.ReadASN1ObjectIdentifier(&digestOID) || !der.ReadASN1Element(&element, context(0).Constructed()) ||
-		!der.SkipASN1(cryptoasn1.SEQUENCE) || !der.ReadASN1(&signature, cryptoasn1.OCTET_STRING) || !der.SkipOptionalASN1(context(1).Constructed()) || !der.Empty() {
+		!der.ReadASN1(&scheme, cryptoasn1.SEQUENCE) || !scheme.ReadASN1ObjectIdentifier(&schemeOID) ||
+		!der.ReadASN1(&signature, cryptoasn1.OCTET_STRING) || !der.SkipOptionalASN1(context(1).Constructed()) || !der.Empty() {
 		return malformed("want a signer with signed attributes")
 	}
 	digest, err := hashByOID(digestOID)
@@ -219,7 +222,12 @@ func (t *Token) checkSigner(der, tst cryptobyte.String) error {
 	if err != nil {
 		return err
 	}
-	if err := t.signer.CheckSignature(algorithmOf, signed, signature); err != nil {
+	if key, ok := t.signer.PublicKey.(*rsa.PublicKey); ok && schemeOID.Equal(oidPSS) { // with a salt of any length
+		err = rsa.VerifyPSS(key, map[Hash]crypto.Hash{SHA256: crypto.SHA256, SHA384: crypto.SHA384, SHA512: crypto.SHA512}[digest], digest.sum(signed), signature, nil)
+	} else {
+		err = t.signer.CheckSignature(algorithmOf, signed, signature)
+	}
+	if err != nil {
 		return fmt.Errorf("time-stamp of %s: %w: %w", t.Authority(), ErrSignature, err)
 	}
 	return nil

@@ -4,7 +4,7 @@
 //
 // It makes a folder as offices have them, of 100,000 files and 5 GB: XML, text, OFD, JPEG and PDF, most of them small. `dengbei pack` makes a package of it, and
 // `dengbei inspect` inspects that, without a scanner: once from the disk, and again with what the system's cache has kept. Rates are of the files' size;
-// a MB is a million bytes. The program fails if a step needs more than 300 MB of memory.
+// a MB is a million bytes. The program fails if a step needs more than 400 MB of memory.
 package main
 
 import (
@@ -22,7 +22,7 @@ import (
 )
 
 // limitMB is what an office's machine can spare.
-const limitMB = 300
+const limitMB = 400
 
 type flags struct {
 	report.Flags

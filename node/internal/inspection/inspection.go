@@ -50,7 +50,7 @@ func Of(c config.Inspection) (scheme fournature.Scheme, options fournature.Optio
 		if err != nil {
 			return scheme, options, err
 		}
-		options.Scanner = daemon
+		options.Scanner, options.ScanLimitBytes = daemon, c.ClamdMaxBytes
 	}
 	return scheme, options, nil
 }
@@ -95,7 +95,8 @@ var errLink = errors.New("the scheme is for another link")
 func OfKept(cfg config.Config) (fournature.Scheme, fournature.Options, error) {
 	scheme, options, err := Of(config.Inspection{
 		// What metadata a unit's records have to have now says nothing about those that were registered under other rules.
-		Scheme: cmp.Or(cfg.Preservation.Scheme, fournature.Preservation), Clamd: cfg.Inspection.Clamd, SignatureRoots: cfg.Inspection.SignatureRoots,
+		Scheme: cmp.Or(cfg.Preservation.Scheme, fournature.Preservation), SignatureRoots: cfg.Inspection.SignatureRoots,
+		Clamd: cfg.Inspection.Clamd, ClamdMaxBytes: cfg.Inspection.ClamdMaxBytes,
 	})
 	if err == nil && scheme.Link != fournature.Preservation {
 		err = fmt.Errorf("scheme %s: link %s, want %s: %w", cfg.Preservation.Scheme, scheme.Link, fournature.Preservation, errLink)

@@ -1,11 +1,11 @@
 package table
 
 import (
-	"unicode"
 	_ "embed"
 	"regexp"
 	"strings"
 	"sync"
+	"unicode"
 
 	"dengbei/registry/typed"
 )

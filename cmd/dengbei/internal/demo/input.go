@@ -244,7 +244,9 @@ func (d *demo) split(ctx context.Context) error {
 	turns := [...]int{1, 2, 0, 1, 2}
 	// Links cost nothing, but what is still being worked on changes under them: sources and other small input are copied.
 	link := total > maxCopiedBytes && !d.input.sources
-	for i, run := range cutRuns(files, n) {
+	runs := keepBagsWhole(cutRuns(files, n), files)
+	n = len(runs)
+	for i, run := range runs {
 		r := d.input.registrants[turns[i%len(turns)]]
 		folder := filepath.Join(d.dir, "input", fmt.Sprintf("%03d-%s", i+1, r.code))
 		if err := stageFiles(ctx, d.input.root, folder, run, link); err != nil {
@@ -277,6 +279,29 @@ func cutRuns(files []inputFile, n int) [][]inputFile {
 		start = end
 	}
 	return runs
+}
+
+// keepBagsWhole moves the rest of a bag to the run in which it begins: half a bag fails its inspection.
+func keepBagsWhole(runs [][]inputFile, files []inputFile) (whole [][]inputFile) {
+	var bags []string
+	for _, f := range files {
+		if folder, ok := strings.CutSuffix(f.path, "/bagit.txt"); ok {
+			bags = append(bags, folder+"/")
+		}
+	}
+	for _, run := range runs {
+		for n := len(whole) - 1; n >= 0 && len(run) > 0; run = run[1:] {
+			last := whole[n][len(whole[n])-1]
+			if !slices.ContainsFunc(bags, func(bag string) bool { return strings.HasPrefix(last.path, bag) && strings.HasPrefix(run[0].path, bag) }) {
+				break
+			}
+			whole[n] = append(slices.Clip(whole[n]), run[0])
+		}
+		if len(run) > 0 {
+			whole = append(whole, run)
+		}
+	}
+	return whole
 }
 
 // stageFiles puts files into folder under the same names: as hard links if asked and possible, else as copies.

@@ -41,3 +41,11 @@ func TestCutRunsKeepsEveryFileOnce(t *testing.T) {
 		})
 	}
 }
+
+func TestBagsAreNotCut(t *testing.T) {
+	files := []inputFile{{path: "a"}, {path: "b/bagit.txt"}, {path: "b/data/1"}, {path: "b/data/2"}, {path: "c"}}
+	runs := keepBagsWhole([][]inputFile{files[:2], files[2:3], files[3:]}, files)
+	if len(runs) != 2 || len(runs[0]) != 4 || runs[1][0].path != "c" {
+		t.Errorf("runs = %v", runs)
+	}
+}

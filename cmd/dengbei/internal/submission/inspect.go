@@ -72,6 +72,7 @@ With --json the report as centres keep it.`,
 	f.StringVar(&o.with.Scheme, "scheme", fournature.Transfer, "`SCHEME`: YJ (移交与接收, as at a centre), GD (归档), BC (长期保存), or a YAML file")
 	f.StringVar(&o.with.MetadataScheme, "metadata-scheme", "", "YAML `FILE` that says what metadata have to be like")
 	f.StringVar(&o.with.Clamd, "clamd", "", "`ADDRESS` of a clamav-daemon on this machine: the path of its socket, or 127.0.0.1:3310")
+	f.Int64Var(&o.with.ClamdMaxBytes, "clamd-max-bytes", fournature.DefaultScanLimitBytes, "the daemon's MaxFileSize in `BYTES`; larger files and members of archives count as not scanned")
 	f.StringVar(&o.with.SignatureRoots, "signature-roots", "", "`FILE` with the root certificates (PEM) to believe in signatures and seals")
 	f.StringVar(&o.form, "form", "", "`FORM` to read PATH as: "+strings.Join(reader.Forms(), ", ")+" (default: recognised)")
 	f.BoolVar(&o.open, "open", false, "as a record with the opening opinion OPEN, which may have no personal numbers")

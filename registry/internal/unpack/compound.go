@@ -1,12 +1,15 @@
-package fournature
+package unpack
 
 import (
 	"encoding/binary"
+	"errors"
+	"io"
 	"unicode/utf16"
 )
 
-// Limits of a compound file that is opened to recognise its format. Office files have some hundred entries.
+// Limits of a compound file. Office files have some hundred entries.
 const (
+	maxOLEStreamBytes  = 256 << 20
 	maxOLEEntries      = 16384
 	maxOLEDifatSectors = 4096 // a file of some 30 GB
 )
@@ -22,52 +25,53 @@ const (
 // will end, and within memory: the header's counts fit the file, chains do not run in circles, and streams together
 // are no larger than the file allows.
 type ole struct {
-	w          *window
+	file       *io.SectionReader
 	reads      func(name string, sizeBytes uint64) bool
 	sectorSize uint32
 	major      uint16
 	difat      []uint32
 }
 
-// checkOLE returns why the compound file behind w must not be opened, or nil. reads reports a stream that a reader would not bear.
-func checkOLE(w *window, reads func(name string, sizeBytes uint64) bool) *problem {
-	h, err := w.Slice(0, 512)
-	if err != nil && len(h) < 512 {
-		return damaged("a compound file shorter than its header")
+// CheckCompound returns why a compound file must not be opened: [ErrLimit], or else its damage. reads, if not nil, reports a stream that is too
+// large for the caller.
+func CheckCompound(at io.ReaderAt, size int64, reads func(name string, sizeBytes uint64) bool) error {
+	file, h := io.NewSectionReader(at, 0, size), make([]byte, 512)
+	if n, _ := file.ReadAt(h, 0); n < len(h) {
+		return errors.New("a compound file shorter than its header")
 	}
 	u32 := func(at int) uint32 { return binary.LittleEndian.Uint32(h[at:]) }
 	shift := binary.LittleEndian.Uint16(h[30:])
 	if shift != 9 && shift != 12 {
-		return damaged("a compound file with an impossible sector size")
+		return errors.New("a compound file with an impossible sector size")
 	}
-	o := &ole{w: w, reads: reads, sectorSize: 1 << shift, major: binary.LittleEndian.Uint16(h[26:])}
-	sectors := w.size/int64(o.sectorSize) + 1
+	o := &ole{file: file, reads: reads, sectorSize: 1 << shift, major: binary.LittleEndian.Uint16(h[26:])}
+	sectors := size/int64(o.sectorSize) + 1
 	for _, at := range []int{40, 44, 64, 72} { // directory, FAT, mini FAT and DIFAT sectors
 		if int64(u32(at)) > sectors {
-			return damaged("a compound file that counts more sectors than it has")
+			return errors.New("a compound file that counts more sectors than it has")
 		}
 	}
-	if p := o.readDifat(h[76:512], u32(68), u32(72)); p != nil {
-		return p
+	if err := o.readDifat(h[76:512], u32(68), u32(72)); err != nil {
+		return err
 	}
-	miniStart, p := o.checkDirectory(u32(48))
-	if p != nil {
-		return p
+	miniStart, err := o.checkDirectory(u32(48))
+	if err != nil {
+		return err
 	}
 	// The root entry's chain is the mini stream.
 	for steps := int64(0); miniStart != oleEndOfChain && u32(60) != oleEndOfChain && u32(64) > 0; steps++ {
 		var ok bool
 		if miniStart, ok = o.next(miniStart); !ok || steps > sectors {
-			return damaged("a compound file whose mini stream has no end")
+			return errors.New("a compound file whose mini stream has no end")
 		}
 	}
 	return nil
 }
 
 // readDifat collects the sectors that hold the FAT.
-func (o *ole) readDifat(first []byte, at, count uint32) *problem {
+func (o *ole) readDifat(first []byte, at, count uint32) error {
 	if count > maxOLEDifatSectors {
-		return tooLarge()
+		return ErrLimit
 	}
 	for ; len(first) >= 4; first = first[4:] {
 		o.difat = append(o.difat, binary.LittleEndian.Uint32(first))
@@ -75,7 +79,7 @@ func (o *ole) readDifat(first []byte, at, count uint32) *problem {
 	for range count {
 		b, ok := o.sector(at)
 		if !ok {
-			return damaged("a compound file whose sector table is cut off")
+			return errors.New("a compound file whose sector table is cut off")
 		}
 		for ; len(b) > 4; b = b[4:] {
 			o.difat = append(o.difat, binary.LittleEndian.Uint32(b))
@@ -86,21 +90,21 @@ func (o *ole) readDifat(first []byte, at, count uint32) *problem {
 }
 
 // checkDirectory walks the directory and returns where the root's own stream starts.
-func (o *ole) checkDirectory(at uint32) (uint32, *problem) {
+func (o *ole) checkDirectory(at uint32) (uint32, error) {
 	var entries int
 	var sum int64
 	root := uint32(oleEndOfChain)
 	for at != oleEndOfChain {
 		b, ok := o.sector(at)
 		if !ok {
-			return 0, damaged("a compound file whose directory is cut off")
+			return 0, errors.New("a compound file whose directory is cut off")
 		}
 		for ; len(b) >= oleEntryBytes; b = b[oleEntryBytes:] {
 			if entries == 0 {
 				root = binary.LittleEndian.Uint32(b[116:])
 			}
 			if entries++; entries > maxOLEEntries {
-				return 0, tooLarge()
+				return 0, ErrLimit
 			}
 			if b[66] != oleStream {
 				continue
@@ -109,19 +113,19 @@ func (o *ole) checkDirectory(at uint32) (uint32, *problem) {
 			if o.major > 3 {
 				size = int64(binary.LittleEndian.Uint64(b[120:]))
 			}
-			if size < 0 || size > o.w.size || sum+size > 2*o.w.size {
-				return 0, damaged("a compound file with streams larger than itself")
+			if size < 0 || size > o.file.Size() || sum+size > 2*o.file.Size() {
+				return 0, errors.New("a compound file with streams larger than itself")
 			}
-			if sum += size; size > maxEntryBytes || o.reads(oleName(b), uint64(size)) {
-				return 0, tooLarge()
+			if sum += size; size > maxOLEStreamBytes || o.reads != nil && o.reads(oleName(b), uint64(size)) {
+				return 0, ErrLimit
 			}
 		}
 		if at, ok = o.next(at); !ok {
-			return 0, damaged("a compound file whose directory has no end")
+			return 0, errors.New("a compound file whose directory has no end")
 		}
 	}
 	if entries == 0 {
-		return 0, damaged("a compound file without a directory")
+		return 0, errors.New("a compound file without a directory")
 	}
 	return root, nil
 }
@@ -137,8 +141,9 @@ func oleName(entry []byte) string {
 
 // sector returns the content of sector n. The 32-bit arithmetic is that of readers that believe n.
 func (o *ole) sector(n uint32) ([]byte, bool) {
-	b, err := o.w.Slice(int64((n+1)*o.sectorSize), int(o.sectorSize))
-	return b, err == nil && len(b) == int(o.sectorSize)
+	b := make([]byte, o.sectorSize)
+	got, _ := o.file.ReadAt(b, int64((n+1)*o.sectorSize))
+	return b, got == len(b)
 }
 
 // next follows a chain in the FAT.
@@ -148,8 +153,8 @@ func (o *ole) next(n uint32) (uint32, bool) {
 	if i >= len(o.difat) {
 		return 0, false
 	}
-	b, err := o.w.Slice(int64((o.difat[i]+1)*o.sectorSize)+int64(n%perSector*4), 4)
-	if err != nil || len(b) < 4 {
+	b := make([]byte, 4)
+	if got, _ := o.file.ReadAt(b, int64((o.difat[i]+1)*o.sectorSize)+int64(n%perSector*4)); got < len(b) {
 		return 0, false
 	}
 	return binary.LittleEndian.Uint32(b), true

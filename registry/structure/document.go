@@ -1,0 +1,168 @@
+package structure
+
+import (
+	"archive/zip"
+	"bufio"
+	"bytes"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+
+	"dengbei/registry/internal/unpack"
+)
+
+// isDocument tells OFD, OOXML, OpenDocument and EPUB from archives of any files.
+func isDocument(z *zip.Reader) bool {
+	return slices.ContainsFunc([]string{"OFD.xml", "[Content_Types].xml", "word/document.xml", "META-INF/manifest.xml", "META-INF/container.xml"}, func(name string) bool {
+		_, err := entry(z, name)
+		return err == nil
+	})
+}
+
+// document parses the XML parts of a document, and examines its pictures and attachments like files.
+func (x *examiner) document(f File) []Remark {
+	if x.depth > maxDepth {
+		return []Remark{archiveUnread("it lies within too many other archives")}
+	}
+	var declared uint64
+	for _, e := range f.Zip.File {
+		declared += min(e.UncompressedSize64, 1<<40)
+	}
+	if declared > uint64(x.room) {
+		return append(x.unpackRemarks(errRoom), unsought(f, nil)...)
+	}
+	parts := newParts(f.Zip)
+	var remarks []Remark
+	var seals []Remark
+	var o *ofd
+	if parts.entries["OFD.xml"] != nil {
+		o, remarks = openOFD(x.ctx, parts, f.Roots)
+		seals = o.seals(x.ctx)
+	} else {
+		remarks = parts.missingInOffice(x.ctx)
+	}
+	var found memberRemarks
+	var spool unpack.Spool
+	in, before := bufio.NewReader(nil), x.text.written
+	err := unpack.WalkZip(f.Zip, f.Size, func(m unpack.Member) error {
+		name := partName(m.Name)
+		in.Reset(m.Content)
+		m.Content = in
+		head, err := in.Peek(16)
+		if err != nil && err != io.EOF {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		var own []Remark
+		switch page := o != nil && o.pages[name]; {
+		case page, len(head) > 0 && isXMLPart(name, head):
+			own, err = x.xmlPart(m, page)
+		case isInternalPart(name, head), o != nil && (o.signing[name] || path.Ext(name) == ".esl" || name == "signedvalue.dat"):
+			own, err = internalRemarks(name), x.unpack(m, io.Discard)
+		default:
+			own, err = x.member(f, m, &spool)
+		}
+		if found.add(name, own); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+		return nil
+	})
+	x.textLeft = x.textLeft || x.text.written == before
+	return slices.Concat(remarks, found.all, x.unpackRemarks(err), seals)
+}
+
+func isXMLPart(name string, head []byte) bool {
+	switch strings.ToLower(path.Ext(name)) {
+	case ".xml", ".rels":
+		return true
+	case ".vml": // Office writes it as HTML
+		return false
+	}
+	return looksLikeXML(head)
+}
+
+// isInternalPart knows the parts that hold nothing of the record's content: fonts, previews, printer settings, macros and signatures.
+func isInternalPart(name string, head []byte) bool {
+	name = strings.ToLower(name)
+	return len(head) == 0 || hasPrefix(head, "\x00\x01\x00\x00", "OTTO", "ttcf", "wOFF", "wOF2") ||
+		slices.Contains([]string{".ttf", ".otf", ".ttc", ".cff", ".odttf", ".fntdata", ".icc", ".icm"}, path.Ext(name)) ||
+		slices.ContainsFunc([]string{"thumbnail", "printersettings", "layout-cache", "vbaproject.bin"}, func(word string) bool {
+			return strings.HasPrefix(path.Base(name), word)
+		})
+}
+
+func internalRemarks(name string) []Remark {
+	if strings.EqualFold(path.Base(name), "vbaProject.bin") {
+		return []Remark{{Code: Active, Params: map[string]string{"kind": "VBA"}}}
+	}
+	return nil
+}
+
+// xmlPart parses a part. A page without text shows a picture or outlines, which only a person can read.
+func (x *examiner) xmlPart(m unpack.Member, page bool) ([]Remark, error) {
+	if err := x.take(m.SizeBytes); err != nil {
+		return nil, err
+	}
+	x.room -= m.SizeBytes // the ZIP reader gives no more than was declared
+	hasText, err := x.readXML(m.Content)
+	x.textLeft = x.textLeft || page && !hasText
+	remarks := xmlRemarks(err)
+	if name := strings.ToLower(m.Name); strings.HasPrefix(name, "_xmlsignatures/sig") || name == "meta-inf/documentsignatures.xml" {
+		remarks = append(remarks, unread(SignatureUnread, "signatures of office documents are not checked"))
+	}
+	_, err = copyUntilDone(x.ctx, io.Discard, m.Content)
+	return remarks, err
+}
+
+// parts are the entries of a document by name.
+type parts struct {
+	entries map[string]*zip.File
+	folded  map[string]string // by the name in lower case
+	twice   string            // name that two entries have, of which a reader may show either
+}
+
+func partName(entry string) string { return strings.TrimPrefix(unpack.CleanName(entry), "/") }
+
+func newParts(z *zip.Reader) parts {
+	p := parts{entries: make(map[string]*zip.File, len(z.File)), folded: make(map[string]string, len(z.File))}
+	for _, e := range z.File {
+		name := partName(e.Name)
+		if p.entries[name] != nil && p.twice == "" {
+			p.twice = name
+		}
+		p.entries[name], p.folded[strings.ToLower(name)] = e, name
+	}
+	return p
+}
+
+// locate returns the name of the part that another one refers to. Programs on Windows mind neither case nor the kind of slash.
+func (p *parts) locate(from, ref string) string {
+	if ref = strings.ReplaceAll(strings.TrimSpace(ref), `\`, "/"); !strings.HasPrefix(ref, "/") {
+		ref = path.Dir(from) + "/" + ref
+	}
+	name := strings.TrimPrefix(path.Clean("/"+ref), "/")
+	if other, ok := p.folded[strings.ToLower(name)]; ok && p.entries[name] == nil {
+		return other
+	}
+	return name
+}
+
+// decode reads a part, named as from inside another one, into v unless that is nil.
+func (p *parts) decode(from, ref string, v any) (at string, raw []byte, err error) {
+	at = p.locate(from, ref)
+	f := p.entries[at]
+	if f == nil {
+		return at, nil, missingPart(at)
+	}
+	if raw, err = readEntry(f); err == nil && v != nil {
+		dec, _ := newXMLDecoder(bytes.NewReader(raw))
+		err = dec.Decode(v)
+	}
+	if err != nil {
+		return at, nil, fmt.Errorf("%s: %w", clip(at), err)
+	}
+	return at, raw, nil
+}
+
+func missingPart(name string) error { return fmt.Errorf("/%s %w", clip(name), errNoPart) }

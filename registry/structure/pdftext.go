@@ -1,0 +1,211 @@
+package structure
+
+import (
+	"bytes"
+	"strconv"
+	"unicode/utf8"
+
+	"github.com/pdfcpu/pdfcpu/pkg/pdfcpu/model"
+	"github.com/pdfcpu/pdfcpu/pkg/pdfcpu/types"
+)
+
+// Limits of the text of one PDF.
+const (
+	maxPageContentBytes = 256 << 20 // of all pages and forms together
+	maxFormDepth        = 16
+)
+
+// pdfTextReader passes on the text that pages show, in the order in which they draw it (ISO 32000-1, 9.4).
+type pdfTextReader struct {
+	x        *examiner
+	doc      *model.Context
+	fonts    map[types.IndirectRef]*pdfFont
+	forms    map[types.IndirectRef]bool // that were read
+	room     int                        // bytes of content
+	mappings int
+	shown    int // characters
+	piece    []byte
+}
+
+// pdfText reads pages, the forms that they draw and their annotations. Pictures, pages without text and codes without a meaning leave text unread.
+func (x *examiner) pdfText(doc *model.Context, pages []pdfPage) {
+	t := &pdfTextReader{x: x, doc: doc, fonts: map[types.IndirectRef]*pdfFont{}, forms: map[types.IndirectRef]bool{}, room: maxPageContentBytes, mappings: maxMappings}
+	for _, p := range pages {
+		if x.ctx.Err() != nil {
+			return
+		}
+		page, before := t.dict(p.node), t.shown
+		streams, err := doc.DereferenceArray(page["Contents"])
+		if err != nil {
+			streams = types.Array{page["Contents"]}
+		}
+		var content []byte
+		for _, s := range streams {
+			if content = append(append(content, t.content(s)...), '\n'); len(content) > maxFilterBytes {
+				x.textLeft = true
+				break
+			}
+		}
+		t.read(content, t.dict(p.resources), nil, 0)
+		x.textLeft = x.textLeft || t.shown == before
+		annotations, _ := doc.DereferenceArray(page["Annots"])
+		for _, a := range annotations {
+			t.annotation(t.dict(a))
+		}
+	}
+}
+
+func (t *pdfTextReader) dict(o types.Object) types.Dict {
+	d, _ := t.doc.DereferenceDict(o) // what is none has no entries
+	return d
+}
+
+func (t *pdfTextReader) stream(o types.Object) (types.StreamDict, bool) {
+	o, _ = t.doc.Dereference(o)
+	sd, ok := o.(types.StreamDict)
+	return sd, ok
+}
+
+// content returns the decoded bytes of a stream, and notes it if there are none to be had.
+func (t *pdfTextReader) content(o types.Object) []byte {
+	sd, ok := t.stream(o)
+	if !ok || t.room < 0 || t.x.ctx.Err() != nil {
+		t.x.textLeft = true
+		return nil
+	}
+	b, err := applyFilters(&sd, sd.FilterPipeline)
+	t.room -= len(b)
+	t.x.textLeft = t.x.textLeft || err != nil
+	return b
+}
+
+func (t *pdfTextReader) annotation(a types.Dict) {
+	for _, key := range []string{"Contents", "V"} {
+		if text, err := t.doc.DereferenceText(a[key]); a[key] != nil && err == nil {
+			t.x.text.line(text)
+		}
+	}
+	look := t.dict(a["AP"])["N"]
+	if _, ok := t.stream(look); ok {
+		t.form(look, nil, nil, 0)
+	}
+}
+
+// form reads an XObject, once however often it is drawn.
+func (t *pdfTextReader) form(o types.Object, resources types.Dict, font *pdfFont, depth int) {
+	ref, _ := o.(types.IndirectRef)
+	sd, ok := t.stream(o)
+	if !ok || sd.Subtype() == nil || *sd.Subtype() != "Form" || depth > maxFormDepth {
+		t.x.textLeft = true
+		return
+	}
+	if t.forms[ref] {
+		return
+	}
+	t.forms[ref] = true
+	if own := t.dict(sd.Dict["Resources"]); own != nil {
+		resources = own
+	}
+	t.read(t.content(o), resources, font, depth+1)
+}
+
+func (t *pdfTextReader) font(o types.Object) *pdfFont {
+	ref, shared := o.(types.IndirectRef)
+	if !shared {
+		return t.readFont(t.dict(o))
+	}
+	if t.fonts[ref] == nil {
+		t.fonts[ref] = t.readFont(t.dict(o))
+	}
+	return t.fonts[ref]
+}
+
+func (t *pdfTextReader) read(l pdfLexer, resources types.Dict, font *pdfFont, depth int) {
+	const maxOperands, maxSaved = 1 << 16, 256
+	var operands []pdfToken
+	var saved []*pdfFont
+	fonts, begun := map[string]*pdfFont{}, t.shown
+	if resources["Pattern"] != nil { // a pattern can draw text and pictures
+		t.x.textLeft = true
+	}
+	for token := l.next(); token.kind != pdfEnd; token = l.next() {
+		if token.kind != pdfKeyword {
+			if operands = append(operands, token); len(operands) > maxOperands {
+				t.x.textLeft, operands = true, operands[:0]
+			}
+			continue
+		}
+		var first []byte
+		if len(operands) > 0 {
+			first = operands[0].value
+		}
+		switch string(token.value) {
+		case "Tf":
+			if font = fonts[string(first)]; font == nil {
+				font = t.font(t.dict(resources["Font"])[string(first)])
+				fonts[string(first)] = font
+			}
+		case "q":
+			saved = append(saved[max(len(saved)-maxSaved, 0):], font)
+		case "Q":
+			if len(saved) > 0 {
+				font, saved = saved[len(saved)-1], saved[:len(saved)-1]
+			}
+		case "'", `"`:
+			t.x.text.line("")
+			t.show(font, operands)
+		case "Tj", "TJ":
+			t.show(font, operands)
+		case "Td", "TD", "Tm", "T*", "ET": // some programs place each character by itself, and those belong together
+			if t.shown-begun > 1 || isNewLine(token.value, operands) {
+				t.x.text.line("")
+			}
+			begun = t.shown
+		case "Do":
+			t.form(t.dict(resources["XObject"])[string(first)], resources, font, depth)
+		case "ID": // the bytes of a picture follow
+			t.x.textLeft = true
+			l.skipImage()
+		}
+		operands = operands[:0]
+	}
+	t.x.text.line("")
+}
+
+func isNewLine(operator []byte, operands []pdfToken) bool {
+	if len(operands) != 2 {
+		return string(operator) == "T*"
+	}
+	down, _ := strconv.ParseFloat(string(operands[1].value), 64)
+	return down != 0
+}
+
+func (t *pdfTextReader) show(font *pdfFont, operands []pdfToken) {
+	for _, o := range operands {
+		if o.kind != pdfString {
+			continue
+		}
+		known := false
+		if t.piece = t.piece[:0]; font != nil {
+			t.piece, known = font.appendText(t.piece, o.value)
+		}
+		t.x.textLeft = t.x.textLeft || !known
+		t.shown += utf8.RuneCount(t.piece)
+		t.x.text.write(t.piece)
+	}
+}
+
+// skipImage goes on after the keyword that ends an inline image.
+func (l *pdfLexer) skipImage() {
+	for {
+		at := bytes.Index(*l, []byte("EI"))
+		if at < 0 {
+			*l = nil
+			return
+		}
+		alone := at > 0 && (*l)[at-1] <= ' '
+		if *l = (*l)[at+2:]; alone && (len(*l) == 0 || (*l)[0] <= ' ') {
+			return
+		}
+	}
+}
