@@ -135,7 +135,7 @@ func TestPatrolLooksAtTheOldestFirst(t *testing.T) {
 
 	// A catalogue that is filled anew has the order from the events.
 	for _, rec := range all {
-		look, ok := preservation.LastLook(c.cfg.Centre, c.ledger.State(), c.log, rec)
+		look, ok := preservation.LastLook(c.cfg.Centre, c.ledger.State(), c.keys, c.log, rec)
 		if !ok || look.Failed || look.At <= rec.GetRegisteredAtMillis() {
 			t.Errorf("lastLook(%s) = %v, %t; want that of its event", rec.GetNumber(), look, ok)
 		}
@@ -265,4 +265,37 @@ func (h fakeHealer) Heal(ctx context.Context, repository string, name chunkstore
 
 func (c *testCentre) healWith(heal func(ctx context.Context, repository string, name chunkstore.Name, cause error) error) {
 	c.repos.Healer = fakeHealer{c.repos.Healer, heal}
+}
+
+// TestNewFindingsAreNoFailedFixity: the record was registered with a report that did not see the damage in its picture.
+func TestNewFindingsAreNoFailedFixity(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	all := c.registeredRecords(t, "\x89PNG\r\n\x1a\ncut off")
+	inspect := func(reason string) (settled, due bool) {
+		t.Helper()
+		s := &reportStream{ctx: c.caller(t, "wang", identity.Custodian)}
+		if err := c.Node.recordsService().Inspect(&nodepb.ShowRecordRequest{Number: all[0].GetNumber(), Settle: reason}, s); err != nil {
+			t.Fatal(err)
+		}
+		if got := c.looked(t, all); strings.Contains(got, "FAILED") || !strings.Contains(string(s.text), "new_on_unchanged") {
+			t.Fatalf("events %s, report %s", got, s.text)
+		}
+		items, err := c.preservation.DueInspections(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if look, _ := preservation.LastLook(c.cfg.Centre, c.ledger.State(), c.keys, c.log, all[0]); look.Failed != (len(items) > 0) {
+			t.Errorf("a rebuilt catalogue has %+v, and due is %v", look, items)
+		}
+		return strings.Contains(string(s.text), "原件如此"), len(items) > 0 && strings.Contains(items[0].GetText(), "unchanged bytes")
+	}
+	for i, step := range []struct {
+		reason  string
+		settled bool
+	}{{"", false}, {"原件如此", true}, {"", true}} {
+		if settled, due := inspect(step.reason); settled != step.settled || due == step.settled {
+			t.Errorf("inspection %d: settled %t, due %t; want settled %t", i, settled, due, step.settled)
+		}
+	}
 }

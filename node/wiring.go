@@ -41,7 +41,7 @@ func (n *Node) assemble(onClose func(func() error)) (err error) {
 		return err
 	}
 	looked := func(rec *registrypb.Record) (catalogue.Look, bool) {
-		return preservation.LastLook(n.cfg.Centre, n.ledger.State(), n.log, rec)
+		return preservation.LastLook(n.cfg.Centre, n.ledger.State(), n.keys, n.log, rec)
 	}
 	opts := records.CatalogueOptions(n.cfg.Centre, n.keys, looked)
 	opts.Size = func() uint64 { return n.fsm.State().Size() }

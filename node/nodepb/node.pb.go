@@ -4833,6 +4833,7 @@ type ShowRecordRequest struct {
 	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"` // or a submission ID with ordinal 0
 	Level         ReadLevel              `protobuf:"varint,2,opt,name=level,proto3,enum=dengbei.node.v1.ReadLevel" json:"level,omitempty"`
 	Events        uint32                 `protobuf:"varint,24,opt,name=events,proto3" json:"events,omitempty"` // Show: the newest events too, at most so many
+	Settle        string                 `protobuf:"bytes,25,opt,name=settle,proto3" json:"settle,omitempty"`  // Inspect: the officer's reason for settling new findings on unchanged bytes; empty: none is settled
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4886,6 +4887,13 @@ func (x *ShowRecordRequest) GetEvents() uint32 {
 		return x.Events
 	}
 	return 0
+}
+
+func (x *ShowRecordRequest) GetSettle() string {
+	if x != nil {
+		return x.Settle
+	}
+	return ""
 }
 
 type Record struct {
@@ -11084,11 +11092,12 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
 	"\arecords\x18\x03 \x01(\x04R\arecords\x12\x1b\n" +
 	"\tlong_term\x18\x04 \x01(\bR\blongTerm\x12\x1c\n" +
-	"\tconverted\x18\x05 \x01(\x04R\tconverted\"u\n" +
+	"\tconverted\x18\x05 \x01(\x04R\tconverted\"\x8d\x01\n" +
 	"\x11ShowRecordRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x120\n" +
 	"\x05level\x18\x02 \x01(\x0e2\x1a.dengbei.node.v1.ReadLevelR\x05level\x12\x16\n" +
-	"\x06events\x18\x18 \x01(\rR\x06events\"\xc2\x04\n" +
+	"\x06events\x18\x18 \x01(\rR\x06events\x12\x16\n" +
+	"\x06settle\x18\x19 \x01(\tR\x06settle\"\xc2\x04\n" +
 	"\x06Record\x123\n" +
 	"\x06record\x18\x01 \x01(\v2\x1b.dengbei.registry.v1.RecordR\x06record\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x14\n" +

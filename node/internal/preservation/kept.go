@@ -62,6 +62,7 @@ func openKept(ctx context.Context, bag *storage.RegisteredBag, pace func(context
 		}
 	}
 	var about storage.RecordJSON
+	var names bytes.Buffer
 	err := restore.Walk(ctx, k.repo, bag.Root, func(path string, node *repository.Node, err error) error {
 		name := strings.TrimPrefix(path, "/")
 		switch inside, payload := strings.CutPrefix(name, payloadDir); {
@@ -78,7 +79,11 @@ func openKept(ctx context.Context, bag *storage.RegisteredBag, pace func(context
 		case name == intake.BagRecord:
 			return k.describe(node, &about)
 		}
-		if _, err := io.Copy(io.Discard, k.open(node)); err != nil {
+		to := io.Discard
+		if name == intake.BagNames && node.SizeBytes <= intake.MaxEncodedBytes {
+			to = &names
+		}
+		if _, err := io.Copy(to, k.open(node)); err != nil {
 			return storage.Unreadable(err)
 		}
 		return nil
@@ -87,6 +92,11 @@ func openKept(ctx context.Context, bag *storage.RegisteredBag, pace func(context
 		return nil, err
 	}
 	k.record = intake.Record{Title: about.Title, Opening: about.Opening, Secrecy: about.Secrecy, Metadata: about.Metadata, Form: bag.Hidden.Fields[keyring.SealedPackage]}
+	for _, full := range intake.ParseNames(names.Bytes()) { // catalogues and manifests know files by their full names
+		if f := files[intake.StoredPath(full)]; f != nil {
+			f.Path = full
+		}
+	}
 	for _, f := range files {
 		k.record.Files = append(k.record.Files, *f)
 	}
@@ -118,7 +128,7 @@ func (k *kept) open(node *repository.Node) *keptFile {
 
 // Open gives the inspection a file of the payload.
 func (k *kept) Open(_ int, path string) (io.ReadCloser, error) {
-	node := k.nodes[path]
+	node := k.nodes[intake.StoredPath(path)]
 	if node == nil {
 		return nil, fmt.Errorf("%s: %w", path, fournature.ErrUnreadable)
 	}

@@ -13,6 +13,7 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/job"
+	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/storage"
 	"dengbei/node/nodepb"
@@ -57,7 +58,7 @@ func (s *Service) reinspectJob() job.Job {
 // many it did. One that cannot be inspected now is passed over until the next round; the error is that of the first.
 func (s *Service) ReinspectRound(ctx context.Context, now func() time.Time, pace func(context.Context, int) error) (done int, first error) {
 	var last catalogue.Look
-	alarmed := false
+	alarmed, told := false, false
 	for {
 		due, err := s.catalogue.Looks(ctx, now().Add(-s.cfg.Preservation.Every).UnixMilli(), last, looksAtOnce)
 		if errors.Is(err, registry.ErrRebuilding) { // the next round finds them
@@ -80,7 +81,7 @@ func (s *Service) ReinspectRound(ctx context.Context, now func() time.Time, pace
 				}
 				continue
 			}
-			report, err := s.Reinspect(ctx, rec, ledger.SystemActor, now(), pace)
+			o, err := s.reinspect(ctx, rec, ledger.SystemActor, "", now(), pace)
 			if ctx.Err() != nil {
 				return done, ctx.Err()
 			}
@@ -91,12 +92,16 @@ func (s *Service) ReinspectRound(ctx context.Context, now func() time.Time, pace
 				continue
 			}
 			done++
-			if err == nil && report.Overall == fournature.Fail {
-				err = fmt.Errorf("failed items: %s", strings.Join(ItemsWith(report, fournature.Fail), ", "))
-			}
-			if err != nil && !alarmed { // the others are in the list of what is due
+			if o.kind == life.FixityFailed && !alarmed { // the others are in the list of what is due
+				if err == nil {
+					err = fmt.Errorf("failed items: %s", strings.Join(ItemsWith(o.report, fournature.Fail), ", "))
+				}
 				s.incidents.Raise(alarm.Inspection, "a record that is kept here does not pass its inspection", fmt.Errorf("%s: %w", rec.GetNumber(), err))
 				alarmed = true
+			}
+			if o.unsettled && !alarmed && !told {
+				s.incidents.Raise(alarm.Inspection, "a record that is kept here has new findings; its bytes are unchanged", fmt.Errorf("%s: %s", rec.GetNumber(), o.note))
+				told = true
 			}
 		}
 	}
@@ -105,34 +110,50 @@ func (s *Service) ReinspectRound(ctx context.Context, now func() time.Time, pace
 // Reinspect inspects a record that is kept, and notes what came of it: as an event in the registry, and for the order of the next. An error matching
 // [rpc.ErrLost] is such an outcome too; after any other nothing is known, and nothing is noted.
 func (s *Service) Reinspect(ctx context.Context, rec *registrypb.Record, by string, now time.Time, pace func(context.Context, int) error) (*fournature.Report, error) {
+	o, err := s.reinspect(ctx, rec, by, "", now, pace)
+	return o.report, err
+}
+
+// outcome is what came of a re-inspection.
+type outcome struct {
+	report    *fournature.Report // nil if the record is lost
+	kind      life.Event
+	note      string
+	unsettled bool // it has new findings that wait for an officer
+}
+
+// reinspect is [Service.Reinspect]. With a reason, by settles the new findings.
+func (s *Service) reinspect(ctx context.Context, rec *registrypb.Record, by, reason string, now time.Time, pace func(context.Context, int) error) (outcome, error) {
 	report, err := s.inspectKept(ctx, rec, pace)
 	if ctx.Err() != nil {
-		return nil, ctx.Err()
+		return outcome{}, ctx.Err()
 	}
-	kind, note, lost := life.FixityOK, "", err != nil
+	o, lost := outcome{report: report, kind: life.FixityOK}, err != nil
 	switch {
 	case errors.Is(err, rpc.ErrLost):
-		kind, note = life.FixityFailed, ledger.ClipNote(err.Error())
+		o.kind, o.note = life.FixityFailed, ledger.ClipNote(err.Error())
 	case err != nil:
-		return nil, err
+		return outcome{}, err
 	default:
-		note = fmt.Sprintf("inspection %s %s: %s", report.Scheme.Name, report.Scheme.Version, report.Overall)
+		o.note = fmt.Sprintf("inspection %s %s: %s", report.Scheme.Name, report.Scheme.Version, report.Overall)
 		for _, r := range []fournature.Result{fournature.Fail, fournature.Warn} {
 			if items := ItemsWith(report, r); len(items) > 0 {
-				note += fmt.Sprintf("; %s %s", r, strings.Join(items, " "))
+				o.note += fmt.Sprintf("; %s %s", r, strings.Join(items, " "))
 			}
 		}
-		if failed := ItemsWith(report, fournature.Fail); len(failed) > 0 {
-			kind, lost = life.FixityFailed, slices.Contains(failed, "1-1a") || slices.Contains(failed, "2-7")
+		if lost = report.Altered(); lost || slices.Contains(ItemsWith(report, fournature.Fail), "X-11") {
+			o.kind = life.FixityFailed
+		} else if err := s.judgeFindings(ctx, rec, &o, fournature.Confirmation{Officer: by, Reason: reason, At: now.UTC()}); err != nil {
+			return outcome{}, err
 		}
 	}
 	s.losses.Mark(rec, lost)
-	s.outbox.Note(kind, ledger.AboutRecord(rec), by, note)
-	look := catalogue.Look{Seq: rec.GetSeq(), At: now.UnixMilli(), Failed: kind == life.FixityFailed}
+	s.outbox.Note(o.kind, ledger.AboutRecord(rec), by, o.note)
+	look := catalogue.Look{Seq: rec.GetSeq(), At: now.UnixMilli(), Failed: o.kind == life.FixityFailed || o.unsettled}
 	if err := s.catalogue.PutLook(ctx, look); err != nil {
 		s.log.Warn("an inspection is made again", "number", rec.GetNumber(), "err", err)
 	}
-	return report, err
+	return o, err
 }
 
 // ItemsWith lists the items of a report with a result.
@@ -146,7 +167,7 @@ func ItemsWith(r *fournature.Report, result fournature.Result) (ids []string) {
 }
 
 // LastLook tells the catalogue when a record of this centre was last inspected. Its bytes were read back when they were stored, too.
-func LastLook(centre string, state *registry.State, log *slog.Logger, rec *registrypb.Record) (catalogue.Look, bool) {
+func LastLook(centre string, state *registry.State, keys *keyring.Keys, log *slog.Logger, rec *registrypb.Record) (catalogue.Look, bool) {
 	if rec.GetAuthority() != centre || storage.NotDestroyed(rec) != nil {
 		return catalogue.Look{}, false
 	}
@@ -156,7 +177,7 @@ func LastLook(centre string, state *registry.State, log *slog.Logger, rec *regis
 		log.Warn("a record is inspected earlier than it has to be", "number", rec.GetNumber(), "err", err)
 	}
 	if e.GetAtMillis() > look.At {
-		look.At, look.Failed = e.GetAtMillis(), e.GetKind() == string(life.FixityFailed)
+		look.At, look.Failed = e.GetAtMillis(), e.GetKind() == string(life.FixityFailed) || isUnsettled(keys, e)
 	}
 	return look, true
 }
@@ -189,7 +210,11 @@ func (s *Service) DueInspections(ctx context.Context) ([]*nodepb.DueItem, error)
 		if err != nil {
 			return nil, err
 		}
-		numbers = append(numbers, rec.GetNumber())
+		number := rec.GetNumber()
+		if e, err := s.ledger.State().NewestEvent(l.Seq, life.FixityOK, life.FixityFailed); err == nil && isUnsettled(s.keys, e) {
+			number += " (" + newFindings + ")"
+		}
+		numbers = append(numbers, number)
 	}
 	return []*nodepb.DueItem{{Kind: "inspection", Subject: s.cfg.Centre, Count: uint32(min(all, 1<<31)), SinceMillis: failed[0].At,
 		Text: fmt.Sprintf("records that did not pass their inspection (长期保存), such as %s: see `dengbei record inspect`", strings.Join(numbers, ", "))}}, nil
@@ -208,14 +233,14 @@ func (s InspectionServer) Inspect(req *nodepb.ShowRecordRequest, stream nodepb.R
 	if rec.GetAuthority() != s.cfg.Centre {
 		return fmt.Errorf("record %s lies at centre %s, have it inspected there: %w", rec.GetNumber(), rec.GetAuthority(), rpc.ErrElsewhere)
 	}
-	report, err := s.Reinspect(ctx, rec, call.AccountOf(rpc.CallerOf(ctx).Subject), time.Now(), nil)
+	o, err := s.reinspect(ctx, rec, call.AccountOf(rpc.CallerOf(ctx).Subject), strings.TrimSpace(req.GetSettle()), time.Now(), nil)
 	if errors.Is(err, rpc.ErrLost) {
 		return fmt.Errorf("%w; %s", err, ledger.LostRemedy)
 	}
 	if err != nil {
 		return err
 	}
-	text, err := report.Encode()
+	text, err := o.report.Encode()
 	if err != nil {
 		return err
 	}

@@ -428,7 +428,8 @@ func (s *Service) openDrawn(ctx context.Context, rec *registrypb.Record, repo *r
 	const opens = "3-4"
 	for _, item := range report.Items {
 		if item.ID == opens {
-			t.Opened, t.Findings = uint64(item.Files), uint64(len(item.Findings)+item.Omitted)
+			found := slices.DeleteFunc(item.Findings, func(f fournature.Finding) bool { return f.Unexamined() })
+			t.Opened, t.Findings = uint64(item.Files), uint64(len(found)+item.Omitted)
 		}
 	}
 	return nil
