@@ -20,6 +20,7 @@ import (
 	cdpbrowser "github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/cdproto/dom"
 	"github.com/chromedp/cdproto/log"
+	cdppage "github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 
@@ -37,6 +38,9 @@ const browserWait = time.Minute
 // browser is one window of Chromium. Its methods end the test that it serves if they fail.
 type browser struct {
 	t         *testing.T
+	owner     *testing.T // whose end ends the browser
+	output    string     // file with what Chromium prints
+	restarts  int
 	ctx       context.Context
 	lang      string
 	downloads string
@@ -44,6 +48,7 @@ type browser struct {
 	barriers  []string // that axe has found
 
 	mu       sync.Mutex // guards the rest
+	address  string     // of the page that it shows
 	asked    []string   // "GET /console/…", of what has come through a site
 	sent     strings.Builder
 	breaks   bool     // the line does, in the next large file
@@ -51,37 +56,77 @@ type browser struct {
 }
 
 func openBrowser(t *testing.T) *browser {
+	b := &browser{t: t, owner: t, downloads: t.TempDir()}
+	if axe, err := os.ReadFile(os.Getenv(envAxe)); err == nil {
+		b.axe = string(axe)
+	}
+	must(t, b.start())
+	return b
+}
+
+// start starts Chromium with a new profile.
+func (b *browser) start() error {
+	t := b.owner
 	dir, err := os.MkdirTemp("", "b") // short: a socket lies there
-	must(t, err)
+	if err != nil {
+		return err
+	}
 	t.Cleanup(func() {
 		network.Until(t, time.Minute, "the browser leaves", func(context.Context) error { return os.RemoveAll(dir) })
 	})
+	b.output = filepath.Join(dir, "output")
+	output, err := os.Create(b.output)
+	if err != nil {
+		return err
+	}
+	t.Cleanup(func() { output.Close() })
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath("chromium"), chromedp.Env("TMPDIR="+dir), chromedp.IgnoreCertErrors,
 		chromedp.UserDataDir(filepath.Join(dir, "profile")), chromedp.Flag("disable-component-update", true), chromedp.WSURLReadTimeout(2*time.Minute),
-		chromedp.DisableGPU, chromedp.Flag("disable-back-forward-cache", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"))
+		chromedp.DisableGPU, chromedp.Flag("disable-back-forward-cache", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
+		// Chromium ends itself when its GPU process has failed a few times, and on a busy machine the watchdog makes it fail.
+		chromedp.Flag("disable-gpu-watchdog", true), chromedp.Flag("disable-gpu-process-crash-limit", true), chromedp.CombinedOutput(output))
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox) // without which it does not start as root
 	}
 	ctx, stop := chromedp.NewExecAllocator(context.Background(), options...)
 	t.Cleanup(stop)
-	b := &browser{t: t, downloads: t.TempDir()}
-	b.ctx, stop = chromedp.NewContext(ctx, chromedp.WithErrorf(func(string, ...any) {})) // about events that are newer than the library
+	ctx, stop = chromedp.NewContext(ctx, chromedp.WithErrorf(func(string, ...any) {})) // about events that are newer than the library
 	t.Cleanup(stop)
-	chromedp.ListenTarget(b.ctx, func(event any) {
+	chromedp.ListenTarget(ctx, func(event any) {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		if e, ok := event.(*runtime.EventExceptionThrown); ok {
 			b.troubles = append(b.troubles, e.ExceptionDetails.Error())
 		} else if e, ok := event.(*log.EventEntryAdded); ok && strings.Contains(e.Entry.Text, "Content Security Policy") {
 			b.troubles = append(b.troubles, e.Entry.Text)
+		} else if e, ok := event.(*cdppage.EventFrameNavigated); ok && strings.HasPrefix(e.Frame.URL, "http") {
+			b.address = e.Frame.URL
 		}
 	})
-	must(t, chromedp.Run(b.ctx, cdpbrowser.SetDownloadBehavior(cdpbrowser.SetDownloadBehaviorBehaviorAllow).WithDownloadPath(b.downloads)))
-	t.Cleanup(func() { _ = chromedp.Cancel(b.ctx) }) // else it is killed
-	if axe, err := os.ReadFile(os.Getenv(envAxe)); err == nil {
-		b.axe = string(axe)
+	b.ctx = ctx
+	t.Cleanup(func() { _ = chromedp.Cancel(ctx) }) // else it is killed
+	return chromedp.Run(ctx, cdpbrowser.SetDownloadBehavior(cdpbrowser.SetDownloadBehaviorBehaviorAllow).WithDownloadPath(b.downloads))
+}
+
+// maxRestarts bounds how often Chromium may die in one test. A page cannot end the browser's own process, only its tab.
+const maxRestarts = 2
+
+// restart starts Chromium again after its process has died, on the page that it showed. What was typed there is lost.
+func (b *browser) restart() error {
+	output, _ := os.ReadFile(b.output) // it only helps to find the cause
+	died := fmt.Errorf("the browser died; its output ends with:\n%s", output[max(0, len(output)-2000):])
+	if b.restarts++; b.restarts > maxRestarts {
+		return died
 	}
-	return b
+	b.t.Log(died)
+	b.mu.Lock()
+	address := b.address
+	b.mu.Unlock()
+	if err := b.start(); err != nil || address == "" {
+		return err
+	}
+	site, _, _ := strings.Cut(address, "/console/")
+	return b.run(chromedp.EmulateViewport(b.width(), 720), chromedp.Navigate(site+"/console/?lang="+b.lang), chromedp.Navigate(address))
 }
 
 // site returns where the browser reaches the console of the web port as a person. It stands in for a credential in the browser's own store.
@@ -117,6 +162,17 @@ func (b *browser) kept(text string) {
 }
 
 func (b *browser) try(actions ...chromedp.Action) error {
+	err := b.run(actions...)
+	if err == nil || b.ctx.Err() == nil {
+		return err
+	}
+	if err := b.restart(); err != nil {
+		return err
+	}
+	return b.run(actions...)
+}
+
+func (b *browser) run(actions ...chromedp.Action) error {
 	ctx, cancel := context.WithTimeout(b.ctx, browserWait)
 	defer cancel()
 	return chromedp.Run(ctx, actions...)
@@ -222,8 +278,8 @@ func (b *browser) look(name string) *browser {
 		b.t.Errorf("%s: %s", name, wrong)
 	}
 	if b.axe != "" {
-		b.do(chromedp.Evaluate(b.axe, nil))
-		found := b.text(`axe.run({resultTypes: ["violations"], preload: false}).then(r => r.violations.filter(v => /serious|critical/.test(v.impact))
+		found := b.text(b.axe + `;
+			axe.run({resultTypes: ["violations"], preload: false}).then(r => r.violations.filter(v => /serious|critical/.test(v.impact))
 			.map(v => v.id + " " + v.nodes[0].html.slice(0, 200)).join("\n"))`)
 		if found != "" {
 			b.barriers = append(b.barriers, name+" in "+b.lang+": "+found)
