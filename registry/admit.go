@@ -151,6 +151,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return admitUseDecision(k.DecideUse, now)
 	case *registrypb.Command_PutRestore:
 		return admitRestore(k.PutRestore)
+	case *registrypb.Command_PutItemRoots:
+		return admitItemRoots(k.PutItemRoots)
 	case *registrypb.Command_RecoverNetwork:
 		return fmt.Errorf("recovery of a network is nothing to propose, `dengbei network recover` writes it into the log: %w", ErrMalformed)
 	default:

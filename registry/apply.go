@@ -197,6 +197,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.decideUse(k.DecideUse)
 	case *registrypb.Command_PutRestore:
 		return t.putRestore(k.PutRestore)
+	case *registrypb.Command_PutItemRoots:
+		return t.putItemRoots(k.PutItemRoots)
 	case *registrypb.Command_RecoverNetwork:
 		return t.recoverNetwork(k.RecoverNetwork)
 	default:

@@ -132,6 +132,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return unknownIn(k.DecideProtection)
 	case *registrypb.Command_NoteSilence:
 		return unknownIn(k.NoteSilence)
+	case *registrypb.Command_PutItemRoots:
+		return max(unknownIn(k.PutItemRoots, k.PutItemRoots.GetManifest()), unknownInEach(k.PutItemRoots.GetRoots()))
 	case *registrypb.Command_PutDoubt:
 		return unknownIn(k.PutDoubt)
 	case *registrypb.Command_PutAppraisal:

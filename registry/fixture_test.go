@@ -123,6 +123,8 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_DecideProtection{DecideProtection: k}
 	case *registrypb.NoteSilence:
 		c.Kind = &registrypb.Command_NoteSilence{NoteSilence: k}
+	case *registrypb.PutItemRoots:
+		c.Kind = &registrypb.Command_PutItemRoots{PutItemRoots: k}
 	case *registrypb.Doubt:
 		c.Kind = &registrypb.Command_PutDoubt{PutDoubt: k}
 	case *registrypb.Appraisal:

@@ -75,6 +75,9 @@ const (
 
 	keyStep = 0x85 // centre, ID of a matter, number → Step
 
+	keyItemRoot   = 0x87 // seq → ItemRoot whose leaf stands there
+	keyItemRootOf = 0x88 // seq of a record → seq of its newest ItemRoot
+
 	keyLogbook     = '{' // code, serial → newest LogbookHead
 	keyLogbookDay  = '|' // code, serial, seq → LogbookHead whose leaf stands there
 	keyLogbookLeaf = '}' // seq → key of that LogbookHead

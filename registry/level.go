@@ -10,7 +10,7 @@ import (
 
 // BuildLevel is how new this build is. It rises with each release that has a kind of command, or a field of one, which the release before
 // cannot read; what came with it is then named in levelOf.
-const BuildLevel = 3
+const BuildLevel = 4
 
 // levelOf returns the lowest level whose builds can read a command.
 func levelOf(c *registrypb.Command) uint32 {
@@ -32,6 +32,8 @@ func levelOf(c *registrypb.Command) uint32 {
 		return 2
 	case *registrypb.Command_PutStep, *registrypb.Command_PutDoubt:
 		return 3
+	case *registrypb.Command_PutItemRoots:
+		return 4
 	case *registrypb.Command_ReleaseRecords:
 		if k.ReleaseRecords.GetSignature() != "" {
 			return 3

@@ -89,7 +89,7 @@ func (t *tx) addLeaf(leaf []byte) {
 	t.count(key(keyNotices), 1)
 }
 
-// Registrations returns how many records are registered: the other leaves of the log are notices and policies.
+// Registrations returns how many records are registered: the other leaves of the log are notices, policies, item roots and heads of logbooks.
 func (r *Reader) Registrations() (uint64, error) {
 	size := r.Size()
 	err := r.reading(func() error {

@@ -68,7 +68,7 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	late := testRemovalOrder(leaves, "c")
 	late.ExpiresAtMillis = started + 1
 	add(entry(cmd(started, &registrypb.ReportLevel{Code: "330108", Serial: leaves.GetSerial(), Level: 1}), cmd(started, testRemoval(leaves, "a", "b")),
-		cmd(started, &registrypb.ReportLevel{Code: "330108", Serial: leaves.GetSerial(), Level: 3}), cmd(started, &registrypb.DrainMember{Code: "330108", Serial: leaves.GetSerial()}),
+		cmd(started, &registrypb.ReportLevel{Code: "330108", Serial: leaves.GetSerial(), Level: BuildLevel}), cmd(started, &registrypb.DrainMember{Code: "330108", Serial: leaves.GetSerial()}),
 		cmd(started, testVote(must(g.s.Member(hangzhou))(g.t))),
 		cmd(started, signRemovalOrder(late)), cmd(started+1, testRemoval(leaves, "c", "b")),
 		cmd(started+1, testRemovalOrder(leaves, "a")), cmd(started+1, testRemoval(leaves, "a", "a")), cmd(started+1, testRemoval(leaves, "a", "b"))))
@@ -152,6 +152,9 @@ func (g *scribe) kind() proto.Message {
 	if g.seldom(40) {
 		return g.use(code)
 	}
+	if g.seldom(40) {
+		return g.itemRoots(code)
+	}
 	switch dice := g.random.IntN(268); {
 	case dice >= 262:
 		v := testVerification(g.random.IntN(50), g.seldom(2))
@@ -207,7 +210,7 @@ func (g *scribe) kind() proto.Message {
 		}
 		return &registrypb.PutAgreement{Agreement: a, By: pick(g, a.Owner, a.Holder)}
 	case dice < 46:
-		r := testRepository(code, 1+uint32(g.random.IntN(4)))
+		r := testRepository(code, 1+uint32(g.random.IntN(BuildLevel+1)))
 		if g.seldom(3) {
 			r.Files[0].Content = []byte("another")
 		}

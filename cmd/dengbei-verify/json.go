@@ -20,6 +20,7 @@ type result struct {
 	Proven     *proven                 `json:"proven,omitempty"`
 	Ended      *ended                  `json:"ended,omitempty"`  // the record counts no longer, as a status file proves
 	Report     *reported               `json:"report,omitempty"` // of a verification report: what it answers
+	Item       *provenItem             `json:"item,omitempty"`   // of the proof of an item
 	Files      *certificate.FileReport `json:"files,omitempty"`
 	FilesHold  *bool                   `json:"files_hold,omitempty"` // absent = not asked for, or not known
 	FilesError string                  `json:"files_error,omitempty"`
@@ -123,6 +124,10 @@ func printJSON(w io.Writer, out outcome) error {
 	if out.verified != nil {
 		r.Proven = newProven(out.verified)
 		r.Proven.HistoryLinks = out.under.links
+	}
+	if out.item != nil {
+		r.Item = newProvenItem(out.item)
+		r.Proven.Commitment = "" // the proof of an item does not show the record's leaf
 	}
 	if out.report != nil {
 		r.Report = newReported(out.report)

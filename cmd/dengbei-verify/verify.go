@@ -19,10 +19,11 @@ import (
 type outcome struct {
 	file     string
 	verified *certificate.Verified
-	under    policy              // that it satisfies
-	ended    *certificate.Ended  // what a status file says about its record
-	report   *certificate.Report // in place of a certificate
-	err      error               // refusal or reading error of the certificate
+	under    policy                    // that it satisfies
+	ended    *certificate.Ended        // what a status file says about its record
+	report   *certificate.Report       // in place of a certificate
+	item     *certificate.VerifiedItem // in place of a certificate; verified is then its record
+	err      error                     // refusal or reading error of the certificate
 	dir      string
 	files    *certificate.FileReport
 	filesErr error
@@ -130,7 +131,7 @@ const maxRootsSize = 1 << 20
 // one verifies a certificate under the first policy that it satisfies, its time-stamps if there are roots, and the files that belong to it.
 func (o *options) one(ctx context.Context, path string, policies []policy, roots *timestamp.Roots) outcome {
 	out := outcome{file: path, dir: o.files}
-	raw, err := readBounded(path, tlog.MaxProofSize)
+	raw, err := readBounded(path, int64(certificate.MaxItemProofSize))
 	if err != nil {
 		out.err = err
 		return out
@@ -138,6 +139,9 @@ func (o *options) one(ctx context.Context, path string, policies []policy, roots
 	raw = certificate.FromPaper(raw)
 	if certificate.IsReport(raw) {
 		return o.report(out, raw, policies)
+	}
+	if certificate.IsItemProof(raw) {
+		return o.item(ctx, out, raw, policies, roots)
 	}
 	for _, p := range policies {
 		v, err := certificate.Verify(raw, p.Policy)
@@ -252,6 +256,8 @@ func (o *options) print(w io.Writer, out outcome) error {
 		text = t.Text("verify.unread", "file", out.file, "error", out.err.Error())
 	case out.report != nil:
 		text = o.reportLines(out)
+	case out.item != nil:
+		text = o.itemLine(out)
 	default:
 		text = o.holdsLine(out)
 	}
@@ -306,7 +312,7 @@ func (o *options) holdsLine(out outcome) string {
 		title = t.Text("verify.title", "title", s)
 	}
 	text := t.Text("verify.holds", "file", out.file, "number", v.Number, "title", title, "authority", v.Authority,
-		"time", v.RegisteredAt.Format("2006-01-02 15:04:05.000 -07:00"), "origin", v.Origin, "seq", strconv.FormatUint(v.Seq, 10),
+		"time", v.RegisteredAt.Format(registryTime), "origin", v.Origin, "seq", strconv.FormatUint(v.Seq, 10),
 		"cosigners", strconv.Itoa(len(v.Cosigned)), "decision", t.DecisionText(v.Decision))
 	if out.under.links > 0 {
 		text += t.Text("verify.followed", "links", strconv.Itoa(out.under.links))

@@ -128,6 +128,7 @@ type Command struct {
 	//	*Command_PutArrival
 	//	*Command_PutStep
 	//	*Command_PutDoubt
+	//	*Command_PutItemRoots
 	Kind          isCommand_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -654,6 +655,15 @@ func (x *Command) GetPutDoubt() *Doubt {
 	return nil
 }
 
+func (x *Command) GetPutItemRoots() *PutItemRoots {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_PutItemRoots); ok {
+			return x.PutItemRoots
+		}
+	}
+	return nil
+}
+
 type isCommand_Kind interface {
 	isCommand_Kind()
 }
@@ -870,6 +880,10 @@ type Command_PutDoubt struct {
 	PutDoubt *Doubt `protobuf:"bytes,137,opt,name=put_doubt,json=putDoubt,proto3,oneof"`
 }
 
+type Command_PutItemRoots struct {
+	PutItemRoots *PutItemRoots `protobuf:"bytes,144,opt,name=put_item_roots,json=putItemRoots,proto3,oneof"`
+}
+
 func (*Command_FoundNetwork) isCommand_Kind() {}
 
 func (*Command_InviteMember) isCommand_Kind() {}
@@ -975,6 +989,8 @@ func (*Command_PutArrival) isCommand_Kind() {}
 func (*Command_PutStep) isCommand_Kind() {}
 
 func (*Command_PutDoubt) isCommand_Kind() {}
+
+func (*Command_PutItemRoots) isCommand_Kind() {}
 
 // FoundNetwork is the first command of a log.
 type FoundNetwork struct {
@@ -3064,6 +3080,67 @@ func (x *NewRecord) GetReportYear() uint32 {
 	return 0
 }
 
+// PutItemRoots registers the item lists of records, all or none.
+type PutItemRoots struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Authority     string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
+	Roots         []*ItemRoot            `protobuf:"bytes,2,rep,name=roots,proto3" json:"roots,omitempty"`
+	Manifest      *Manifest              `protobuf:"bytes,3,opt,name=manifest,proto3" json:"manifest,omitempty"` // the backup that holds the lists; absent: each is in the snapshot of its record
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutItemRoots) Reset() {
+	*x = PutItemRoots{}
+	mi := &file_registry_registrypb_command_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutItemRoots) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutItemRoots) ProtoMessage() {}
+
+func (x *PutItemRoots) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_command_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutItemRoots.ProtoReflect.Descriptor instead.
+func (*PutItemRoots) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *PutItemRoots) GetAuthority() string {
+	if x != nil {
+		return x.Authority
+	}
+	return ""
+}
+
+func (x *PutItemRoots) GetRoots() []*ItemRoot {
+	if x != nil {
+		return x.Roots
+	}
+	return nil
+}
+
+func (x *PutItemRoots) GetManifest() *Manifest {
+	if x != nil {
+		return x.Manifest
+	}
+	return nil
+}
+
 // Amendment (更正, 变更登记) says which registered record a new one takes the place of.
 type Amendment struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3077,7 +3154,7 @@ type Amendment struct {
 
 func (x *Amendment) Reset() {
 	*x = Amendment{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[25]
+	mi := &file_registry_registrypb_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3089,7 +3166,7 @@ func (x *Amendment) String() string {
 func (*Amendment) ProtoMessage() {}
 
 func (x *Amendment) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[25]
+	mi := &file_registry_registrypb_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3102,7 +3179,7 @@ func (x *Amendment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amendment.ProtoReflect.Descriptor instead.
 func (*Amendment) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{25}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Amendment) GetNumber() string {
@@ -3152,7 +3229,7 @@ type Notice struct {
 
 func (x *Notice) Reset() {
 	*x = Notice{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[26]
+	mi := &file_registry_registrypb_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3164,7 +3241,7 @@ func (x *Notice) String() string {
 func (*Notice) ProtoMessage() {}
 
 func (x *Notice) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[26]
+	mi := &file_registry_registrypb_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3177,7 +3254,7 @@ func (x *Notice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notice.ProtoReflect.Descriptor instead.
 func (*Notice) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{26}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Notice) GetSeq() uint64 {
@@ -3268,7 +3345,7 @@ type PrepareCancellation struct {
 
 func (x *PrepareCancellation) Reset() {
 	*x = PrepareCancellation{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[27]
+	mi := &file_registry_registrypb_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3280,7 +3357,7 @@ func (x *PrepareCancellation) String() string {
 func (*PrepareCancellation) ProtoMessage() {}
 
 func (x *PrepareCancellation) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[27]
+	mi := &file_registry_registrypb_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3293,7 +3370,7 @@ func (x *PrepareCancellation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareCancellation.ProtoReflect.Descriptor instead.
 func (*PrepareCancellation) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{27}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *PrepareCancellation) GetAuthority() string {
@@ -3375,7 +3452,7 @@ type CancelRecord struct {
 
 func (x *CancelRecord) Reset() {
 	*x = CancelRecord{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[28]
+	mi := &file_registry_registrypb_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3387,7 +3464,7 @@ func (x *CancelRecord) String() string {
 func (*CancelRecord) ProtoMessage() {}
 
 func (x *CancelRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[28]
+	mi := &file_registry_registrypb_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3400,7 +3477,7 @@ func (x *CancelRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRecord.ProtoReflect.Descriptor instead.
 func (*CancelRecord) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{28}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *CancelRecord) GetAuthority() string {
@@ -3470,7 +3547,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[29]
+	mi := &file_registry_registrypb_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3482,7 +3559,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[29]
+	mi := &file_registry_registrypb_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3495,7 +3572,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{29}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Event) GetId() []byte {
@@ -3578,7 +3655,7 @@ type Verification struct {
 
 func (x *Verification) Reset() {
 	*x = Verification{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[30]
+	mi := &file_registry_registrypb_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3590,7 +3667,7 @@ func (x *Verification) String() string {
 func (*Verification) ProtoMessage() {}
 
 func (x *Verification) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[30]
+	mi := &file_registry_registrypb_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3603,7 +3680,7 @@ func (x *Verification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verification.ProtoReflect.Descriptor instead.
 func (*Verification) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{30}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Verification) GetId() []byte {
@@ -3687,7 +3764,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[31]
+	mi := &file_registry_registrypb_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3699,7 +3776,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[31]
+	mi := &file_registry_registrypb_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3712,7 +3789,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{31}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Record) GetSeq() uint64 {
@@ -3896,7 +3973,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[32]
+	mi := &file_registry_registrypb_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3908,7 +3985,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[32]
+	mi := &file_registry_registrypb_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3921,7 +3998,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{32}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Receipt) GetRepository() string {
@@ -4010,7 +4087,7 @@ type PutReceipt struct {
 
 func (x *PutReceipt) Reset() {
 	*x = PutReceipt{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[33]
+	mi := &file_registry_registrypb_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4022,7 +4099,7 @@ func (x *PutReceipt) String() string {
 func (*PutReceipt) ProtoMessage() {}
 
 func (x *PutReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[33]
+	mi := &file_registry_registrypb_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4035,7 +4112,7 @@ func (x *PutReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutReceipt.ProtoReflect.Descriptor instead.
 func (*PutReceipt) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{33}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *PutReceipt) GetReceipt() *Receipt {
@@ -4057,7 +4134,7 @@ type PublishCheckpoint struct {
 
 func (x *PublishCheckpoint) Reset() {
 	*x = PublishCheckpoint{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[34]
+	mi := &file_registry_registrypb_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4069,7 +4146,7 @@ func (x *PublishCheckpoint) String() string {
 func (*PublishCheckpoint) ProtoMessage() {}
 
 func (x *PublishCheckpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[34]
+	mi := &file_registry_registrypb_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4082,7 +4159,7 @@ func (x *PublishCheckpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishCheckpoint.ProtoReflect.Descriptor instead.
 func (*PublishCheckpoint) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{34}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *PublishCheckpoint) GetSize() uint64 {
@@ -4120,7 +4197,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[35]
+	mi := &file_registry_registrypb_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4132,7 +4209,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[35]
+	mi := &file_registry_registrypb_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4145,7 +4222,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{35}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Checkpoint) GetSize() uint64 {
@@ -4195,7 +4272,7 @@ type SignStatement struct {
 
 func (x *SignStatement) Reset() {
 	*x = SignStatement{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[36]
+	mi := &file_registry_registrypb_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4207,7 +4284,7 @@ func (x *SignStatement) String() string {
 func (*SignStatement) ProtoMessage() {}
 
 func (x *SignStatement) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[36]
+	mi := &file_registry_registrypb_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4220,7 +4297,7 @@ func (x *SignStatement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignStatement.ProtoReflect.Descriptor instead.
 func (*SignStatement) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{36}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SignStatement) GetAuthority() string {
@@ -4254,7 +4331,7 @@ type StatementSignature struct {
 
 func (x *StatementSignature) Reset() {
 	*x = StatementSignature{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[37]
+	mi := &file_registry_registrypb_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4266,7 +4343,7 @@ func (x *StatementSignature) String() string {
 func (*StatementSignature) ProtoMessage() {}
 
 func (x *StatementSignature) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[37]
+	mi := &file_registry_registrypb_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4279,7 +4356,7 @@ func (x *StatementSignature) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementSignature.ProtoReflect.Descriptor instead.
 func (*StatementSignature) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{37}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *StatementSignature) GetSeq() uint64 {
@@ -4310,7 +4387,7 @@ type PutEscrow struct {
 
 func (x *PutEscrow) Reset() {
 	*x = PutEscrow{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[38]
+	mi := &file_registry_registrypb_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4322,7 +4399,7 @@ func (x *PutEscrow) String() string {
 func (*PutEscrow) ProtoMessage() {}
 
 func (x *PutEscrow) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[38]
+	mi := &file_registry_registrypb_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4335,7 +4412,7 @@ func (x *PutEscrow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutEscrow.ProtoReflect.Descriptor instead.
 func (*PutEscrow) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{38}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PutEscrow) GetCode() string {
@@ -4380,7 +4457,7 @@ type Escrow struct {
 
 func (x *Escrow) Reset() {
 	*x = Escrow{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[39]
+	mi := &file_registry_registrypb_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4392,7 +4469,7 @@ func (x *Escrow) String() string {
 func (*Escrow) ProtoMessage() {}
 
 func (x *Escrow) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[39]
+	mi := &file_registry_registrypb_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4405,7 +4482,7 @@ func (x *Escrow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Escrow.ProtoReflect.Descriptor instead.
 func (*Escrow) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{39}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Escrow) GetCode() string {
@@ -4462,7 +4539,7 @@ type MoveCA struct {
 
 func (x *MoveCA) Reset() {
 	*x = MoveCA{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[40]
+	mi := &file_registry_registrypb_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4474,7 +4551,7 @@ func (x *MoveCA) String() string {
 func (*MoveCA) ProtoMessage() {}
 
 func (x *MoveCA) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[40]
+	mi := &file_registry_registrypb_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4487,7 +4564,7 @@ func (x *MoveCA) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveCA.ProtoReflect.Descriptor instead.
 func (*MoveCA) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{40}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *MoveCA) GetCode() string {
@@ -4527,7 +4604,7 @@ type RecoverNetwork struct {
 
 func (x *RecoverNetwork) Reset() {
 	*x = RecoverNetwork{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[41]
+	mi := &file_registry_registrypb_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4539,7 +4616,7 @@ func (x *RecoverNetwork) String() string {
 func (*RecoverNetwork) ProtoMessage() {}
 
 func (x *RecoverNetwork) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[41]
+	mi := &file_registry_registrypb_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4552,7 +4629,7 @@ func (x *RecoverNetwork) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverNetwork.ProtoReflect.Descriptor instead.
 func (*RecoverNetwork) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{41}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *RecoverNetwork) GetSurvivor() string {
@@ -4610,7 +4687,7 @@ type PutSM2Key struct {
 
 func (x *PutSM2Key) Reset() {
 	*x = PutSM2Key{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[42]
+	mi := &file_registry_registrypb_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4622,7 +4699,7 @@ func (x *PutSM2Key) String() string {
 func (*PutSM2Key) ProtoMessage() {}
 
 func (x *PutSM2Key) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[42]
+	mi := &file_registry_registrypb_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4635,7 +4712,7 @@ func (x *PutSM2Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSM2Key.ProtoReflect.Descriptor instead.
 func (*PutSM2Key) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{42}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *PutSM2Key) GetAuthority() string {
@@ -4677,7 +4754,7 @@ type SM2Key struct {
 
 func (x *SM2Key) Reset() {
 	*x = SM2Key{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[43]
+	mi := &file_registry_registrypb_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4689,7 +4766,7 @@ func (x *SM2Key) String() string {
 func (*SM2Key) ProtoMessage() {}
 
 func (x *SM2Key) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[43]
+	mi := &file_registry_registrypb_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4702,7 +4779,7 @@ func (x *SM2Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SM2Key.ProtoReflect.Descriptor instead.
 func (*SM2Key) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{43}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *SM2Key) GetVkey() string {
@@ -4739,7 +4816,7 @@ type Timestamp struct {
 
 func (x *Timestamp) Reset() {
 	*x = Timestamp{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[44]
+	mi := &file_registry_registrypb_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4751,7 +4828,7 @@ func (x *Timestamp) String() string {
 func (*Timestamp) ProtoMessage() {}
 
 func (x *Timestamp) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[44]
+	mi := &file_registry_registrypb_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4764,7 +4841,7 @@ func (x *Timestamp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timestamp.ProtoReflect.Descriptor instead.
 func (*Timestamp) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{44}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Timestamp) GetAuthority() string {
@@ -4864,7 +4941,7 @@ type Network struct {
 
 func (x *Network) Reset() {
 	*x = Network{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[45]
+	mi := &file_registry_registrypb_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4876,7 +4953,7 @@ func (x *Network) String() string {
 func (*Network) ProtoMessage() {}
 
 func (x *Network) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[45]
+	mi := &file_registry_registrypb_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4889,7 +4966,7 @@ func (x *Network) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Network.ProtoReflect.Descriptor instead.
 func (*Network) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{45}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Network) GetName() string {
@@ -5034,7 +5111,7 @@ type PolicyNote struct {
 
 func (x *PolicyNote) Reset() {
 	*x = PolicyNote{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[46]
+	mi := &file_registry_registrypb_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5046,7 +5123,7 @@ func (x *PolicyNote) String() string {
 func (*PolicyNote) ProtoMessage() {}
 
 func (x *PolicyNote) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[46]
+	mi := &file_registry_registrypb_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5059,7 +5136,7 @@ func (x *PolicyNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyNote.ProtoReflect.Descriptor instead.
 func (*PolicyNote) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{46}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *PolicyNote) GetSeq() uint64 {
@@ -5123,7 +5200,7 @@ type AuthorityKey struct {
 
 func (x *AuthorityKey) Reset() {
 	*x = AuthorityKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[47]
+	mi := &file_registry_registrypb_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5135,7 +5212,7 @@ func (x *AuthorityKey) String() string {
 func (*AuthorityKey) ProtoMessage() {}
 
 func (x *AuthorityKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[47]
+	mi := &file_registry_registrypb_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5148,7 +5225,7 @@ func (x *AuthorityKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthorityKey.ProtoReflect.Descriptor instead.
 func (*AuthorityKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{47}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *AuthorityKey) GetCode() string {
@@ -5187,7 +5264,7 @@ type RotateKeys struct {
 
 func (x *RotateKeys) Reset() {
 	*x = RotateKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[48]
+	mi := &file_registry_registrypb_command_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5199,7 +5276,7 @@ func (x *RotateKeys) String() string {
 func (*RotateKeys) ProtoMessage() {}
 
 func (x *RotateKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[48]
+	mi := &file_registry_registrypb_command_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5212,7 +5289,7 @@ func (x *RotateKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeys.ProtoReflect.Descriptor instead.
 func (*RotateKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{48}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *RotateKeys) GetCode() string {
@@ -5269,7 +5346,7 @@ type RotateLogKey struct {
 
 func (x *RotateLogKey) Reset() {
 	*x = RotateLogKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[49]
+	mi := &file_registry_registrypb_command_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5281,7 +5358,7 @@ func (x *RotateLogKey) String() string {
 func (*RotateLogKey) ProtoMessage() {}
 
 func (x *RotateLogKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[49]
+	mi := &file_registry_registrypb_command_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5294,7 +5371,7 @@ func (x *RotateLogKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateLogKey.ProtoReflect.Descriptor instead.
 func (*RotateLogKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{49}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *RotateLogKey) GetVkey() string {
@@ -5329,7 +5406,7 @@ type LogKeyCopy struct {
 
 func (x *LogKeyCopy) Reset() {
 	*x = LogKeyCopy{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[50]
+	mi := &file_registry_registrypb_command_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5341,7 +5418,7 @@ func (x *LogKeyCopy) String() string {
 func (*LogKeyCopy) ProtoMessage() {}
 
 func (x *LogKeyCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[50]
+	mi := &file_registry_registrypb_command_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5354,7 +5431,7 @@ func (x *LogKeyCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogKeyCopy.ProtoReflect.Descriptor instead.
 func (*LogKeyCopy) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{50}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *LogKeyCopy) GetCode() string {
@@ -5391,7 +5468,7 @@ type ConfirmLogKey struct {
 
 func (x *ConfirmLogKey) Reset() {
 	*x = ConfirmLogKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[51]
+	mi := &file_registry_registrypb_command_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5403,7 +5480,7 @@ func (x *ConfirmLogKey) String() string {
 func (*ConfirmLogKey) ProtoMessage() {}
 
 func (x *ConfirmLogKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[51]
+	mi := &file_registry_registrypb_command_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5416,7 +5493,7 @@ func (x *ConfirmLogKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmLogKey.ProtoReflect.Descriptor instead.
 func (*ConfirmLogKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{51}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ConfirmLogKey) GetCode() string {
@@ -5456,7 +5533,7 @@ type NoteKeys struct {
 
 func (x *NoteKeys) Reset() {
 	*x = NoteKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[52]
+	mi := &file_registry_registrypb_command_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5468,7 +5545,7 @@ func (x *NoteKeys) String() string {
 func (*NoteKeys) ProtoMessage() {}
 
 func (x *NoteKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[52]
+	mi := &file_registry_registrypb_command_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5481,7 +5558,7 @@ func (x *NoteKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteKeys.ProtoReflect.Descriptor instead.
 func (*NoteKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{52}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{53}
 }
 
 // Invitation is a token that was given out.
@@ -5495,7 +5572,7 @@ type Invitation struct {
 
 func (x *Invitation) Reset() {
 	*x = Invitation{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[53]
+	mi := &file_registry_registrypb_command_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5507,7 +5584,7 @@ func (x *Invitation) String() string {
 func (*Invitation) ProtoMessage() {}
 
 func (x *Invitation) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[53]
+	mi := &file_registry_registrypb_command_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5520,7 +5597,7 @@ func (x *Invitation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invitation.ProtoReflect.Descriptor instead.
 func (*Invitation) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{53}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Invitation) GetInvite() *InviteMember {
@@ -5549,7 +5626,7 @@ type RewriteBackup struct {
 
 func (x *RewriteBackup) Reset() {
 	*x = RewriteBackup{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[54]
+	mi := &file_registry_registrypb_command_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5561,7 +5638,7 @@ func (x *RewriteBackup) String() string {
 func (*RewriteBackup) ProtoMessage() {}
 
 func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[54]
+	mi := &file_registry_registrypb_command_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5574,7 +5651,7 @@ func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewriteBackup.ProtoReflect.Descriptor instead.
 func (*RewriteBackup) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{54}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RewriteBackup) GetAuthority() string {
@@ -5617,7 +5694,7 @@ type ReleaseRecords struct {
 
 func (x *ReleaseRecords) Reset() {
 	*x = ReleaseRecords{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[55]
+	mi := &file_registry_registrypb_command_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5629,7 +5706,7 @@ func (x *ReleaseRecords) String() string {
 func (*ReleaseRecords) ProtoMessage() {}
 
 func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[55]
+	mi := &file_registry_registrypb_command_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5642,7 +5719,7 @@ func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRecords.ProtoReflect.Descriptor instead.
 func (*ReleaseRecords) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{55}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ReleaseRecords) GetAuthority() string {
@@ -5712,9 +5789,9 @@ var File_registry_registrypb_command_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
-	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\x1fregistry/registrypb/drill.proto\x1a!registry/registrypb/logbook.proto\x1a%registry/registrypb/supervision.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
+	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\x1fregistry/registrypb/drill.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a%registry/registrypb/supervision.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xc2\x1e\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x8e\x1f\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -5778,7 +5855,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\vput_arrival\x18\x83\x01 \x01(\v2\x1f.dengbei.registry.v1.PutArrivalH\x00R\n" +
 	"putArrival\x127\n" +
 	"\bput_step\x18\x88\x01 \x01(\v2\x19.dengbei.registry.v1.StepH\x00R\aputStep\x12:\n" +
-	"\tput_doubt\x18\x89\x01 \x01(\v2\x1a.dengbei.registry.v1.DoubtH\x00R\bputDoubtB\x06\n" +
+	"\tput_doubt\x18\x89\x01 \x01(\v2\x1a.dengbei.registry.v1.DoubtH\x00R\bputDoubt\x12J\n" +
+	"\x0eput_item_roots\x18\x90\x01 \x01(\v2!.dengbei.registry.v1.PutItemRootsH\x00R\fputItemRootsB\x06\n" +
 	"\x04kindJ\x04\b\x13\x10\x14\"\xcb\x01\n" +
 	"\fFoundNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
@@ -5992,7 +6070,11 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\rsealed_report\x18\t \x01(\fR\fsealedReport\x12<\n" +
 	"\tamendment\x18\x18 \x01(\v2\x1e.dengbei.registry.v1.AmendmentR\tamendment\x12\x1f\n" +
 	"\vreport_year\x18P \x01(\rR\n" +
-	"reportYear\"g\n" +
+	"reportYear\"\x9c\x01\n" +
+	"\fPutItemRoots\x12\x1c\n" +
+	"\tauthority\x18\x01 \x01(\tR\tauthority\x123\n" +
+	"\x05roots\x18\x02 \x03(\v2\x1d.dengbei.registry.v1.ItemRootR\x05roots\x129\n" +
+	"\bmanifest\x18\x03 \x01(\v2\x1d.dengbei.registry.v1.ManifestR\bmanifest\"g\n" +
 	"\tAmendment\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
@@ -6258,7 +6340,7 @@ func file_registry_registrypb_command_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_command_proto_rawDescData
 }
 
-var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 56)
+var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 57)
 var file_registry_registrypb_command_proto_goTypes = []any{
 	(*Entry)(nil),               // 0: dengbei.registry.v1.Entry
 	(*Command)(nil),             // 1: dengbei.registry.v1.Command
@@ -6285,60 +6367,62 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*RegisterSubmission)(nil),  // 22: dengbei.registry.v1.RegisterSubmission
 	(*RelocateSubmission)(nil),  // 23: dengbei.registry.v1.RelocateSubmission
 	(*NewRecord)(nil),           // 24: dengbei.registry.v1.NewRecord
-	(*Amendment)(nil),           // 25: dengbei.registry.v1.Amendment
-	(*Notice)(nil),              // 26: dengbei.registry.v1.Notice
-	(*PrepareCancellation)(nil), // 27: dengbei.registry.v1.PrepareCancellation
-	(*CancelRecord)(nil),        // 28: dengbei.registry.v1.CancelRecord
-	(*Event)(nil),               // 29: dengbei.registry.v1.Event
-	(*Verification)(nil),        // 30: dengbei.registry.v1.Verification
-	(*Record)(nil),              // 31: dengbei.registry.v1.Record
-	(*Receipt)(nil),             // 32: dengbei.registry.v1.Receipt
-	(*PutReceipt)(nil),          // 33: dengbei.registry.v1.PutReceipt
-	(*PublishCheckpoint)(nil),   // 34: dengbei.registry.v1.PublishCheckpoint
-	(*Checkpoint)(nil),          // 35: dengbei.registry.v1.Checkpoint
-	(*SignStatement)(nil),       // 36: dengbei.registry.v1.SignStatement
-	(*StatementSignature)(nil),  // 37: dengbei.registry.v1.StatementSignature
-	(*PutEscrow)(nil),           // 38: dengbei.registry.v1.PutEscrow
-	(*Escrow)(nil),              // 39: dengbei.registry.v1.Escrow
-	(*MoveCA)(nil),              // 40: dengbei.registry.v1.MoveCA
-	(*RecoverNetwork)(nil),      // 41: dengbei.registry.v1.RecoverNetwork
-	(*PutSM2Key)(nil),           // 42: dengbei.registry.v1.PutSM2Key
-	(*SM2Key)(nil),              // 43: dengbei.registry.v1.SM2Key
-	(*Timestamp)(nil),           // 44: dengbei.registry.v1.Timestamp
-	(*Network)(nil),             // 45: dengbei.registry.v1.Network
-	(*PolicyNote)(nil),          // 46: dengbei.registry.v1.PolicyNote
-	(*AuthorityKey)(nil),        // 47: dengbei.registry.v1.AuthorityKey
-	(*RotateKeys)(nil),          // 48: dengbei.registry.v1.RotateKeys
-	(*RotateLogKey)(nil),        // 49: dengbei.registry.v1.RotateLogKey
-	(*LogKeyCopy)(nil),          // 50: dengbei.registry.v1.LogKeyCopy
-	(*ConfirmLogKey)(nil),       // 51: dengbei.registry.v1.ConfirmLogKey
-	(*NoteKeys)(nil),            // 52: dengbei.registry.v1.NoteKeys
-	(*Invitation)(nil),          // 53: dengbei.registry.v1.Invitation
-	(*RewriteBackup)(nil),       // 54: dengbei.registry.v1.RewriteBackup
-	(*ReleaseRecords)(nil),      // 55: dengbei.registry.v1.ReleaseRecords
-	(*PutUnit)(nil),             // 56: dengbei.registry.v1.PutUnit
-	(*Declaration)(nil),         // 57: dengbei.registry.v1.Declaration
-	(*PrepareProtection)(nil),   // 58: dengbei.registry.v1.PrepareProtection
-	(*DecideProtection)(nil),    // 59: dengbei.registry.v1.DecideProtection
-	(*NoteSilence)(nil),         // 60: dengbei.registry.v1.NoteSilence
-	(*Appraisal)(nil),           // 61: dengbei.registry.v1.Appraisal
-	(*DecideAppraisal)(nil),     // 62: dengbei.registry.v1.DecideAppraisal
-	(*HoldRecord)(nil),          // 63: dengbei.registry.v1.HoldRecord
-	(*LiftHold)(nil),            // 64: dengbei.registry.v1.LiftHold
-	(*Deletion)(nil),            // 65: dengbei.registry.v1.Deletion
-	(*Drill)(nil),               // 66: dengbei.registry.v1.Drill
-	(*Plan)(nil),                // 67: dengbei.registry.v1.Plan
-	(*LogbookHead)(nil),         // 68: dengbei.registry.v1.LogbookHead
-	(*Use)(nil),                 // 69: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 70: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 71: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 72: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 73: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 74: dengbei.registry.v1.RotateGossipKey
-	(*Step)(nil),                // 75: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 76: dengbei.registry.v1.Doubt
-	(*ReleasedRecord)(nil),      // 77: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 78: dengbei.registry.v1.MovedSnapshot
+	(*PutItemRoots)(nil),        // 25: dengbei.registry.v1.PutItemRoots
+	(*Amendment)(nil),           // 26: dengbei.registry.v1.Amendment
+	(*Notice)(nil),              // 27: dengbei.registry.v1.Notice
+	(*PrepareCancellation)(nil), // 28: dengbei.registry.v1.PrepareCancellation
+	(*CancelRecord)(nil),        // 29: dengbei.registry.v1.CancelRecord
+	(*Event)(nil),               // 30: dengbei.registry.v1.Event
+	(*Verification)(nil),        // 31: dengbei.registry.v1.Verification
+	(*Record)(nil),              // 32: dengbei.registry.v1.Record
+	(*Receipt)(nil),             // 33: dengbei.registry.v1.Receipt
+	(*PutReceipt)(nil),          // 34: dengbei.registry.v1.PutReceipt
+	(*PublishCheckpoint)(nil),   // 35: dengbei.registry.v1.PublishCheckpoint
+	(*Checkpoint)(nil),          // 36: dengbei.registry.v1.Checkpoint
+	(*SignStatement)(nil),       // 37: dengbei.registry.v1.SignStatement
+	(*StatementSignature)(nil),  // 38: dengbei.registry.v1.StatementSignature
+	(*PutEscrow)(nil),           // 39: dengbei.registry.v1.PutEscrow
+	(*Escrow)(nil),              // 40: dengbei.registry.v1.Escrow
+	(*MoveCA)(nil),              // 41: dengbei.registry.v1.MoveCA
+	(*RecoverNetwork)(nil),      // 42: dengbei.registry.v1.RecoverNetwork
+	(*PutSM2Key)(nil),           // 43: dengbei.registry.v1.PutSM2Key
+	(*SM2Key)(nil),              // 44: dengbei.registry.v1.SM2Key
+	(*Timestamp)(nil),           // 45: dengbei.registry.v1.Timestamp
+	(*Network)(nil),             // 46: dengbei.registry.v1.Network
+	(*PolicyNote)(nil),          // 47: dengbei.registry.v1.PolicyNote
+	(*AuthorityKey)(nil),        // 48: dengbei.registry.v1.AuthorityKey
+	(*RotateKeys)(nil),          // 49: dengbei.registry.v1.RotateKeys
+	(*RotateLogKey)(nil),        // 50: dengbei.registry.v1.RotateLogKey
+	(*LogKeyCopy)(nil),          // 51: dengbei.registry.v1.LogKeyCopy
+	(*ConfirmLogKey)(nil),       // 52: dengbei.registry.v1.ConfirmLogKey
+	(*NoteKeys)(nil),            // 53: dengbei.registry.v1.NoteKeys
+	(*Invitation)(nil),          // 54: dengbei.registry.v1.Invitation
+	(*RewriteBackup)(nil),       // 55: dengbei.registry.v1.RewriteBackup
+	(*ReleaseRecords)(nil),      // 56: dengbei.registry.v1.ReleaseRecords
+	(*PutUnit)(nil),             // 57: dengbei.registry.v1.PutUnit
+	(*Declaration)(nil),         // 58: dengbei.registry.v1.Declaration
+	(*PrepareProtection)(nil),   // 59: dengbei.registry.v1.PrepareProtection
+	(*DecideProtection)(nil),    // 60: dengbei.registry.v1.DecideProtection
+	(*NoteSilence)(nil),         // 61: dengbei.registry.v1.NoteSilence
+	(*Appraisal)(nil),           // 62: dengbei.registry.v1.Appraisal
+	(*DecideAppraisal)(nil),     // 63: dengbei.registry.v1.DecideAppraisal
+	(*HoldRecord)(nil),          // 64: dengbei.registry.v1.HoldRecord
+	(*LiftHold)(nil),            // 65: dengbei.registry.v1.LiftHold
+	(*Deletion)(nil),            // 66: dengbei.registry.v1.Deletion
+	(*Drill)(nil),               // 67: dengbei.registry.v1.Drill
+	(*Plan)(nil),                // 68: dengbei.registry.v1.Plan
+	(*LogbookHead)(nil),         // 69: dengbei.registry.v1.LogbookHead
+	(*Use)(nil),                 // 70: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 71: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 72: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 73: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 74: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 75: dengbei.registry.v1.RotateGossipKey
+	(*Step)(nil),                // 76: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 77: dengbei.registry.v1.Doubt
+	(*ItemRoot)(nil),            // 78: dengbei.registry.v1.ItemRoot
+	(*ReleasedRecord)(nil),      // 79: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 80: dengbei.registry.v1.MovedSnapshot
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,  // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -6349,84 +6433,87 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	17, // 5: dengbei.registry.v1.Command.put_agreement:type_name -> dengbei.registry.v1.PutAgreement
 	20, // 6: dengbei.registry.v1.Command.put_repository:type_name -> dengbei.registry.v1.PutRepository
 	22, // 7: dengbei.registry.v1.Command.register_submission:type_name -> dengbei.registry.v1.RegisterSubmission
-	33, // 8: dengbei.registry.v1.Command.put_receipt:type_name -> dengbei.registry.v1.PutReceipt
-	34, // 9: dengbei.registry.v1.Command.publish_checkpoint:type_name -> dengbei.registry.v1.PublishCheckpoint
-	36, // 10: dengbei.registry.v1.Command.sign_statement:type_name -> dengbei.registry.v1.SignStatement
-	38, // 11: dengbei.registry.v1.Command.put_escrow:type_name -> dengbei.registry.v1.PutEscrow
+	34, // 8: dengbei.registry.v1.Command.put_receipt:type_name -> dengbei.registry.v1.PutReceipt
+	35, // 9: dengbei.registry.v1.Command.publish_checkpoint:type_name -> dengbei.registry.v1.PublishCheckpoint
+	37, // 10: dengbei.registry.v1.Command.sign_statement:type_name -> dengbei.registry.v1.SignStatement
+	39, // 11: dengbei.registry.v1.Command.put_escrow:type_name -> dengbei.registry.v1.PutEscrow
 	23, // 12: dengbei.registry.v1.Command.relocate_submission:type_name -> dengbei.registry.v1.RelocateSubmission
-	27, // 13: dengbei.registry.v1.Command.prepare_cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	28, // 14: dengbei.registry.v1.Command.cancel_record:type_name -> dengbei.registry.v1.CancelRecord
-	29, // 15: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
-	40, // 16: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
+	28, // 13: dengbei.registry.v1.Command.prepare_cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	29, // 14: dengbei.registry.v1.Command.cancel_record:type_name -> dengbei.registry.v1.CancelRecord
+	30, // 15: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
+	41, // 16: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
 	7,  // 17: dengbei.registry.v1.Command.report_level:type_name -> dengbei.registry.v1.ReportLevel
 	8,  // 18: dengbei.registry.v1.Command.change_vote:type_name -> dengbei.registry.v1.ChangeVote
 	9,  // 19: dengbei.registry.v1.Command.drain_member:type_name -> dengbei.registry.v1.DrainMember
 	10, // 20: dengbei.registry.v1.Command.prepare_removal:type_name -> dengbei.registry.v1.PrepareRemoval
 	11, // 21: dengbei.registry.v1.Command.remove_member:type_name -> dengbei.registry.v1.RemoveMember
-	42, // 22: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
-	44, // 23: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
-	56, // 24: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
-	48, // 25: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
-	49, // 26: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	51, // 27: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
-	52, // 28: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
-	30, // 29: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
-	41, // 30: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
-	57, // 31: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
-	58, // 32: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
-	59, // 33: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
-	60, // 34: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
-	61, // 35: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
-	62, // 36: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
-	63, // 37: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
-	64, // 38: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
-	54, // 39: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
-	55, // 40: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
-	65, // 41: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
-	66, // 42: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
-	67, // 43: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
-	68, // 44: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
-	69, // 45: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	70, // 46: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	71, // 47: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	72, // 48: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	73, // 49: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	74, // 50: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	43, // 22: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
+	45, // 23: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
+	57, // 24: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
+	49, // 25: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
+	50, // 26: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	52, // 27: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
+	53, // 28: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
+	31, // 29: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
+	42, // 30: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
+	58, // 31: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
+	59, // 32: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
+	60, // 33: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
+	61, // 34: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
+	62, // 35: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
+	63, // 36: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
+	64, // 37: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
+	65, // 38: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
+	55, // 39: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
+	56, // 40: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
+	66, // 41: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
+	67, // 42: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
+	68, // 43: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
+	69, // 44: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
+	70, // 45: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	71, // 46: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	72, // 47: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	73, // 48: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	74, // 49: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	75, // 50: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
 	16, // 51: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	75, // 52: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	76, // 53: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
-	3,  // 54: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	4,  // 55: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	10, // 56: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,  // 57: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	12, // 58: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	15, // 59: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	32, // 60: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	14, // 61: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	19, // 62: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	18, // 63: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	24, // 64: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	21, // 65: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	21, // 66: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	25, // 67: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	24, // 68: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	26, // 69: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	27, // 70: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	63, // 71: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	32, // 72: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	37, // 73: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,  // 74: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	50, // 75: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	5,  // 76: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	21, // 77: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	77, // 78: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	21, // 79: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	78, // 80: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	81, // [81:81] is the sub-list for method output_type
-	81, // [81:81] is the sub-list for method input_type
-	81, // [81:81] is the sub-list for extension type_name
-	81, // [81:81] is the sub-list for extension extendee
-	0,  // [0:81] is the sub-list for field type_name
+	76, // 52: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	77, // 53: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	25, // 54: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
+	3,  // 55: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	4,  // 56: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	10, // 57: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,  // 58: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	12, // 59: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	15, // 60: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	33, // 61: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	14, // 62: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	19, // 63: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	18, // 64: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	24, // 65: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	21, // 66: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	21, // 67: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	26, // 68: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	78, // 69: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	21, // 70: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	24, // 71: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	27, // 72: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	28, // 73: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	64, // 74: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	33, // 75: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	38, // 76: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,  // 77: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	51, // 78: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	5,  // 79: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	21, // 80: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	79, // 81: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	21, // 82: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	80, // 83: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	84, // [84:84] is the sub-list for method output_type
+	84, // [84:84] is the sub-list for method input_type
+	84, // [84:84] is the sub-list for extension type_name
+	84, // [84:84] is the sub-list for extension extendee
+	0,  // [0:84] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -6438,6 +6525,7 @@ func file_registry_registrypb_command_proto_init() {
 	file_registry_registrypb_disposal_proto_init()
 	file_registry_registrypb_credential_proto_init()
 	file_registry_registrypb_drill_proto_init()
+	file_registry_registrypb_item_proto_init()
 	file_registry_registrypb_logbook_proto_init()
 	file_registry_registrypb_supervision_proto_init()
 	file_registry_registrypb_unit_proto_init()
@@ -6496,6 +6584,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_PutArrival)(nil),
 		(*Command_PutStep)(nil),
 		(*Command_PutDoubt)(nil),
+		(*Command_PutItemRoots)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -6503,7 +6592,7 @@ func file_registry_registrypb_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_command_proto_rawDesc), len(file_registry_registrypb_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   56,
+			NumMessages:   57,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

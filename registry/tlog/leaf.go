@@ -19,6 +19,7 @@ const (
 	LeafSupersession LeafKind = 3 // a notice: another record took its place
 	LeafPolicy       LeafKind = 4 // the keys by which the network is believed; see [Policy.Leaf]
 	LeafDestruction  LeafKind = 5 // a notice: the record's content was destroyed by order
+	LeafItems        LeafKind = 6 // the root of a record's item list; see [ItemsLeaf]
 
 	LeafLogbook LeafKind = 120 // how far a node's logbook got; see [LogbookLeaf]
 )

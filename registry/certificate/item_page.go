@@ -1,0 +1,97 @@
+package certificate
+
+import (
+	"cmp"
+	_ "embed"
+	"encoding/hex"
+	"fmt"
+	"html/template"
+	"io"
+	"path"
+	"strconv"
+	"time"
+
+	"dengbei/registry/item"
+)
+
+//go:embed item.html
+var itemHTML string
+
+// What fits on one sheet of A4. The proof file has all of it.
+const (
+	printedFiles = 3
+	printedRunes = 90
+)
+
+type itemPage struct {
+	Style                            template.CSS
+	Lang, Title, ID, Lead, Authority string
+	Date, MoreFiles                  string
+	Rows                             []pageRow
+	Files                            []itemPageFile
+	T                                func(key string) string
+}
+
+type itemPageFile struct{ Name, SHA256, SM3 string }
+
+// RenderItemHTML writes the printed form of an item's proof: one self-contained page of A4, with room for a seal. Of page it uses the
+// language and the authority's name.
+func RenderItemHTML(w io.Writer, v *VerifiedItem, page Page) error {
+	t, err := LoadTexts(page.Lang)
+	if err != nil {
+		return err
+	}
+	it, record := v.Item, v.Record
+	data := itemPage{
+		Style: pageCSS, Lang: t.Lang(), Title: t.Text("item.title"), ID: v.ID.String(), Authority: cmp.Or(page.Authority, record.Authority),
+		Date: v.ListedAt.Format(time.DateOnly), T: func(key string) string { return t.Text(key) },
+	}
+	data.Lead = t.Text("item.lead", "title", shorten(it.Title), "authority", data.Authority, "number", record.Number,
+		"time", record.RegisteredAt.Format(time.DateTime), "listed", v.ListedAt.Format(time.DateTime))
+	for _, row := range []pageRow{
+		{Name: t.Text("item.code"), Value: shorten(it.Code)},
+		{Name: t.Text("item.author"), Value: shorten(it.Author)},
+		{Name: t.Text("item.document_number"), Value: shorten(it.DocumentNumber)},
+		{Name: t.Text("item.date"), Value: shorten(it.Date)},
+		{Name: t.Text("item.retention"), Value: retentionText(t, it.Retention)},
+		{Name: t.Text("certificate.position"), Value: t.Text("item.position", "seq", strconv.FormatUint(v.Seq, 10),
+			"size", strconv.FormatUint(record.TreeSize, 10), "origin", record.Origin, "cosigners", strconv.Itoa(len(record.Cosigned)))},
+		{Name: t.Text("certificate.root"), Value: hex.EncodeToString(record.Root[:]), Digest: true},
+		{Name: t.Text("certificate.times"), Value: t.TimeText(record)},
+	} {
+		if row.Value != "" {
+			data.Rows = append(data.Rows, row)
+		}
+	}
+	for _, f := range it.Files[:min(len(it.Files), printedFiles)] {
+		name := t.Text("item.file", "name", shorten(path.Base(f.Path)), "bytes", strconv.FormatInt(f.SizeBytes, 10))
+		data.Files = append(data.Files, itemPageFile{name, Printable(f.SHA256), Printable(f.SM3)})
+	}
+	switch more := len(it.Files) - printedFiles; {
+	case len(it.Files) == 0:
+		data.MoreFiles = t.Text("item.no_files")
+	case more > 0:
+		data.MoreFiles = t.Text("item.more_files", "files", strconv.Itoa(more))
+	}
+	if err := render(w, itemHTML, data); err != nil {
+		return fmt.Errorf("page of item %s: %w", v.ID, err)
+	}
+	return nil
+}
+
+func retentionText(t *Texts, retention string) string {
+	switch retention {
+	case item.Permanent:
+		return t.Text("item.permanent")
+	case "", "长期", "短期":
+		return retention
+	}
+	return t.Text("item.years", "years", retention)
+}
+
+func shorten(s string) string {
+	if runes := []rune(s); len(runes) > printedRunes {
+		s = string(runes[:printedRunes]) + "…"
+	}
+	return Printable(s)
+}

@@ -1,0 +1,189 @@
+package certificate
+
+import (
+	"bytes"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"dengbei/registry/item"
+	"dengbei/registry/tlog"
+)
+
+const itemProofFormat = "dengbei/item-proof/v1"
+
+// MaxItemProofSize bounds the proof of an item in bytes.
+const MaxItemProofSize = len(itemProofFormat) + 1 + item.MaxLineBytes + tlog.MaxProofSize
+
+// ItemProof is the content of the proof of one item. It shows that item, and of the record's other items only how many there are.
+type ItemProof struct {
+	Line []byte    // of the item in its record's list
+	Path item.Path // from that line to the list's root
+
+	Number       string // of the record
+	Position     uint64 // of the record's leaf in the log
+	RegisteredAt string // registry time of the record
+	ListedAt     string // registry time of the list's root
+	Signature    string // the authority's, over [tlog.ItemStatement]
+
+	Index      uint64      // position of the root's leaf in the log
+	Hashes     []tlog.Hash // its inclusion proof
+	Checkpoint []byte      // countersigned note
+	Times      []TimeStamp // see [Certificate]
+}
+
+// VerifiedItem is what the proof of an item proved under a policy.
+type VerifiedItem struct {
+	ID       item.ID
+	Item     *item.Item
+	ListedAt time.Time // when the list was registered; for a record that is older than item lists, long after the record
+	Seq      uint64    // position of the list's root in the log
+
+	// Record has the record's number, time, authority and position, and the checkpoint and time-stamps of this proof. It has no fields.
+	Record *Verified
+}
+
+// IsItemProof reports whether a file is meant to be the proof of an item.
+func IsItemProof(raw []byte) bool { return bytes.HasPrefix(raw, []byte(itemProofFormat+"\n")) }
+
+// Encode returns the proof file. It returns only what [VerifyItem] accepts under policy.
+func (p *ItemProof) Encode(policy *tlog.Policy) ([]byte, error) {
+	raw := p.encode()
+	if _, err := VerifyItem(raw, policy); err != nil {
+		return nil, fmt.Errorf("build the proof of an item: %w", err)
+	}
+	return raw, nil
+}
+
+// VerifyItem checks the proof of an item against a policy: its form, the checkpoint's signatures, that the item is in a list whose root is in the
+// log, the authority's signature over that root, and the time-stamps. If any of it fails the error is a [*RefusedError]. It needs no network and
+// no clock.
+func VerifyItem(raw []byte, policy *tlog.Policy) (*VerifiedItem, error) {
+	p, err := parseItemProof(raw)
+	if err != nil {
+		return nil, refuse(RuleForm, fmt.Errorf("proof of an item: %w", err))
+	}
+	it, err1 := item.Parse(p.Line)
+	registeredAt, err2 := parseTime(p.RegisteredAt)
+	listedAt, err3 := parseTime(p.ListedAt)
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return nil, refuse(RuleForm, err)
+	}
+	signed, err := policy.Open(p.Checkpoint)
+	if err != nil {
+		return nil, refuse(RulePolicy, err)
+	}
+	root, err := p.Path.Root(p.Line)
+	if err != nil {
+		return nil, refuse(RuleInclusion, err)
+	}
+	origin := signed.Checkpoint.Origin
+	statement := tlog.ItemStatement(origin, p.Number, p.Position, root)
+	leaf := tlog.ItemsLeaf(statement, p.Signature, p.RegisteredAt, p.ListedAt)
+	if err := (tlog.ProofFile{Index: p.Index, Hashes: p.Hashes}).CheckInclusion(signed.Checkpoint, leaf); err != nil {
+		return nil, refuse(RuleInclusion, err)
+	}
+	record := &Verified{
+		Origin: origin, Number: p.Number, RegisteredAt: registeredAt, Authority: authorityOf(p.Number), Seq: p.Position,
+		TreeSize: signed.Checkpoint.Size, Root: signed.Checkpoint.Root, Cosigned: cosignedBy(signed), PayloadBytes: -1, PayloadFiles: -1, raw: raw,
+	}
+	for _, key := range policy.AuthorityKeys(record.Authority, p.Index) {
+		if key.Verify(p.Index, statement, p.Signature) != nil {
+			continue
+		}
+		if record.AuthorityKey = key.VKey; key.Both(p.Index) {
+			record.SM2Key = key.SM2
+		}
+	}
+	if record.AuthorityKey == "" {
+		return nil, refuse(RuleStatement, fmt.Errorf("no key of authority %s in the policy signed the item list: %w", record.Authority, tlog.ErrSignature))
+	}
+	stamped := Certificate{Checkpoint: p.Checkpoint, Times: p.Times}
+	if record.Times, err = stamped.checkTimes(origin, policy); err != nil {
+		return nil, refuse(RuleTime, err)
+	}
+	return &VerifiedItem{ID: item.ID{Record: p.Number, Ordinal: p.Path.Ordinal}, Item: it, ListedAt: listedAt, Seq: p.Index, Record: record}, nil
+}
+
+// authorityOf returns the code that a registration number begins with.
+func authorityOf(number string) string {
+	code, _, _ := strings.Cut(number, "-")
+	return code
+}
+
+// itemProofJSON mirrors what encode writes.
+type itemProofJSON struct {
+	Number       string     `json:"number"`
+	Position     uint64     `json:"position"`
+	RegisteredAt string     `json:"registered_at"`
+	ListedAt     string     `json:"listed_at"`
+	Ordinal      int        `json:"ordinal"`
+	Count        int        `json:"count"`
+	Hash         []byte     `json:"hash"`
+	Path         [][]byte   `json:"path"`
+	Signature    string     `json:"signature"`
+	Times        []timeJSON `json:"times"`
+}
+
+func (p *ItemProof) encode() []byte {
+	b := appendQuoted([]byte(`{"number":`), p.Number)
+	b = strconv.AppendUint(append(b, `,"position":`...), p.Position, 10)
+	b = appendQuoted(append(b, `,"registered_at":`...), p.RegisteredAt)
+	b = appendQuoted(append(b, `,"listed_at":`...), p.ListedAt)
+	b = strconv.AppendInt(append(b, `,"ordinal":`...), int64(p.Path.Ordinal), 10)
+	b = strconv.AppendInt(append(b, `,"count":`...), int64(p.Path.Count), 10)
+	b = appendQuoted(append(b, `,"hash":`...), base64.StdEncoding.EncodeToString(p.Path.Hash[:]))
+	b = append(b, `,"path":[`...)
+	for i, h := range p.Path.Hashes {
+		if i > 0 {
+			b = append(b, ',')
+		}
+		b = appendQuoted(b, base64.StdEncoding.EncodeToString(h[:]))
+	}
+	b = appendQuoted(append(b, `],"signature":`...), p.Signature)
+	extra := append(appendTimes(b, p.Times), '}')
+	proof := tlog.FormatProof(tlog.ProofFile{Extra: extra, Index: p.Index, Hashes: p.Hashes, Checkpoint: p.Checkpoint})
+	return bytes.Join([][]byte{[]byte(itemProofFormat), p.Line, proof}, []byte("\n"))
+}
+
+// parseItemProof reads a proof and refuses every spelling but the one that encode writes.
+func parseItemProof(raw []byte) (*ItemProof, error) {
+	parts := bytes.SplitN(raw, []byte("\n"), 3)
+	if len(raw) > MaxItemProofSize || !IsItemProof(raw) || len(parts) != 3 {
+		return nil, fmt.Errorf("want the line %s, the item and its proof, in at most %d bytes: %w", itemProofFormat, MaxItemProofSize, tlog.ErrMalformed)
+	}
+	file, err := tlog.ParseProof(parts[2])
+	if err != nil {
+		return nil, err
+	}
+	var x itemProofJSON
+	if err := decodeJSON(file.Extra, &x); err != nil {
+		return nil, err
+	}
+	if !hasForm(tlog.FieldNumber, x.Number) || !tlog.ValidSignature(x.Signature) {
+		return nil, fmt.Errorf("number %.60q or its signature: %w", x.Number, tlog.ErrMalformed)
+	}
+	p := &ItemProof{
+		Line: parts[1], Path: item.Path{Ordinal: x.Ordinal, Count: x.Count, Hashes: make([]tlog.Hash, len(x.Path))},
+		Number: x.Number, Position: x.Position, RegisteredAt: x.RegisteredAt, ListedAt: x.ListedAt, Signature: x.Signature,
+		Index: file.Index, Hashes: file.Hashes, Checkpoint: file.Checkpoint,
+	}
+	copy(p.Path.Hash[:], x.Hash) // one of another length is written differently below
+	for i, h := range x.Path {
+		copy(p.Path.Hashes[i][:], h)
+	}
+	for _, t := range x.Times {
+		s, err := t.timeStamp()
+		if err != nil {
+			return nil, err
+		}
+		p.Times = append(p.Times, s)
+	}
+	if !bytes.Equal(p.encode(), raw) {
+		return nil, fmt.Errorf("not in its only spelling; it was changed, get it again: %w", tlog.ErrMalformed)
+	}
+	return p, nil
+}

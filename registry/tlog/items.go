@@ -1,0 +1,17 @@
+package tlog
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"strconv"
+)
+
+// ItemStatement returns what an authority signs when it registers the item list of record number at position seq of the log origin.
+func ItemStatement(origin, number string, seq uint64, root [32]byte) []byte {
+	return []byte("dengbei/items/v1\n" + origin + "\n" + number + "\n" + strconv.FormatUint(seq, 10) + "\n" + hex.EncodeToString(root[:]) + "\n")
+}
+
+// ItemsLeaf returns the leaf for an [ItemStatement] and its signature, with the registry's times of the record and of the list.
+func ItemsLeaf(statement []byte, signature, registeredAt, listedAt string) []byte {
+	return Leaf(LeafItems, sha256.Sum256([]byte(string(statement)+signature+"\n"+registeredAt+"\n"+listedAt+"\n")))
+}
