@@ -14,5 +14,5 @@ func (n *Node) jobs() []job.Job {
 		n.rollbackJob(), n.reserveJob(), n.sessionsJob(), n.alarmsJob(), n.notificationsJob(), n.integrity.Job(),
 	}
 	return slices.Concat(own, n.storage.Jobs(), n.checkpoint.Jobs(), n.cluster.Jobs(), n.offsite.Jobs(), n.records.Jobs(), n.ingest.Jobs(),
-		n.preservation.Jobs(), n.recovery.Jobs())
+		n.preservation.Jobs(), n.recovery.Jobs(), n.lister.Jobs())
 }

@@ -32,6 +32,7 @@ import (
 	"dengbei/node/internal/incident"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/integrity"
+	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
@@ -101,6 +102,7 @@ type Node struct {
 	replicator *replication.Replicator
 	cosigner   *checkpoint.Cosigner
 	catalogue  *catalogue.Catalogue
+	lists      *itemlist.Lists
 	files      *records.FileLists
 	quarantine *intake.Quarantine
 	freeBytes  func() (int64, error) // on the disk of the quarantine
@@ -111,6 +113,7 @@ type Node struct {
 	// The services, from the bottom up.
 	storage      *storage.Service
 	checkpoint   *checkpoint.Service
+	lister       *itemlist.Lister
 	cluster      *cluster.Service
 	integrity    *integrity.Checker
 	offsite      *offsite.Service

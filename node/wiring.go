@@ -13,6 +13,7 @@ import (
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/inspection"
 	"dengbei/node/internal/integrity"
+	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/offsite"
@@ -76,7 +77,8 @@ func (n *Node) wireParts() error {
 	n.repos = storage.NewRepositories(n.holdings, n.incidents, n.log)
 	seal := func(h keyring.Hidden) ([]byte, error) { return n.keys.SealHidden(n.ledger.State(), h) }
 	n.outbox = ledger.NewOutbox(n.cfg.Path("events"), n.cfg.Centre, n.ledger, seal, n.incidents.Logger(alarm.Failure))
-	n.files = records.NewFileLists(n.cfg.Centre, n.catalogue, n.ledger, n.repos, n.log)
+	n.lists = itemlist.New(n.cfg, n.ledger, n.repos)
+	n.files = records.NewFileLists(n.cfg.Centre, n.catalogue, n.ledger, n.repos, n.lists, n.log)
 	n.pipeline = ingest.NewPipeline(ingest.PipelineConfig{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, Keys: n.keys, Ledger: n.ledger, Outbox: n.outbox, Losses: n.losses,
 		Repositories: n.repos, Documents: n.docs, Files: n.files, Quarantine: n.quarantine, Restricted: n.rollback.Restricted,
@@ -107,6 +109,7 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 		return err
 	}
 	onClose(n.checkpoint.Close)
+	n.lister = itemlist.NewLister(n.lists, n.keys, n.storage, n.checkpoint.Signer, n.log)
 	n.cluster = cluster.New(cluster.Config{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, ServerID: n.serverID, Network: n.network, Keys: n.keys, CA: n.ca,
 		Credential: n.cred, Trust: n.trust, Accounts: n.accounts, Members: n.members, Mux: n.mux, Peers: n.peers, Gossip: n.gossip,
@@ -131,7 +134,7 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 	})
 	n.retrieval = retrieval.New(retrieval.Config{
 		Node: n.cfg, Log: n.log, Keys: n.keys, Ledger: n.ledger, Outbox: n.outbox, Losses: n.losses, Repositories: n.repos,
-		Holdings: n.holdings, Catalogue: n.catalogue, Asks: n.asks, Offsite: n.offsite, Records: n.records,
+		Holdings: n.holdings, Catalogue: n.catalogue, Asks: n.asks, Offsite: n.offsite, Records: n.records, Lists: n.lists, Peers: n.peers,
 	})
 	n.ingest = ingest.New(ingest.Config{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, ServerID: n.serverID, Keys: n.keys, Ledger: n.ledger, Losses: n.losses,
@@ -154,5 +157,6 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 // recordIsBack has a record that was lost listed and inspected again.
 func (n *Node) recordIsBack(number string) {
 	n.files.Again(number)
+	n.lists.Again(number)
 	n.preservation.LookAgain(number)
 }

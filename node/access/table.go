@@ -147,6 +147,11 @@ func table() map[string]Right {
 		"Uses/Restore": onlyIf(by(custodian, registrant).with(Limited).second(registrar, custodian), "if there is no request for use",
 			func(r *nodepb.RestoreRequest) bool { return r.GetUse() == "" && r.GetRestore() == "" }), // one that goes on was reviewed when it began
 
+		"Items/Show":  readers.and(registrant, centre).with(Token | Limited),
+		"Items/Proof": readers.and(registrant, centre).with(Token | Limited),
+		"Items/Get": onlyIf(desks.and(registrant).with(Limited).second(registrar, custodian), "if there is no request for use",
+			func(r *nodepb.GetItemsRequest) bool { return r.GetUse() == "" }),
+
 		"Backups/Holders": keepers.and(supervisor).with(Token | Limited),
 		"Backups/List":    keepers.and(supervisor).with(Token | Limited),
 		"Backups/Check":   keepers.with(Token),

@@ -47,7 +47,8 @@ func arrows() map[string][]string {
 		"registry/life":        {},
 		"registry/registrypb":  {},
 		"registry/tlog":        {"chunkstore/digest"},
-		"registry/certificate": {"registry/restored", "registry/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
+		"registry/item":        {"registry/tlog"},
+		"registry/certificate": {"registry/item", "registry/restored", "registry/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
 		"registry/appraisal":   {"registry/locale"}, // what people write down, whatever a registry is
 		"registry/annual":      {"registry/typed"},  // a form that people fill in, whatever a registry is
 		"registry/intake":      {"registry/typed", "registry/internal/durable", "chunkstore/digest", "registry/life"},
@@ -103,8 +104,8 @@ func arrows() map[string][]string {
 		"node/account":   {"node/durable", "node/identity"},
 		"node/review":    {"node/durable", "node/identity"},
 		"node/staff":     {"node/account", "node/config", "node/identity", "node/nodepb", "node/rpc"},
-		"node/dispatch":  {"chunkstore/digest"},                            // what it gives out comes through an interface
-		"node/use":       {"chunkstore/digest", "node/nodepb", "registry"}, // what a unit signs and a node checks
+		"node/dispatch":  {"chunkstore/digest"},                                             // what it gives out comes through an interface
+		"node/use":       {"chunkstore/digest", "node/nodepb", "registry", "registry/item"}, // what a unit signs and a node checks
 
 		"node/consensus/logstore": {"node/durable"},
 
@@ -121,7 +122,7 @@ func arrows() map[string][]string {
 		"node/handover": {
 			"chunkstore/digest", "node/nodepb", "registry", "registry/certificate", "registry/form", "registry/fournature", "registry/transfer",
 		},
-		"node/recipient": {"registry/restored", "chunkstore/digest", "node/durable", "node/nodepb", "registry", "registry/intake"},
+		"node/recipient": {"registry/restored", "chunkstore/digest", "node/durable", "node/nodepb", "registry", "registry/intake", "registry/item"},
 		"node/console": { // a client like the command line: it shows what these have
 			"node/rpc", "node/access", "node/alarm", "node/config", "node/gateway", "node/identity", "node/logbook", "node/nodepb", "node/recipient",
 			"node/coverage", "node/handover", "node/sheet", "node/use", "chunkstore/digest", "registry", "registry/...",
@@ -169,6 +170,10 @@ func arrows() map[string][]string {
 			"cmd/dengbei/term", "node/coverage", "node/identity", "node/nodepb", "node/recipient", "node/rpc", "node/sheet", "node/use",
 			"registry", "registry/...",
 		},
+		"cmd/dengbei/internal/item": {
+			"chunkstore/digest", "cmd/dengbei/internal/cli", "cmd/dengbei/term", "node/durable", "node/identity", "node/nodepb", "node/recipient",
+			"node/rpc", "node/sheet", "registry/...",
+		},
 		"cmd/dengbei/internal/backup": {
 			"node/recipient", "chunkstore", "cmd/dengbei/internal/cli", "cmd/dengbei/internal/record", "cmd/dengbei/internal/upload", "cmd/dengbei/term",
 			"node/durable", "node/escrow", "node/identity", "node/nodepb", "node/rpc", "registry", "replication/carrier", "replication/manifest",
@@ -187,7 +192,7 @@ func arrows() map[string][]string {
 		"cmd/dengbei": {
 			"cmd/dengbei/...", "node", "node/account", "node/identity", "node/recipient", "node/rpc", "node/version", "registry",
 		},
-		"cmd/dengbei-verify": {"chunkstore/digest", "registry/certificate", "registry/timestamp", "registry/tlog"},
+		"cmd/dengbei-verify": {"chunkstore/digest", "registry/certificate", "registry/item", "registry/timestamp", "registry/tlog"},
 
 		// Outside the product: they start it, measure it or check its files, and nothing imports them.
 		"deploy/...": {"deploy/bench/process", "deploy/bench/report", "deploy/e2e/network", "node", "node/...", "chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/..."},

@@ -32,6 +32,7 @@ type Selection struct {
 	Fonds         string                 `protobuf:"bytes,4,opt,name=fonds,proto3" json:"fonds,omitempty"`     // fonds number (全宗号) of their registrant
 	Case          string                 `protobuf:"bytes,5,opt,name=case,proto3" json:"case,omitempty"`       // ID of the case that they are from
 	All           bool                   `protobuf:"varint,6,opt,name=all,proto3" json:"all,omitempty"`        // everything; required if nothing else is given
+	Items         []string               `protobuf:"bytes,7,rep,name=items,proto3" json:"items,omitempty"`     // IDs of items; with nothing but a unit beside them. Items.Get gives them out
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -106,6 +107,13 @@ func (x *Selection) GetAll() bool {
 		return x.All
 	}
 	return false
+}
+
+func (x *Selection) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
 }
 
 type UseRequest struct {
@@ -207,6 +215,7 @@ type Use struct {
 	MostRestores      uint32                 `protobuf:"varint,11,opt,name=most_restores,json=mostRestores,proto3" json:"most_restores,omitempty"` // and after so many
 	Begun             uint32                 `protobuf:"varint,12,opt,name=begun,proto3" json:"begun,omitempty"`                                   // restores so far
 	Restores          []*Restored            `protobuf:"bytes,13,rep,name=restores,proto3" json:"restores,omitempty"`                              // Show only
+	Items             []*Item                `protobuf:"bytes,14,rep,name=items,proto3" json:"items,omitempty"`                                    // Show only: those that the request names, without their files
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -328,6 +337,13 @@ func (x *Use) GetBegun() uint32 {
 func (x *Use) GetRestores() []*Restored {
 	if x != nil {
 		return x.Restores
+	}
+	return nil
+}
+
+func (x *Use) GetItems() []*Item {
+	if x != nil {
+		return x.Items
 	}
 	return nil
 }
@@ -455,7 +471,7 @@ type DecideUseRequest struct {
 	Approve       bool                   `protobuf:"varint,2,opt,name=approve,proto3" json:"approve,omitempty"`
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`      // required for a refusal
 	Days          uint32                 `protobuf:"varint,4,opt,name=days,proto3" json:"days,omitempty"`         // an approval is good for so many; 0 = 30
-	Restores      uint32                 `protobuf:"varint,5,opt,name=restores,proto3" json:"restores,omitempty"` // and for so many restores; 0 = 1
+	Restores      uint32                 `protobuf:"varint,5,opt,name=restores,proto3" json:"restores,omitempty"` // and for so many restores; 0 = 1, or as many as the request names items
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1561,14 +1577,15 @@ var File_node_nodepb_use_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_use_proto_rawDesc = "" +
 	"\n" +
-	"\x15node/nodepb/use.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/node.proto\"\x8b\x01\n" +
+	"\x15node/nodepb/use.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/item.proto\x1a\x16node/nodepb/node.proto\"\xa1\x01\n" +
 	"\tSelection\x12\x18\n" +
 	"\anumbers\x18\x01 \x03(\tR\anumbers\x12\x14\n" +
 	"\x05files\x18\x02 \x03(\tR\x05files\x12\x12\n" +
 	"\x04unit\x18\x03 \x01(\tR\x04unit\x12\x14\n" +
 	"\x05fonds\x18\x04 \x01(\tR\x05fonds\x12\x12\n" +
 	"\x04case\x18\x05 \x01(\tR\x04case\x12\x10\n" +
-	"\x03all\x18\x06 \x01(\bR\x03all\"\xc2\x01\n" +
+	"\x03all\x18\x06 \x01(\bR\x03all\x12\x14\n" +
+	"\x05items\x18\a \x03(\tR\x05items\"\xc2\x01\n" +
 	"\n" +
 	"UseRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x128\n" +
@@ -1576,7 +1593,7 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\trecipient\x18\x03 \x01(\tR\trecipient\x12\x18\n" +
 	"\apurpose\x18\x04 \x01(\tR\apurpose\x12\x14\n" +
 	"\x05basis\x18\x05 \x01(\tR\x05basis\x12\x1c\n" +
-	"\tsignature\x18\x06 \x01(\fR\tsignature\"\xc6\x03\n" +
+	"\tsignature\x18\x06 \x01(\fR\tsignature\"\xf3\x03\n" +
 	"\x03Use\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x125\n" +
 	"\arequest\x18\x02 \x01(\v2\x1b.dengbei.node.v1.UseRequestR\arequest\x12\x0e\n" +
@@ -1592,7 +1609,8 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	" \x01(\x03R\vuntilMillis\x12#\n" +
 	"\rmost_restores\x18\v \x01(\rR\fmostRestores\x12\x14\n" +
 	"\x05begun\x18\f \x01(\rR\x05begun\x125\n" +
-	"\brestores\x18\r \x03(\v2\x19.dengbei.node.v1.RestoredR\brestores\"\xfe\x01\n" +
+	"\brestores\x18\r \x03(\v2\x19.dengbei.node.v1.RestoredR\brestores\x12+\n" +
+	"\x05items\x18\x0e \x03(\v2\x15.dengbei.node.v1.ItemR\x05items\"\xfe\x01\n" +
 	"\bRestored\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03use\x18\x02 \x01(\tR\x03use\x12\x14\n" +
@@ -1736,42 +1754,44 @@ var file_node_nodepb_use_proto_goTypes = []any{
 	(*MissingFile)(nil),           // 16: dengbei.node.v1.MissingFile
 	(*RestoreEnd)(nil),            // 17: dengbei.node.v1.RestoreEnd
 	(*ConfirmRestoreRequest)(nil), // 18: dengbei.node.v1.ConfirmRestoreRequest
-	(*Healed)(nil),                // 19: dengbei.node.v1.Healed
+	(*Item)(nil),                  // 19: dengbei.node.v1.Item
+	(*Healed)(nil),                // 20: dengbei.node.v1.Healed
 }
 var file_node_nodepb_use_proto_depIdxs = []int32{
 	0,  // 0: dengbei.node.v1.UseRequest.selection:type_name -> dengbei.node.v1.Selection
 	1,  // 1: dengbei.node.v1.Use.request:type_name -> dengbei.node.v1.UseRequest
 	3,  // 2: dengbei.node.v1.Use.restores:type_name -> dengbei.node.v1.Restored
-	2,  // 3: dengbei.node.v1.ListUsesReply.uses:type_name -> dengbei.node.v1.Use
-	3,  // 4: dengbei.node.v1.ListRestoresReply.restores:type_name -> dengbei.node.v1.Restored
-	0,  // 5: dengbei.node.v1.RestoreRequest.selection:type_name -> dengbei.node.v1.Selection
-	11, // 6: dengbei.node.v1.RestoreRequest.behind:type_name -> dengbei.node.v1.RestorePlace
-	14, // 7: dengbei.node.v1.RestoreReply.start:type_name -> dengbei.node.v1.RestoreStart
-	15, // 8: dengbei.node.v1.RestoreReply.file:type_name -> dengbei.node.v1.RestoredFile
-	16, // 9: dengbei.node.v1.RestoreReply.missing:type_name -> dengbei.node.v1.MissingFile
-	17, // 10: dengbei.node.v1.RestoreReply.end:type_name -> dengbei.node.v1.RestoreEnd
-	19, // 11: dengbei.node.v1.RestoreEnd.healed:type_name -> dengbei.node.v1.Healed
-	1,  // 12: dengbei.node.v1.Uses.Request:input_type -> dengbei.node.v1.UseRequest
-	4,  // 13: dengbei.node.v1.Uses.Decide:input_type -> dengbei.node.v1.DecideUseRequest
-	5,  // 14: dengbei.node.v1.Uses.List:input_type -> dengbei.node.v1.ListUsesRequest
-	7,  // 15: dengbei.node.v1.Uses.Show:input_type -> dengbei.node.v1.ShowUseRequest
-	8,  // 16: dengbei.node.v1.Uses.Restores:input_type -> dengbei.node.v1.ListRestoresRequest
-	10, // 17: dengbei.node.v1.Uses.Plan:input_type -> dengbei.node.v1.RestoreRequest
-	10, // 18: dengbei.node.v1.Uses.Restore:input_type -> dengbei.node.v1.RestoreRequest
-	18, // 19: dengbei.node.v1.Uses.Confirm:input_type -> dengbei.node.v1.ConfirmRestoreRequest
-	2,  // 20: dengbei.node.v1.Uses.Request:output_type -> dengbei.node.v1.Use
-	2,  // 21: dengbei.node.v1.Uses.Decide:output_type -> dengbei.node.v1.Use
-	6,  // 22: dengbei.node.v1.Uses.List:output_type -> dengbei.node.v1.ListUsesReply
-	2,  // 23: dengbei.node.v1.Uses.Show:output_type -> dengbei.node.v1.Use
-	9,  // 24: dengbei.node.v1.Uses.Restores:output_type -> dengbei.node.v1.ListRestoresReply
-	12, // 25: dengbei.node.v1.Uses.Plan:output_type -> dengbei.node.v1.RestorePlan
-	13, // 26: dengbei.node.v1.Uses.Restore:output_type -> dengbei.node.v1.RestoreReply
-	3,  // 27: dengbei.node.v1.Uses.Confirm:output_type -> dengbei.node.v1.Restored
-	20, // [20:28] is the sub-list for method output_type
-	12, // [12:20] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	19, // 3: dengbei.node.v1.Use.items:type_name -> dengbei.node.v1.Item
+	2,  // 4: dengbei.node.v1.ListUsesReply.uses:type_name -> dengbei.node.v1.Use
+	3,  // 5: dengbei.node.v1.ListRestoresReply.restores:type_name -> dengbei.node.v1.Restored
+	0,  // 6: dengbei.node.v1.RestoreRequest.selection:type_name -> dengbei.node.v1.Selection
+	11, // 7: dengbei.node.v1.RestoreRequest.behind:type_name -> dengbei.node.v1.RestorePlace
+	14, // 8: dengbei.node.v1.RestoreReply.start:type_name -> dengbei.node.v1.RestoreStart
+	15, // 9: dengbei.node.v1.RestoreReply.file:type_name -> dengbei.node.v1.RestoredFile
+	16, // 10: dengbei.node.v1.RestoreReply.missing:type_name -> dengbei.node.v1.MissingFile
+	17, // 11: dengbei.node.v1.RestoreReply.end:type_name -> dengbei.node.v1.RestoreEnd
+	20, // 12: dengbei.node.v1.RestoreEnd.healed:type_name -> dengbei.node.v1.Healed
+	1,  // 13: dengbei.node.v1.Uses.Request:input_type -> dengbei.node.v1.UseRequest
+	4,  // 14: dengbei.node.v1.Uses.Decide:input_type -> dengbei.node.v1.DecideUseRequest
+	5,  // 15: dengbei.node.v1.Uses.List:input_type -> dengbei.node.v1.ListUsesRequest
+	7,  // 16: dengbei.node.v1.Uses.Show:input_type -> dengbei.node.v1.ShowUseRequest
+	8,  // 17: dengbei.node.v1.Uses.Restores:input_type -> dengbei.node.v1.ListRestoresRequest
+	10, // 18: dengbei.node.v1.Uses.Plan:input_type -> dengbei.node.v1.RestoreRequest
+	10, // 19: dengbei.node.v1.Uses.Restore:input_type -> dengbei.node.v1.RestoreRequest
+	18, // 20: dengbei.node.v1.Uses.Confirm:input_type -> dengbei.node.v1.ConfirmRestoreRequest
+	2,  // 21: dengbei.node.v1.Uses.Request:output_type -> dengbei.node.v1.Use
+	2,  // 22: dengbei.node.v1.Uses.Decide:output_type -> dengbei.node.v1.Use
+	6,  // 23: dengbei.node.v1.Uses.List:output_type -> dengbei.node.v1.ListUsesReply
+	2,  // 24: dengbei.node.v1.Uses.Show:output_type -> dengbei.node.v1.Use
+	9,  // 25: dengbei.node.v1.Uses.Restores:output_type -> dengbei.node.v1.ListRestoresReply
+	12, // 26: dengbei.node.v1.Uses.Plan:output_type -> dengbei.node.v1.RestorePlan
+	13, // 27: dengbei.node.v1.Uses.Restore:output_type -> dengbei.node.v1.RestoreReply
+	3,  // 28: dengbei.node.v1.Uses.Confirm:output_type -> dengbei.node.v1.Restored
+	21, // [21:29] is the sub-list for method output_type
+	13, // [13:21] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_use_proto_init() }
@@ -1779,6 +1799,7 @@ func file_node_nodepb_use_proto_init() {
 	if File_node_nodepb_use_proto != nil {
 		return
 	}
+	file_node_nodepb_item_proto_init()
 	file_node_nodepb_node_proto_init()
 	file_node_nodepb_use_proto_msgTypes[13].OneofWrappers = []any{
 		(*RestoreReply_Start)(nil),

@@ -114,6 +114,10 @@ func rules() map[string]rule {
 		"/dengbei.node.v1.Uses/Restore":  {way: kept, object: "use"},
 		"/dengbei.node.v1.Uses/Confirm":  {way: kept, object: "restore"},
 
+		"/dengbei.node.v1.Items/Show":  {way: noted, object: "id"},
+		"/dengbei.node.v1.Items/Proof": {way: noted, object: "id"},
+		"/dengbei.node.v1.Items/Get":   {way: kept, object: "use"},
+
 		"/dengbei.node.v1.Carriers/List":    {way: noted},
 		"/dengbei.node.v1.Carriers/Load":    {way: kept, object: "number"},
 		"/dengbei.node.v1.Carriers/Ship":    {way: kept, object: "holder"},

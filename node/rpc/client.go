@@ -50,6 +50,7 @@ type Client struct {
 	Records       nodepb.RecordsClient
 	Verifications nodepb.VerificationsClient
 	Uses          nodepb.UsesClient
+	Items         nodepb.ItemsClient
 	Backups       nodepb.BackupsClient
 	Carriers      nodepb.CarriersClient
 	Placement     nodepb.PlacementClient
@@ -128,6 +129,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Records:       nodepb.NewRecordsClient(conn),
 		Verifications: nodepb.NewVerificationsClient(conn),
 		Uses:          nodepb.NewUsesClient(conn),
+		Items:         nodepb.NewItemsClient(conn),
 		Backups:       nodepb.NewBackupsClient(conn),
 		Carriers:      nodepb.NewCarriersClient(conn),
 		Placement:     nodepb.NewPlacementClient(conn),

@@ -8,6 +8,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
+	"dengbei/registry/item"
 )
 
 // ErrInvalid is matched by errors for what cannot be asked for.
@@ -26,6 +28,7 @@ var ErrInvalid = errors.New("invalid request for use")
 const (
 	MaxNumbers = 200
 	MaxFiles   = 32
+	MaxItems   = 200
 	MaxText    = 2 << 10 // bytes of a recipient, a purpose, a basis, a name
 )
 
@@ -42,7 +45,7 @@ func NewID(now time.Time) string {
 
 // Empty reports whether a selection says nothing at all.
 func Empty(s *nodepb.Selection) bool {
-	return !s.GetAll() && len(s.GetNumbers()) == 0 && len(s.GetFiles()) == 0 && s.GetUnit()+s.GetFonds()+s.GetCase() == ""
+	return !s.GetAll() && len(s.GetNumbers()) == 0 && len(s.GetFiles()) == 0 && len(s.GetItems()) == 0 && s.GetUnit()+s.GetFonds()+s.GetCase() == ""
 }
 
 // CheckSelection refuses what selects nothing, or contradicts itself.
@@ -51,6 +54,8 @@ func CheckSelection(s *nodepb.Selection) error {
 	switch {
 	case Empty(s):
 		return invalid("nothing is selected: give registration numbers, a unit, a fonds, a case, or say that all is meant")
+	case len(s.GetItems()) > 0:
+		return checkItems(s)
 	case len(s.GetNumbers()) > 0 && (groups != "" || s.GetAll()):
 		return invalid("records are selected by their numbers, or by what they belong to, not by both")
 	case s.GetAll() && groups != "":
@@ -79,6 +84,52 @@ func CheckSelection(s *nodepb.Selection) error {
 		}
 	}
 	return nil
+}
+
+func checkItems(s *nodepb.Selection) error {
+	if s.GetAll() || len(s.GetNumbers())+len(s.GetFiles()) > 0 || s.GetFonds()+s.GetCase() != "" {
+		return invalid("items are selected by their IDs alone: ask for whole records in another request")
+	}
+	if len(s.GetItems()) > MaxItems {
+		return invalid("%d items, at most %d: ask for their records, or in several requests", len(s.GetItems()), MaxItems)
+	}
+	for i, text := range s.GetItems() {
+		id, err := item.ParseID(text)
+		if err == nil {
+			_, err = registry.ParseNumber(id.Record)
+		}
+		if err != nil {
+			return fmt.Errorf("%w: %w", ErrInvalid, err)
+		}
+		if slices.Contains(s.GetItems()[:i], text) {
+			return invalid("item %s is asked for twice", text)
+		}
+	}
+	return checkText(s.GetUnit())
+}
+
+// Named returns the selection of registration numbers and IDs of items, as people give them in one list.
+func Named(names []string) *nodepb.Selection {
+	s := &nodepb.Selection{}
+	for _, name := range names {
+		if _, err := item.ParseID(name); err == nil {
+			s.Items = append(s.Items, name)
+		} else {
+			s.Numbers = append(s.Numbers, name)
+		}
+	}
+	return s
+}
+
+// Numbers returns the records that a selection names, by themselves or by their items.
+func Numbers(s *nodepb.Selection) []string {
+	numbers := slices.Clone(s.GetNumbers())
+	for _, text := range s.GetItems() {
+		if id, err := item.ParseID(text); err == nil && !slices.Contains(numbers, id.Record) {
+			numbers = append(numbers, id.Record)
+		}
+	}
+	return numbers
 }
 
 func checkText(s string) error {
@@ -126,7 +177,7 @@ func Check(r *nodepb.UseRequest, byUnit bool) error {
 //	recipient <text>
 //	purpose <text>
 //
-// and what is selected: a line "number" and "file" for each, in the order given, then "fonds", "case" and "all".
+// and what is selected: a line "number", "file" and "item" for each, in the order given, then "fonds", "case" and "all".
 func Statement(centre, unit string, r *nodepb.UseRequest) []byte {
 	lines := [][2]string{{"centre", centre}, {"id", r.GetId()}, {"unit", unit}, {"recipient", r.GetRecipient()}, {"purpose", r.GetPurpose()}}
 	s := r.GetSelection()
@@ -135,6 +186,9 @@ func Statement(centre, unit string, r *nodepb.UseRequest) []byte {
 	}
 	for _, file := range s.GetFiles() {
 		lines = append(lines, [2]string{"file", file})
+	}
+	for _, id := range s.GetItems() {
+		lines = append(lines, [2]string{"item", id})
 	}
 	return registry.Lines("dengbei/use/v1", append(lines, [2]string{"fonds", s.GetFonds()}, [2]string{"case", s.GetCase()}, [2]string{"all",
 		strconv.FormatBool(s.GetAll())})...)
@@ -159,16 +213,20 @@ func Words(s *nodepb.Selection) string {
 	if len(s.GetFiles()) > 0 {
 		out = append(out, "only "+strings.Join(s.GetFiles(), ", "))
 	}
+	if len(s.GetItems()) > 0 {
+		out = append(out, "items "+strings.Join(s.GetItems(), " "))
+	}
 	if s.GetAll() {
 		out = append([]string{"all records"}, out...)
 	}
 	return strings.Join(out, ", ")
 }
 
-// Wanted reports whether a selection means a file of its records, by its path as it was handed in, or by a digest.
+// Wanted reports whether a selection means a file of its records, by its path as it was handed in, or by a digest. One of items means
+// none: only their record's item list says which files are theirs.
 func Wanted(s *nodepb.Selection, path string, sums ...digest.Digest) bool {
 	if len(s.GetFiles()) == 0 {
-		return true
+		return len(s.GetItems()) == 0
 	}
 	for _, f := range s.GetFiles() {
 		if f == path {

@@ -107,17 +107,20 @@ func recheckSome(state *registry.State, origin string, tree *compact.Range, n ui
 			}
 			ended = ended[1:]
 		default:
-			if leaf, err = state.PolicyLeaf(seq); errors.Is(err, registry.ErrNotFound) {
+			if leaf, err = state.ItemsLeaf(origin, seq); errors.Is(err, registry.ErrNotFound) {
+				leaf, err = state.PolicyLeaf(seq)
+			}
+			if errors.Is(err, registry.ErrNotFound) {
 				leaf, err = state.LogbookLeaf(seq)
 			}
 			if errors.Is(err, registry.ErrNotFound) {
-				return fmt.Errorf("no record, notice, policy or head of a logbook at %d: %w", seq, ErrOwnLog)
+				return fmt.Errorf("no record, notice, item root, policy or head of a logbook at %d: %w", seq, ErrOwnLog)
 			}
 			if err == nil {
 				err = recheckLeaf(state, seq, leaf)
 			}
 			if err != nil {
-				return fmt.Errorf("policy or head of a logbook at %d: %w", seq, err)
+				return fmt.Errorf("item root, policy or head of a logbook at %d: %w", seq, err)
 			}
 		}
 		if err := tree.Append(rfc6962.DefaultHasher.HashLeaf(leaf), nil); err != nil {

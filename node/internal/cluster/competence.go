@@ -52,6 +52,8 @@ func competent(caller identity.Subject, caHolder func() string, c *registrypb.Co
 		code = k.PutDeletion.GetHolder()
 	case *registrypb.Command_PutDoubt:
 		code, _, _ = strings.Cut(k.PutDoubt.GetRepository(), "-")
+	case *registrypb.Command_PutItemRoots:
+		code = k.PutItemRoots.GetAuthority()
 	case *registrypb.Command_PutDrill:
 		code = k.PutDrill.GetCentre()
 	case *registrypb.Command_PutStep:

@@ -65,6 +65,7 @@ type Pipeline struct {
 	wake chan struct{} // something may be ready for a next step
 
 	InspectionTime time.Duration // the constant, or less in tests
+	SpoolDir       string        // for item lists on their way into a snapshot
 
 	confirming sync.Mutex // held while a report gets an officer's word
 
@@ -119,7 +120,7 @@ func NewPipeline(c PipelineConfig) *Pipeline {
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, keys: c.Keys, ledger: c.Ledger, outbox: c.Outbox, losses: c.Losses,
 		repos: c.Repositories, docs: c.Documents, files: c.Files, quarantine: c.Quarantine, restricted: c.Restricted,
 		wake: make(chan struct{}, 1), busy: map[digest.Digest]string{}, retries: map[digest.Digest]*retryState{}, left: map[digest.Digest]string{},
-		changed: make(chan struct{}), InspectionTime: InspectionTime, backClasses: map[string]time.Time{},
+		changed: make(chan struct{}), InspectionTime: InspectionTime, SpoolDir: c.Node.Path(), backClasses: map[string]time.Time{},
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
@@ -176,6 +177,8 @@ func (d *Pipeline) registerBatch(ctx context.Context, class string, all []Accept
 // backUp takes accepted submissions into one snapshot and registers them.
 func (d *Pipeline) backUp(ctx context.Context, w *storage.Writer, own *storage.Repository, all []Accepted) error {
 	var b storage.Batch
+	spool := itemlist.NewSpool(d.SpoolDir)
+	defer spool.Close()
 	ready := all[:0]
 	for _, a := range all {
 		bags, err := d.Prepare(ctx, own, &a)
@@ -186,6 +189,7 @@ func (d *Pipeline) backUp(ctx context.Context, w *storage.Writer, own *storage.R
 			continue
 		}
 		b.Bags = append(b.Bags, bags...)
+		b.Files = append(b.Files, d.itemLists(ctx, spool, &a, bags)...)
 		b.Bodies = append(b.Bodies, a.Bodies...)
 		b.Anew = b.Anew || a.anew
 		ready = append(ready, a)

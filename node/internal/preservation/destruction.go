@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -27,11 +28,11 @@ type Destruction struct {
 	Order   *registrypb.ReleaseRecords
 }
 
-// paths returns where the content of the records lies in snapshots.
+// paths returns where the content of the records and their item lists lie in snapshots.
 func (d *Destruction) paths() []string {
 	var out []string
 	for _, r := range d.Records {
-		out = append(out, "/"+strings.Trim(r.GetContent().GetPath(), "/"))
+		out = append(out, "/"+strings.Trim(r.GetContent().GetPath(), "/"), itemlist.PathOf(r))
 	}
 	return out
 }

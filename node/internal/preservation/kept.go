@@ -1,15 +1,11 @@
 package preservation
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 	"time"
 
 	"dengbei/chunkstore/digest"
@@ -19,7 +15,6 @@ import (
 	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/inspection"
-	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/storage"
 	"dengbei/node/rpc"
 	"dengbei/registry/catalogue"
@@ -38,88 +33,15 @@ type kept struct {
 	pace   func(ctx context.Context, n int) error // called for every n bytes read; nil: nothing holds the reading up
 }
 
-// openKept reads the lists of a record's files, which must be those that its certificate commits to, and every other file of its bag but the
-// payload. An error matching [rpc.ErrLost] says that they are not, or that no sound copy is left.
+// openKept reads all of a record's bag but the payload: see [storage.RegisteredBag.Contents].
 func openKept(ctx context.Context, bag *storage.RegisteredBag, pace func(context.Context, int) error) (*kept, error) {
-	k := &kept{ctx: ctx, repo: bag.Check.Repo, nodes: map[string]*repository.Node{}, pace: pace}
-	files := map[string]*intake.File{}
-	for _, alg := range []digest.Algorithm{digest.SHA256, digest.SM3} {
-		err := bag.Each(ctx, alg, func(_ []byte, sum digest.Digest, path string) {
-			path = strings.TrimPrefix(path, payloadDir)
-			f := files[path]
-			if f == nil {
-				f = &intake.File{Path: path}
-				files[path] = f
-			}
-			if alg == digest.SM3 {
-				f.SM3 = sum
-			} else {
-				f.SHA256 = sum
-			}
-		})
-		if err != nil {
-			return nil, storage.Unreadable(err)
-		}
-	}
-	var about storage.RecordJSON
-	var names bytes.Buffer
-	err := restore.Walk(ctx, k.repo, bag.Root, func(path string, node *repository.Node, err error) error {
-		name := strings.TrimPrefix(path, "/")
-		switch inside, payload := strings.CutPrefix(name, payloadDir); {
-		case err != nil:
-			return storage.Unreadable(err)
-		case node.Type != repository.TypeFile:
-			return nil
-		case payload && files[inside] == nil:
-			return fmt.Errorf("%s is not listed in the manifests: %w", name, rpc.ErrLost)
-		case payload:
-			files[inside].SizeBytes = int64(node.SizeBytes)
-			k.nodes[inside] = node
-			return nil
-		case name == intake.BagRecord:
-			return k.describe(node, &about)
-		}
-		to := io.Discard
-		if name == intake.BagNames && node.SizeBytes <= intake.MaxEncodedBytes {
-			to = &names
-		}
-		if _, err := io.Copy(to, k.open(node)); err != nil {
-			return storage.Unreadable(err)
-		}
-		return nil
-	})
+	k := &kept{ctx: ctx, repo: bag.Check.Repo, pace: pace}
+	contents, err := bag.Contents(ctx, func(node *repository.Node) io.Reader { return k.open(node) })
 	if err != nil {
 		return nil, err
 	}
-	k.record = intake.Record{Title: about.Title, Opening: about.Opening, Secrecy: about.Secrecy, Metadata: about.Metadata, Form: bag.Hidden.Fields[keyring.SealedPackage]}
-	for _, full := range intake.ParseNames(names.Bytes()) { // catalogues and manifests know files by their full names
-		if f := files[intake.StoredPath(full)]; f != nil {
-			f.Path = full
-		}
-	}
-	for _, f := range files {
-		k.record.Files = append(k.record.Files, *f)
-	}
-	slices.SortFunc(k.record.Files, func(a, b intake.File) int { return strings.Compare(a.Path, b.Path) })
+	k.record, k.nodes = contents.Record, contents.Nodes
 	return k, nil
-}
-
-// payloadDir is where the payload lies in a bag.
-const payloadDir = "data/"
-
-// describe reads what the bag says about its record.
-func (k *kept) describe(node *repository.Node, about *storage.RecordJSON) error {
-	if node.SizeBytes > intake.MaxEncodedBytes {
-		return fmt.Errorf("%s has %d bytes, at most %d: %w", intake.BagRecord, node.SizeBytes, intake.MaxEncodedBytes, rpc.ErrLost)
-	}
-	var text bytes.Buffer
-	if _, err := io.Copy(&text, k.open(node)); err != nil {
-		return storage.Unreadable(err)
-	}
-	if err := json.Unmarshal(text.Bytes(), about); err != nil {
-		return fmt.Errorf("%s: %w: %w", intake.BagRecord, rpc.ErrLost, err)
-	}
-	return nil
 }
 
 func (k *kept) open(node *repository.Node) *keptFile {

@@ -174,6 +174,11 @@ func (s *Service) statusFor(rec *registrypb.Record, published bool) *nodepb.Reco
 	}
 }
 
+// StateName is how the state of a record is called in answers. published says whether a checkpoint covers it.
+func StateName(rec *registrypb.Record, published bool) string {
+	return PhaseName(stateReached(rec, published))
+}
+
 // stateReached is [registry.StateOf], and knows of the certificate.
 func stateReached(rec *registrypb.Record, published bool) life.State {
 	state := registry.StateOf(rec)

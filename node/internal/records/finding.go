@@ -14,6 +14,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/storage"
@@ -31,12 +32,13 @@ type FileLists struct {
 	catalogue *catalogue.Catalogue
 	ledger    *ledger.Ledger
 	repos     *storage.Repositories
+	lists     *itemlist.Lists
 	log       *slog.Logger
 }
 
 // NewFileLists returns the file lists of a centre's records, which fill as its job runs.
-func NewFileLists(centre string, c *catalogue.Catalogue, l *ledger.Ledger, repos *storage.Repositories, log *slog.Logger) *FileLists {
-	return &FileLists{centre: centre, catalogue: c, ledger: l, repos: repos, log: log}
+func NewFileLists(centre string, c *catalogue.Catalogue, l *ledger.Ledger, repos *storage.Repositories, lists *itemlist.Lists, log *slog.Logger) *FileLists {
+	return &FileLists{centre: centre, catalogue: c, ledger: l, repos: repos, lists: lists, log: log}
 }
 
 const (
@@ -139,6 +141,11 @@ func (f *FileLists) list(ctx context.Context, rec *registrypb.Record) (all []dig
 			err = bag.Each(ctx, alg, func(_ []byte, sum digest.Digest, _ string) { all = append(all, sum) })
 		}
 	}
+	if err == nil && itemlist.IsContainer(bag) {
+		var members []digest.Digest
+		members, err = itemlist.MemberDigests(ctx, rec, bag)
+		all = append(all, members...)
+	}
 	var codes []string
 	if err == nil {
 		codes, err = bag.Codes(ctx)
@@ -207,6 +214,9 @@ func (f *FileLists) prove(ctx context.Context, rec *registrypb.Record, file dige
 			x.Manifest = append(x.Manifest, line...)
 		}
 	})
+	if err == nil && !holds && itemlist.IsContainer(bag) {
+		return f.proveMember(ctx, rec, file)
+	}
 	if err != nil || !holds {
 		return nil, err
 	}
@@ -214,6 +224,20 @@ func (f *FileLists) prove(ctx context.Context, rec *registrypb.Record, file dige
 		x.Manifest = nil
 	}
 	return x, nil
+}
+
+// proveMember looks for a file inside a record's container, by the record's item list. It returns nil if it is not there.
+func (f *FileLists) proveMember(ctx context.Context, rec *registrypb.Record, file digest.Digest) (*nodepb.FoundRecord, error) {
+	f.lists.Await(ctx)
+	e, member, err := f.lists.FindMember(ctx, rec, file)
+	if err != nil || e == nil {
+		return nil, err
+	}
+	x := &nodepb.FoundRecord{Record: &nodepb.Record{Record: rec}, Path: storage.PayloadDir + member.FullPath(), Item: e.ID.String()}
+	if x.ItemProof, _, err = f.lists.Prove(e); errors.Is(err, rpc.ErrNotPublished) {
+		err = nil
+	}
+	return x, err
 }
 
 // How often one caller may ask for files: so many at once, and so many a second in the long run.

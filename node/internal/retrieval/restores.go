@@ -52,8 +52,17 @@ type grant struct {
 	check      func(records []uint64) error // has the last word, if it is set
 }
 
-// grant finds out what a caller may have restored. Without an approved request only a custodian may, after a review, and as far as units have agreed.
-func (s *Service) grant(ctx context.Context, req *nodepb.RestoreRequest) (g grant, err error) {
+// grant is [Service.anyGrant] for a restore of records.
+func (s *Service) grant(ctx context.Context, req *nodepb.RestoreRequest) (grant, error) {
+	g, err := s.anyGrant(ctx, req)
+	if err == nil && g.namesItems() {
+		err = errItemsOnly
+	}
+	return g, err
+}
+
+// anyGrant finds out what a caller may have restored. Without an approved request only a custodian may, after a review, and as far as units have agreed.
+func (s *Service) anyGrant(ctx context.Context, req *nodepb.RestoreRequest) (g grant, err error) {
 	caller := rpc.CallerOf(ctx).Subject
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return g, err
@@ -132,7 +141,7 @@ func (s *Service) selected(ctx context.Context, g grant, before uint64) (*select
 			}
 		}
 	}
-	if asked := g.selections[0].GetNumbers(); len(in) < len(asked) {
+	if asked := use.Numbers(g.selections[0]); len(in) < len(asked) {
 		return nil, fmt.Errorf("only %d of these %d records are among what was approved and this account may see, leave the others out: %w", len(in), len(asked),
 			rpc.ErrDenied)
 	}
@@ -148,8 +157,8 @@ func (s *Service) selected(ctx context.Context, g grant, before uint64) (*select
 
 func (s *Service) selectedBy(ctx context.Context, sel *nodepb.Selection, unit string, before uint64) (map[uint64]payload, error) {
 	out := map[uint64]payload{}
-	if len(sel.GetNumbers()) > 0 {
-		for _, number := range sel.GetNumbers() {
+	if numbers := use.Numbers(sel); len(numbers) > 0 {
+		for _, number := range numbers {
 			rec, err := s.ledger.State().RecordByNumber(number)
 			if err == nil && (unit != "" && rec.GetRegistrant() != unit || rec.GetSeq() >= before) {
 				err = fmt.Errorf("record %s: %w", number, rpc.ErrNotFound)

@@ -1,4 +1,4 @@
-// Package retrieval gives records back: it takes access requests and their approvals, and streams what an approved request covers. A
+// Package retrieval gives records and their items back: it takes access requests and their approvals, and streams what an approved request covers. A
 // restore is recorded durably before its first byte leaves the node.
 package retrieval
 
@@ -7,11 +7,13 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/call"
+	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/offsite"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/storage"
+	"dengbei/node/rpc"
 	"dengbei/registry/catalogue"
 )
 
@@ -29,6 +31,8 @@ type Config struct {
 	Asks         *call.Limiter // bounds the requests of one account, which stay in the registry for ever
 	Offsite      *offsite.Service
 	Records      *records.Service
+	Lists        *itemlist.Lists
+	Peers        *rpc.Peers
 }
 
 // Service answers access requests and restores records. It is safe for concurrent use.
@@ -45,12 +49,14 @@ type Service struct {
 	asks      *call.Limiter
 	offsite   *offsite.Service
 	records   *records.Service
+	lists     *itemlist.Lists
+	peers     *rpc.Peers
 }
 
 // New returns the service.
 func New(c Config) *Service {
 	return &Service{
 		cfg: c.Node, log: c.Log, keys: c.Keys, ledger: c.Ledger, outbox: c.Outbox, losses: c.Losses, repos: c.Repositories,
-		holdings: c.Holdings, catalogue: c.Catalogue, asks: c.Asks, offsite: c.Offsite, records: c.Records,
+		holdings: c.Holdings, catalogue: c.Catalogue, asks: c.Asks, offsite: c.Offsite, records: c.Records, lists: c.Lists, peers: c.Peers,
 	}
 }

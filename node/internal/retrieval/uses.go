@@ -139,6 +139,9 @@ func (s UsesServer) Request(ctx context.Context, req *nodepb.UseRequest) (*nodep
 	} else if len(found.records) == 0 {
 		return nil, fmt.Errorf("centre %s has no such records (%s): %w", s.cfg.Centre, use.Words(req.GetSelection()), rpc.ErrNotFound)
 	}
+	if _, err := s.entries(ctx, req.GetSelection().GetItems()...); err != nil {
+		return nil, err
+	}
 	text, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(req)
 	if err != nil {
 		return nil, fmt.Errorf("request for use: %w", err)
@@ -178,7 +181,7 @@ func (s UsesServer) Decide(ctx context.Context, req *nodepb.DecideUseRequest) (*
 			}
 		}
 		days := time.Duration(cmp.Or(req.GetDays(), useDays)) * 24 * time.Hour
-		c.UntilMillis, c.Restores = time.Now().Add(days).UnixMilli(), cmp.Or(req.GetRestores(), 1)
+		c.UntilMillis, c.Restores = time.Now().Add(days).UnixMilli(), cmp.Or(req.GetRestores(), uint32(len(u.request.GetSelection().GetItems())), 1)
 	} else if u.GetDecision().GetApproved() {
 		fields[sealedWithdrawn] = "yes"
 	}
@@ -329,6 +332,7 @@ func (s UsesServer) Show(ctx context.Context, req *nodepb.ShowUseRequest) (*node
 		return nil, err
 	}
 	v, _ := s.shownUse(rpc.CallerOf(ctx).Subject, u.Use)
+	s.describeItems(ctx, v)
 	err = s.ledger.State().Restores(s.cfg.Centre, u.GetId(), func(r *registrypb.Restore) bool { // none began before the request was made
 		if string(r.GetUse()) == string(u.GetId()) {
 			v.Restores = append(v.Restores, s.restoredOf(r))

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"runtime"
 	"slices"
@@ -42,6 +43,7 @@ func dropOrphans(ctx context.Context, files *chunkstore.Files, set manifest.Set)
 // Batch is what goes into one snapshot.
 type Batch struct {
 	Bags   []Bag
+	Files  []File
 	Bodies []digest.Digest // documents that belong to them
 	Anew   bool            // all of it is stored, whatever the repository has
 }
@@ -172,6 +174,9 @@ func (k *Repositories) store(ctx context.Context, own *Repository, b Batch, at t
 	o := archive.Options{Host: k.cfg.Centre, Tags: []string{"dengbei"}, Time: at, Anew: b.Anew}
 	for _, x := range b.Bags {
 		o.Roots = append(o.Roots, archive.Root{Path: x.Path, Source: x.Dir})
+	}
+	for _, f := range b.Files {
+		o.Roots = append(o.Roots, archive.Root{Path: f.Path, Content: io.NewSectionReader(f.Content, 0, f.Content.Size())})
 	}
 	result, err := archive.Backup(ctx, own.Repo, o)
 	if err != nil {

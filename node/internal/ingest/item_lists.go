@@ -1,0 +1,32 @@
+package ingest
+
+import (
+	"context"
+	"io"
+
+	"dengbei/node/internal/itemlist"
+	"dengbei/node/internal/storage"
+)
+
+// itemLists makes the item lists of the records of a submission that go into a snapshot. One that cannot be made holds up nothing: it is
+// made later, from the repository.
+func (d *Pipeline) itemLists(ctx context.Context, spool *itemlist.Spool, a *Accepted, bags []storage.Bag) []storage.File {
+	stored := map[string]bool{}
+	for _, b := range bags {
+		stored[b.Path] = true
+	}
+	var files []storage.File
+	for i := range a.Sub.Records {
+		if !stored[BagPath(a.ID, i)] {
+			continue
+		}
+		open := func(path string) (io.ReadCloser, error) { return d.quarantine.Open(a.ID, i, path) }
+		f, err := spool.Add(ctx, itemlist.Path(a.ID.Bytes(), i), &a.Sub.Records[i], open)
+		if err != nil {
+			d.log.Warn("the items of a record are listed later", "submission", a.ID.Hex(), "err", err)
+			continue
+		}
+		files = append(files, f)
+	}
+	return files
+}

@@ -1,0 +1,132 @@
+package itemlist
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/registry/delivery"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+)
+
+// describe gives put the items of a record: those that its delivery describes, or else one for each file.
+func describe(ctx context.Context, rec *intake.Record, tree delivery.Tree, put func(*item.Item) error) (err error) {
+	tree.Files = slices.SortedFunc(slices.Values(tree.Files), func(a, b intake.File) int { return strings.Compare(a.Path, b.Path) })
+	inner, end, err := delivery.Inside(ctx, tree, cmp.Or(rec.Form, delivery.FormFolder))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, end.Close()) }()
+	d := &describer{record: rec, all: defaults(rec), files: tree.Files, put: put}
+	if len(inner.Files) > 0 {
+		d.container = tree.Files[0].Path
+		if d.files, err = hashed(ctx, inner); err != nil {
+			return fmt.Errorf("%s: %w", d.container, err)
+		}
+	}
+	d.taken = make([]bool, len(d.files))
+	if rec.Form != "" {
+		options := delivery.Options{Form: rec.Form, Columns: delivery.Columns(rec.Metadata), Skim: true, Listed: true, Item: d.described}
+		if _, err := delivery.Read(ctx, tree, options); err != nil {
+			return err
+		}
+	}
+	return d.rest()
+}
+
+// hashed returns the members of a container with their digests, which no submission states.
+func hashed(ctx context.Context, inner delivery.Tree) ([]intake.File, error) {
+	files := slices.Clone(inner.Files)
+	buf := make([]byte, 256<<10)
+	for i := range files {
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+		r, err := inner.Open(files[i].Path)
+		if err != nil {
+			return nil, err
+		}
+		pair := digest.NewPair()
+		files[i].SizeBytes, err = io.CopyBuffer(pair, r, buf)
+		if err := errors.Join(err, r.Close()); err != nil {
+			return nil, fmt.Errorf("%s: %w", files[i].Path, err)
+		}
+		files[i].SHA256, files[i].SM3 = pair.Sums()
+	}
+	return files, nil
+}
+
+// describer turns what a delivery says into items.
+type describer struct {
+	record    *intake.Record
+	all       delivery.Fields // what the record says of all its items
+	container string          // path of the ZIP or TAR file that holds the files; empty if none does
+	files     []intake.File   // in the order of their paths
+	taken     []bool          // by an item
+	items     int
+	put       func(*item.Item) error
+}
+
+func (d *describer) file(i int) item.File {
+	f := &d.files[i]
+	return item.File{Path: f.Path, Container: d.container, SizeBytes: f.SizeBytes, SHA256: f.SHA256.Hex(), SM3: f.SM3.Hex()}
+}
+
+// described takes an item of the delivery.
+func (d *describer) described(from *delivery.Item) error {
+	own := from.Fields()
+	if own.IsVolume && len(from.Files) == 0 {
+		return nil
+	}
+	it := newItem(own, d.all, from.Metadata)
+	for _, name := range from.Files {
+		i, ok := slices.BinarySearchFunc(d.files, name, func(f intake.File, name string) int { return strings.Compare(f.Path, name) })
+		if !ok {
+			return fmt.Errorf("%s names %s, which the delivery does not have", from.Path, name)
+		}
+		it.Files, d.taken[i] = append(it.Files, d.file(i)), true
+	}
+	it.Title = cmp.Or(it.Title, it.Code, titleOf(from.Path))
+	d.items++
+	return d.put(it)
+}
+
+// rest takes the files that belong to no item. They are the items if the delivery describes none.
+func (d *describer) rest() error {
+	isBag := strings.HasPrefix(d.record.Form, delivery.FormBag)
+	for i := range d.files {
+		name := d.files[i].Path
+		accompanying := d.items > 0 || isBag && !inBagPayload(name)
+		if d.taken[i] || accompanying && d.container == "" { // the record's own manifests have it
+			continue
+		}
+		it := newItem(delivery.Fields{Title: titleOf(name)}, d.all, nil)
+		if len(d.files) == 1 && !accompanying { // the record is that file
+			it = newItem(delivery.Fields{Title: d.record.Title}, d.all, d.record.Metadata)
+		}
+		it.Accompanying, it.Files = accompanying, []item.File{d.file(i)}
+		if err := d.put(it); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// inBagPayload reports whether a file of a bag, which may lie in a folder of its own, is in the bag's payload.
+func inBagPayload(name string) bool {
+	_, below, _ := strings.Cut(name, "/")
+	return strings.HasPrefix(name, "data/") || strings.HasPrefix(below, "data/")
+}
+
+// titleOf returns the name of a file without its folder and its extension.
+func titleOf(name string) string {
+	base := path.Base(name)
+	return cmp.Or(strings.TrimSuffix(base, path.Ext(base)), base)
+}

@@ -1,0 +1,24 @@
+package itemlist
+
+import (
+	"dengbei/node/nodepb"
+	"dengbei/registry/item"
+)
+
+// View returns an item as the API shows it, without its metadata elements and without what only its record knows.
+func View(id item.ID, it *item.Item) *nodepb.Item {
+	v := &nodepb.Item{
+		Id: id.String(), Record: id.Record, Code: it.Code, Title: it.Title, Author: it.Author, DocumentNumber: it.DocumentNumber, Date: it.Date,
+		Year: uint32(it.Year), Fonds: it.Fonds, Volume: it.Volume, Retention: it.Retention, Opening: it.Opening, TradeSecret: it.TradeSecret,
+		Restricted: it.Restricted,
+	}
+	for _, f := range it.Files {
+		v.Files = append(v.Files, ViewFile(f))
+	}
+	return v
+}
+
+// ViewFile returns a file of an item as the API shows it.
+func ViewFile(f item.File) *nodepb.ItemFile {
+	return &nodepb.ItemFile{Path: f.FullPath(), SizeBytes: uint64(f.SizeBytes), Sha256: f.SHA256, Sm3: f.SM3}
+}

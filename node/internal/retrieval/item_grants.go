@@ -1,0 +1,140 @@
+package retrieval
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/identity"
+	"dengbei/node/internal/itemlist"
+	"dengbei/node/internal/records"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+// errItemsOnly is returned for a restore of records under a request that names items: a bag, or a container, would show the other items.
+var errItemsOnly = fmt.Errorf("items are given out one by one, with `dengbei item get`: %w", rpc.ErrInvalid)
+
+// namesItems reports whether a grant is about single items.
+func (g *grant) namesItems() bool {
+	return slices.ContainsFunc(g.selections, func(s *nodepb.Selection) bool { return len(s.GetItems()) > 0 })
+}
+
+// itemGrant returns what permits a caller to get items, and the items. Without IDs they are those that the request names.
+func (s *Service) itemGrant(ctx context.Context, req *nodepb.GetItemsRequest) (*grant, []*itemlist.Entry, error) {
+	restore := &nodepb.RestoreRequest{Use: req.GetUse(), Reason: req.GetReason()}
+	if len(req.GetIds()) > 0 || req.GetUse() == "" {
+		restore.Selection = &nodepb.Selection{Items: req.GetIds()}
+	}
+	g, err := s.anyGrant(ctx, restore)
+	if err != nil {
+		return nil, nil, err
+	}
+	if caller := rpc.CallerOf(ctx).Subject; !caller.Has(identity.Custodian) && !caller.Has(identity.Registrant) && g.use.by != g.by {
+		return nil, nil, fmt.Errorf("request %s is somebody else's: %w", req.GetUse(), rpc.ErrDenied)
+	}
+	ids := g.selections[0].GetItems()
+	if len(ids) == 0 {
+		return nil, nil, fmt.Errorf("request %s names no items: say which are meant: %w", req.GetUse(), rpc.ErrInvalid)
+	}
+	found, err := s.entries(ctx, ids...)
+	if err != nil {
+		return nil, nil, err
+	}
+	return &g, found, s.covers(ctx, &g, found)
+}
+
+// covers returns nil if a grant permits giving out every one of some items.
+func (s *Service) covers(ctx context.Context, g *grant, items []*itemlist.Entry) error {
+	selected, err := s.selected(ctx, *g, s.ledger.State().Size())
+	if err != nil {
+		return err
+	}
+	for _, e := range items {
+		if _, ok := slices.BinarySearch(selected.records, e.Record.GetSeq()); !ok || !g.wantsItem(e) {
+			return fmt.Errorf("item %s is not among what was approved: %w", e.ID, rpc.ErrDenied)
+		}
+		if unit := e.Record.GetRegistrant(); e.Item.TradeSecret && g.by != unit {
+			return fmt.Errorf("item %s is a trade secret (商业秘密), which is given out to %s alone: %w", e.ID, unit, rpc.ErrDenied)
+		}
+	}
+	return nil
+}
+
+// wantsItem reports whether an item of a selected record is meant: by its ID, or with all its files.
+func (g *grant) wantsItem(e *itemlist.Entry) bool {
+	for _, sel := range g.selections {
+		if len(sel.GetItems()) > 0 {
+			if !slices.Contains(sel.GetItems(), e.ID.String()) {
+				return false
+			}
+			continue
+		}
+		one := grant{selections: []*nodepb.Selection{sel}}
+		unwanted := func(f item.File) bool {
+			sum, _ := digest.Parse(f.SHA256) // a zero digest matches nothing
+			return !one.wants(f.FullPath(), sum) && (f.Container == "" || !one.wants(f.Container))
+		}
+		if slices.ContainsFunc(e.Item.Files, unwanted) {
+			return false
+		}
+	}
+	return true
+}
+
+// approvalFor returns the ID of the caller's oldest approved request that covers an item now, or "".
+func (s *Service) approvalFor(ctx context.Context, e *itemlist.Entry) (string, error) {
+	state, by := s.ledger.State(), records.AskerOf(rpc.CallerOf(ctx).Subject)
+	now := max(time.Now().UnixMilli(), state.NowMillis())
+	oldest := time.UnixMilli(now).Add(-useWaits-useClock).AddDate(0, 0, -mostUseDays) // what is older has expired
+	var open []*registrypb.Use
+	err := state.Uses(s.cfg.Centre, registry.VerificationsSince(oldest.UnixMilli()), false, func(u *registrypb.Use) bool {
+		if registry.MayRestore(u, now) == nil && u.GetRestores() < u.GetDecision().GetRestores() {
+			open = append(open, u)
+		}
+		return ctx.Err() == nil
+	})
+	if err != nil {
+		return "", err
+	}
+	for _, u := range open {
+		a, err := s.openUse(u)
+		if err != nil || a.by != by {
+			continue
+		}
+		g := grant{use: a, selections: []*nodepb.Selection{a.request.GetSelection()}, unit: a.unit(), by: by}
+		if s.covers(ctx, &g, []*itemlist.Entry{e}) == nil {
+			return fmt.Sprintf("%x", u.GetId()), nil
+		}
+	}
+	return "", ctx.Err()
+}
+
+// describeItems adds to a request the items that it names, so that whoever decides sees more than their IDs. One that cannot be read now is left out.
+func (s *Service) describeItems(ctx context.Context, v *nodepb.Use) {
+	ids := v.GetRequest().GetSelection().GetItems()
+	byRecord := map[string][]string{}
+	for _, id := range ids {
+		number := id[:max(0, strings.LastIndexByte(id, '-'))]
+		byRecord[number] = append(byRecord[number], id)
+	}
+	views := map[string]*nodepb.Item{}
+	for _, some := range byRecord {
+		found, _ := s.entries(ctx, some...)
+		for _, e := range found {
+			views[e.ID.String()] = itemlist.View(e.ID, e.Item)
+		}
+	}
+	for _, id := range ids {
+		if x := views[id]; x != nil {
+			x.Files = nil // many items with many files would not fit into the answer
+			v.Items = append(v.Items, x)
+		}
+	}
+}

@@ -1,0 +1,167 @@
+package retrieval
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"dengbei/node/identity"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/itemlist"
+	"dengbei/node/internal/records"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+	"dengbei/registry/tlog"
+)
+
+// ItemsServer answers the calls of the Items service.
+type ItemsServer struct {
+	nodepb.UnimplementedItemsServer
+	*Service
+}
+
+// recordOf returns the record of an item if the caller may read what it holds. For others an item does not exist, whatever its place.
+func (s *Service) recordOf(ctx context.Context, text string) (item.ID, *registrypb.Record, error) {
+	id, err := item.ParseID(text)
+	if err != nil {
+		return id, nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
+	}
+	rec, err := s.records.FindRecord(ctx, &nodepb.ShowRecordRequest{Number: id.Record})
+	if err != nil {
+		return id, nil, err
+	}
+	caller := rpc.CallerOf(ctx).Subject
+	if !caller.Has(identity.Registrant) && caller.Code != rec.GetAuthority() && !registry.Supervises(caller.Code, rec.GetAuthority()) {
+		return id, nil, fmt.Errorf("%s may not read the items of centre %s: %w", caller, rec.GetAuthority(), rpc.ErrDenied)
+	}
+	return id, rec, nil
+}
+
+// entries returns items of this centre that the caller may read, record by record in the order in which each is first named.
+func (s *Service) entries(ctx context.Context, ids ...string) ([]*itemlist.Entry, error) {
+	var order []*registrypb.Record
+	ordinals := map[string][]int{}
+	for _, text := range ids {
+		id, rec, err := s.recordOf(ctx, text)
+		if err != nil {
+			return nil, err
+		}
+		if ordinals[id.Record] == nil {
+			order = append(order, rec)
+		}
+		ordinals[id.Record] = append(ordinals[id.Record], id.Ordinal)
+	}
+	var all []*itemlist.Entry
+	for _, rec := range order {
+		found, err := s.lists.Find(ctx, rec, ordinals[rec.GetNumber()]...)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range found {
+			if err := withinClearance(ctx, e.ID, e.Item.Restricted); err != nil {
+				return nil, err
+			}
+		}
+		all = append(all, found...)
+	}
+	return all, nil
+}
+
+// withinClearance applies an account's limits to an item's own label, which may be stricter than its record's.
+func withinClearance(ctx context.Context, id item.ID, restricted bool) error {
+	if restricted && rpc.CallerOf(ctx).Limits.PublicOnly {
+		return fmt.Errorf("item %s is outside the limits of this account: %w", id, rpc.ErrDenied)
+	}
+	return nil
+}
+
+// below returns a client of the centre that has an item, with the item, if that is a centre below this one; else nil.
+func (s *Service) below(ctx context.Context, req *nodepb.ShowItemRequest) (nodepb.ItemsClient, *nodepb.Item, error) {
+	id, rec, err := s.recordOf(ctx, req.GetId())
+	if err != nil || !registry.Supervises(s.cfg.Centre, rec.GetAuthority()) || rec.GetAuthority() == s.cfg.Centre {
+		return nil, nil, err
+	}
+	m, err := s.ledger.State().Member(rec.GetAuthority())
+	if err != nil {
+		return nil, nil, fmt.Errorf("centre %s has no node now: %w", rec.GetAuthority(), rpc.ErrAway)
+	}
+	conn, err := s.peers.Conn(registry.MemberID(m))
+	if err != nil {
+		return nil, nil, err
+	}
+	client := nodepb.NewItemsClient(conn)
+	v, err := client.Show(ctx, req)
+	if err != nil {
+		return nil, nil, fmt.Errorf("centre %s: %w", rec.GetAuthority(), err)
+	}
+	return client, v, withinClearance(ctx, id, v.GetRestricted())
+}
+
+// Show returns an item from its record's registered list.
+func (s ItemsServer) Show(ctx context.Context, req *nodepb.ShowItemRequest) (*nodepb.Item, error) {
+	if client, v, err := s.below(ctx, req); err != nil {
+		return nil, err
+	} else if client != nil {
+		return v, nil
+	}
+	found, err := s.entries(ctx, req.GetId())
+	if err != nil {
+		return nil, err
+	}
+	e := found[0]
+	v, err := s.itemView(e)
+	if err != nil {
+		return nil, err
+	}
+	for _, x := range e.Item.Metadata {
+		v.Metadata = append(v.Metadata, &nodepb.ItemElement{Name: x.Name, Value: x.Value})
+	}
+	if call.RequireOwnCentre(ctx, s.cfg.Centre) == nil {
+		v.Use, err = s.approvalFor(ctx, e)
+	}
+	return v, err
+}
+
+func (s *Service) itemView(e *itemlist.Entry) (*nodepb.Item, error) {
+	state := s.ledger.State()
+	v := itemlist.View(e.ID, e.Item)
+	v.Unit, v.State = e.Record.GetRegistrant(), records.StateName(e.Record, state.Published(e.Record.GetSeq()))
+	unit, err := state.Registrant(v.GetUnit())
+	if err == nil {
+		v.UnitName, err = s.keys.NameOf(state, unit)
+	}
+	return v, err
+}
+
+// Proof renders the proof of an item.
+func (s ItemsServer) Proof(ctx context.Context, req *nodepb.ShowItemRequest) (*nodepb.ItemProofReply, error) {
+	if client, _, err := s.below(ctx, req); err != nil {
+		return nil, err
+	} else if client != nil {
+		return client.Proof(ctx, req)
+	}
+	found, err := s.entries(ctx, req.GetId())
+	if err != nil {
+		return nil, err
+	}
+	e := found[0]
+	reply := &nodepb.ItemProofReply{State: records.StateName(e.Record, true)}
+	var policy *tlog.Policy
+	if reply.Proof, policy, err = s.lists.Prove(e); err != nil {
+		return nil, err
+	}
+	reply.Policy = policy.Format()
+	return reply, nil
+}
+
+// proofIfPublished returns the proof of an item, or nil while no checkpoint covers its list.
+func (s *Service) proofIfPublished(e *itemlist.Entry) ([]byte, error) {
+	proof, _, err := s.lists.Prove(e)
+	if errors.Is(err, rpc.ErrNotPublished) {
+		return nil, nil
+	}
+	return proof, err
+}
