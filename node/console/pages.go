@@ -45,6 +45,11 @@ func Pages() []Page {
 		page("GET /records/{number}/certificate", "Records/Certificate", (*c).certificate),
 		page("GET /records/{number}/certificate.txt", "Records/Certificate", (*c).certificateFile),
 
+		page("GET /items/{id}", "Items/Show", (*c).item),
+		page("GET /items/{id}/proof", "Items/Proof", (*c).itemProof),
+		page("GET /items/{id}/proof.txt", "Items/Proof", (*c).itemProofFile),
+		page("POST /items/download", "Items/Get", (*c).getItems),
+
 		page("GET /uses", "Uses/List", (*c).uses),
 		form("POST /uses", "Uses/Request", (*c).requestUse),
 		page("GET /uses/{id}", "Uses/Show", (*c).use),

@@ -14,8 +14,9 @@ import (
 )
 
 func (v *visit) selection() *nodepb.Selection {
-	return &nodepb.Selection{Numbers: strings.Fields(v.value("numbers")), Unit: v.value("unit"), Fonds: v.value("fonds"), Case: v.value("case"),
-		All: v.value("all") != ""}
+	s := use.Named(strings.Fields(v.value("numbers")))
+	s.Unit, s.Fonds, s.Case, s.All = v.value("unit"), v.value("fonds"), v.value("case"), v.value("all") != ""
+	return s
 }
 
 // since says where a list begins that has the oldest first: a month ago, unless the person says otherwise or wants all that waits.

@@ -1,0 +1,126 @@
+package console
+
+import (
+	"archive/zip"
+	"io"
+	"net/http"
+	"path"
+	"strings"
+	"time"
+
+	"dengbei/node/nodepb"
+	"dengbei/node/recipient"
+	"dengbei/registry/certificate"
+	"dengbei/registry/tlog"
+)
+
+func (c *console) item(v *visit) error {
+	x, err := c.Items.Show(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id")})
+	return c.show(v, "item", struct {
+		Is   *nodepb.Item
+		Here bool // its files are at this centre
+	}{x, strings.HasPrefix(x.GetRecord(), c.me.GetCode())}, err)
+}
+
+// itemProofFile gives the proof of an item as whoever has to check it needs it.
+func (c *console) itemProofFile(v *visit) error {
+	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id")})
+	if err != nil {
+		return err
+	}
+	return v.give(v.part("id")+certificate.ItemProofExtension, r.GetProof())
+}
+
+// itemProof shows the proof of an item as a page to print and seal.
+func (c *console) itemProof(v *visit) error {
+	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id")})
+	if err != nil {
+		return err
+	}
+	policy, err := tlog.ParsePolicy(r.GetPolicy())
+	if err != nil {
+		return err
+	}
+	proved, err := certificate.VerifyItem(r.GetProof(), policy)
+	if err != nil {
+		return err
+	}
+	return certificate.RenderItemHTML(v.paper(), proved, certificate.Page{Lang: v.l.lang, Authority: authorityName(proved.Record.Authority)})
+}
+
+// getItems answers with the file if there is only one, and else with a ZIP file. What fails once that has begun ends the connection, so that the
+// browser keeps no part for the whole.
+func (c *console) getItems(v *visit) error {
+	stream, err := c.Items.Get(v.ctx, &nodepb.GetItemsRequest{Ids: v.r.Form["id"], Use: v.value("use"), Reason: v.value("reason")})
+	if err != nil {
+		return err
+	}
+	d := &download{v: v, packed: v.value("as") == "zip"}
+	err = recipient.ReceiveItems(stream, d)
+	if !d.begun {
+		return err
+	}
+	if err != nil || d.zip != nil && d.zip.Close() != nil {
+		panic(http.ErrAbortHandler)
+	}
+	return nil
+}
+
+// download sends items to a browser. In a ZIP file each item has a folder, and its proof beside that.
+type download struct {
+	v      *visit
+	packed bool
+	begun  bool // the answer has
+	zip    *zip.Writer
+	folder string
+}
+
+// Start implements [recipient.ItemWriter].
+func (d *download) Start(start *nodepb.ItemsStart) error {
+	if !d.packed && start.GetFiles() == 1 {
+		return nil
+	}
+	name := "items-" + start.GetRestore()
+	if ids := d.v.r.Form["id"]; len(ids) == 1 {
+		name = ids[0]
+	}
+	d.zip = zip.NewWriter(d.v)
+	return d.begin(name+".zip", "application/zip")
+}
+
+func (d *download) begin(name, media string) error {
+	d.begun = true
+	d.v.attach(name, media)
+	d.v.sending()
+	return http.NewResponseController(d.v.w).Flush() // a browser that gets nothing at all asks again by itself
+}
+
+// Item implements [recipient.ItemWriter].
+func (d *download) Item(start *nodepb.ItemStart) error {
+	if d.folder = start.GetItem().GetId(); d.zip == nil || len(start.GetProof()) == 0 {
+		return nil
+	}
+	w, err := d.entry(d.folder + certificate.ItemProofExtension)
+	if err == nil {
+		_, err = w.Write(start.GetProof())
+	}
+	return err
+}
+
+// File implements [recipient.ItemWriter].
+func (d *download) File(name string, _ *nodepb.ItemFile, content io.Reader) (err error) {
+	w := io.Writer(d.v)
+	if d.zip == nil {
+		err = d.begin(path.Base(name), "application/octet-stream")
+	} else {
+		w, err = d.entry(d.folder + "/" + name)
+	}
+	if err == nil {
+		_, err = io.Copy(w, content)
+	}
+	return err
+}
+
+func (d *download) entry(name string) (io.Writer, error) {
+	return d.zip.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, Modified: time.Now().In(archiveTime)})
+}
