@@ -19,6 +19,7 @@ import (
 	"dengbei/cmd/dengbei/internal/backup"
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/internal/demo"
+	"dengbei/cmd/dengbei/internal/item"
 	"dengbei/cmd/dengbei/internal/record"
 	"dengbei/cmd/dengbei/internal/registrant"
 	"dengbei/cmd/dengbei/internal/submission"
@@ -81,7 +82,7 @@ DENGBEI_CONFIG, DENGBEI_NODE and DENGBEI_CREDENTIAL stand in for the flags. Offi
 		return term.Usagef("%s: %v; see %[1]s --help", cmd.CommandPath(), err)
 	})
 	root.AddCommand(slices.Concat(submission.Commands(a), registrant.Commands(a), record.Commands(a), backup.Commands(a), admin.Commands(a))...)
-	root.AddCommand(manCommand(a), demo.Command(a, run), clerk.Command(a.Console), repo.Command(a.Console))
+	root.AddCommand(item.Command(a), manCommand(a), demo.Command(a, run), clerk.Command(a.Console), repo.Command(a.Console))
 	tidy(root, exitHelp)
 	help := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {

@@ -18,6 +18,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/certificate"
 	"dengbei/registry/life"
 )
 
@@ -37,6 +38,8 @@ type foundView struct {
 	FilePath    string `json:"file_path"` // in the record's bag
 	Certificate string `json:"certificate,omitempty"`
 	Manifest    string `json:"manifest,omitempty"`
+	Item        string `json:"item,omitempty"` // of a file inside a ZIP or TAR file
+	ItemProof   string `json:"item_proof,omitempty"`
 }
 
 type searchedView struct {
@@ -155,7 +158,7 @@ func (v *findView) take(r *nodepb.FindRecordsReply) {
 	v.Registered, v.Certain, v.More = false, true, r.GetMore()
 	v.Records, v.Searched = []foundView{}, []searchedView{}
 	for _, x := range r.GetFound() {
-		v.Records = append(v.Records, foundView{recordOf(x.GetRecord()), x.GetPath(), string(x.GetCertificate()), string(x.GetManifest())})
+		v.Records = append(v.Records, foundView{recordOf(x.GetRecord()), x.GetPath(), string(x.GetCertificate()), string(x.GetManifest()), x.GetItem(), string(x.GetItemProof())})
 		v.Registered = v.Registered || !ended(x.GetRecord().GetState())
 	}
 	if v.More && !v.Registered { // one of those that are not shown may be in force
@@ -186,7 +189,7 @@ func (v *findView) writeProof(dir string) error {
 		if err := os.MkdirAll(filepath.Join(dir, r.Number), 0o755); err != nil {
 			return fmt.Errorf("write proof: %w", err)
 		}
-		for name, text := range map[string]string{"certificate.txt": r.Certificate, manifest: r.Manifest} {
+		for name, text := range map[string]string{"certificate.txt": r.Certificate, manifest: r.Manifest, "file" + certificate.ItemProofExtension: r.ItemProof} {
 			if text == "" {
 				continue
 			}

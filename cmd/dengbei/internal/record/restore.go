@@ -39,9 +39,11 @@ func (s *selectionFlags) add(cmd *cobra.Command) {
 	f.BoolVar(&s.All, "all", false, "everything: of the unit that asks, or of the whole centre")
 }
 
-// of returns the selection with these registration numbers.
-func (s *selectionFlags) of(numbers []string) *nodepb.Selection {
-	return &nodepb.Selection{Numbers: numbers, Files: s.Files, Unit: s.Unit, Fonds: s.Fonds, Case: s.Case, All: s.All}
+// of returns the selection with these registration numbers or IDs of items.
+func (s *selectionFlags) of(names []string) *nodepb.Selection {
+	sel := use.Named(names)
+	sel.Files, sel.Unit, sel.Fonds, sel.Case, sel.All = s.Files, s.Unit, s.Fonds, s.Case, s.All
+	return sel
 }
 
 // restoreOptions is one run of the command.

@@ -112,14 +112,16 @@ func useRequestCommand(a *cli.App) *cobra.Command {
 	var s selectionFlags
 	r := &nodepb.UseRequest{}
 	cmd := a.WithTargetFlags(&cobra.Command{
-		Use:   "request [NUMBER…] --purpose TEXT",
+		Use:   "request [NUMBER… | ITEM…] --purpose TEXT",
 		Short: "ask the archive to have records restored",
 		Long: `Ask for records: by their numbers, of a case, or with --all everything of the unit. The unit signs the request with the key that signs its submissions,
 and gets its own records only. Somebody of the archive decides ("dengbei use approve"); after that "dengbei restore --use ID" gets them. What is
 asked, for whom and why is sealed to the centre and those above it.
 
 An officer asks in somebody's place, such as a court's, and names with --basis what permits it: the unit's application on paper, or the clause of
-its agreement. Another officer has to approve that.`,
+its agreement. Another officer has to approve that.
+
+A request may name items by their IDs instead ("dengbei item list"); "dengbei item get" then gets them.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			r.Selection = s.of(args)
@@ -180,7 +182,7 @@ func useApproveCommand(a *cli.App) *cobra.Command {
 	cmd := a.WithTargetFlags(&cobra.Command{
 		Use:   "approve ID",
 		Short: "approve a request for use",
-		Long: `Approve a request of somebody else, as a custodian of the archive. The approval is good for one restore within
+		Long: `Approve a request of somebody else, as a custodian of the archive. The approval is good for one restore, or one for each item, within
 30 days, unless you say otherwise: a unit that gets its records back regularly can have one for a year and many restores.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -1,0 +1,128 @@
+// Package item has the commands on the items (件) of registered records.
+package item
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/term"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry/item"
+)
+
+// Command returns the command "item".
+func Command(a *cli.App) *cobra.Command {
+	cmd := &cobra.Command{Use: "item", Short: "find, get and prove single items (件) of records"}
+	cmd.AddCommand(showCommand(a), getCommand(a), proofCommand(a))
+	return cmd
+}
+
+// itemView is an item as --json prints it.
+type itemView struct {
+	ID             string         `json:"id"`
+	Record         string         `json:"record"`
+	Code           string         `json:"code"`
+	Title          string         `json:"title"`
+	Author         string         `json:"author,omitempty"`
+	DocumentNumber string         `json:"document_number,omitempty"`
+	Date           string         `json:"date,omitempty"`
+	Year           uint32         `json:"year,omitempty"`
+	Fonds          string         `json:"fonds,omitempty"`
+	Volume         string         `json:"volume,omitempty"`
+	Retention      string         `json:"retention,omitempty"`
+	Opening        string         `json:"opening,omitempty"`
+	TradeSecret    bool           `json:"trade_secret,omitempty"`
+	Unit           string         `json:"unit"`
+	UnitName       string         `json:"unit_name"`
+	State          string         `json:"state,omitempty"`
+	Files          []fileView     `json:"files"`
+	Metadata       []item.Element `json:"metadata,omitempty"`
+}
+
+type fileView struct {
+	Path      string `json:"path"`
+	SizeBytes uint64 `json:"size_bytes"`
+	SHA256    string `json:"sha256,omitempty"`
+	SM3       string `json:"sm3,omitempty"`
+}
+
+func viewOf(x *nodepb.Item) itemView {
+	v := itemView{
+		ID: x.GetId(), Record: x.GetRecord(), Code: x.GetCode(), Title: x.GetTitle(), Author: x.GetAuthor(), DocumentNumber: x.GetDocumentNumber(),
+		Date: x.GetDate(), Year: x.GetYear(), Fonds: x.GetFonds(), Volume: x.GetVolume(), Retention: x.GetRetention(), Opening: x.GetOpening(),
+		TradeSecret: x.GetTradeSecret(), Unit: x.GetUnit(), UnitName: x.GetUnitName(), State: x.GetState(), Files: []fileView{},
+	}
+	for _, f := range x.GetFiles() {
+		v.Files = append(v.Files, fileView{f.GetPath(), f.GetSizeBytes(), f.GetSha256(), f.GetSm3()})
+	}
+	for _, e := range x.GetMetadata() {
+		v.Metadata = append(v.Metadata, item.Element{Name: e.GetName(), Value: e.GetValue()})
+	}
+	return v
+}
+
+func (v itemView) text(w io.Writer) {
+	fmt.Fprintf(w, "item\t%s\ntitle\t%s\nrecord\t%s, %s\nunit\t%s %s\n", v.ID, term.Safe(v.Title), v.Record, v.State, term.Safe(v.Unit), term.Safe(v.UnitName))
+	for _, row := range [][2]string{{"code", v.Code}, {"retention", v.Retention}, {"opening", v.Opening}} {
+		if row[1] != "" {
+			fmt.Fprintf(w, "%s\t%s\n", row[0], term.Safe(row[1]))
+		}
+	}
+	if v.TradeSecret {
+		fmt.Fprintln(w, "label\ttrade secret (商业秘密)")
+	}
+	for _, e := range v.Metadata {
+		fmt.Fprintf(w, "metadata\t%s: %s\n", term.Safe(e.Name), term.Safe(e.Value))
+	}
+	for _, f := range v.Files {
+		fmt.Fprintf(w, "file\t%s, %d bytes, SHA-256 %s\n", term.Safe(f.Path), f.SizeBytes, f.SHA256)
+	}
+}
+
+// oneID accepts one argument that is the ID of an item.
+func oneID(cmd *cobra.Command, args []string) error {
+	if err := cobra.ExactArgs(1)(cmd, args); err != nil {
+		return err
+	}
+	_, err := item.ParseID(args[0])
+	return err
+}
+
+// listingWait is how long a command waits for the item list of a record that was just registered.
+const listingWait = 15 * time.Second
+
+// whenListed repeats a call while the node says that the item list, or its checkpoint, is still to come.
+func whenListed[T any](ctx context.Context, call func() (T, error)) (reply T, err error) {
+	_ = cli.Poll(ctx, listingWait, "the item list", func(context.Context) (bool, error) { // err says why it gave up
+		reply, err = call()
+		return rpc.Reason(err) != "NOT_PUBLISHED", nil
+	})
+	return reply, err
+}
+
+func show(ctx context.Context, c *rpc.Client, id string) (*nodepb.Item, error) {
+	return whenListed(ctx, func() (*nodepb.Item, error) { return c.Items.Show(ctx, &nodepb.ShowItemRequest{Id: id}) })
+}
+
+func showCommand(a *cli.App) *cobra.Command {
+	return a.WithClient(cli.AsCustodian, &cobra.Command{
+		Use:     "show ID",
+		Short:   "show an item with its metadata and files",
+		Long:    `Show an item as the registered item list of its record has it. "dengbei item list" finds the ID.`,
+		Example: "  dengbei item show 330102-2026-000007-5-0012",
+		Args:    oneID,
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		x, err := show(ctx, c, args[0])
+		if err != nil {
+			return err
+		}
+		v := viewOf(x)
+		return a.Print(v, v.text)
+	})
+}

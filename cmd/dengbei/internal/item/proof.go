@@ -1,0 +1,79 @@
+package item
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry/certificate"
+	"dengbei/registry/tlog"
+)
+
+// proofView says where a proof was written.
+type proofView struct {
+	ID    string `json:"id"`
+	File  string `json:"file"`
+	Page  string `json:"page,omitempty"`
+	State string `json:"state"` // of the record
+}
+
+func proofCommand(a *cli.App) *cobra.Command {
+	var out, page, lang string
+	cmd := a.WithClient(cli.AsCustodian, &cobra.Command{
+		Use:   "proof ID [-o FILE] [--page FILE.html]",
+		Short: "write the proof of one item",
+		Long: `Write a file that proves offline that an item was registered, when, and with which title and digests. It shows nothing of the
+record's other items but their number. Whoever has the item's files in DIR checks it with
+
+  dengbei-verify FILE --policy POLICY --files DIR`,
+		Example: "  dengbei item proof 330102-2026-000007-5-0012 -o 0012.item-proof --page 0012.html",
+		Args:    oneID,
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		id := args[0]
+		reply, err := whenListed(ctx, func() (*nodepb.ItemProofReply, error) { return c.Items.Proof(ctx, &nodepb.ShowItemRequest{Id: id}) })
+		if err != nil {
+			return err
+		}
+		proved, err := verified(reply, id)
+		if err != nil {
+			return err
+		}
+		v := proofView{ID: id, File: cmp.Or(out, id+certificate.ItemProofExtension), Page: page, State: reply.GetState()}
+		if err := cli.WriteFileDurable(v.File, reply.GetProof(), 0o644, true); err != nil {
+			return err
+		}
+		if page != "" {
+			options := certificate.Page{Lang: lang, Authority: cli.AreaOf(proved.Record.Authority)}
+			if err := cli.WritePage(page, func(w io.Writer) error { return certificate.RenderItemHTML(w, proved, options) }); err != nil {
+				return err
+			}
+		}
+		return a.Print(v, func(w io.Writer) {
+			fmt.Fprintf(w, "the proof of item %s is in %s; its record is %s\n", v.ID, v.File, v.State)
+		})
+	})
+	f := cmd.Flags()
+	f.StringVarP(&out, "output", "o", "", "write the proof to `FILE` (default: ID.item-proof)")
+	f.StringVar(&page, "page", "", "also write the one-page printed form to `FILE`")
+	f.StringVar(&lang, "lang", certificate.DefaultLanguage, "language of the printed form: zh-CN or en")
+	return cmd
+}
+
+// verified checks that a node has sent the proof that was asked for.
+func verified(reply *nodepb.ItemProofReply, id string) (*certificate.VerifiedItem, error) {
+	policy, err := tlog.ParsePolicy(reply.GetPolicy())
+	if err != nil {
+		return nil, err
+	}
+	proved, err := certificate.VerifyItem(reply.GetProof(), policy)
+	if err == nil && proved.ID.String() != id {
+		err = fmt.Errorf("the node sent the proof of item %s, not of %s", proved.ID, id)
+	}
+	return proved, err
+}
