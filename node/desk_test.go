@@ -167,8 +167,8 @@ func TestPolicyOverrulesNoOfficer(t *testing.T) {
 func TestInspectionEndsInTime(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	c.pipeline.InspectionTime = 0
 	id := c.received(t, "slow")
+	c.pipeline.InspectionTime = 0 // after the gate, which has the same time
 	if err := c.pipeline.Inspect(t.Context(), id); err != nil {
 		t.Fatal(err)
 	}

@@ -23,6 +23,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/fournature"
+	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )
 
@@ -297,5 +298,39 @@ func TestNewFindingsAreNoFailedFixity(t *testing.T) {
 		if settled, due := inspect(step.reason); settled != step.settled || due == step.settled {
 			t.Errorf("inspection %d: settled %t, due %t; want settled %t", i, settled, due, step.settled)
 		}
+	}
+}
+
+// TestLongNameIsKept: a bag inside the record still finds its file by the full name.
+func TestLongNameIsKept(t *testing.T) {
+	t.Parallel()
+	c, name := newTestCentre(t), "data/"+strings.Repeat("长", 200)+".txt"
+	files := [][2]string{
+		{"bagit.txt", "BagIt-Version: 1.0\nTag-File-Character-Encoding: UTF-8\n"}, {name, "one"},
+		{"manifest-sha256.txt", digest.Of([]byte("one")).Hex() + "  " + name + "\n"},
+	}
+	sub := fixture.Submission("one")
+	sub.Records[0].Form, sub.Records[0].Files = "bagit", nil
+	for _, f := range files {
+		b := []byte(f[1])
+		sub.Records[0].Files = append(sub.Records[0].Files, intake.File{Path: f[0], SizeBytes: int64(len(b)), SHA256: digest.Of(b), SM3: digest.OfSM3(b)})
+	}
+	id, signature := c.sign(t, sub)
+	in, err := c.quarantine.Receive(sub, signature, time.Now())
+	for _, f := range files {
+		if err == nil {
+			err = in.Put(t.Context(), 0, f[0], strings.NewReader(f[1]))
+		}
+	}
+	if err != nil || in.Commit(t.Context()) != nil {
+		t.Fatalf("not received: %v", err)
+	}
+	c.accept(t, id)
+	c.register(t)
+	c.certify(t)
+	c.catalogued(t)
+	report, err := c.preservation.Reinspect(t.Context(), c.recordsOf(t, id)[0], "wang", time.Now(), nil)
+	if err != nil || report.Files[1].Path != name || !slices.Contains(preservation.ItemsWith(report, fournature.Pass), "1-1a") {
+		t.Errorf("re-inspection = %+v, %v", report, err)
 	}
 }

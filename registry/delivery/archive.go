@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"path"
@@ -15,7 +16,10 @@ import (
 	"dengbei/registry/internal/unpack"
 )
 
-var errBomb = errors.New("the archive unpacks to too much")
+var (
+	errBomb  = errors.New("the archive unpacks to too much")
+	errSpool = errors.New("unpack into the temporary directory")
+)
 
 // spooled holds the members of an archive that can only be unpacked in its own order.
 type spooled struct {
@@ -111,8 +115,11 @@ type failingWriter struct {
 	err *error
 }
 
-func (w failingWriter) Write(b []byte) (n int, _ error) {
-	n, *w.err = w.to.Write(b)
+func (w failingWriter) Write(b []byte) (int, error) {
+	n, err := w.to.Write(b)
+	if err != nil {
+		*w.err = fmt.Errorf("%w: %w", errSpool, err)
+	}
 	return n, *w.err
 }
 
@@ -150,7 +157,7 @@ func (r *reading) openArchive(i int, kind string) (*reading, io.Closer, error) {
 	inner := newReading(r.ctx, Tree{Files: r.files[i : i+1], Open: func(string) (io.ReadCloser, error) { return r.openSeekable(i) }}, r.opt)
 	inner.opt.Progress = nil
 	end, err := inner.unpack(kind)
-	if errors.Is(err, unpack.ErrLimit) {
+	if errors.Is(err, errSpool) {
 		return inner, io.NopCloser(nil), nil
 	}
 	return inner, end, err
@@ -163,7 +170,7 @@ func (r *reading) openSeekable(i int) (io.ReadCloser, error) {
 		return f, err
 	}
 	s := &spooled{archive: f}
-	if _, err := io.Copy(s, f); err != nil {
+	if _, err := io.Copy(failingWriter{s, new(error)}, f); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return struct {

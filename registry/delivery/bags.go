@@ -10,7 +10,7 @@ import (
 	"dengbei/registry/internal/unpack"
 )
 
-// MayHoldBags reports by their names whether [Read] would look for bags among files, in whatever form they are read.
+// MayHoldBags reports by their names whether [Options.AllBags] can find a bag among files.
 func MayHoldBags(files []intake.File) bool {
 	return slices.ContainsFunc(files, func(f intake.File) bool { return isBagMark(f.Path) || unpack.KindByName(f.Path) != "" })
 }
@@ -22,7 +22,7 @@ func isBagMark(file string) bool {
 
 // otherBags checks the bags that are not the package itself: in its folders, and in its archives.
 func (r *reading) otherBags(form string) error {
-	if r.opt.Skim || form == FormStream {
+	if !r.opt.AllBags || form == FormStream {
 		return nil
 	}
 	own := []string{r.base}

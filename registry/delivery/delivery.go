@@ -57,6 +57,8 @@ type Options struct {
 	Claim func(file int, algorithm string, sum []byte)
 	// Skim leaves out what needs every byte: digests, and whether all of a ZIP or TAR file can be unpacked.
 	Skim bool
+	// AllBags also checks the bags in the package's folders and archives, for which these are opened.
+	AllBags bool
 	// Progress, if set, is told how many bytes more were read, of files whose digests have to be computed. Calls may be concurrent.
 	Progress func(sizeBytes int64)
 }

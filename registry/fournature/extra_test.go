@@ -79,6 +79,8 @@ func TestNoTextPassesUnread(t *testing.T) {
 		"slides.pptx":   {office("ppt/slides/slide1.xml", mark), "MANUAL secrecy_mark_text"},
 		"inline.xlsx":   {office("xl/worksheets/sheet1.xml", mark), "MANUAL secrecy_mark_text"},
 		"ordinary.zip":  {container("a.txt", mark, "content.xml", plain), "MANUAL secrecy_mark_text"},
+		"apart.docx":    {office("word/document.xml", "<p><t>★</t><t>正文</t><t>机密</t></p>"), "MANUAL text_unread"},
+		"wide.txt":      {[]byte("机\u3000密\u3000★"), "MANUAL secrecy_mark_text"},
 		"cut.xml":       {[]byte(head + "<p>&#x673A;&#x5BC6;★</p>"), "MANUAL secrecy_mark_text"},
 		"malformed.xml": {[]byte(head + plain + "<<" + mark + "</a>"), "MANUAL secrecy_mark_text"},
 		"escaped.rtf":   {[]byte(`{\rtf1\ansicpg936 \'bb\'fa\'c3\'dc\'a1\'ef}`), "MANUAL text_unread"},

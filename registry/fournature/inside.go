@@ -79,6 +79,11 @@ func lookInside(ctx context.Context, name string, c *capture, middle io.ReaderAt
 		if r.found[0].item != "3-4" {
 			r.found = append(r.found, problemOf(structure.Remark{Code: structure.Unopened, Params: map[string]string{"reason": unsafe}}))
 		}
+		if isZip(c.head) { // its members may be larger than a scanner takes
+			unscanned := unseen(unsafe)
+			unscanned.item = "4-2"
+			r.found = append(r.found, unscanned)
+		}
 		return r.format, append(r.found, unseen(unsafe)), structure.Result{}
 	}
 	if r.proof {

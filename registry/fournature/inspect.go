@@ -468,7 +468,9 @@ func (in *inspection) look(e *examined, r *reader, again io.ReaderAt, isPackage 
 	}
 	var inText []problem
 	var seen structure.Result
+	var star, word bool // a page may draw the parts of a mark in any order
 	*e.format, e.problems, seen = lookInside(in.looking, e.file.Path, r.capture, again, in.opt.Formats, lookOptions{roots: in.opt.Roots, isPackage: isPackage, text: func(piece string) {
+		star, word = star || hasLooseStar(piece), word || strings.Contains(piece, "密") && markWord(piece) != ""
 		for _, p := range in.inText(e, piece) {
 			if !slices.ContainsFunc(inText, func(before problem) bool { return before.item == p.item }) {
 				inText = append(inText, p)
@@ -476,7 +478,7 @@ func (in *inspection) look(e *examined, r *reader, again io.ReaderAt, isPackage 
 		}
 	}})
 	e.problems = append(e.problems, inText...)
-	e.textless = !seen.AllText || isPackage || strings.HasPrefix(e.format.MIME, "image/")
+	e.textless = !seen.AllText || star && word || isPackage || strings.HasPrefix(e.format.MIME, "image/")
 	return seen.LargestMember
 }
 

@@ -18,6 +18,11 @@ func markIn(text string) string {
 	return secrecyMark.FindString(ofState(text))
 }
 
+// hasLooseStar reports a star that does not end a mark of any kind.
+func hasLooseStar(text string) bool {
+	return strings.Count(text, "★")+strings.Count(text, "☆") > strings.Count(text, "密★")+strings.Count(text, "密☆")
+}
+
 // ofState leaves out words for secrets that are not the state's: they are marked too, and may be handed in.
 func ofState(s string) string { return otherSecrets.Replace(s) }
 

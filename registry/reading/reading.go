@@ -121,7 +121,7 @@ func tree(ordinal int, r *intake.Record, open func(int, string) (io.ReadCloser, 
 func of(ctx context.Context, ordinal int, r *intake.Record, open func(int, string) (io.ReadCloser, error), kept map[string]int) (out *fournature.Reading, items int, err error) {
 	out = &fournature.Reading{Tool: fournature.Tool{Name: "dengbei-delivery", Version: version, Data: r.Form}}
 	found, err := delivery.Read(ctx, tree(ordinal, r, open), delivery.Options{
-		Form: cmp.Or(r.Form, delivery.FormFolder), Columns: delivery.Columns(r.Metadata),
+		Form: cmp.Or(r.Form, delivery.FormFolder), Columns: delivery.Columns(r.Metadata), AllBags: true,
 		Claim: func(file int, algorithm string, sum []byte) { out.Digests.Add(ordinal, file, algorithm, sum) },
 	})
 	if err != nil {

@@ -31,7 +31,7 @@ func archiveUnread(reason string) Remark {
 func (x *examiner) zip(f File) []Remark {
 	unpack.RegisterMethods(f.Zip)
 	for _, e := range f.Zip.File {
-		switch {
+		switch x.largest = max(x.largest, int64(min(e.UncompressedSize64, 1<<62))); {
 		case e.Flags&1 != 0: // APPNOTE 4.4.4
 			return encrypted(unpack.CleanName(e.Name))
 		case !unpack.HasMethod(e.Method):

@@ -372,7 +372,11 @@ const (
 func (m *mediaFile) asf() error {
 	const first, header, isBroadcast = 30, 24, 1
 	var outcome error = errMediaLayout
-	end := int64(binary.LittleEndian.Uint32(m.peek(16, 4)))
+	top := m.peek(0, first)
+	if len(top) < first {
+		return errMediaCut
+	}
+	end := int64(binary.LittleEndian.Uint32(top[16:]))
 	for at := int64(first); at < end; {
 		h := m.peek(at, 92)
 		if len(h) < header || binary.LittleEndian.Uint32(h[16:]) < header {

@@ -54,6 +54,7 @@ func TestRecordingsAreComplete(t *testing.T) {
 		"MPEG-TS cut off":                 {cut(packets), "structure_damaged"},
 		"MPEG-PS, which states no length": {pack, "content_undecoded"},
 		"MPEG-PS cut off":                 {pack[:len(pack)-1], "structure_damaged"},
+		"ASF cut within its header":       {[]byte(recordings()["ASF"][:18]), "structure_damaged"},
 		"FLAC with another bit":           {flipped([]byte(recordings()["FLAC"]), 60), "structure_damaged"},
 	}.check(t)
 }

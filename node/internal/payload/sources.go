@@ -31,7 +31,7 @@ type stored struct {
 }
 
 func (s *stored) open(name string) (*File, error) {
-	node, err := s.node("data/" + name)
+	node, err := s.node("data/" + intake.StoredPath(name))
 	if err != nil {
 		return nil, err
 	}
