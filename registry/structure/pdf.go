@@ -92,7 +92,7 @@ func (x *examiner) pdf(whole File, head []byte) []Remark {
 	case problem != "":
 		return x.unreadPDF(whole, problem)
 	case f.Size > maxPDFBytes:
-		return []Remark{unopened("a PDF this large is followed by its table of contents only")}
+		return x.largePDF(f)
 	}
 	withoutFiles()
 	conf := model.NewDefaultConfiguration()

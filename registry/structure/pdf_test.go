@@ -3,6 +3,7 @@ package structure
 import (
 	"bytes"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -68,9 +69,19 @@ func TestStreamsOfPDF(t *testing.T) {
 	}.check(t)
 }
 
+func TestStreamsOfALargePDF(t *testing.T) {
+	photo, filler := string(picture(t, 60, 40, 90, false)), stream("", strings.Repeat("x", maxPDFBytes))
+	with := func(image string) []byte {
+		return pdf("", catalogue, pages, page, filler, "<</Filter[/DCTDecode]/Length 6 0 R>>stream\r\n"+image+"\nendstream", strconv.Itoa(len(image)))
+	}
+	verdicts{"sound": {with(photo), "structure_left signature_unread"}, "with half a scan": {with(photo[:len(photo)/2]), "structure_damaged"}}.check(t)
+}
+
 func FuzzPDFText(f *testing.F) {
 	fuzzReader(f, func(x *examiner, _ File, content []byte) {
 		b := textPDF(string(content), string(content))
-		x.pdf(File{Content: bytes.NewReader(b), Size: int64(len(b))}, b)
+		f := File{Content: bytes.NewReader(b), Size: int64(len(b))}
+		x.pdf(f, b)
+		x.largePDF(pdfFile{File: f, whole: f})
 	}, []byte(toUnicode+" BT /Own 9 Tf [<0001> (a\\1\\\n)] TJ /G#42K 9 Tf (a) ' 0 1 Td ET BI ID x EI /Form Do"))
 }

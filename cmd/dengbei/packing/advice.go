@@ -51,7 +51,7 @@ func findings(r *fournature.Report, p *plan) []Advice {
 			if path == "" && f.Path != "" {
 				path, ours = f.Path, true
 			}
-			if stops := f.Result == fournature.Fail; stops || !ours {
+			if stops := f.Result == fournature.Fail; stops || !ours && !f.Unexamined() {
 				out = append(out, Advice{Path: path, Stops: stops, Text: f.Message})
 			}
 		}
