@@ -86,6 +86,10 @@ func runs(dengbei string) []run {
 			name: "records", program: "records", args: []string{"--records", "2000", "--questions", "20"}, rows: recordRows,
 		},
 		{
+			name: "items", program: "items", args: []string{"--items", "2000", "--searches", "20"},
+			rows: []string{"build: processor time", "on disk for each item", "an archival code: p95", "a common word: p95", "browsing: p95", "peak memory"},
+		},
+		{
 			name: "replication", program: "replication", args: []string{"--size", "4", "--files", "1000"}, rows: replicationRows(1000),
 			peers: []string{"rsync", "rclone", "restic"},
 		},

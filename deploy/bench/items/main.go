@@ -1,0 +1,80 @@
+// Command items measures the item index: how long it takes to fill, its size and memory, and the time of searches and browsing.
+//
+//	go run ./deploy/bench/items [--quick] [--json] [--items N] [--searches N] [--dir DIRECTORY]
+//
+// The index is internal to the node, so the measuring is BenchmarkIndex of its package, which this program builds and runs. The items are
+// made up: yearly deliveries of 2,000 from 100 offices, every fourth with 200 characters of text. Reading lists and extracting text are
+// not included.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"dengbei/deploy/bench/process"
+	"dengbei/deploy/bench/report"
+)
+
+type flags struct {
+	report.Flags
+	items, searches int
+	dir             string
+}
+
+func main() {
+	var f flags
+	f.Register(flag.CommandLine)
+	flag.IntVar(&f.items, "items", 0, "how many `items`; by default 1,000,000, with --quick 100,000")
+	flag.IntVar(&f.searches, "searches", 100, "how many `searches` of each kind")
+	flag.StringVar(&f.dir, "dir", "", "`directory` for the index; by default a temporary one")
+	process.Main("items", func(ctx context.Context) error {
+		flag.Parse()
+		return run(ctx, &f)
+	}, nil)
+}
+
+func run(ctx context.Context, f *flags) error {
+	if f.items == 0 {
+		f.items = 1_000_000
+		if f.Quick {
+			f.items = 100_000
+		}
+	}
+	dir, err := os.MkdirTemp(f.dir, "dengbei-bench-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	program := filepath.Join(dir, "itemindex.test")
+	build := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-o", program, "dengbei/node/internal/itemindex")
+	build.Stderr = os.Stderr
+	if err := build.Run(); err != nil {
+		return fmt.Errorf("build the benchmark: %w", err)
+	}
+	cmd := exec.CommandContext(ctx, program, "-test.run=^$", "-test.bench=^BenchmarkIndex$", "-test.benchtime=1x",
+		"-items="+strconv.Itoa(f.items), "-searches="+strconv.Itoa(f.searches))
+	cmd.Env = append(os.Environ(), "TMPDIR="+dir, "GOTMPDIR="+dir)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("run the benchmark: %w\n%s", err, out)
+	}
+	r := report.New("items")
+	r.SetQuick(f.Quick)
+	r.Note("%d items, %d searches of each kind; goals: p95 at most 100 ms, peak memory at most 400 MB", f.items, f.searches)
+	for line := range strings.Lines(string(out)) {
+		if fields := strings.Split(strings.TrimSpace(line), "\t"); len(fields) == 4 && fields[0] == "figure" {
+			value, err := strconv.ParseFloat(fields[2], 64)
+			if err != nil {
+				return fmt.Errorf("figure %q: %w", fields[1], err)
+			}
+			r.Add(report.Row{Name: fields[1], Ours: value, Unit: fields[3]})
+		}
+	}
+	return r.Print(os.Stdout, f.JSON)
+}

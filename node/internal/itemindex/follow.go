@@ -1,0 +1,173 @@
+package itemindex
+
+import (
+	"bytes"
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+
+	"dengbei/registry/registrypb"
+	"dengbei/registry/tlog"
+)
+
+// Log is the registry's state. Each list has at most limit entries of all centres, in the order of the log from position seq on.
+type Log interface {
+	Size() uint64
+	Records(seq uint64, limit int) ([]*registrypb.Record, error)
+	ItemRoots(seq uint64, limit int) ([]*registrypb.ItemRoot, error)
+	// Ended returns records in the order of the notices that ended them.
+	Ended(seq uint64, limit int) ([]*registrypb.Record, error)
+}
+
+// errOtherLog is returned inside an operation if the log is not the one that filled the index, which is then emptied.
+var errOtherLog = errors.New("the log has shrunk or was replaced")
+
+// logBatch is how many entries of each kind are read at once.
+const logBatch = 512
+
+// span is the part of the log between the watermark and next.
+type span struct {
+	from, next uint64
+	last       bool // next was the log's size
+	records    []*registrypb.Record
+	roots      []*registrypb.ItemRoot
+	ended      []*registrypb.Record
+}
+
+func endedAt(r *registrypb.Record) uint64 { return r.GetEnded().GetSeq() }
+
+// readSpan returns the next part of the log that the index has not seen.
+func readSpan(tx *sql.Tx, log Log) (s span, err error) {
+	var recordSeq, rootSeq uint64
+	var recordMark, rootMark []byte
+	err = tx.QueryRow("SELECT watermark, ifnull(record_seq, 0), record_mark, ifnull(root_seq, 0), root_mark FROM progress").
+		Scan(&s.from, &recordSeq, &recordMark, &rootSeq, &rootMark)
+	if err != nil {
+		return s, err
+	}
+	size := log.Size()
+	record, errRecord := log.Records(recordSeq, 1)
+	root, errRoot := log.ItemRoots(rootSeq, 1)
+	if err := errors.Join(errRecord, errRoot); err != nil {
+		return s, err
+	}
+	if s.from > size || recordMark != nil && (len(record) == 0 || !bytes.Equal(markOf(record[0]), recordMark)) ||
+		rootMark != nil && (len(root) == 0 || !bytes.Equal(root[0].GetRoot(), rootMark)) {
+		return s, errOtherLog
+	}
+	if s.next, s.last = size, true; s.from == size {
+		return s, nil
+	}
+	var errEnded error
+	s.records, errRecord = log.Records(s.from, logBatch)
+	s.roots, errRoot = log.ItemRoots(s.from, logBatch)
+	s.ended, errEnded = log.Ended(s.from, logBatch)
+	s.next = min(size, reach(s.records, (*registrypb.Record).GetSeq), reach(s.roots, (*registrypb.ItemRoot).GetSeq), reach(s.ended, endedAt))
+	s.last = s.next == size
+	s.records = before(s.next, s.records, (*registrypb.Record).GetSeq)
+	s.roots = before(s.next, s.roots, (*registrypb.ItemRoot).GetSeq)
+	s.ended = before(s.next, s.ended, endedAt)
+	return s, errors.Join(errRecord, errRoot, errEnded)
+}
+
+// reach returns the position up to which a list from the log is complete.
+func reach[T any](list []T, seq func(T) uint64) uint64 {
+	if len(list) < logBatch {
+		return maxSeq
+	}
+	return seq(list[len(list)-1]) + 1
+}
+
+func before[T any](next uint64, list []T, seq func(T) uint64) []T {
+	if i := slices.IndexFunc(list, func(v T) bool { return seq(v) >= next }); i >= 0 {
+		return list[:i]
+	}
+	return list
+}
+
+func markOf(r *registrypb.Record) []byte {
+	return fmt.Appendf(nil, "%d %s %x", r.GetSeq(), r.GetNumber(), r.GetSubmission())
+}
+
+// Follow notes the records, item roots and notices that are new in the log. It reads no item list: see [Index.Waiting].
+// It begins again if the log is not the one that filled the index.
+func (x *Index) Follow(ctx context.Context) error {
+	for emptied := false; ; {
+		s, err := view(ctx, x, func(tx *sql.Tx) (span, error) { return readSpan(tx, x.opts.Log()) })
+		if err == nil && s.next > s.from {
+			err = x.update(ctx, func(w *writer) error { return x.note(w, s) })
+		}
+		switch {
+		case errors.Is(err, errEmptied) && !emptied:
+			emptied = true
+		case err != nil:
+			return fmt.Errorf("follow the log: %w", err)
+		case s.last:
+			return nil
+		}
+	}
+}
+
+func (x *Index) note(w *writer, s span) error {
+	var watermark uint64
+	if err := w.tx.QueryRow("SELECT watermark FROM progress").Scan(&watermark); err != nil {
+		return err
+	}
+	if watermark != s.from {
+		return errEmptied
+	}
+	for _, r := range s.records {
+		if r.GetAuthority() == x.opts.Centre {
+			w.exec("INSERT OR IGNORE INTO unit VALUES (?)", r.GetRegistrant())
+			w.exec("INSERT INTO record VALUES (?, ?, ?, NULL, 0)", r.GetSeq(), r.GetNumber(), r.GetRegistrant())
+			w.exec("INSERT INTO waiting VALUES (?, ?, ?, NULL)", r.GetSeq(), r.GetRegistrant(), r.GetRegisteredAtMillis())
+		}
+	}
+	for _, root := range s.roots { // those of other centres match no row
+		if err := w.discard(root.GetRecord()); err != nil {
+			return err
+		}
+		w.exec("UPDATE record SET root = ? WHERE seq = ?", root.GetSeq(), root.GetRecord())
+		w.exec("INSERT OR REPLACE INTO waiting SELECT seq, unit, 0, 0 FROM record WHERE seq = ? AND NOT destroyed", root.GetRecord())
+	}
+	for _, r := range s.ended {
+		if r.GetAuthority() != x.opts.Centre {
+			continue
+		}
+		if err := w.end(r); err != nil {
+			return err
+		}
+	}
+	if n := len(s.records); n > 0 {
+		w.exec("UPDATE progress SET record_seq = ?, record_mark = ?", s.records[n-1].GetSeq(), markOf(s.records[n-1]))
+	}
+	if n := len(s.roots); n > 0 {
+		w.exec("UPDATE progress SET root_seq = ?, root_mark = ?", s.roots[n-1].GetSeq(), s.roots[n-1].GetRoot())
+	}
+	w.exec("UPDATE progress SET watermark = ?", s.next)
+	return nil
+}
+
+func (w *writer) end(r *registrypb.Record) (err error) {
+	if r.GetEnded().GetKind() == uint32(tlog.LeafDestruction) {
+		err = w.discard(r.GetSeq())
+		w.exec("UPDATE record SET destroyed = 1 WHERE seq = ?", r.GetSeq())
+		w.exec("DELETE FROM waiting WHERE seq = ?", r.GetSeq())
+	} else {
+		_, err = w.uncount(r.GetSeq())
+	}
+	w.exec("INSERT OR IGNORE INTO ended VALUES (?)", r.GetSeq())
+	return err
+}
+
+// discard hides a record's items at once, and leaves their deletion to [Index.Purge].
+func (w *writer) discard(seq uint64) error {
+	items, err := w.uncount(seq)
+	if items > 0 {
+		w.exec("INSERT OR IGNORE INTO purging VALUES (?)", seq)
+		w.exec("DELETE FROM pending WHERE id BETWEEN ? AND ?", keyOf(seq, 0), keyOf(seq, maxOrdinal))
+	}
+	return err
+}

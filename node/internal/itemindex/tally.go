@@ -1,0 +1,163 @@
+package itemindex
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"strconv"
+
+	"dengbei/registry/item"
+)
+
+// secrecy sorts items by who may count them and read their text.
+type secrecy int
+
+const (
+	public secrecy = iota
+	restricted
+	tradeSecret
+)
+
+func secrecyOf(it *item.Item) secrecy {
+	switch {
+	case it.TradeSecret:
+		return tradeSecret
+	case it.Restricted:
+		return restricted
+	}
+	return public
+}
+
+// The tallies count the items of records in force at each depth of the arrangement, so that browsing reads no item.
+const (
+	depthAll = iota
+	depthFonds
+	depthYear
+	depthVolume
+)
+
+type tallyKey struct {
+	depth   int
+	fonds   string
+	year    int
+	volume  string
+	unit    string
+	secrecy secrecy
+}
+
+// tally counts pending and texts at depthAll only.
+type tally struct{ items, pending, texts int }
+
+// count adds an item to the tallies (sign 1), or takes it out (-1).
+func (w *writer) count(e *entry, sign int) {
+	if !e.counted || e.item.Accompanying {
+		return
+	}
+	k := tallyKey{unit: e.unit, secrecy: secrecyOf(&e.item)}
+	add := func(depth int) {
+		k.depth = depth
+		t := w.tallies[k]
+		t.items += sign
+		if depth == depthAll && e.pending {
+			t.pending += sign
+		}
+		if depth == depthAll && e.hasText {
+			t.texts += sign
+		}
+		w.tallies[k] = t
+	}
+	add(depthAll)
+	k.fonds = e.item.Fonds
+	add(depthFonds)
+	k.year = e.item.Year
+	add(depthYear)
+	k.volume = e.item.Volume
+	add(depthVolume)
+}
+
+// uncount takes a record's items out of the tallies, and returns how many it has in the index.
+func (w *writer) uncount(seq uint64) (items int, err error) {
+	rows, err := w.tx.Query(selectEntry+"i.id BETWEEN ? AND ?", keyOf(seq, 0), keyOf(seq, maxOrdinal))
+	if err != nil {
+		return 0, err
+	}
+	defer rows.Close()
+	for ; rows.Next(); items++ {
+		var e entry
+		if err := rows.Scan(e.fields()...); err != nil {
+			return 0, err
+		}
+		w.count(&e, -1)
+	}
+	return items, rows.Err()
+}
+
+func (w *writer) writeTallies() {
+	for k, t := range w.tallies {
+		if t == (tally{}) {
+			continue
+		}
+		w.exec(`INSERT INTO tally VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) ON CONFLICT DO UPDATE SET
+			items = items + excluded.items, pending = pending + excluded.pending, texts = texts + excluded.texts`,
+			k.depth, k.fonds, k.year, k.volume, k.unit, k.secrecy, t.items, t.pending, t.texts)
+		if t.items < 0 {
+			w.exec("DELETE FROM tally WHERE (depth, fonds, year, volume, unit, secrecy, items) = (?, ?, ?, ?, ?, ?, 0)",
+				k.depth, k.fonds, k.year, k.volume, k.unit, k.secrecy)
+		}
+	}
+}
+
+// Branch selects a level of the arrangement: the fonds, the years of one fonds, or the volumes of one year of a fonds.
+type Branch struct {
+	Fonds *string
+	Year  *int // only with Fonds
+
+	Offset, Limit int
+}
+
+// Group is a fonds, a year or a volume. The empty name, which comes first, holds the items that state none.
+type Group struct {
+	Name  string
+	Items int
+}
+
+// Groups is one page of a [Branch].
+type Groups struct {
+	Groups []Group
+	More   bool
+	Status Status
+}
+
+// Browse counts the items of records in force.
+func (x *Index) Browse(ctx context.Context, scope Scope, b Branch) (Groups, error) {
+	name, order, where, args := "fonds", "fonds", "depth = ?", []any{depthFonds}
+	switch {
+	case b.Fonds != nil && b.Year != nil: // numbers without leading zeros sort by their length first
+		name, order, where, args = "volume", "length(volume), volume", "depth = ? AND fonds = ? AND year = ?", []any{depthVolume, *b.Fonds, *b.Year}
+	case b.Fonds != nil:
+		name, order, where, args = "year", "year", "depth = ? AND fonds = ?", []any{depthYear, *b.Fonds}
+	case b.Year != nil:
+		return Groups{}, fmt.Errorf("year %d: name its fonds too: %w", *b.Year, ErrQuery)
+	}
+	return view(ctx, x, func(tx *sql.Tx) (out Groups, err error) {
+		v, err := visibleTo(ctx, tx, scope)
+		if err != nil {
+			return out, err
+		}
+		query := fmt.Sprintf("SELECT %s, sum(items) FROM tally WHERE %s AND secrecy <= ? AND %s GROUP BY 1 ORDER BY %s LIMIT ? OFFSET ?",
+			name, where, v.condition("+unit"), order)
+		out.Groups, err = collect(ctx, tx, func(g *Group) []any { return []any{&g.Name, &g.Items} },
+			query, append(args, v.secrecy(), v.unitsJSON(), b.Limit+1, b.Offset)...)
+		if err != nil {
+			return out, err
+		}
+		if out.More = len(out.Groups) > b.Limit; out.More {
+			out.Groups = out.Groups[:b.Limit]
+		}
+		if name == "year" && len(out.Groups) > 0 && out.Groups[0].Name == strconv.Itoa(0) {
+			out.Groups[0].Name = ""
+		}
+		out.Status, err = x.status(ctx, tx, v)
+		return out, err
+	})
+}

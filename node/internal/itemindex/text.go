@@ -1,0 +1,88 @@
+package itemindex
+
+import (
+	"cmp"
+	"context"
+	"database/sql"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"dengbei/registry/item"
+)
+
+// MaxTextBytes is how much of an item's text is indexed: about 170,000 Chinese characters.
+const MaxTextBytes = 512 << 10
+
+// Extraction is the work on one item's text. [Index.Pending] gives it out, and [Index.PutText] takes it back.
+type Extraction struct {
+	Record   uint64 // position of the record
+	Ordinal  int
+	Files    []item.File
+	Failures int // of earlier attempts
+
+	Text    string    // empty: the item has none
+	RetryAt time.Time // if set, this attempt failed and the item stays pending
+}
+
+// Pending returns items whose text is not extracted and not postponed beyond now, newest record first.
+func (x *Index) Pending(ctx context.Context, now time.Time, limit int) ([]Extraction, error) {
+	type pending struct {
+		key      key
+		failures int
+		item     storedItem
+	}
+	rows, err := view(ctx, x, func(tx *sql.Tx) ([]pending, error) {
+		return collect(ctx, tx, func(p *pending) []any { return []any{&p.key, &p.failures, &p.item} },
+			"SELECT id, failures, json FROM pending CROSS JOIN item USING (id) WHERE due <= ? ORDER BY due, id LIMIT ?", now.UnixMilli(), limit)
+	})
+	out := make([]Extraction, len(rows))
+	for i, p := range rows {
+		out[i] = Extraction{Record: p.key.seq(), Ordinal: p.key.ordinal(), Files: p.item.Files, Failures: p.failures}
+	}
+	return out, err
+}
+
+// PutText stores the outcome of extractions. Those of items that are no longer pending are ignored.
+func (x *Index) PutText(ctx context.Context, done []Extraction) error {
+	done = slices.SortedFunc(slices.Values(done), func(a, b Extraction) int { // FTS5 begins a segment whenever the rowid falls
+		return cmp.Compare(keyOf(a.Record, a.Ordinal), keyOf(b.Record, b.Ordinal))
+	})
+	return x.update(ctx, func(w *writer) error {
+		load, err := w.tx.Prepare(selectEntry + "i.id = ?")
+		if err != nil {
+			return err
+		}
+		for _, d := range done {
+			var e entry
+			if err := load.QueryRow(keyOf(d.Record, d.Ordinal)).Scan(e.fields()...); err != nil && !errors.Is(err, sql.ErrNoRows) {
+				return err
+			}
+			if e.pending && slices.Equal(e.item.Files, d.Files) {
+				w.putText(&e, d)
+			}
+		}
+		return nil
+	})
+}
+
+func (w *writer) putText(e *entry, d Extraction) {
+	if !d.RetryAt.IsZero() {
+		w.exec("UPDATE pending SET due = ?, failures = ? WHERE id = ?", d.RetryAt.UnixMilli(), d.Failures, e.key)
+		return
+	}
+	text := strings.ToValidUTF8(d.Text[:min(len(d.Text), MaxTextBytes)], "")
+	text = strings.Join(strings.FieldsFunc(text, blank), " ")
+	w.count(e, -1)
+	e.pending = false
+	fold(text, func(rune, int) bool { e.hasText = true; return false })
+	w.count(e, 1)
+	w.exec("DELETE FROM pending WHERE id = ?", e.key)
+	if e.hasText {
+		w.exec("INSERT INTO text VALUES (?, ?)", e.key, text)
+		w.exec("INSERT INTO text_terms (rowid, terms) VALUES (?, ?)", e.key, terms(e.unit, &e.item, text))
+	}
+}
+
+func blank(r rune) bool { return r <= ' ' || r == 0x7f || r == '\u3000' }

@@ -1,0 +1,88 @@
+package itemindex
+
+import (
+	"database/sql"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"dengbei/registry/item"
+)
+
+// key is an item's rowid. Ascending keys, which FTS5 reads fastest, are the order of hits: newest record first, then by ordinal.
+type key int64
+
+const (
+	ordinalBits = 24
+	maxOrdinal  = 1<<ordinalBits - 1
+	maxSeq      = 1<<38 - 1
+)
+
+func keyOf(seq uint64, ordinal int) key { return key((maxSeq-seq)<<ordinalBits) | key(ordinal) }
+
+func (k key) seq() uint64  { return maxSeq - uint64(k>>ordinalBits) }
+func (k key) ordinal() int { return int(k & maxOrdinal) }
+
+// entry is an item as it is stored.
+type entry struct {
+	key     key
+	number  string // of its record
+	unit    string
+	item    item.Item
+	pending bool // its text is not extracted yet
+	hasText bool
+	counted bool // it is in the tallies
+}
+
+// selectEntry is followed by a condition on i.id.
+var selectEntry = fmt.Sprintf(`SELECT i.id, r.number, r.unit, i.json,
+	EXISTS (SELECT 1 FROM pending WHERE id = i.id), EXISTS (SELECT 1 FROM text WHERE id = i.id),
+	NOT EXISTS (SELECT 1 FROM ended WHERE seq = r.seq) AND NOT EXISTS (SELECT 1 FROM purging WHERE seq = r.seq)
+	FROM item i CROSS JOIN record r ON r.seq = %d - (i.id >> %d) WHERE `, maxSeq, ordinalBits)
+
+func (e *entry) fields() []any {
+	return []any{&e.key, &e.number, &e.unit, (*storedItem)(&e.item), &e.pending, &e.hasText, &e.counted}
+}
+
+func (e *entry) id() item.ID { return item.ID{Record: e.number, Ordinal: e.key.ordinal()} }
+
+type storedItem item.Item
+
+// Scan implements [sql.Scanner].
+func (s *storedItem) Scan(src any) error {
+	b, _ := src.([]byte)
+	return json.Unmarshal(b, (*item.Item)(s))
+}
+
+func textOf(tx *sql.Tx, k key) (text string, err error) {
+	if err = tx.QueryRow("SELECT content FROM text WHERE id = ?", k).Scan(&text); errors.Is(err, sql.ErrNoRows) {
+		return "", nil
+	}
+	return text, err
+}
+
+// writer is one write transaction. It keeps the first error of its statements, which finish returns.
+type writer struct {
+	tx         *sql.Tx
+	statements map[string]*sql.Stmt
+	tallies    map[tallyKey]tally
+	err        error
+}
+
+func newWriter(tx *sql.Tx) *writer {
+	return &writer{tx: tx, statements: map[string]*sql.Stmt{}, tallies: map[tallyKey]tally{}}
+}
+
+func (w *writer) exec(query string, args ...any) {
+	if w.err == nil && w.statements[query] == nil {
+		w.statements[query], w.err = w.tx.Prepare(query)
+	}
+	if w.err == nil {
+		_, w.err = w.statements[query].Exec(args...)
+	}
+}
+
+func (w *writer) finish() error {
+	w.writeTallies()
+	return w.err
+}
