@@ -13,6 +13,6 @@ func (n *Node) jobs() []job.Job {
 		job.Loop("audit-log", n.oversight.Run), job.Loop("audit-log-head", n.voucher.Register), job.Loop("audit-log-copies", n.voucher.Copy),
 		n.rollbackJob(), n.reserveJob(), n.sessionsJob(), n.alarmsJob(), n.notificationsJob(), n.integrity.Job(),
 	}
-	return slices.Concat(own, n.storage.Jobs(), n.checkpoint.Jobs(), n.cluster.Jobs(), n.offsite.Jobs(), n.records.Jobs(), n.ingest.Jobs(),
+	return slices.Concat(own, n.storage.Jobs(), n.checkpoint.Jobs(), n.cluster.Jobs(), n.offsite.Jobs(), n.records.Jobs(), n.search.Jobs(), n.ingest.Jobs(),
 		n.preservation.Jobs(), n.recovery.Jobs(), n.lister.Jobs())
 }

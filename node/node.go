@@ -32,6 +32,7 @@ import (
 	"dengbei/node/internal/incident"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/integrity"
+	"dengbei/node/internal/itemindex"
 	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
@@ -44,6 +45,7 @@ import (
 	"dengbei/node/internal/reserve"
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/rollback"
+	"dengbei/node/internal/search"
 	"dengbei/node/internal/storage"
 	"dengbei/node/links"
 	"dengbei/node/logbook"
@@ -102,6 +104,7 @@ type Node struct {
 	replicator *replication.Replicator
 	cosigner   *checkpoint.Cosigner
 	catalogue  *catalogue.Catalogue
+	itemIndex  *itemindex.Index
 	lists      *itemlist.Lists
 	files      *records.FileLists
 	quarantine *intake.Quarantine
@@ -119,6 +122,7 @@ type Node struct {
 	offsite      *offsite.Service
 	records      *records.Service
 	retrieval    *retrieval.Service
+	search       *search.Service
 	ingest       *ingest.Service
 	preservation *preservation.Service
 	recovery     *recovery.Service

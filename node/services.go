@@ -12,6 +12,7 @@ import (
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
 	"dengbei/node/internal/retrieval"
+	"dengbei/node/internal/search"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/replication"
@@ -87,6 +88,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterNetworkServer(s, n.networkService())
 	nodepb.RegisterSubmissionsServer(s, ingest.SubmissionsServer{Service: n.ingest})
 	nodepb.RegisterRecordsServer(s, n.recordsService())
+	nodepb.RegisterItemSearchServer(s, search.Server{Service: n.search})
 	nodepb.RegisterVerificationsServer(s, records.VerificationsServer{Service: n.records})
 	nodepb.RegisterUsesServer(s, retrieval.UsesServer{Service: n.retrieval})
 	nodepb.RegisterItemsServer(s, retrieval.ItemsServer{Service: n.retrieval})

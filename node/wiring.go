@@ -13,6 +13,7 @@ import (
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/inspection"
 	"dengbei/node/internal/integrity"
+	"dengbei/node/internal/itemindex"
 	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
@@ -22,6 +23,7 @@ import (
 	"dengbei/node/internal/recovery"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/retrieval"
+	"dengbei/node/internal/search"
 	"dengbei/node/internal/storage"
 	"dengbei/node/links"
 	"dengbei/registry"
@@ -53,6 +55,10 @@ func (n *Node) assemble(onClose func(func() error)) (err error) {
 		return err
 	}
 	onClose(n.catalogue.Close)
+	n.itemIndex = itemindex.Open(n.cfg.Path("items"), search.IndexOptions(n.cfg, n.ledger, func(err error) {
+		n.incidents.Raise(alarm.Healed, "the item index is damaged, and is rebuilt from the repositories", err)
+	}))
+	onClose(n.itemIndex.Close)
 	n.renderer = render.New(render.Config(n.cfg.Viewer))
 	onClose(n.renderer.Close)
 	n.links, err = links.Open(n.cfg.Path("paused-links.json"), n.cfg.Links)
@@ -136,6 +142,7 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 		Node: n.cfg, Log: n.log, Keys: n.keys, Ledger: n.ledger, Outbox: n.outbox, Losses: n.losses, Repositories: n.repos,
 		Holdings: n.holdings, Catalogue: n.catalogue, Asks: n.asks, Offsite: n.offsite, Records: n.records, Lists: n.lists, Peers: n.peers,
 	})
+	n.search = search.New(n.searchConfig())
 	n.ingest = ingest.New(ingest.Config{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, ServerID: n.serverID, Keys: n.keys, Ledger: n.ledger, Losses: n.losses,
 		Repositories: n.repos, Quarantine: n.quarantine, Pipeline: n.pipeline, Records: n.records, FreeBytes: n.freeBytes,
@@ -152,6 +159,13 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 		Pipeline: n.pipeline, Integrity: n.integrity, Offsite: n.offsite, Records: n.records, Preservation: n.preservation,
 	})
 	return nil
+}
+
+func (n *Node) searchConfig() search.Config {
+	return search.Config{
+		Centre: n.cfg.Centre, Log: n.log, Keys: n.keys, Peers: n.peers, Ledger: n.ledger, Repositories: n.repos, Lists: n.lists,
+		Index: n.itemIndex, Text: n.renderer.Text,
+	}
 }
 
 // recordIsBack has a record that was lost listed and inspected again.

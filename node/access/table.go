@@ -122,6 +122,9 @@ func table() map[string]Right {
 		"Records/PrepareCancellation": by(registrar),
 		"Records/Cancel":              by(registrar),
 
+		"ItemSearch/List":   readers.and(registrant, centre).with(Token | Limited), // a centre forwards for its officers
+		"ItemSearch/Browse": readers.and(registrant, centre).with(Token | Limited),
+
 		"Verifications/Ask":    desks.and(registrant, verifier),
 		"Verifications/List":   desks.and(registrant, verifier).with(Token),
 		"Verifications/Show":   desks.and(registrant, verifier).with(Token),

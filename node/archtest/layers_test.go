@@ -15,7 +15,8 @@ import (
 func nodeLayers() []string {
 	return []string{
 		"incident", "job", "datadir", "call", "inspection", "render", "reserve", "rollback", "keyring", "approval", "ledger",
-		"storage", "payload", "checkpoint", "itemlist", "cluster", "integrity", "offsite", "records", "retrieval", "ingest", "preservation", "recovery",
+		"storage", "payload", "checkpoint", "itemlist", "cluster", "integrity", "offsite", "records", "itemindex", "search",
+		"retrieval", "ingest", "preservation", "recovery",
 		"replica",
 		"fixture", // last, for only tests use it
 	}

@@ -45,6 +45,8 @@ func Pages() []Page {
 		page("GET /records/{number}/certificate", "Records/Certificate", (*c).certificate),
 		page("GET /records/{number}/certificate.txt", "Records/Certificate", (*c).certificateFile),
 
+		page("GET /items", "ItemSearch/List", (*c).searchItems),
+		page("GET /items/browse", "ItemSearch/Browse", (*c).browseItems),
 		page("GET /items/{id}", "Items/Show", (*c).item),
 		page("GET /items/{id}/proof", "Items/Proof", (*c).itemProof),
 		page("GET /items/{id}/proof.txt", "Items/Proof", (*c).itemProofFile),
@@ -96,7 +98,7 @@ func groups() []group {
 	return []group{
 		{"group.today", []string{"due", "calendar", "alarms", "reviews"}},
 		{"group.registration", []string{"hand-in", "inspection", "decision", "submissions", "records"}},
-		{"group.use", []string{"uses", "restore", "verifications"}},
+		{"group.use", []string{"items", "uses", "restore", "verifications"}},
 		{"group.backup", []string{"copies", "network", "drills", "recovery"}},
 		{"group.supervision", []string{"units", "supervision", "assessments", "statistics"}},
 		{"group.system", []string{"audit", "people", "settings"}},

@@ -256,6 +256,12 @@ func shown(action string, reply any) int {
 	switch r := reply.(type) {
 	case *nodepb.ListRecordsReply:
 		return len(r.GetRecords())
+	case *nodepb.ListItemsReply:
+		records := map[string]bool{}
+		for _, hit := range r.GetHits() {
+			records[hit.GetItem().GetRecord()] = true
+		}
+		return len(records)
 	case *nodepb.ListSubmissionsReply:
 		return len(r.GetSubmissions())
 	case *nodepb.Record, *nodepb.Submission, *nodepb.CertificateReply:

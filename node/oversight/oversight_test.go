@@ -125,6 +125,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterOperationServer(server, nodepb.UnimplementedOperationServer{})
 	nodepb.RegisterSupervisionServer(server, nodepb.UnimplementedSupervisionServer{})
 	nodepb.RegisterRollbacksServer(server, nodepb.UnimplementedRollbacksServer{})
+	nodepb.RegisterItemSearchServer(server, nodepb.UnimplementedItemSearchServer{})
 	nodepb.RegisterEnrolmentServer(server, nodepb.UnimplementedEnrolmentServer{})
 	nodepb.RegisterNetworkServer(server, nodepb.UnimplementedNetworkServer{})
 	nodepb.RegisterSubmissionsServer(server, nodepb.UnimplementedSubmissionsServer{})

@@ -92,6 +92,9 @@ func rules() map[string]rule {
 		"/dengbei.node.v1.Records/PrepareCancellation": {kept, "number", Record},
 		"/dengbei.node.v1.Records/Cancel":              {kept, "number", Record},
 
+		"/dengbei.node.v1.ItemSearch/List":   {way: noted, object: "centre"},
+		"/dengbei.node.v1.ItemSearch/Browse": {way: noted, object: "centre"},
+
 		"/dengbei.node.v1.Verifications/Ask":    {way: kept, object: "question.number"},
 		"/dengbei.node.v1.Verifications/List":   {way: noted, object: "number"},
 		"/dengbei.node.v1.Verifications/Show":   {way: noted, object: "id"},

@@ -66,6 +66,7 @@ type Client struct {
 	Operation     nodepb.OperationClient
 	Supervision   nodepb.SupervisionClient
 	Rollbacks     nodepb.RollbacksClient
+	ItemSearch    nodepb.ItemSearchClient
 
 	// Subject is who the caller is, by its credential; without one, only its network and code are known.
 	Subject identity.Subject
@@ -145,6 +146,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Operation:     nodepb.NewOperationClient(conn),
 		Supervision:   nodepb.NewSupervisionClient(conn),
 		Rollbacks:     nodepb.NewRollbacksClient(conn),
+		ItemSearch:    nodepb.NewItemSearchClient(conn),
 		conn:          conn,
 	}, nil
 }

@@ -19,7 +19,7 @@ import (
 // Command returns the command "item".
 func Command(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "item", Short: "find, get and prove single items (件) of records"}
-	cmd.AddCommand(showCommand(a), getCommand(a), proofCommand(a))
+	cmd.AddCommand(listCommand(a), showCommand(a), getCommand(a), proofCommand(a))
 	return cmd
 }
 

@@ -1,0 +1,80 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"dengbei/node/internal/itemindex"
+	"dengbei/node/internal/keyring"
+	"dengbei/registry"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+)
+
+const (
+	listsAtOnce = 64
+	// turn is how long a job works before it looks for newer records again.
+	turn = time.Second
+)
+
+// IndexLists follows the log, deletes some items of destroyed records, and indexes the metadata of some lists. It returns how much it did.
+func (s *Service) IndexLists(ctx context.Context) (done int, err error) {
+	if err := s.cfg.Ledger.AwaitReplay(ctx); errors.Is(err, registry.ErrRebuilding) {
+		return 0, nil // until then the log is shorter than it was, which would empty the index
+	}
+	if err := s.cfg.Index.Follow(ctx); err != nil {
+		return 0, err
+	}
+	purged, errPurge := s.cfg.Index.Purge(ctx)
+	done, err = s.addLists(ctx)
+	if purged {
+		done++
+	}
+	return done, errors.Join(errPurge, err)
+}
+
+func (s *Service) addLists(ctx context.Context) (done int, err error) {
+	began := time.Now()
+	lists, err := s.cfg.Index.Waiting(ctx, began, listsAtOnce)
+	if err != nil || len(lists) == 0 {
+		return 0, err
+	}
+	if recovering, err := s.cfg.Repositories.Recovering(); err != nil || recovering {
+		return 0, err
+	}
+	for ; done < len(lists) && time.Since(began) < turn; done++ {
+		seq := lists[done].Record
+		err := s.addList(ctx, lists[done])
+		if err == nil {
+			delete(s.listFailures, seq)
+			s.lastAdded.Store(time.Now().UnixMilli())
+			continue
+		}
+		if ctx.Err() != nil {
+			return done, ctx.Err()
+		}
+		s.listFailures[seq]++
+		s.cfg.Log.Warn("the items of a record are indexed later", "seq", seq, "err", err)
+		if err := s.cfg.Index.Postpone(ctx, seq, retryAt(s.listFailures[seq])); err != nil {
+			return done, err
+		}
+	}
+	return done, nil
+}
+
+func (s *Service) addList(ctx context.Context, list itemindex.List) error {
+	rec, err := s.cfg.Ledger.State().RecordBySeq(list.Record)
+	if err != nil {
+		return err
+	}
+	// An account that is limited to public records sees no item of another record, whatever the item says of itself.
+	hidden, err := s.cfg.Keys.OpenHidden(rec.GetContent().GetSealed())
+	public := err == nil && hidden.Fields[keyring.SealedLabel] == intake.SecrecyPublic
+	return s.cfg.Index.Add(ctx, list, func(add func(item.ID, *item.Item) error) error {
+		return s.cfg.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+			it.Restricted = it.Restricted || !public
+			return add(id, it)
+		})
+	})
+}

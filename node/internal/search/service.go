@@ -1,0 +1,88 @@
+// Package search fills the item index in the background and answers searches from it. It decides what each caller may find.
+package search
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"dengbei/node/config"
+	"dengbei/node/internal/itemindex"
+	"dengbei/node/internal/itemlist"
+	"dengbei/node/internal/job"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/storage"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+)
+
+// Config is what a [Service] works with.
+type Config struct {
+	Centre       string
+	Log          *slog.Logger
+	Keys         *keyring.Keys
+	Peers        *rpc.Peers
+	Ledger       *ledger.Ledger
+	Repositories *storage.Repositories
+	Lists        *itemlist.Lists
+	Index        *itemindex.Index
+
+	// Text extracts the text of a file.
+	Text func(ctx context.Context, name string, content io.ReaderAt, size int64) (string, error)
+}
+
+// Service indexes and searches the items of a centre. It is safe for concurrent use.
+type Service struct {
+	cfg Config
+
+	listFailures map[uint64]int // by record; only the job for lists uses it
+	lastAdded    atomic.Int64   // when a list was last indexed, in Unix milliseconds
+}
+
+// New returns the service. Nothing is indexed before its jobs are started.
+func New(c Config) *Service { return &Service{cfg: c, listFailures: map[uint64]int{}} }
+
+// IndexOptions lets an index follow a centre's registry.
+func IndexOptions(cfg config.Config, l *ledger.Ledger, damaged func(error)) itemindex.Options {
+	return itemindex.Options{
+		Centre: cfg.Centre, Extraction: fmt.Sprint("OCR ", cfg.Viewer.Tesseract != ""), Damaged: damaged,
+		Log:      func() itemindex.Log { return l.State() },
+		UnitName: func(unit string) string { return unitName(l, unit) },
+	}
+}
+
+func unitName(l *ledger.Ledger, unit string) string {
+	u, _ := l.State().Unit(unit) // a unit that cannot be looked up has no name
+	return u.GetName()
+}
+
+// Jobs returns the background jobs of the service. Text has its own, so that no slow file delays the metadata of a new record.
+func (s *Service) Jobs() []job.Job {
+	retry := job.Backoff{First: time.Second, Max: time.Minute}
+	return []job.Job{
+		{
+			Name: "item-index", Every: 2 * time.Second, Pause: 100 * time.Millisecond, Retry: retry,
+			Changed: func() <-chan struct{} { return s.cfg.Ledger.State().Changed() },
+			Run:     job.Batches(s.IndexLists), Failure: job.Log(slog.LevelError, "items are not indexed"),
+		},
+		{
+			Name: "item-text", Every: 5 * time.Second, Pause: 100 * time.Millisecond, Retry: retry, Changed: s.cfg.Index.Changed,
+			Run: s.textJob, Failure: job.Log(slog.LevelError, "the text of items is not indexed"),
+		},
+	}
+}
+
+// retryAt returns when something that has failed so often is tried again.
+func retryAt(failures int) time.Time {
+	return time.Now().Add(min(time.Second<<min(failures, 10), 10*time.Minute))
+}
+
+// Server answers the calls of the ItemSearch service.
+type Server struct {
+	*Service
+	nodepb.UnimplementedItemSearchServer
+}

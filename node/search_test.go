@@ -1,0 +1,174 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"dengbei/node/identity"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/render"
+	"dengbei/node/internal/search"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry/intake"
+)
+
+// indexed has a service index all that is due.
+func (c *testCentre) indexed(t *testing.T, s *search.Service) {
+	t.Helper()
+	for range 20 {
+		lists, errLists := s.IndexLists(t.Context())
+		texts, errTexts := s.IndexText(t.Context())
+		if err := errors.Join(errLists, errTexts); err != nil {
+			t.Fatal(err)
+		}
+		if lists+texts == 0 {
+			return
+		}
+	}
+	t.Fatal("indexing does not come to an end")
+}
+
+func TestItemSearch(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	contents := []string{"公开的预算", "限制的预算", "秘方的预算"}
+	sub := fixture.Submission(contents...)
+	sub.Records[1].Secrecy = intake.SecrecyRestricted
+	sub.Records[2].Metadata = []intake.Element{{Name: "密级", Value: "商业秘密"}}
+	id := c.receive(t, sub, contents...)
+	c.accept(t, id)
+	c.register(t)
+	c.listItems(t)
+	c.indexed(t, c.search)
+	numbers, server := c.state(t, id).Numbers, search.Server{Service: c.search}
+
+	as := func(code, account string, role identity.Role, limits identity.Limits) context.Context {
+		subject := identity.Subject{Network: "test", Code: code, Serial: 1, Account: account, Roles: []identity.Role{role}}
+		return rpc.WithCaller(t.Context(), identity.Peer{Subject: subject, Verified: true, Limits: limits})
+	}
+	list := func(ctx context.Context, req *nodepb.ListItemsRequest) *nodepb.ListItemsReply {
+		t.Helper()
+		r, err := server.List(ctx, req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return r
+	}
+	unit, other := c.caller(t, "unit", identity.Registrant), c.caller(t, "other", identity.Registrant)
+
+	for name, tt := range map[string]struct {
+		ctx         context.Context
+		items, text uint32
+	}{
+		"the unit":                  {unit, 3, 3},
+		"another unit":              {other, 0, 0},
+		"a custodian":               {c.caller(t, "custodian", identity.Custodian), 3, 2},
+		"a supervisor":              {c.caller(t, "supervisor", identity.Supervisor), 3, 0},
+		"limited to public records": {as("330000", "a", identity.Registrar, identity.Limits{PublicOnly: true}), 1, 1},
+		"limited to the unit":       {as("330000", "a", identity.Registrar, identity.Limits{Units: []string{"330000/unit"}}), 3, 2},
+		"limited to another unit":   {as("330000", "a", identity.Registrar, identity.Limits{Units: []string{"330000/other"}}), 0, 0},
+	} {
+		byName, byText := list(tt.ctx, &nodepb.ListItemsRequest{Text: "正文"}), list(tt.ctx, &nodepb.ListItemsRequest{Text: "预算"})
+		groups, err := server.Browse(tt.ctx, &nodepb.BrowseItemsRequest{})
+		browsed := uint32(0)
+		for _, g := range groups.GetGroups() {
+			browsed += uint32(g.GetItems())
+		}
+		if err != nil || byName.GetCount() != tt.items || browsed != tt.items || byText.GetCount() != tt.text || len(byText.GetHits()) != int(tt.text) {
+			t.Errorf("%s: %d by name, %d browsed, %d by text, %v; want %d, and %d by text", name, byName.GetCount(), browsed, byText.GetCount(), err, tt.items, tt.text)
+		}
+	}
+
+	t.Run("another unit learns nothing", func(t *testing.T) {
+		c.accepted(t, "not indexed yet")
+		c.register(t)
+		nothing := &nodepb.ListItemsReply{Coverage: &nodepb.ItemCoverage{FullText: true}}
+		for _, req := range []*nodepb.ListItemsRequest{
+			{}, {Text: "预算"}, {Unit: "unit"}, {Record: numbers[0]}, {Limits: &nodepb.Limits{Units: []string{"330000/unit"}}},
+		} {
+			if got := list(other, req); !proto.Equal(got, nothing) {
+				t.Errorf("List(%v) = %v; want %v", req, got, nothing)
+			}
+		}
+		c.listItems(t)
+		c.indexed(t, c.search)
+	})
+
+	t.Run("refusals", func(t *testing.T) {
+		for name, tt := range map[string]struct {
+			ctx  context.Context
+			req  *nodepb.ListItemsRequest
+			want error
+		}{
+			"an officer of a lower centre":     {as("330100", "a", identity.Registrar, identity.Limits{}), &nodepb.ListItemsRequest{}, rpc.ErrDenied},
+			"the same, for his neighbour":      {as("330100", "a", identity.Registrar, identity.Limits{}), &nodepb.ListItemsRequest{Centre: "330200"}, rpc.ErrDenied},
+			"the node of a lower centre":       {as("330100", "", identity.Centre, identity.Limits{}), &nodepb.ListItemsRequest{}, rpc.ErrDenied},
+			"this node's own credential":       {as("330000", "", identity.Centre, identity.Limits{}), &nodepb.ListItemsRequest{}, rpc.ErrDenied},
+			"a unit of that name elsewhere":    {as("330100", "unit", identity.Registrant, identity.Limits{}), &nodepb.ListItemsRequest{}, rpc.ErrElsewhere},
+			"a unit, for a lower centre":       {unit, &nodepb.ListItemsRequest{Centre: "330100"}, rpc.ErrDenied},
+			"a date that does not exist":       {unit, &nodepb.ListItemsRequest{DateFrom: "2023-02-30"}, rpc.ErrInvalid},
+			"a retention term that is no term": {unit, &nodepb.ListItemsRequest{Retention: "long"}, rpc.ErrInvalid},
+			"too large a page":                 {unit, &nodepb.ListItemsRequest{Limit: 1001}, rpc.ErrInvalid},
+		} {
+			if _, err := server.List(tt.ctx, tt.req); !errors.Is(err, tt.want) {
+				t.Errorf("%s: %v; want %v", name, err, tt.want)
+			}
+		}
+	})
+
+	t.Run("the same after the index is deleted", func(t *testing.T) {
+		req := &nodepb.ListItemsRequest{Text: "预算", Limit: 2}
+		before := list(unit, req)
+		if err := os.RemoveAll(c.cfg.Path("items")); err != nil {
+			t.Fatal(err)
+		}
+		c.indexed(t, c.search)
+		if after := list(unit, req); !proto.Equal(before, after) || after.GetNext() == "" {
+			t.Errorf("after: %v; before: %v", after, before)
+		}
+	})
+
+	t.Run("a failed extraction holds up nothing", func(t *testing.T) {
+		c.accepted(t, "damaged", "slow", "sound")
+		c.register(t)
+		c.listItems(t)
+		cfg := c.searchConfig()
+		cfg.Text = func(_ context.Context, _ string, content io.ReaderAt, size int64) (string, error) {
+			b, err := io.ReadAll(io.NewSectionReader(content, 0, size))
+			return string(b), errors.Join(err, map[string]error{"damaged": render.ErrDamaged, "slow": render.ErrLimit}[string(b)])
+		}
+		failing := search.New(cfg)
+		c.indexed(t, failing)
+		check := func(pending, without uint64) {
+			t.Helper()
+			r := list(unit, &nodepb.ListItemsRequest{})
+			if got := r.GetCoverage(); r.GetCount() != 7 || got.GetPendingText() != pending || got.GetWithoutText() != without {
+				t.Fatalf("%d items, %v; want 7, %d pending and %d without text", r.GetCount(), got, pending, without)
+			}
+		}
+		check(1, 1)
+		for range 2 { // as if the time to try again had come
+			pending, err := c.itemIndex.Pending(t.Context(), time.Now().Add(time.Hour), 10)
+			if err != nil || len(pending) != 1 {
+				t.Fatalf("pending: %v, %v; want the slow one", pending, err)
+			}
+			pending[0].RetryAt = time.Now()
+			if err := c.itemIndex.PutText(t.Context(), pending); err != nil {
+				t.Fatal(err)
+			}
+			c.indexed(t, failing)
+		}
+		check(0, 2)
+		if hits := list(unit, &nodepb.ListItemsRequest{Text: "sound"}).GetHits(); len(hits) != 1 || !strings.Contains(hits[0].GetHighlights()[0].GetText(), "sound") {
+			t.Errorf("the sound file is found as %v", hits)
+		}
+	})
+}
