@@ -75,7 +75,7 @@ func TestAnOriginalOutlivesItsTermAfterAConversion(t *testing.T) {
 		if _, err := c.outbox.Some(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := c.Node.preservation.Appraised(appraisal.Verdict{Number: records[i].GetNumber()}); !errors.Is(err, want) {
+		if _, err := c.Node.preservation.Appraised(t.Context(), appraisal.Verdict{Number: records[i].GetNumber()}); !errors.Is(err, want) {
 			t.Errorf("converted %d years ago: %v; want %v", 2+2*i, err, want)
 		}
 	}

@@ -41,7 +41,7 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 	for _, more := range []func(now, horizon time.Time) ([]*nodepb.DueItem, error){
 		n.dueReviews, n.records.DueVerifications, n.retrieval.DueUses, n.cluster.DueAgreements, n.offsite.DueCopies, n.offsite.DuePauses, n.offsite.DueCarriers, n.recovery.DueKeys, n.cluster.DuePolicy, n.cluster.DueRemovals,
 		n.offsite.DueProtection, n.preservation.DueDisposals, n.records.DueUnits, deliveries, n.records.DueCases, terms, n.checkpoint.DueTimestamps, inspections, n.offsite.DueShipments, n.records.DueUnitAgreements,
-		n.records.DueMatters,
+		n.records.DueMatters, n.preservation.DueRetention,
 	} {
 		items = append(items, n.orFailure(more(now, horizon))...)
 	}

@@ -155,6 +155,7 @@ var recordRows = []string{
 var inspectRows = []string{
 	"folder: files", "folder: size", "pack: time", "pack: rate", "pack: processor time", "pack: peak memory",
 	"inspect: time", "inspect: rate", "inspect: processor time", "inspect: read from disk", "inspect: peak memory", "inspect again: rate",
+	"catalogue of 60 rows: time", "ten times the rows: time",
 }
 
 func replicationRows(files int) []string {

@@ -49,8 +49,8 @@ func arrows() map[string][]string {
 		"registry/tlog":        {"chunkstore/digest"},
 		"registry/item":        {"registry/tlog"},
 		"registry/certificate": {"registry/item", "registry/restored", "registry/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
-		"registry/appraisal":   {"registry/locale"}, // what people write down, whatever a registry is
-		"registry/annual":      {"registry/typed"},  // a form that people fill in, whatever a registry is
+		"registry/appraisal":   {"registry/typed", "registry/internal/table", "registry/locale"}, // what people write down, whatever a registry is
+		"registry/annual":      {"registry/typed"},                                               // a form that people fill in, whatever a registry is
 		"registry/intake":      {"registry/typed", "registry/internal/durable", "chunkstore/digest", "registry/life"},
 		"registry/delivery":    {"registry/typed", "registry/internal/table", "registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer", "registry/internal/unpack"},
 		"registry/plainxml":    {},
@@ -61,8 +61,8 @@ func arrows() map[string][]string {
 		"registry/drill":       {"chunkstore/digest", "registry/page", "registry/tlog"},
 		"registry/supervision": {"registry/page"},
 		"registry/plan":        {"registry", "registry/page", "registry/registrypb"},
-		"registry/form":        {"registry/locale", "chunkstore/digest", "registry/fournature"}, // prints what an inspection has found
-		"registry/reading":     {"registry/delivery", "registry/fournature", "registry/intake"}, // brings the two together
+		"registry/form":        {"registry/locale", "chunkstore/digest", "registry/fournature"},                   // prints what an inspection has found
+		"registry/reading":     {"registry/typed", "registry/delivery", "registry/fournature", "registry/intake"}, // brings the two together
 		"registry/catalogue":   {"chunkstore/digest", "registry", "registry/internal/pagesum", "registry/registrypb", "registry/tlog"},
 
 		"registry/restored":            {}, // names that a restore writes and the verifier reads
@@ -110,14 +110,14 @@ func arrows() map[string][]string {
 		"node/consensus/logstore": {"node/durable"},
 
 		"node/alarm":    {"node/durable", "registry/page"},
-		"node/config":   {"node/alarm", "registry/locale", "registry/page"}, // rules name their words
+		"node/config":   {"registry/typed", "node/alarm", "registry/locale", "registry/page"}, // rules name their words
 		"node/notify":   {"node/alarm", "node/config", "node/durable", "node/identity", "registry/page"},
 		"node/metrics":  {"node/access", "node/alarm", "node/nodepb", "node/rpc", "node/version"},
 		"node/doctor":   {"node/alarm", "node/config", "node/identity", "node/nodepb", "node/rpc", "node/space", "node/version", "registry"},
 		"node/tracing":  {"node/config", "node/version"},
 		"node/space":    {},
 		"node/version":  {},
-		"node/sheet":    {"node/nodepb", "node/rpc", "registry", "registry/delivery"},
+		"node/sheet":    {"registry/typed", "node/nodepb", "node/rpc", "registry", "registry/delivery"},
 		"node/coverage": {"node/nodepb"},
 		"node/handover": {
 			"chunkstore/digest", "node/nodepb", "registry", "registry/certificate", "registry/form", "registry/fournature", "registry/transfer",
@@ -143,7 +143,7 @@ func arrows() map[string][]string {
 		"cmd/dengbei/agent":    {"node/durable", "registry/intake"},                                  // it hands in through an interface
 		"cmd/dengbei/repo":     {"node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."}, // works without any node
 		// The office's side: no node, no network.
-		"cmd/dengbei/packing": {"registry/locale", "chunkstore/digest", "node/durable", "registry/delivery", "registry/form", "registry/fournature", "registry/intake", "registry/reading", "registry/transfer"},
+		"cmd/dengbei/packing": {"registry/typed", "registry/locale", "chunkstore/digest", "node/durable", "registry/delivery", "registry/form", "registry/fournature", "registry/intake", "registry/reading", "registry/transfer"},
 		"cmd/dengbei/clerk":   {"registry/locale", "cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/form"},
 		"cmd/dengbei-pack":    {"cmd/dengbei/clerk", "cmd/dengbei/term"},
 

@@ -9,6 +9,10 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/simplifiedchinese"
+	"golang.org/x/text/encoding/unicode"
 )
 
 func write(t *testing.T, text string) string {
@@ -34,6 +38,19 @@ func TestLoadFillsDefaults(t *testing.T) {
 	}
 	if c, err = Load(write(t, "data_dir: data\ncentre: \"330102\"\nreserve_bytes: 0\n")); err != nil || c.ReserveBytes != 0 {
 		t.Errorf("Load of an explicit 0 = %+v, %v; want nothing reserved", c, err)
+	}
+}
+
+func TestLoadReadsWhatAChineseKeyboardTypes(t *testing.T) {
+	typed := "data_dir：d\r\ncentre：“330102”\r\npeer：\r\n　listen：127.0.0.1：7400\r\nfailure_domain: {site：机房，power: 甲}\r\n"
+	for _, e := range []encoding.Encoding{unicode.UTF8BOM, simplifiedchinese.GBK, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)} {
+		text, err := e.NewEncoder().String(typed)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if c, err := Load(write(t, text)); err != nil || c.Centre != "330102" || c.Peer.Listen != "127.0.0.1:7400" || c.Domain.Site != "机房" || c.Changed() {
+			t.Errorf("Load in %v = %+v, %v", e, c, err)
+		}
 	}
 }
 

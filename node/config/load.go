@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+
+	"dengbei/registry/typed"
 )
 
 // keyError is about one key, such as "links.0.hours". It matches [ErrInvalid].
@@ -69,7 +71,11 @@ func Load(path string) (c Config, err error) {
 
 // parse reads on behind a line "---": nothing in the file is passed over.
 func (c *Config) parse() error {
-	for documents := yaml.NewDecoder(strings.NewReader(c.text)); ; {
+	text, ok := typed.YAML([]byte(c.text))
+	if !ok {
+		return invalid("", "no text in UTF-8, UTF-16 or GBK: save it as UTF-8")
+	}
+	for documents := yaml.NewDecoder(strings.NewReader(text)); ; {
 		var doc yaml.Node
 		if err := documents.Decode(&doc); errors.Is(err, io.EOF) {
 			return nil

@@ -69,6 +69,21 @@ func (p submissionPage) Unsettled() []fournature.ItemResult {
 	})
 }
 
+// CatalogueNotes say how the catalogues of the submission were read.
+func (p submissionPage) CatalogueNotes() (notes []fournature.Finding) {
+	if p.Report == nil {
+		return nil
+	}
+	for _, item := range p.Report.Items {
+		for _, f := range item.Findings {
+			if item.ID == "1-12" && f.Result == fournature.Pass {
+				notes = append(notes, f)
+			}
+		}
+	}
+	return notes
+}
+
 func (c *console) submission(v *visit) error {
 	id := v.part("id")
 	s, err := c.Submissions.Show(v.ctx, &nodepb.ShowSubmissionRequest{Id: id, Packages: v.live == nil})

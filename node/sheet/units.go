@@ -14,6 +14,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/delivery"
+	"dengbei/registry/typed"
 )
 
 // MaxUnitsBytes bounds a file for [ImportUnits].
@@ -35,22 +36,28 @@ type Imported struct {
 	Why     string `json:"why,omitempty"`
 }
 
-// ImportUnits enters the units that the first sheet of an XLSX or CSV file lists into the register of a centre, row by row. It changes none that is
+// ImportUnits enters the units that the first sheet with their headings in a table lists into the register of a centre, row by row. It changes none that is
 // there, so the same file can be given again once its refused rows are mended. With an error it returns what was done until then.
 func ImportUnits(ctx context.Context, c nodepb.RegistrantsClient, centre, name string, content []byte, dry bool) (all []Imported, _ error) {
 	if len(content) > MaxUnitsBytes {
 		return nil, fmt.Errorf("%q has more than %d bytes: %w", name, MaxUnitsBytes, rpc.ErrInvalid)
 	}
-	rows, err := delivery.Rows(ctx, name, content)
+	sheets, err := delivery.Sheets(ctx, content)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", err, rpc.ErrInvalid)
+		return nil, fmt.Errorf("%q: %w: save it as .xlsx or .csv: %w", name, err, rpc.ErrInvalid)
 	}
-	head := slices.IndexFunc(rows, func(row []string) bool { return column(row, 0) >= 0 && column(row, 1) >= 0 })
+	var rows [][]string
+	head := -1
+	for i := 0; i < len(sheets) && head < 0; i++ {
+		if rows = sheets[i].Rows; !sheets[i].Hidden {
+			head = slices.IndexFunc(rows, func(row []string) bool { return column(row, 0) >= 0 && column(row, 1) >= 0 })
+		}
+	}
 	if head < 0 || len(rows)-head-1 > maxUnits {
 		return nil, fmt.Errorf("%q: want the headings %q, and at most %d rows below: %w", name, UnitColumns(), maxUnits, rpc.ErrInvalid)
 	}
 	for i, row := range rows {
-		if i <= head || strings.TrimSpace(strings.Join(row, "")) == "" {
+		if i <= head || strings.TrimSpace(strings.Join(row, "")) == "" || slices.Equal(row, rows[head]) {
 			continue
 		}
 		req := unitOf(centre, rows[head], row)
@@ -70,20 +77,24 @@ func ImportUnits(ctx context.Context, c nodepb.RegistrantsClient, centre, name s
 // column returns where one of [UnitColumns] stands in a row of headings, or -1.
 func column(headings []string, which int) int {
 	both := fmt.Sprint(UnitColumns()[which])
-	return slices.IndexFunc(headings, func(h string) bool { return slices.Contains(append(strings.Fields(both), both), strings.TrimSpace(h)) })
+	var names []string
+	for _, name := range append(strings.Fields(both), both) {
+		names = append(names, typed.Heading(name))
+	}
+	return slices.IndexFunc(headings, func(h string) bool { return slices.Contains(names, typed.Heading(h)) })
 }
 
 func unitOf(centre string, headings, row []string) *nodepb.ChangeUnitRequest {
 	cell := func(which int) string {
-		if i := column(headings, which); i >= 0 && i < len(row) {
+		if i := column(headings, which); i >= 0 && i < len(row) && !typed.IsPlaceholder(row[i]) {
 			return strings.ToValidUTF8(strings.TrimSpace(row[i]), "?")
 		}
 		return ""
 	}
 	scopes := map[string]string{"": "gov-unit", "进馆单位": "gov-unit", "民生": "livelihood", "重大项目": "major-project", "自愿": "voluntary", "自愿申请": "voluntary"}
 	return &nodepb.ChangeUnitRequest{
-		Id: centre + "/" + strings.TrimPrefix(cell(0), centre+"/"), Change: registry.UnitEntered, Name: new(cell(1)), Fonds: new(cell(2)),
-		CreditCode: new(cell(3)), Scope: new(cmp.Or(scopes[cell(4)], cell(4))), Contact: new(cell(5)),
+		Id: centre + "/" + strings.TrimPrefix(typed.Narrow(cell(0)), centre+"/"), Change: registry.UnitEntered, Name: new(cell(1)), Fonds: new(typed.Code(cell(2))),
+		CreditCode: new(typed.Code(cell(3))), Scope: new(cmp.Or(scopes[cell(4)], cell(4))), Contact: new(cell(5)),
 	}
 }
 

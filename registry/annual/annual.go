@@ -11,9 +11,9 @@ import (
 	"math"
 	"strconv"
 	"strings"
-	"time"
 	"unicode"
-	"unicode/utf8"
+
+	"dengbei/registry/typed"
 )
 
 // ErrForm is returned for a text that is no form, or not filled in as it should be. The message names the line and what to write there.
@@ -52,6 +52,9 @@ type line struct {
 
 func count(what func(*Form) *uint64) (func(*Form, string) error, func(*Form) string) {
 	read := func(f *Form, s string) error {
+		if n, ok := typed.ParseCount(s); ok {
+			s = strconv.Itoa(n)
+		}
 		n, err := strconv.ParseUint(s, 10, 53)
 		*what(f) = n
 		return err
@@ -75,11 +78,11 @@ func lines() []line {
 	fact := func(name, hint string, optional bool, read func(*Form, string) error, write func(*Form) string) line {
 		return line{name, hint, optional, read, write}
 	}
-	year := func(f *Form, s string) (err error) {
-		if f.Year, err = strconv.Atoi(s); err == nil && (f.Year < 1949 || f.Year > 9999) {
-			err = strconv.ErrRange
+	year := func(f *Form, s string) error {
+		if f.Year, _ = typed.ParseYear(s); f.Year < 1949 {
+			return strconv.ErrRange
 		}
-		return err
+		return nil
 	}
 	fonds, fondsText := text(func(f *Form) *string { return &f.Fonds })
 	volumes, volumesText := count(func(f *Form) *uint64 { return &f.Volumes })
@@ -100,7 +103,14 @@ func lines() []line {
 }
 
 func readGigabytes(f *Form, s string) error {
-	whole, thousandths, _ := strings.Cut(s, ".")
+	s = strings.TrimSuffix(strings.TrimSuffix(strings.ToUpper(typed.Compact(s)), "GB"), "G")
+	whole, thousandths, _ := strings.Cut(strings.ReplaceAll(s, "。", "."), ".")
+	if n, ok := typed.ParseCount(whole); ok && !strings.HasPrefix(whole, "0,") && (thousandths != "" || !strings.Contains(whole, ",")) { // 12,345 alone may be 12.345
+		whole = strconv.Itoa(n)
+	}
+	if whole+thousandths == "" {
+		return errors.New("no number")
+	}
 	if len(thousandths) > 3 {
 		return errors.New("more than three decimals")
 	}
@@ -114,7 +124,8 @@ func writeGigabytes(f *Form) string {
 }
 
 func readRoom(f *Form, s string) error {
-	if f.DigitalRoom = s == "是"; !f.DigitalRoom && s != "否" {
+	var ok bool
+	if f.DigitalRoom, ok = typed.ParseYesNo(s); !ok {
 		return errors.New("neither 是 nor 否")
 	}
 	return nil
@@ -128,9 +139,14 @@ func writeRoom(f *Form) string {
 }
 
 func readDay(f *Form, s string) error {
-	f.ScopeTable = s
-	_, err := time.Parse(time.DateOnly, s)
-	return err
+	if typed.IsPlaceholder(s) {
+		return nil
+	}
+	day, _ := typed.ParseDate(s)
+	if f.ScopeTable = day.String(); day.Day == 0 {
+		return errors.New("no day")
+	}
+	return nil
 }
 
 const head = "登记表"
@@ -159,33 +175,35 @@ func (f *Form) Encode() []byte {
 	return []byte(b.String())
 }
 
-// Parse reads a form as people save it: with a byte order mark or not, any line ends, full-width colons too. Empty lines and those that
+// Parse reads a form as people save it: in UTF-8, UTF-16 or GBK, with any line ends, full-width signs and units. Empty lines and those that
 // begin with # are skipped. Anything else that is not a fact of the form is an error that matches [ErrForm].
 func Parse(b []byte) (*Form, error) {
 	if len(b) > MaxBytes {
 		return nil, fmt.Errorf("%w: %d bytes, at most %d: move the rest into an attachment", ErrForm, len(b), MaxBytes)
 	}
-	if !utf8.Valid(b) {
-		return nil, fmt.Errorf("%w: not in UTF-8: save it in that encoding", ErrForm)
+	text, ok := typed.Decode(b)
+	if !ok {
+		return nil, fmt.Errorf("%w: no text in UTF-8, UTF-16 or GBK: save it as UTF-8", ErrForm)
 	}
 	f, seen := &Form{}, map[string]bool{}
 	facts := map[string]line{}
 	for _, l := range lines() {
 		facts[l.name] = l
 	}
-	for i, row := range strings.Split(lineEnds.Replace(strings.TrimPrefix(string(b), "\ufeff")), "\n") {
+	for i, row := range typed.Lines(string(text)) {
 		row = strings.TrimSpace(row)
-		if row == "" || strings.HasPrefix(row, "#") {
+		if row == "" || strings.HasPrefix(typed.Narrow(row), "#") {
 			continue
 		}
-		name, value, ok := cutAtColon(row)
+		name, value, ok := typed.CutLabel(row)
+		name = typed.Compact(name)
 		fact, known := facts[name]
 		switch {
 		case !ok || !known && name != head:
 			return nil, fmt.Errorf("%w: line %d, %.60q: is none of the form's: take the blank form of this version", ErrForm, i+1, row)
 		case seen[name]:
 			return nil, fmt.Errorf("%w: line %d: %s occurs twice", ErrForm, i+1, name)
-		case name == head && value != version:
+		case name == head && typed.Narrow(value) != version:
 			return nil, fmt.Errorf("%w: version %.40q: this centre reads %s, take its blank form", ErrForm, value, version)
 		}
 		if seen[name] = true; name == head || value == "" && fact.optional {
@@ -207,18 +225,6 @@ func Parse(b []byte) (*Form, error) {
 		return nil, fmt.Errorf("%w: %d electronic items of %d in all: correct one of the numbers", ErrForm, f.Electronic, f.Items)
 	}
 	return f, nil
-}
-
-var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
-
-// cutAtColon cuts at the first colon of either width.
-func cutAtColon(row string) (name, value string, ok bool) {
-	at := strings.IndexAny(row, ":：")
-	if at < 0 {
-		return "", "", false
-	}
-	_, width := utf8.DecodeRuneInString(row[at:])
-	return strings.TrimSpace(row[:at]), strings.TrimSpace(row[at+width:]), true
 }
 
 // Totals adds up what the units of an area report.

@@ -6,6 +6,9 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"golang.org/x/text/encoding/simplifiedchinese"
+	"golang.org/x/text/encoding/unicode"
 )
 
 const filled = `登记表: dengbei-annual/1
@@ -23,6 +26,8 @@ const filled = `登记表: dengbei-annual/1
 func TestParse(t *testing.T) {
 	want := &Form{Year: 2026, Fonds: "J001", Volumes: 120, Items: 4500, Electronic: 3000, Megabytes: 12345, DigitalRoom: true, ScopeTable: "2024-05-10", Remarks: "另附整改情况"}
 	edit := func(old, new string) string { return strings.Replace(filled, old, new, 1) }
+	gbk, _ := simplifiedchinese.GBK.NewEncoder().String(filled)
+	utf16, _ := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(filled)
 	for _, tt := range []struct {
 		name, give string
 		refusal    string // part of it; empty = it is a form that says want
@@ -43,7 +48,11 @@ func TestParse(t *testing.T) {
 		{"a day that is none", edit("2024-05-10", "2024-02-30"), "day of approval"},
 		{"a year that is none", edit("2026", "26"), "line 2, 年度"},
 		{"more electronic items than items", edit("3000", "5000"), "correct one of the numbers"},
-		{"another encoding", "\xc4\xea\xb6\xc8: 2026", "UTF-8"},
+		{"in GBK", gbk, ""},
+		{"in UTF-16", utf16, ""},
+		{"as people type", strings.NewReplacer("2026", "２０２６年", "120", "120卷", "4500", "4,500", "12.345", "12.345 GB", "2024-05-10", "2024年5月10日").Replace(filled), ""},
+		{"a comma that may be a decimal one", edit("12.345", "12,345"), "三位小数"},
+		{"no text", "\xff\xff\xc4: 2026", "UTF-8"},
 		{"a novel", filled + strings.Repeat("#\n", MaxBytes), "attachment"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

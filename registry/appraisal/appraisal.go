@@ -5,16 +5,19 @@
 package appraisal
 
 import (
-	"encoding/csv"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"dengbei/registry/internal/table"
+	"dengbei/registry/typed"
 )
 
 const format = "dengbei/appraisal/v1"
@@ -137,7 +140,7 @@ func Header() []string {
 	return []string{"登记号 number", "结论 verdict", "理由 reason", "单位 unit", "题名 title", "形成年度 formed", "保管期限 retention", "到期 until"}
 }
 
-// ReadList reads a list that officers have filled in, as CSV: registration number, verdict and perhaps a reason. A verdict is 销毁 or destroy,
+// ReadList reads a list that officers have filled in, as CSV or a workbook: registration number, verdict and perhaps a reason. A verdict is 销毁 or destroy,
 // 永久 or permanent, or so many years from the given one on (10 or 10年). Other columns are for people.
 func ReadList(from io.Reader, year int) (records []Verdict, err error) {
 	text, err := io.ReadAll(io.LimitReader(from, maxListBytes+1))
@@ -147,38 +150,51 @@ func ReadList(from io.Reader, year int) (records []Verdict, err error) {
 	if len(text) > maxListBytes {
 		return nil, fmt.Errorf("list of more than %d bytes: %w", maxListBytes, ErrReport)
 	}
-	rows := csv.NewReader(strings.NewReader(strings.TrimPrefix(string(text), "\ufeff")))
-	rows.FieldsPerRecord, rows.TrimLeadingSpace = -1, true
-	for line := 1; ; line++ {
-		row, err := rows.Read()
-		if errors.Is(err, io.EOF) {
-			return records, nil
-		}
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", ErrReport, err)
-		}
-		row = append(row, "", "")
-		number := strings.TrimSpace(row[0])
-		if number == "" || line == 1 && !unicode.IsDigit([]rune(number)[0]) {
+	if len(text) == 0 {
+		return nil, nil
+	}
+	budget := table.Budget(table.MaxMemory)
+	sheets, err := table.Read(context.Background(), text, &budget)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrReport, err)
+	}
+	visible := slices.IndexFunc(sheets, func(s table.Sheet) bool { return !s.Hidden })
+	if visible < 0 {
+		return nil, nil
+	}
+	for _, row := range sheets[visible].Rows {
+		row = append(row, "", "", "")
+		v := Verdict{Number: typed.Code(row[0]), Reason: strings.TrimSpace(row[2])}
+		if v.Number == "" {
 			continue
 		}
-		v := Verdict{Number: number, Reason: strings.TrimSpace(row[2])}
-		if v.KeepUntil, err = readVerdict(strings.TrimSpace(row[1]), year); err != nil {
-			return nil, fmt.Errorf("record %.80s: %w", number, err)
+		v.KeepUntil, err = readVerdict(typed.Compact(row[1]), year)
+		switch {
+		case err == nil:
+			records = append(records, v)
+		case len(records) > 0 || registrationNumber.MatchString(v.Number) || unicode.IsDigit([]rune(v.Number)[0]) && row[1] != "":
+			return nil, fmt.Errorf("record %.80s: %w", v.Number, err)
 		}
-		records = append(records, v)
 	}
+	return records, nil
 }
+
+// registrationNumber tells the first record from the titles and headings above it.
+var registrationNumber = regexp.MustCompile(`^[0-9]{6}-`)
 
 func readVerdict(s string, year int) (int, error) {
 	switch strings.ToLower(s) {
 	case "销毁", "destroy":
 		return Destroy, nil
-	case "永久", "permanent":
+	case "permanent":
 		return Permanent, nil
 	}
-	years, err := strconv.Atoi(strings.TrimSpace(strings.TrimSuffix(s, "年")))
-	if err != nil || years < 1 || years > 1000 {
+	term, _ := typed.ParseTerm(s)
+	if term == typed.Permanent && !strings.EqualFold(s, "Y") { // which may mean yes
+		return Permanent, nil
+	}
+	years := int(term)
+	if years < 1 {
 		return 0, fmt.Errorf("verdict %.40q: want 销毁 (destroy), 永久 (permanent), or for how many years it is kept from now on: %w", s, ErrReport)
 	}
 	return year + years, nil

@@ -57,6 +57,10 @@ func TestReadList(t *testing.T) {
 			t.Errorf("row %d: %v; want %v", i, got[i], want[i])
 		}
 	}
+	saved := "\xbc\xf8\xb6\xa8\r\nnumber;verdict\r\n330100-2026-000001-2;\xcf\xfa\xbb\xd9\r\n330100-2026-000002-1;\xca\xae\xc4\xea\r\n" // 鉴定, 销毁 and 十年 in GBK
+	if got, err := ReadList(strings.NewReader(saved), 2026); err != nil || len(got) != 2 || got[0].KeepUntil != Destroy || got[1] != want[1] {
+		t.Errorf("ReadList of what Excel saves = %v, %v", got, err)
+	}
 	for _, empty := range []string{"330100-2026-000001-2,", "330100-2026-000001-2,maybe", "330100-2026-000001-2"} {
 		if _, err := ReadList(strings.NewReader(empty), 2026); !errors.Is(err, ErrReport) || !strings.Contains(err.Error(), "330100-2026-000001-2") {
 			t.Errorf("ReadList(%q) = %v; want the record without a verdict named", empty, err)

@@ -45,14 +45,15 @@ const maxUnnamedTables = 200
 
 // catalogue is a file that is, or may be, a catalogue of the delivery.
 type catalogue struct {
-	file    int
-	path    string
-	naming  naming
-	depth   int   // folders between it and the top
-	problem error // why it cannot be read
-	sheets  []*catalogueSheet
-	others  []Sheet // without their rows: not read as a catalogue
-	rows    []*row
+	file     int
+	path     string
+	naming   naming
+	depth    int   // folders between it and the top
+	misnamed bool  // an older workbook or a text under the name of XLSX
+	problem  error // why it cannot be read
+	sheets   []*catalogueSheet
+	others   []Sheet // without their rows: not read as a catalogue
+	rows     []*row
 }
 
 type catalogueSheet struct {
@@ -206,6 +207,7 @@ func (r *reading) openCatalogue(c *catalogue, budget *table.Budget) error {
 		c.problem = err
 		return nil
 	}
+	c.misnamed = strings.EqualFold(path.Ext(c.path), ".xlsx") && table.Sniff(content) != table.Zip
 	layouts, best := make([]table.Layout, len(sheets)), 0
 	rank := func(i int) int {
 		switch l := layouts[i]; {

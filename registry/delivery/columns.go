@@ -35,7 +35,7 @@ func ParseColumns(b []byte) (m map[string]string, wrongLine int, ok bool) {
 		}
 		column, name, ok := strings.Cut(line, "=")
 		if !ok {
-			column, name, ok = label(line)
+			column, name, ok = typed.CutLabel(line)
 		}
 		if column, name = typed.Compact(column), strings.TrimRight(typed.Compact(name), ";,。"); !ok || column == "" || name == "" {
 			return nil, n + 1, false

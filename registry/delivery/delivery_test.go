@@ -58,8 +58,8 @@ func read(t *testing.T, files map[string]string, opt Options) *Delivery {
 // checkTexts wants that every fault says something in both languages, with all its parameters filled in.
 func checkTexts(t *testing.T, d *Delivery) {
 	t.Helper()
-	for i := range d.Faults {
-		f := &d.Faults[i]
+	for _, fault := range slices.Concat(d.Faults, d.Notes) {
+		f := &fault
 		for _, lang := range []string{LangZh, LangEn} {
 			if text := f.Text(lang); text == "" || f.Rule == "" || regexp.MustCompile(`\{[a-z]+\}`).MatchString(text) {
 				t.Errorf("fault %+v in %s = %q", *f, lang, text)

@@ -98,6 +98,7 @@ var rules = map[string]rule{
 	"table_missing":       {"1-12", ""},
 	"table_headings":      {"1-12", "DA/T 22 5.5.2"},
 	"table_file_unlisted": {"2-11", ""},
+	"table_misnamed":      {"3-1", ""},
 	"table_two":           {"1-12", ""},
 	"table_read":          {"1-12", ""},
 	"sheet_hidden":        {"1-12", ""},

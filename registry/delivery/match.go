@@ -42,13 +42,14 @@ func (r *reading) match(all []*catalogue) []bool {
 		m.byName(row)
 	}
 	code := func(r *row) string { return r.Value(table.Code) }
-	m.byKey(m.rows, code, true)
+	m.byPages(true)
+	m.byCode(m.rows, code)
+	m.byPages(false)
 	for _, row := range m.rows {
 		row.certain = len(row.files) > 0
 	}
-	m.byPages()
 	m.byNumber(all)
-	m.byKey(volumes, code, true) // covers and lists of contents
+	m.byCode(volumes, code) // covers and lists of contents
 	for _, row := range m.rows {
 		slices.Sort(row.files)
 		row.files = slices.Compact(row.files)
@@ -111,7 +112,7 @@ func (m *matcher) byNumber(all []*catalogue) {
 				within(table.VolumeCode), within(elementVolume), within("盒号"), within(table.Retention), within(table.Year), element(table.Number),
 				element(table.Title), element(table.ItemNumber), lastOfCode, withoutCode(element(table.Sequence)),
 			} {
-				if len(rows) == 0 || m.byKeyIn(folder, rows, key, false) {
+				if len(rows) == 0 || m.byKey(folder, rows, key, false) {
 					break
 				}
 			}
@@ -210,12 +211,12 @@ func (t *keyTree) longest(path []string, pages bool) (r *row, length int) {
 	return r, length
 }
 
-func (m *matcher) byKey(rows []*row, key func(*row) string, isCode bool) {
-	m.byKeyIn("", rows, key, isCode)
+func (m *matcher) byCode(rows []*row, code func(*row) string) {
+	m.byKey("", rows, code, true)
 }
 
-// byKeyIn gives each file below a folder that has no row yet to the row with the longest key in its path, and reports whether there was one.
-func (m *matcher) byKeyIn(folder string, rows []*row, key func(*row) string, isCode bool) (found bool) {
+// byKey gives each file below a folder that has no row yet to the row with the longest key in its path, and reports whether there was one.
+func (m *matcher) byKey(folder string, rows []*row, key func(*row) string, isCode bool) (found bool) {
 	exact, loose := newKeyTree(), newKeyTree()
 	for _, r := range rows {
 		if w := wordsOf(key(r)); len(w.exact) > 0 {
@@ -274,52 +275,3 @@ func withoutExtension(name string) string {
 	return name
 }
 
-// byPages serves volumes that were scanned page by page into one folder: an item has the pages from its 页号 up to that of the next.
-func (m *matcher) byPages() {
-	type pages struct {
-		first, last int
-		row         *row
-	}
-	byVolume := map[string][]pages{}
-	var volumes []*row // one for each, which collects its files
-	volumeOf := map[*row]string{}
-	for _, r := range m.rows {
-		w, code := wordsOf(r.Value("页号")), typed.CodeKey(r.Value(table.Code))
-		volume := cmp.Or(typed.CodeKey(r.Value(table.VolumeCode)), code[:max(strings.LastIndexByte(code, '-'), 0)])
-		if len(r.files) > 0 || len(w.loose) == 0 || volume == "" {
-			continue
-		}
-		p := pages{row: r}
-		if p.first, _ = typed.ParseCount(w.loose[0]); len(w.loose) > 1 {
-			p.last, _ = typed.ParseCount(w.loose[1])
-		} else if n, _ := typed.ParseCount(r.Value("页数")); n > 0 {
-			p.last = p.first + n - 1
-		}
-		if byVolume[volume] == nil {
-			v := &row{catalogue: r.catalogue}
-			volumes, volumeOf[v] = append(volumes, v), volume
-		}
-		byVolume[volume] = append(byVolume[volume], p)
-	}
-	m.byKey(volumes, func(v *row) string { return volumeOf[v] }, true)
-	for _, v := range volumes {
-		items := byVolume[volumeOf[v]]
-		slices.SortStableFunc(items, func(a, b pages) int { return a.first - b.first })
-		for _, i := range v.files {
-			m.listed[i] = false
-			w := wordsOf(withoutExtension(m.name(i)))
-			if len(w.loose) == 0 || !isImage(m.name(i)) {
-				continue
-			}
-			page, ok := typed.ParseCount(w.loose[len(w.loose)-1])
-			at, _ := slices.BinarySearchFunc(items, page+1, func(p pages, page int) int { return p.first - page })
-			if ok && at > 0 && (items[at-1].last == 0 || page <= items[at-1].last) {
-				m.take(items[at-1].row, i)
-			}
-		}
-	}
-}
-
-func isImage(name string) bool {
-	return slices.Contains([]string{".jpg", ".jpeg", ".tif", ".tiff", ".jp2", ".png", ".bmp"}, strings.ToLower(path.Ext(name)))
-}

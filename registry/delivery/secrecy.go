@@ -14,6 +14,7 @@ import (
 	"dengbei/registry/internal/table"
 	"dengbei/registry/internal/unpack"
 	"dengbei/registry/transfer"
+	"dengbei/registry/typed"
 )
 
 // Classified returns a fault for each file in t that says of something that it is classified. It reads what describes in any form, in whatever
@@ -147,7 +148,7 @@ func (r *reading) levels(i int, see func(name, value string)) (bool, error) {
 		b, _, err := r.whole(i, maxExplanationBytes)
 		text, _ := Text(b)
 		for line := range strings.FieldsFuncSeq(text, func(c rune) bool { return c == '\r' || c == '\n' }) {
-			if name, value, ok := label(line); ok {
+			if name, value, ok := typed.CutLabel(line); ok {
 				see(name, value)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"dengbei/registry/intake"
+	"dengbei/registry/typed"
 )
 
 // Descriptor reads what a person writes of a stream, which says nothing of itself: the name of an element, a colon and its value on each line.
@@ -19,7 +20,7 @@ func Descriptor(b []byte) (elements []intake.Element, wrongLine int, ok bool) {
 		if strings.TrimSpace(line) == "" {
 			continue
 		}
-		name, value, ok := label(line)
+		name, value, ok := typed.CutLabel(line)
 		if !ok || name == "" {
 			return nil, n + 1, false
 		}

@@ -27,6 +27,9 @@ func (r *reading) examine(c *catalogue) {
 		r.fail("table_headings", c.path)
 		return
 	}
+	if c.misnamed {
+		r.warn("table_misnamed", c.path)
+	}
 	for _, s := range c.others {
 		switch {
 		case s.Hidden:

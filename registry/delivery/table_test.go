@@ -182,6 +182,9 @@ func TestColumnsOfAUnit(t *testing.T) {
 	if _, line, ok := ParseColumns([]byte("a=b\nc\n")); ok || line != 2 {
 		t.Errorf("a line without = : %v, line %d", ok, line)
 	}
+	if m, _, ok := ParseColumns([]byte("＃ 注\r材料＝标题\r")); !ok || table.Names(m).Element("材料*") != "题名" {
+		t.Errorf("full-width signs and a usual heading: %v, %v", m, ok)
+	}
 	files := map[string]string{"清单.csv": "编号,事由\nA-1,一件\n", "A-1/x.pdf": "x"}
 	if d := read(t, files, Options{Form: FormTable}); codes(d) != "table_headings! table_file_unlisted" {
 		t.Errorf("without the mapping: %s", codes(d))

@@ -5,8 +5,6 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"strings"
-	"unicode/utf8"
 
 	"dengbei/registry/typed"
 )
@@ -53,14 +51,4 @@ func eachLine(r io.Reader, f func(n int, line string) error) error {
 		return errLongLine
 	}
 	return s.Err()
-}
-
-// label splits "name: value" at the first colon, which may be a Chinese one.
-func label(line string) (name, value string, ok bool) {
-	i := strings.IndexAny(line, ":：")
-	if i < 0 {
-		return "", "", false
-	}
-	_, n := utf8.DecodeRuneInString(line[i:])
-	return strings.TrimSpace(line[:i]), strings.TrimSpace(line[i+n:]), true
 }

@@ -63,7 +63,7 @@ func (r *reading) explanation() ([]intake.Element, error) {
 	}
 	var stated []intake.Element
 	for line := range strings.FieldsFuncSeq(text, func(c rune) bool { return c == '\r' || c == '\n' }) {
-		name, v, ok := label(line)
+		name, v, ok := typed.CutLabel(line)
 		if !ok || name == "" {
 			continue // free text is allowed between the lines
 		}

@@ -1,16 +1,17 @@
 package fournature
 
 import (
-	"bytes"
 	"embed"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"go.yaml.in/yaml/v3"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/registry/typed"
 )
 
 // ErrScheme is returned for bytes that are no scheme.
@@ -71,7 +72,11 @@ func parseYAML(b []byte, v any) error {
 	if len(b) > maxSchemeBytes {
 		return fmt.Errorf("%d bytes, at most %d", len(b), maxSchemeBytes)
 	}
-	dec := yaml.NewDecoder(bytes.NewReader(b))
+	text, ok := typed.YAML(b)
+	if !ok {
+		return errors.New("no text in UTF-8, UTF-16 or GBK: save it as UTF-8")
+	}
+	dec := yaml.NewDecoder(strings.NewReader(text))
 	dec.KnownFields(true)
 	if err := dec.Decode(v); err != nil {
 		return err

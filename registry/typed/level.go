@@ -57,11 +57,14 @@ func ParseLevel(s string) Level {
 	if strings.Contains(s, "商业秘密") || strings.Contains(s, "商业机密") || strings.Contains(s, "商业绝密") || strings.Contains(s, "商密") {
 		return TradeSecret
 	}
+	if s == "密" {
+		return Secret
+	}
 	for _, suffix := range []string{"级", "文件", "资料", "事项", "信息"} {
 		s = strings.TrimSuffix(s, suffix)
 	}
 	switch s {
-	case "涉密", "密", "密件", "保密":
+	case "涉密", "密件", "保密":
 		return Secret
 	case "GK", "公开", "主动公开", "非密", "非涉密", "不涉密", "未涉密", "无密", "不保密", "非保密", "非秘密", "否", "普通", "一般", "平件", "PUBLIC":
 		return Public

@@ -143,3 +143,13 @@ func IsPlaceholder(s string) bool {
 	}
 	return strings.Trim(s, `/\-—–―─_`) == ""
 }
+
+// CutLabel splits "name: value" at the first colon of either width.
+func CutLabel(line string) (name, value string, ok bool) {
+	i := strings.IndexAny(line, ":：")
+	if i < 0 {
+		return "", "", false
+	}
+	_, n := utf8.DecodeRuneInString(line[i:])
+	return strings.TrimSpace(line[:i]), strings.TrimSpace(line[i+n:]), true
+}

@@ -47,6 +47,9 @@ func findings(r *fournature.Report, p *plan) []Advice {
 	for i := range r.Items {
 		item := &r.Items[i]
 		for _, f := range item.Findings {
+			if item.ID == "1-12" && f.Result == fournature.Pass { // how the catalogue was read
+				continue
+			}
 			path, ours := p.origin[f.Path], false
 			if path == "" && f.Path != "" {
 				path, ours = f.Path, true

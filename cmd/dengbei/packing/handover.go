@@ -1,6 +1,7 @@
 package packing
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strconv"
@@ -25,9 +26,12 @@ func (o *Order) handover(p *plan, r *fournature.Report) *form.Handover {
 		Sender: form.Party{Unit: s.Unit, Preparer: s.Preparer, Reviewer: s.Reviewer, Checks: form.ChecksOf(r)},
 	}
 	h.Volumes, _ = strconv.Atoi(s.Volumes) // digits, or nothing
+	h.Volumes = cmp.Or(h.Volumes, p.volumes)
 	var all int64
+	for i := range p.payload {
+		h.Bytes += p.payload[i].SizeBytes
+	}
 	for _, i := range p.items {
-		h.Bytes += i.bytes
 		if len(h.Contents) == maxContents {
 			h.Omitted++
 			continue
@@ -48,8 +52,7 @@ const maxFormats = 5
 // recognise notes the formats of the items by the names that people know, of files whose content the inspection has recognised.
 func (p *plan) recognise(r *fournature.Report) {
 	for _, f := range r.Files {
-		name, _, _ := p.split(p.origin[f.Path])
-		n, ok := p.find(name)
+		n, _, ok := p.itemOf(p.origin[f.Path])
 		format := strings.ToUpper(strings.TrimPrefix(path.Ext(f.Path), "."))
 		if !ok || f.ID == "" || format == "" {
 			continue

@@ -201,7 +201,16 @@ func (o *Order) pack(ctx context.Context, w *workshop) (*Result, error) {
 		err = o.fits(listed)
 	}
 	if err == nil {
-		p = o.plan(listed)
+		var advice []Advice
+		if p, advice, err = o.planByCatalogue(ctx, listed); len(advice) > 0 && advice[0].Stops {
+			return &Result{Advice: advice}, nil
+		}
+		left = append(advice, left...)
+	}
+	if err == nil {
+		if p == nil {
+			p = o.plan(listed)
+		}
 		err = o.copy(ctx, w, p)
 	}
 	if errors.Is(err, intake.ErrRule) {

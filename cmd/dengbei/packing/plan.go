@@ -7,15 +7,18 @@ import (
 	"strings"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/registry/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/transfer"
 )
 
-// plan is a package to be made of a folder: each file or folder directly in it is one item (件). In a tree those with one archival code are one, such as
-// a document in two formats.
+// plan is a package to be made of a folder: each row of its catalogue is one item (件). Without a catalogue each file or folder directly in it
+// is one; in a tree those with one archival code are one, such as a document in two formats.
 type plan struct {
 	order   *Order
-	items   []item            // by name
+	items   []item            // by name, or in the order of the catalogue
+	listed  map[string]placed // by path in the folder; nil without a catalogue
+	volumes int               // that the catalogue describes
 	payload []intake.File     // with the paths that they have in the folder, in their order
 	files   []intake.File     // of the package, with the paths that they have there, in their order; what describes it among them
 	origin  map[string]string // path in the package → path in the folder
@@ -29,6 +32,8 @@ type item struct {
 	files   int
 	bytes   int64
 	formats []string
+	fields  delivery.Fields  // of its row in the catalogue
+	others  []intake.Element // of that row, which its metadata repeat
 }
 
 // plan lays out what was listed, which is in path order.
@@ -67,15 +72,27 @@ func (p *plan) find(name string) (int, bool) {
 	return slices.BinarySearchFunc(p.items, name, func(i item, name string) int { return strings.Compare(i.name, name) })
 }
 
+// itemOf returns the item that a file of the folder belongs to, and the file's path in it.
+func (p *plan) itemOf(file string) (n int, rest string, ok bool) {
+	if p.listed != nil {
+		at, ok := p.listed[file]
+		return at.item, at.rest, ok
+	}
+	name, _, rest := p.split(file)
+	n, ok = p.find(name)
+	return n, rest, ok
+}
+
 // place returns where a file of the folder goes; false if nobody has planned for it.
 func (p *plan) place(file string) (string, bool) {
-	name, _, rest := p.split(file)
-	n, ok := p.find(name)
+	n, rest, ok := p.itemOf(file)
 	switch {
-	case !ok:
+	case !ok && p.listed == nil:
 		return "", false
 	case p.order.Layout == Bag:
 		return "data/" + file, true
+	case !ok: // the catalogue, and what it does not list
+		return path.Join(transfer.OtherFolder, file), true
 	}
 	return path.Join(p.folder(&p.items[n]), rest), true
 }

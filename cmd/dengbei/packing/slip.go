@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -12,6 +13,7 @@ import (
 	"dengbei/registry/delivery"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
+	"dengbei/registry/typed"
 )
 
 // MaxSlipBytes bounds a slip.
@@ -108,7 +110,7 @@ func (e *SlipError) Is(target error) bool { return target == ErrSlip }
 func (s *Slip) Check(l Layout) error {
 	for _, f := range Fields() {
 		v := f.value(s)
-		*v = strings.TrimSpace(*v)
+		*v = spelled(f.Key, strings.TrimSpace(*v))
 		fail := func(code string) error { return &SlipError{Field: &f, Code: code, Given: *v} }
 		switch {
 		case *v == "" && (f.Key == "unit" || f.Tree && l == Tree):
@@ -125,6 +127,37 @@ func (s *Slip) Check(l Layout) error {
 		}
 	}
 	return nil
+}
+
+// spelled returns a value in the spelling of the slip if it is understood as catalogues are, and else as it is.
+func spelled(key, v string) string {
+	switch key {
+	case "fonds":
+		return typed.Code(v)
+	case "category":
+		return typed.CodeKey(v)
+	case "year":
+		if year, ok := typed.ParseYear(v); ok {
+			return strconv.Itoa(year)
+		}
+	case "volumes":
+		if n, ok := typed.ParseCount(v); ok {
+			return strconv.Itoa(n)
+		}
+	case "retention":
+		if term, _ := typed.ParseTerm(v); term > 0 || term == typed.Permanent {
+			return term.String()
+		}
+	case "secrecy":
+		if level := typed.ParseLevel(v); level == typed.Public && v != "" {
+			return "公开"
+		} else if level == typed.Restricted {
+			return "限制"
+		}
+	case "opening":
+		return typed.Compact(v)
+	}
+	return v
 }
 
 // BlankSlip returns the slip to fill in, with hints, as [ParseSlip] reads it.
@@ -148,17 +181,16 @@ func ParseSlip(b []byte) (*Slip, error) {
 		return nil, &SlipError{Code: "encoding"}
 	}
 	s, seen, fields := &Slip{}, map[string]bool{}, Fields()
-	for i, row := range strings.Split(lineEnds.Replace(text), "\n") {
+	for i, row := range typed.Lines(text) {
 		row = strings.TrimSpace(row)
-		if row == "" || row == "---" || strings.HasPrefix(row, "#") {
+		if row == "" || row == "---" || strings.HasPrefix(typed.Narrow(row), "#") {
 			continue
 		}
-		at := strings.IndexAny(row, ":：")
-		if at < 0 {
+		name, value, ok := typed.CutLabel(row)
+		if !ok {
 			return nil, &SlipError{Line: i + 1, Code: "line", Given: row}
 		}
-		_, width := utf8.DecodeRuneInString(row[at:])
-		name, value := unquote(row[:at]), unquote(row[at+width:])
+		name, value = typed.Heading(name), unquote(value)
 		n := slices.IndexFunc(fields, func(f Field) bool { return f.Name == name || strings.EqualFold(f.Key, name) })
 		if n < 0 {
 			return nil, &SlipError{Line: i + 1, Code: "line", Given: row}
@@ -172,9 +204,7 @@ func ParseSlip(b []byte) (*Slip, error) {
 	return s, nil
 }
 
-var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
-
-// unquote takes off what YAML may have around a name or a value.
+// unquote takes off what YAML may have around a value.
 func unquote(s string) string {
 	s = strings.TrimSpace(s)
 	if len(s) >= 2 && (s[0] == '"' || s[0] == '\'') && s[len(s)-1] == s[0] {

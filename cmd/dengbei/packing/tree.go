@@ -13,7 +13,7 @@ import (
 	"dengbei/registry/transfer"
 )
 
-// class returns the 类别号 that all items of a tree have: category, year and retention, as DA/T 13-2022 writes them.
+// class returns the 类别号 of items: category, year and retention, as DA/T 13-2022 writes them.
 func (s *Slip) class() string {
 	category, term := s.Category, "Y"
 	if category == "" {
@@ -21,6 +21,8 @@ func (s *Slip) class() string {
 	}
 	if years, ok := strings.CutSuffix(s.Retention, "年"); ok {
 		term = "D" + years
+	} else if s.Retention != "永久" {
+		term = s.Retention
 	}
 	return category + "·" + s.Year + "·" + term
 }
@@ -32,19 +34,18 @@ func (p *plan) isCode(title string) bool {
 
 // number gives every item its archival code: the one that it is named by, or the next free number.
 func (p *plan) number() {
-	prefix := p.order.Slip.Fonds + "-" + p.order.Slip.class() + "-"
 	taken := map[string]bool{}
 	for i := range p.items {
-		if p.isCode(p.items[i].title) {
+		if p.listed == nil && p.isCode(p.items[i].title) {
 			p.items[i].code = p.items[i].title
-			taken[p.items[i].title] = true
 		}
+		taken[p.items[i].code] = true
 	}
 	n := 0
 	for i := range p.items {
 		for p.items[i].code == "" {
 			n++
-			if code := fmt.Sprintf("%s%04d", prefix, n); !taken[code] {
+			if code := fmt.Sprintf("%s-%s-%04d", p.order.Slip.Fonds, p.slipOf(&p.items[i]).class(), n); !taken[code] {
 				p.items[i].code = code
 			}
 		}
@@ -53,7 +54,7 @@ func (p *plan) number() {
 
 // folder returns where the files of an item lie in a tree.
 func (p *plan) folder(i *item) string {
-	return path.Join(p.order.Slip.Fonds, p.order.Slip.class(), i.code)
+	return path.Join(p.order.Slip.Fonds, p.slipOf(i).class(), i.code)
 }
 
 // maxAttributes is of how many files an item's metadata name each: readers bound what they take.
@@ -90,25 +91,26 @@ func (p *plan) treeDocuments() []intake.TagFile {
 
 // known is what catalogue and metadata both say of an item.
 func (p *plan) known(i *item) []intake.Element {
-	slip := &p.order.Slip
+	slip, f := p.slipOf(i), &i.fields
 	return []intake.Element{
-		{Name: "档号", Value: i.code}, {Name: "题名", Value: i.title}, {Name: "责任者", Value: slip.Unit}, {Name: "保管期限", Value: slip.Retention}, {Name: "密级", Value: slip.Secrecy},
+		{Name: "档号", Value: i.code}, {Name: "题名", Value: i.title}, {Name: "责任者", Value: cmp.Or(f.Author, slip.Unit)}, {Name: "文件编号", Value: f.Number},
+		{Name: "日期", Value: f.Date.String()}, {Name: "保管期限", Value: slip.Retention}, {Name: "密级", Value: slip.Secrecy},
 	}
 }
 
 // itemDocuments are the metadata of the items, in their order.
 func (p *plan) itemDocuments() []intake.TagFile {
-	slip, metadata := &p.order.Slip, make([]document, len(p.items))
+	metadata := make([]document, len(p.items))
 	for n := range metadata {
-		m := &metadata[n]
+		m, slip := &metadata[n], p.slipOf(&p.items[n])
 		m.begin(transfer.MetadataElement)
 		m.add(intake.Element{Name: "立档单位名称", Value: slip.Unit}, intake.Element{Name: "全宗号", Value: slip.Fonds}, intake.Element{Name: "年度", Value: slip.Year})
 		m.add(p.known(&p.items[n])...)
+		m.add(p.items[n].others...)
 		m.add(intake.Element{Name: "开放利用意见", Value: slip.Opening})
 	}
 	for _, f := range p.payload {
-		name, _, rest := p.split(f.Path)
-		if n, _ := p.find(name); p.items[n].files <= maxAttributes {
+		if n, rest, ok := p.itemOf(f.Path); ok && p.items[n].files <= maxAttributes {
 			metadata[n].begin("电子属性")
 			metadata[n].add(intake.Element{Name: "计算机文件名", Value: rest}, intake.Element{Name: "计算机文件大小", Value: strconv.FormatInt(f.SizeBytes, 10)})
 			metadata[n].end("电子属性")

@@ -1,13 +1,16 @@
 // Command inspect shows what packing and inspecting a delivery costs: time, processor time and memory.
 //
-//	go run ./deploy/bench/inspect [--quick] [--json] [--files N] [--size MB] [--dengbei PROGRAM] [--dir DIRECTORY]
+//	go run ./deploy/bench/inspect [--quick] [--json] [--files N] [--size MB] [--rows N] [--dengbei PROGRAM] [--dir DIRECTORY]
 //
 // It makes a folder as offices have them, of 100,000 files and 5 GB: XML, text, OFD, JPEG and PDF, most of them small. `dengbei pack` makes a package of it, and
 // `dengbei inspect` inspects that, without a scanner: once from the disk, and again with what the system's cache has kept. Rates are of the files' size;
 // a MB is a million bytes. The program fails if a step needs more than 400 MB of memory.
+//
+// It then inspects a folder with a catalogue of 100,000 rows and one with a tenth of them, and fails if the first takes more than 12 times as long.
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -28,6 +31,7 @@ type flags struct {
 	report.Flags
 	ours, dir string
 	files     int
+	rows int
 	mb        int64
 }
 
@@ -36,6 +40,7 @@ func main() {
 	f.Flags.Register(flag.CommandLine)
 	flag.IntVar(&f.files, "files", 0, "how `many` files; by default 100,000, with --quick 2,000")
 	flag.Int64Var(&f.mb, "size", 0, "`MB` of all files together; by default 5000, with --quick 100")
+	flag.IntVar(&f.rows, "rows", 0, "`rows` of the larger catalogue; by default as many as files")
 	flag.StringVar(&f.ours, "dengbei", "", "our `program`; by default it is built from this tree")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for the folder and its package; by default a temporary one")
 	process.Main("inspect", func(ctx context.Context) error {
@@ -108,5 +113,9 @@ func run(ctx context.Context, f *flags) (err error) {
 			over = errors.Join(over, fmt.Errorf("%s: %.0f MB of memory, more than %d", step.name, peak, limitMB))
 		}
 	}
-	return errors.Join(r.Print(os.Stdout, f.JSON), over)
+	slow, err := measureCatalogues(ctx, r, program, dir, max(cmp.Or(f.rows, f.files), 10), f.Quick)
+	if err != nil {
+		return err
+	}
+	return errors.Join(r.Print(os.Stdout, f.JSON), over, slow)
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"path"
 	"strconv"
@@ -26,6 +27,7 @@ import (
 	"dengbei/node/internal/storage"
 	"dengbei/registry"
 	"dengbei/registry/intake"
+	"dengbei/registry/reading"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )
@@ -95,7 +97,7 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 		return nil, err
 	}
 	for i := range a.Sub.Records {
-		n, bag, err := d.prepareRecord(a, i, own.Class, name, recipients)
+		n, bag, err := d.prepareRecord(ctx, a, i, own.Class, name, recipients)
 		if err != nil {
 			return nil, fmt.Errorf("record %d: %w", i, err)
 		}
@@ -127,7 +129,7 @@ func (d *Pipeline) writeBag(a *Accepted, ordinal int, receivedAt time.Time, repo
 	})
 }
 
-func (d *Pipeline) prepareRecord(a *Accepted, ordinal int, class, registrantName string, recipients []age.Recipient) (*registrypb.NewRecord, intake.BagDigests, error) {
+func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, class, registrantName string, recipients []age.Recipient) (*registrypb.NewRecord, intake.BagDigests, error) {
 	rec := &a.Sub.Records[ordinal]
 	openSeed, hiddenSeed := make([]byte, tlog.SeedSize), make([]byte, tlog.SeedSize)
 	rand.Read(openSeed)
@@ -152,7 +154,13 @@ func (d *Pipeline) prepareRecord(a *Accepted, ordinal int, class, registrantName
 		tlog.FieldMetadata.String():       description.Hex(),
 		keyring.HiddenBatch:               a.Sub.Batch,
 	}}
-	hidden.SealTerms(rec)
+	terms := rec.Terms()
+	if rec.Form != "" {
+		if terms, err = reading.Terms(ctx, rec, func(path string) (io.ReadCloser, error) { return d.quarantine.Open(a.ID, ordinal, path) }); err != nil {
+			return nil, bag, fmt.Errorf("retention of its items: %w", err)
+		}
+	}
+	hidden.SealTerms(rec, terms)
 	if rec.Report != 0 {
 		form, err := d.form(a.ID, rec.Report)
 		if err != nil {
@@ -256,7 +264,11 @@ func fitting(sub *intake.Submission, registrantName string, recipients []age.Rec
 		for _, name := range []string{keyring.SealedFormed, keyring.SealedRetention, keyring.SealedDigitised, keyring.SealedPackage, keyring.SealedConverts} {
 			delete(hidden.Fields, name)
 		}
-		hidden.SealTerms(rec)
+		terms := rec.Terms()
+		if rec.Form != "" { // its items have not been read: the longest that they can give
+			terms.Formed, terms.Retention = 9999, 999
+		}
+		hidden.SealTerms(rec, terms)
 		plain, err := hidden.Encode()
 		if err != nil {
 			return 0, err

@@ -231,15 +231,16 @@ const SealedPerson = "person"
 const (
 	SealedFormed    = "formed"
 	SealedRetention = "retention"
+	SealedByItem    = "by_item" // says that the two above were computed from the record's items
 	SealedDigitised = "digitised"
 	SealedConverts  = "converts" // number of the record whose content it has in other formats
 	SealedPackage   = "package"  // the form in which the record was handed in; none for a plain folder
 )
 
 // SealTerms adds what the catalogue computes deadlines from to what is sealed with a record.
-func (h Hidden) SealTerms(rec *intake.Record) {
+func (h Hidden) SealTerms(rec *intake.Record, t intake.Terms) {
 	h.Fields[SealedLabel] = rec.Label()
-	t := rec.Terms()
+	h.Fields[SealedByItem] = "1"
 	if t.Formed != 0 {
 		h.Fields[SealedFormed] = strconv.Itoa(t.Formed)
 	}

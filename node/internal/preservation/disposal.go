@@ -42,17 +42,15 @@ const (
 )
 
 // termOf returns when the retention term of a record ends: zero if it never does, and known is false if nobody has said which it has.
-func (s *Service) termOf(rec *registrypb.Record) (until time.Time, known bool, err error) {
+func (s *Service) termOf(ctx context.Context, rec *registrypb.Record) (until time.Time, known bool, err error) {
 	if until := rec.GetKeepUntilMillis(); until == registry.KeptForEver {
 		return time.Time{}, true, nil
 	} else if until != 0 {
 		return time.UnixMilli(until), true, nil
 	}
-	hidden, err := s.keys.OpenHidden(rec.GetContent().GetSealed())
-	if err != nil {
-		return time.Time{}, false, fmt.Errorf("record %s: %w", rec.GetNumber(), err)
-	}
-	switch t := hidden.Terms(); {
+	switch t, err := s.TermsOf(ctx, rec); {
+	case err != nil:
+		return time.Time{}, false, err
 	case t.Retention < 0:
 		return time.Time{}, true, nil
 	case t.Retention == 0 || t.Formed == 0:
@@ -91,7 +89,7 @@ func (s DisposalsServer) Due(ctx context.Context, req *nodepb.DueRecordsRequest)
 			}
 			reply.NextBeforeSeq = row.Seq
 			scanned++
-			x, err := s.dueRecord(row.Seq, horizon)
+			x, err := s.dueRecord(ctx, row.Seq, horizon)
 			if err != nil {
 				return nil, err
 			}
@@ -108,12 +106,15 @@ func (s DisposalsServer) Due(ctx context.Context, req *nodepb.DueRecordsRequest)
 }
 
 // dueRecord returns a record whose term ends before the horizon, nil if it is none.
-func (s *Service) dueRecord(seq uint64, horizon time.Time) (*nodepb.DueRecord, error) {
+func (s *Service) dueRecord(ctx context.Context, seq uint64, horizon time.Time) (*nodepb.DueRecord, error) {
 	rec, err := s.ledger.State().RecordBySeq(seq)
 	if err != nil || storage.NotDestroyed(rec) != nil {
 		return nil, err
 	}
-	until, known, err := s.termOf(rec)
+	until, known, err := s.termOf(ctx, rec)
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
 	if err != nil {
 		s.log.Warn("nobody knows here when the retention term of a record ends", "number", rec.GetNumber(), "err", err)
 		return nil, nil
@@ -126,7 +127,10 @@ func (s *Service) dueRecord(seq uint64, horizon time.Time) (*nodepb.DueRecord, e
 		return nil, err
 	}
 	title, _, _ := hidden.Title()
-	t := hidden.Terms()
+	t, err := s.TermsOf(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
 	return &nodepb.DueRecord{Number: rec.GetNumber(), Registrant: rec.GetRegistrant(), Title: title, Formed: uint32(t.Formed),
 		RetentionYears: int32(t.Retention),
 		UntilMillis:    until.UnixMilli(), State: records.PhaseName(registry.StateOf(rec)), Held: registry.Held(rec)}, nil
@@ -161,7 +165,7 @@ func (s DisposalsServer) Appraise(ctx context.Context, req *nodepb.AppraiseReque
 	a := &registrypb.Appraisal{Id: make([]byte, tlog.SeedSize), Authority: s.cfg.Centre, WaitMillis: s.cfg.DisposalWait.Milliseconds()}
 	rand.Read(a.Id)
 	for _, v := range report.Records {
-		x, err := s.Appraised(v)
+		x, err := s.Appraised(ctx, v)
 		if err != nil {
 			return nil, err
 		}
@@ -184,7 +188,7 @@ func (s DisposalsServer) Appraise(ctx context.Context, req *nodepb.AppraiseReque
 }
 
 // Appraised holds a verdict to the record. Nothing is put on a list before its term has ended, whatever a group says.
-func (s *Service) Appraised(v appraisal.Verdict) (*registrypb.Appraised, error) {
+func (s *Service) Appraised(ctx context.Context, v appraisal.Verdict) (*registrypb.Appraised, error) {
 	rec, err := s.ledger.State().RecordByNumber(v.Number)
 	if errors.Is(err, registry.ErrNotFound) || err == nil && rec.GetAuthority() != s.cfg.Centre {
 		return nil, fmt.Errorf("record %s is none of authority %s: %w", v.Number, s.cfg.Centre, registry.ErrUnknownRecord)
@@ -197,10 +201,10 @@ func (s *Service) Appraised(v appraisal.Verdict) (*registrypb.Appraised, error) 
 	case appraisal.Permanent:
 		x.KeepUntilMillis = registry.KeptForEver
 	case appraisal.Destroy:
-		err = s.mayGo(rec)
+		err = s.mayGo(ctx, rec)
 	default:
 		until := registry.EndOfYear(v.KeepUntil)
-		x.KeepUntilMillis, err = until.UnixMilli(), s.mayEnd(rec, until)
+		x.KeepUntilMillis, err = until.UnixMilli(), s.mayEnd(ctx, rec, until)
 	}
 	if err != nil {
 		return nil, err
@@ -209,8 +213,8 @@ func (s *Service) Appraised(v appraisal.Verdict) (*registrypb.Appraised, error) 
 }
 
 // mayGo returns why a record has to stay. It is asked again before the order: a term may have been given, or a conversion made, since the appraisal.
-func (s *Service) mayGo(rec *registrypb.Record) error {
-	switch until, known, err := s.termOf(rec); {
+func (s *Service) mayGo(ctx context.Context, rec *registrypb.Record) error {
+	switch until, known, err := s.termOf(ctx, rec); {
 	case err != nil:
 		return err
 	case !known:
@@ -225,20 +229,20 @@ func (s *Service) mayGo(rec *registrypb.Record) error {
 }
 
 // mayEnd returns why a record cannot get a term that ends then: a shorter one would be a way around [Service.mayGo].
-func (s *Service) mayEnd(rec *registrypb.Record, end time.Time) error {
+func (s *Service) mayEnd(ctx context.Context, rec *registrypb.Record, end time.Time) error {
 	if !end.After(time.Now()) {
 		return fmt.Errorf("record %s is to be kept until %d, which is over: %w", rec.GetNumber(), end.Year(), rpc.ErrInvalid)
 	}
-	until, known, err := s.termOf(rec)
+	until, known, err := s.termOf(ctx, rec)
 	if err != nil {
 		return err
 	}
 	if !known { // the look-back period is a floor for it too
-		hidden, err := s.keys.OpenHidden(rec.GetContent().GetSealed())
+		t, err := s.TermsOf(ctx, rec)
 		if err != nil {
-			return fmt.Errorf("record %s: %w", rec.GetNumber(), err)
+			return err
 		}
-		until = s.records.Deadlines().Retention(cmp.Or(hidden.Terms().Formed, registry.Year(rec.GetRegisteredAtMillis())), 0)
+		until = s.records.Deadlines().Retention(cmp.Or(t.Formed, registry.Year(rec.GetRegisteredAtMillis())), 0)
 	}
 	switch {
 	case until.IsZero():
@@ -388,7 +392,7 @@ func (s DisposalsServer) Release(ctx context.Context, req *nodepb.ReleaseDisposa
 		case registry.Held(rec):
 			held++
 		default:
-			if err := s.mayGo(rec); err != nil {
+			if err := s.mayGo(ctx, rec); err != nil {
 				return nil, fmt.Errorf("appraisal %.12s does not hold any more; stop it, and appraise the other records again: %w", req.GetId(), err)
 			}
 			x.Records = append(x.Records, rec)

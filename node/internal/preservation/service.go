@@ -51,6 +51,8 @@ type Service struct {
 	offsite   *offsite.Service
 	records   *records.Service
 
+	derived derivedTerms
+
 	disposing sync.Mutex // held while the content of records is taken out of this centre's repositories
 }
 
@@ -64,7 +66,7 @@ func New(c Config) *Service {
 }
 
 // Jobs returns the background jobs of the service.
-func (s *Service) Jobs() []job.Job { return []job.Job{s.reinspectJob()} }
+func (s *Service) Jobs() []job.Job { return []job.Job{s.reinspectJob(), s.termsJob()} }
 
 // InspectionServer answers the call of the Records service that inspects a stored record.
 type InspectionServer struct{ *Service }

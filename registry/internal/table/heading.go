@@ -2,7 +2,6 @@ package table
 
 import (
 	_ "embed"
-	"regexp"
 	"strings"
 	"sync"
 	"unicode"
@@ -52,32 +51,15 @@ var usual = sync.OnceValue(func() synonyms {
 			if part, ok := strings.CutPrefix(h, "~"); ok {
 				s.parts = append(s.parts, [2]string{part, element})
 			} else {
-				s.byKey[Key(h)] = meaning{element, h[0] == '?'}
+				s.byKey[typed.Heading(h)] = meaning{element, h[0] == '?'}
 			}
 		}
 	}
 	return s
 })
 
-var (
-	headingHint  = regexp.MustCompile(`[(\[【〔<][^)\]】〕>]*[)\]】〕>]?|必填项?|选填项?|(?i:y{4}[-/.ymd]*$)`)
-	headingSigns = regexp.MustCompile(`^[0-9]+[.、]|[^\pL\pN]+`)
-)
-
 // maxHeadingBytes is more than a heading with its hint takes.
 const maxHeadingBytes = 200
-
-// Key is a heading as headings are compared: narrow and in lower case, without blanks, signs and hints in brackets.
-func Key(heading string) string {
-	s := strings.ToLower(typed.Compact(heading))
-	if !strings.ContainsFunc(s, func(c rune) bool { return !unicode.IsLetter(c) || c == '填' || c == 'y' }) {
-		return s
-	}
-	if key := headingSigns.ReplaceAllString(headingHint.ReplaceAllString(s, ""), ""); key != "" {
-		return key
-	}
-	return headingSigns.ReplaceAllString(s, "") // all of it stands in brackets
-}
 
 // Names says which elements a unit's own headings stand for, by heading without blanks. Nil knows the usual headings only.
 type Names map[string]string
@@ -93,10 +75,10 @@ func (n Names) meaning(heading string) meaning {
 	if m, ok := byKey[heading]; ok && len(n) == 0 {
 		return m
 	}
-	key := Key(heading)
+	key := typed.Heading(heading)
 	for _, own := range []string{strings.Join(strings.Fields(heading), ""), typed.Compact(heading), key} {
 		if element, ok := n[own]; ok {
-			if m, ok := byKey[Key(element)]; ok {
+			if m, ok := byKey[typed.Heading(element)]; ok {
 				element = m.element
 			}
 			return meaning{element: element}
@@ -107,14 +89,14 @@ func (n Names) meaning(heading string) meaning {
 	}
 	// A hint or a translation on a line of its own, or behind a slash.
 	if first, _, ok := strings.Cut(strings.ReplaceAll(strings.TrimSpace(heading), "/", "\n"), "\n"); ok {
-		return byKey[Key(first)]
+		return byKey[typed.Heading(first)]
 	}
 	return byKey[strings.TrimRight(key, "abcdefghijklmnopqrstuvwxyz")]
 }
 
 // Resembles returns the element that an unknown heading may stand for, or "".
 func Resembles(heading string) string {
-	key := Key(heading)
+	key := typed.Heading(heading)
 	for _, p := range usual().parts {
 		if strings.Contains(key, p[0]) {
 			return p[1]

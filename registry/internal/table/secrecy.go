@@ -44,7 +44,7 @@ func (s *Sheet) Secrecy(names Names) (result Secrecy, row int) {
 				continue
 			}
 			c, under := headed[column]
-			if under && (c.describes || !choices[column]) {
+			if under && cell != c.heading && (c.describes || !choices[column]) {
 				if level, _ := typed.LevelOf(c.heading, cell); level.Classified() && !offersLevels(cell) {
 					return Classified, at
 				}

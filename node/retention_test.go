@@ -1,0 +1,69 @@
+package node
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/identity"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/preservation"
+	"dengbei/node/nodepb"
+	"dengbei/registry/catalogue"
+	"dengbei/registry/intake"
+)
+
+func TestRetentionComesFromTheItems(t *testing.T) {
+	c := newTestCentre(t)
+	contents := []string{"档号,题名,日期,保管期限\nA,甲,2005.3.5,十年\nB,乙,20040412,10\n", "甲", "乙"}
+	paths := []string{"0目录.csv", "A.txt", "B.txt"}
+	sub := fixture.Submission("")
+	sub.Records[0].Form, sub.Records[0].Files = "table", nil
+	for i, text := range contents {
+		sub.Records[0].Files = append(sub.Records[0].Files,
+			intake.File{Path: paths[i], SizeBytes: int64(len(text)), SHA256: digest.Of([]byte(text)), SM3: digest.OfSM3([]byte(text))})
+	}
+	id, signature := c.sign(t, sub)
+	in, err := c.quarantine.Receive(sub, signature, time.Now())
+	for i := 0; i < len(paths) && err == nil; i++ {
+		err = in.Put(t.Context(), 0, paths[i], strings.NewReader(contents[i]))
+	}
+	if err == nil {
+		err = in.Commit(t.Context())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.accept(t, id)
+	c.register(t)
+	if err := c.records.AwaitCatalogue(t.Context(), c.ledger.State().Size()); err != nil {
+		t.Fatal(err)
+	}
+	due, err := preservation.DisposalsServer{Service: c.Node.preservation}.Due(c.caller(t, "registrar", identity.Registrar), &nodepb.DueRecordsRequest{})
+	if all := due.GetRecords(); err != nil || len(all) != 1 || all[0].GetFormed() != 2005 || all[0].GetRetentionYears() != 10 {
+		t.Fatalf("Due = %v, %v; want the record, with ten years from 2005", due, err)
+	}
+
+	// The release before sealed no terms with such a record.
+	old := proto.CloneOf(c.recordsOf(t, id)[0])
+	hidden, err := c.keys.OpenHidden(old.GetContent().GetSealed())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{keyring.SealedFormed, keyring.SealedRetention, keyring.SealedByItem} {
+		delete(hidden.Fields, name)
+	}
+	if old.Content.Sealed, err = c.keys.SealHidden(c.ledger.State(), hidden); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := c.Node.preservation.TermsOf(t.Context(), old); err != nil || got != (catalogue.Terms{Formed: 2005, Retention: 10}) {
+		t.Errorf("terms of an older record = %+v, %v; want ten years from 2005", got, err)
+	}
+	if items, err := c.Node.preservation.DueRetention(time.Now(), time.Now()); err != nil || len(items) != 1 || items[0].GetCount() != 1 {
+		t.Errorf("DueRetention = %v, %v; want a reminder of the older record", items, err)
+	}
+}

@@ -1,0 +1,80 @@
+package delivery
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"dengbei/registry/internal/table"
+	"dengbei/registry/typed"
+)
+
+// pageRange is the pages of an item in its volume. last is 0 if it reaches to the next item.
+type pageRange struct {
+	first, last int
+	row         *row
+}
+
+// byPages serves volumes that were scanned page by page: an item has the pages from its 页号 up to that of the next. The name of a page looks like
+// the code of an item, so with onlyPlain a volume is left alone unless it has more pages than items.
+func (m *matcher) byPages(onlyPlain bool) {
+	byVolume := map[string][]pageRange{}
+	var volumes []*row // one for each, which collects its files
+	volumeOf := map[*row]string{}
+	for _, r := range m.rows {
+		pages := wordsOf(r.Value("页号")).loose
+		if len(r.files) > 0 || len(pages) == 0 {
+			continue
+		}
+		code := typed.CodeKey(r.Value(table.Code))
+		volume := cmp.Or(typed.CodeKey(r.Value(table.VolumeCode)), code[:max(strings.LastIndexByte(code, '-'), 0)])
+		p := pageRange{row: r}
+		if p.first, _ = typed.ParseCount(pages[0]); len(pages) > 1 {
+			p.last, _ = typed.ParseCount(pages[1])
+		} else if n, _ := typed.ParseCount(r.Value("页数")); n > 0 {
+			p.last = p.first + n - 1
+		}
+		if byVolume[volume] == nil {
+			v := &row{catalogue: r.catalogue}
+			volumes, volumeOf[v] = append(volumes, v), volume
+		}
+		byVolume[volume] = append(byVolume[volume], p)
+	}
+	m.byCode(volumes, func(v *row) string { return volumeOf[v] })
+	for _, v := range volumes {
+		items, pages := byVolume[volumeOf[v]], map[int]int{} // page by file
+		numbers := map[int]bool{}
+		for _, i := range v.files {
+			m.listed[i] = false
+			if page, ok := pageOf(m.files[i].Path, volumeOf[v]); ok {
+				pages[i], numbers[page] = page, true
+			}
+		}
+		slices.SortStableFunc(items, func(a, b pageRange) int { return a.first - b.first })
+		distinct := len(slices.CompactFunc(slices.Clone(items), func(a, b pageRange) bool { return a.first == b.first })) == len(items)
+		if !distinct || onlyPlain && len(numbers) <= len(items) {
+			continue
+		}
+		for i, page := range pages {
+			at, _ := slices.BinarySearchFunc(items, page+1, func(p pageRange, page int) int { return p.first - page })
+			if at > 0 && (items[at-1].last == 0 || page <= items[at-1].last) {
+				m.take(items[at-1].row, i)
+			}
+		}
+	}
+}
+
+// pageOf returns the number of an image that follows directly on the code of its volume, as in Z1-7/003.jpg or Z1-7-P003.tif.
+func pageOf(file, volume string) (int, bool) {
+	if !slices.Contains([]string{".jpg", ".jpeg", ".tif", ".tiff", ".jp2", ".png", ".bmp"}, strings.ToLower(path.Ext(file))) {
+		return 0, false
+	}
+	words, key := wordsOf(withoutExtension(file)).loose, wordsOf(volume).loose
+	for _, after := range []int{1, 2} {
+		if end := len(words) - after; end >= len(key) && slices.Equal(words[end-len(key):end], key) && (after == 1 || words[end][0] > '9') {
+			return typed.ParseCount(words[len(words)-1])
+		}
+	}
+	return 0, false
+}

@@ -1,0 +1,57 @@
+package reading
+
+import (
+	"io"
+	"testing"
+
+	"dengbei/registry/fournature"
+	"dengbei/registry/intake"
+)
+
+func TestTermsEndWithTheLastItem(t *testing.T) {
+	const headings = "档号,题名,日期,保管期限\n"
+	tenYears := []intake.Element{{Name: "年度", Value: "2001"}, {Name: "保管期限", Value: "10年"}}
+	for name, tt := range map[string]struct {
+		rows              string
+		own               []intake.Element
+		formed, retention int
+	}{
+		"days that differ":             {"A,x,2005.3.5,10\nB,x,20051120,十年\n", nil, 2005, 10},
+		"years and terms that differ":  {"A,x,2005,30年\nB,x,2020,10年\n", nil, 2020, 15},
+		"one that is permanent":        {"A,x,2005,10年\nB,x,2005,永久\n", tenYears, 2005, intake.Permanent},
+		"one without a term":           {"A,x,2005,10年\nB,x,2005,\n", nil, 2005, 0},
+		"one without a year":           {"A,x,2005,10年\nB,x,,10年\n", nil, 2005, 0},
+		"one with a term of its own":   {"A,x,2005,10年\nB,x,2005,长期\n", tenYears, 2005, 0},
+		"what only the record says":    {"A,x,,\nB,x,,\n", tenYears, 2001, 10},
+		"a longer term of the record":  {"A,x,2001,5年\nB,x,2001,5年\n", tenYears, 2001, 10},
+		"what only the code says":      {"Z1-WS·2003·D30-0001,x,,\n", nil, 2003, 30},
+		"a year of filing in the code": {"Z1-WS·2006·D10-0001,x,20051230,10年\n", nil, 2006, 10},
+	} {
+		payload := files{"目录.csv": headings + tt.rows, "A.txt": "", "B.txt": ""}
+		for form, all := range map[string]files{"table": payload, "": payload, "bagit": bagged(payload)} {
+			p := packageOf(form, all)
+			r := &p.Submission.Records[0]
+			r.Metadata = tt.own
+			got, err := Terms(t.Context(), r, func(path string) (io.ReadCloser, error) { return p.Open(0, path) })
+			if err != nil || got.Formed != tt.formed || got.Retention != tt.retention {
+				t.Errorf("%s, as %q: Terms = %+v, %v; want %d years from %d", name, form, got, err, tt.retention, tt.formed)
+			}
+		}
+	}
+}
+
+func TestATableThatWasNotReadDoesNotPass(t *testing.T) {
+	if i := inspected(t, packageOf("", files{"名单.xlsx": "PK\x03\x04 and no more"}))["X-1"]; i.Result != fournature.Open || len(i.Findings) != 1 {
+		t.Errorf("X-1 = %+v; want it left to a person", i)
+	}
+}
+
+func TestReportSaysHowTheCatalogueWasRead(t *testing.T) {
+	items := inspected(t, packageOf("table", files{"目录.csv": "档号,题名\nZ109-WS·2024-Y-BGS-0001,通知\n", "Z109-WS·2024-Y-BGS-0001.txt": "正文"}))
+	if i := items["1-12"]; i.Result != fournature.Pass || len(i.Findings) != 2 || i.Findings[0].Code != "table_read" || i.Findings[1].Code != "row_read" {
+		t.Errorf("1-12 = %+v; want the headings and the first row", i)
+	}
+	if i := items["1-7"]; i.Result != fournature.Pass {
+		t.Errorf("1-7 = %+v; want that a code of DA/T 22 passes", i)
+	}
+}
