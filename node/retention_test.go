@@ -40,7 +40,7 @@ func TestRetentionComesFromTheItems(t *testing.T) {
 	}
 	c.accept(t, id)
 	c.register(t)
-	if err := c.records.AwaitCatalogue(t.Context(), c.ledger.State().Size()); err != nil {
+	if _, err := c.catalogue.CatchUp(t.Context(), c.ledger.State()); err != nil {
 		t.Fatal(err)
 	}
 	due, err := preservation.DisposalsServer{Service: c.Node.preservation}.Due(c.caller(t, "registrar", identity.Registrar), &nodepb.DueRecordsRequest{})

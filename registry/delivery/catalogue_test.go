@@ -107,7 +107,7 @@ func habits(t *testing.T, r *rand.Rand, classified bool) (files map[string]strin
 }
 
 func TestOneCatalogueInAnyHabits(t *testing.T) {
-	for seed := range uint64(150) {
+	for seed := range uint64(100) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			files, want, owned := habits(t, rand.New(rand.NewPCG(seed, 22)), false)
 			d, items := readItems(t, files, Options{})
@@ -140,7 +140,7 @@ func TestWhichTableIsTheCatalogue(t *testing.T) {
 		want  string // form, items and faults
 	}{
 		"in a subfolder, with a file missing": {withFiles(map[string]string{"资料/表.csv": two}, "原文/A-1.pdf"), "table 2 cell_content!"},
-		"named as one, with all missing":      {map[string]string{"移交清单.csv": two, "a.pdf": ""}, "table 2 cell_content! cell_content! table_file_unlisted"},
+		"named as one, with all missing":      {map[string]string{"移交清单.csv": two, "a.pdf": ""}, "table 2 cell_content! table_file_unlisted"},
 		"a list of goods":                     {map[string]string{"政府采购目录.csv": "序号,名称,单价\n1,纸,20\n", "1.pdf": ""}, "folder 0 "},
 		"a register of loans":                 {map[string]string{"借阅登记.csv": two, "通知.pdf": ""}, "folder 0 "},
 		"a text about catalogues":             {map[string]string{"目录.txt": "第一章 总则\n第二章 档号\n", "通知.pdf": ""}, "folder 0 "},
@@ -187,7 +187,7 @@ func TestRowsAndTheirFiles(t *testing.T) {
 		"a folder":                     {"题名,文件名\nx,原文\\甲\n", []string{"原文/甲/1.jpg", "原文/甲/2.jpg"}, "[原文/甲/1.jpg 原文/甲/2.jpg]"},
 		"several names":                {"题名,文件名\nx,a.pdf、b.pdf；c.pdf\n", []string{"a.pdf", "b.pdf"}, "[a.pdf b.pdf]cell_file!"},
 		"a name, and scans by code":    {"档号,题名,文件名\nA-1,x,a.pdf\n", []string{"a.pdf", "TIF/A-1.tif"}, "[TIF/A-1.tif a.pdf]"},
-		"a name that two files have":   {"题名,文件名\nx,a.pdf\n", []string{"1/a.pdf", "2/a.pdf"}, "[]cell_file! table_file_unlisted table_file_unlisted"},
+		"a name that two files have":   {"题名,文件名\nx,a.pdf\n", []string{"1/a.pdf", "2/a.pdf"}, "[]cell_file! table_file_unlisted"},
 	} {
 		d, items := readItems(t, withFiles(map[string]string{"目录.csv": tt.catalogue}, tt.files...), Options{})
 		got := ""

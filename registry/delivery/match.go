@@ -274,4 +274,3 @@ func withoutExtension(name string) string {
 	}
 	return name
 }
-

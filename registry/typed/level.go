@@ -44,7 +44,10 @@ func ParseLevel(s string) Level {
 	if s == "公开" || IsPlaceholder(s) {
 		return Public
 	}
-	s = strings.TrimFunc(traditional.Replace(strings.ToUpper(Compact(s))), func(c rune) bool { return !unicode.IsLetter(c) })
+	if s = strings.ToUpper(Compact(s)); !isASCII(s) {
+		s = traditional.Replace(s)
+	}
+	s = strings.TrimFunc(s, func(c rune) bool { return !unicode.IsLetter(c) })
 	rest := s
 	if strings.Contains(s, "密") {
 		rest = notState.ReplaceAllString(s, " ")

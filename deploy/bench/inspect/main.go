@@ -31,7 +31,7 @@ type flags struct {
 	report.Flags
 	ours, dir string
 	files     int
-	rows int
+	rows      int
 	mb        int64
 }
 

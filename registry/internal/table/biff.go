@@ -1,13 +1,15 @@
 package table
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"io"
 	"math"
 	"unicode/utf16"
+	"unicode/utf8"
 
-	"dengbei/registry/typed"
+	"golang.org/x/text/encoding/simplifiedchinese"
 )
 
 // Records of a workbook stream (MS-XLS 2.3).
@@ -182,10 +184,13 @@ func (w *workbook) text(r *record, n int) string {
 	return legacyText(raw)
 }
 
-// legacyText decodes a field that has no more than a code page.
+// legacyText decodes a field that has no more than a code page. A short text in GBK, such as 通知, can be valid UTF-8, but not one with Chinese in it.
 func legacyText(raw []byte) string {
-	text, _ := typed.Decode(append(raw[:len(raw):len(raw)], ' ')) // so that its last byte is not taken for a cut in UTF-8
-	return string(text[:max(len(text)-1, 0)])
+	if utf8.Valid(raw) && bytes.ContainsFunc(raw, func(c rune) bool { return c >= 0x800 }) {
+		return string(raw)
+	}
+	text, _ := simplifiedchinese.GB18030.NewDecoder().Bytes(raw) // it replaces what it cannot decode
+	return string(text)
 }
 
 // global reads the records that hold for all sheets.

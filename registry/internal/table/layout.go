@@ -192,7 +192,7 @@ func (s *Sheet) headingsAt(row int, names Names) *Headings {
 	if row+1 < len(s.Rows) && filled(top) > 1 {
 		below := s.Rows[row+1]
 		both := newHeadings(row, joinHeadings(top, below, names), names)
-		if both != nil && both.Sure && isLowerHalf(top, below, names) && (h != nil || len(both.first) > filled(below)) {
+		if both != nil && both.Sure && isLowerHalf(top, below, names) && (h != nil || len(both.first) > filled(below) && !readStated(top, names, map[string]string{})) {
 			both.LastRow = row + 1
 			return both
 		}

@@ -21,7 +21,7 @@ const (
 	MaxRows       = 1 << 20   // of a sheet, as in Excel
 	MaxColumns    = 1_000     // up to the last cell of a row that is not empty
 	MaxSheets     = 1_000     // of a file
-	MaxMemory     = 256 << 20 // that the cells of one file, or of all catalogues of a delivery, may take
+	MaxMemory     = 512 << 20 // that the cells of one file, or of all catalogues of a delivery, may take
 	maxUnpacked   = 128 << 20 // of a workbook; a row of fifteen cells takes about a kilobyte
 	maxCellBytes  = 64 << 10  // of a cell in a workbook
 	maxSheetName  = 255       // bytes; Excel takes 31 characters
@@ -52,11 +52,11 @@ type Sheet struct {
 // Budget is the memory in bytes that cells may still take.
 type Budget int64
 
-// What a row takes: a header, and if there is something in it at least leastRow, for what its readers keep of it.
+// What a row takes: a header, and if there is something in it leastRow besides its cells, for what its readers keep of it.
 const (
 	rowHeader  = 24
 	cellHeader = 16
-	leastRow   = 512
+	leastRow   = 256
 )
 
 // Spend takes bytes from b, or returns [ErrTooLarge].
@@ -226,7 +226,7 @@ func (b *builder) set(row, column int, value string) error {
 	if cells == nil {
 		size += leastRow
 		if row > 0 {
-			cells = make([]string, 0, min(len(b.sheet.Rows[row-1]), leastRow/cellHeader))
+			cells = make([]string, 0, min(len(b.sheet.Rows[row-1]), 2*leastRow/cellHeader))
 		}
 	}
 	if err := b.budget.Spend(size); err != nil {
