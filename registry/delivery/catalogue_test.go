@@ -171,23 +171,27 @@ func TestRowsAndTheirFiles(t *testing.T) {
 		files     []string
 		want      string // the files of each row, and the faults
 	}{
-		"the longer code wins":         {"档号,题名\nA-1,x\nA-1-2,x\n", []string{"A-1-2.pdf", "A-1-001.jpg"}, "[A-1-001.jpg][A-1-2.pdf]"},
-		"a code is no part of another": {"档号,题名\nA-1,x\n", []string{"A-10.pdf"}, "[]cell_content! table_file_unlisted"},
-		"other signs in the names":     {"档号,题名\nZ1-WS·2024·Y-0001,x\n", []string{"07_z1_ws.2024.y_1.PDF"}, "[07_z1_ws.2024.y_1.PDF]"},
-		"the last part of the code":    {"档号,题名\nZ1-2024-0001,x\n", []string{"0001.pdf"}, "[0001.pdf]"},
-		"a page of another item":       {"档号,题名\nZ1-001,x\nZ1-002,x\n", []string{"Z1-001/001.jpg", "Z1-009/002.jpg"}, "[Z1-001/001.jpg][]cell_content! table_file_unlisted"},
-		"the pages of a volume":        {"档号,题名,页号\nZ1-7-1,x,1\nZ1-7-2,x,3-3\n", []string{"Z1-7/P001.jpg", "Z1-7/P002.jpg", "Z1-7/P003.jpg"}, "[Z1-7/P001.jpg Z1-7/P002.jpg][Z1-7/P003.jpg]"},
-		"pages that look like items":   {"档号,题名,页号\nZ1-7-1,x,1\nZ1-7-2,x,3-3\n", []string{"Z1-7/001.jpg", "Z1-7/002.jpg", "Z1-7/003.jpg"}, "[Z1-7/001.jpg Z1-7/002.jpg][Z1-7/003.jpg]"},
-		"numbers without zeros":        {"件号,题名\n1,甲\n2,乙\n", []string{"0001.pdf"}, "[0001.pdf][]cell_unmatched!"},
-		"numbers in boxes":             {"盒号,件号,题名\n1,1,甲\n2,1,乙\n", []string{"01/001.pdf", "02/001.pdf"}, "[01/001.pdf][02/001.pdf]"},
-		"titles":                       {"题名,日期\n关于甲的通知,2024\n", []string{"关于甲的通知.pdf"}, "[关于甲的通知.pdf]"},
-		"a name without its zeros":     {"题名,文件名\nx,1\n", []string{"0001.pdf"}, "[0001.pdf]"},
-		"a path on the sender's disk":  {"题名,文件名\nx,D:\\扫描\\原文\\a.pdf\n", []string{"原文/a.pdf", "别的/a.pdf"}, "[原文/a.pdf]table_file_unlisted"},
-		"one file for two such paths":  {"题名,文件名\nx,D:\\1\\a.pdf\ny,D:\\2\\a.pdf\n", []string{"1/a.pdf"}, "[1/a.pdf][]cell_file!"},
-		"a folder":                     {"题名,文件名\nx,原文\\甲\n", []string{"原文/甲/1.jpg", "原文/甲/2.jpg"}, "[原文/甲/1.jpg 原文/甲/2.jpg]"},
-		"several names":                {"题名,文件名\nx,a.pdf、b.pdf；c.pdf\n", []string{"a.pdf", "b.pdf"}, "[a.pdf b.pdf]cell_file!"},
-		"a name, and scans by code":    {"档号,题名,文件名\nA-1,x,a.pdf\n", []string{"a.pdf", "TIF/A-1.tif"}, "[TIF/A-1.tif a.pdf]"},
-		"a name that two files have":   {"题名,文件名\nx,a.pdf\n", []string{"1/a.pdf", "2/a.pdf"}, "[]cell_file! table_file_unlisted"},
+		"the longer code wins":             {"档号,题名\nA-1,x\nA-1-2,x\n", []string{"A-1-2.pdf", "A-1-001.jpg"}, "[A-1-001.jpg][A-1-2.pdf]"},
+		"a code is no part of another":     {"档号,题名\nA-1,x\n", []string{"A-10.pdf"}, "[]cell_content! table_file_unlisted"},
+		"other signs in the names":         {"档号,题名\nZ1-WS·2024·Y-0001,x\n", []string{"07_z1_ws.2024.y_1.PDF"}, "[07_z1_ws.2024.y_1.PDF]"},
+		"the last part of the code":        {"档号,题名\nZ1-2024-0001,x\n", []string{"0001.pdf"}, "[0001.pdf]"},
+		"a page of another item":           {"档号,题名\nZ1-001,x\nZ1-002,x\n", []string{"Z1-001/001.jpg", "Z1-009/002.jpg"}, "[Z1-001/001.jpg][]cell_content! table_file_unlisted"},
+		"the pages of a volume":            {"档号,题名,页号\nZ1-7-1,x,1\nZ1-7-2,x,3-3\n", []string{"Z1-7/P001.jpg", "Z1-7/P002.jpg", "Z1-7/P003.jpg"}, "[Z1-7/P001.jpg Z1-7/P002.jpg][Z1-7/P003.jpg]"},
+		"pages that look like items":       {"档号,题名,页号\nZ1-7-1,x,1\nZ1-7-2,x,3-3\n", []string{"Z1-7/001.jpg", "Z1-7/002.jpg", "Z1-7/003.jpg"}, "[Z1-7/001.jpg Z1-7/002.jpg][Z1-7/003.jpg]"},
+		"numbers without zeros":            {"件号,题名\n1,甲\n2,乙\n", []string{"0001.pdf"}, "[0001.pdf][]cell_unmatched!"},
+		"numbers in boxes":                 {"盒号,件号,题名\n1,1,甲\n2,1,乙\n", []string{"01/001.pdf", "02/001.pdf"}, "[01/001.pdf][02/001.pdf]"},
+		"titles":                           {"题名,日期\n关于甲的通知,2024\n", []string{"关于甲的通知.pdf"}, "[关于甲的通知.pdf]"},
+		"a name without its zeros":         {"题名,文件名\nx,1\n", []string{"0001.pdf"}, "[0001.pdf]"},
+		"a path on the sender's disk":      {"题名,文件名\nx,D:\\扫描\\原文\\a.pdf\n", []string{"原文/a.pdf", "别的/a.pdf"}, "[原文/a.pdf]table_file_unlisted"},
+		"one file for two such paths":      {"题名,文件名\nx,D:\\1\\a.pdf\ny,D:\\2\\a.pdf\n", []string{"1/a.pdf"}, "[1/a.pdf][]cell_file!"},
+		"a folder":                         {"题名,文件名\nx,原文\\甲\n", []string{"原文/甲/1.jpg", "原文/甲/2.jpg"}, "[原文/甲/1.jpg 原文/甲/2.jpg]"},
+		"several names":                    {"题名,文件名\nx,a.pdf、b.pdf；c.pdf\n", []string{"a.pdf", "b.pdf"}, "[a.pdf b.pdf]cell_file!"},
+		"a name, and scans by code":        {"档号,题名,文件名\nA-1,x,a.pdf\n", []string{"a.pdf", "TIF/A-1.tif"}, "[TIF/A-1.tif a.pdf]"},
+		"a row for each file":              {"档号,题名,文件名\nA-1,x,a.pdf\nA-1,x,b.pdf\n", []string{"a.pdf", "b.pdf"}, "[a.pdf b.pdf]"},
+		"sections":                         {"档号,题名,页数\n一、办公室\nA-1,x\n", []string{"A-1.pdf"}, "[A-1.pdf]"},
+		"empty rows at the end of a page":  {"序号,档号,题名\n1,A-1,x\n2\n3,A-2,x\n", []string{"A-1.pdf", "A-2.pdf"}, "[A-1.pdf][A-2.pdf]"},
+		"a remark that looks like a label": {"责任者,题名,备注\n甲,通知,年度：2024\n", []string{"通知.pdf"}, "[通知.pdf]"},
+		"a name that two files have":       {"题名,文件名\nx,a.pdf\n", []string{"1/a.pdf", "2/a.pdf"}, "[]cell_file! table_file_unlisted"},
 	} {
 		d, items := readItems(t, withFiles(map[string]string{"目录.csv": tt.catalogue}, tt.files...), Options{})
 		got := ""
@@ -260,6 +264,17 @@ func TestSecrecyOfEveryTable(t *testing.T) {
 		d := &Delivery{Faults: found}
 		if checkTexts(t, d); err != nil || codes(d) != tt.want {
 			t.Errorf("%s: %s, %v; want %s", name, codes(d), err, tt.want)
+		}
+	}
+}
+
+// The file only claims to be large: all of it is searched, and none of it held.
+func TestSecrecyOfALargeText(t *testing.T) {
+	for last, want := range map[string]string{"1,公开": "", "1,机密": "secrecy_table_unread"} {
+		in := tree(map[string]string{"a.csv": strings.Repeat("1,2\n", 300_000) + last})
+		in.Files[0].SizeBytes = MaxTableBytes + 1
+		if found, err := Secrecy(t.Context(), in, nil); err != nil || codes(&Delivery{Faults: found}) != want {
+			t.Errorf("ending in %s: %v, %v; want %q", last, found, err, want)
 		}
 	}
 }

@@ -22,13 +22,14 @@ const (
 // listing is the state of reading the rows of catalogues.
 type listing struct {
 	*reading
-	alone    bool             // the catalogue has come without what it lists
-	items    bool             // there are rows that are no volumes
-	stated   []intake.Element // of the package, for rows that do not say
-	codes    map[string]bool
-	volumes  map[string]bool // by 档号 and 案卷号
-	drawings map[string]bool
-	number   int // 顺序号 of the row before
+	alone     bool             // the catalogue has come without what it lists
+	items     bool             // there are rows that are no volumes
+	stated    []intake.Element // of the package, for rows that do not say
+	codes     map[string]bool
+	volumes   map[string]bool // by 档号 and 案卷号
+	drawings  map[string]bool
+	number    int // 顺序号 of the row before
+	numberRow int // where it stands
 }
 
 // table reads a folder with a catalogue: of items, or of volumes (案卷目录) and what is in them (卷内目录).
@@ -311,12 +312,23 @@ func (l *listing) identity(r *row, it *Item) (twice bool) {
 	}
 	if n, ok := typed.ParseCount(value(it.Metadata, table.Sequence)); ok {
 		l.look("2-6", 1, 0)
-		if l.number != 0 && n != l.number+1 && n != 1 { // it begins anew with each volume
+		if l.number != 0 && n != l.number+1 && n != 1 && n != l.number+1+r.sheet.unusedBetween(l.numberRow, r.Row) { // it begins anew with each volume
 			l.cell("cell_sequence", r, table.Sequence, "value", strconv.Itoa(n), "before", strconv.Itoa(l.number))
 		}
-		l.number = n
+		l.number, l.numberRow = n, r.Row
 	}
 	return twice && len(r.missing) == 0
+}
+
+// unusedBetween counts the numbered empty rows between two rows, as a form has them at the end of a page.
+func (s *catalogueSheet) unusedBetween(above, below int) (n int) {
+	at, _ := slices.BinarySearchFunc(s.Skipped, above, func(s table.Skipped, row int) int { return s.Row - row })
+	for ; at < len(s.Skipped) && s.Skipped[at].Row < below; at++ {
+		if s.Skipped[at].Reason == table.Unused {
+			n++
+		}
+	}
+	return n
 }
 
 // belongs is that an item lies in a volume that the other catalogue has.

@@ -1,11 +1,16 @@
 package delivery
 
 import (
+	"bufio"
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"strconv"
 
 	"dengbei/registry/internal/table"
+	"dengbei/registry/typed"
 )
 
 // Secrecy is [Classified], but it looks into every file for a table, whatever the file is called. Beside the faults that fail, it returns
@@ -19,6 +24,9 @@ func (r *reading) tableSecrecy(i int, doubt func(code, path string, params ...st
 	file, names := r.files[i], table.Names(r.opt.Columns)
 	named := hasTableName(file.Path) && !isSystemFile(file.Path)
 	content, err := r.tableBytes(i, func(head []byte) bool { return table.MayBeMarked(head, names) })
+	if content == nil && err == nil && named && file.SizeBytes > table.MaxBytes {
+		err = r.searchLargeText(i, names)
+	}
 	isText := table.Sniff(content) == table.Text
 	var sheets []Sheet
 	if content != nil && (!isText || table.MayBeMarked(content, names) || named && !table.IsKnownText(content)) {
@@ -53,4 +61,32 @@ func (r *reading) tableSecrecy(i int, doubt func(code, path string, params ...st
 		doubt("secrecy_table_unread", file.Path, "problem", err.Error())
 	}
 	return false, nil
+}
+
+// searchLargeText returns [table.ErrTooLarge] if a text that is too large to be read as a table mentions secrecy anywhere.
+func (r *reading) searchLargeText(i int, names table.Names) error {
+	f, err := r.open(i)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	in := bufio.NewReaderSize(f, textHeadBytes)
+	head, _ := in.Peek(textHeadBytes) // an error comes again below
+	text := typed.Encoding(head).NewDecoder().Reader(in)
+	const overlap = 256 // so that no word is cut in two
+	block := make([]byte, 1<<20)
+	for kept := 0; r.ctx.Err() == nil; kept = copy(block, block[len(block)-overlap:]) {
+		n, err := io.ReadFull(text, block[kept:])
+		switch {
+		case table.MayBeMarked(bytes.ToValidUTF8(block[:kept+n], nil), names):
+			return fmt.Errorf("%w: more than %d MB", table.ErrTooLarge, table.MaxBytes>>20)
+		case isDamage(err):
+			return fmt.Errorf("%w: %w", table.ErrDamaged, err)
+		case err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF):
+			return nil
+		case err != nil:
+			return fmt.Errorf("read %q: %w", r.files[i].Path, err)
+		}
+	}
+	return r.ctx.Err()
 }

@@ -15,11 +15,8 @@ import (
 	"dengbei/deploy/bench/report"
 )
 
-// Limits for a catalogue of ten times the rows.
-const (
-	maxCatalogueRatio = 12
-	maxCatalogueMB    = 400
-)
+// maxCatalogueRatio is how many times as long ten times the rows may take.
+const maxCatalogueRatio = 12
 
 // measureCatalogues inspects two folders with a catalogue in XLSX and a small file for each row, one with a tenth of the rows of the other. over
 // says which limits were passed; a quick run is too short to judge the ratio.
@@ -41,8 +38,8 @@ func measureCatalogues(ctx context.Context, r *report.Report, program, dir strin
 		r.Add(report.Row{Name: name + ": time", Ours: seconds[i], Unit: "s"})
 		r.Add(report.Row{Name: name + ": processor time", Ours: cpu[i], Unit: "s"})
 		r.Add(report.Row{Name: name + ": peak memory", Ours: peak, Unit: "MB"})
-		if peak > maxCatalogueMB {
-			over = errors.Join(over, fmt.Errorf("%s: %.0f MB of memory, more than %d", name, peak, maxCatalogueMB))
+		if peak > limitMB {
+			over = errors.Join(over, fmt.Errorf("%s: %.0f MB of memory, more than %d", name, peak, limitMB))
 		}
 	}
 	ratio := seconds[1] / seconds[0]

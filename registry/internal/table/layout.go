@@ -120,6 +120,7 @@ func (s *Sheet) layout(names Names, sure bool) Layout {
 		if inNotes = reason == Footer; reason == "" {
 			l.Entries = append(l.Entries, Entry{current, row, cells})
 			l.fillDittos()
+			l.joinFiles()
 			continue
 		}
 		if reason == Caption && readStated(cells, names, stated) && current != nil { // a section of another year or term
@@ -153,14 +154,29 @@ func (l *Layout) fillDittos() {
 	}
 	e, above := &l.Entries[n-1], &l.Entries[n-2]
 	for column, cell := range e.Cells {
-		if IsDitto(cell) && column < len(e.Columns) && e.Columns[column].Element != Code {
+		if isDitto(cell) && column < len(e.Columns) && e.Columns[column].Element != Code {
 			e.Cells[column] = cellAt(above.Cells, above.Index(e.Columns[column].Element))
 		}
 	}
 }
 
-// IsDitto reports a cell that stands for the one above it.
-func IsDitto(cell string) bool {
+// joinFiles makes one entry of two rows that are the same item with another file, as where the item's cells are merged beside a row for each file.
+func (l *Layout) joinFiles() {
+	n := len(l.Entries)
+	if n < 2 {
+		return
+	}
+	e, above := &l.Entries[n-1], &l.Entries[n-2]
+	file, others := e.Value(FileName), above.Value(FileName)
+	if file == "" || others == "" || file == others || e.Headings != above.Headings || len(others) > maxCellBytes/2 || e.Value(Code)+e.Value(Sequence) == "" ||
+		slices.ContainsFunc([]string{Code, Sequence, ItemNumber, Title, Number, Date, Retention, Level}, func(element string) bool { return e.Value(element) != above.Value(element) }) {
+		return
+	}
+	above.Cells[above.Index(FileName)], l.Entries = others+"\n"+file, l.Entries[:n-1]
+}
+
+// isDitto reports a cell that stands for the one above it.
+func isDitto(cell string) bool {
 	if len(cell) > 16 {
 		return false
 	}
@@ -303,12 +319,15 @@ func (h *Headings) reason(cells []string, names Names, captions map[string]bool,
 		return ""
 	}
 	numbered := strings.TrimFunc(first, isDigit) == ""
+	isLabel := (first != title || filled(cells) == 1) && strings.Contains(first, ":") || first != title && !numbered && names.Element(first) != ""
 	switch {
 	case !numbered && totalCell.MatchString(first), code == "" && totalCell.MatchString(title):
 		return Total
 	case !numbered && footerCell.MatchString(first) && (first != title || filled(cells) == 1 || strings.Contains(first, ":")), inNotes && filled(cells) == 1 && !numbered && first != title:
 		return Footer
-	case !numbered && (captions[typed.Compact(strings.Join(cells, ""))] || first != title && readStated(cells, names, map[string]string{})):
+	case !numbered && (captions[typed.Compact(strings.Join(cells, ""))] || isLabel && readStated(cells, names, map[string]string{})):
+		return Caption
+	case code == first && filled(cells) == 1 && len(h.Columns) > 2 && !hasDigit(code): // the name of a section
 		return Caption
 	case code != "" || title != "" || file != "" || get(Number) != "" || get(Date) != "":
 		return ""
