@@ -47,6 +47,7 @@ import (
 	"dengbei/node/internal/rollback"
 	"dengbei/node/internal/search"
 	"dengbei/node/internal/storage"
+	"dengbei/node/internal/viewer"
 	"dengbei/node/links"
 	"dengbei/node/logbook"
 	"dengbei/node/metrics"
@@ -124,6 +125,7 @@ type Node struct {
 	retrieval    *retrieval.Service
 	search       *search.Service
 	ingest       *ingest.Service
+	viewer       *viewer.Server
 	preservation *preservation.Service
 	recovery     *recovery.Service
 

@@ -87,6 +87,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterEnrolmentServer(s, cluster.EnrolmentServer{Service: n.cluster})
 	nodepb.RegisterNetworkServer(s, n.networkService())
 	nodepb.RegisterSubmissionsServer(s, ingest.SubmissionsServer{Service: n.ingest})
+	nodepb.RegisterViewerServer(s, n.viewer)
 	nodepb.RegisterRecordsServer(s, n.recordsService())
 	nodepb.RegisterItemSearchServer(s, search.Server{Service: n.search})
 	nodepb.RegisterVerificationsServer(s, records.VerificationsServer{Service: n.records})

@@ -25,6 +25,7 @@ import (
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/search"
 	"dengbei/node/internal/storage"
+	"dengbei/node/internal/viewer"
 	"dengbei/node/links"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
@@ -147,6 +148,10 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, ServerID: n.serverID, Keys: n.keys, Ledger: n.ledger, Losses: n.losses,
 		Repositories: n.repos, Quarantine: n.quarantine, Pipeline: n.pipeline, Records: n.records, FreeBytes: n.freeBytes,
 		NoteReceipt: n.noteReceipt,
+	})
+	n.viewer = viewer.New(viewer.Config{
+		Node: n.cfg, Quarantine: n.quarantine, Repositories: n.repos, Renderer: n.renderer, Records: n.records, Retrieval: n.retrieval,
+		Ingest: n.ingest, Audit: n.oversight.Note,
 	})
 	n.preservation = preservation.New(preservation.Config{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, Keys: n.keys, Ledger: n.ledger, Outbox: n.outbox, Losses: n.losses,

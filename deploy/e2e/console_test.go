@@ -153,6 +153,9 @@ func (s *shift) catalogue(t *testing.T) {
 	s.b.click("#state a[href*=records]").sees("文书目录（仅目录）", "文书目录 (catalogue only)")
 }
 
+// The link to 正文.txt in a file list, and the sign that the viewer shows a page.
+const linkToText, pageIsShown = "#files a[href*='%E6%AD%A3%E6%96%87']", `document.querySelector(".sheet img")?.naturalWidth > 1000`
+
 func (s *shift) handIn(t *testing.T) {
 	b, key := s.b, filepath.Join(s.credential, "signing.key")
 	s.files = map[string]string{"目录.xlsx": workbook(t, []any{"档号", "题名", "文件名"}, []any{"J001-2026-" + b.lang, "结婚登记审查处理表", "正文.txt"})}
@@ -181,6 +184,7 @@ func (s *shift) handIn(t *testing.T) {
 	s.as(identity.Custodian, "inspection").look("inspection-desk").click("td a").fill("[name=reason]", "已查看").click("[value=pass]").sees(first)
 	s.as(identity.Registrar, "decision").look("decision-desk").click("td a").sees("J001-2026").sees("第一批").sees("限制级", "restricted").
 		look("submission").
+		click(linkToText).until(pageIsShown).look("viewer").click("main p a").
 		fill("[form=decide]", "请补附身份证明").click("[value=return]").sees("请补附身份证明")
 	s.as(identity.Registrant, "").sees("请补正后再移交", "mend, and hand in again")
 
@@ -242,10 +246,12 @@ func (s *shift) wantRestored(t *testing.T, file, below string) {
 }
 
 func (s *shift) restore(t *testing.T) {
-	b := s.as(identity.Registrant, "uses?numbers="+s.number).fill("[name=purpose]", "补办证明").click(".main").
+	b := s.as(identity.Registrant, "records/"+s.number).click(linkToText).sees("须有经批准", "takes an approved").look("viewer-refused").
+		click(".main").fill("[name=purpose]", "补办证明").click(".main").
 		choose("#key", filepath.Join(s.credential, "signing.key")).until(`document.querySelector("[name=signature]").value`).look("sign").click(".main")
 	id := s.here()
 	s.as(identity.Custodian, "uses?waiting=1").look("uses").click("td a").look("use").click("[value=approve]")
+	s.as(identity.Registrant, "records/"+s.number).click(linkToText).until(pageIsShown)
 	s.as(identity.Registrant, "uses/"+id).click(".main").look("restore-plan").press("[value=files]")
 	s.wantRestored(t, b.download(".main", "*.tar"), s.number+"/")
 

@@ -110,6 +110,11 @@ func table() map[string]Right {
 		"Submissions/Confirm": desks.with(Limited),
 		"Submissions/Decide":  by(registrar).with(Limited),
 
+		"Viewer/SubmissionFiles": readers.and(registrant).with(Token | Limited),
+		"Viewer/RecordFiles":     readers.and(registrant).with(Token | Limited),
+		"Viewer/SubmissionPage":  desks.with(Limited),
+		"Viewer/RecordPage":      desks.and(registrant).with(Limited),
+
 		"Records/List":                readers.and(registrant).with(Token | Limited),
 		"Records/Show":                readers.and(registrant).with(Token | Limited),
 		"Records/Certificate":         readers.and(registrant).with(Token | Limited),

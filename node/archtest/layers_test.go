@@ -16,7 +16,7 @@ func nodeLayers() []string {
 	return []string{
 		"incident", "job", "datadir", "call", "inspection", "render", "reserve", "rollback", "keyring", "approval", "ledger",
 		"storage", "payload", "checkpoint", "itemlist", "cluster", "integrity", "offsite", "records", "itemindex", "search",
-		"retrieval", "ingest", "preservation", "recovery",
+		"retrieval", "ingest", "viewer", "preservation", "recovery",
 		"replica",
 		"fixture", // last, for only tests use it
 	}

@@ -37,11 +37,13 @@ func Pages() []Page {
 		page("GET /submissions", "Submissions/List", (*c).submissions),
 		page("GET /submissions/{id}", "Submissions/Show", (*c).submission),
 		page("GET /submissions/{id}/report", "Submissions/Report", (*c).report),
+		page("GET /submissions/{id}/view", "Viewer/SubmissionPage", (*c).viewSubmission),
 		page("GET /submissions/{id}/forms", "Submissions/Show", (*c).forms),
 		page("POST /submissions/{id}/confirm", "Submissions/Confirm", (*c).confirm),
 		page("POST /submissions/{id}/decide", "Submissions/Decide", (*c).decide),
 		page("GET /records", "Records/List", (*c).records),
 		page("GET /records/{number}", "Records/Show", (*c).record),
+		page("GET /records/{number}/view", "Viewer/RecordPage", (*c).viewRecord),
 		page("GET /records/{number}/certificate", "Records/Certificate", (*c).certificate),
 		page("GET /records/{number}/certificate.txt", "Records/Certificate", (*c).certificateFile),
 

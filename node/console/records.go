@@ -43,10 +43,11 @@ func (c *console) record(v *visit) error {
 		copies[x.GetCentre()] = receipted
 	}
 	return c.show(v, "record", struct {
-		Is  *nodepb.Record
-		Map region
-		Cut bool
-	}{r, regionOf(copies, r.GetRecord().GetAuthority(), copies), len(r.GetEvents()) >= events}, err)
+		Is   *nodepb.Record
+		Map  region
+		Cut  bool
+		List *fileList
+	}{r, regionOf(copies, r.GetRecord().GetAuthority(), copies), len(r.GetEvents()) >= events, c.recordFiles(v, r)}, err)
 }
 
 // certificateFile gives the certificate as whoever has to keep or check it needs it.

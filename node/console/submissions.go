@@ -57,6 +57,7 @@ type submissionPage struct {
 	*nodepb.Submission
 	Report *fournature.Report // nil before the inspection, or if it is not for the person
 	Chart  chart
+	List   *fileList
 }
 
 // Unsettled are the items of the inspection that did not pass, and those that nobody has looked at.
@@ -99,7 +100,7 @@ func (c *console) submission(v *visit) error {
 			return err
 		}
 	}
-	p.Chart = results(v.l, p.Report)
+	p.Chart, p.List = results(v.l, p.Report), c.submissionFiles(v, s)
 	return c.show(v, "submission", p, nil)
 }
 

@@ -264,7 +264,7 @@ func shown(action string, reply any) int {
 		return len(records)
 	case *nodepb.ListSubmissionsReply:
 		return len(r.GetSubmissions())
-	case *nodepb.Record, *nodepb.Submission, *nodepb.CertificateReply:
+	case *nodepb.Record, *nodepb.Submission, *nodepb.CertificateReply, *nodepb.FilePageReply:
 		return 1
 	}
 	return 0

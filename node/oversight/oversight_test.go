@@ -126,6 +126,8 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterSupervisionServer(server, nodepb.UnimplementedSupervisionServer{})
 	nodepb.RegisterRollbacksServer(server, nodepb.UnimplementedRollbacksServer{})
 	nodepb.RegisterItemSearchServer(server, nodepb.UnimplementedItemSearchServer{})
+	nodepb.RegisterViewerServer(server, nodepb.UnimplementedViewerServer{})
+	nodepb.RegisterItemsServer(server, nodepb.UnimplementedItemsServer{})
 	nodepb.RegisterEnrolmentServer(server, nodepb.UnimplementedEnrolmentServer{})
 	nodepb.RegisterNetworkServer(server, nodepb.UnimplementedNetworkServer{})
 	nodepb.RegisterSubmissionsServer(server, nodepb.UnimplementedSubmissionsServer{})

@@ -79,6 +79,11 @@ func rules() map[string]rule {
 		"/dengbei.node.v1.Submissions/Confirm": {kept, "id", Submission},
 		"/dengbei.node.v1.Submissions/Decide":  {kept, "id", Submission},
 
+		"/dengbei.node.v1.Viewer/SubmissionFiles": {way: noted, object: "id"},
+		"/dengbei.node.v1.Viewer/RecordFiles":     {way: noted, object: "number"},
+		"/dengbei.node.v1.Viewer/SubmissionPage":  {way: noted, object: "id"}, // the viewer adds an entry with file and page
+		"/dengbei.node.v1.Viewer/RecordPage":      {way: noted, object: "number"},
+
 		"/dengbei.node.v1.Records/List":        {way: noted, object: "registrant"},
 		"/dengbei.node.v1.Records/Show":        {way: noted, object: "number"},
 		"/dengbei.node.v1.Records/Certificate": {way: noted, object: "number"},

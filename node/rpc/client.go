@@ -48,6 +48,7 @@ type Client struct {
 	Network       nodepb.NetworkClient
 	Submissions   nodepb.SubmissionsClient
 	Records       nodepb.RecordsClient
+	Viewer        nodepb.ViewerClient
 	Verifications nodepb.VerificationsClient
 	Uses          nodepb.UsesClient
 	Items         nodepb.ItemsClient
@@ -128,6 +129,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Network:       nodepb.NewNetworkClient(conn),
 		Submissions:   nodepb.NewSubmissionsClient(conn),
 		Records:       nodepb.NewRecordsClient(conn),
+		Viewer:        nodepb.NewViewerClient(conn),
 		Verifications: nodepb.NewVerificationsClient(conn),
 		Uses:          nodepb.NewUsesClient(conn),
 		Items:         nodepb.NewItemsClient(conn),

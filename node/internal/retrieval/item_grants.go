@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
@@ -13,9 +12,7 @@ import (
 	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry"
 	"dengbei/registry/item"
-	"dengbei/registry/registrypb"
 )
 
 // errItemsOnly is returned for a restore of records under a request that names items: a bag, or a container, would show the other items.
@@ -90,27 +87,15 @@ func (g *grant) wantsItem(e *itemlist.Entry) bool {
 
 // approvalFor returns the ID of the caller's oldest approved request that covers an item now, or "".
 func (s *Service) approvalFor(ctx context.Context, e *itemlist.Entry) (string, error) {
-	state, by := s.ledger.State(), records.AskerOf(rpc.CallerOf(ctx).Subject)
-	now := max(time.Now().UnixMilli(), state.NowMillis())
-	oldest := time.UnixMilli(now).Add(-useWaits-useClock).AddDate(0, 0, -mostUseDays) // what is older has expired
-	var open []*registrypb.Use
-	err := state.Uses(s.cfg.Centre, registry.VerificationsSince(oldest.UnixMilli()), false, func(u *registrypb.Use) bool {
-		if registry.MayRestore(u, now) == nil && u.GetRestores() < u.GetDecision().GetRestores() {
-			open = append(open, u)
-		}
-		return ctx.Err() == nil
-	})
+	by := records.AskerOf(rpc.CallerOf(ctx).Subject)
+	own, err := s.approvedFor(ctx, by)
 	if err != nil {
 		return "", err
 	}
-	for _, u := range open {
-		a, err := s.openUse(u)
-		if err != nil || a.by != by {
-			continue
-		}
+	for _, a := range own {
 		g := grant{use: a, selections: []*nodepb.Selection{a.request.GetSelection()}, unit: a.unit(), by: by}
 		if s.covers(ctx, &g, []*itemlist.Entry{e}) == nil {
-			return fmt.Sprintf("%x", u.GetId()), nil
+			return fmt.Sprintf("%x", a.GetId()), nil
 		}
 	}
 	return "", ctx.Err()

@@ -121,6 +121,8 @@ func (e *Engine) open(f File) (document, *flow, error) {
 		doc, err = e.openPDF(f.Content)
 	case Image:
 		doc = picture{f.Content}
+	case JPEG2000:
+		doc, err = e.openJPEG2000(f.Content)
 	case TIFF:
 		doc, err = openTIFF(f.Content)
 	case Delimited:

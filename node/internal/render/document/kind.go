@@ -24,13 +24,14 @@ const (
 	PDF
 	Image // JPEG, PNG, GIF or BMP
 	TIFF
+	JPEG2000
 	Zipped   // OFD, Office Open XML or OpenDocument
 	Compound // Office 97 to 2003, WPS
 	RTF
 )
 
 // IsImage reports whether files of this kind hold nothing but pictures.
-func (k Kind) IsImage() bool { return k == Image || k == TIFF }
+func (k Kind) IsImage() bool { return k == Image || k == TIFF || k == JPEG2000 }
 
 // Detect tells the kind of a file from its first bytes. The name only separates tables from other text, and documents from ZIP archives.
 func Detect(name string, content io.ReaderAt, size int64) (Kind, error) {
@@ -47,6 +48,8 @@ func Detect(name string, content io.ReaderAt, size int64) (Kind, error) {
 		return PDF, nil
 	case begins("\xFF\xD8\xFF", "\x89PNG", "GIF87a", "GIF89a"), begins("BM") && len(head) > 14 && string(head[6:10]) == "\x00\x00\x00\x00":
 		return Image, nil
+	case begins("\x00\x00\x00\x0CjP  "):
+		return JPEG2000, nil
 	case begins("II*\x00", "MM\x00*"):
 		return TIFF, nil
 	case begins("PK\x03\x04") && ext != ".zip":

@@ -24,6 +24,8 @@ import (
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
 	"github.com/tetratelabs/wazero/experimental"
+
+	"dengbei/node/internal/render/ofd"
 )
 
 // compileTimeout allows for a slow machine. Compiling happens once for each version, and does not depend on any file.
@@ -120,6 +122,19 @@ func (e *Engine) openPDF(content *io.SectionReader) (*pdfDocument, error) {
 	}
 	d.count = count.PageCount
 	return d, nil
+}
+
+// openJPEG2000 uses PDFium's decoder, for Go has none.
+func (e *Engine) openJPEG2000(content *io.SectionReader) (*pdfDocument, error) {
+	b, err := readWhole(fromStart(content), content.Size())
+	if err != nil {
+		return nil, err
+	}
+	pdf, err := ofd.JPEG2000AsPDF(b)
+	if err != nil {
+		return nil, err
+	}
+	return e.openPDF(inMemory(pdf))
 }
 
 // resetPDFium drops the instance, whose memory may be in any state after a failure.

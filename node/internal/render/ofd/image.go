@@ -47,10 +47,9 @@ func (w *writer) addImage(b []byte) (int, error) {
 	case bytes.HasPrefix(b, []byte("\x97JB2\r\n\x1A\n")):
 		width, height, segments, err := embeddableJBIG2(b)
 		return add(width, height, "/BitsPerComponent 1/ColorSpace/DeviceGray/Filter/JBIG2Decode", segments), err
-	case bytes.HasPrefix(b, []byte("\x00\x00\x00\x0CjP  ")):
-		if _, header, _ := bytes.Cut(b, []byte("ihdr")); len(header) >= 8 {
-			return add(int(binary.BigEndian.Uint32(header[4:])), int(binary.BigEndian.Uint32(header)), "/Filter/JPXDecode", b), nil
-		}
+	case bytes.HasPrefix(b, []byte(jpeg2000Magic)):
+		width, height, err := jpeg2000Size(b)
+		return add(width, height, "/Filter/JPXDecode", b), err
 	}
 	src, err := w.decode(b)
 	if err != nil {
@@ -72,6 +71,31 @@ func (w *writer) addImage(b []byte) (int, error) {
 		return add(width, height, rgb, colours), nil
 	}
 	return add(width, height, fmt.Sprintf("%s/SMask %d 0 R", rgb, add(width, height, grey, alphas)), colours), nil
+}
+
+const jpeg2000Magic = "\x00\x00\x00\x0CjP  "
+
+// jpeg2000Size also refuses a file that is cut off, which the PDF engine would draw as a blank.
+func jpeg2000Size(b []byte) (width, height int, err error) {
+	const endOfCodestream = "\xFF\xD9"
+	_, header, _ := bytes.Cut(b, []byte("ihdr"))
+	if !bytes.HasPrefix(b, []byte(jpeg2000Magic)) || len(header) < 8 || !bytes.Contains(header, []byte(endOfCodestream)) {
+		return 0, 0, errors.New("the JPEG 2000 image is cut off")
+	}
+	return int(binary.BigEndian.Uint32(header[4:])), int(binary.BigEndian.Uint32(header)), nil
+}
+
+// JPEG2000AsPDF returns a PDF whose only page is the image.
+func JPEG2000AsPDF(b []byte) ([]byte, error) {
+	width, height, err := jpeg2000Size(b)
+	if err != nil {
+		return nil, err
+	}
+	w := &writer{resources: map[string]*bytes.Buffer{}}
+	number, err := w.addImage(b)
+	w.op("cm", float64(width), 0, 0, float64(height), 0, 0)
+	w.use(number, "Do")
+	return w.finish(float64(width), float64(height)), err
 }
 
 // embeddableJBIG2 turns a JBIG2 file (ITU-T T.88, annex D) into the segments of its first page, in the order that PDF wants.

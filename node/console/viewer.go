@@ -1,0 +1,144 @@
+package console
+
+import (
+	"encoding/base64"
+	"html/template"
+	"math"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+)
+
+// fileList is the part of a page that lists files.
+type fileList struct {
+	*nodepb.FileListReply
+	Failure string // why there is no list
+	Viewer  string // the address of the viewer; empty if the person cannot open these files
+	Records bool   // the files belong to several records
+	Offset  uint32
+}
+
+// Previous is the offset of the page before.
+func (l *fileList) Previous() uint32 { return l.Offset - min(l.Offset, shownRows) }
+
+// Link is the address of a file's first page.
+func (l *fileList) Link(f *nodepb.ListedFile) string {
+	record := ""
+	if l.Records {
+		record = "&record=" + strconv.Itoa(int(f.GetRecord()))
+	}
+	return l.Viewer + "?path=" + url.QueryEscape(f.GetPath()) + record + "&page=1"
+}
+
+// Ordinal counts a file's record from 1.
+func (l *fileList) Ordinal(f *nodepb.ListedFile) uint32 { return f.GetRecord() + 1 }
+
+// count is a field of the query that the API takes as 32 bits. What is no number counts as 0.
+func (v *visit) count(name string) uint32 {
+	n, _ := v.number(name)
+	return uint32(min(n, math.MaxInt32))
+}
+
+// newFileList returns nil if the person may not see the files, or the node is too old to list them.
+func newFileList(r *nodepb.FileListReply, err error, offset uint32) *fileList {
+	switch {
+	case err == nil:
+		return &fileList{FileListReply: r, Offset: offset}
+	case rpc.Refused(err), status.Code(err) == codes.Unimplemented:
+		return nil
+	}
+	return &fileList{Failure: status.Convert(err).Message()}
+}
+
+func (c *console) submissionFiles(v *visit, s *nodepb.Submission) *fileList {
+	if v.live != nil {
+		return nil
+	}
+	offset := v.count("offset")
+	r, err := c.Viewer.SubmissionFiles(v.ctx, &nodepb.SubmissionFilesRequest{
+		Id: s.GetId(), Text: v.value("name"), WithFindings: v.value("findings") != "", Offset: offset, Limit: shownRows,
+	})
+	l := newFileList(r, err, offset)
+	if l == nil {
+		return nil
+	}
+	l.Records = s.GetRecords() > 1
+	if undecided := s.GetState() == "received" || s.GetState() == "inspected"; undecided && c.may("Viewer/SubmissionPage") {
+		l.Viewer = c.path("submissions", s.GetId(), "view")
+	}
+	return l
+}
+
+func (c *console) recordFiles(v *visit, rec *nodepb.Record) *fileList {
+	if v.live != nil || rec.GetRecord().GetAuthority() != c.me.GetCode() || rec.GetState() == "destroyed" {
+		return nil
+	}
+	number, offset := rec.GetRecord().GetNumber(), v.count("offset")
+	r, err := c.Viewer.RecordFiles(v.ctx, &nodepb.RecordFilesRequest{
+		Number: number, Text: v.value("name"), WithFindings: v.value("findings") != "", Offset: offset, Limit: shownRows,
+	})
+	l := newFileList(r, err, offset)
+	if l != nil && c.may("Viewer/RecordPage") {
+		l.Viewer = c.path("records", number, "view")
+	}
+	return l
+}
+
+// viewerPage is one page of a file.
+type viewerPage struct {
+	*nodepb.FilePageReply
+	Path    string
+	Back    string // the address of the file list
+	Number  string // of the record; empty for a submission
+	Refusal string // the node's words, if the person may not see the file now
+}
+
+// Image is the page itself. It is part of the HTML, so that one view is one call and one entry in the audit log.
+func (p viewerPage) Image() template.URL {
+	return template.URL("data:image/jpeg;base64," + base64.StdEncoding.EncodeToString(p.GetJpeg()))
+}
+
+// Previous and Next are 0 if there is no such page.
+func (p viewerPage) Previous() uint32 { return min(p.GetPage()-1, p.GetPages()) }
+func (p viewerPage) Next() uint32 {
+	if p.GetPage() >= p.GetPages() {
+		return 0
+	}
+	return p.GetPage() + 1
+}
+
+func (c *console) viewSubmission(v *visit) (err error) {
+	p := viewerPage{Path: v.path(), Back: c.path("submissions", v.part("id"))}
+	p.FilePageReply, err = c.Viewer.SubmissionPage(v.ctx, &nodepb.SubmissionPageRequest{
+		Id: v.part("id"), Record: v.count("record"), Path: p.Path, Page: v.count("page"), Large: v.value("large") != "",
+	})
+	if rpc.Reason(err) == rpc.ReasonOf(rpc.ErrState) {
+		p.Refusal = status.Convert(err).Message()
+		c.render(v, http.StatusConflict, "viewer", p)
+		return nil
+	}
+	return c.show(v, "viewer", p, err)
+}
+
+func (c *console) viewRecord(v *visit) (err error) {
+	p := viewerPage{Path: v.path(), Number: v.part("number"), Back: c.path("records", v.part("number"))}
+	p.FilePageReply, err = c.Viewer.RecordPage(v.ctx, &nodepb.RecordPageRequest{
+		Number: p.Number, Path: p.Path, Page: v.count("page"), Large: v.value("large") != "", Use: v.value("use"),
+	})
+	if status.Code(err) == codes.PermissionDenied && c.may("Viewer/RecordPage") {
+		p.Refusal = status.Convert(err).Message()
+		c.render(v, http.StatusForbidden, "viewer", p)
+		return nil
+	}
+	return c.show(v, "viewer", p, err)
+}
+
+// path is the file that is asked for. Unlike other values it keeps the spaces around it, which a file's name may have.
+func (v *visit) path() string { return strings.ToValidUTF8(v.r.Form.Get("path"), "?") }

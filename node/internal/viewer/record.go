@@ -1,0 +1,94 @@
+package viewer
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/payload"
+	"dengbei/node/internal/storage"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry/registrypb"
+)
+
+// record returns a record of this centre that the caller may know more of than the registry says, with its hidden fields.
+func (s *Server) record(ctx context.Context, number string) (*registrypb.Record, keyring.Hidden, error) {
+	var hidden keyring.Hidden
+	rec, err := s.c.Records.FindRecord(ctx, &nodepb.ShowRecordRequest{Number: number})
+	if err != nil {
+		return nil, hidden, err
+	}
+	if rec.GetAuthority() != s.c.Node.Centre {
+		return nil, hidden, fmt.Errorf("the files of record %s lie at centre %s: %w", rec.GetNumber(), rec.GetAuthority(), rpc.ErrElsewhere)
+	}
+	caller := rpc.CallerOf(ctx).Subject
+	keys := s.c.Records.Opener(caller, rec)
+	if keys == nil {
+		return nil, hidden, fmt.Errorf("%s has no right to the files of centre %s: %w", caller, rec.GetAuthority(), rpc.ErrDenied)
+	}
+	if err := storage.NotDestroyed(rec); err != nil {
+		return nil, hidden, err
+	}
+	if hidden, err = keys.OpenRecord(rec); err != nil {
+		return nil, hidden, fmt.Errorf("%w: %w", rpc.ErrState, err)
+	}
+	return rec, hidden, nil
+}
+
+// recordReference names a file in the audit log, whose copies lie at other centres. Without the record's seed nobody can test a guess of
+// the path.
+func recordReference(hidden keyring.Hidden, path string) string {
+	mac := hmac.New(sha256.New, hidden.Seed)
+	mac.Write([]byte("dengbei/view/v1\n" + path))
+	return hex.EncodeToString(mac.Sum(nil)[:6])
+}
+
+// RecordFiles implements [nodepb.ViewerServer].
+func (s *Server) RecordFiles(ctx context.Context, req *nodepb.RecordFilesRequest) (*nodepb.FileListReply, error) {
+	rec, hidden, err := s.record(ctx, req.GetNumber())
+	if err != nil {
+		return nil, err
+	}
+	source, err := digest.Parse(hex.EncodeToString(rec.GetContent().GetReport()))
+	if err != nil {
+		return nil, fmt.Errorf("inspection report of record %s: %w", rec.GetNumber(), err)
+	}
+	files, err := s.lists.get(ctx, source, func() (fileList, error) {
+		report, err := s.c.Repositories.InspectionReport(ctx, rec)
+		if err != nil {
+			return nil, err
+		}
+		return listOfReport(report)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return files.ofRecord(int(rec.GetOrdinal())).page(req, func(f *file) string { return recordReference(hidden, f.path) })
+}
+
+// RecordPage implements [nodepb.ViewerServer].
+func (s *Server) RecordPage(ctx context.Context, req *nodepb.RecordPageRequest) (*nodepb.FilePageReply, error) {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
+		return nil, err
+	}
+	rec, hidden, err := s.record(ctx, req.GetNumber())
+	if err != nil {
+		return nil, err
+	}
+	bag, err := s.c.Repositories.OpenReadableBag(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	use, err := s.c.Retrieval.MayView(ctx, rec, bag, req.GetPath(), req.GetUse())
+	if err != nil {
+		return nil, err
+	}
+	files := payload.Stored(ctx, bag, s.c.Node.Path())
+	return s.show(ctx, files, req, subject{owner: rec.GetNumber(), reference: recordReference(hidden, req.GetPath()), use: use})
+}

@@ -1,0 +1,54 @@
+// Package viewer lists the files of submissions and records, and shows them page by page.
+//
+// A list is for whoever may read the inspection report. Pages are for the two desks until a submission is decided, and afterwards for
+// whoever may restore the file. No page leaves the node before the audit log has it.
+package viewer
+
+import (
+	"context"
+
+	"dengbei/node/config"
+	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/records"
+	"dengbei/node/internal/render"
+	"dengbei/node/internal/retrieval"
+	"dengbei/node/internal/storage"
+	"dengbei/node/logbook"
+	"dengbei/node/nodepb"
+	"dengbei/registry/intake"
+)
+
+// Config is what a [Server] works with.
+type Config struct {
+	Node         config.Config
+	Quarantine   *intake.Quarantine
+	Repositories *storage.Repositories
+	Renderer     *render.Renderer
+	Records      *records.Service
+	Retrieval    *retrieval.Service
+	Ingest       *ingest.Service
+	Audit        func(logbook.Entry) error // returns when the entry is durable
+}
+
+// Server is the gRPC service Viewer. It is safe for concurrent use.
+type Server struct {
+	nodepb.UnimplementedViewerServer
+	c     Config
+	lists listCache
+	open  chan struct{} // a slot for each file that is open, which may be unpacked in memory or on disk
+}
+
+// New returns the service.
+func New(c Config) *Server {
+	return &Server{c: c, lists: listCache{turn: make(chan struct{}, 1)}, open: make(chan struct{}, 2)}
+}
+
+// acquire takes a slot, which the caller gives back by receiving from the channel.
+func acquire(ctx context.Context, slots chan<- struct{}) error {
+	select {
+	case slots <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

@@ -1,0 +1,90 @@
+package viewer
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/payload"
+	"dengbei/node/internal/records"
+	"dengbei/node/internal/storage"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry/intake"
+)
+
+// submission returns a submission that the caller may know of.
+func (s *Server) submission(ctx context.Context, text string) (digest.Digest, *nodepb.Submission, error) {
+	sub, err := ingest.SubmissionsServer{Service: s.c.Ingest}.Show(ctx, &nodepb.ShowSubmissionRequest{Id: text})
+	if err != nil {
+		return digest.Digest{}, nil, err
+	}
+	id, err := call.ParseID(sub.GetId())
+	return id, sub, err
+}
+
+// filesOf lists a submission from its inspection report, and until there is one from its description.
+func (s *Server) filesOf(ctx context.Context, id digest.Digest, sub *nodepb.Submission) (fileList, error) {
+	report, err := s.c.Quarantine.Report(id)
+	if storage.IsNotExist(err) && len(sub.GetNumbers()) > 0 { // the centre was recovered
+		report, err = s.c.Ingest.RegisteredReport(ctx, id)
+	}
+	if err == nil {
+		files, err := s.lists.get(ctx, digest.Of(report), func() (fileList, error) { return listOfReport(report) })
+		if err != nil || len(files) > 0 {
+			return files, err
+		}
+	} else if !storage.IsNotExist(err) {
+		return nil, err
+	}
+	return s.lists.get(ctx, id, func() (files fileList, err error) {
+		err = s.c.Quarantine.Recall(ctx, id, func(sub *intake.Submission) error {
+			files = listOfDescription(sub)
+			return nil
+		})
+		return files, err
+	})
+}
+
+func submissionReference(f *file) string { return strconv.Itoa(f.ordinal) }
+
+// SubmissionFiles implements [nodepb.ViewerServer].
+func (s *Server) SubmissionFiles(ctx context.Context, req *nodepb.SubmissionFilesRequest) (*nodepb.FileListReply, error) {
+	id, sub, err := s.submission(ctx, req.GetId())
+	if err != nil {
+		return nil, err
+	}
+	files, err := s.filesOf(ctx, id, sub)
+	if err != nil {
+		return nil, err
+	}
+	return files.page(req, submissionReference)
+}
+
+// SubmissionPage implements [nodepb.ViewerServer].
+func (s *Server) SubmissionPage(ctx context.Context, req *nodepb.SubmissionPageRequest) (*nodepb.FilePageReply, error) {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
+		return nil, err
+	}
+	id, sub, err := s.submission(ctx, req.GetId())
+	if err != nil {
+		return nil, err
+	}
+	if state := sub.GetState(); state != records.PhaseName(intake.Received) && state != records.PhaseName(intake.Inspected) {
+		return nil, fmt.Errorf("submission %s is %s: the desks see its files from its receipt until the decision, and a record's under a request for use: %w",
+			id.Hex(), state, rpc.ErrState)
+	}
+	list, err := s.filesOf(ctx, id, sub)
+	if err != nil {
+		return nil, err
+	}
+	f := list.find(int(req.GetRecord()), req.GetPath())
+	if f == nil {
+		return nil, fmt.Errorf("file %.200q of submission %s: %w", req.GetPath(), id.Hex(), rpc.ErrNotFound)
+	}
+	files := payload.Quarantined(ctx, s.c.Quarantine, id, f.record, s.c.Node.Path())
+	return s.show(ctx, files, req, subject{owner: id.Hex(), reference: submissionReference(f)})
+}
