@@ -18,6 +18,7 @@ import (
 	"dengbei/registry/certificate"
 	"dengbei/registry/drill"
 	"dengbei/registry/intake"
+	"dengbei/registry/item"
 	"dengbei/registry/tlog"
 	"dengbei/replication/manifest"
 )
@@ -33,6 +34,19 @@ func wantOnPage(t *testing.T, page, text string) {
 	if !strings.Contains(plain, text) {
 		t.Errorf("%s does not show what the code computes:\n%s", page, text)
 	}
+}
+
+func TestItemsPage(t *testing.T) {
+	const list = `{"salt":"AAAAAAAAAAAAAAAAAAAAAA==","title":"退休审批表","code":"Z109-WS·2024·Y-0001","retention":"permanent"}
+{"salt":"AQEBAQEBAQEBAQEBAQEBAQ==","title":"土地登记申请"}
+`
+	tree, err := item.Read(strings.NewReader(list), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	root := tree.Root()
+	wantOnPage(t, "items.md", list)
+	wantOnPage(t, "items.md", hex.EncodeToString(root[:]))
 }
 
 func TestLeafPage(t *testing.T) {
