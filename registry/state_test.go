@@ -203,9 +203,12 @@ func checkInvariants(t *rapid.T, s *State) {
 			policies++
 		}
 	}
-	itemRoots := must(s.ItemRoots(0, len(leaves)))(t)
-	for _, x := range itemRoots {
-		leaves[x.GetSeq()] = must(s.ItemsLeaf(testOrigin, x.GetSeq()))(t)
+	itemRoots := 0
+	for seq := range leaves {
+		if leaf, err := s.ItemsLeaf(testOrigin, uint64(seq)); err == nil {
+			leaves[seq] = leaf
+			itemRoots++
+		}
 	}
 	logbooks := 0
 	for seq := range leaves {
@@ -214,9 +217,9 @@ func checkInvariants(t *rapid.T, s *State) {
 			logbooks++
 		}
 	}
-	if len(records)+notices+policies+len(itemRoots)+logbooks != len(leaves) {
+	if len(records)+notices+policies+itemRoots+logbooks != len(leaves) {
 		t.Errorf("%d records, %d notices, %d policies, %d item roots and %d heads of logbooks; want %d leaves",
-			len(records), notices, policies, len(itemRoots), logbooks, len(leaves))
+			len(records), notices, policies, itemRoots, logbooks, len(leaves))
 	}
 	if err := s.Leaves(0, s.Size(), func(seq uint64, leaf []byte) error {
 		if !bytes.Equal(leaf, leaves[seq]) {
