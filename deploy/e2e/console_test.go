@@ -53,7 +53,7 @@ func TestConsole(t *testing.T) {
 			do   func(*testing.T)
 		}{
 			{"SignIn", s.signIn}, {"Catalogue", s.catalogue}, {"HandIn", s.handIn}, {"Verify", s.verify}, {"Search", s.search}, {"Restore", s.restore}, {"Drill", s.drill},
-			{"Units", s.units}, {"Supervision", s.supervise}, {"Pages", s.pages},
+			{"Item", s.item}, {"Units", s.units}, {"Supervision", s.supervise}, {"Pages", s.pages},
 		} {
 			t.Run(s.b.lang+"/"+part.name, func(t *testing.T) {
 				s.b.t = t
