@@ -41,8 +41,7 @@ registered digests. "dengbei item proof" writes the proof that goes with them.
 
 It takes an approved access request (利用申请) for the item or its record: "dengbei use request ID --purpose TEXT". Your own is found by itself;
 --use names another. A custodian can do without, once a second officer has approved ("dengbei review"): say why with --reason.`,
-		Example: "  dengbei item get 330102-2026-000007-5-0012 --target 0012",
-		Args:    oneID,
+		Args: oneID,
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
 		if target == "" {
 			return term.Usagef("give --target DIR")

@@ -112,11 +112,10 @@ func show(ctx context.Context, c *rpc.Client, id string) (*nodepb.Item, error) {
 
 func showCommand(a *cli.App) *cobra.Command {
 	return a.WithClient(cli.AsCustodian, &cobra.Command{
-		Use:     "show ID",
-		Short:   "show an item with its metadata and files",
-		Long:    `Show an item as the registered item list of its record has it. "dengbei item list" finds the ID.`,
-		Example: "  dengbei item show 330102-2026-000007-5-0012",
-		Args:    oneID,
+		Use:   "show ID",
+		Short: "show an item with its metadata and files",
+		Long:  `Show an item as the registered item list of its record has it. "dengbei item list" finds the ID.`,
+		Args:  oneID,
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
 		x, err := show(ctx, c, args[0])
 		if err != nil {

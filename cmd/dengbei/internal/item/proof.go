@@ -32,8 +32,7 @@ func proofCommand(a *cli.App) *cobra.Command {
 record's other items but their number. Whoever has the item's files in DIR checks it with
 
   dengbei-verify FILE --policy POLICY --files DIR`,
-		Example: "  dengbei item proof 330102-2026-000007-5-0012 -o 0012.item-proof --page 0012.html",
-		Args:    oneID,
+		Args: oneID,
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
 		id := args[0]
 		reply, err := whenListed(ctx, func() (*nodepb.ItemProofReply, error) { return c.Items.Proof(ctx, &nodepb.ShowItemRequest{Id: id}) })
