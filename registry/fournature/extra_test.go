@@ -46,7 +46,7 @@ func TestAPrintedMarkWaitsForAPerson(t *testing.T) {
 }
 
 func TestTextThatWasNotReadDoesNotPass(t *testing.T) {
-	for _, name := range []string{"pdfa-1b.pdf", "word97.doc", "image.png"} {
+	for _, name := range []string{"no-xref.pdf", "word97.doc", "image.png"} { // TestTextOfPDF has the sound PDFs with unread text
 		p := pack(t, map[string][]byte{name: corpus.File(t, name)})
 		p.Submission.Records[0].Opening = intake.OpeningOpen
 		for _, item := range []string{"X-2", "X-3"} {
