@@ -135,7 +135,7 @@ func (c *console) read(v *visit, f folder, parts map[string]part) (d described, 
 		}
 		needed.CompareAndSwap(nil, path)
 		return nil, errNotSent
-	}}, delivery.Options{Form: f.Form, Columns: me.GetColumns()})
+	}}, delivery.Options{Form: f.Form, Columns: me.GetColumns(), Remote: true})
 	if d.Need, _ = needed.Load().(string); d.Need != "" {
 		return d, nil
 	} else if err != nil {

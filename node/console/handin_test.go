@@ -27,7 +27,8 @@ func (savedColumns) Me(_ context.Context, req *nodepb.MeRequest, _ ...grpc.CallO
 func TestHandingInUsesTheUnitsColumns(t *testing.T) {
 	table := []byte("事由,责任者\n通知,民政局\n")
 	var f folder
-	list := fmt.Sprintf(`{"Name":"收文","Files":[{"Path":"目录.csv","Size":%d,"SHA256":%q,"SM3":%q}]}`, len(table), digest.Of(table), digest.OfSM3(table))
+	list := fmt.Sprintf(`{"Name":"收文","Files":[{"Path":"目录.csv","Size":%d,"SHA256":%[2]q,"SM3":%[3]q},{"Path":"通知.pdf","Size":1,"SHA256":%[2]q,"SM3":%[3]q}]}`,
+		len(table), digest.Of(table), digest.OfSM3(table))
 	if err := json.Unmarshal([]byte(list), &f); err != nil {
 		t.Fatal(err)
 	}
@@ -35,5 +36,17 @@ func TestHandingInUsesTheUnitsColumns(t *testing.T) {
 	d, err := c.read(&visit{ctx: t.Context(), l: catalogue()["en"]}, f, map[string]part{"0": {content: table}})
 	if err != nil || !strings.Contains(d.Description, "事由=题名") {
 		t.Errorf("read = %+v, %v; want a description that keeps the mapping", d, err)
+	}
+}
+
+func TestHandingInFetchesNoLargeRecordInSearchOfACatalogue(t *testing.T) {
+	var f folder
+	list := fmt.Sprintf(`{"Name":"收文","Files":[{"Path":"统计.xlsx","Size":%d,"SHA256":%q,"SM3":%q}]}`, describingBytes, digest.Of(nil), digest.OfSM3(nil))
+	if err := json.Unmarshal([]byte(list), &f); err != nil {
+		t.Fatal(err)
+	}
+	c := &console{Client: &rpc.Client{Accounts: savedColumns{}}, me: &nodepb.MeReply{Code: "330102", Account: "minzheng"}}
+	if d, err := c.read(&visit{ctx: t.Context(), l: catalogue()["en"]}, f, nil); err != nil || d.Need != "" || d.Description == "" {
+		t.Errorf("read = %+v, %v; want a description", d, err)
 	}
 }

@@ -43,6 +43,9 @@ func namingOf(p string) naming {
 // maxUnnamedTables is how many files without the name of a list are opened in the search for a catalogue, those nearest the top first.
 const maxUnnamedTables = 200
 
+// What a search with [Options.Remote] opens of files that are not named as a catalogue.
+const maxRemoteTables, maxRemoteBytes = 6, 8 << 20
+
 // catalogue is a file that is, or may be, a catalogue of the delivery.
 type catalogue struct {
 	file     int
@@ -168,6 +171,22 @@ func (r *reading) tableFiles() (groups [2][]*catalogue) {
 	}
 	slices.SortStableFunc(groups[1], func(a, b *catalogue) int { return rank(a) - rank(b) })
 	groups[1] = groups[1][:min(len(groups[1]), maxUnnamedTables)]
+	if r.opt.Remote {
+		files, room := maxRemoteTables, int64(maxRemoteBytes)
+		for g := range groups {
+			groups[g] = slices.DeleteFunc(groups[g], func(c *catalogue) bool {
+				size := r.files[c.file].SizeBytes
+				if hasTableName(c.path) && (c.naming == ownName || c.depth == 0 && strings.Contains(path.Base(c.path), "目录")) {
+					return false
+				}
+				if files == 0 || size > room {
+					return true
+				}
+				files, room = files-1, room-size
+				return false
+			})
+		}
+	}
 	return groups
 }
 

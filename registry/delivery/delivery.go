@@ -52,6 +52,9 @@ type Options struct {
 	Item func(*Item) error
 	// Listed has Item told the entries of a [FormCatalogue] too, which have no files.
 	Listed bool
+	// Remote says that each file that is opened has to be fetched first. The search for a catalogue then opens only a few small files beside those
+	// that are named as one.
+	Remote bool
 	// Claim, if set, is given each digest that the package states of a file, named by its place in [Tree.Files], in place of a comparison here.
 	// Digests of files in a ZIP or TAR file are always compared.
 	Claim func(file int, algorithm string, sum []byte)

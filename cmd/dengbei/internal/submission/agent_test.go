@@ -46,6 +46,7 @@ func TestAJobHasItsColumns(t *testing.T) {
 	clitest.WriteFile(t, file, []byte("{node: 'centre:7400', credential: ., state: state, jobs: [{name: a, folder: out, columns: 列.txt}]}"))
 	clitest.WriteFile(t, filepath.Join(dir, "列.txt"), []byte("事由=题名\n"))
 	clitest.WriteFile(t, filepath.Join(dir, "out", "收文", "目录.csv"), []byte("事由,责任者\n通知,民政局\n"))
+	clitest.WriteFile(t, filepath.Join(dir, "out", "收文", "通知.txt"), []byte("正文\n"))
 	cfg, err := agent.Load(file)
 	if err == nil {
 		_, err = identity.LoadOrCreateSigningKey(filepath.Join(dir, cli.SigningKeyFile))
