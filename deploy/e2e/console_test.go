@@ -184,7 +184,7 @@ func (s *shift) handIn(t *testing.T) {
 	s.as(identity.Custodian, "inspection").look("inspection-desk").click("td a").fill("[name=reason]", "已查看").click("[value=pass]").sees(first)
 	s.as(identity.Registrar, "decision").look("decision-desk").click("td a").sees("J001-2026").sees("第一批").sees("限制级", "restricted").
 		look("submission").
-		click(linkToText).until(pageIsShown).look("viewer").click("main p a").
+		click(linkToText).until(pageIsShown).look("viewer").click("[href$='#files']").
 		fill("[form=decide]", "请补附身份证明").click("[value=return]").sees("请补附身份证明")
 	s.as(identity.Registrant, "").sees("请补正后再移交", "mend, and hand in again")
 

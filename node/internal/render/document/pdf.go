@@ -50,15 +50,15 @@ func (e *Engine) startPDFium() (_ pdfium.Pdfium, err error) {
 	return e.pdf, nil
 }
 
-// compileWithCache goes without the cache if it cannot be used, and removes one that is damaged.
+// compileWithCache goes without the cache if it cannot be used, and replaces one that is damaged.
 func (e *Engine) compileWithCache() (pdfium.Pool, error) {
-	if e.cfg.CacheDir != "" {
+	for attempt := 0; attempt < 2 && e.cfg.CacheDir != ""; attempt++ {
 		dir := filepath.Join(e.cfg.CacheDir, "pdfium")
 		if cache, err := wazero.NewCompilationCacheWithDir(dir); err == nil {
 			if pool, err := e.compile(cache); err == nil {
 				return pool, nil
 			}
-			_ = os.RemoveAll(dir) // if it stays, the next worker compiles too
+			_ = os.RemoveAll(dir) // if it stays, the second attempt fails too
 		}
 	}
 	return e.compile(wazero.NewCompilationCache())
