@@ -44,8 +44,8 @@ func TestItemSearch(t *testing.T) {
 	}
 	n := network.Start(t, programs, []network.Spec{
 		{Code: "330000", Name: "浙江省", Voter: true, Longitude: 120.153, Latitude: 30.267, Bare: true},
-		{Code: "330102", Name: "杭州市上城区", Longitude: 120.170, Latitude: 30.250, Holders: []string{"330282"}},
-		{Code: "330282", Name: "慈溪市", Longitude: 121.266, Latitude: 30.170, Bare: true},
+		{Code: "330102", Name: "杭州市上城区", Longitude: 120.170, Latitude: 30.250, Holders: []string{"330200"}},
+		{Code: "330200", Name: "宁波市", Voter: true, Longitude: 121.550, Latitude: 29.874, Bare: true},
 	})
 	province, county, other := n.Centres[0], n.Centres[1], n.Centres[2]
 	unit := []string{"--node", county.Config.Peer.Listen, "--credential", n.Path("registrants", county.Code)}
