@@ -148,7 +148,7 @@ type anchor struct {
 type browsePage struct {
 	*nodepb.BrowseItemsReply
 	Trail   []anchor // the levels above
-	Heading string // key of what the groups are
+	Heading string   // key of what the groups are
 	Links   []anchor
 	All     string // the address of all items of this level
 }

@@ -28,6 +28,7 @@ var (
 type corpus struct {
 	*rand.Rand
 	offices, actions, subjects, kinds, phrases []string
+	named                                      [2]string // a name in a title, and that title's last word
 	surnames, given                            []rune
 }
 
@@ -70,7 +71,8 @@ func (c *corpus) item(unit, year, ordinal int) item.Item {
 		Date: fmt.Sprintf("%d-%02d-%02d", year, 1+c.IntN(12), 1+c.IntN(28)),
 	}
 	if c.IntN(3) == 0 {
-		it.Title = fmt.Sprintf("关于%s同志%s的%s", c.name(), pick(c, c.subjects), pick(c, c.kinds))
+		name, subject, kind := c.name(), pick(c, c.subjects), pick(c, c.kinds)
+		it.Title, c.named = fmt.Sprintf("关于%s同志%s的%s", name, subject, kind), [2]string{name, kind}
 	}
 	it.Code = fmt.Sprintf("%s-WS·%d-%s-%04d", it.Fonds, year, map[string]string{item.Permanent: "Y", "30": "D30", "10": "D10"}[retention], ordinal)
 	it.Metadata = []item.Element{{Name: "题名", Value: it.Title}, {Name: "档号", Value: it.Code}, {Name: "页数", Value: strconv.Itoa(1 + c.IntN(30))}}
@@ -137,6 +139,13 @@ func timeSearches(b *testing.B, a *archive, c *corpus, samples []item.Item) {
 	officer := Scope{Text: TextWithoutTradeSecrets}
 	search := func(q Query) int { return len(a.search(officer, q).Hits) }
 	words := func(words ...string) int { return search(Query{Words: strings.Join(words, " ")}) }
+	people := 0
+	person := func() []string { // a small index has few of all names
+		if people++; (people-1)%*benchSearches == 0 {
+			return c.named[:]
+		}
+		return []string{c.name(), pick(c, c.kinds)}
+	}
 	browse := func(branch Branch) int {
 		branch.Limit = 200
 		g, err := a.Browse(b.Context(), officer, branch)
@@ -147,14 +156,14 @@ func timeSearches(b *testing.B, a *archive, c *corpus, samples []item.Item) {
 		name string
 		run  func(it item.Item) (found int)
 	}{
-		{"a person's name", func(item.Item) int { return words(c.name()) }},
+		{"a person's name", func(item.Item) int { return words(person()[0]) }},
 		{"an archival code", func(it item.Item) int { return words(it.Code) }},
 		{"a document number", func(it item.Item) int { return words(it.DocumentNumber) }},
 		{"a whole title", func(it item.Item) int { return words(it.Title) }},
 		{"one character", func(it item.Item) int { return words(string(pick(c, []rune(it.Title+it.Author)))) }},
 		{"a common word", func(item.Item) int { return words(pick(c, c.subjects)) }},
 		{"three common words", func(item.Item) int { return words(pick(c, c.subjects), pick(c, c.actions), pick(c, c.kinds)) }},
-		{"a name and a common word", func(item.Item) int { return words(c.name(), pick(c, c.kinds)) }},
+		{"a name and a common word", func(item.Item) int { return words(person()...) }},
 		{"filters", func(it item.Item) int {
 			return search(Query{Fonds: &it.Fonds, Year: &it.Year, Retention: it.Retention, Opening: it.Opening, Format: "pdf"})
 		}},

@@ -408,6 +408,10 @@ func TestRebuildGivesTheSameAnswers(t *testing.T) {
 			t.Errorf("%s: %+v; want %+v", what, a.answers(), want)
 		}
 	}
+	a.must(a.Close())
+	if a.open(); !reflect.DeepEqual(a.answers(), want) || a.damages > 0 {
+		t.Errorf("opened again: %+v and %d damages; want the answers without a rebuild", a.answers(), a.damages)
+	}
 	a.must(os.RemoveAll(a.dir))
 	check("deleted while open")
 	a.must(a.Close())
