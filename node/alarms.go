@@ -78,6 +78,9 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 		add(alarm.Keys, fmt.Sprintf("centre %s has the network's CA, and a copy of it lies on this machine too: remove %s, and restart this node",
 			holder, n.cfg.Path("ca")))
 	}
+	if duties, err := n.cluster.CAAlarms(); known(err) {
+		add(alarm.Keys, duties...)
+	}
 	add(alarm.Keys, n.cluster.EndingCredentials(now)...)
 	add(alarm.KeyFile, n.integrity.Faults()...)
 	if !n.webEnds.IsZero() && now.After(n.webEnds.AddDate(0, -1, 0)) { // browsers that have seen our HSTS let nobody go on after its end
@@ -87,7 +90,7 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 		add(alarm.Stuck, fmt.Sprintf("submission %s in the quarantine cannot be read: %v", id.Hex(), err))
 	}
 	add(alarm.Stuck, n.pipeline.Stuck()...)
-	add(alarm.Rollback, n.rollbackAlarms()...)
+	add(alarm.Rollback, n.rollbacks.Alarms()...)
 	add(alarm.Lost, n.losses.Alarms()...)
 	if short, err := n.offsite.FallShort(); known(err) {
 		add(alarm.Shortfall, short...)

@@ -2,13 +2,18 @@ package node
 
 import (
 	"context"
+	"errors"
 
 	"dengbei/node/config"
 	"dengbei/node/consensus"
+	"dengbei/node/identity"
 	"dengbei/node/internal/approval"
 	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/inspection"
+	"dengbei/node/logbook"
+	"dengbei/node/oversight"
+	"dengbei/node/rpc"
 	"dengbei/registry/fournature"
 )
 
@@ -47,6 +52,19 @@ func Enrol(ctx context.Context, cfg config.Config, token string) (*Enrolled, err
 // TakeCA puts the network's CA, from a copy of its directory, on the centre whose data directory cfg names, which must be a
 // voter. From its next start on the network takes it for the CA's holder, whatever has become of the one before.
 func TakeCA(cfg config.Config, dir string) error { return cluster.TakeCA(cfg, dir) }
+
+// RecoverCA is [TakeCA] for a stopped node, with the secret of the CA's escrow shares. The CA issues nothing until it is rotated.
+func RecoverCA(cfg config.Config, secret identity.Secret) error {
+	s, err := openStopped(cfg)
+	if err != nil {
+		return err
+	}
+	e := logbook.Entry{Action: oversight.ActionRecovery, Outcome: logbook.Done, Object: "CA from escrow"}
+	if err = cluster.RecoverCA(cfg, s.fsm.State(), secret); err != nil {
+		e.Outcome, e.Reason = logbook.Failed, rpc.ReasonOf(err)
+	}
+	return errors.Join(err, s.oversight.Note(e), s.close())
+}
 
 // InspectionOf reads the scheme and the options that a centre's inspection settings name.
 func InspectionOf(c config.Inspection) (scheme fournature.Scheme, options fournature.Options, err error) {

@@ -208,7 +208,7 @@ func (c *testNetwork) freeze() (thaw func()) {
 }
 
 func (v *voter) config() config.Config {
-	return config.Config{DataDir: filepath.Join(v.c.dir, v.code), Centre: v.code, Peer: config.Endpoint{Advertise: "127.0.0.1:1"}}
+	return config.Config{DataDir: filepath.Join(v.c.dir, v.code), Centre: v.code, CompareEvery: time.Hour, Peer: config.Endpoint{Advertise: "127.0.0.1:1"}}
 }
 
 func (v *voter) now() *running {
@@ -279,6 +279,7 @@ func (v *voter) start() {
 	})
 	r.server = rpc.NewServer(rpc.ServerConfig{Current: func(identity.Peer) error { return nil }, Logger: r.log})
 	nodepb.RegisterPeeringServer(r.server, cluster.PeeringServer{Service: r.Node.cluster})
+	nodepb.RegisterReplicasServer(r.server, r.comparer)
 	listener := r.mux.Listener(identity.ProtoGRPC)
 	r.loops.Go(func() { _ = r.server.Serve(listener) }) // until it is stopped
 	v.mu.Lock()

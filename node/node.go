@@ -42,6 +42,7 @@ import (
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
 	"dengbei/node/internal/render"
+	"dengbei/node/internal/replica"
 	"dengbei/node/internal/reserve"
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/rollback"
@@ -128,6 +129,8 @@ type Node struct {
 	viewer       *viewer.Server
 	preservation *preservation.Service
 	recovery     *recovery.Service
+	rollbacks    *rollback.Service
+	comparer     *replica.Comparer
 
 	// People and the web port.
 	accounts *account.Store

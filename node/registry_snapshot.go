@@ -194,7 +194,7 @@ func WriteSnapshot(dir string, export func(put func(*nodepb.ExportReply) error) 
 	}
 	small := map[string][]byte{}
 	var digest []byte
-	err = durable.Stream(filepath.Join(dir, snapshotState), 0o644, false, func(w io.Writer) error {
+	err = durable.ExportStream(filepath.Join(dir, snapshotState), 0o644, false, func(w io.Writer) error {
 		sum := sha256.New()
 		out := bufio.NewWriterSize(io.MultiWriter(w, sum), 1<<20)
 		err := export(func(r *nodepb.ExportReply) error {
@@ -220,7 +220,7 @@ func WriteSnapshot(dir string, export func(put func(*nodepb.ExportReply) error) 
 	for _, name := range snapshotFiles() {
 		if name != snapshotState {
 			sum := sha256.Sum256(small[name])
-			if err := durable.WriteFile(filepath.Join(dir, name), small[name], 0o644, false); err != nil {
+			if err := durable.ExportFile(filepath.Join(dir, name), small[name], 0o644, false); err != nil {
 				return nil, err
 			}
 			fmt.Fprintf(&manifest, "%x  %s\n", sum, name)
@@ -231,7 +231,7 @@ func WriteSnapshot(dir string, export func(put func(*nodepb.ExportReply) error) 
 	for name, text := range map[string]string{
 		"bagit.txt": "BagIt-Version: 1.0\nTag-File-Character-Encoding: UTF-8\n", "README.txt": snapshotReadme, snapshotManifest: manifest.String(),
 	} {
-		if err := durable.WriteFile(filepath.Join(dir, name), []byte(text), 0o644, false); err != nil {
+		if err := durable.ExportFile(filepath.Join(dir, name), []byte(text), 0o644, false); err != nil {
 			return nil, err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/job"
+	"dengbei/node/internal/rollback"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/oversight"
@@ -21,7 +22,7 @@ var onFullDisk = []string{
 // writeEntry is for [oversight.Config].
 func (n *Node) writeEntry(e logbook.Entry, write func() error) error {
 	switch {
-	case slices.Contains([]string{oversight.ActionStart, oversight.ActionStop, actionRollback}, e.Action):
+	case slices.Contains([]string{oversight.ActionStart, oversight.ActionStop, rollback.Action}, e.Action):
 		return n.reserve.Use(write)
 	case !slices.Contains(onFullDisk, "/"+e.Action):
 		return write()

@@ -7,7 +7,9 @@ import (
 	"testing"
 
 	"dengbei/node/access"
+	"dengbei/node/alarm"
 	"dengbei/node/identity"
+	"dengbei/node/internal/rollback"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/review"
@@ -88,11 +90,25 @@ func TestWhatWasRegisteredBeforeARollbackCannotBeRefused(t *testing.T) {
 	c.quarantine = quarantine
 	c.rewire(t)
 	release := &nodepb.ReleaseNodeRequest{Rollback: c.rollBack(t)}
-	if _, err := (rollbacksService{n: c.Node}).Release(c.caller(t, "operator", identity.Operator), release); err != nil {
+	if _, err := (rollback.Server{Service: c.rollbacks}).Release(c.caller(t, "operator", identity.Operator), release); err != nil {
 		t.Fatal(err)
 	}
 	err = c.pipeline.Decide(id, "refuse", c.officer("registrar"), []string{"不予受理"})
 	if got := c.state(t, id).Numbers; !errors.Is(err, rpc.ErrState) || !slices.Equal(got, numbers) {
 		t.Errorf("refusal: %v, numbers %q; want ErrState and %q", err, got, numbers)
+	}
+}
+
+func TestReleaseDropsOnlyAlarmsAboutRefetchedFiles(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	release := &nodepb.ReleaseNodeRequest{Rollback: c.rollBack(t)}
+	c.incidents.RaiseCause(alarm.Healed, alarm.Refetched, "a pack came from a holder", os.ErrNotExist)
+	c.incidents.Raise(alarm.Healed, "a damaged file was replaced from memory", os.ErrNotExist)
+	if _, err := (rollback.Server{Service: c.rollbacks}).Release(c.caller(t, "operator", identity.Operator), release); err != nil {
+		t.Fatal(err)
+	}
+	if left := c.alarms.Incidents(); len(left) != 1 || left[0].Cause != "" {
+		t.Errorf("alarms after the release: %v; want only the one without a cause", left)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
 	"dengbei/node/internal/retrieval"
+	"dengbei/node/internal/rollback"
 	"dengbei/node/internal/search"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -106,6 +107,8 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterAccountsServer(s, accountsService{n: n})
 	nodepb.RegisterReviewsServer(s, reviewsService{n: n})
 	nodepb.RegisterOperationServer(s, operationService{n: n})
-	nodepb.RegisterRollbacksServer(s, rollbacksService{n: n})
+	nodepb.RegisterRollbacksServer(s, rollback.Server{Service: n.rollbacks})
+	nodepb.RegisterReplicasServer(s, n.comparer)
+	nodepb.RegisterCAEscrowServer(s, recovery.CAEscrowServer{Service: n.recovery})
 	nodepb.RegisterSupervisionServer(s, records.SupervisionServer{Service: n.records})
 }

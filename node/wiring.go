@@ -22,7 +22,9 @@ import (
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
 	"dengbei/node/internal/render"
+	"dengbei/node/internal/replica"
 	"dengbei/node/internal/retrieval"
+	"dengbei/node/internal/rollback"
 	"dengbei/node/internal/search"
 	"dengbei/node/internal/storage"
 	"dengbei/node/internal/viewer"
@@ -104,6 +106,10 @@ func (n *Node) wireParts() error {
 
 // wireServices builds the services from the bottom up: each knows only those before it.
 func (n *Node) wireServices(onClose func(func() error)) (err error) {
+	n.comparer = replica.NewComparer(replica.Config{
+		ServerID: n.serverID, Every: n.cfg.CompareEvery, Level: cluster.BuildLevel(n.cfg), Raft: n.raft, State: n.ledger.State, Peers: n.peers,
+		Incidents: n.incidents,
+	})
 	n.storage = storage.New(storage.Config{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, Keys: n.keys, Ledger: n.ledger, Outbox: n.outbox, Documents: n.docs,
 		Repositories: n.repos, Holdings: n.holdings, Replicator: n.replicator, Pauser: n.pipeline,
@@ -153,6 +159,11 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 		Node: n.cfg, Quarantine: n.quarantine, Repositories: n.repos, Renderer: n.renderer, Records: n.records, Retrieval: n.retrieval,
 		Ingest: n.ingest, Audit: n.oversight.Note,
 	})
+	n.rollbacks = rollback.New(rollback.Config{
+		Centre: n.cfg.Centre, ServerID: n.serverID, Log: n.log, Alarms: &n.alarms, Store: n.rollback, Accounts: n.accounts, Logbook: n.logbook,
+		Oversight: n.oversight, Ledger: n.ledger, Pipeline: n.pipeline, Digest: n.digestOf, ReadCopy: n.readLogbookAt,
+		Members: func() ([]string, error) { return memberIDs(n.ledger.State()) },
+	})
 	n.preservation = preservation.New(preservation.Config{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, Keys: n.keys, Ledger: n.ledger, Outbox: n.outbox, Losses: n.losses,
 		Repositories: n.repos, Catalogue: n.catalogue, Pipeline: n.pipeline, Storage: n.storage, Offsite: n.offsite,
@@ -161,7 +172,7 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 	n.recovery = recovery.New(recovery.Config{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, Network: n.network, Keys: n.keys, Accounts: n.accounts, Ledger: n.ledger,
 		Outbox: n.outbox, Losses: n.losses, Documents: n.docs, Repositories: n.repos, Holdings: n.holdings, Catalogue: n.catalogue,
-		Pipeline: n.pipeline, Integrity: n.integrity, Offsite: n.offsite, Records: n.records, Preservation: n.preservation,
+		Pipeline: n.pipeline, Cluster: n.cluster, Integrity: n.integrity, Offsite: n.offsite, Records: n.records, Preservation: n.preservation,
 	})
 	return nil
 }

@@ -33,6 +33,8 @@ func (s *State) Apply(entries []LogEntry) [][]Result {
 		halt("apply entries", err)
 	}
 	defer s.gate.leave()
+	s.applying.Lock()
+	defer s.applying.Unlock()
 	t := s.begin()
 	defer func() {
 		if t.seeker != nil { // after a panic: the state could not be closed with it open
@@ -48,8 +50,9 @@ func (s *State) Apply(entries []LogEntry) [][]Result {
 			out[i] = t.entry(e)
 		}
 		t.meta.applied = e.Index
-		if t.bytes > maxBatchBytes {
+		if t.bytes > maxBatchBytes || s.pinned(e.Index) {
 			t.commit()
+			s.servePins()
 			t = s.begin()
 		}
 	}

@@ -249,7 +249,8 @@ func (r *Reader) OffsiteCopies(record *registrypb.Record) ([]*registrypb.Receipt
 	return out, nil
 }
 
-// Escrow returns a centre's keys as they were escrowed by the split of this number, counted from 1; 0 stands for the newest.
+// Escrow returns a centre's keys as they were escrowed by the split of this number, counted from 1; 0 stands for the newest
+// that is no [CAEscrow].
 func (r *Reader) Escrow(code string, number uint64) (*registrypb.Escrow, error) {
 	if number == 0 {
 		err := r.reading(func() error {
@@ -260,6 +261,7 @@ func (r *Reader) Escrow(code string, number uint64) (*registrypb.Escrow, error) 
 		if err != nil {
 			return nil, fmt.Errorf("escrow of %q: %w", code, err)
 		}
+		return r.centreEscrow(code, number)
 	}
 	return one(r, fmt.Sprintf("escrow %d of %q", number, code), escrowKey(code, number), &registrypb.Escrow{})
 }

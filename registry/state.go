@@ -67,6 +67,9 @@ type State struct {
 
 	accepted decoded // by Acceptable
 
+	applying sync.Mutex // guards pins, held while entries are applied
+	pins     []*pin
+
 	apply applier // of the goroutine that applies
 }
 

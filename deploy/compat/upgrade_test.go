@@ -31,11 +31,13 @@ func TestRollingUpgrade(t *testing.T) {
 		for _, c := range slices.Insert(followers, 1, leader) { // so that an election is held between builds
 			c.Stop(t)
 			c.Program = current.program("dengbei")
+			c.Configure(t, network.CompareOften)
 			c.Start(t)
 			l.awaitProgress(n)
 		}
 		receipts := l.stop(t)
 		awaitAgreement(n, len(receipts))
+		network.AwaitComparison(t, n.Centres...)
 
 		records := n.records(first)
 		for _, c := range n.Centres[1:] {

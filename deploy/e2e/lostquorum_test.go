@@ -24,7 +24,7 @@ import (
 // are enrolled anew.
 func TestMostVotersLost(t *testing.T) {
 	t.Parallel()
-	n := five(t, nil)
+	n := five(t, func(s *network.Spec) { s.More = network.CompareOften })
 	founder, survivor, city, county := n.Centre("330000"), n.Centre("330100"), n.Centre("330200"), n.Centre("330102")
 	saved := n.Path("ca")
 	if err := os.CopyFS(saved, os.DirFS(founder.Config.Path("ca"))); err != nil {
@@ -105,6 +105,7 @@ func TestMostVotersLost(t *testing.T) {
 	registered(t, n, time.Minute)
 	continued := slices.DeleteFunc(slices.Clone(before), func(d *delivery) bool { return !d.centre.Running() })
 	checkNumbers(t, survivor, append(continued, after...))
+	network.AwaitComparison(t, n.Centres...)
 	fresh := certificates(t, n, survivor, after)
 	for id, c := range certificates(t, n, survivor, before) {
 		if !bytes.Equal(c, old[id]) {

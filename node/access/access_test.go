@@ -20,8 +20,8 @@ func services() []grpc.ServiceDesc {
 		nodepb.Viewer_ServiceDesc, nodepb.Items_ServiceDesc,
 		nodepb.Drills_ServiceDesc, nodepb.Recovery_ServiceDesc, nodepb.Logbooks_ServiceDesc, replicationpb.Transfer_ServiceDesc,
 		nodepb.Placement_ServiceDesc, nodepb.Accounts_ServiceDesc, nodepb.Reviews_ServiceDesc, nodepb.Operation_ServiceDesc, nodepb.Supervision_ServiceDesc,
-		nodepb.Rollbacks_ServiceDesc,
 		nodepb.ItemSearch_ServiceDesc,
+		nodepb.Rollbacks_ServiceDesc, nodepb.Replicas_ServiceDesc, nodepb.CAEscrow_ServiceDesc,
 	}
 }
 

@@ -213,6 +213,8 @@ func table() map[string]Right {
 		"Operation/Settings":    by(operator, security, auditor, centre).with(Token),
 		"Operation/Metrics":     by(operator, supervisor, centre).with(Token),
 
+		"CAEscrow/Split": keys.with(Home),
+
 		"Rollbacks/Show":    by(operator, security, auditor, registrar, custodian).with(Token),
 		"Rollbacks/Release": by(operator).second(security),
 
@@ -235,6 +237,8 @@ func table() map[string]Right {
 		"Peering/Position":  by(centre),
 		"Peering/Entries":   by(centre),
 		"Peering/Condition": by(centre),
+
+		"Replicas/StateDigest": by(centre),
 
 		"Transfer/Fetch":    by(centre),
 		"Transfer/Document": by(centre),

@@ -22,7 +22,14 @@ type Alarm struct {
 	Since time.Time `json:"since"`
 	Last  time.Time `json:"last"`  // when an incident happened last
 	Times uint64    `json:"times"` // that it did; 0 for a condition
+	Cause Cause     `json:"cause,omitempty"`
 }
+
+// Cause tells incidents of one kind apart where a program has to. Most have none.
+type Cause string
+
+// Refetched is the cause of [Healed] for a file of a repository that was fetched from another centre.
+const Refetched Cause = "refetched"
 
 // Incident reports whether the alarm stays until it is acknowledged.
 func (a Alarm) Incident() bool { return a.Times > 0 }
@@ -56,7 +63,10 @@ type Board struct {
 // Load has the board keep its incidents in a file, and takes those that are there. A file that cannot be read is an incident itself.
 func (b *Board) Load(path string, now time.Time) {
 	var kept []Alarm
-	_, err := durable.JSONFile[[]Alarm]{Path: path}.Load(&kept)
+	_, err := durable.JSONFile[[]Alarm]{Path: path, Checksum: true}.Load(&kept)
+	if err != nil {
+		kept = nil
+	}
 	b.mu.Lock()
 	b.path, b.incidents = path, append(slices.DeleteFunc(kept, func(a Alarm) bool { return !a.Incident() }), b.incidents...)
 	b.mu.Unlock()
@@ -66,8 +76,11 @@ func (b *Board) Load(path string, now time.Time) {
 }
 
 // Raise notes an incident, or counts one that is there. It does not wait for the disk: see [Board.Save].
-func (b *Board) Raise(kind Kind, text string, now time.Time) {
-	a := Alarm{Kind: kind, Text: bounded(text), Since: now}
+func (b *Board) Raise(kind Kind, text string, now time.Time) { b.RaiseCause(kind, "", text, now) }
+
+// RaiseCause is [Board.Raise] for an incident with a cause.
+func (b *Board) RaiseCause(kind Kind, cause Cause, text string, now time.Time) {
+	a := Alarm{Kind: kind, Text: bounded(text), Since: now, Cause: cause}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var others []int
@@ -147,7 +160,7 @@ func (b *Board) Save() error {
 	if !unsaved || path == "" {
 		return nil
 	}
-	err := durable.JSONFile[[]Alarm]{Path: path}.Save(b.Incidents())
+	err := durable.JSONFile[[]Alarm]{Path: path, Checksum: true}.Save(b.Incidents())
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.unsaved = b.unsaved || err != nil

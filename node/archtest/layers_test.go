@@ -14,10 +14,10 @@ import (
 // sees the node itself.
 func nodeLayers() []string {
 	return []string{
-		"incident", "job", "datadir", "call", "inspection", "render", "reserve", "rollback", "keyring", "approval", "ledger",
+		"incident", "job", "datadir", "call", "inspection", "render", "reserve", "keyring", "approval", "ledger",
 		"storage", "payload", "checkpoint", "itemlist", "cluster", "integrity", "offsite", "records", "itemindex", "search",
 		"retrieval", "ingest", "viewer", "preservation", "recovery",
-		"replica",
+		"rollback", "replica",
 		"fixture", // last, for only tests use it
 	}
 }
@@ -28,7 +28,7 @@ func nodeArrows() map[string][]string {
 		"chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/...",
 		"node/account", "node/alarm", "node/assignment", "node/clamd", "node/config", "node/consensus", "node/coverage", "node/dispatch",
 		"node/durable", "node/escrow", "node/gossip", "node/identity", "node/links", "node/nodepb", "node/rpc", "node/space", "node/use",
-		"node/witness", "node/access", "node/logbook",
+		"node/witness", "node/access", "node/logbook", "node/oversight", "node/vouch",
 	}
 	table := map[string][]string{}
 	for _, layer := range nodeLayers() {

@@ -159,6 +159,9 @@ type Config struct {
 	// DrillEvery is how often the node gets one record back from every centre that holds copies, and compares it with its certificate. Default 720h; 0 = never.
 	DrillEvery time.Duration `yaml:"drill_every"`
 
+	// CompareEvery is how often the node compares the content of its registry with a voter's. It reads 4 MiB a second. Default 24h; 0 = never.
+	CompareEvery time.Duration `yaml:"compare_every"`
+
 	// Carriers says how often copies on media are read.
 	Carriers Carriers `yaml:"carriers"`
 
@@ -406,6 +409,7 @@ func Default() Config {
 		ScrubRate:             8 << 20,
 		AuditEvery:            24 * time.Hour,
 		DrillEvery:            30 * 24 * time.Hour,
+		CompareEvery:          24 * time.Hour,
 		Carriers:              Carriers{OpticalEvery: 4 * year, MagneticEvery: 2 * year, SamplePercent: 10},
 		Preservation:          Preservation{Every: year, BytesPerSecond: 16 << 20},
 		Accounts: Accounts{
@@ -516,7 +520,7 @@ func (c *Config) Validate() error {
 	if err := validateQuotas(c.Quotas); err != nil {
 		return below("quotas", err)
 	}
-	for key, every := range map[string]time.Duration{"scrub_every": c.ScrubEvery, "audit_every": c.AuditEvery, "drill_every": c.DrillEvery} {
+	for key, every := range map[string]time.Duration{"scrub_every": c.ScrubEvery, "audit_every": c.AuditEvery, "drill_every": c.DrillEvery, "compare_every": c.CompareEvery} {
 		if every != 0 && every < time.Second {
 			return invalid(key, "%s %s: want 0 for never, or a second at least", key, every)
 		}

@@ -5,19 +5,40 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"reflect"
 	"regexp"
 )
 
 // A checksum is the last member of the file's object, so it is replaced together with the content, and a reader that does not know it
-// ignores it. It is the SHA-256 of all bytes before its comma.
-var checksumMember = regexp.MustCompile(`,\n"sha256":"([0-9a-f]{64})"\}\n?$`)
+// ignores it. In a list or map of objects it is a member of the last one. It is the SHA-256 of all bytes before its comma.
+var checksumMember = regexp.MustCompile(`,\n"sha256":"([0-9a-f]{64})"\}[\]}]?\n?$`)
 
 // checksumBytes is the most that checksumMember matches.
 const checksumBytes = 80
 
+func isListOfStructs(t reflect.Type) bool {
+	if t.Kind() != reflect.Slice && t.Kind() != reflect.Map {
+		return false
+	}
+	if t = t.Elem(); t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return t.Kind() == reflect.Struct
+}
+
+// withListChecksum is withChecksum for a list or map of objects. One that does not end in an object with members stays as it is.
+func withListChecksum(list []byte) []byte {
+	last := len(list) - 1
+	summed, err := withChecksum(bytes.Clone(bytes.TrimSpace(list[:last])))
+	if err != nil {
+		return list
+	}
+	return append(summed, list[last])
+}
+
 func withChecksum(object []byte) ([]byte, error) {
 	members, ok := bytes.CutSuffix(object, []byte("}"))
-	if members = bytes.TrimSpace(members); !ok || len(members) < len(`{"`) {
+	if members = bytes.TrimSpace(members); !ok || bytes.HasSuffix(members, []byte("{")) {
 		return nil, errors.New("a checksum needs a JSON object with members")
 	}
 	return fmt.Appendf(members, ",\n\"sha256\":\"%x\"}", sha256.Sum256(members)), nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"reflect"
 	"testing"
 )
 
@@ -45,5 +46,37 @@ func TestChecksumLetsNoChangedValuePass(t *testing.T) {
 	}
 	if err := (JSONFile[[]int]{Path: filepath.Join(t.TempDir(), "list.json"), Checksum: true}).Save([]int{1}); err == nil {
 		t.Error("a list was saved with a checksum, which only an object can hold")
+	}
+}
+
+func TestChecksumOfListsAndMaps(t *testing.T) {
+	type pause struct {
+		Centre string `json:"centre"`
+	}
+	checkFlips(t, []pause{{"330100"}, {"330200"}})
+	checkFlips(t, []pause{})
+	checkFlips(t, map[string]pause{"a": {"330100"}, "b": {"330200"}})
+}
+
+func checkFlips[T any](t *testing.T, want T) {
+	t.Helper()
+	f := JSONFile[T]{Path: filepath.Join(t.TempDir(), "list.json"), Indent: " ", Newline: true, Checksum: true}
+	if err := f.Save(want); err != nil {
+		t.Fatal(err)
+	}
+	whole, err := os.ReadFile(f.Path)
+	var older, got T
+	_, unread := f.Load(&got)
+	if err := errors.Join(err, unread, json.Unmarshal(whole, &older)); err != nil || !reflect.DeepEqual(older, want) || !reflect.DeepEqual(got, want) {
+		t.Fatalf("%s gives %v, and %v to a reader that knows no checksum: %v", whole, got, older, err)
+	}
+	for bit := range 8 * len(whole) {
+		flipped := bytes.Clone(whole)
+		flipped[bit/8] ^= 1 << (bit % 8)
+		f.Read = func(string) ([]byte, error) { return flipped, nil }
+		var got T
+		if _, err := f.Load(&got); !errors.Is(err, ErrDamaged) && !reflect.DeepEqual(got, want) {
+			t.Errorf("Load(%s) = %v, %v; want ErrDamaged or the value that was saved", flipped, got, err)
+		}
 	}
 }

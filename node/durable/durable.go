@@ -34,7 +34,11 @@ func WriteFile(path string, data []byte, mode fs.FileMode, replace bool) error {
 //
 // With replace the file takes the place of what is at path in one step; without, a path that is taken gives an error matching
 // [fs.ErrExist]: of several processes that make the same file, one succeeds.
-func Stream(path string, mode fs.FileMode, replace bool, write func(io.Writer) error) (err error) {
+func Stream(path string, mode fs.FileMode, replace bool, write func(io.Writer) error) error {
+	return stream(path, mode, replace, write, SyncDir)
+}
+
+func stream(path string, mode fs.FileMode, replace bool, write func(io.Writer) error, syncDir func(string) error) (err error) {
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("write %s: %w", path, err)
@@ -66,7 +70,7 @@ func Stream(path string, mode fs.FileMode, replace bool, write func(io.Writer) e
 	if err != nil {
 		return err
 	}
-	return SyncDir(dir)
+	return syncDir(dir)
 }
 
 // renameNew gives the file at from the name to, unless that is taken. from may stay as a second name.
@@ -100,8 +104,7 @@ func IsUnsupported(err error) bool {
 	return errors.Is(err, errors.ErrUnsupported) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENOLCK)
 }
 
-// SyncDir makes the names in dir survive power loss, as far as a system lets programs do so: Windows does it by itself, and some
-// network file systems have no call for it.
+// SyncDir makes the names in dir survive power loss. A file system that has no call for it gives an error: see [SyncExportDir].
 func SyncDir(dir string) error {
 	if runtime.GOOS == "windows" {
 		return nil // it opens no directory to be synced; NTFS writes names through its journal
@@ -111,7 +114,7 @@ func SyncDir(dir string) error {
 		return fmt.Errorf("sync %s: %w", dir, err)
 	}
 	defer d.Close()
-	if err := d.Sync(); err != nil && !errors.Is(err, syscall.EINVAL) && !errors.Is(err, errors.ErrUnsupported) {
+	if err := d.Sync(); err != nil {
 		return fmt.Errorf("sync %s: %w", dir, err)
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"reflect"
 )
 
 var (
@@ -23,7 +24,7 @@ type JSONFile[T any] struct {
 	Newline  bool   // the file ends with a newline
 	MakeDir  bool   // Save makes the directory if it is missing
 	MaxBytes int    // Save refuses more; 0 is no limit
-	Checksum bool   // T is an object, and the file ends with a member by which Load detects a changed value
+	Checksum bool   // T is an object, or a list or map of objects, and the file ends with a member by which Load detects a changed value
 
 	// Read replaces [os.ReadFile], for a caller that checks permissions or size first.
 	Read func(path string) ([]byte, error)
@@ -74,8 +75,12 @@ func (f JSONFile[T]) encode(v T) (data []byte, err error) {
 	} else {
 		data, err = json.MarshalIndent(v, "", f.Indent)
 	}
-	if err == nil && f.Checksum {
-		data, err = withChecksum(data)
+	if err == nil && f.Checksum && string(data) != "{}" {
+		if isListOfStructs(reflect.TypeFor[T]()) {
+			data = withListChecksum(data)
+		} else {
+			data, err = withChecksum(data)
+		}
 	}
 	if err != nil {
 		return nil, err

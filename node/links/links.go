@@ -50,7 +50,7 @@ type lane struct {
 
 // Open reads the pauses that are kept in the file at path, which need not exist.
 func Open(path string, rules []config.Link) (*Links, error) {
-	l := &Links{file: durable.JSONFile[[]Pause]{Path: path, Indent: "  ", Newline: true}, rules: rules, limiters: map[lane]*replication.Limiter{}}
+	l := &Links{file: durable.JSONFile[[]Pause]{Path: path, Indent: "  ", Newline: true, Checksum: true}, rules: rules, limiters: map[lane]*replication.Limiter{}}
 	if _, err := l.file.Load(&l.pauses); err != nil {
 		return nil, fmt.Errorf("paused links, remove %s if none is paused: %w", path, err)
 	}

@@ -69,7 +69,7 @@ type Notifier struct {
 // Open returns a notifier that remembers in a file what it has told. Without that it tells everything once more.
 func Open(cfg config.Notifications, path string, log *slog.Logger) *Notifier {
 	var kept map[string]memory
-	file := durable.JSONFile[map[string]memory]{Path: path}
+	file := durable.JSONFile[map[string]memory]{Path: path, Checksum: true}
 	if _, err := file.Load(&kept); err != nil {
 		log.Warn("notifications may be repeated", "err", err)
 	}

@@ -128,6 +128,8 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterItemSearchServer(server, nodepb.UnimplementedItemSearchServer{})
 	nodepb.RegisterViewerServer(server, nodepb.UnimplementedViewerServer{})
 	nodepb.RegisterItemsServer(server, nodepb.UnimplementedItemsServer{})
+	nodepb.RegisterReplicasServer(server, nodepb.UnimplementedReplicasServer{})
+	nodepb.RegisterCAEscrowServer(server, nodepb.UnimplementedCAEscrowServer{})
 	nodepb.RegisterEnrolmentServer(server, nodepb.UnimplementedEnrolmentServer{})
 	nodepb.RegisterNetworkServer(server, nodepb.UnimplementedNetworkServer{})
 	nodepb.RegisterSubmissionsServer(server, nodepb.UnimplementedSubmissionsServer{})

@@ -209,6 +209,10 @@ func rules() map[string]rule {
 		"/dengbei.node.v1.Operation/Settings":    {way: counted},
 		"/dengbei.node.v1.Operation/Metrics":     {way: counted},
 
+		"/dengbei.node.v1.Replicas/StateDigest": {way: counted},
+
+		"/dengbei.node.v1.CAEscrow/Split": {way: kept},
+
 		"/dengbei.node.v1.Rollbacks/Show":    {way: noted},
 		"/dengbei.node.v1.Rollbacks/Release": {way: kept, object: "rollback"},
 

@@ -187,7 +187,7 @@ func (f *Folder) Settle() error {
 		err = Settle(f.partial, f.target)
 	}
 	if err == nil {
-		err = errors.Join(os.Remove(filepath.Join(f.target, journalName)), durable.SyncDir(f.target))
+		err = errors.Join(os.Remove(filepath.Join(f.target, journalName)), durable.SyncExportDir(f.target))
 	}
 	return err
 }
@@ -222,7 +222,7 @@ func Settle(partial, target string) error {
 	if err := os.Chmod(partial, 0o755); err != nil && !durable.IsUnsupported(err) {
 		return err
 	}
-	if err := durable.SyncDir(partial); err != nil {
+	if err := durable.SyncExportDir(partial); err != nil {
 		return err
 	}
 	if err := os.Remove(target); err != nil && !errors.Is(err, fs.ErrNotExist) { // os.Rename takes no directory's place
@@ -231,7 +231,7 @@ func Settle(partial, target string) error {
 	if err := os.Rename(partial, target); err != nil {
 		return err
 	}
-	return durable.SyncDir(filepath.Dir(target))
+	return durable.SyncExportDir(filepath.Dir(target))
 }
 
 // folder is a place on the disk. Whatever names it is given, nothing outside is touched.
@@ -338,7 +338,7 @@ func (d *folder) finish(tags []intake.TagFile) error {
 		return err
 	}
 	for _, dir := range d.names.dirs {
-		if err := durable.SyncDir(filepath.Join(d.root.Name(), dir)); err != nil {
+		if err := durable.SyncExportDir(filepath.Join(d.root.Name(), dir)); err != nil {
 			return err
 		}
 	}

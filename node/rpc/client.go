@@ -68,6 +68,7 @@ type Client struct {
 	Supervision   nodepb.SupervisionClient
 	Rollbacks     nodepb.RollbacksClient
 	ItemSearch    nodepb.ItemSearchClient
+	CAEscrow      nodepb.CAEscrowClient
 
 	// Subject is who the caller is, by its credential; without one, only its network and code are known.
 	Subject identity.Subject
@@ -149,6 +150,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Supervision:   nodepb.NewSupervisionClient(conn),
 		Rollbacks:     nodepb.NewRollbacksClient(conn),
 		ItemSearch:    nodepb.NewItemSearchClient(conn),
+		CAEscrow:      nodepb.NewCAEscrowClient(conn),
 		conn:          conn,
 	}, nil
 }

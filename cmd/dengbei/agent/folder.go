@@ -106,7 +106,7 @@ func syncFiles(folder string) error {
 			return err
 		}
 	}
-	return durable.SyncDir(folder)
+	return durable.SyncExportDir(folder)
 }
 
 // gone reports whether an error says that something was removed meanwhile.

@@ -95,7 +95,7 @@ func (a *command) formCommand() *cobra.Command {
 				File string `json:"file,omitempty"`
 			}{string(packing.BlankSlip()), out}
 			if out != "" {
-				if err := durable.WriteFile(out, []byte(v.Form), 0o644, false); err != nil {
+				if err := durable.ExportFile(out, []byte(v.Form), 0o644, false); err != nil {
 					return err
 				}
 			}

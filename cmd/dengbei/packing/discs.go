@@ -85,7 +85,7 @@ func (o *Order) disc(w *workshop, i, n int, files []intake.File) (form.Package, 
 		{Name: "Source-Organization", Value: o.Slip.Unit}, {Name: "External-Description", Value: o.title()}, {Name: "Bagging-Date", Value: intake.BaggingDate(o.Now)},
 		{Name: "Bag-Group-Identifier", Value: o.name()}, {Name: "Bag-Count", Value: fmt.Sprintf("%d of %d", i+1, n)}, intake.PayloadOxum(files),
 	}) {
-		if err := durable.WriteFile(filepath.Join(dir, t.Name), t.Content, 0o644, false); err != nil {
+		if err := durable.ExportFile(filepath.Join(dir, t.Name), t.Content, 0o644, false); err != nil {
 			return made, err
 		}
 		all = append(all, intake.File{Path: t.Name, SizeBytes: int64(len(t.Content)), SHA256: digest.Of(t.Content), SM3: digest.OfSM3(t.Content)})

@@ -136,7 +136,7 @@ func (w *workshop) catalogue(documents []intake.TagFile) error {
 		return err
 	}
 	for _, d := range documents {
-		if err := durable.WriteFile(filepath.Join(dir, d.Name), d.Content, 0o644, false); err != nil {
+		if err := durable.ExportFile(filepath.Join(dir, d.Name), d.Content, 0o644, false); err != nil {
 			return err
 		}
 	}
@@ -168,7 +168,7 @@ func (w *workshop) finish(o *Order, r *Result) error {
 		return fmt.Errorf("sync %s: %w", w.dir, err)
 	}
 	// A page without its package is what a run has left that was cut off here.
-	err := durable.Stream(r.Forms, 0o600, true, func(out io.Writer) error { return form.Render(out, r.Handover, o.Lang, form.Kinds()...) })
+	err := durable.ExportStream(r.Forms, 0o600, true, func(out io.Writer) error { return form.Render(out, r.Handover, o.Lang, form.Kinds()...) })
 	if err != nil {
 		return err
 	}
@@ -189,7 +189,7 @@ func (w *workshop) finish(o *Order, r *Result) error {
 	if err := os.Rename(made, o.Target); err != nil {
 		return err
 	}
-	return durable.SyncDir(filepath.Dir(o.Target))
+	return durable.SyncExportDir(filepath.Dir(o.Target))
 }
 
 // remove takes away what a run makes, and the folder unless somebody else has put something there.

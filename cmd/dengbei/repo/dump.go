@@ -96,7 +96,7 @@ func writeWhole(name string, write func(io.Writer) error) error {
 		return errors.Join(write(f), f.Close())
 	}
 	var leftOut error
-	err := durable.Stream(name, 0o600, true, func(w io.Writer) error {
+	err := durable.ExportStream(name, 0o600, true, func(w io.Writer) error {
 		err := write(w)
 		if errors.As(err, new(incomplete)) {
 			leftOut, err = err, nil

@@ -225,6 +225,12 @@ func (c *Centre) Again(ctx context.Context) error {
 	return c.ready(ctx, time.Minute)
 }
 
+// Serve is [Centre.Launch] for a node that may refuse to start.
+func (c *Centre) Serve(ctx context.Context) error { return c.start(ctx) }
+
+// LogFile is where the node writes its log.
+func (c *Centre) LogFile() string { return c.log }
+
 // Kill ends the node with SIGKILL and returns when it is gone.
 func (c *Centre) Kill(t testing.TB) {
 	t.Helper()

@@ -60,14 +60,19 @@ func PromisePath(cfg config.Config) string { return cfg.Path("cosigned.json") }
 
 // ReadPromise returns an empty promise if none was made. A damaged one is an error, never an empty one.
 func ReadPromise(path string) (p Promise, err error) {
-	if _, err := promiseFile(path).Load(&p); err != nil {
-		return p, fmt.Errorf("last signed checkpoint %s: %w; without it this node could sign a fork: ask the other cosigners", path, err)
+	found, err := promiseFile(path).Load(&p)
+	if err == nil && found && (p.Size == 0 || len(p.Root) != tlog.HashSize) {
+		err = fmt.Errorf("%w: it names no checkpoint", durable.ErrDamaged)
+	}
+	if err != nil {
+		return Promise{}, fmt.Errorf("last signed checkpoint %s: %w; without it this node could sign a fork: make sure that the other voters run, "+
+			"move the file aside and start the node, which then asks them what was signed", path, err)
 	}
 	return p, nil
 }
 
 func promiseFile(path string) durable.JSONFile[Promise] {
-	return durable.JSONFile[Promise]{Path: path, MakeDir: true}
+	return durable.JSONFile[Promise]{Path: path, MakeDir: true, Checksum: true}
 }
 
 // Cosign returns the signature line for a checkpoint that the log's key has signed, after recomputing it.

@@ -25,6 +25,15 @@ import (
 // CA returns the network's CA, which works on one node only. A node that was just given the CA waits until it is known as its
 // holder, for ten seconds at most.
 func (s *Service) CA(ctx context.Context) (*identity.CA, error) {
+	ca, err := s.heldCA(ctx)
+	if err == nil && isRecovered(s.cfg.Path("ca"), ca) {
+		return nil, errRecoveredCA
+	}
+	return ca, err
+}
+
+// heldCA is [Service.CA], and also returns one that must be replaced.
+func (s *Service) heldCA(ctx context.Context) (*identity.CA, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	holder := s.CAHolder()
@@ -75,15 +84,21 @@ func TakeCA(cfg config.Config, dir string) error {
 	if err != nil {
 		return err
 	}
-	own, err := identity.Load(datadir.CredentialsDir(cfg), NodeCredential)
+	own, err := voterCredential(cfg)
 	if err != nil {
 		return err
 	}
-	if !own.Subject.Has(identity.Voter) { // whatever it was when it enrolled
-		return fmt.Errorf("centre %s is no voter, and who has the CA gives new voters the key of the log: take it to a voter: %w", cfg.Centre, rpc.ErrState)
-	}
 	_, err = BringCA(cfg, dir, network.GetNetwork(), own.CA.Raw)
 	return err
+}
+
+// voterCredential returns this node's credential, or an error if the CA may not come here.
+func voterCredential(cfg config.Config) (*identity.Credential, error) {
+	own, err := identity.Load(datadir.CredentialsDir(cfg), NodeCredential)
+	if err == nil && !own.Subject.Has(identity.Voter) { // whatever it was when it enrolled
+		return nil, fmt.Errorf("centre %s is no voter, and who has the CA gives new voters the key of the log: take it to a voter: %w", cfg.Centre, rpc.ErrState)
+	}
+	return own, err
 }
 
 // BringCA copies the CA of a network here from dir. The node tells the network so when it starts.
@@ -101,6 +116,11 @@ func BringCA(cfg config.Config, dir, network string, certificate []byte) (*ident
 	}
 	if !slices.ContainsFunc(ca.Chain, func(c *x509.Certificate) bool { return bytes.Equal(c.Raw, certificate) }) { // it may be a successor
 		return nil, fmt.Errorf("%s holds another CA than that of network %s, or one that was replaced since: %w", dir, network, rpc.ErrInvalid)
+	}
+	if isRecovered(dir, ca) { // a copy does not lift the duty to replace it
+		if err := datadir.WriteFile(recoveredPath(cfg.Path("ca")), []byte(fingerprint(ca.Cert))); err != nil {
+			return nil, err
+		}
 	}
 	if err = ca.Save(cfg.Path("ca")); err == nil && next != nil {
 		err = next.SaveNext(cfg.Path("ca"))

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"slices"
 	"sync"
 
@@ -62,6 +63,7 @@ func (l *LocalCA) Current() (*identity.CA, error) {
 	if err := identity.PromoteCA(l.dir); err != nil {
 		return nil, err
 	}
+	_ = os.Remove(recoveredPath(l.dir)) // one that stays names a predecessor, and does not count
 	l.ca = next
 	return next, nil
 }

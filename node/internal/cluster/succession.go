@@ -78,15 +78,18 @@ func FollowCA(state *registry.State, trust *identity.Trust) error {
 // RotateCA makes the CA's successor, or has that take over: in between it is copied, so that the network never hangs on one disk. Members
 // have their credentials renewed by it as they hear of it.
 func (s NetworkServer) RotateCA(ctx context.Context, req *nodepb.RotateCARequest) (*nodepb.RotateReply, error) {
-	_, done, err := s.order(ctx, s.cfg.Centre)
-	if err != nil {
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
-	defer done()
+	if _, err := s.heldCA(ctx); err != nil {
+		return nil, err
+	}
+	s.orders.Lock()
+	defer s.orders.Unlock()
 	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil { // a successor may have taken over
 		return nil, err
 	}
-	ca, err := s.CA(ctx)
+	ca, err := s.heldCA(ctx)
 	if err != nil {
 		return nil, err
 	}

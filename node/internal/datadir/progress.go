@@ -3,13 +3,14 @@ package datadir
 import (
 	"errors"
 	"log/slog"
+	"os"
 
 	"dengbei/node/config"
 	"dengbei/node/durable"
 )
 
 func progressFile[T any](cfg config.Config, kind, name string) durable.JSONFile[T] {
-	return durable.JSONFile[T]{Path: cfg.Path(kind, name+".json"), Newline: true, MakeDir: true}
+	return durable.JSONFile[T]{Path: cfg.Path(kind, name+".json"), Newline: true, MakeDir: true, Checksum: true}
 }
 
 // LoadProgress reads how far a background job got. A file that is missing or damaged is no error: the job starts again.
@@ -17,7 +18,8 @@ func LoadProgress[T any](cfg config.Config, log *slog.Logger, kind, name string,
 	file := progressFile[T](cfg, kind, name)
 	_, err := file.Load(into)
 	if errors.Is(err, durable.ErrDamaged) {
-		log.Warn("what was remembered of a repository is not readable", "file", file.Path, "err", err)
+		log.Warn("a damaged progress file is removed, and its job starts again: check the disk", "file", file.Path, "err", err)
+		_ = os.Remove(file.Path) // else the next save replaces it
 		return nil
 	}
 	return err

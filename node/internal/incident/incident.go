@@ -21,9 +21,12 @@ func NewReporter(log *slog.Logger, board *alarm.Board) *Reporter {
 }
 
 // Raise logs an incident and keeps it until somebody acknowledges it.
-func (r *Reporter) Raise(kind alarm.Kind, what string, err error) {
+func (r *Reporter) Raise(kind alarm.Kind, what string, err error) { r.RaiseCause(kind, "", what, err) }
+
+// RaiseCause is [Reporter.Raise] for an incident with a cause.
+func (r *Reporter) RaiseCause(kind alarm.Kind, cause alarm.Cause, what string, err error) {
 	r.log.Error(what, "alarm", kind, "err", err)
-	r.board.Raise(kind, fmt.Sprintf("%s: %v", what, err), time.Now())
+	r.board.RaiseCause(kind, cause, fmt.Sprintf("%s: %v", what, err), time.Now())
 }
 
 // Halt is [Reporter.Raise] for a fault that lasts until the process ends. It cannot be acknowledged.

@@ -16,14 +16,44 @@ type split struct {
 	id                string
 	secret            identity.Secret
 	threshold, shares uint32
+	register          registerFunc
 }
+
+// registerFunc seals a bundle under a secret and registers it.
+type registerFunc func(ctx context.Context, secret identity.Secret, threshold, shares uint32) error
 
 // Split draws a secret, and gives it out as shares for the officers whom two people have named. Whoever asks never has the whole.
 func (s EscrowServer) Split(ctx context.Context, req *nodepb.SplitRequest) (*nodepb.SplitReply, error) {
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
-	x := &split{id: rand.Text(), threshold: req.GetThreshold(), shares: uint32(len(req.GetOfficers()))}
+	return s.draw(req.GetThreshold(), req.GetOfficers(), s.Service.Escrow)
+}
+
+// CAEscrowServer answers the calls of the CAEscrow service.
+type CAEscrowServer struct {
+	nodepb.UnimplementedCAEscrowServer
+	*Service
+}
+
+// Split is [EscrowServer.Split] for the network's CA.
+func (s CAEscrowServer) Split(ctx context.Context, req *nodepb.SplitCARequest) (*nodepb.SplitCAReply, error) {
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return nil, err
+	}
+	if _, err := s.cluster.CA(ctx); err != nil {
+		return nil, err
+	}
+	r, err := s.draw(req.GetThreshold(), req.GetOfficers(), s.cluster.EscrowCA)
+	if err != nil {
+		return nil, err
+	}
+	return &nodepb.SplitCAReply{Split: r.GetSplit(), Shares: r.GetShares()}, nil
+}
+
+// draw makes a secret and its shares, and keeps the secret until the caller has stored them.
+func (s *Service) draw(threshold uint32, officers []string, register registerFunc) (*nodepb.SplitReply, error) {
+	x := &split{id: rand.Text(), threshold: threshold, shares: uint32(len(officers)), register: register}
 	if x.threshold < 2 || x.shares < x.threshold || x.shares > identity.MaxShares {
 		return nil, fmt.Errorf("%d of %d shares: want at least 2, of at most %d: %w", x.threshold, x.shares, identity.MaxShares, rpc.ErrInvalid)
 	}
@@ -32,7 +62,7 @@ func (s EscrowServer) Split(ctx context.Context, req *nodepb.SplitRequest) (*nod
 		return nil, err
 	}
 	reply, seen := &nodepb.SplitReply{Split: x.id}, map[string]bool{}
-	for i, text := range req.GetOfficers() {
+	for i, text := range officers {
 		officer, err := identity.ParseRecipient(text)
 		if err != nil || seen[officer.String()] {
 			return nil, fmt.Errorf("officer %d: want an age recipient that gets no other share: %w", i+1, rpc.ErrInvalid)
@@ -49,7 +79,7 @@ func (s EscrowServer) Split(ctx context.Context, req *nodepb.SplitRequest) (*nod
 	return reply, nil
 }
 
-// Escrow registers this centre's keys, encrypted under the secret of the newest split.
+// Escrow registers the keys that the newest split was for, encrypted under its secret.
 func (s EscrowServer) Escrow(ctx context.Context, req *nodepb.EscrowRequest) (*nodepb.EscrowReply, error) {
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
@@ -59,7 +89,7 @@ func (s EscrowServer) Escrow(ctx context.Context, req *nodepb.EscrowRequest) (*n
 		return nil, fmt.Errorf("the node has started anew since these shares were made, or has made others: split again: %w", rpc.ErrInvalid)
 	}
 	defer clear(x.secret[:])
-	if err := s.Service.Escrow(ctx, x.secret, x.threshold, x.shares); err != nil {
+	if err := x.register(ctx, x.secret, x.threshold, x.shares); err != nil {
 		return nil, err
 	}
 	return &nodepb.EscrowReply{Network: s.network.GetNetwork(), Code: s.cfg.Centre}, nil

@@ -10,6 +10,7 @@ import (
 	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/escrow"
+	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/incident"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/integrity"
@@ -40,6 +41,7 @@ type Config struct {
 	Holdings     *storage.Holdings
 	Catalogue    *catalogue.Catalogue
 	Pipeline     *ingest.Pipeline
+	Cluster      *cluster.Service
 	Integrity    *integrity.Checker
 	Offsite      *offsite.Service
 	Records      *records.Service
@@ -62,6 +64,7 @@ type Service struct {
 	holdings     *storage.Holdings
 	catalogue    *catalogue.Catalogue
 	pipeline     *ingest.Pipeline
+	cluster      *cluster.Service
 	integrity    *integrity.Checker
 	offsite      *offsite.Service
 	records      *records.Service
@@ -78,7 +81,7 @@ func New(c Config) *Service {
 	return &Service{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, network: c.Network, keys: c.Keys, accounts: c.Accounts, ledger: c.Ledger,
 		outbox: c.Outbox, losses: c.Losses, docs: c.Documents, repos: c.Repositories, holdings: c.Holdings, catalogue: c.Catalogue,
-		pipeline: c.Pipeline, integrity: c.Integrity, offsite: c.Offsite, records: c.Records, preservation: c.Preservation,
+		pipeline: c.Pipeline, cluster: c.Cluster, integrity: c.Integrity, offsite: c.Offsite, records: c.Records, preservation: c.Preservation,
 	}
 }
 

@@ -1,4 +1,5 @@
-// Package replica rebuilds this node's copy of the registry from the Raft snapshot and log when it is damaged.
+// Package replica keeps this node's copy of the registry sound. It rebuilds a damaged state from the Raft snapshot and log, and compares
+// the state's content with that of the voters.
 package replica
 
 import (

@@ -75,7 +75,7 @@ func (h *healer) Note(ctx context.Context, x Healed) {
 		l.list = append(l.list, x)
 		l.mu.Unlock()
 	}
-	h.incidents.Raise(alarm.Healed, "a damaged file was replaced", fmt.Errorf("%s of %s, by the copy of %s", x.File, x.Repository, x.Source))
+	h.incidents.RaiseCause(alarm.Healed, alarm.Refetched, "a damaged file was replaced", fmt.Errorf("%s of %s, by the copy of %s", x.File, x.Repository, x.Source))
 }
 
 // Heal fetches one file of a repository of this centre from the holders. It returns cause if the file is whole after

@@ -8,9 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"dengbei/cmd/dengbei/internal/backup"
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node"
+	"dengbei/node/config"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -105,31 +107,58 @@ token is a secret until it is used.`,
 
 func networkTakeCACommand(a *cli.App) *cobra.Command {
 	var file string
+	var shares, identities []string
 	cmd := &cobra.Command{
-		Use:   "take-ca DIR --config FILE",
-		Short: "put the network's CA on this voter, from a copy of its directory",
+		Use:   "take-ca [DIR] --config FILE",
+		Short: "put the network's CA on this voter, from a copy of its directory or from escrow",
 		Long: `Copy the network's CA from DIR, a copy of the directory "ca" of the node that had it, to this node, which must be a voter.
 Restart the node then: from that moment the network has centres invited and credentials issued here. Use it when the machine with
-the CA is lost, or before it is replaced; what is left of the CA there works no more.`,
-		Args: cobra.ExactArgs(1),
+the CA is lost, or before it is replaced; what is left of the CA there works no more.
+
+Without DIR, stop the node and give the shares of "escrow split --ca". A CA that comes from escrow issues nothing until "key rotate-ca"
+has replaced it, because whoever combines the shares can read its key.`,
+		Args: cobra.MaximumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
+			escrowed := len(args) == 0
+			if escrowed != (len(shares) > 0) || escrowed != (len(identities) > 0) {
+				return term.Usagef("give either DIR, or --share FILE for each share and --identity FILE for each officer's key")
+			}
 			c, err := loadConfig(file)
 			if err != nil {
 				return err
 			}
-			if err := node.TakeCA(c, args[0]); err != nil {
+			if escrowed {
+				err = recoverCA(c, shares, identities)
+			} else {
+				err = node.TakeCA(c, args[0])
+			}
+			if err != nil {
 				return fmt.Errorf("take the network's CA: %w", err)
 			}
 			v := struct {
 				Dir string `json:"dir"`
 			}{c.Path("ca")}
 			return a.Print(v, func(w io.Writer) {
+				if escrowed {
+					fmt.Fprintf(w, "the CA is in %s: start this node, and replace the CA with `dengbei key rotate-ca`\n", v.Dir)
+					return
+				}
 				fmt.Fprintf(w, "the CA is in %s: restart this node, and keep a copy off-line\n", v.Dir)
 			})
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", "configuration `FILE` of this node (required)")
+	cmd.Flags().StringArrayVar(&shares, "share", nil, "share `FILE` written by escrow split --ca; once per share")
+	cmd.Flags().StringArrayVar(&identities, "identity", nil, "`FILE` with an officer's age key; once per officer")
 	return cmd
+}
+
+func recoverCA(c config.Config, shares, identities []string) error {
+	secret, err := backup.CombineShares(shares, identities)
+	if err != nil {
+		return err
+	}
+	return node.RecoverCA(c, secret)
 }
 
 type memberView struct {

@@ -144,7 +144,7 @@ func writeCarrier(ctx context.Context, a *cli.App, c *rpc.Client, dir string, w 
 			if err != nil || !e.IsDir() {
 				return err
 			}
-			return durable.SyncDir(path)
+			return durable.SyncExportDir(path)
 		})
 	})
 	if err != nil {

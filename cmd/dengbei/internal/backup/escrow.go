@@ -33,6 +33,7 @@ type escrowSpec struct {
 	shares    uint32
 	officers  []string // age recipients
 	out       string
+	ca        bool // the network's CA, not this centre's keys
 }
 
 func escrowSplitCommand(a *cli.App) *cobra.Command {
@@ -46,7 +47,10 @@ Keep them outside this centre's machine and in different hands: with the machine
 A registrar or custodian approves who gets them; the secret itself never leaves the node.
 
 Split again after a recovery and after an agreement about another class: keys that were made since are in no share. The shares of
-earlier splits stay good for what they opened, so they are to be kept until the new ones are in the officers' hands.`,
+earlier splits stay good for what they opened, so they are to be kept until the new ones are in the officers' hands.
+
+With --ca, at the centre that has the network's CA, the shares are for the CA's key alone, and the security administrator approves. Another
+voter recovers the CA from them with "network take-ca --share". Split again after "key rotate-ca".`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if s.threshold < 2 || s.threshold > s.shares || s.shares > identity.MaxShares {
 				return term.Usagef("--threshold %d, --shares %d: want 2 ≤ threshold ≤ shares ≤ %d", s.threshold, s.shares, identity.MaxShares)
@@ -67,6 +71,10 @@ earlier splits stay good for what they opened, so they are to be kept until the 
 					for _, f := range files {
 						fmt.Fprintln(w, f)
 					}
+					if s.ca {
+						fmt.Fprintf(w, "any %d of these %d shares recover the network's CA\n", s.threshold, s.shares)
+						return
+					}
 					fmt.Fprintf(w, "any %d of these %d shares recover this centre\n", s.threshold, s.shares)
 					fmt.Fprintln(w, "next\tsay who keeps them, for the recovery plan: `dengbei plan change --share`")
 				})
@@ -77,6 +85,7 @@ earlier splits stay good for what they opened, so they are to be kept until the 
 	f.Uint32Var(&s.threshold, "threshold", 2, "how many shares give the keys back")
 	f.Uint32Var(&s.shares, "shares", 3, "how many shares there are")
 	f.StringArrayVar(&s.officers, "officer", nil, "age `RECIPIENT` (age1…) of an officer; once per share")
+	f.BoolVar(&s.ca, "ca", false, "split the key of the network's CA instead")
 	f.StringVar(&s.out, "out", "", "`DIR` to write the shares to (required)")
 	return cmd
 }
@@ -97,7 +106,7 @@ func splitEscrow(ctx context.Context, c *rpc.Client, s escrowSpec) ([]string, er
 		return nil, fmt.Errorf("escrow: %w", err)
 	}
 	// After a disaster nothing else opens the newest keys, so the directory has to outlive a power cut as the shares in it do.
-	if err := durable.SyncDir(filepath.Dir(filepath.Clean(s.out))); err != nil && !errors.Is(err, fs.ErrPermission) {
+	if err := durable.SyncExportDir(filepath.Dir(filepath.Clean(s.out))); err != nil && !errors.Is(err, fs.ErrPermission) {
 		return nil, fmt.Errorf("escrow: %w", err)
 	}
 	var files []string
@@ -108,7 +117,7 @@ func splitEscrow(ctx context.Context, c *rpc.Client, s escrowSpec) ([]string, er
 		}
 		files = append(files, path)
 	}
-	split, err := c.Backups.Split(ctx, &nodepb.SplitRequest{Threshold: s.threshold, Officers: s.officers})
+	split, err := drawShares(ctx, c, s)
 	if err == nil && len(split.GetShares()) != len(files) {
 		err = fmt.Errorf("the node has made %d shares of %d", len(split.GetShares()), len(files))
 	}
@@ -134,6 +143,14 @@ func splitEscrow(ctx context.Context, c *rpc.Client, s escrowSpec) ([]string, er
 		return nil, fmt.Errorf("escrow: it is not known whether the new shares open anything, so "+
 			"keep both, them in %s and those of the last split; then split again into another directory: %w", s.out, err)
 	}
+}
+
+func drawShares(ctx context.Context, c *rpc.Client, s escrowSpec) (*nodepb.SplitReply, error) {
+	if !s.ca {
+		return c.Backups.Split(ctx, &nodepb.SplitRequest{Threshold: s.threshold, Officers: s.officers})
+	}
+	r, err := c.CAEscrow.Split(ctx, &nodepb.SplitCARequest{Threshold: s.threshold, Officers: s.officers})
+	return &nodepb.SplitReply{Split: r.GetSplit(), Shares: r.GetShares()}, err
 }
 
 // refusedToEscrow reports whether a node refused before it had anything registered. Any other failure may have come after

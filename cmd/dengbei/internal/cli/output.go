@@ -31,7 +31,7 @@ func StreamFileDurable(path string, mode os.FileMode, replace bool, write func(i
 			return err
 		}
 	}
-	return durable.Stream(path, mode, replace, write)
+	return durable.ExportStream(path, mode, replace, write)
 }
 
 // CheckReplaceable refuses a path that holds anything but a regular file.
