@@ -56,7 +56,7 @@ func (n *Node) openLogbook() (err error) {
 		Alarm: n.incidents.For(alarm.Logbook), RolledBack: n.detectRollback, Logger: n.log,
 	})
 	if cut := n.logbook.Cut(); cut > 0 {
-		n.log.Warn("the logbook was not written to its end; what was left is put aside", "bytes", cut)
+		n.log.Warn("the logbook was not written to its end; what was left is put aside", "dir", n.logbook.Dir(), "bytes", cut)
 		err = n.oversight.Note(logbook.Entry{Action: oversight.ActionRepair, Outcome: logbook.Done, Reason: "CUT", Object: fmt.Sprint(cut, " bytes")})
 	}
 	start := logbook.Entry{Action: oversight.ActionStart, Outcome: logbook.Done, Object: fmt.Sprint("level ", cluster.BuildLevel(n.cfg))}

@@ -97,6 +97,10 @@ type Node struct {
 	damaged  context.CancelCauseFunc
 	repaired *registry.DamageError // before this run
 
+	// A full disk.
+	stopping <-chan struct{} // closed when the node is told to stop
+	toldFull sync.Once
+
 	// Parts that several services share.
 	outbox     *ledger.Outbox
 	losses     *ledger.Losses
@@ -172,6 +176,8 @@ type Addresses struct {
 // serve is one run of the node, until ctx ends or the state is found damaged.
 func (n *Node) serve(ctx context.Context, ready func(Addresses)) (err error) {
 	cfg, log := n.cfg, n.log
+	n.stopping = ctx.Done()
+	n.makeRoomToStart()
 	var closers []func() error
 	defer func() {
 		for i := len(closers) - 1; i >= 0; i-- {
@@ -291,7 +297,8 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	}
 	cred, err := identity.Load(datadir.CredentialsDir(n.cfg), cluster.NodeCredential)
 	if err != nil {
-		return fmt.Errorf("node credential: %w", err)
+		return fmt.Errorf("node credential: %w; if node.key or node.crt in %s is damaged, put it back from a copy, or have the centre enrolled again", err,
+			datadir.CredentialsDir(n.cfg))
 	}
 	n.cred, n.trust = identity.NewCurrent(cred), identity.NewTrust(n.network.GetNetwork(), cred.CA)
 	n.trust.Follow(cred.CA, cred.Former)
@@ -321,6 +328,8 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 		Level:          n.cfg.Level,
 		DisposalWait:   n.cfg.DisposalWait,
 		Damaged:        func(damage *registry.DamageError) { n.damaged(damage) },
+		AwaitRoom:      n.awaitRoom,
+		Unwritable:     exitUnwritable,
 		CheckNote:      func(c *registrypb.PublishCheckpoint) error { return checkpoint.CheckNote(n.fsm.State(), c) },
 		CheckTimestamp: func(c *registrypb.Timestamp) error { return checkpoint.CheckTimestamp(n.fsm.State(), c) },
 	})
@@ -422,6 +431,11 @@ func (n *Node) startGossip(onClose func(func() error)) (err error) {
 	timing := gossip.WAN()
 	if n.cfg.Timing == "lan" {
 		timing = gossip.Loopback()
+	}
+	if repaired, err := cluster.RepairGossipKey(n.cfg); err != nil {
+		return err
+	} else if repaired {
+		n.incidents.Raise(alarm.Healed, "a damaged or missing gossip key was replaced", errors.New(cluster.GossipKeyPath(n.cfg)))
 	}
 	key, err := cluster.LoadGossipKey(n.cfg)
 	if err != nil {

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"syscall"
 	"time"
 
 	"dengbei/node/alarm"
 	"dengbei/node/config"
+	"dengbei/node/internal/job"
 	"dengbei/node/internal/replica"
 	"dengbei/registry"
 )
@@ -27,14 +29,22 @@ const (
 func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Addresses)) error {
 	var repaired *registry.DamageError
 	for rebuilds := 0; ; rebuilds++ {
-		n, began := newNode(cfg, log), time.Now()
+		n, began, served := newNode(cfg, log), time.Now(), false
 		n.repaired = repaired
 		err := n.serve(ctx, func(a Addresses) {
 			if ready != nil {
 				ready(a)
 			}
-			ready = nil
+			ready, served = nil, true
 		})
+		if !served && (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)) {
+			log.Error("the node waits for room on its disk to start", "dir", cfg.DataDir, "err", err)
+			if job.Sleep(ctx, 5*roomRetry); ctx.Err() != nil {
+				return err
+			}
+			rebuilds--
+			continue
+		}
 		damage, damaged := errors.AsType[*registry.DamageError](errors.Join(context.Cause(n.sound), err))
 		if !damaged {
 			return err
@@ -46,7 +56,7 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Ad
 		if rebuilds == maxRebuilds {
 			return fmt.Errorf("%w; it was rebuilt %d times in a row: move the data directory to a sound disk and start the node", damage, rebuilds)
 		}
-		if err := replica.Rebuild(cfg, damage.Applied); err != nil {
+		if err := replica.Rebuild(cfg, damage.Applied, registry.Options{Level: cfg.Level, AwaitRoom: n.awaitRoom, Unwritable: exitUnwritable}); err != nil {
 			return fmt.Errorf("%w; it cannot be rebuilt here: %w; if the cause is not a full disk, %s", damage, err, replica.Remedy)
 		}
 		repaired = damage

@@ -2,15 +2,21 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"os"
 	"slices"
 	"time"
 
+	"dengbei/node/alarm"
+	"dengbei/node/config"
 	"dengbei/node/internal/job"
+	"dengbei/node/internal/reserve"
 	"dengbei/node/internal/rollback"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/oversight"
+	"dengbei/node/space"
 )
 
 // onFullDisk are the calls whose entries in the audit log may use the reserve: what it takes to find an account and shut it out.
@@ -38,4 +44,37 @@ func (n *Node) reserveJob() job.Job {
 		Name: "reserve-space", Every: 10 * time.Second, Failure: job.Log(slog.LevelDebug, "the reserve for a full disk is not complete"),
 		Run: job.Plain(func(context.Context) error { return n.reserve.Fill() }),
 	}
+}
+
+// roomRetry is how often a write that found the disk full is repeated.
+const roomRetry = time.Second
+
+// makeRoomToStart lends most of the reserve to the files that a start writes, so that officers can sign in after a restart too.
+func (n *Node) makeRoomToStart() {
+	if isNearlyFull(n.cfg) {
+		n.reserve.Release(reserve.Bytes / 4)
+	}
+}
+
+func isNearlyFull(cfg config.Config) bool {
+	free, err := space.Free(cfg.DataDir)
+	return err == nil && free < reserve.Bytes
+}
+
+// awaitRoom is for [registry.Options].
+func (n *Node) awaitRoom(err error) {
+	select {
+	case <-n.stopping:
+		if !n.reserve.Release(0) {
+			exitUnwritable(err)
+		}
+	case <-time.After(roomRetry):
+		n.toldFull.Do(func() { n.incidents.Raise(alarm.Space, "the registry here waits for room on the disk", err) })
+	}
+}
+
+// exitUnwritable ends the process as a crash would, which loses nothing, but with the reason in place of a stack trace.
+func exitUnwritable(err error) {
+	fmt.Fprintf(os.Stderr, "dengbei: the registry's state cannot be written: %v; check the disk for space and errors, and start the node again\n", err)
+	os.Exit(3)
 }

@@ -21,6 +21,9 @@ type stopped struct {
 
 func openStopped(cfg config.Config) (s *stopped, err error) {
 	s = &stopped{Node: newNode(cfg, slog.New(slog.DiscardHandler))}
+	stopping := make(chan struct{})
+	close(stopping)
+	s.stopping = stopping // a command does not wait for room
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, s.close())

@@ -351,3 +351,24 @@ func TestPackagesAreToldIfAsked(t *testing.T) {
 		}
 	}
 }
+
+func TestDamagedReportIsNotShown(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	show := func(id digest.Digest) (string, error) {
+		if _, err := c.quarantine.PutReport(id, []byte(`{"overall":"PASR"}`)); err != nil {
+			t.Fatal(err)
+		}
+		got := &reports{ctx: c.caller(t, "registrar", identity.Registrar)}
+		err := ingest.SubmissionsServer{Service: c.Node.ingest}.Report(&nodepb.ShowSubmissionRequest{Id: id.Hex()}, got)
+		return string(bytes.Join(got.pieces, nil)), err
+	}
+	registered := c.accepted(t, "one")
+	c.register(t)
+	if got, err := show(registered); err != nil || got != `{"overall":"PASS"}` {
+		t.Errorf("report of a registered submission = %s, %v; want that of the backup", got, err)
+	}
+	if got, err := show(c.accepted(t, "two")); !errors.Is(err, rpc.ErrState) {
+		t.Errorf("report of a waiting submission = %s, %v; want ErrState", got, err)
+	}
+}

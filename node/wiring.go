@@ -130,7 +130,7 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 	})
 	n.integrity = integrity.New(integrity.Config{
 		Node: n.cfg, Incidents: n.incidents, ServerID: n.serverID, Network: n.network, Keys: n.keys, CA: n.ca, Accounts: n.accounts,
-		Ledger: n.ledger, Repositories: n.repos,
+		Log: n.log, Raft: n.raft, Ledger: n.ledger, Repositories: n.repos,
 	})
 	n.offsite, err = offsite.New(offsite.Config{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, ServerID: n.serverID, Network: n.network, Keys: n.keys, Raft: n.raft,

@@ -43,6 +43,13 @@ type Options struct {
 	// Damaged is called once, by whichever goroutine finds a file of the open state damaged. It must not block or call the state. From then on
 	// reads fail with [ErrClosed] and an [FSM] applies nothing: the state must be closed and rebuilt. If it is nil, applying panics instead.
 	Damaged func(*DamageError)
+
+	// AwaitRoom is called when a write finds the disk full, and the write is repeated when it returns. Reads go on meanwhile, and applying stalls.
+	// If it is nil, such a write may panic.
+	AwaitRoom func(error)
+
+	// Unwritable is called, if AwaitRoom is set too, when a write has failed for good. It should end the process, for a panic follows.
+	Unwritable func(error)
 }
 
 // State is the registry as this node has applied it. Apply is called by one goroutine at a time; every other method
@@ -120,6 +127,9 @@ func openOn(fs vfs.FS, dir string, opts Options) (*State, error) {
 	}
 	cache := pebble.NewCache(size + 2*memTableBytes) // Pebble takes its memtables out of the cache
 	defer cache.Unref()
+	if opts.AwaitRoom != nil {
+		fs = patientFS{fs, dir, opts}
+	}
 	o, gate := pebbleOptions(fs, cache), newGate()
 	watch := &gate.watch
 	watch.install(o)

@@ -2,18 +2,21 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/identity"
+	"dengbei/node/launch"
 	"dengbei/node/logbook"
 )
 
 // TestFullDataDirectory fills the disk of one of two voters. Its officers sign in and are suspended meanwhile, and with room again it
-// countersigns without a restart.
+// countersigns without a restart. It also starts on a full disk.
 func TestFullDataDirectory(t *testing.T) {
 	t.Parallel()
 	if os.Getenv(network.EnvRun) != "1" {
@@ -83,8 +86,29 @@ func TestFullDataDirectory(t *testing.T) {
 		t.Errorf("the audit log has %d sign-ins, the suspension: %t; want %d and it", count, suspended, signIns+1)
 	}
 
+	city.Kill(t)
+	resize(t, dir, 0)
+	city.Launch(t)
+	must(t, n.CLI(ctx, nil, "account", "list", "--config", city.File))
+	resize(t, dir, 0)
+	afterRestart := register("重启之后") // the state's new WAL has no space set aside
+
 	resize(t, dir, volumeBytes)
 	certified(waiting)
+	certified(afterRestart)
+	city.Stop(t)
+	must(t, os.Remove(city.Config.Path("reserve")))
+	resize(t, dir, 0)
+	started := make(chan error, 1)
+	go func() { started <- city.Serve(ctx) }()
+	network.Until(t, time.Minute, "a node without a reserve waits", func(context.Context) error {
+		if last := launch.Tail(city.LogFile(), 1); !strings.Contains(last, "waits for room") {
+			return errors.New(last)
+		}
+		return nil
+	})
+	resize(t, dir, volumeBytes)
+	must(t, <-started)
 	certified(register("磁盘已清理"))
 	for _, c := range n.Centres {
 		if texts := alarmsOf(t, c, "diverged", "rollback"); len(texts) > 0 {

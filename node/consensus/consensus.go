@@ -201,7 +201,7 @@ func Start(cfg Config) (*Raft, error) {
 	return r, nil
 }
 
-func (r *Raft) open() error {
+func (r *Raft) open() (err error) {
 	cfg, logger := r.cfg, newHCLog(r.cfg.Logger)
 	if err := os.MkdirAll(cfg.Dir, 0o700); err != nil {
 		return err
@@ -211,11 +211,23 @@ func (r *Raft) open() error {
 		return err
 	}
 	r.store = store
-	snaps, err := raft.NewFileSnapshotStoreWithLogger(cfg.Dir, retainSnapshots, logger)
+	files, err := raft.NewFileSnapshotStoreWithLogger(cfg.Dir, retainSnapshots, logger)
 	if err != nil {
 		return err
 	}
+	snaps := summedSnapshots{files, cfg.Dir}
 	r.snaps = snaps
+	defer func() {
+		if err == nil {
+			return
+		}
+		if _, damage := snaps.check(true); damage != nil {
+			err = fmt.Errorf("%w; %s (%w)", damage, snapshotRemedy, err)
+		}
+	}()
+	if _, damage := snaps.check(false); damage != nil {
+		return errors.New("a member does not start with a membership that may be wrong")
+	}
 	if err := r.history().check(); err != nil {
 		return err
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -33,11 +34,21 @@ type Book struct {
 	syncing sync.Mutex // held by whoever syncs; the others wait and find it done
 
 	mu     sync.Mutex // guards the rest; held while a line is written
-	file   *os.File
+	file   segmentFile
 	size   int64 // of file
 	end    Position
 	synced Position
-	failed error // the disk has lost what was written
+	failed error // the disk may have lost what was written
+
+	unsynced []byte // the end of file that was written after the last sync
+}
+
+// segmentFile is an [os.File], or one that fails in a test.
+type segmentFile interface {
+	io.WriterAt
+	Truncate(size int64) error
+	Sync() error
+	Close() error
 }
 
 // Open opens the logbook of the node with this server ID in dir, or begins it. What a crash has left of a last line is put aside: see
@@ -175,7 +186,7 @@ func (b *Book) begin() error {
 	if b.file != nil {
 		_ = b.file.Close() // it is synced
 	}
-	b.file, b.size, b.synced = f, 0, b.end
+	b.file, b.size, b.synced, b.unsynced = f, 0, b.end, nil
 	return nil
 }
 
@@ -219,8 +230,8 @@ func (b *Book) Announce() (Position, error) {
 func (b *Book) Continue(at Position) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.failed != nil {
-		return b.failed
+	if err := b.rewrite(); err != nil {
+		return err
 	}
 	if at.Entries <= b.end.Entries {
 		return fmt.Errorf("the logbook has %d entries, and cannot go on behind entry %d: %w", b.end.Entries, at.Entries, ErrDiverged)
@@ -267,8 +278,8 @@ func (b *Book) Take(lines []byte) error {
 
 // write appends whole lines, with b.mu held.
 func (b *Book) write(lines []byte, end Position) error {
-	if b.failed != nil {
-		return b.failed
+	if err := b.rewrite(); err != nil {
+		return err
 	}
 	if b.size >= b.segment {
 		if err := b.file.Sync(); err != nil {
@@ -284,14 +295,28 @@ func (b *Book) write(lines []byte, end Position) error {
 		}
 		return fmt.Errorf("%w: %w", ErrUnwritable, err)
 	}
-	b.size, b.end = b.size+int64(len(lines)), end
+	b.size, b.end, b.unsynced = b.size+int64(len(lines)), end, append(b.unsynced, lines...)
 	return nil
 }
 
-// fail ends all writing until the node is restarted: what the system says of the file now cannot be believed.
+// fail refuses all writing until [Book.rewrite] succeeds.
 func (b *Book) fail(err error) error {
 	b.failed = fmt.Errorf("%w: %w", ErrUnwritable, err)
 	return b.failed
+}
+
+// rewrite ends a failure by writing again all that was not synced, with b.mu held. Another sync alone would prove nothing: Linux drops the
+// pages that it could not write, and reports that once.
+func (b *Book) rewrite() error {
+	if b.failed == nil || errors.Is(b.failed, os.ErrClosed) {
+		return b.failed
+	}
+	_, err := b.file.WriteAt(b.unsynced, b.size-int64(len(b.unsynced)))
+	if err := errors.Join(err, b.file.Truncate(b.size), b.file.Sync()); err != nil {
+		return b.fail(err)
+	}
+	b.failed, b.synced, b.unsynced = nil, b.end, nil
+	return nil
 }
 
 // Sync returns when the entry with this number and all before it survive a loss of power. Those who call at the same time share one write.
@@ -299,7 +324,8 @@ func (b *Book) Sync(number uint64) error {
 	b.syncing.Lock()
 	defer b.syncing.Unlock()
 	b.mu.Lock()
-	file, end, done, failed := b.file, b.end, b.synced.Entries >= number, b.failed
+	failed := b.rewrite()
+	file, end, done, pending := b.file, b.end, b.synced.Entries >= number, len(b.unsynced)
 	b.mu.Unlock()
 	if done || failed != nil {
 		return failed
@@ -310,10 +336,10 @@ func (b *Book) Sync(number uint64) error {
 	if b.synced.Entries >= end.Entries { // another file was begun, for which this one was synced
 		return b.failed
 	}
-	if err != nil {
+	if err = errors.Join(err, b.failed); err != nil { // a sync beside this one may have been given the error
 		return b.fail(err)
 	}
-	b.synced = end
+	b.synced, b.unsynced = end, slices.Clone(b.unsynced[pending:])
 	return nil
 }
 

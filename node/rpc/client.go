@@ -89,6 +89,9 @@ func Dial(ctx context.Context, t Target) (*Client, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("dial node %s: %w", t.Address, err)
 	}
+	if strings.ContainsFunc(strings.TrimSpace(string(secret)), func(r rune) bool { return r <= ' ' || r > '~' }) {
+		secret = nil // a damaged file must not keep its owner from signing in again
+	}
 	conf, subject, err := t.tls()
 	if err != nil {
 		return nil, fmt.Errorf("dial node %s: %w", t.Address, err)

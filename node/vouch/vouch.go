@@ -181,7 +181,7 @@ func (v *Voucher) begin(known logbook.Position) error {
 			if err := v.cfg.Book.Continue(known); err != nil {
 				return err
 			}
-			if _, err := v.cfg.Book.Append(logbook.Entry{Action: "repair", Outcome: logbook.Done, Reason: "TURNED_BACK"}); err != nil {
+			if _, err := v.cfg.Book.Append(logbook.Entry{Action: "repair", Outcome: logbook.Done, Reason: logbook.ReasonTurnedBack}); err != nil {
 				return err
 			}
 			pending = nil
@@ -199,7 +199,7 @@ func (v *Voucher) report(head logbook.Position) error {
 		}
 	}
 	v.cfg.Alarm("the logbook was turned back, cut or written anew",
-		fmt.Errorf("entry %d, which the registry knows, is not in it: have the auditor run `dengbei logbook verify`", head.Entries))
+		fmt.Errorf("entry %d, which the registry knows, is not in it (%s): have the auditor run `dengbei logbook verify`", head.Entries, v.own()))
 	return nil
 }
 
@@ -259,6 +259,9 @@ func (v *Voucher) fetch(ctx context.Context, id string, end logbook.Position) er
 		var err error
 		if b, err = logbook.Open(filepath.Join(v.cfg.Dir, id), id); err != nil {
 			return err
+		}
+		if b.Cut() > 0 {
+			v.cfg.Logger.Warn("the end of a logbook's copy was unreadable, and is fetched again", "dir", b.Dir(), "bytes", b.Cut())
 		}
 		v.copies[id] = b
 	}

@@ -138,13 +138,16 @@ func (s *State) encode() ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode state: %w", err)
 	}
-	if len(b) > maxStateBytes {
+	if b = append(b, checksumLine(b)...); len(b) > maxStateBytes {
 		return nil, fmt.Errorf("%w: state of %d bytes", ErrState, len(b))
 	}
 	return b, nil
 }
 
 func parseState(b []byte) (State, error) {
+	if !matchesChecksum(b) {
+		return State{}, fmt.Errorf("%w: the state does not match its checksum", ErrDamaged)
+	}
 	var s State
 	dec := json.NewDecoder(bytes.NewReader(b))
 	dec.DisallowUnknownFields()

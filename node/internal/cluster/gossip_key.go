@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
+	"io/fs"
 	"time"
 
 	"dengbei/node/config"
@@ -30,6 +32,16 @@ func LoadGossipKey(cfg config.Config) ([]byte, error) {
 		return nil, fmt.Errorf("gossip key: %w", err)
 	}
 	return b, nil
+}
+
+// RepairGossipKey replaces a key that is missing or cannot be one, and reports whether it did. Any key will do: a member fetches the
+// network's from the CA's holder, and a new one there becomes the network's within the hour.
+func RepairGossipKey(cfg config.Config) (bool, error) {
+	key, err := LoadGossipKey(cfg)
+	if err == nil && len(key) == gossipKeyBytes && !bytes.Equal(key, make([]byte, gossipKeyBytes)) || err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return false, err
+	}
+	return true, datadir.WriteFile(GossipKeyPath(cfg), NewGossipKey())
 }
 
 // NewGossipKey draws a gossip key.

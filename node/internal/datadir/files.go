@@ -34,3 +34,8 @@ func TablesDir(cfg config.Config) string { return cfg.Path("tables") } // derive
 func RepositoryPasswordPath(cfg config.Config, id string) string {
 	return filepath.Join(cfg.Path("keys"), "repository-"+id+".password")
 }
+
+// EscrowedFile lists what is in escrow: repositories, whose passwords are, and recipients of sealing keys. It holds no secret.
+func EscrowedFile(cfg config.Config) durable.JSONFile[[]string] {
+	return durable.JSONFile[[]string]{Path: cfg.Path("keys", "escrowed.json"), MakeDir: true}
+}

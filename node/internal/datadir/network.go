@@ -1,10 +1,13 @@
 package datadir
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -19,14 +22,22 @@ func NetworkPath(cfg config.Config) string { return cfg.Path("network.pb") }
 func LoadNetwork(cfg config.Config) (*nodepb.EnrolReply, error) {
 	b, err := os.ReadFile(NetworkPath(cfg))
 	if errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Stat(cfg.Path("state")); err == nil {
+			return nil, fmt.Errorf("%s is missing; if this centre was a member, put it back from a copy, else it is %w", NetworkPath(cfg), ErrNotEnrolled)
+		}
 		return nil, fmt.Errorf("%s: %w", cfg.DataDir, ErrNotEnrolled)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read network file: %w", err)
 	}
 	var n nodepb.EnrolReply
-	if err := proto.Unmarshal(b, &n); err != nil {
-		return nil, fmt.Errorf("network file %s is damaged: enrol again with a new token: %w", NetworkPath(cfg), err)
+	if rest, ok := bytes.CutPrefix(b, []byte(checksumTag)); ok && !bytes.Equal(b, withChecksum(rest[min(len(rest), sha256.Size):])) {
+		err = errors.New("it does not match its checksum")
+	} else if err = (proto.UnmarshalOptions{DiscardUnknown: true}).Unmarshal(b, &n); err == nil && n.GetMember() == nil {
+		err = errors.New("it names no member")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("network file %s is damaged: put it back from a copy, or enrol again with a new token: %w", NetworkPath(cfg), err)
 	}
 	return &n, nil
 }
@@ -37,7 +48,16 @@ func SaveNetwork(cfg config.Config, n *nodepb.EnrolReply) error {
 	if err != nil {
 		return fmt.Errorf("write network file: %w", err)
 	}
-	return WriteFile(NetworkPath(cfg), b)
+	return WriteFile(NetworkPath(cfg), withChecksum(b))
+}
+
+// checksumTag begins field 2047 of 32 bytes, with the SHA-256 of the rest of the file. It counts only at the start: earlier releases write
+// none, and move it to the end when they change the file.
+const checksumTag = "\xfa\x7f\x20"
+
+func withChecksum(message []byte) []byte {
+	sum := sha256.Sum256(message)
+	return slices.Concat([]byte(checksumTag), sum[:], message)
 }
 
 // Errors of founding, enrolling and starting.

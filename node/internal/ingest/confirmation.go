@@ -83,6 +83,7 @@ func (d *Pipeline) reinspect(id digest.Digest) error {
 		return nil
 	})
 	if err == nil {
+		d.log.Warn("a submission goes back to its inspection: unless the node has crashed, check the disk", "submission", id.Hex(), "err", errReport)
 		d.noteError(id, errReport)
 	}
 	return err

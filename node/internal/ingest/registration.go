@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/alarm"
 	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
@@ -307,6 +308,8 @@ func (d *Pipeline) returnDamaged(ctx context.Context, id digest.Digest, cause er
 	if !errors.As(cause, &rule) && !errors.As(d.quarantine.Verify(ctx, id), &rule) {
 		return false
 	}
+	d.incidents.Raise(alarm.Damaged, "a submission was damaged in the quarantine: check the disk, and ask its registrant to submit it again",
+		fmt.Errorf("submission %s", id.Hex()))
 	err := d.TurnBack(id, "system", intake.Reason{Item: string(rule.Rule), Record: -1, Path: rule.Item, Text: rule.What, Way: rule.Way})
 	if err != nil {
 		d.log.Error("damaged submission not returned", "submission", id.Hex(), "err", err)

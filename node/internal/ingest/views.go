@@ -325,10 +325,7 @@ func (s SubmissionsServer) Report(req *nodepb.ShowSubmissionRequest, stream node
 	if err != nil {
 		return err
 	}
-	b, err := s.quarantine.Report(id)
-	if storage.IsNotExist(err) {
-		b, err = s.RegisteredReport(stream.Context(), id)
-	}
+	b, err := s.checkedReport(stream.Context(), id)
 	if err != nil {
 		return err
 	}
@@ -338,6 +335,26 @@ func (s SubmissionsServer) Report(req *nodepb.ShowSubmissionRequest, stream node
 		}
 	}
 	return nil
+}
+
+// checkedReport returns the report that a submission's state names. In place of a damaged or missing one it takes that of the backup.
+func (s *Service) checkedReport(ctx context.Context, id digest.Digest) ([]byte, error) {
+	b, err := s.quarantine.Report(id)
+	if storage.IsNotExist(err) {
+		return s.RegisteredReport(ctx, id)
+	}
+	if err != nil {
+		return nil, err
+	}
+	state, err := s.quarantine.Load(id)
+	if err != nil || state.Report.IsZero() || digest.Of(b) == state.Report {
+		return b, err
+	}
+	if len(state.Numbers) > 0 {
+		return s.RegisteredReport(ctx, id)
+	}
+	return nil, fmt.Errorf("the report of submission %s is being replaced, or is damaged; accepting the submission then has it inspected again: %w",
+		id.Hex(), rpc.ErrState)
 }
 
 // RegisteredReport returns the inspection report that a submission was registered with.

@@ -4,11 +4,14 @@
 package integrity
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -19,7 +22,9 @@ import (
 	"dengbei/node/account"
 	"dengbei/node/alarm"
 	"dengbei/node/config"
+	"dengbei/node/consensus"
 	"dengbei/node/identity"
+	"dengbei/node/internal/approval"
 	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/incident"
@@ -34,6 +39,9 @@ import (
 // checkEvery is short enough for an alarm within a minute, also where a fault has to be seen twice.
 const checkEvery = 20 * time.Second
 
+// confirmAfter is when a fault that has to be seen twice is looked at again.
+const confirmAfter = 3 * time.Second
+
 // Config is what a [Checker] works with.
 type Config struct {
 	Node         config.Config
@@ -42,6 +50,8 @@ type Config struct {
 	Network      *nodepb.EnrolReply // as the node has loaded it
 	Keys         *keyring.Keys
 	CA           *cluster.LocalCA
+	Log          *slog.Logger
+	Raft         *consensus.Raft
 	Accounts     *account.Store
 	Ledger       *ledger.Ledger
 	Repositories *storage.Repositories
@@ -53,8 +63,9 @@ type Checker struct {
 
 	checking sync.Mutex // held by a check; guards unreadable
 	// unreadable holds the errors of the last check for what is replaced in several steps, which a check may see half done.
-	unreadable []string
-	faults     atomic.Pointer[[]string]
+	unreadable  []string
+	unconfirmed atomic.Bool // some of them were seen only once
+	faults      atomic.Pointer[[]string]
 }
 
 // New returns a checker that has found nothing yet.
@@ -62,7 +73,15 @@ func New(c Config) *Checker { return &Checker{c: c} }
 
 // Job checks from the start of the node on.
 func (k *Checker) Job() job.Job {
-	return job.Job{Name: "check-key-files", Every: checkEvery, Failure: job.Warn("key files are not checked"), Run: job.Plain(k.Check)}
+	return job.Job{
+		Name: "check-key-files", Every: checkEvery, Failure: job.Warn("key files are not checked"),
+		Run: func(ctx context.Context) (time.Duration, error) {
+			if err := k.Check(ctx); err != nil || !k.unconfirmed.Load() {
+				return 0, err
+			}
+			return confirmAfter, nil
+		},
+	}
 }
 
 // Faults names the files that were damaged at the last check, each with its remedy.
@@ -93,6 +112,7 @@ func (k *Checker) Check(ctx context.Context) error {
 			faults = append(faults, fault.Error())
 		}
 	}
+	k.unconfirmed.Store(len(faults) < len(found.Faults)+len(unreadable))
 	k.unreadable = unreadable
 	k.faults.Store(&faults)
 	return err
@@ -107,6 +127,10 @@ func (k *Checker) Escrowed(ctx context.Context) (datadir.Findings, error) {
 		var keys datadir.Findings
 		keys, unknown = k.c.Keys.Check(state, m)
 		found.Add(keys)
+	}
+	var escrowed []string
+	if _, err := datadir.EscrowedFile(k.c.Node).Load(&escrowed); err == nil { // a damaged list has an alarm of its own
+		found.Faults = append(found.Faults, k.c.Keys.CheckEscrowed(escrowed)...)
 	}
 	if !errors.Is(unknown, registry.ErrNotFound) { // else the replica has just begun
 		err = errors.Join(err, unknown)
@@ -128,12 +152,13 @@ func (k *Checker) load() (faults []error) {
 	if _, err := identity.Load(datadir.CredentialsDir(cfg), cluster.NodeCredential); err != nil {
 		faults = append(faults, fmt.Errorf("node.key or node.crt in %s is damaged or missing; %s: %w", datadir.CredentialsDir(cfg), putBack, err))
 	}
-	if k.c.CA.Present() {
-		// A CA that was removed as a whole has moved to another centre.
-		if _, gone := os.Stat(cfg.Path("ca")); !errors.Is(gone, fs.ErrNotExist) {
-			if _, err := identity.LoadCA(cfg.Path("ca")); err != nil {
-				faults = append(faults, fmt.Errorf("the CA in %s is damaged; put its copy back before the node is restarted: %w", cfg.Path("ca"), err))
-			}
+	if err := k.checkCA(); err != nil {
+		faults = append(faults, fmt.Errorf("ca.key or ca.crt in %s is damaged or missing; put the CA's copy back and restart the node, or move the "+
+			"directory aside and run `dengbei network take-ca`: %w", cfg.Path("ca"), err))
+	}
+	if keys, err := k.c.Keys.Deciding(); err == nil {
+		if _, err := approval.Load(cfg, keys...); err != nil {
+			faults = append(faults, fmt.Errorf("%s is damaged and decides nothing; sign it again with `dengbei policy auto-approve`: %w", approval.Path(cfg), err))
 		}
 	}
 	if err := k.checkNetwork(); err != nil {
@@ -157,6 +182,31 @@ func (k *Checker) checkNetwork() error {
 	}
 	if n, err := k.c.Ledger.State().Network(); err == nil && (n.GetOrigin() != loaded.GetOrigin() || n.GetName() != loaded.GetNetwork()) {
 		return errors.New("it names another network than the registry")
+	}
+	return nil
+}
+
+// checkCA compares the CA on this disk, if there is any of it, with the registry.
+func (k *Checker) checkCA() error {
+	dir := k.c.Node.Path("ca")
+	if _, gone := os.Stat(dir); errors.Is(gone, fs.ErrNotExist) { // a CA that was removed as a whole has moved to another centre
+		return nil
+	}
+	ca, err := identity.LoadCA(dir)
+	if err != nil {
+		if left, _ := filepath.Glob(filepath.Join(dir, "ca.*")); len(left) == 0 && !k.c.CA.Present() {
+			return nil
+		}
+		return err
+	}
+	network, err := k.c.Ledger.State().Network()
+	if _, taking := os.Stat(cluster.TakingPath(k.c.Node)); err != nil || taking == nil || k.c.Ledger.Replaying() {
+		return nil // this replica may not know the CA yet
+	}
+	for _, c := range ca.Chain {
+		if !slices.ContainsFunc(registry.CAs(network), func(der []byte) bool { return bytes.Equal(der, c.Raw) }) {
+			return errors.New("the registry does not know its certificate")
+		}
 	}
 	return nil
 }

@@ -98,3 +98,18 @@ func (k *Keys) Check(state *registry.State, m *registrypb.Member) (f datadir.Fin
 	}
 	return f, nil
 }
+
+// CheckEscrowed names the sealing keys that a list of escrowed keys has and this disk has not.
+func (k *Keys) CheckEscrowed(escrowed []string) (faults []error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, name := range escrowed {
+		_, noKey := identity.ParseRecipient(name)
+		if noKey == nil && !slices.ContainsFunc(k.sealing, func(s *identity.SealingKey) bool { return s.Recipient().String() == name }) {
+			faults = append(faults, fmt.Errorf("the sealing key %.16s… is in escrow and in no file %s, so older records cannot be opened; put the file back "+
+				"and restart the node, or run `dengbei recover` with the escrow shares; to give the key up, remove escrowed.json there: %w",
+				name, filepath.Join(k.dir, "sealing*.key"), rpc.ErrState))
+		}
+	}
+	return faults
+}

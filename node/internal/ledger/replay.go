@@ -15,7 +15,7 @@ const replayWait = 3 * time.Second
 // AwaitReplay returns an error matching [registry.ErrRebuilding] while the state may lack what it had before the node started, as after a
 // rebuild or a lost end of its WAL. Once it has applied the log that it started with, no leader is needed.
 func (l *Ledger) AwaitReplay(ctx context.Context) error {
-	if l.State().Applied() >= l.startedAt {
+	if !l.Replaying() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, replayWait)
@@ -25,3 +25,6 @@ func (l *Ledger) AwaitReplay(ctx context.Context) error {
 	}
 	return nil
 }
+
+// Replaying reports whether the state has yet to apply some of the log that the node started with.
+func (l *Ledger) Replaying() bool { return l.State().Applied() < l.startedAt }

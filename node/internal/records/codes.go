@@ -22,6 +22,10 @@ func (f *FileLists) Registered(ctx context.Context, sub *intake.Submission) func
 	var unread error
 	return func(record int, code string) (string, error) {
 		if until.IsZero() {
+			if f.ledger.AwaitReplay(ctx) != nil {
+				until = time.Now().Add(-time.Second) // no code of this delivery can be looked up
+				return "", fournature.ErrUnread
+			}
 			behind, err := f.IsBehind(ctx, sub.Registrant)
 			if err != nil {
 				return "", err

@@ -39,14 +39,11 @@ func (s *Service) FindRecord(ctx context.Context, req *nodepb.ShowRecordRequest)
 	if err := s.ledger.Await(ctx, req.GetLevel()); err != nil {
 		return nil, err
 	}
-	state := s.ledger.State()
-	rec, err := state.RecordByNumber(req.GetNumber())
-	if errors.Is(err, registry.ErrNumber) {
-		if id, parseErr := digest.Parse(req.GetNumber()); parseErr == nil {
-			var records []*registrypb.Record
-			if records, err = RecordsOf(state, s.cfg.Centre, id); err == nil {
-				rec = records[0]
-			}
+	replaying := s.ledger.Replaying()
+	rec, err := s.lookUp(req.GetNumber())
+	if replaying && (errors.Is(err, registry.ErrNotFound) || errors.Is(err, rpc.ErrNotFound)) { // this node may have known it before
+		if err = s.ledger.AwaitReplay(ctx); err == nil {
+			rec, err = s.lookUp(req.GetNumber())
 		}
 	}
 	if err != nil {
@@ -59,6 +56,21 @@ func (s *Service) FindRecord(ctx context.Context, req *nodepb.ShowRecordRequest)
 		return nil, fmt.Errorf("record %s is outside the limits of this account: %w", req.GetNumber(), rpc.ErrDenied)
 	}
 	return rec, nil
+}
+
+// lookUp returns a record by its number, or the first one of a submission.
+func (s *Service) lookUp(number string) (*registrypb.Record, error) {
+	state := s.ledger.State()
+	rec, err := state.RecordByNumber(number)
+	id, parseErr := digest.Parse(number)
+	if !errors.Is(err, registry.ErrNumber) || parseErr != nil {
+		return rec, err
+	}
+	records, err := RecordsOf(state, s.cfg.Centre, id)
+	if err != nil {
+		return nil, err
+	}
+	return records[0], nil
 }
 
 // Opener returns what opens the hidden fields of a record for a caller: this node's keys for its own people, for those of

@@ -106,10 +106,8 @@ func (s *Service) escrowable() (escrow.Bundle, error) {
 	return b, nil
 }
 
-// EscrowedFile lists what is in escrow: repositories, whose passwords are, and recipients of sealing keys. It holds no secret.
-func (s *Service) EscrowedFile() durable.JSONFile[[]string] {
-	return durable.JSONFile[[]string]{Path: s.cfg.Path("keys", "escrowed.json"), MakeDir: true}
-}
+// EscrowedFile is this centre's [datadir.EscrowedFile].
+func (s *Service) EscrowedFile() durable.JSONFile[[]string] { return datadir.EscrowedFile(s.cfg) }
 
 // NoteEscrowed stores which keys an escrow bundle covers.
 func (s *Service) NoteEscrowed(b escrow.Bundle) error {
@@ -128,7 +126,7 @@ func (s *Service) NoteEscrowed(b escrow.Bundle) error {
 func (s *Service) NotEscrowed() ([]string, error) {
 	var escrowed []string
 	if _, err := s.EscrowedFile().Load(&escrowed); err != nil {
-		return nil, fmt.Errorf("list of escrowed keys: %w", err)
+		return nil, fmt.Errorf("list of escrowed keys %s, which `dengbei escrow split` writes anew: %w", s.EscrowedFile().Path, err)
 	}
 	repos, err := s.ledger.State().Repositories(s.cfg.Centre)
 	if err != nil {

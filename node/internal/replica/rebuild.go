@@ -30,7 +30,7 @@ const replayEntries = 256
 // Rebuild replaces the damaged state of a stopped node with its newest Raft snapshot, and applies the log up to the entry applied, which is known to
 // be committed. Raft applies the rest. The old state is moved aside only once the new one is whole and the log behind it has been read;
 // on an error before that it stays where it is. After a crash between the two renames there is no state, and Raft restores it.
-func Rebuild(cfg config.Config, applied uint64) (err error) {
+func Rebuild(cfg config.Config, applied uint64, opts registry.Options) (err error) {
 	history, err := consensus.OpenOffline(cfg.Path("raft")) // its lock keeps a second process out
 	if err != nil {
 		return err
@@ -40,7 +40,7 @@ func Rebuild(cfg config.Config, applied uint64) (err error) {
 	if err := os.RemoveAll(building); err != nil {
 		return err
 	}
-	fsm, err := registry.NewFSM(building, registry.Options{Level: cfg.Level})
+	fsm, err := registry.NewFSM(building, opts)
 	if err != nil {
 		return err
 	}

@@ -87,3 +87,11 @@ func (r *File) shrink(size int64) error {
 }
 
 func isFull(err error) bool { return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) }
+
+// Release gives up the reserve but for keep bytes, and reports whether that has freed anything. [File.Fill] takes it back.
+func (r *File) Release(keep int64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	info, err := os.Stat(r.path)
+	return err == nil && info.Size() > keep && r.shrink(keep) == nil
+}

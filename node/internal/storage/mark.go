@@ -1,8 +1,11 @@
 package storage
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"syscall"
 
 	"dengbei/chunkstore"
@@ -12,6 +15,9 @@ import (
 // can be written it goes without: reading and serving must not end for that, and it is marked when it is opened next.
 func markRepository(files *chunkstore.Files, o chunkstore.Owner) error {
 	err := chunkstore.MarkOwned(files.Dir(), o)
+	if sheet, _ := os.ReadFile(filepath.Join(files.Dir(), "README.txt")); err == nil && !bytes.Equal(sheet, chunkstore.Sheet()) {
+		err = chunkstore.WriteSheet(files.Dir()) // it is damaged, or of an earlier release
+	}
 	if err == nil || errors.Is(err, chunkstore.ErrFull) || errors.Is(err, syscall.EROFS) {
 		return nil
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"iter"
+	"os"
 	"strings"
 
 	"dengbei/chunkstore"
@@ -48,9 +49,20 @@ func (k *Repositories) CheckPasswords(ctx context.Context) (f datadir.Findings, 
 			f.Faults = append(f.Faults, fmt.Errorf("the password in %s does not open repository %s, so nothing in it is backed up or restored; put the "+
 				"file back from a copy of the data directory, or move it aside and run `dengbei recover` with the escrow shares (%v): %w",
 				path, r.GetId(), err, rpc.ErrState))
+		case k.lacksOnlyPassword(r.GetId()):
+			f.Faults = append(f.Faults, fmt.Errorf("%s is missing; put it back from a copy of the data directory, or run `dengbei recover` with the "+
+				"escrow shares: %w", path, rpc.ErrRecovering))
 		}
 	}
 	return f, nil
+}
+
+// lacksOnlyPassword tells a deleted password from a centre that is being recovered, and from a repository that was given up.
+func (k *Repositories) lacksOnlyPassword(id string) bool {
+	_, absent := os.Stat(k.dir(id))
+	_, unmarked := os.Stat(k.RecoveringMark(id))
+	lost, err := k.KeyLost(id)
+	return absent == nil && unmarked != nil && err == nil && !lost
 }
 
 // registeredKeys is a read-only repository of the config and key files that the registry holds. Damage on the disk cannot make a right

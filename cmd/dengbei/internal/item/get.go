@@ -130,7 +130,7 @@ func (w *folder) File(name string, f *nodepb.ItemFile, content io.Reader) (err e
 		return err
 	}
 	for dir := path.Dir(name); dir != "."; dir = path.Dir(dir) { // the top is synced when it gets its name
-		if err := durable.SyncDir(path.Join(w.root.Name(), dir)); err != nil {
+		if err := durable.SyncExportDir(path.Join(w.root.Name(), dir)); err != nil {
 			return err
 		}
 	}

@@ -1,0 +1,39 @@
+package registry
+
+import (
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+)
+
+func TestWritesWaitForRoom(t *testing.T) {
+	var full atomic.Bool
+	var waits atomic.Int64
+	memory := vfs.NewMem()
+	disk := errorfs.Wrap(memory, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if full.Load() && (op.Kind == errorfs.OpFileWrite || op.Kind == errorfs.OpCreate) && !strings.HasSuffix(op.Path, ".sst") {
+			return syscall.ENOSPC
+		}
+		return nil
+	}))
+	opts := Options{AwaitRoom: func(error) { full.Store(waits.Add(1)%3 != 0) }}
+	full.Store(true)
+	s := must(openOn(disk, "state", opts))(t)
+	full.Store(true)
+	for i, m := range append(testNetwork(), cmd(started, testSubmission(0, 3, 1))) {
+		s.Apply([]LogEntry{{Index: uint64(i + 1), Data: must(EncodeEntry(m))(t)}})
+	}
+	want := must(s.Digest())(t)
+	if err := s.Close(); err != nil || waits.Load() != 6 {
+		t.Fatalf("Close = %v after %d waits; want 3 at the start and 3 later", err, waits.Load())
+	}
+	s = must(openOn(memory, "state", Options{}))(t)
+	defer s.Close()
+	if must(s.Digest())(t) != want {
+		t.Error("the state on disk is not the one that was applied")
+	}
+}
