@@ -15,7 +15,6 @@ import (
 
 	"dengbei/chunkstore/chunktest/ramdisk"
 	"dengbei/chunkstore/digest"
-	"dengbei/registry"
 	"dengbei/registry/item"
 	"dengbei/registry/tlog"
 )
@@ -346,38 +345,18 @@ func TestListsWaitAndAreReplaced(t *testing.T) {
 	}
 }
 
-func TestHolding(t *testing.T) {
+func TestAnIndexFarBehindTheLogSaysSo(t *testing.T) {
 	a := sample(t)
-	nearly := digest.Of([]byte("汛.pdf")).Bytes()
-	nearly[31]++
-	other, err := digest.FromBytes(digest.SHA256, nearly)
-	a.must(err)
-	for _, tt := range []struct {
-		file       digest.Digest
-		unit, want string
-	}{
-		{digest.Of([]byte("汛.pdf")), "", "[R4-0001]"},
-		{digest.OfSM3([]byte("汛.pdf")), water, "[R4-0001]"},
-		{digest.Of([]byte("汛.pdf")), finance, "[]"},
-		{digest.Of([]byte("目录.xlsx")), "", "[R2-0003]"},
-		{other, "", "[]"},
-	} {
-		if got, err := a.Holding(t.Context(), tt.file, tt.unit, 10); err != nil || fmt.Sprint(got) != tt.want {
-			t.Errorf("Holding(%s, %q) = %v, %v; want %s", tt.file, tt.unit, got, err, tt.want)
-		}
-	}
 	for range logBatch {
 		a.log.record("330106/other")
 	}
 	a.register(water)
-	if _, err := a.Unindexed(t.Context(), water); !errors.Is(err, registry.ErrRebuilding) {
-		t.Errorf("Unindexed far behind the log: %v; want ErrRebuilding", err)
+	if s, err := a.Status(t.Context(), unitScope(water)); err != nil || s.Complete() {
+		t.Errorf("Status far behind the log = %+v, %v; want it incomplete", s, err)
 	}
 	a.must(a.Follow(t.Context()))
-	for unit, want := range map[string]int{"": 1, water: 1, finance: 0} {
-		if got, err := a.Unindexed(t.Context(), unit); err != nil || got != want {
-			t.Errorf("Unindexed(%q) = %d, %v; want %d", unit, got, err, want)
-		}
+	if s, err := a.Status(t.Context(), unitScope(water)); err != nil || s.Unindexed != 1 || s.Behind {
+		t.Errorf("Status = %+v, %v; want the one record without a list", s, err)
 	}
 }
 

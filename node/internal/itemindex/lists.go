@@ -55,6 +55,9 @@ func (x *Index) Add(ctx context.Context, list List, read func(add func(item.ID, 
 		}
 		years := map[int]bool{}
 		err = read(func(id item.ID, it *item.Item) error {
+			if it.Accompanying {
+				return nil
+			}
 			if id.Ordinal < 1 || id.Ordinal > maxOrdinal {
 				return fmt.Errorf("item %s: the index holds at most %d items of a record", id, maxOrdinal)
 			}
@@ -62,7 +65,7 @@ func (x *Index) Add(ctx context.Context, list List, read func(add func(item.ID, 
 				years[year] = true
 				w.exec("INSERT OR IGNORE INTO date_year VALUES (?)", year)
 			}
-			e.key, e.item, e.pending = keyOf(list.Record, id.Ordinal), *it, len(it.Files) > 0 && !it.Accompanying
+			e.key, e.item, e.pending = keyOf(list.Record, id.Ordinal), *it, len(it.Files) > 0
 			return errors.Join(w.insert(&e), ctx.Err())
 		})
 		w.exec("DELETE FROM waiting WHERE seq = ?", list.Record)

@@ -130,7 +130,7 @@ func (x *Index) expression(ctx context.Context, tx *sql.Tx, v visible, q Query, 
 		}
 		all = append(all, anyOf(dates))
 	}
-	if len(words) == 0 || named { // accompanying files have the label of their unit, and not this one
+	if len(words) == 0 || named { // there may be no other term
 		all = append(all, quoted(labelAll.of("")))
 	}
 	if len(all) == 0 {

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"dengbei/registry"
 )
 
 // Scope is what a caller may see. Hits, counts, groups and highlights depend on nothing outside it.
@@ -130,18 +128,4 @@ func (x *Index) status(ctx context.Context, tx *sql.Tx, v visible) (s Status, er
 		s.Behind = s.Behind || mine(r.GetAuthority(), r.GetRegistrant())
 	}
 	return s, err
-}
-
-// Unindexed returns how many records of a unit, or of all if it is empty, [Index.Holding] does not cover yet, up to [MaxCount]. That
-// includes records without a registered list. While it cannot tell, the error matches [registry.ErrRebuilding].
-func (x *Index) Unindexed(ctx context.Context, unit string) (int, error) {
-	var scope Scope
-	if unit != "" {
-		scope.Unit = func(u string) bool { return u == unit }
-	}
-	s, err := x.Status(ctx, scope)
-	if err == nil && s.Behind && s.Unindexed == 0 {
-		err = fmt.Errorf("the item index is behind the log: %w", registry.ErrRebuilding)
-	}
-	return s.Unindexed, err
 }

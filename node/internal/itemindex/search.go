@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 
-	"dengbei/chunkstore/digest"
 	"dengbei/registry/item"
 )
 
@@ -140,38 +139,4 @@ func (x *Index) hits(tx *sql.Tx, v visible, keys []key, words [][]rune) ([]Hit, 
 		hits[i].Highlights = highlights(&e.item, x.opts.UnitName(e.unit), text, words)
 	}
 	return hits, nil
-}
-
-// Holding returns the items that have a file with this SHA-256 or SM3 digest inside a ZIP or TAR file, oldest record first. They may be
-// accompanying files, and of cancelled or superseded records. An empty unit stands for all. See [Index.Unindexed] for what is not covered.
-func (x *Index) Holding(ctx context.Context, file digest.Digest, unit string, limit int) ([]item.ID, error) {
-	sum := file.Hex()
-	expression := quoted(memberLabel(sum))
-	if unit != "" {
-		expression += " AND " + quoted(labelUnit.of(unit))
-	}
-	holds := func(f item.File) bool {
-		return f.Container != "" && (file.Algorithm() == digest.SHA256 && f.SHA256 == sum || file.Algorithm() == digest.SM3 && f.SM3 == sum)
-	}
-	return view(ctx, x, func(tx *sql.Tx) (ids []item.ID, err error) {
-		rows, err := tx.QueryContext(ctx, "SELECT rowid FROM metadata_terms(?) ORDER BY rowid DESC", expression)
-		if err != nil {
-			return nil, err
-		}
-		defer rows.Close()
-		for len(ids) < limit && rows.Next() {
-			var k key
-			if err := rows.Scan(&k); err != nil {
-				return nil, err
-			}
-			entries, err := collect(ctx, tx, (*entry).fields, selectEntry+"i.id = ? AND r.seq NOT IN purging", k)
-			if err != nil {
-				return nil, err
-			}
-			if len(entries) == 1 && slices.ContainsFunc(entries[0].item.Files, holds) { // the label has only a part of the digest
-				ids = append(ids, entries[0].id())
-			}
-		}
-		return ids, rows.Err()
-	})
 }

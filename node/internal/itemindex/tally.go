@@ -50,7 +50,7 @@ type tally struct{ items, pending, texts int }
 
 // count adds an item to the tallies (sign 1), or takes it out (-1).
 func (w *writer) count(e *entry, sign int) {
-	if !e.counted || e.item.Accompanying {
+	if !e.counted {
 		return
 	}
 	k := tallyKey{unit: e.unit, secrecy: secrecyOf(&e.item)}

@@ -86,7 +86,6 @@ const (
 	labelAll         labelKind = "a"
 	labelDate        labelKind = "d" // one each for the year, the month and the day
 	labelFonds       labelKind = "f"
-	labelMember      labelKind = "h" // the first bytes of a digest of a file in a container
 	labelFormat      labelKind = "m"
 	labelOpening     labelKind = "o"
 	labelRetention   labelKind = "r"
@@ -102,11 +101,6 @@ func (k labelKind) of(value string) string {
 		value = strings.ToLower(norm.NFKC.String(value))
 	}
 	return "$" + string(k) + hex.EncodeToString([]byte(value))
-}
-
-func memberLabel(hexDigest string) string {
-	const digits = 16
-	return "$" + string(labelMember) + hexDigest[:min(digits, len(hexDigest))]
 }
 
 // format returns the one name of the format that a file name extension stands for.
@@ -178,15 +172,6 @@ func (w *row) text(value string) {
 func terms(unit string, it *item.Item, text string) string {
 	w := row{terms: make([]byte, 0, 1024+4*len(text)), chars: make(map[rune]bool, 64), values: map[string]bool{}}
 	w.label(labelUnit.of(unit))
-	for _, f := range it.Files {
-		if f.Container != "" && text == "" {
-			w.label(memberLabel(f.SHA256))
-			w.label(memberLabel(f.SM3))
-		}
-	}
-	if it.Accompanying {
-		return string(w.terms)
-	}
 	w.labels(it)
 	for _, f := range it.Files {
 		name := f.FullPath()
