@@ -90,6 +90,10 @@ func runs(dengbei string) []run {
 			rows: []string{"build: processor time", "on disk for each item", "an archival code: p95", "a common word: p95", "browsing: p95", "peak memory"},
 		},
 		{
+			name: "first page", program: "items", args: []string{"--record", "10", "--dengbei", dengbei},
+			rows: []string{"large record: peak memory of the node", "first page after a restart", "first page of another item: read and written"},
+		},
+		{
 			name: "replication", program: "replication", args: []string{"--size", "4", "--files", "1000"}, rows: replicationRows(1000),
 			peers: []string{"rsync", "rclone", "restic"},
 		},

@@ -1,10 +1,13 @@
 // Command items measures the item index: how long it takes to fill, its size and memory, and the time of searches and browsing.
 //
 //	go run ./deploy/bench/items [--quick] [--json] [--items N] [--searches N] [--dir DIRECTORY]
+//	go run ./deploy/bench/items --record MEGABYTES [--json] [--dengbei PROGRAM] [--dir DIRECTORY]
 //
 // The index is internal to the node, so the measuring is BenchmarkIndex of its package, which this program builds and runs. The items are
 // made up: yearly deliveries of 2,000 from 100 offices, every fourth with 200 characters of text. Reading lists and extracting text are
 // not included.
+//
+// With --record it measures instead how long the first page of an item takes at a real node, from one record of that size.
 package main
 
 import (
@@ -24,7 +27,8 @@ import (
 type flags struct {
 	report.Flags
 	items, searches int
-	dir             string
+	record          int
+	dengbei, dir    string
 }
 
 func main() {
@@ -32,6 +36,8 @@ func main() {
 	f.Register(flag.CommandLine)
 	flag.IntVar(&f.items, "items", 0, "how many `items`; by default 1,000,000, with --quick 100,000")
 	flag.IntVar(&f.searches, "searches", 100, "how many `searches` of each kind")
+	flag.IntVar(&f.record, "record", 0, "measure the first page of an item in a record of so many `megabytes`")
+	flag.StringVar(&f.dengbei, "dengbei", "", "the `program` for --record; by default it is built")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for the index; by default a temporary one")
 	process.Main("items", func(ctx context.Context) error {
 		flag.Parse()
@@ -51,6 +57,20 @@ func run(ctx context.Context, f *flags) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
+	r := report.New("items")
+	r.SetQuick(f.Quick)
+	measure := index
+	if f.record > 0 {
+		measure = firstPage
+	}
+	if err := measure(ctx, f, dir, r); err != nil {
+		return err
+	}
+	return r.Print(os.Stdout, f.JSON)
+}
+
+// index builds and runs the benchmark of the index.
+func index(ctx context.Context, f *flags, dir string, r *report.Report) error {
 	program := filepath.Join(dir, "itemindex.test")
 	build := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-o", program, "dengbei/node/internal/itemindex")
 	build.Stderr = os.Stderr
@@ -64,8 +84,6 @@ func run(ctx context.Context, f *flags) error {
 	if err != nil {
 		return fmt.Errorf("run the benchmark: %w\n%s", err, out)
 	}
-	r := report.New("items")
-	r.SetQuick(f.Quick)
 	r.Note("%d items, %d searches of each kind; goals: p95 at most 100 ms, peak memory at most 400 MB", f.items, f.searches)
 	for line := range strings.Lines(string(out)) {
 		if fields := strings.Split(strings.TrimSpace(line), "\t"); len(fields) == 4 && fields[0] == "figure" {
@@ -76,5 +94,5 @@ func run(ctx context.Context, f *flags) error {
 			r.Add(report.Row{Name: fields[1], Ours: value, Unit: fields[3]})
 		}
 	}
-	return r.Print(os.Stdout, f.JSON)
+	return nil
 }
