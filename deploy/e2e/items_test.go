@@ -127,7 +127,7 @@ func (s *shift) acceptAfterLooking(t *testing.T, y *yearOfItems, path, inside st
 	})
 	for row, extension := range map[int]string{pdfRow: ".pdf", ofdRow: ".ofd", tiffRow: ".tif"} {
 		s.as(identity.Registrar, "submissions/"+id+"?name="+url.QueryEscape(y.code(row))).sees(inside + y.code(row) + extension).
-			click("#files td a").until(pageIsShown).look("viewer" + extension)
+			click("#files td a").until(`document.querySelector(".sheet img")?.naturalWidth > 100`).look("viewer" + extension)
 	}
 	s.b.open(s.sites[identity.Registrar] + "submissions/" + id)
 	for s.b.text(`String(!!document.querySelector("[value=pass]"))`) == "true" { // what no program can judge
