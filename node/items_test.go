@@ -330,6 +330,7 @@ func TestOthersLearnNothingOfItems(t *testing.T) {
 	}
 	for name, ctx := range map[string]context.Context{
 		"another unit":               c.caller(t, "other", identity.Registrant),
+		"the node's own credential":  c.caller(t, "node", identity.Centre),
 		"a lower centre":             officer("330200", identity.Limits{}),
 		"an officer for other units": officer("330000", identity.Limits{Units: []string{"330000/other"}}),
 	} {

@@ -95,7 +95,11 @@ func (l *Lister) list(ctx context.Context, spool *Spool, seq uint64) (*made, err
 	if err != nil {
 		return nil, err
 	}
-	m.file, err = spool.Add(ctx, PathOf(rec), record, open)
+	unit, err := state.Unit(rec.GetRegistrant())
+	if err != nil {
+		return nil, err
+	}
+	m.file, err = spool.Add(ctx, PathOf(rec), unit.GetFonds(), record, open)
 	return m, err
 }
 

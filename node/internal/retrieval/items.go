@@ -34,7 +34,8 @@ func (s *Service) recordOf(ctx context.Context, text string) (item.ID, *registry
 		return id, nil, err
 	}
 	caller := rpc.CallerOf(ctx).Subject
-	if !caller.Has(identity.Registrant) && caller.Code != rec.GetAuthority() && !registry.Supervises(caller.Code, rec.GetAuthority()) {
+	own := caller.Code == rec.GetAuthority() && !caller.Has(identity.Centre) // a node's credential only forwards questions from above
+	if !own && !registry.Supervises(caller.Code, rec.GetAuthority()) {
 		return id, nil, fmt.Errorf("%s may not read the items of centre %s: %w", caller, rec.GetAuthority(), rpc.ErrDenied)
 	}
 	return id, rec, nil
@@ -81,7 +82,7 @@ func withinClearance(ctx context.Context, id item.ID, restricted bool) error {
 // below returns a client of the centre that has an item, with the item, if that is a centre below this one; else nil.
 func (s *Service) below(ctx context.Context, req *nodepb.ShowItemRequest) (nodepb.ItemsClient, *nodepb.Item, error) {
 	id, rec, err := s.recordOf(ctx, req.GetId())
-	if err != nil || !registry.Supervises(s.cfg.Centre, rec.GetAuthority()) || rec.GetAuthority() == s.cfg.Centre {
+	if err != nil || !registry.Supervises(s.cfg.Centre, rec.GetAuthority()) {
 		return nil, nil, err
 	}
 	m, err := s.ledger.State().Member(rec.GetAuthority())

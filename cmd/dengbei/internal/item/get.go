@@ -126,6 +126,9 @@ func (w *folder) File(name string, f *nodepb.ItemFile, content io.Reader) (err e
 	if err := out.Sync(); err != nil {
 		return err
 	}
+	if _, err := out.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
 	if err := recipient.ReadBackFile(w.ctx, out, want, func(int) {}); err != nil {
 		return err
 	}
