@@ -27,8 +27,8 @@ var (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// item is a file as it was certified; one that describes a bag was not.
-func item(number, path, content string) Item {
+// fileOf is a file as it was certified; one that describes a bag was not.
+func fileOf(number, path, content string) Item {
 	it := Item{Number: number, Path: path, SizeBytes: int64(len(content)), Mode: 0o777, ModifiedAt: time.UnixMilli(1_700_000_000_000)}
 	if strings.HasPrefix(path, payload) {
 		it.SHA256, it.SM3 = digest.Of([]byte(content)), digest.OfSM3([]byte(content))
@@ -38,7 +38,7 @@ func item(number, path, content string) Item {
 
 // take gives a recipient a whole file.
 func take(r *Recipient, number, path, content string) error {
-	if err := r.Next(item(number, path, content)); err != nil || content == "" {
+	if err := r.Next(fileOf(number, path, content)); err != nil || content == "" {
 		return err
 	}
 	_, err := io.WriteString(r, content)
@@ -150,7 +150,7 @@ func TestFolderGoesOnAfterAKill(t *testing.T) {
 		t.Errorf("a second run beside the first: %v", err)
 	}
 	if err := errors.Join(f.Began("7"), take(f.Recipient, one, "data/a", "aa"), f.Missing(Gap{Number: one, Path: "data/b", Why: "gone"}),
-		f.Next(item(one, "data/c", "certified"))); err != nil {
+		f.Next(fileOf(one, "data/c", "certified"))); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := io.WriteString(f, "certi"); err != nil {
@@ -168,7 +168,7 @@ func TestFolderGoesOnAfterAKill(t *testing.T) {
 	if number, path, have := f.Behind(); f.Restore != "7" || number != one || path != "data/b" || have != 5 || f.Files != 1 || len(f.Gaps) != 1 {
 		t.Errorf("it goes on with restore %s behind %s/%s and %d bytes, %+v", f.Restore, number, path, have, f.Summary)
 	}
-	rest := item(one, "data/c", "certified")
+	rest := fileOf(one, "data/c", "certified")
 	rest.Offset = 5
 	if err := f.Next(rest); err != nil {
 		t.Fatal(err)
@@ -222,17 +222,17 @@ func TestRecipientTrustsNothing(t *testing.T) {
 		{"bytes of no file", func(r *Recipient) error { _, err := r.Write([]byte("x")); return err }, ErrNode},
 		{"more bytes than announced", func(r *Recipient) error {
 			_, err := io.Copy(r, io.MultiReader(strings.NewReader("a"), strings.NewReader("b")))
-			return errors.Join(r.Next(item(one, "data/a", "a")), err)
+			return errors.Join(r.Next(fileOf(one, "data/a", "a")), err)
 		}, ErrNode},
 		{"a file in the middle of another", func(r *Recipient) error {
-			return errors.Join(r.Next(item(one, "data/a", "a")), r.Next(item(one, "data/b", "b")))
+			return errors.Join(r.Next(fileOf(one, "data/a", "a")), r.Next(fileOf(one, "data/b", "b")))
 		}, ErrNode},
-		{"the end in the middle of a file", func(r *Recipient) error { return errors.Join(r.Next(item(one, "data/a", "a")), r.Finish(time.Now())) },
+		{"the end in the middle of a file", func(r *Recipient) error { return errors.Join(r.Next(fileOf(one, "data/a", "a")), r.Finish(time.Now())) },
 			ErrNode},
-		{"the second half of a file alone", func(r *Recipient) error { return r.Next(offset(item(one, "data/a", "ab"), 1)) }, ErrNode},
+		{"the second half of a file alone", func(r *Recipient) error { return r.Next(offset(fileOf(one, "data/a", "ab"), 1)) }, ErrNode},
 		{"a file without digests", func(r *Recipient) error { return r.Next(Item{Number: one, Path: "data/a"}) }, ErrNode},
 		{"other bytes than were certified", func(r *Recipient) error {
-			if err := r.Next(item(one, "data/a", "ab")); err != nil {
+			if err := r.Next(fileOf(one, "data/a", "ab")); err != nil {
 				return err
 			}
 			_, err := io.WriteString(r, "xx")
@@ -262,7 +262,7 @@ func TestRecipientTrustsNothing(t *testing.T) {
 func TestTarEndsWhereItIsWrong(t *testing.T) {
 	var out bytes.Buffer
 	r := NewTar(&out, Files, "")
-	if err := r.Next(item(one, "data/a", "ab")); err != nil {
+	if err := r.Next(fileOf(one, "data/a", "ab")); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := io.WriteString(r, "a"); err != nil {
