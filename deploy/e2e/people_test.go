@@ -137,6 +137,12 @@ func rotation(t *testing.T, n *network.Network) {
 	if err := errors.Join(err, unread); err != nil {
 		t.Fatal(err)
 	}
+	for _, c := range []*network.Centre{province, city} { // the city was just restarted, which may have cost the leader its quorum
+		network.Until(t, time.Minute, c.Code+" reaches the leader", func(ctx context.Context) error {
+			_, err := c.Registrar.Network.Members(ctx, &nodepb.MembersRequest{Level: nodepb.ReadLevel_LINEARIZABLE})
+			return err
+		})
+	}
 	county.Stop(t)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
