@@ -71,11 +71,16 @@ func (d *doors) secrets(t *testing.T) {
 		d.used[path] = secretIn(t, text)
 		delete(files, path)
 	}
+	// The owner's index has the text for its searches, as the owner has the repository's password: for the node's user alone.
+	index := d.home.Config.Path("items")
+	if info, err := os.Stat(index); err != nil || info.Mode().Perm() != 0o700 {
+		t.Errorf("the item index: %v, %v; want it private", info, err)
+	}
 	for what, secret := range d.used {
 		b := []byte(secret)
 		for _, form := range []string{secret, hex.EncodeToString(b), base64.StdEncoding.EncodeToString(b[:len(b)/3*3])} {
 			for path, text := range files {
-				if path != what && bytes.Contains(text, []byte(form)) {
+				if path != what && !(secret == closedText && filepath.Dir(path) == index) && bytes.Contains(text, []byte(form)) {
 					t.Errorf("%s is in %s", what, path)
 				}
 			}
