@@ -68,7 +68,7 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	late := testRemovalOrder(leaves, "c")
 	late.ExpiresAtMillis = started + 1
 	add(entry(cmd(started, &registrypb.ReportLevel{Code: "330108", Serial: leaves.GetSerial(), Level: 1}), cmd(started, testRemoval(leaves, "a", "b")),
-		cmd(started, &registrypb.ReportLevel{Code: "330108", Serial: leaves.GetSerial(), Level: BuildLevel}), cmd(started, &registrypb.DrainMember{Code: "330108", Serial: leaves.GetSerial()}),
+		cmd(started, &registrypb.ReportLevel{Code: "330108", Serial: leaves.GetSerial(), Level: 3}), cmd(started, &registrypb.DrainMember{Code: "330108", Serial: leaves.GetSerial()}),
 		cmd(started, testVote(must(g.s.Member(hangzhou))(g.t))),
 		cmd(started, signRemovalOrder(late)), cmd(started+1, testRemoval(leaves, "c", "b")),
 		cmd(started+1, testRemovalOrder(leaves, "a")), cmd(started+1, testRemoval(leaves, "a", "a")), cmd(started+1, testRemoval(leaves, "a", "b"))))
@@ -210,7 +210,7 @@ func (g *scribe) kind() proto.Message {
 		}
 		return &registrypb.PutAgreement{Agreement: a, By: pick(g, a.Owner, a.Holder)}
 	case dice < 46:
-		r := testRepository(code, 1+uint32(g.random.IntN(BuildLevel+1)))
+		r := testRepository(code, 1+uint32(g.random.IntN(4)))
 		if g.seldom(3) {
 			r.Files[0].Content = []byte("another")
 		}
@@ -350,7 +350,7 @@ func (g *scribe) order() proto.Message {
 	officer := pick(g, "a", "b")
 	switch g.random.IntN(8) {
 	case 0:
-		return &registrypb.ReportLevel{Code: code, Serial: m.GetSerial(), Level: uint32(g.random.IntN(4))}
+		return &registrypb.ReportLevel{Code: code, Serial: m.GetSerial(), Level: uint32(g.random.IntN(BuildLevel + 1))}
 	case 1:
 		return testVote(m)
 	case 2:
