@@ -780,11 +780,11 @@ const file_node_nodepb_item_search_proto_rawDesc = "" +
 	"\bcoverage\x18\x03 \x01(\v2\x1d.dengbei.node.v1.ItemCoverageR\bcoverage\"5\n" +
 	"\tItemGroup\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05items\x18\x02 \x01(\x04R\x05items2\xb4\x01\n" +
+	"\x05items\x18\x02 \x01(\x04R\x05items2\xaa\x01\n" +
 	"\n" +
-	"ItemSearch\x12O\n" +
-	"\x04List\x12!.dengbei.node.v1.ListItemsRequest\x1a\x1f.dengbei.node.v1.ListItemsReply\"\x03\x90\x02\x01\x12U\n" +
-	"\x06Browse\x12#.dengbei.node.v1.BrowseItemsRequest\x1a!.dengbei.node.v1.BrowseItemsReply\"\x03\x90\x02\x01B\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"ItemSearch\x12J\n" +
+	"\x04List\x12!.dengbei.node.v1.ListItemsRequest\x1a\x1f.dengbei.node.v1.ListItemsReply\x12P\n" +
+	"\x06Browse\x12#.dengbei.node.v1.BrowseItemsRequest\x1a!.dengbei.node.v1.BrowseItemsReplyB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_item_search_proto_rawDescOnce sync.Once
