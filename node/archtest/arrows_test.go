@@ -91,7 +91,7 @@ func arrows() map[string][]string {
 		"node/durable":   {},
 		"node/witness":   {"node/durable", "registry/tlog"}, // it holds a key and promises of its own
 		"node/logbook":   {"node/durable", "registry/tlog"}, // the hash over its heads is the registry's
-		"node/consensus": {"chunkstore/digest", "node/consensus/logstore"},
+		"node/consensus": {"chunkstore/digest", "node/durable", "node/consensus/logstore"},
 		"node/gossip":    {"chunkstore/digest", "node/identity"},
 		"node/identity":  {"chunkstore/digest", "node/durable"},
 		"node/links":     {"node/config", "node/durable", "replication"}, // paces what flows for it

@@ -13,8 +13,10 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
+	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/incident"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
 	"dengbei/registry"
@@ -78,7 +80,11 @@ func TestNextBatchPassesOverWhatIsStuck(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer fsm.Close()
-	d := NewPipeline(PipelineConfig{Node: config.Config{Centre: "330102"}, Quarantine: q, Ledger: ledger.New(nil, fsm, nil, "", nil, nil), Log: slog.New(slog.DiscardHandler)})
+	log := slog.New(slog.DiscardHandler)
+	d := NewPipeline(PipelineConfig{
+		Node: config.Config{Centre: "330102"}, Quarantine: q, Ledger: ledger.New(nil, fsm, nil, "", nil, nil), Log: log,
+		Incidents: incident.NewReporter(log, &alarm.Board{}),
+	})
 	want := func(step string, id digest.Digest) {
 		t.Helper()
 		if _, batch := d.NextBatch(t.Context()); len(batch) != 1 || batch[0].ID != id {
