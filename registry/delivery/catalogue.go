@@ -31,7 +31,10 @@ var (
 
 func namingOf(p string) naming {
 	name := path.Base(p)
+	extension := strings.ToLower(path.Ext(name))
 	switch name = strings.TrimSuffix(name, path.Ext(name)); {
+	case !hasTableName(p) && !slices.Contains([]string{"", ".txt", ".htm", ".html", ".xml"}, extension): // such as catalogue.py
+		return unnamed
 	case !listNames.MatchString(name):
 		return unnamed
 	case ownNames.MatchString(name):

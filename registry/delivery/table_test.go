@@ -261,6 +261,15 @@ func TestSheetNotRead(t *testing.T) {
 	}
 }
 
+func TestAProgramNamedCatalogueIsAnOrdinaryFile(t *testing.T) {
+	const text = "档号,题名,日期\nrow.code,row.title,row.date\n"
+	for name, want := range map[string]string{"catalogue_test.go": FormFolder, "catalog.py": FormFolder, "目录.txt": FormTable} {
+		if d := read(t, map[string]string{name: text, "a.pdf": "x"}, Options{}); d.Form != want {
+			t.Errorf("a folder with %s is read as %s; want %s%s", name, d.Form, want, faults(d))
+		}
+	}
+}
+
 // TestNamesAgain: a cell that names a file in many formats again and again does not multiply them.
 func TestNamesAgain(t *testing.T) {
 	files := map[string]string{"目录.csv": "档号,题名,文件名\n1,x,\"" + strings.Repeat("a;", 1000) + "\"\n"}
