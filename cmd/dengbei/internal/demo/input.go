@@ -195,7 +195,8 @@ func (d *demo) list(ctx context.Context) error {
 			}
 			return nil
 		}
-		if in.sources && !strings.HasPrefix(p, "docs/") && path.Ext(p) != ".go" {
+		// Tests hold tables that are marked as classified, which the gate refuses.
+		if in.sources && (!strings.HasPrefix(p, "docs/") && path.Ext(p) != ".go" || strings.HasSuffix(p, "_test.go")) {
 			return nil
 		}
 		if cerr := intake.CheckPath(p); cerr != nil {
