@@ -40,7 +40,7 @@ type Book struct {
 	synced Position
 	failed error // the disk may have lost what was written
 
-	unsynced []byte // the end of file that was written after the last sync
+	unsynced *bytes.Buffer // the end of file that was written after the last sync
 }
 
 // segmentFile is an [os.File], or one that fails in a test.
@@ -54,7 +54,7 @@ type segmentFile interface {
 // Open opens the logbook of the node with this server ID in dir, or begins it. What a crash has left of a last line is put aside: see
 // [Book.Cut].
 func Open(dir, serverID string) (*Book, error) {
-	b := &Book{dir: dir, node: serverID, segment: segmentBytes}
+	b := &Book{unsynced: &bytes.Buffer{}, dir: dir, node: serverID, segment: segmentBytes}
 	if err := b.open(); err != nil {
 		if b.lock != nil {
 			err = errors.Join(err, b.lock.Close())
@@ -186,7 +186,8 @@ func (b *Book) begin() error {
 	if b.file != nil {
 		_ = b.file.Close() // it is synced
 	}
-	b.file, b.size, b.synced, b.unsynced = f, 0, b.end, nil
+	b.file, b.size, b.synced = f, 0, b.end
+	b.unsynced.Reset()
 	return nil
 }
 
@@ -295,7 +296,8 @@ func (b *Book) write(lines []byte, end Position) error {
 		}
 		return fmt.Errorf("%w: %w", ErrUnwritable, err)
 	}
-	b.size, b.end, b.unsynced = b.size+int64(len(lines)), end, append(b.unsynced, lines...)
+	b.size, b.end = b.size+int64(len(lines)), end
+	b.unsynced.Write(lines)
 	return nil
 }
 
@@ -311,11 +313,12 @@ func (b *Book) rewrite() error {
 	if b.failed == nil || errors.Is(b.failed, os.ErrClosed) {
 		return b.failed
 	}
-	_, err := b.file.WriteAt(b.unsynced, b.size-int64(len(b.unsynced)))
+	_, err := b.file.WriteAt(b.unsynced.Bytes(), b.size-int64(b.unsynced.Len()))
 	if err := errors.Join(err, b.file.Truncate(b.size), b.file.Sync()); err != nil {
 		return b.fail(err)
 	}
-	b.failed, b.synced, b.unsynced = nil, b.end, nil
+	b.failed, b.synced = nil, b.end
+	b.unsynced.Reset()
 	return nil
 }
 
@@ -325,7 +328,7 @@ func (b *Book) Sync(number uint64) error {
 	defer b.syncing.Unlock()
 	b.mu.Lock()
 	failed := b.rewrite()
-	file, end, done, pending := b.file, b.end, b.synced.Entries >= number, len(b.unsynced)
+	file, end, done, pending := b.file, b.end, b.synced.Entries >= number, b.unsynced.Len()
 	b.mu.Unlock()
 	if done || failed != nil {
 		return failed
@@ -339,7 +342,8 @@ func (b *Book) Sync(number uint64) error {
 	if err = errors.Join(err, b.failed); err != nil { // a sync beside this one may have been given the error
 		return b.fail(err)
 	}
-	b.synced, b.unsynced = end, slices.Clone(b.unsynced[pending:])
+	b.synced = end
+	b.unsynced.Next(pending)
 	return nil
 }
 
