@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -31,7 +33,9 @@ func TestRollingUpgrade(t *testing.T) {
 		for _, c := range slices.Insert(followers, 1, leader) { // so that an election is held between builds
 			c.Stop(t)
 			c.Program = current.program("dengbei")
-			c.Configure(t, network.CompareOften)
+			c.NodeFile = c.File + ".node" // the released client refuses a new key
+			configuration, err := os.ReadFile(c.File)
+			check(t, errors.Join(err, os.WriteFile(c.NodeFile, append(configuration, network.CompareOften...), 0o600)))
 			c.Start(t)
 			l.awaitProgress(n)
 		}

@@ -100,7 +100,7 @@ func (c *Centre) enrol(ctx context.Context, by *Centre, replace bool) error {
 
 // start runs the node until its ports listen, and opens a client to it.
 func (c *Centre) start(ctx context.Context) error {
-	p, err := c.network.launcher.Node(cmp.Or(c.Program, c.network.Programs.Dengbei), c.File, c.log,
+	p, err := c.network.launcher.Node(cmp.Or(c.Program, c.network.Programs.Dengbei), cmp.Or(c.NodeFile, c.File), c.log,
 		append([]string{"GORACE=halt_on_error=1"}, c.Env...)...) // of a race build: a node with a race ends at once
 	if err != nil {
 		return err

@@ -38,6 +38,7 @@ type Spec struct {
 	Registry  string   // exported registry that the centre begins with, if it joins a running network
 	More      string   // further lines of the configuration
 	Env       []string // of its node, as NAME=value
+	NodeFile  string   // configuration of its node from the next start on; empty = that of its commands
 	Program   string   // that runs its node from the next start on; empty = the network's
 	Bare      bool     // takes no records: it has no auto-approval policy and no registrant
 }
