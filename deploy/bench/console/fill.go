@@ -46,6 +46,7 @@ func (c *city) handIn(ctx context.Context, name string, submissions int, copies 
 	return until(ctx, func() (bool, error) {
 		s, err := c.home.Registrar.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: c.ids["submissions"]})
 		c.ids["records"] = strings.Join(s.GetNumbers(), "")
+		c.ids["items"] = c.ids["records"] + "-0001"
 		return s.GetPublished() && s.GetOffsiteCopies() >= copies, err
 	})
 }
