@@ -175,6 +175,20 @@ func TestSubmittedAgain(t *testing.T) {
 		}
 	})
 
+	t.Run("after its signature was damaged here", func(t *testing.T) {
+		id := idOf(t, c.submit(t, "signature"))
+		c.accept(t, id)
+		rot(t, c.cfg.Path("quarantine", id.Hex(), "signature"))
+		c.register(t)
+		if s := c.phase(t, id, intake.Returned); len(s.Reasons) != 1 || !strings.Contains(s.Reasons[0].Text, "stored signature is damaged") {
+			t.Errorf("returned because of %+v; want damage named as a cause", s.Reasons)
+		}
+		c.submit(t, "signature")
+		c.accept(t, id)
+		c.register(t)
+		c.readable(t, id, "signature")
+	})
+
 	t.Run("with another key", func(t *testing.T) {
 		returned, waiting, snapshotted, answered := idOf(t, c.submit(t, "returned")), idOf(t, c.submit(t, "waiting")), idOf(t, c.submit(t, "snapshotted")), idOf(t, c.submit(t, "answered"))
 		for _, id := range []digest.Digest{returned, waiting, snapshotted, answered} {

@@ -273,8 +273,11 @@ func (d *Pipeline) Fault(ctx context.Context, id digest.Digest, cause error) {
 		}
 	}
 	if errors.Is(cause, registry.ErrSignature) {
-		reason := intake.Reason{Item: "SIGNATURE", Record: -1, Text: cause.Error(), Way: "hand the same content in again, signed with the present key"}
+		// The signature held when it was received. The registry keeps no former keys of a registrant, so either cause may be the true one.
+		const causes = "the registrant has a new key, or the stored signature is damaged"
+		reason := intake.Reason{Item: "SIGNATURE", Record: -1, Text: cause.Error() + ": " + causes, Way: "hand the same content in again, signed with the present key"}
 		if d.TurnBack(id, "system", reason) == nil {
+			d.log.Warn("submission returned: "+causes+". If the key is the same, check the disk", "submission", id.Hex())
 			return
 		}
 	}
