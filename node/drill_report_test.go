@@ -226,3 +226,21 @@ func TestOfficersShowThatTheirSharesOpenTheKeys(t *testing.T) {
 		t.Errorf("with a repository that was made since: %+v, %v", r, err)
 	}
 }
+
+func TestDamagedDrillProgressIsFoundWhenNoDrillIsDue(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	c.cfg.DrillEvery = time.Hour
+	c.rewireServices(t)
+	path := c.cfg.Path("drills", "round.json")
+	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte("rot"), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	beforeTheFirstCheckpoint := time.Now().AddDate(-1, 0, 0)
+	if err := c.recovery.DrillDue(t.Context(), beforeTheFirstCheckpoint); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("the damaged file: %v; want it removed", err)
+	}
+}

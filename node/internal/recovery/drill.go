@@ -62,14 +62,14 @@ func (s *Service) drillJob() job.Job {
 
 // DrillDue goes on with the drill of the present round. Its report waits for centres that do not answer until the round is over.
 func (s *Service) DrillDue(ctx context.Context, now time.Time) error {
-	began, seed, err := s.offsite.RoundSeed(now, s.cfg.DrillEvery)
-	if err != nil || seed == nil {
-		return err
-	}
 	s.drilling.Lock()
 	defer s.drilling.Unlock()
-	var r drillRound
+	var r drillRound // read even when no drill is due, so that damage is found
 	if err := datadir.LoadProgress(s.cfg, s.log, "drills", "round", &r); err != nil {
+		return err
+	}
+	began, seed, err := s.offsite.RoundSeed(now, s.cfg.DrillEvery)
+	if err != nil || seed == nil {
 		return err
 	}
 	if r.Due.Before(began) {
