@@ -167,7 +167,7 @@ func Load(dir, name string) (*Credential, error) {
 	}
 	c, err := NewCredential(key, chain[0].Raw, chain[1], chain[2:]...)
 	if err != nil {
-		return nil, fmt.Errorf("load credential %s: %w", name, err)
+		return nil, fmt.Errorf("load credential %s: %s and %s: %w", name, certPath(dir, name), keyPath(dir, name), err)
 	}
 	return c, nil
 }

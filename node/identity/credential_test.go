@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 )
@@ -212,5 +213,15 @@ func TestLoadOrCreateSigningKey(t *testing.T) {
 	}
 	if _, err := LoadOrCreateSigningKey(path); !errors.Is(err, ErrFileMode) {
 		t.Errorf("of mode 0644 = %v; want ErrFileMode", err)
+	}
+}
+
+func TestLoadNamesACertificateThatIsNotTrusted(t *testing.T) {
+	dir, c := t.TempDir(), issue(t, newCA(t, "zj"), centre("330102", 1))
+	if err := errors.Join(c.Save(dir, "node"), WriteChain(certPath(dir, "node"), c.Leaf, newCA(t, "zj").Cert)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Load(dir, "node"); err == nil || !strings.Contains(err.Error(), certPath(dir, "node")) {
+		t.Errorf("Load = %v; want an error that names the file", err)
 	}
 }
