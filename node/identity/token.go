@@ -72,7 +72,7 @@ func (t Token) String() string {
 	return tokenPrefix + base64.RawURLEncoding.EncodeToString(append(b, sum[:tokenSumLen]...))
 }
 
-// ParseToken reads what [Token.String] wrote, ignoring space around it. Errors match [ErrToken].
+// ParseToken reads what [Token.String] wrote, ignoring space around it and line breaks after its prefix. Errors match [ErrToken].
 func ParseToken(s string) (Token, error) {
 	s = strings.TrimSpace(s)
 	text, ok := strings.CutPrefix(s, tokenPrefix)

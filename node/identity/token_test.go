@@ -50,11 +50,14 @@ func TestParseTokenRefuses(t *testing.T) {
 }
 
 func FuzzParseToken(f *testing.F) {
-	f.Add(newToken(f).String())
+	text := newToken(f).String()
+	f.Add(text)
+	f.Add(text[:40] + "\r\n" + text[40:]) // as mail wraps it
 	f.Add("dbt1_")
+	unwrap := strings.NewReplacer("\r", "", "\n", "")
 	f.Fuzz(func(t *testing.T, s string) {
 		tok, err := ParseToken(s)
-		if err == nil && tok.String() != strings.TrimSpace(s) {
+		if err == nil && tok.String() != unwrap.Replace(strings.TrimSpace(s)) {
 			t.Errorf("ParseToken(%q).String() = %q", s, tok)
 		}
 	})
