@@ -20,8 +20,9 @@ import (
 // published registers some records and waits until every sound centre knows a checkpoint of all.
 func (w *clients) published(t *testing.T) (size uint64) {
 	t.Helper()
+	const wait = 10 * time.Second // on a busy machine, quick retries only queue up behind each other
 	for range 3 {
-		w.c.until("a registration", func() bool { return w.register(t.Context(), 0, w.submit(0, 2, false)) })
+		w.c.until("a registration", func() bool { return w.registerWithin(t.Context(), wait, 0, w.submit(0, 2, false)) })
 	}
 	size = w.c.awaitLeader().ledger.State().Size()
 	w.c.until("a checkpoint everywhere", func() bool {

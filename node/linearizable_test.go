@@ -267,12 +267,16 @@ func (w *clients) clock() int64 { return time.Since(w.began).Nanoseconds() }
 const clientWait = 150 * time.Millisecond // then a client asks somebody else
 
 func (w *clients) register(ctx context.Context, id int, s *submission) bool {
+	return w.registerWithin(ctx, clientWait, id, s)
+}
+
+func (w *clients) registerWithin(ctx context.Context, wait time.Duration, id int, s *submission) bool {
 	r := w.c.voters[s.home].now()
 	if r == nil {
 		return false
 	}
 	o := observation{Operation: porcupine.Operation{ClientId: id, Input: action{submission: s.index}, Call: w.clock()}}
-	ctx, cancel := context.WithTimeout(ctx, clientWait)
+	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	defer context.AfterFunc(r.ctx, cancel)()
 	outcomes, err := r.ledger.Propose(ctx, &registrypb.Command{Kind: &registrypb.Command_RegisterSubmission{RegisterSubmission: s.command}})
