@@ -10,7 +10,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
 )
 
@@ -131,6 +133,7 @@ func TestDamageIsFoundWhileRunning(t *testing.T) {
 				f := must(NewFSM(dir, Options{Damaged: func(d *DamageError) { found <- d }}))(t)
 				defer closeFSM(t, f)
 				applied := f.AppliedIndex()
+				awaitIdle(t, f.State().pebble)
 				for _, table := range must(filepath.Glob(filepath.Join(dir, "state-*", "*.sst")))(t) {
 					spoil(t, table, how, rand.New(nearStart{}))
 				}
@@ -151,6 +154,18 @@ func TestDamageIsFoundWhileRunning(t *testing.T) {
 			})
 		}
 	}
+}
+
+// awaitIdle waits until Pebble has read what it reads after opening, so that the test is the first to meet the damage.
+func awaitIdle(t *testing.T, db *pebble.DB) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+		m := db.Metrics()
+		if m.Table.InitialStatsCollectionComplete && m.Table.PendingStatsCollectionCount == 0 && m.Compact.NumInProgress == 0 && m.Flush.NumInProgress == 0 {
+			return
+		}
+	}
+	t.Fatal("Pebble is still at work after a minute")
 }
 
 // nearStart is a source of randomness with which a file is cut near its start.
