@@ -8,7 +8,6 @@ import (
 	"io"
 	"io/fs"
 	"strings"
-	"sync"
 	"unicode/utf8"
 
 	"golang.org/x/sync/errgroup"
@@ -38,16 +37,20 @@ type streamed struct {
 
 // stream loads the blobs of many files, several at once, and yields them in order.
 type stream struct {
-	repo    *repository.Repository
-	items   chan *streamed // in the order of the stream
-	todo    chan *streamed // blobs to load
-	budget  *semaphore.Weighted
-	buffers sync.Pool
+	repo   *repository.Repository
+	items  chan *streamed // in the order of the stream
+	todo   chan *streamed // blobs to load
+	budget *semaphore.Weighted
+
+	// spare is no sync.Pool: the runtime keeps a pool's buffers for another collection after the stream has ended, so with a stream for
+	// each file the heap would grow with every collection.
+	spare chan *[]byte
 }
 
 // runStream has produce name the entries and gives each part of them to consume, in order.
 func runStream(ctx context.Context, repo *repository.Repository, produce func(context.Context, *stream) error, consume func(*streamed) error) error {
 	s := &stream{repo: repo, items: make(chan *streamed, aheadItems), todo: make(chan *streamed), budget: semaphore.NewWeighted(aheadBytes)}
+	s.spare = make(chan *[]byte, workers())
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
 		defer close(s.items)
@@ -75,9 +78,10 @@ func runStream(ctx context.Context, repo *repository.Repository, produce func(co
 
 func (s *stream) load(ctx context.Context, item *streamed) {
 	defer close(item.loaded)
-	buf, _ := s.buffers.Get().(*[]byte)
-	if buf == nil {
-		buf = new([]byte)
+	buf := new([]byte)
+	select {
+	case buf = <-s.spare:
+	default:
 	}
 	b, err := s.repo.LoadBlob(ctx, repository.DataBlob, item.id, *buf)
 	if err == nil {
@@ -102,7 +106,10 @@ func (s *stream) pass(ctx context.Context, item *streamed, consume func(*streame
 	if err := consume(item); err != nil {
 		return err
 	}
-	s.buffers.Put(item.buf)
+	select {
+	case s.spare <- item.buf:
+	default:
+	}
 	item.buf = nil
 	s.budget.Release(item.weight)
 	return nil

@@ -10,6 +10,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -17,6 +19,30 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 )
+
+func TestDumpKeepsNoMemory(t *testing.T) {
+	repo, _ := newRepo(t, repository.Options{})
+	src := t.TempDir()
+	const fileBytes, dumps = 4 << 20, 16
+	write(t, src, map[string][]byte{"big": noise("big", fileBytes)})
+	n, err := Find(t.Context(), repo, backup(t, repo, src).SnapshotID, "big")
+	must(t, err)
+	live := func() int64 {
+		var m runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&m)
+		return int64(m.HeapAlloc)
+	}
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	must(t, Dump(t.Context(), repo, n, io.Discard))
+	before := live()
+	for range dumps {
+		must(t, Dump(t.Context(), repo, n, io.Discard))
+	}
+	if grown := live() - before; grown > dumps*fileBytes/4 {
+		t.Errorf("%d MiB are still in use after %d dumps of %d MiB", grown>>20, dumps, fileBytes>>20)
+	}
+}
 
 func TestDumpOfAFile(t *testing.T) {
 	repo, files := newRepo(t, repository.Options{PackBytes: 4 << 20, Chunks: repository.DatabaseChunks()})

@@ -101,7 +101,6 @@ func (c *copier) copyAll(ctx context.Context, typ repository.BlobType, ids []rep
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(runtime.GOMAXPROCS(0) + 1) // one waits for the disk
 	var mu sync.Mutex                     // guards the progress
-	buffers := sync.Pool{New: func() any { return new([]byte) }}
 	for len(places) > 0 && ctx.Err() == nil {
 		n := 1
 		for n < len(places) && places[n].Pack == places[0].Pack {
@@ -123,6 +122,9 @@ func (c *copier) copyAll(ctx context.Context, typ repository.BlobType, ids []rep
 	}
 	return g.Wait()
 }
+
+// buffers is shared by all calls, because the runtime would keep the pool of each for another collection.
+var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // copyPack copies blobs of one pack, ascending by offset.
 func (c *copier) copyPack(ctx context.Context, places []repository.Location, buf *[]byte, copied func(blobs int, bytes int64)) error {
