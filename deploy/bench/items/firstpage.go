@@ -1,14 +1,19 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"image"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
+
+	"golang.org/x/image/tiff"
 
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
@@ -18,7 +23,10 @@ import (
 	"dengbei/registry/structure/structuretest"
 )
 
-const fillerBytes = 10_000_000
+const (
+	fillerBytes = 10_000_000
+	fillerTexts = 20
+)
 
 // viewedFiles come first in the record, so they are its first items.
 var viewedFiles = []string{"a-1.pdf", "a-2.pdf"}
@@ -78,7 +86,8 @@ func firstPage(ctx context.Context, f *flags, dir string, r *report.Report) (err
 	return nil
 }
 
-// writeDelivery writes the files that are viewed, and megabytes of text that no other file shares.
+// writeDelivery writes the files that are viewed, and megabytes that no two files share: a few random texts, the worst case for the index,
+// and scans.
 func writeDelivery(folder string, megabytes int) error {
 	if err := os.Mkdir(folder, 0o700); err != nil {
 		return err
@@ -88,14 +97,20 @@ func writeDelivery(folder string, megabytes int) error {
 			return err
 		}
 	}
-	random, line := rand.NewChaCha8([32]byte{}), make([]byte, 57)
-	text := make([]byte, 0, fillerBytes+100)
+	random, scan := rand.NewChaCha8([32]byte{}), image.NewGray(image.Rect(0, 0, 2500, fillerBytes/2500))
 	for i := range megabytes * 1_000_000 / fillerBytes {
-		for text = text[:0]; len(text) < fillerBytes; text = append(text, '\n') {
-			_, _ = random.Read(line) // it never fails
-			text = base64.StdEncoding.AppendEncode(text, line)
+		_, _ = random.Read(scan.Pix) // it never fails
+		var content bytes.Buffer
+		name := fmt.Sprintf("b-%05d.tif", i)
+		if i < fillerTexts {
+			name = fmt.Sprintf("b-%05d.txt", i)
+			for line := range slices.Chunk(scan.Pix[:fillerBytes*3/4], 57) {
+				content.WriteString(base64.StdEncoding.EncodeToString(line) + "\n")
+			}
+		} else if err := tiff.Encode(&content, scan, nil); err != nil {
+			return err
 		}
-		if err := os.WriteFile(filepath.Join(folder, fmt.Sprintf("b-%05d.txt", i)), text, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(folder, name), content.Bytes(), 0o600); err != nil {
 			return err
 		}
 	}

@@ -15,6 +15,10 @@ import (
 // MaxTextBytes is how much of an item's text is indexed: about 170,000 Chinese characters.
 const MaxTextBytes = 512 << 10
 
+// maxTextTerms bounds the different terms of an item's text, each of which costs SQLite time and memory. Only encoded or random data
+// reaches it: 512 KiB of Base64 would have over 400,000.
+const maxTextTerms = 1 << 17
+
 // Extraction is the work on one item's text. [Index.Pending] gives it out, and [Index.PutText] takes it back.
 type Extraction struct {
 	Record   uint64 // position of the record
@@ -74,6 +78,7 @@ func (w *writer) putText(e *entry, d Extraction) {
 	}
 	text := strings.ToValidUTF8(d.Text[:min(len(d.Text), MaxTextBytes)], "")
 	text = strings.Join(strings.FieldsFunc(text, blank), " ")
+	text = text[:indexedLength(text)]
 	w.count(e, -1)
 	e.pending = false
 	fold(text, func(rune, int) bool { e.hasText = true; return false })
@@ -83,6 +88,29 @@ func (w *writer) putText(e *entry, d Extraction) {
 		w.exec("INSERT INTO text VALUES (?, ?)", e.key, text)
 		w.exec("INSERT INTO text_terms (rowid, terms) VALUES (?, ?)", e.key, terms(e.unit, &e.item, text))
 	}
+}
+
+// indexedLength returns how many bytes of text have at most [maxTextTerms] different pairs and runs.
+func indexedLength(text string) int {
+	length := len(text)
+	if length < maxTextTerms/2 {
+		return length
+	}
+	seen := map[[runLength]rune]struct{}{}
+	var last [runLength]rune
+	fold(text, func(r rune, offset int) bool {
+		copy(last[:], last[1:])
+		last[runLength-1] = r
+		seen[[runLength]rune{last[runLength-2], r}] = struct{}{}
+		if narrow(slices.Max(last[:])) {
+			seen[last] = struct{}{}
+		}
+		if len(seen) > maxTextTerms {
+			length = offset
+		}
+		return len(seen) <= maxTextTerms
+	})
+	return length
 }
 
 func blank(r rune) bool { return r <= ' ' || r == 0x7f || r == '\u3000' }
