@@ -313,6 +313,13 @@ func TestARequestForItemsGivesOutThoseItemsAlone(t *testing.T) {
 		if got, err := c.getItems(unit, whole, first); err != nil || got != "Z109-WS·2024·Y-0001.txt=批准退休" {
 			t.Errorf("%s: an item under a request for its record: %s, %v", form, got, err)
 		}
+		whole = c.approved(t, unit, c.asks("330000/unit", &nodepb.Selection{Numbers: []string{rec.GetNumber()}}))
+		restored := &received{ctx: custodian}
+		if err := uses.Restore(&nodepb.RestoreRequest{Use: whole}, restored); len(restored.missing) != 1 ||
+			!strings.Contains(restored.missing[0].String(), secret) ||
+			slices.ContainsFunc(restored.content, func(b bytes.Buffer) bool { return b.String() == "单价" }) {
+			t.Errorf("%s: the whole record for a custodian lacks %v, %v; want it to lack the trade secret", form, restored.missing, err)
+		}
 		if v := c.provedItem(t, unit, first); v.Item.Title != "退休审批表" || v.Item.Files[0].SHA256 != digest.Of([]byte("批准退休")).Hex() {
 			t.Errorf("%s: the proof shows %+v", form, v.Item)
 		}

@@ -1,7 +1,9 @@
 package retrieval
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -12,7 +14,9 @@ import (
 	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry/intake"
 	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
 )
 
 // errItemsOnly is returned for a restore of records under a request that names items: a bag, or a container, would show the other items.
@@ -58,10 +62,36 @@ func (s *Service) covers(ctx context.Context, g *grant, items []*itemlist.Entry)
 			return fmt.Errorf("item %s is not among what was approved: %w", e.ID, rpc.ErrDenied)
 		}
 		if unit := e.Record.GetRegistrant(); e.Item.TradeSecret && g.by != unit {
-			return fmt.Errorf("item %s is a trade secret (商业秘密), which is given out to %s alone: %w", e.ID, unit, rpc.ErrDenied)
+			return errTradeSecret(e.ID, unit)
 		}
 	}
 	return nil
+}
+
+func errTradeSecret(id item.ID, unit string) error {
+	return fmt.Errorf("item %s is a trade secret (商业秘密), which is given out to %s alone: %w", id, unit, rpc.ErrDenied)
+}
+
+// withheld returns the files of a record, by their paths in its bag, that a restore leaves out because of an item's own label, and why.
+// If the record has no list, or the list is lost, the record's own label counts alone.
+func (s *Service) withheld(ctx context.Context, rec *registrypb.Record, g *grant) (map[string]error, error) {
+	unit := rec.GetRegistrant()
+	if g.by == unit {
+		return nil, nil
+	}
+	files := map[string]error{}
+	err := s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+		if it.TradeSecret {
+			for _, f := range it.Files {
+				files[BagPayload+intake.StoredPath(cmp.Or(f.Container, f.Path))] = errTradeSecret(id, unit)
+			}
+		}
+		return nil
+	})
+	if errors.Is(err, rpc.ErrNotPublished) || errors.Is(err, rpc.ErrLost) {
+		err = nil
+	}
+	return files, err
 }
 
 // wantsItem reports whether an item of a selected record is meant: by its ID, or with all its files.

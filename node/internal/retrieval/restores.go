@@ -519,6 +519,10 @@ func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *
 		if err == nil && bag.Hidden.Fields[keyring.SealedLabel] == intake.TradeSecret && g.by != rec.GetRegistrant() {
 			err = fmt.Errorf("it is a trade secret (商业秘密), which is given out to %s alone: %w", rec.GetRegistrant(), rpc.ErrDenied)
 		}
+		var withheld map[string]error
+		if err == nil {
+			withheld, err = s.withheld(ctx, rec, g)
+		}
 		if err != nil {
 			yield(nil, fmt.Errorf("record %s: %w", rec.GetNumber(), err))
 			return
@@ -549,6 +553,7 @@ func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *
 				if !g.wants(strings.TrimPrefix(name, BagPayload), f.SHA256, f.SM3) {
 					return nil
 				}
+				f.Err = withheld[name]
 			}
 			f.Read = func(ctx context.Context, from int64, write func([]byte) error) error {
 				return readFrom(ctx, bag.Check.Repo, node, from, write)
