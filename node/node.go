@@ -47,6 +47,7 @@ import (
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/rollback"
 	"dengbei/node/internal/search"
+	"dengbei/node/internal/setup"
 	"dengbei/node/internal/storage"
 	"dengbei/node/internal/viewer"
 	"dengbei/node/links"
@@ -133,6 +134,7 @@ type Node struct {
 	viewer       *viewer.Server
 	preservation *preservation.Service
 	recovery     *recovery.Service
+	setup        *setup.Service
 	rollbacks    *rollback.Service
 	comparer     *replica.Comparer
 
@@ -143,6 +145,8 @@ type Node struct {
 	inside   *rpc.Inside   // for people at the console
 	webEnds  time.Time     // of the web_certificate that is shown; zero: there is none
 	holders  holders
+
+	webListener net.Listener // left by the set-up pages; nil: the node listens itself
 
 	// What the node reports of itself.
 	logbook   *logbook.Book

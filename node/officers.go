@@ -17,6 +17,7 @@ import (
 	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/job"
+	"dengbei/node/internal/setup"
 	"dengbei/node/logbook"
 	"dengbei/node/oversight"
 	"dengbei/node/review"
@@ -40,6 +41,9 @@ func (n *Node) openAccounts() (err error) {
 
 // firstAccounts makes the accounts with which a centre begins, as far as they are not there.
 func (n *Node) firstAccounts() error {
+	if setup.UnderWay(n.cfg) || setup.Staffed(n.accounts) {
+		return nil
+	}
 	if _, unknown := n.fsm.State().LogbookHead(n.serverID); unknown == nil && len(n.accounts.List()) == 0 { // the node has run before
 		n.incidents.Raise(alarm.KeyFile, "all accounts are gone, and the first ones are made anew",
 			fmt.Errorf("%s is missing; stop the node and put it back from a copy, or add the officers again", n.cfg.Path("accounts.json")))

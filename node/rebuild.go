@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"syscall"
 	"time"
 
@@ -27,16 +28,25 @@ const (
 //
 // A node that finds its state damaged stops, rebuilds it and starts again, without another call of ready.
 func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Addresses)) error {
+	return run(ctx, cfg, nil, log, ready)
+}
+
+// run takes over web, unless that is nil, as the web port's listener.
+func run(ctx context.Context, cfg config.Config, web net.Listener, log *slog.Logger, ready func(Addresses)) error {
 	var repaired *registry.DamageError
 	for rebuilds := 0; ; rebuilds++ {
 		n, began, served := newNode(cfg, log), time.Now(), false
-		n.repaired = repaired
+		n.repaired, n.webListener = repaired, web
 		err := n.serve(ctx, func(a Addresses) {
 			if ready != nil {
 				ready(a)
 			}
 			ready, served = nil, true
 		})
+		if web != nil {
+			_ = web.Close() // a node that has served has closed it
+			web = nil
+		}
 		if !served && (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)) {
 			log.Error("the node waits for room on its disk to start", "dir", cfg.DataDir, "err", err)
 			if job.Sleep(ctx, 5*roomRetry); ctx.Err() != nil {

@@ -18,6 +18,7 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/inspection"
+	"dengbei/node/internal/setup"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -135,7 +136,7 @@ const unusedAfter = 90 * 24 * time.Hour
 
 func (s accountsService) view(a account.Account) *nodepb.Account {
 	v := &nodepb.Account{
-		Name: a.Name, Role: string(a.Role), Limits: rpc.LimitsMessage(a.Limits), Key: a.Key, State: "active",
+		Name: a.Name, Role: string(a.Role), Limits: rpc.LimitsMessage(a.Limits), Key: a.Key, State: "active", FullName: a.FullName,
 		AddedAtMillis: call.MillisOf(a.Added), SignedInAtMillis: call.MillisOf(a.SignedIn),
 	}
 	if !a.OneTime && !a.PasswordSince.IsZero() {
@@ -170,7 +171,10 @@ func (s accountsService) List(ctx context.Context, _ *nodepb.ListAccountsRequest
 
 // assignmentOf returns what a request asks for, unless that cannot be.
 func (n *Node) assignmentOf(req *nodepb.AddAccountRequest) (account.Assignment, error) {
-	a := account.Assignment{Name: req.GetAccount(), Role: identity.Role(req.GetRole()), Replace: req.GetReplace()}
+	a := account.Assignment{Name: req.GetAccount(), Role: identity.Role(req.GetRole()), Replace: req.GetReplace(), FullName: req.GetFullName()}
+	if req.GetLink() && len(req.GetCsr()) > 0 {
+		return a, fmt.Errorf("an account has a credential or an enrolment link, not both: %w", rpc.ErrInvalid)
+	}
 	if len(req.GetCsr()) > 0 {
 		key, err := identity.RequestKeySHA256(req.GetCsr())
 		if err != nil {
@@ -200,6 +204,11 @@ func (s accountsService) Add(ctx context.Context, req *nodepb.AddAccountRequest)
 		return nil, err
 	}
 	reply := &nodepb.AddAccountReply{CaCertificate: s.n.cred.Load().CA.Raw}
+	if req.GetLink() {
+		secret, now := account.NewLinkSecret(), time.Now()
+		reply.Link, reply.LinkUntilMillis = "https://"+s.n.cfg.Web.Advertise+setup.LinkPath(secret), now.Add(account.LinkValid).UnixMilli()
+		return reply, s.n.accounts.AssignByLink(a, secret, now)
+	}
 	if a.Key != "" {
 		issued, err := s.n.cluster.Issue(ctx, req.GetCsr(), a.Name, a.Role)
 		if err != nil {

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/rollback"
 	"dengbei/node/internal/search"
+	"dengbei/node/internal/setup"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/replication"
@@ -105,6 +106,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterRecoveryServer(s, recovery.RecoveryServer{Service: n.recovery})
 	nodepb.RegisterLogbooksServer(s, logbooksService{n: n})
 	nodepb.RegisterAccountsServer(s, accountsService{n: n})
+	nodepb.RegisterSetupServer(s, setup.Server{Service: n.setup})
 	nodepb.RegisterReviewsServer(s, reviewsService{n: n})
 	nodepb.RegisterOperationServer(s, operationService{n: n})
 	nodepb.RegisterRollbacksServer(s, rollback.Server{Service: n.rollbacks})

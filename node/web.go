@@ -39,6 +39,7 @@ func (n *Node) webHandler() http.Handler {
 	mux.HandleFunc("GET /verify", n.serveVerifyPage)
 	mux.HandleFunc("POST /verify", n.serveVerification)
 	mux.Handle("/console/", http.StripPrefix("/console", console.Door(n.dialInside, "/console/")))
+	mux.Handle("/setup/", n.setup.Pages())
 	mux.Handle(gateway.Prefix, gateway.New(n.dialInside))
 	mux.Handle("/restic/{repository}/", &resticDoor{n: n})
 	mux.Handle("GET /{$}", http.RedirectHandler("/console/", http.StatusSeeOther))
@@ -205,9 +206,12 @@ func (n *Node) webServer() (*http.Server, net.Listener, error) {
 		n.webEnds = own.Leaf.NotAfter
 		conf.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &own, nil }
 	}
-	l, err := net.Listen("tcp", n.cfg.Web.Listen)
-	if err != nil {
-		return nil, nil, fmt.Errorf("web port: %w", err)
+	l := n.webListener
+	if l == nil {
+		var err error
+		if l, err = net.Listen("tcp", n.cfg.Web.Listen); err != nil {
+			return nil, nil, fmt.Errorf("web port: %w", err)
+		}
 	}
 	var protocols http.Protocols
 	protocols.SetHTTP1(true) // alone: with one request on a connection, what bounds connections bounds everything

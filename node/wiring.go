@@ -26,6 +26,7 @@ import (
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/rollback"
 	"dengbei/node/internal/search"
+	"dengbei/node/internal/setup"
 	"dengbei/node/internal/storage"
 	"dengbei/node/internal/viewer"
 	"dengbei/node/links"
@@ -174,7 +175,12 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 		Outbox: n.outbox, Losses: n.losses, Documents: n.docs, Repositories: n.repos, Holdings: n.holdings, Catalogue: n.catalogue,
 		Pipeline: n.pipeline, Cluster: n.cluster, Integrity: n.integrity, Offsite: n.offsite, Records: n.records, Preservation: n.preservation,
 	})
-	return nil
+	n.setup, err = setup.Open(setup.Config{
+		Node: n.cfg, Log: n.log, Network: n.network, Accounts: n.accounts, Ledger: n.ledger, Repositories: n.repos, Cluster: n.cluster,
+		Offsite: n.offsite, Records: n.records, Recovery: n.recovery, Audit: n.oversight.Note,
+		Notifies: func() bool { return len(n.cfg.Notifications.Rules) > 0 },
+	})
+	return err
 }
 
 func (n *Node) searchConfig() search.Config {

@@ -317,12 +317,13 @@ func (s *shift) pages(*testing.T) {
 	s.as(identity.Custodian, "").sees("密钥尚未分存", "not in escrow").look("overview")
 	s.as(identity.Operator, "alarms").click("#test").sees("已送出", "delivered").look("alarms")
 	s.as(identity.Operator, "records").sees("没有这项权限", "may not call").look("no-right")
+	s.as(identity.Auditor, "share/file").until(`document.querySelector(".mood.bad")`) // only set-up makes one: see TestStart
 	s.as(identity.Registrant, "decision").sees(byTable)
 	s.as(identity.Registrar, "records/"+s.number).sees("宁波市 330200").look("record")
 	for _, p := range [][3]string{
 		{"operator", "due", s.repository}, {"operator", "copies", "宁波市"}, {"operator", "network", "km"}, {"operator", "recovery", "dengbei recover"},
 		{"operator", "settings", s.home.File}, {"auditor", "audit?refused=1", "Submissions/Decide"}, {"security", "people", "clerk-zh"},
-		{"custodian", "reviews?all", "原件损毁"}, {"custodian", "restore", ""}, {"supervisor", "submissions", closedTitle},
+		{"custodian", "reviews?all", "原件损毁"}, {"custodian", "restore", ""}, {"custodian", "share", ""}, {"supervisor", "submissions", closedTitle},
 		{"supervisor", "records?text=退休", s.record.number}, {"supervisor", "assessments", "本年度评估"},
 	} {
 		name, _, _ := strings.Cut(p[1], "?")

@@ -68,6 +68,10 @@ func table() map[string]Right {
 		"Accounts/Unlock":   by(security),
 		"Accounts/Visitor":  by(centre),
 
+		"Setup/OpenLink":     by(Anyone).with(Home),
+		"Setup/Checklist":    officers.with(Limited),
+		"Setup/CollectShare": officers.with(Limited | Home),
+
 		"Reviews/List":   desks.and(operator, security, auditor).with(Token),
 		"Reviews/Decide": desks.and(operator, security),
 

@@ -39,6 +39,9 @@ type Account struct {
 	Limits identity.Limits `json:"limits,omitzero"`
 	Key    string          `json:"key,omitempty"` // hex of [identity.KeySHA256] of its credential; empty: one-time codes are its second factor
 
+	FullName  string `json:"full_name,omitempty"`  // of the person
+	FromSetup bool   `json:"from_setup,omitempty"` // [Store.AssignFirst] has made it
+
 	Added         time.Time `json:"added"`
 	SignedIn      time.Time `json:"signed_in,omitzero"`      // last time
 	PasswordSince time.Time `json:"password_since,omitzero"` // zero: it has none
@@ -55,6 +58,7 @@ type entry struct {
 	Seed      string   `json:"seed,omitempty"`      // of one-time codes, base32
 	Step      int64    `json:"step,omitempty"`      // of the last code that was taken
 	Failures  int      `json:"failures,omitempty"`
+	Link      link     `json:"link,omitzero"`
 }
 
 const format = "dengbei/accounts/v1"
@@ -182,6 +186,8 @@ type Assignment struct {
 	Role    identity.Role
 	Key     string // as in [Account]
 	Replace bool   // the account may be there: its role and second factor end, with its sessions and API tokens
+
+	FullName string // empty: it stays as it is
 }
 
 // Assignable returns why [Store.Assign] would refuse, matching [ErrRule] or [ErrConflict].
@@ -197,6 +203,9 @@ func (c *content) assignable(a Assignment) error {
 	}
 	if !slices.Contains(identity.OfficerRoles(), a.Role) {
 		return fmt.Errorf("role %.32q: want one of %v: %w", a.Role, identity.OfficerRoles(), ErrRule)
+	}
+	if !ValidFullName(a.FullName) {
+		return fmt.Errorf("name %.64q: want at most %d characters on one line: %w", a.FullName, maxFullName, ErrRule)
 	}
 	for _, other := range c.Accounts {
 		if a.Key != "" && other.Key == a.Key && other.Name != a.Name {
@@ -226,22 +235,24 @@ func (s *Store) Assign(a Assignment, now time.Time) (seed string, err error) {
 	if a.Key == "" {
 		seed = newSeed()
 	}
-	return seed, s.change(func(c *content) error {
-		e, there := c.Accounts[a.Name]
-		if err := c.assignable(a); err != nil || a.repeats(e) {
-			return err
-		}
-		if !there {
-			e.Name, e.Added = a.Name, now
-		}
-		if there && (e.Role != a.Role || e.OneTime) {
-			e.reset(NewOneTimePassword(), now) // which nobody is told
-		}
-		e.Role, e.Key, e.Seed = a.Role, a.Key, seed
-		c.Accounts[a.Name] = e
-		c.endSessions(a.Name)
-		return nil
-	})
+	return seed, s.change(func(c *content) error { return c.assign(a, seed, now) })
+}
+
+func (c *content) assign(a Assignment, seed string, now time.Time) error {
+	e, there := c.Accounts[a.Name]
+	if err := c.assignable(a); err != nil || a.repeats(e) {
+		return err
+	}
+	if !there {
+		e.Name, e.Added = a.Name, now
+	}
+	if there && (e.Role != a.Role || e.OneTime) {
+		e.reset(NewOneTimePassword(), now) // which nobody is told
+	}
+	e.Role, e.Key, e.Seed, e.Link, e.FullName = a.Role, a.Key, seed, link{}, cmp.Or(a.FullName, e.FullName)
+	c.Accounts[a.Name] = e
+	c.endSessions(a.Name)
+	return nil
 }
 
 // Limit replaces the limits of an account. They count from its next call on.

@@ -51,7 +51,7 @@ func (s *Store) SignIn(a Attempt, now time.Time) (secret string, _ Session, err 
 			is.Passwords, is.PasswordSince, is.OneTime = passwords, now, false
 			maps.DeleteFunc(c.Sessions, func(_ string, x Session) bool { return x.Account == e.Name && x.Token == nil })
 		}
-		is.SignedIn, is.Failures, is.Step = now, 0, step
+		is.SignedIn, is.Failures, is.Step, is.Link = now, 0, step, link{}
 		c.Accounts[e.Name] = is
 		secret, err = s.begin(c, &x, sessionMark, now)
 		return err

@@ -34,6 +34,8 @@ func Door(dial func(r *http.Request, secret string) (*rpc.Client, error), prefix
 	mux.Handle("POST /sign-in", handler((*console).signIn))
 	mux.Handle("GET /sign-in", handler(func(c *console, v *visit) error { c.to(v); return nil })) // in the other language
 	mux.Handle("POST /sign-out", handler((*console).signOut))
+	mux.Handle("GET /enrol/{secret}", handler((*console).enrol))
+	mux.Handle("POST /enrol/{secret}", handler((*console).enrol))
 	return routes(mux, handler)
 }
 

@@ -21,6 +21,7 @@ type overviewPage struct {
 	Safe, Network verdict
 	Due           []dueItem
 	Growth        chart
+	Checklist     checklist
 }
 
 // First is what the page shows of what is due.
@@ -34,6 +35,7 @@ func (c *console) overview(v *visit) error {
 	alarms := want(g, "Operation/Alarms", c.Operation.Alarms, nil).GetAlarms()
 	p := overviewPage{Status: need(g, c.Network.Status, nil), Safety: want(g, "Operation/Safety", c.Operation.Safety, nil), Due: c.dueItems(v, g, alarms)}
 	p.Safe, p.Network = safety(p.Safety, alarms), wholeness(p.Status, g.health(), alarms)
+	p.Checklist = checklist{want(g, "Setup/Checklist", c.Setup.Checklist, nil)}
 	p.Growth, _ = overTime(v.l, p.Safety.GetDays())
 	return c.show(v, "overview", p, g.err)
 }

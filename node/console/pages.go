@@ -81,6 +81,10 @@ func Pages() []Page {
 		page("POST /matters", "Supervision/Add", (*c).addStep),
 		page("GET /statistics", "Records/Statistics", (*c).statistics),
 
+		page("GET /share", "Setup/Checklist", (*c).myShare),
+		page("GET /share/file", "Setup/CollectShare", (*c).collectShare),
+		form("POST /share", "Backups/Present", (*c).presentMyShare),
+
 		page("GET /audit", "Logbooks/List", (*c).audit),
 		page("GET /people", "Accounts/Sessions", (*c).people),
 		page("POST /people/{account}/suspend", "Accounts/Suspend", (*c).suspend),

@@ -90,6 +90,13 @@ func combine(shares []identity.Share) (identity.Secret, error) {
 	return identity.Combine(shares)
 }
 
+// Accounts returns those that have presented a share, sorted.
+func (c *Ceremony) Accounts() []string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Sorted(maps.Keys(c.shares))
+}
+
 // End forgets all shares.
 func (c *Ceremony) End() {
 	c.mu.Lock()

@@ -254,15 +254,23 @@ func ReadShare(path string, identities ...age.Identity) (Share, error) {
 	if err != nil {
 		return Share{}, err
 	}
-	text, err := openAge(armor.NewReader(bytes.NewReader(data)), identities...)
-	if err != nil {
-		return Share{}, fmt.Errorf("read share %s: %w", path, err)
-	}
-	s, err := ParseShare(text)
+	s, err := OpenShare(data, identities...)
 	if err != nil {
 		return Share{}, fmt.Errorf("read share %s: %w", path, err)
 	}
 	return s, nil
+}
+
+// OpenShare is [ReadShare] for the content of a file. A share in the clear, as the set-up pages give it, needs no identity.
+func OpenShare(data []byte, identities ...age.Identity) (Share, error) {
+	if text := bytes.TrimSpace(bytes.TrimPrefix(data, []byte("\ufeff"))); bytes.HasPrefix(text, []byte("{")) {
+		return ParseShare(text)
+	}
+	text, err := openAge(armor.NewReader(bytes.NewReader(data)), identities...)
+	if err != nil {
+		return Share{}, err
+	}
+	return ParseShare(text)
 }
 
 // ParseShare is the inverse of [Share.Encode]. Errors match [ErrShare], and quote nothing secret.

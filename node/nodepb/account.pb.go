@@ -33,6 +33,7 @@ type Account struct {
 	AddedAtMillis       int64                  `protobuf:"varint,6,opt,name=added_at_millis,json=addedAtMillis,proto3" json:"added_at_millis,omitempty"`
 	SignedInAtMillis    int64                  `protobuf:"varint,7,opt,name=signed_in_at_millis,json=signedInAtMillis,proto3" json:"signed_in_at_millis,omitempty"`        // last time; 0 = never
 	PasswordUntilMillis int64                  `protobuf:"varint,8,opt,name=password_until_millis,json=passwordUntilMillis,proto3" json:"password_until_millis,omitempty"` // 0 = it has none of its own
+	FullName            string                 `protobuf:"bytes,9,opt,name=full_name,json=fullName,proto3" json:"full_name,omitempty"`                                     // of the person; may be empty
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -121,6 +122,13 @@ func (x *Account) GetPasswordUntilMillis() int64 {
 		return x.PasswordUntilMillis
 	}
 	return 0
+}
+
+func (x *Account) GetFullName() string {
+	if x != nil {
+		return x.FullName
+	}
+	return ""
 }
 
 // Limits narrow a role down to the records that one of the lists names; to all if they are empty.
@@ -885,8 +893,10 @@ type AddAccountRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Account       string                 `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"` // 1 to 64 of a-z 0-9 . _ -
 	Role          string                 `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
-	Csr           []byte                 `protobuf:"bytes,3,opt,name=csr,proto3" json:"csr,omitempty"`          // DER; empty: one-time codes are its second factor
-	Replace       bool                   `protobuf:"varint,4,opt,name=replace,proto3" json:"replace,omitempty"` // the account is there; its role and second factor end
+	Csr           []byte                 `protobuf:"bytes,3,opt,name=csr,proto3" json:"csr,omitempty"`                           // DER; empty: one-time codes are its second factor
+	Replace       bool                   `protobuf:"varint,4,opt,name=replace,proto3" json:"replace,omitempty"`                  // the account is there; its role and second factor end
+	Link          bool                   `protobuf:"varint,5,opt,name=link,proto3" json:"link,omitempty"`                        // without csr: give an enrolment link in place of the seed
+	FullName      string                 `protobuf:"bytes,6,opt,name=full_name,json=fullName,proto3" json:"full_name,omitempty"` // of the person; empty: it stays as it is
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -949,13 +959,29 @@ func (x *AddAccountRequest) GetReplace() bool {
 	return false
 }
 
+func (x *AddAccountRequest) GetLink() bool {
+	if x != nil {
+		return x.Link
+	}
+	return false
+}
+
+func (x *AddAccountRequest) GetFullName() string {
+	if x != nil {
+		return x.FullName
+	}
+	return ""
+}
+
 type AddAccountReply struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Certificate   []byte                 `protobuf:"bytes,1,opt,name=certificate,proto3" json:"certificate,omitempty"`
-	CaCertificate []byte                 `protobuf:"bytes,2,opt,name=ca_certificate,json=caCertificate,proto3" json:"ca_certificate,omitempty"`
-	CodeSeed      string                 `protobuf:"bytes,3,opt,name=code_seed,json=codeSeed,proto3" json:"code_seed,omitempty"` // base32; shown this once
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Certificate     []byte                 `protobuf:"bytes,1,opt,name=certificate,proto3" json:"certificate,omitempty"`
+	CaCertificate   []byte                 `protobuf:"bytes,2,opt,name=ca_certificate,json=caCertificate,proto3" json:"ca_certificate,omitempty"`
+	CodeSeed        string                 `protobuf:"bytes,3,opt,name=code_seed,json=codeSeed,proto3" json:"code_seed,omitempty"` // base32; shown this once
+	Link            string                 `protobuf:"bytes,4,opt,name=link,proto3" json:"link,omitempty"`                         // if asked for; shown this once. Its holder also needs the password, which Reset gives
+	LinkUntilMillis int64                  `protobuf:"varint,5,opt,name=link_until_millis,json=linkUntilMillis,proto3" json:"link_until_millis,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *AddAccountReply) Reset() {
@@ -1007,6 +1033,20 @@ func (x *AddAccountReply) GetCodeSeed() string {
 		return x.CodeSeed
 	}
 	return ""
+}
+
+func (x *AddAccountReply) GetLink() string {
+	if x != nil {
+		return x.Link
+	}
+	return ""
+}
+
+func (x *AddAccountReply) GetLinkUntilMillis() int64 {
+	if x != nil {
+		return x.LinkUntilMillis
+	}
+	return 0
 }
 
 type AccountRequest struct {
@@ -1577,7 +1617,7 @@ var File_node_nodepb_account_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_account_proto_rawDesc = "" +
 	"\n" +
-	"\x19node/nodepb/account.proto\x12\x0fdengbei.node.v1\"\x95\x02\n" +
+	"\x19node/nodepb/account.proto\x12\x0fdengbei.node.v1\"\xb2\x02\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12/\n" +
@@ -1586,7 +1626,8 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x05state\x18\x05 \x01(\tR\x05state\x12&\n" +
 	"\x0fadded_at_millis\x18\x06 \x01(\x03R\raddedAtMillis\x12-\n" +
 	"\x13signed_in_at_millis\x18\a \x01(\x03R\x10signedInAtMillis\x122\n" +
-	"\x15password_until_millis\x18\b \x01(\x03R\x13passwordUntilMillis\"o\n" +
+	"\x15password_until_millis\x18\b \x01(\x03R\x13passwordUntilMillis\x12\x1b\n" +
+	"\tfull_name\x18\t \x01(\tR\bfullName\"o\n" +
 	"\x06Limits\x12\x18\n" +
 	"\acentres\x18\x01 \x03(\tR\acentres\x12\x14\n" +
 	"\x05units\x18\x02 \x03(\tR\x05units\x12\x14\n" +
@@ -1640,16 +1681,20 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\rvalid_seconds\x18\x04 \x01(\x03R\fvalidSeconds\"\x15\n" +
 	"\x13ListAccountsRequest\"I\n" +
 	"\x11ListAccountsReply\x124\n" +
-	"\baccounts\x18\x01 \x03(\v2\x18.dengbei.node.v1.AccountR\baccounts\"m\n" +
+	"\baccounts\x18\x01 \x03(\v2\x18.dengbei.node.v1.AccountR\baccounts\"\x9e\x01\n" +
 	"\x11AddAccountRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x10\n" +
 	"\x03csr\x18\x03 \x01(\fR\x03csr\x12\x18\n" +
-	"\areplace\x18\x04 \x01(\bR\areplace\"w\n" +
+	"\areplace\x18\x04 \x01(\bR\areplace\x12\x12\n" +
+	"\x04link\x18\x05 \x01(\bR\x04link\x12\x1b\n" +
+	"\tfull_name\x18\x06 \x01(\tR\bfullName\"\xb7\x01\n" +
 	"\x0fAddAccountReply\x12 \n" +
 	"\vcertificate\x18\x01 \x01(\fR\vcertificate\x12%\n" +
 	"\x0eca_certificate\x18\x02 \x01(\fR\rcaCertificate\x12\x1b\n" +
-	"\tcode_seed\x18\x03 \x01(\tR\bcodeSeed\"*\n" +
+	"\tcode_seed\x18\x03 \x01(\tR\bcodeSeed\x12\x12\n" +
+	"\x04link\x18\x04 \x01(\tR\x04link\x12*\n" +
+	"\x11link_until_millis\x18\x05 \x01(\x03R\x0flinkUntilMillis\"*\n" +
 	"\x0eAccountRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\"8\n" +
 	"\n" +

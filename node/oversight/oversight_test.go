@@ -121,6 +121,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 		Review: func(rpc.Call) (func(error), error) { return func(error) {}, nil },
 	})
 	nodepb.RegisterAccountsServer(server, nodepb.UnimplementedAccountsServer{})
+	nodepb.RegisterSetupServer(server, nodepb.UnimplementedSetupServer{})
 	nodepb.RegisterReviewsServer(server, nodepb.UnimplementedReviewsServer{})
 	nodepb.RegisterOperationServer(server, nodepb.UnimplementedOperationServer{})
 	nodepb.RegisterSupervisionServer(server, nodepb.UnimplementedSupervisionServer{})

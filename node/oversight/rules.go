@@ -194,6 +194,10 @@ func rules() map[string]rule {
 		"/dengbei.node.v1.Accounts/Unlock":   {kept, "account", Account},
 		"/dengbei.node.v1.Accounts/Close":    {kept, "account", Account},
 
+		"/dengbei.node.v1.Setup/OpenLink":     {way: noted},
+		"/dengbei.node.v1.Setup/Checklist":    {way: counted},
+		"/dengbei.node.v1.Setup/CollectShare": {way: kept},
+
 		"/dengbei.node.v1.Reviews/List":   {way: noted},
 		"/dengbei.node.v1.Reviews/Decide": {kept, "id", Review},
 

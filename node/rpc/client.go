@@ -63,6 +63,7 @@ type Client struct {
 	Recovery      nodepb.RecoveryClient
 	Logbooks      nodepb.LogbooksClient
 	Accounts      nodepb.AccountsClient
+	Setup         nodepb.SetupClient
 	Reviews       nodepb.ReviewsClient
 	Operation     nodepb.OperationClient
 	Supervision   nodepb.SupervisionClient
@@ -148,6 +149,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Disposals:     nodepb.NewDisposalsClient(conn),
 		Logbooks:      nodepb.NewLogbooksClient(conn),
 		Accounts:      nodepb.NewAccountsClient(conn),
+		Setup:         nodepb.NewSetupClient(conn),
 		Reviews:       nodepb.NewReviewsClient(conn),
 		Operation:     nodepb.NewOperationClient(conn),
 		Supervision:   nodepb.NewSupervisionClient(conn),

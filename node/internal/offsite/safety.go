@@ -107,6 +107,9 @@ func (s *Service) noteDay(ctx context.Context) error {
 	return datadir.SaveProgress(s.cfg, "history", "days", safety.GetDays())
 }
 
+// RecoveryProgress returns how far the last recovery since the node's start is; nil if there was none.
+func (s *Service) RecoveryProgress() *nodepb.RecoveryProgress { return s.recoveryProgress.Load() }
+
 // NoteRecovery keeps how far a recovery is, for those who have not started it.
 func (s *Service) NoteRecovery(p *nodepb.RecoveryProgress) {
 	p.SinceMillis = time.Now().UnixMilli()

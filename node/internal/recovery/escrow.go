@@ -114,6 +114,15 @@ func (s EscrowServer) Present(ctx context.Context, req *nodepb.PresentRequest) (
 	return reply, nil
 }
 
+// Presenters returns the accounts that have presented a share.
+func (s *Service) Presenters() []string { return s.ceremony.Accounts() }
+
+// PresentedSecret returns the secret of the presented shares. While there are too few, the error matches [identity.ErrTooFewShares].
+func (s *Service) PresentedSecret() (identity.Secret, error) { return s.presented() }
+
+// ForgetShares drops the presented shares.
+func (s *Service) ForgetShares() { s.ceremony.End() }
+
 // presented returns the secret of the shares that officers have presented.
 func (s *Service) presented() (identity.Secret, error) {
 	secret, err := s.ceremony.Secret(func(name string) bool {

@@ -10,7 +10,7 @@ import (
 // Commands returns the top-level commands of this package.
 func Commands(a *cli.App) []*cobra.Command {
 	return []*cobra.Command{
-		nodeCommand(a), networkCommand(a), accountCommand(a), reviewCommand(a), logbookCommand(a),
+		startCommand(a), nodeCommand(a), networkCommand(a), accountCommand(a), reviewCommand(a), logbookCommand(a),
 		keyCommand(a), consoleCommand(a), dueCommand(a), alarmCommand(a), configCommand(a),
 	}
 }

@@ -148,7 +148,7 @@ if one proves that the network went on after the export, this one is refused, fo
 				}
 				return printSnapshot(a, args[0], d, "next\tstart this node")
 			}
-			if o.CA == "" || len(shares) == 0 || len(identities) == 0 || strings.TrimSpace(o.Reason) == "" {
+			if o.CA == "" || len(shares) == 0 || len(identities) == 0 && backup.NeedIdentity(shares) || strings.TrimSpace(o.Reason) == "" {
 				return term.Usagef("--all-lost needs --ca DIR, --share FILE for each share, --identity FILE for each officer's key, and --reason TEXT")
 			}
 			o.Digest = digest

@@ -37,7 +37,9 @@ The log is JSON lines on standard error. With --json, one line with the addresse
 			if err != nil {
 				return err
 			}
-			return runNode(cmd.Context(), a, c)
+			return runNode(cmd.Context(), a, c, func(ctx context.Context, log *slog.Logger, ready func(node.Addresses)) error {
+				return node.Run(ctx, c, log, ready)
+			})
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", "configuration `FILE` (required)")
@@ -56,7 +58,7 @@ type readyView struct {
 // grows to 70 MB instead of 30 before it is collected, and a larger one by no more than that.
 const gcHeadroom = 20 << 20
 
-func runNode(ctx context.Context, a *cli.App, c config.Config) error {
+func runNode(ctx context.Context, a *cli.App, c config.Config, run func(context.Context, *slog.Logger, func(node.Addresses)) error) error {
 	headroom := make([]byte, gcHeadroom)
 	defer runtime.KeepAlive(headroom)
 	log := slog.New(slog.NewJSONHandler(a.Err, &slog.HandlerOptions{Level: logLevel(c.LogLevel)}))
@@ -64,7 +66,7 @@ func runNode(ctx context.Context, a *cli.App, c config.Config) error {
 		log.Warn("a core dump of this node would hold its keys", "err", err)
 	}
 	var printed error
-	err := node.Run(ctx, c, log, func(addr node.Addresses) {
+	err := run(ctx, log, func(addr node.Addresses) {
 		s := readyView{Centre: c.Centre, Peer: addr.Peer, Gossip: addr.Gossip, Web: addr.Web}
 		if a.JSON {
 			printed = a.Print(s, nil)

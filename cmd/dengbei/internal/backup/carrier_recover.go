@@ -199,7 +199,7 @@ written after the keys were split has the bundle that the shares open. Remove th
 The exit status is 1 if something is missing or could not be read.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if to == "" || (len(shares) == 0) != (len(identities) == 0) {
+			if to == "" || len(shares) == 0 && len(identities) > 0 || len(identities) == 0 && NeedIdentity(shares) {
 				return term.Usagef("give --to DIR, and --share with --identity or neither")
 			}
 			v, err := joinCarriers(cmd.Context(), a, to, args, shares, identities)

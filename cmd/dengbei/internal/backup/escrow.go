@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"filippo.io/age"
 	"github.com/spf13/cobra"
@@ -209,6 +210,14 @@ func CombineShares(shares, identityFiles []string) (identity.Secret, error) {
 	return identity.Combine(list)
 }
 
+// NeedIdentity reports whether any of the share files cannot be read without an officer's key. Those from the set-up pages can.
+func NeedIdentity(shares []string) bool {
+	return slices.ContainsFunc(shares, func(file string) bool {
+		_, err := identity.ReadShare(file)
+		return err != nil
+	})
+}
+
 // maxKeyBytes bounds a file of age identities.
 const maxKeyBytes = 1 << 20
 
@@ -240,7 +249,7 @@ func readShares(shares, identityFiles []string) ([]identity.Share, error) {
 		}
 		ids = append(ids, more...)
 	}
-	if len(ids) == 0 {
+	if len(ids) == 0 && NeedIdentity(shares) {
 		return nil, errors.New("no officer's key given")
 	}
 	var list []identity.Share

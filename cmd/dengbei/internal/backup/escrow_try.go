@@ -18,17 +18,20 @@ import (
 func escrowPresentCommand(a *cli.App) *cobra.Command {
 	var key string
 	cmd := a.WithTargetFlags(&cobra.Command{
-		Use:   "present SHARE --identity FILE",
+		Use:   "present SHARE [--identity FILE]",
 		Short: "bring your share to the node, for a recovery or the yearly trial",
 		Long: `Open your share with your age key, and give it to your centre's node, under your own account: each account brings one. The node puts the shares
 together when the operator runs "recover" or "escrow try", so no person ever has the secret. It keeps a share in memory alone, until that has
 succeeded, for twelve hours at most.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if key == "" {
+			var keys []string
+			if key != "" {
+				keys = append(keys, key)
+			} else if NeedIdentity(args) {
 				return term.Usagef("give --identity FILE, your age key")
 			}
-			shares, err := readShares(args, []string{key})
+			shares, err := readShares(args, keys)
 			if err != nil {
 				return err
 			}
@@ -54,7 +57,7 @@ succeeded, for twelve hours at most.`,
 			})
 		},
 	})
-	cmd.Flags().StringVar(&key, "identity", "", "`FILE` with your age key (required)")
+	cmd.Flags().StringVar(&key, "identity", "", "`FILE` with your age key; a share from the set-up pages needs none")
 	return cmd
 }
 

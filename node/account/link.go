@@ -1,0 +1,79 @@
+package account
+
+import (
+	"crypto/rand"
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
+
+// LinkValid is how long an enrolment link works.
+const LinkValid = 7 * 24 * time.Hour
+
+const maxFullName = 64
+
+// link shows its holder the seed of an account's one-time codes, until the account signs in.
+type link struct {
+	Hash  string    `json:"hash"` // SHA-256 of its secret, hex
+	Until time.Time `json:"until"`
+}
+
+// ValidFullName reports whether a person's name can be stored. An empty one can.
+func ValidFullName(name string) bool {
+	return utf8.ValidString(name) && utf8.RuneCountInString(name) <= maxFullName &&
+		!strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsGraphic(r) })
+}
+
+// NewLinkSecret draws the secret of an enrolment link.
+func NewLinkSecret() string { return rand.Text() }
+
+// AssignByLink is [Store.Assign] for one-time codes whose seed the holder of a link gets. The link is one factor: the password comes from
+// [Store.Reset], as for any account.
+func (s *Store) AssignByLink(a Assignment, secret string, now time.Time) error {
+	return s.assignByLink(a, secret, false, now)
+}
+
+// AssignFirst is [Store.AssignByLink] for the officers of a new centre, where nobody is there yet to issue a password. The link's secret is
+// the one-time password too.
+func (s *Store) AssignFirst(a Assignment, secret string, now time.Time) error {
+	return s.assignByLink(a, secret, true, now)
+}
+
+func (s *Store) assignByLink(a Assignment, secret string, isPassword bool, now time.Time) error {
+	a.Key = ""
+	return s.change(func(c *content) error {
+		if err := c.assign(a, newSeed(), now); err != nil {
+			return err
+		}
+		e := c.Accounts[a.Name]
+		e.Link = link{Hash: hashOf(secret), Until: now.Add(LinkValid)}
+		if isPassword {
+			e.FromSetup = true
+			e.reset(secret, now)
+		}
+		c.Accounts[a.Name] = e
+		return nil
+	})
+}
+
+// Enrolment is what the holder of a link needs for the first [Store.SignIn].
+type Enrolment struct {
+	Account
+	Seed          string // base32
+	NeedsPassword bool   // else the link's secret stands in for it
+}
+
+// OpenLink returns whom a link is for. One that is wrong, used, replaced or expired gives the same error, which matches [ErrUnknown].
+func (s *Store) OpenLink(secret string, now time.Time) (Enrolment, error) {
+	hash := hashOf(secret)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range s.content.Accounts {
+		if equal(e.Link.Hash, hash) && now.Before(e.Link.Until) && e.Active() {
+			return Enrolment{Account: e.Account, Seed: e.Seed, NeedsPassword: !equal(e.password(), hashRandom(secret))}, nil
+		}
+	}
+	return Enrolment{}, fmt.Errorf("enrolment link: %w", ErrUnknown)
+}

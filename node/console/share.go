@@ -1,0 +1,74 @@
+package console
+
+import (
+	"bytes"
+	"net/http"
+	"slices"
+
+	"filippo.io/age"
+
+	"dengbei/node/identity"
+	"dengbei/node/nodepb"
+	"dengbei/registry/typed"
+)
+
+// checklist is what a centre still lacks.
+type checklist struct{ *nodepb.ChecklistReply }
+
+// Open reports whether a step is not done.
+func (l checklist) Open() bool {
+	return slices.ContainsFunc(l.GetSteps(), func(s *nodepb.ChecklistStep) bool { return !s.GetDone() })
+}
+
+// ShareDue reports whether the person has something to do on the page of the share.
+func (l checklist) ShareDue() bool { return l.GetShare() == "ready" || l.GetShare() == "wanted" }
+
+type sharePage struct {
+	*nodepb.ChecklistReply
+	Unreadable bool
+}
+
+// myShare is where an officer collects the share that set-up has made, or presents an earlier one for a recovery.
+func (c *console) myShare(v *visit) error {
+	list, err := c.Setup.Checklist(v.ctx, &nodepb.ChecklistRequest{})
+	return c.show(v, "my-share", sharePage{ChecklistReply: list}, err)
+}
+
+func (c *console) collectShare(v *visit) error {
+	r, err := c.Setup.CollectShare(v.ctx, &nodepb.CollectShareRequest{})
+	if err != nil {
+		return err
+	}
+	return v.give(r.GetFileName(), r.GetShare())
+}
+
+const maxShareForm = 64 << 10
+
+func (c *console) presentMyShare(v *visit) error {
+	parts, err := v.upload(maxShareForm)
+	if err != nil {
+		return err
+	}
+	share, err := readShareFiles(parts["share"].content, parts["key"].content)
+	if err != nil {
+		list, err := c.Setup.Checklist(v.ctx, &nodepb.ChecklistRequest{})
+		if err == nil {
+			c.render(v, http.StatusConflict, "my-share", sharePage{list, true})
+		}
+		return err
+	}
+	_, err = c.Backups.Present(v.ctx, &nodepb.PresentRequest{Share: share})
+	return c.then(v, err, "share")
+}
+
+// readShareFiles returns a share in the clear. Either file may have been saved again by an editor, in another encoding.
+func readShareFiles(file, key []byte) ([]byte, error) {
+	file, _ = typed.Decode(file) // what is no text is no share
+	key, _ = typed.Decode(key)
+	identities, _ := age.ParseIdentities(bytes.NewReader(key)) // a share in the clear needs none
+	share, err := identity.OpenShare(file, identities...)
+	if err != nil {
+		return nil, err
+	}
+	return share.Encode()
+}

@@ -1,0 +1,242 @@
+package setup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"net"
+	"net/url"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"dengbei/node/account"
+	"dengbei/node/identity"
+	"dengbei/registry"
+	"dengbei/registry/typed"
+)
+
+// way is how a centre comes to be.
+type way string
+
+const (
+	wayFound   way = "found"
+	wayJoin    way = "join"
+	wayRecover way = "recover"
+)
+
+func ways() []way { return []way{wayFound, wayJoin, wayRecover} }
+
+// form is what was typed.
+type form struct {
+	Way        way       `json:"way"`
+	Invitation string    `json:"invitation,omitempty"`
+	Division   string    `json:"division,omitempty"` // code, chosen from the list
+	Authority  string    `json:"authority"`
+	Archive    string    `json:"archive"`
+	Storage    string    `json:"storage"`
+	Officers   []officer `json:"officers"` // one for each of [roles]
+	Host       string    `json:"host"`
+	PeerPort   string    `json:"peer_port"`
+	GossipPort string    `json:"gossip_port"`
+	Longitude  string    `json:"longitude,omitempty"`
+	Latitude   string    `json:"latitude,omitempty"`
+	Network    string    `json:"network,omitempty"`
+}
+
+// roles are the rows of the form: the smallest staff, and an optional second registrar.
+func roles() []identity.Role { return append(account.First(), identity.Registrar) }
+
+// blankForm proposes the ports that lie as far below the web port as the defaults do.
+func blankForm(dir, host string, webPort int) form {
+	peer := webPort - 43
+	if peer < 1024 {
+		peer = 7400
+	}
+	f := form{Storage: dir, Host: host, PeerPort: strconv.Itoa(peer), GossipPort: strconv.Itoa(peer + 1)}
+	for _, role := range roles() {
+		f.Officers = append(f.Officers, officer{Role: role, Account: string(role)})
+	}
+	f.Officers[len(f.Officers)-1].Account += "2"
+	return f
+}
+
+func readForm(w way, values url.Values) form {
+	text := func(name string) string { return strings.TrimSpace(strings.ToValidUTF8(values.Get(name), "?")) }
+	ascii := func(name string) string { return typed.Compact(text(name)) } // undoes what an input method or a chat has added
+	f := form{
+		Way: w, Invitation: ascii("invitation"), Division: ascii("division"), Authority: text("authority"), Archive: text("archive"),
+		Storage: text("storage"), Host: strings.Trim(ascii("host"), "[]"), PeerPort: ascii("peer"), GossipPort: ascii("gossip"),
+		Longitude: ascii("longitude"), Latitude: ascii("latitude"), Network: strings.ToLower(ascii("network")),
+	}
+	for i, role := range roles() {
+		f.Officers = append(f.Officers, officer{Role: role, FullName: text(fmt.Sprint("name", i)), Account: strings.ToLower(ascii(fmt.Sprint("account", i)))})
+	}
+	return f
+}
+
+// named returns the officers without the optional row, if that was left empty.
+func (f form) named() []officer {
+	return slices.DeleteFunc(slices.Clone(f.Officers), func(o officer) bool { return o.FullName == "" })
+}
+
+// problem is what a person has to correct, as a text of the catalogue.
+type problem struct {
+	Key, Value string
+	Detail     string // in English, for whoever is asked for help
+}
+
+// Error implements error.
+func (p *problem) Error() string { return strings.TrimSpace(p.Key + " " + p.Value + " " + p.Detail) }
+
+// plan checks the form. dir is where the configuration will lie, listen the address of the pages, and used the data directory of an
+// earlier attempt.
+func (f form) plan(dir string, listen *net.TCPAddr, used string) (plan, error) {
+	p := plan{Form: f, DataDir: filepath.Clean(f.Storage)}
+	if err := p.identify(); err != nil {
+		return p, err
+	}
+	if f.Authority == "" || f.Archive == "" || !account.ValidFullName(f.Authority) || !account.ValidFullName(f.Archive) {
+		return p, &problem{Key: "problem.names"}
+	}
+	return p, cmp.Or(f.checkOfficers(), p.place(), p.address(listen), checkStorage(p.DataDir, dir, used))
+}
+
+// identify finds the centre's code and its network's name.
+func (p *plan) identify() error {
+	if p.Form.Way != wayFound {
+		token, err := identity.ParseToken(p.Form.Invitation)
+		if err != nil {
+			return &problem{Key: "problem.invitation"}
+		}
+		p.Code, p.Network = token.Code, token.Network
+		return nil
+	}
+	d, err := registry.DivisionOf(p.Form.Division)
+	if err != nil || !d.InUse() {
+		return &problem{Key: "problem.division"}
+	}
+	p.Code, p.Network = d.Code, cmp.Or(p.Form.Network, "dengbei-"+d.Code)
+	if !validNetwork(p.Network, p.Code) {
+		return &problem{Key: "problem.network"}
+	}
+	return nil
+}
+
+func (f form) checkOfficers() error {
+	for _, o := range f.Officers[:len(account.First())] {
+		if o.FullName == "" {
+			return &problem{Key: "problem.staff"}
+		}
+	}
+	officers := f.named()
+	for i, o := range officers {
+		switch {
+		case !account.ValidFullName(o.FullName):
+			return &problem{Key: "problem.person", Value: o.FullName}
+		case !identity.ValidAccount(o.Account) || slices.Contains([]string{archiveUnit, action, "node", "ca"}, o.Account):
+			return &problem{Key: "problem.account", Value: o.Account}
+		}
+		for _, other := range officers[:i] {
+			if typed.Compact(other.FullName) == typed.Compact(o.FullName) {
+				return &problem{Key: "problem.twice", Value: o.FullName}
+			}
+			if other.Account == o.Account {
+				return &problem{Key: "problem.account", Value: o.Account}
+			}
+		}
+	}
+	return nil
+}
+
+// place reads the coordinates. Without any, those of the division count, if the table has them.
+func (p *plan) place() error {
+	if p.Form.Longitude == "" && p.Form.Latitude == "" {
+		if d, err := registry.DivisionOf(p.Code); err == nil {
+			p.Longitude, p.Latitude = float64(d.LongitudeE6)/1e6, float64(d.LatitudeE6)/1e6
+		}
+		return nil
+	}
+	var errLongitude, errLatitude error
+	p.Longitude, errLongitude = strconv.ParseFloat(p.Form.Longitude, 64)
+	p.Latitude, errLatitude = strconv.ParseFloat(p.Form.Latitude, 64)
+	if errLongitude != nil || errLatitude != nil || !(math.Abs(p.Longitude) <= 180 && math.Abs(p.Latitude) <= 90) {
+		return &problem{Key: "problem.place"}
+	}
+	return nil
+}
+
+var hostName = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9.-]{0,240}[A-Za-z0-9])?$`)
+
+// address decides where the ports listen: where the pages do, unless those are on loopback and the centre is to be reached from outside.
+// What would keep the node from starting is refused here, while it can be corrected.
+func (p *plan) address(listen *net.TCPAddr) error {
+	host := p.Form.Host
+	if net.ParseIP(host) == nil && !hostName.MatchString(host) {
+		return &problem{Key: "problem.host", Value: host}
+	}
+	reached, err := net.ResolveIPAddr("ip", host)
+	if err != nil || reached.IP.IsUnspecified() {
+		return &problem{Key: "problem.host", Value: host}
+	}
+	p.Bind = listen.IP.String()
+	if listen.IP.IsUnspecified() || listen.IP.IsLoopback() && !reached.IP.IsLoopback() {
+		p.Bind = "0.0.0.0"
+	}
+	p.Ports.Web = listen.Port
+	taken := []int{listen.Port}
+	for _, text := range []string{p.Form.PeerPort, p.Form.GossipPort} {
+		port, err := strconv.Atoi(text)
+		if err != nil || port < 1 || port > math.MaxUint16 || slices.Contains(taken, port) || !free(p.endpoint(port).Listen) {
+			return &problem{Key: "problem.port", Value: text}
+		}
+		taken = append(taken, port)
+	}
+	p.Ports.Peer, p.Ports.Gossip = taken[1], taken[2]
+	return nil
+}
+
+func free(address string) bool {
+	tcp, err := net.Listen("tcp", address)
+	if err != nil {
+		return false
+	}
+	defer tcp.Close()
+	udp, err := net.ListenPacket("udp", address)
+	return err == nil && udp.Close() == nil
+}
+
+func checkStorage(storage, dir, used string) error {
+	if !filepath.IsAbs(storage) {
+		return &problem{Key: "problem.storage_path", Value: storage}
+	}
+	if storage == dir || storage == used {
+		return nil
+	}
+	switch other, err := foreignEntry(storage); {
+	case err != nil:
+		return &problem{Key: "problem.storage", Value: storage, Detail: err.Error()}
+	case other != "":
+		return &problem{Key: "problem.storage_used", Value: storage}
+	}
+	return nil
+}
+
+// foreignEntry returns a name in dir that neither a new file system nor set-up has left there; nothing if there is none, or no dir.
+func foreignEntry(dir string) (string, error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", err
+	}
+	for _, e := range entries {
+		if !slices.Contains([]string{"lost+found", tokenFile, webCertificate, webKey}, e.Name()) && !strings.HasPrefix(e.Name(), ".tmp-") {
+			return e.Name(), nil
+		}
+	}
+	return "", nil
+}

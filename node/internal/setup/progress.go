@@ -1,0 +1,71 @@
+package setup
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"dengbei/node/config"
+	"dengbei/node/durable"
+	"dengbei/node/identity"
+)
+
+// progress is an unfinished set-up. Its file is removed when the recovery sheet is confirmed.
+//
+// It holds links and shares in the clear. They give access to nothing but what lies in the clear in the same directory.
+type progress struct {
+	Authority string    `json:"authority"`
+	Archive   string    `json:"archive"`
+	Officers  []officer `json:"officers"`
+
+	Examined  bool       `json:"examined,omitempty"` // Lost is known
+	Lost      bool       `json:"lost,omitempty"`     // the registry has repositories of this centre that are not here
+	Recovered *recovered `json:"recovered,omitempty"`
+	Escrowed  bool       `json:"escrowed,omitempty"` // the bundle that the officers' shares open is registered
+}
+
+// officer is one of the people named in the form.
+type officer struct {
+	FullName string        `json:"full_name"`
+	Account  string        `json:"account"`
+	Role     identity.Role `json:"role"`
+
+	Link      string `json:"link,omitempty"`  // the secret of the enrolment link
+	Share     string `json:"share,omitempty"` // as [identity.Share.Encode] gives it
+	Collected bool   `json:"collected,omitempty"`
+}
+
+// recovered is how a recovery ended.
+type recovered struct {
+	Records  uint64   `json:"records"`
+	Files    uint64   `json:"files"`
+	Problems uint64   `json:"problems"`          // records and files that are lost or differ from their certificates
+	Details  []string `json:"details,omitempty"` // of the first of them
+}
+
+func (p *progress) recovering() bool { return p.Lost && p.Recovered == nil }
+
+// officer returns nil for an account that was not named in the form.
+func (p *progress) officer(account string) *officer {
+	if i := slices.IndexFunc(p.Officers, func(o officer) bool { return o.Account == account }); i >= 0 {
+		return &p.Officers[i]
+	}
+	return nil
+}
+
+func progressFile(cfg config.Config) durable.JSONFile[progress] {
+	return durable.JSONFile[progress]{Path: cfg.Path("setup.json"), Indent: " ", Checksum: true}
+}
+
+// loadProgress returns nil if no set-up is under way.
+func loadProgress(cfg config.Config) (*progress, error) {
+	p, f := &progress{}, progressFile(cfg)
+	found, err := f.Load(p)
+	if errors.Is(err, durable.ErrDamaged) { // err would quote from the file
+		return nil, fmt.Errorf("%s is damaged: remove it, start again, and split the keys with `dengbei escrow split`", f.Path)
+	}
+	if err != nil || !found {
+		return nil, err
+	}
+	return p, nil
+}

@@ -1,0 +1,151 @@
+package setup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"dengbei/node/account"
+	"dengbei/node/internal/call"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+// Server answers the calls of the Setup service.
+type Server struct {
+	nodepb.UnimplementedSetupServer
+	*Service
+}
+
+// OpenLink says whom an enrolment link is for.
+func (s Server) OpenLink(_ context.Context, req *nodepb.OpenLinkRequest) (*nodepb.OpenLinkReply, error) {
+	e, err := s.c.Accounts.OpenLink(req.GetSecret(), time.Now())
+	if err != nil {
+		return nil, err
+	}
+	return &nodepb.OpenLinkReply{
+		Account: e.Name, Role: string(e.Role), FullName: e.FullName, Code: s.c.Node.Centre, CodeSeed: e.Seed, NeedsPassword: e.NeedsPassword,
+	}, nil
+}
+
+// CollectShare gives the caller's own share.
+func (s Server) CollectShare(ctx context.Context, _ *nodepb.CollectShareRequest) (*nodepb.CollectShareReply, error) {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
+		return nil, err
+	}
+	name, p := rpc.CallerOf(ctx).Subject.Account, s.current()
+	if p == nil || !p.Escrowed || p.officer(name) == nil {
+		return nil, fmt.Errorf("no share waits for %s: %w", name, rpc.ErrNotFound)
+	}
+	if err := s.change(func(p *progress) { p.officer(name).Collected = true }); err != nil {
+		return nil, err
+	}
+	return &nodepb.CollectShareReply{Share: []byte(p.officer(name).Share + "\n"), FileName: fmt.Sprintf("share-%s-%s.json", s.c.Node.Centre, name)}, nil
+}
+
+// shareState returns what [nodepb.ChecklistReply] says of an account's share.
+func (s *Service) shareState(p *progress, name string) string {
+	switch {
+	case p == nil || p.officer(name) == nil:
+		return "none"
+	case p.recovering() && slices.Contains(s.c.Recovery.Presenters(), name):
+		return "presented"
+	case p.recovering():
+		return "wanted"
+	case !p.Escrowed:
+		return "preparing"
+	case !p.officer(name).Collected:
+		return "ready"
+	}
+	return "collected"
+}
+
+// Checklist says which steps are done. A centre that was set up on the command line has no recovery sheet to confirm.
+func (s Server) Checklist(ctx context.Context, _ *nodepb.ChecklistRequest) (*nodepb.ChecklistReply, error) {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
+		return nil, err
+	}
+	p := s.current()
+	reply := &nodepb.ChecklistReply{Share: s.shareState(p, rpc.CallerOf(ctx).Subject.Account)}
+	add := func(kind string, done bool) {
+		reply.Steps = append(reply.Steps, &nodepb.ChecklistStep{Kind: kind, Done: done})
+	}
+	add("officers", s.everyRoleSignedIn())
+	if p != nil {
+		reply.Threshold, reply.Shares = threshold, uint32(len(p.Officers))
+		if p.Lost {
+			add("recovery", p.Recovered != nil)
+		}
+	}
+	if Staffed(s.c.Accounts) {
+		add("sheet", p == nil)
+	}
+	units, err := s.c.Records.Units("")
+	if err != nil {
+		return nil, err
+	}
+	hasRecord, err := s.hasRecord()
+	if err != nil {
+		return nil, err
+	}
+	holders, err := s.holders()
+	if err != nil {
+		return nil, err
+	}
+	add("escrow", s.escrowed())
+	add("record", hasRecord)
+	add("unit", slices.ContainsFunc(units, func(u *registrypb.Unit) bool { return u.GetId() != s.c.Node.Centre+"/"+archiveUnit }))
+	add("copies", holders >= wantedHolders)
+	add("notifications", s.c.Notifies())
+	return reply, nil
+}
+
+func (s *Service) everyRoleSignedIn() bool {
+	accounts := s.c.Accounts.List()
+	for _, role := range account.First() {
+		if !slices.ContainsFunc(accounts, func(a account.Account) bool { return a.Role == role && a.Active() && !a.SignedIn.IsZero() }) {
+			return false
+		}
+	}
+	return true
+}
+
+// escrowed reports whether the keys were split, and none was made since. What cannot be read counts as not done; the alarms name the cause.
+func (s *Service) escrowed() bool {
+	var keys []string
+	_, unread := s.c.Recovery.EscrowedFile().Load(&keys)
+	exposed, err := s.c.Recovery.NotEscrowed()
+	return unread == nil && err == nil && len(keys) > 0 && len(exposed) == 0
+}
+
+func (s *Service) hasRecord() (bool, error) {
+	state := s.c.Ledger.State()
+	repositories, err := state.Repositories(s.c.Node.Centre)
+	if err != nil {
+		return false, err
+	}
+	for _, r := range repositories {
+		if head, err := state.Head(r.GetId()); err == nil && head.GetSequence() > 0 {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// wantedHolders makes three copies with the centre's own (一式三套).
+const wantedHolders = 2
+
+// holders counts the centres that have an agreement in force to hold this one's copies.
+func (s *Service) holders() (int, error) {
+	agreements, err := s.c.Ledger.State().Agreements(s.c.Node.Centre, "")
+	holders := map[string]bool{}
+	for _, a := range agreements {
+		if registry.InForce(a, time.Now().UnixMilli()) {
+			holders[a.GetHolder()] = true
+		}
+	}
+	return len(holders), err
+}

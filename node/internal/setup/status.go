@@ -1,0 +1,113 @@
+package setup
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"dengbei/node/config"
+	"dengbei/node/nodepb"
+	"dengbei/registry"
+)
+
+// Pages serves the rest of the set-up on the node's web port, below /setup/.
+func (s *Service) Pages() http.Handler {
+	pages := http.NewServeMux()
+	pages.HandleFunc("GET "+prefix+"{$}", func(w http.ResponseWriter, r *http.Request) { s.show(w, r, http.StatusOK, "status") })
+	pages.HandleFunc("GET "+prefix+"sheet", func(w http.ResponseWriter, r *http.Request) { s.show(w, r, http.StatusOK, "sheet") })
+	pages.HandleFunc("POST "+prefix+"sheet", s.confirm)
+	pages.Handle("GET "+prefix+"setup.js", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, files, "pages/setup.js") }))
+	pages.Handle(prefix+"{form}", http.RedirectHandler(prefix, http.StatusSeeOther)) // a window that still shows the form
+	guarded := s.gate.guard(http.NewCrossOriginProtection().Handler(pages))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if s.current() == nil {
+			refuse(w, r)
+			return
+		}
+		guarded.ServeHTTP(w, r)
+	})
+}
+
+// statusPage is what the status page and the recovery sheet show. It holds no share.
+type statusPage struct {
+	Centre, Code, Authority, Archive string
+	Network, Origin, CAFingerprint   string
+	HoldsCA                          bool
+	Node                             config.Config
+	Day                              string
+	Threshold                        int
+	Staff                            []officerRow
+
+	Examined, Lost, Escrowed bool
+	Recovery                 *nodepb.RecoveryProgress // nil until it has begun
+	Recovered                *recovered
+	Failure                  string
+	Complete                 bool
+}
+
+type officerRow struct {
+	FullName, Account, Role string
+	Number                  int    // of the share
+	Link                    string // empty once it is used
+	State                   string // key of a text
+}
+
+func (s *Service) show(w http.ResponseWriter, r *http.Request, status int, name string) {
+	failure := s.issueLinks()
+	p := s.current()
+	if p == nil {
+		refuse(w, r)
+		return
+	}
+	page := statusPage{
+		Centre: s.centreName(), Code: s.c.Node.Centre, Authority: p.Authority, Archive: p.Archive, Network: s.c.Network.GetNetwork(),
+		Origin: s.c.Network.GetOrigin(), CAFingerprint: fmt.Sprintf("%x", sha256.Sum256(s.c.Network.GetCaCertificate())), Node: s.c.Node,
+		HoldsCA: s.c.Cluster.CAHolder() == registry.MemberID(s.c.Network.GetMember()), Day: time.Now().Format(time.DateOnly), Threshold: threshold,
+		Examined: p.Examined, Lost: p.Lost, Escrowed: p.Escrowed, Recovery: s.c.Offsite.RecoveryProgress(), Recovered: p.Recovered, Complete: s.complete(p),
+	}
+	if last := s.failure.Load(); failure != nil {
+		page.Failure = failure.Error()
+	} else if last != nil {
+		page.Failure = *last
+	}
+	for i, o := range p.Officers {
+		row := officerRow{FullName: o.FullName, Account: o.Account, Role: string(o.Role), Number: i + 1, State: "share." + s.shareState(p, o.Account)}
+		if _, err := s.c.Accounts.OpenLink(o.Link, time.Now()); err == nil {
+			row.Link, row.State = "https://"+s.c.Node.Web.Advertise+LinkPath(o.Link), "share.invited"
+		}
+		page.Staff = append(page.Staff, row)
+	}
+	render(w, r, status, name, page)
+}
+
+// Phase returns the key of the text for the recovery's phase. Any other phase names a centre that is waited for.
+func (p statusPage) Phase() string {
+	if phase := p.Recovery.GetPhase(); slices.Contains([]string{"state", "keys", "files", "verify", "done", "failed"}, phase) {
+		return "phase." + phase
+	}
+	return "phase.waiting"
+}
+
+func (s *Service) centreName() string {
+	if d, err := registry.DivisionOf(s.c.Node.Centre); err == nil {
+		return d.FullName()
+	}
+	return ""
+}
+
+func (s *Service) confirm(w http.ResponseWriter, r *http.Request) {
+	r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
+	if p := s.current(); r.PostFormValue("printed") == "" || p == nil || !s.complete(p) {
+		s.show(w, r, http.StatusUnprocessableEntity, "sheet")
+		return
+	}
+	if err := s.finish(); err != nil && s.current() != nil {
+		s.failure.Store(new(err.Error()))
+		s.show(w, r, http.StatusInternalServerError, "status")
+		return
+	}
+	http.SetCookie(w, &http.Cookie{Name: sessionCookie, Path: "/", MaxAge: -1, Secure: true, HttpOnly: true})
+	http.Redirect(w, r, "/console/", http.StatusSeeOther)
+}
