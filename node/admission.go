@@ -17,7 +17,7 @@ import (
 
 // guard is what stands before every door.
 func (n *Node) guard() rpc.ServerConfig {
-	return rpc.ServerConfig{Current: n.members.Current, Admit: n.admit, Review: n.review, Oversee: n.oversee, Logger: n.log}
+	return rpc.ServerConfig{Current: n.members.Current, Admit: n.admit, Review: n.dualControl.Review, Oversee: n.oversee, Logger: n.log}
 }
 
 // admit is for [rpc.ServerConfig]. Only an officer's own centre knows whether he still is one, so others ask there with every call.

@@ -29,6 +29,7 @@ import (
 	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/dualcontrol"
 	"dengbei/node/internal/incident"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/integrity"
@@ -137,6 +138,7 @@ type Node struct {
 	setup        *setup.Service
 	rollbacks    *rollback.Service
 	comparer     *replica.Comparer
+	dualControl  *dualcontrol.Service
 
 	// People and the web port.
 	accounts *account.Store

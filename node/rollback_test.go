@@ -9,6 +9,7 @@ import (
 	"dengbei/node/access"
 	"dengbei/node/alarm"
 	"dengbei/node/identity"
+	"dengbei/node/internal/dualcontrol"
 	"dengbei/node/internal/rollback"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
@@ -30,6 +31,9 @@ func (c *testCentre) rollBack(t *testing.T) string {
 func TestAfterARollbackOfficersOnlyReadSuspendAndRelease(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
+	if err := c.firstAccounts(); err != nil {
+		t.Fatal(err)
+	}
 	id := c.rollBack(t)
 	for want, methods := range map[error][]string{
 		nil: {"Accounts/SignIn", "Accounts/Suspend", "Rollbacks/Release", "Rollbacks/Show", "Records/Show", "Records/Find", "Logbooks/Read"},
@@ -44,7 +48,7 @@ func TestAfterARollbackOfficersOnlyReadSuspendAndRelease(t *testing.T) {
 	}
 	operator := c.cluster.AccountSubject(c.serverID, "operator", identity.Operator)
 	prepare := func(method string, request any) error {
-		_, err := c.review(rpc.Call{Method: method, Caller: identity.Peer{Subject: operator, Verified: true}, Request: request})
+		_, err := c.dualControl.Review(rpc.Call{Method: method, Caller: identity.Peer{Subject: operator, Verified: true}, Request: request})
 		return err
 	}
 	if err := prepare(nodepb.Rollbacks_Release_FullMethodName, &nodepb.ReleaseNodeRequest{Rollback: "another"}); !errors.Is(err, rpc.ErrState) {
@@ -56,12 +60,12 @@ func TestAfterARollbackOfficersOnlyReadSuspendAndRelease(t *testing.T) {
 	if err := prepare(nodepb.Network_RotateGossipKey_FullMethodName, &nodepb.RotateRequest{}); !errors.Is(err, review.ErrWaits) {
 		t.Fatal(err)
 	}
-	security, reviews := c.caller(t, "security", identity.Security), reviewsService{n: c.Node}
+	security, reviews := c.caller(t, "security", identity.Security), dualcontrol.Server{Service: c.dualControl}
 	waiting, err := reviews.List(security, &nodepb.ListReviewsRequest{})
 	if err != nil || len(waiting.GetReviews()) != 2 {
 		t.Fatalf("reviews %v, %v; want two", waiting, err)
 	}
-	for _, r := range waiting.GetReviews() {
+	for _, r := range waiting.GetReviews() { // the newest first, so the release comes last
 		want := rpc.ErrRolledBack
 		if r.GetMethod() == "Rollbacks/Release" {
 			want = nil

@@ -70,6 +70,7 @@ func (s accountsService) Me(ctx context.Context, req *nodepb.MeRequest) (me *nod
 	me = &nodepb.MeReply{
 		Account: p.Subject.Account, Role: string(p.Subject.Roles[0]), Code: p.Subject.Code, Serial: p.Subject.Serial,
 		Limits: rpc.LimitsMessage(p.Limits), Session: p.Session, Visitor: p.Subject.Code != s.n.cfg.Centre,
+		Names: s.n.namesFor(p.Subject, req.GetNameOf()),
 	}
 	if req.GetWithColumns() {
 		me.Columns, err = inspection.Columns(s.n.cfg.Inspection, call.RegistrantOf(p.Subject))
@@ -220,13 +221,20 @@ func (s accountsService) Add(ctx context.Context, req *nodepb.AddAccountRequest)
 	return reply, err
 }
 
+func notOwnAccount(ctx context.Context, name string) error {
+	if name == rpc.CallerOf(ctx).Subject.Account {
+		return fmt.Errorf("%s is the caller's own account, about which others decide: %w", name, rpc.ErrDenied)
+	}
+	return nil
+}
+
 // change does something to the account of somebody else.
 func (s accountsService) change(ctx context.Context, name string, do func(name string) error) (*nodepb.Account, error) {
 	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
-	if name == rpc.CallerOf(ctx).Subject.Account {
-		return nil, fmt.Errorf("%s is the caller's own account, about which others decide: %w", name, rpc.ErrDenied)
+	if err := notOwnAccount(ctx, name); err != nil {
+		return nil, err
 	}
 	if err := do(name); err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/grpc"
 
 	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/dualcontrol"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/offsite"
 	"dengbei/node/internal/preservation"
@@ -107,7 +108,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterLogbooksServer(s, logbooksService{n: n})
 	nodepb.RegisterAccountsServer(s, accountsService{n: n})
 	nodepb.RegisterSetupServer(s, setup.Server{Service: n.setup})
-	nodepb.RegisterReviewsServer(s, reviewsService{n: n})
+	nodepb.RegisterReviewsServer(s, dualcontrol.Server{Service: n.dualControl})
 	nodepb.RegisterOperationServer(s, operationService{n: n})
 	nodepb.RegisterRollbacksServer(s, rollback.Server{Service: n.rollbacks})
 	nodepb.RegisterReplicasServer(s, n.comparer)

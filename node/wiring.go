@@ -180,6 +180,7 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 		Offsite: n.offsite, Records: n.records, Recovery: n.recovery, Audit: n.oversight.Note,
 		Notifies: func() bool { return len(n.cfg.Notifications.Rules) > 0 },
 	})
+	n.wireDualControl()
 	return err
 }
 

@@ -65,6 +65,6 @@ func exit(ctx context.Context, a *cli.App, err error) int {
 		fmt.Fprintln(a.Err, "dengbei: interrupted")
 		return code
 	}
-	fmt.Fprintf(a.Err, "dengbei: %v\n", err)
+	fmt.Fprintf(a.Err, "dengbei: %v\n", a.CompleteHint(err))
 	return code
 }

@@ -265,7 +265,7 @@ func (s *shift) restore(t *testing.T) {
 	b.do(emulation.SetScriptExecutionDisabled(false)).look("second-officer").do(emulation.SetScriptExecutionDisabled(true)) // axe is a script
 	s.as(identity.Custodian, "reviews").sees("原件损毁").until(`!document.querySelector("[value=approve]")`)
 	s.as(identity.Registrar, "reviews").click("[value=approve]")
-	s.wantRestored(t, plan().download(".main", "*.tar"), s.number+"/data/")
+	s.wantRestored(t, s.as(identity.Custodian, "reviews").download("[action$=collect] button", "*.tar"), s.number+"/data/")
 }
 
 func (s *shift) drill(*testing.T) {

@@ -189,7 +189,11 @@ func (d *doors) collusion(t *testing.T) {
 	operator.json(t, "POST Accounts/Add", `{"account":"security","role":"custodian","replace":true}`).want(t, http.StatusForbidden, "DUTY_CONFLICT")
 	security.json(t, "POST Accounts/Suspend", `{"account":"auditor"}`).want(t, http.StatusForbidden, "DUTY_CONFLICT")
 	add(`{"account":"puppet","role":"custodian"}`)
-	split, invite := prepare(operator, "POST Backups/Split", `{"threshold":2}`), prepare(operator, "POST Network/Invite", `{"code":"330000"}`)
+	first, _, err1 := identity.NewOfficerKey()
+	second, _, err2 := identity.NewOfficerKey()
+	must(t, err1, err2)
+	split := prepare(operator, "POST Backups/Split", fmt.Sprintf(`{"threshold":2,"officers":[%q,%q]}`, first, second))
+	invite := prepare(operator, "POST Network/Invite", `{"code":"330400"}`)
 	for _, p := range []*person{operator, security, d.people[identity.Auditor]} {
 		p.json(t, "POST Accounts/Reset", `{"account":"puppet"}`).want(t, http.StatusForbidden)
 		p.json(t, "POST Reviews/Decide", split).want(t, http.StatusForbidden)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -103,7 +104,10 @@ func duties(t *testing.T, n *network.Network) {
 	byTwo(t, n, province, show+open.number)
 	refused(province, show+secret.number, "outside the limits")
 	refused(city, "due --credential "+dir, "is about all")
-	byTwo(t, n, city, "account limit deputy --unit 330100/other")
+	hint := regexp.MustCompile("`dengbei (review approve .*)`").FindStringSubmatch(refused(city, "account limit deputy --unit 330100/other", "(REVIEW)"))
+	if out, err := exec.CommandContext(t.Context(), "sh", "-c", `"$0" `+hint[1], n.Programs.Dengbei).CombinedOutput(); err != nil {
+		t.Fatalf("the pasted hint %s: %v: %s", hint[1], err, out)
+	}
 	refused(city, show+open.number, "outside the limits")
 	byTwo(t, n, city, "account sign-out --credential "+dir)
 	refused(city, show+open.number, "NOT_SIGNED_IN")

@@ -257,11 +257,8 @@ func (c *content) assign(a Assignment, seed string, now time.Time) error {
 
 // Limit replaces the limits of an account. They count from its next call on.
 func (s *Store) Limit(name string, l identity.Limits) error {
-	if !l.Valid() {
-		return fmt.Errorf("limits of %.64s: want centres as 330102, units as 330102/name and fonds as 330102/J001: %w", name, ErrRule)
-	}
-	if a, _ := s.Get(name); a.Role.Administers() && !l.None() {
-		return fmt.Errorf("%s is %s and sees no records, so there is nothing to limit: %w", name, a.Role, ErrRule)
+	if err := s.CheckLimits(name, l); err != nil {
+		return err
 	}
 	return s.alter(name, func(_ *content, e *entry) { e.Limits = l })
 }
@@ -301,13 +298,10 @@ func (s *Store) Unlock(name string) error {
 // CloseAccount ends an account for good. The last one of each of the three officers stays: the error then matches [ErrConflict].
 func (s *Store) CloseAccount(name string) error {
 	return s.change(func(c *content) error {
-		e, ok := c.Accounts[name]
-		if !ok {
-			return fmt.Errorf("account %.64q: %w", name, ErrUnknown)
+		if err := c.closable(name); err != nil {
+			return err
 		}
-		if e.Role.Administers() && c.only(e) {
-			return fmt.Errorf("without %s the centre has no %s: add the next one first, and have him sign in: %w", name, e.Role, ErrConflict)
-		}
+		e := c.Accounts[name]
 		e.Closed = true
 		c.Accounts[name] = entry{Account: e.Account}
 		c.endSessions(name)

@@ -125,7 +125,7 @@ func arrows() map[string][]string {
 		"node/recipient": {"registry/restored", "chunkstore/digest", "node/durable", "node/nodepb", "registry", "registry/intake", "registry/item"},
 		"node/console": { // a client like the command line: it shows what these have
 			"node/rpc", "node/access", "node/alarm", "node/config", "node/gateway", "node/identity", "node/logbook", "node/nodepb", "node/recipient",
-			"node/coverage", "node/handover", "node/sheet", "node/use", "chunkstore/digest", "registry", "registry/...",
+			"node/coverage", "node/handover", "node/review", "node/sheet", "node/use", "chunkstore/digest", "registry", "registry/...",
 		},
 		"node/rpc": {
 			"node/access", "node/identity", "node/logbook", "node/nodepb", "chunkstore", "chunkstore/digest", "registry", "registry/...", "replication",
@@ -150,7 +150,7 @@ func arrows() map[string][]string {
 		// The packages of the main program: each imports only those listed before it.
 		"cmd/dengbei/internal/cli": {
 			"cmd/dengbei/term", "node/access", "node/account", "node/config", "node/durable", "node/identity", "node/nodepb", "node/recipient",
-			"node/rpc", "registry", "registry/certificate",
+			"node/review", "node/rpc", "registry", "registry/certificate",
 		},
 		"cmd/dengbei/internal/clitest": {"cmd/dengbei/internal/cli", "node/identity"},
 		"cmd/dengbei/internal/upload": {

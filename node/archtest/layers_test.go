@@ -17,7 +17,7 @@ func nodeLayers() []string {
 		"incident", "job", "datadir", "call", "inspection", "render", "reserve", "keyring", "approval", "ledger",
 		"storage", "payload", "checkpoint", "itemlist", "cluster", "integrity", "offsite", "records", "itemindex", "search",
 		"retrieval", "ingest", "viewer", "preservation", "recovery",
-		"setup", "rollback", "replica",
+		"setup", "rollback", "replica", "dualcontrol",
 		"fixture", // last, for only tests use it
 	}
 }
@@ -28,7 +28,7 @@ func nodeArrows() map[string][]string {
 		"chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/...",
 		"node/account", "node/alarm", "node/assignment", "node/clamd", "node/config", "node/consensus", "node/coverage", "node/dispatch",
 		"node/durable", "node/escrow", "node/gossip", "node/identity", "node/links", "node/nodepb", "node/rpc", "node/space", "node/use",
-		"node/witness", "node/access", "node/logbook", "node/oversight", "node/vouch",
+		"node/witness", "node/access", "node/logbook", "node/oversight", "node/vouch", "node/review",
 	}
 	table := map[string][]string{}
 	for _, layer := range nodeLayers() {

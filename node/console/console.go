@@ -101,7 +101,7 @@ func (c *console) serve(w http.ResponseWriter, r *http.Request, page func(*conso
 	h.Set("Cache-Control", "no-store")
 	h.Set("Referrer-Policy", "same-origin")
 	h.Set("X-Content-Type-Options", "nosniff")
-	v := &visit{w: w, r: r, ctx: r.Context(), body: r.Body, l: c.language(w, r)}
+	v := &visit{w: w, r: r, ctx: rpc.AsNew(r.Context()), body: r.Body, l: c.language(w, r)}
 	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
 	err := invalid("the form is too large or malformed")
 	if r.ParseForm() == nil { // first: who sends slowly holds no connection inside

@@ -48,10 +48,14 @@ func (c *console) itemProof(v *visit) error {
 	return certificate.RenderItemHTML(v.paper(), proved, certificate.Page{Lang: v.l.lang, Authority: authorityName(proved.Record.Authority)})
 }
 
-// getItems answers with the file if there is only one, and else with a ZIP file. What fails once that has begun ends the connection, so that the
-// browser keeps no part for the whole.
 func (c *console) getItems(v *visit) error {
-	stream, err := c.Items.Get(v.ctx, &nodepb.GetItemsRequest{Ids: v.r.Form["id"], Use: v.value("use"), Reason: v.value("reason")})
+	return c.sendItems(v, &nodepb.GetItemsRequest{Ids: v.r.Form["id"], Use: v.value("use"), Reason: v.value("reason")})
+}
+
+// sendItems answers with the file if there is only one, and else with a ZIP file. What fails once that has begun ends the connection, so that the
+// browser keeps no part for the whole.
+func (c *console) sendItems(v *visit, req *nodepb.GetItemsRequest) error {
+	stream, err := c.Items.Get(v.ctx, req)
 	if err != nil {
 		return err
 	}

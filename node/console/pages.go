@@ -29,6 +29,7 @@ func Pages() []Page {
 		page("POST /alarms/test", "Operation/Notify", (*c).testNotifications),
 		page("GET /reviews", "Reviews/List", (*c).reviews),
 		page("POST /reviews/{id}", "Reviews/Decide", (*c).decideReview),
+		page("POST /reviews/{id}/collect", "Reviews/List", (*c).collectReview),
 
 		form("GET /hand-in", "Submissions/Submit", (*c).handIn),
 		form("POST /hand-in", "Submissions/Submit", (*c).describe),

@@ -6,29 +6,6 @@ import (
 	"dengbei/node/nodepb"
 )
 
-type reviewsPage struct {
-	*nodepb.ListReviewsReply
-	All bool
-	Me  string
-}
-
-func (c *console) reviews(v *visit) error {
-	q := v.r.URL.Query()
-	r, err := c.Reviews.List(v.ctx, &nodepb.ListReviewsRequest{All: q.Has("all"), After: q.Get("after")})
-	if err != nil {
-		return err
-	}
-	c.render(v, http.StatusOK, "reviews", reviewsPage{r, q.Has("all"), c.me.GetAccount()})
-	return nil
-}
-
-func (c *console) decideReview(v *visit) error {
-	_, err := c.Reviews.Decide(v.ctx, &nodepb.DecideReviewRequest{
-		Id: v.part("id"), Approve: v.value("verdict") == "approve", Reason: v.value("reason"),
-	})
-	return c.then(v, err, "reviews")
-}
-
 type peoplePage struct {
 	Accounts []*nodepb.Account
 	Sessions []*nodepb.Session

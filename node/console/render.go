@@ -40,7 +40,7 @@ func newRenderer() *renderer {
 func (r *renderer) functions() template.FuncMap {
 	return template.FuncMap{
 		"safe": certificate.Printable, "size": size, "time": moment, "centre": centreName, "join": strings.Join, "lines": lines,
-		"commands": commands, "tenths": tenths, "table": r.table, "again": r.again,
+		"commands": commands, "tenths": tenths, "table": r.table, "again": r.again, "collectable": collectable,
 
 		"t":       func(key string, values ...any) string { return r.v.l.text(key, values...) },
 		"word":    func(family string, code any) string { return r.v.l.word(family, fmt.Sprint(code)) },

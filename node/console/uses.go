@@ -87,9 +87,11 @@ func (c *console) planRestore(v *visit) error {
 	}{p, v.selection()}, err)
 }
 
-// restore answers with a tar archive. What fails once that has begun ends the connection, so that the browser keeps no part for the whole.
-func (c *console) restore(v *visit) error {
-	req, layout := v.restoreRequest(), recipient.Records
+func (c *console) restore(v *visit) error { return c.sendRestore(v, v.restoreRequest()) }
+
+// sendRestore answers with a tar archive. What fails once that has begun ends the connection, so that the browser keeps no part for the whole.
+func (c *console) sendRestore(v *visit, req *nodepb.RestoreRequest) error {
+	layout := recipient.Records
 	if req.GetPayload() {
 		layout = recipient.Files
 	}

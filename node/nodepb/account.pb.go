@@ -440,6 +440,7 @@ func (x *NewSession) GetCaCertificate() []byte {
 type MeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	WithColumns   bool                   `protobuf:"varint,1,opt,name=with_columns,json=withColumns,proto3" json:"with_columns,omitempty"`
+	NameOf        []string               `protobuf:"bytes,2,rep,name=name_of,json=nameOf,proto3" json:"name_of,omitempty"` // at most 500 of: a centre's code, a unit's ID, "<account>@<code>"
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -481,6 +482,13 @@ func (x *MeRequest) GetWithColumns() bool {
 	return false
 }
 
+func (x *MeRequest) GetNameOf() []string {
+	if x != nil {
+		return x.NameOf
+	}
+	return nil
+}
+
 type MeReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Account       string                 `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
@@ -491,6 +499,7 @@ type MeReply struct {
 	Session       string                 `protobuf:"bytes,6,opt,name=session,proto3" json:"session,omitempty"`                                                                           // ID; empty for a registrant
 	Visitor       bool                   `protobuf:"varint,7,opt,name=visitor,proto3" json:"visitor,omitempty"`                                                                          // of another centre than the one that answers
 	Columns       map[string]string      `protobuf:"bytes,8,rep,name=columns,proto3" json:"columns,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // if asked for: what headings of a unit's catalogues stand for, as its centre has saved it
+	Names         map[string]string      `protobuf:"bytes,9,rep,name=names,proto3" json:"names,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`     // for name_of, as far as they are known and the caller may know them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -577,6 +586,13 @@ func (x *MeReply) GetVisitor() bool {
 func (x *MeReply) GetColumns() map[string]string {
 	if x != nil {
 		return x.Columns
+	}
+	return nil
+}
+
+func (x *MeReply) GetNames() map[string]string {
+	if x != nil {
+		return x.Names
 	}
 	return nil
 }
@@ -1330,7 +1346,7 @@ type Review struct {
 	Id               string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Method           string                 `protobuf:"bytes,2,opt,name=method,proto3" json:"method,omitempty"`   // "Network/Invite"
 	Request          string                 `protobuf:"bytes,3,opt,name=request,proto3" json:"request,omitempty"` // a line for each value
-	State            string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`     // waiting, approved, refused, done or expired
+	State            string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`     // waiting, approved, running, done, failed, interrupted, refused or expired
 	PreparedBy       string                 `protobuf:"bytes,5,opt,name=prepared_by,json=preparedBy,proto3" json:"prepared_by,omitempty"`
 	PreparedAtMillis int64                  `protobuf:"varint,6,opt,name=prepared_at_millis,json=preparedAtMillis,proto3" json:"prepared_at_millis,omitempty"`
 	UntilMillis      int64                  `protobuf:"varint,7,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"` // it has to be decided on, or done, before
@@ -1338,6 +1354,13 @@ type Review struct {
 	DecidedBy        string                 `protobuf:"bytes,9,opt,name=decided_by,json=decidedBy,proto3" json:"decided_by,omitempty"`
 	DecidedAtMillis  int64                  `protobuf:"varint,10,opt,name=decided_at_millis,json=decidedAtMillis,proto3" json:"decided_at_millis,omitempty"`
 	Reason           string                 `protobuf:"bytes,11,opt,name=reason,proto3" json:"reason,omitempty"`
+	SentenceZh       string                 `protobuf:"bytes,12,opt,name=sentence_zh,json=sentenceZh,proto3" json:"sentence_zh,omitempty"` // what will happen, with every value of the request; empty if an earlier build prepared it
+	SentenceEn       string                 `protobuf:"bytes,13,opt,name=sentence_en,json=sentenceEn,proto3" json:"sentence_en,omitempty"`
+	Collect          bool                   `protobuf:"varint,14,opt,name=collect,proto3" json:"collect,omitempty"`                                 // approving does not carry it out: it runs when its preparer repeats the call
+	FailureReason    string                 `protobuf:"bytes,15,opt,name=failure_reason,json=failureReason,proto3" json:"failure_reason,omitempty"` // of the last attempt to carry it out, "NO_LEADER"
+	Failure          string                 `protobuf:"bytes,16,opt,name=failure,proto3" json:"failure,omitempty"`                                  // in English
+	Call             []byte                 `protobuf:"bytes,17,opt,name=call,proto3" json:"call,omitempty"`                                        // for its preparer: the request message
+	Result           []byte                 `protobuf:"bytes,18,opt,name=result,proto3" json:"result,omitempty"`                                    // for its preparer: the reply message, if approving carried it out
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1449,10 +1472,60 @@ func (x *Review) GetReason() string {
 	return ""
 }
 
+func (x *Review) GetSentenceZh() string {
+	if x != nil {
+		return x.SentenceZh
+	}
+	return ""
+}
+
+func (x *Review) GetSentenceEn() string {
+	if x != nil {
+		return x.SentenceEn
+	}
+	return ""
+}
+
+func (x *Review) GetCollect() bool {
+	if x != nil {
+		return x.Collect
+	}
+	return false
+}
+
+func (x *Review) GetFailureReason() string {
+	if x != nil {
+		return x.FailureReason
+	}
+	return ""
+}
+
+func (x *Review) GetFailure() string {
+	if x != nil {
+		return x.Failure
+	}
+	return ""
+}
+
+func (x *Review) GetCall() []byte {
+	if x != nil {
+		return x.Call
+	}
+	return nil
+}
+
+func (x *Review) GetResult() []byte {
+	if x != nil {
+		return x.Result
+	}
+	return nil
+}
+
 type ListReviewsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	All           bool                   `protobuf:"varint,1,opt,name=all,proto3" json:"all,omitempty"`    // also those that are over
 	After         string                 `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"` // next_after of the page before
+	Id            string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`       // only this one, whatever its state
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1497,6 +1570,13 @@ func (x *ListReviewsRequest) GetAll() bool {
 func (x *ListReviewsRequest) GetAfter() string {
 	if x != nil {
 		return x.After
+	}
+	return ""
+}
+
+func (x *ListReviewsRequest) GetId() string {
+	if x != nil {
+		return x.Id
 	}
 	return ""
 }
@@ -1653,9 +1733,10 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"NewSession\x12\x16\n" +
 	"\x06secret\x18\x01 \x01(\tR\x06secret\x122\n" +
 	"\asession\x18\x02 \x01(\v2\x18.dengbei.node.v1.SessionR\asession\x12%\n" +
-	"\x0eca_certificate\x18\x03 \x01(\fR\rcaCertificate\".\n" +
+	"\x0eca_certificate\x18\x03 \x01(\fR\rcaCertificate\"G\n" +
 	"\tMeRequest\x12!\n" +
-	"\fwith_columns\x18\x01 \x01(\bR\vwithColumns\"\xc5\x02\n" +
+	"\fwith_columns\x18\x01 \x01(\bR\vwithColumns\x12\x17\n" +
+	"\aname_of\x18\x02 \x03(\tR\x06nameOf\"\xba\x03\n" +
 	"\aMeReply\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
@@ -1664,8 +1745,13 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x06limits\x18\x05 \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limits\x12\x18\n" +
 	"\asession\x18\x06 \x01(\tR\asession\x12\x18\n" +
 	"\avisitor\x18\a \x01(\bR\avisitor\x12?\n" +
-	"\acolumns\x18\b \x03(\v2%.dengbei.node.v1.MeReply.ColumnsEntryR\acolumns\x1a:\n" +
+	"\acolumns\x18\b \x03(\v2%.dengbei.node.v1.MeReply.ColumnsEntryR\acolumns\x129\n" +
+	"\x05names\x18\t \x03(\v2#.dengbei.node.v1.MeReply.NamesEntryR\x05names\x1a:\n" +
 	"\fColumnsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +
+	"\n" +
+	"NamesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x11\n" +
 	"\x0fSessionsRequest\"E\n" +
@@ -1712,7 +1798,7 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x06method\x18\x06 \x01(\tR\x06method\"Y\n" +
 	"\fVisitorReply\x12/\n" +
 	"\x06limits\x18\x01 \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limits\x12\x18\n" +
-	"\asession\x18\x02 \x01(\tR\asession\"\xcb\x02\n" +
+	"\asession\x18\x02 \x01(\tR\asession\"\x94\x04\n" +
 	"\x06Review\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x18\n" +
@@ -1727,10 +1813,20 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"decided_by\x18\t \x01(\tR\tdecidedBy\x12*\n" +
 	"\x11decided_at_millis\x18\n" +
 	" \x01(\x03R\x0fdecidedAtMillis\x12\x16\n" +
-	"\x06reason\x18\v \x01(\tR\x06reason\"<\n" +
+	"\x06reason\x18\v \x01(\tR\x06reason\x12\x1f\n" +
+	"\vsentence_zh\x18\f \x01(\tR\n" +
+	"sentenceZh\x12\x1f\n" +
+	"\vsentence_en\x18\r \x01(\tR\n" +
+	"sentenceEn\x12\x18\n" +
+	"\acollect\x18\x0e \x01(\bR\acollect\x12%\n" +
+	"\x0efailure_reason\x18\x0f \x01(\tR\rfailureReason\x12\x18\n" +
+	"\afailure\x18\x10 \x01(\tR\afailure\x12\x12\n" +
+	"\x04call\x18\x11 \x01(\fR\x04call\x12\x16\n" +
+	"\x06result\x18\x12 \x01(\fR\x06result\"L\n" +
 	"\x12ListReviewsRequest\x12\x10\n" +
 	"\x03all\x18\x01 \x01(\bR\x03all\x12\x14\n" +
-	"\x05after\x18\x02 \x01(\tR\x05after\"d\n" +
+	"\x05after\x18\x02 \x01(\tR\x05after\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\"d\n" +
 	"\x10ListReviewsReply\x121\n" +
 	"\areviews\x18\x01 \x03(\v2\x17.dengbei.node.v1.ReviewR\areviews\x12\x1d\n" +
 	"\n" +
@@ -1769,7 +1865,7 @@ func file_node_nodepb_account_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_account_proto_rawDescData
 }
 
-var file_node_nodepb_account_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_node_nodepb_account_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_node_nodepb_account_proto_goTypes = []any{
 	(*Account)(nil),             // 0: dengbei.node.v1.Account
 	(*Limits)(nil),              // 1: dengbei.node.v1.Limits
@@ -1797,52 +1893,54 @@ var file_node_nodepb_account_proto_goTypes = []any{
 	(*ListReviewsReply)(nil),    // 23: dengbei.node.v1.ListReviewsReply
 	(*DecideReviewRequest)(nil), // 24: dengbei.node.v1.DecideReviewRequest
 	nil,                         // 25: dengbei.node.v1.MeReply.ColumnsEntry
+	nil,                         // 26: dengbei.node.v1.MeReply.NamesEntry
 }
 var file_node_nodepb_account_proto_depIdxs = []int32{
 	1,  // 0: dengbei.node.v1.Account.limits:type_name -> dengbei.node.v1.Limits
 	2,  // 1: dengbei.node.v1.NewSession.session:type_name -> dengbei.node.v1.Session
 	1,  // 2: dengbei.node.v1.MeReply.limits:type_name -> dengbei.node.v1.Limits
 	25, // 3: dengbei.node.v1.MeReply.columns:type_name -> dengbei.node.v1.MeReply.ColumnsEntry
-	2,  // 4: dengbei.node.v1.SessionsReply.sessions:type_name -> dengbei.node.v1.Session
-	0,  // 5: dengbei.node.v1.ListAccountsReply.accounts:type_name -> dengbei.node.v1.Account
-	1,  // 6: dengbei.node.v1.LimitRequest.limits:type_name -> dengbei.node.v1.Limits
-	1,  // 7: dengbei.node.v1.VisitorReply.limits:type_name -> dengbei.node.v1.Limits
-	21, // 8: dengbei.node.v1.ListReviewsReply.reviews:type_name -> dengbei.node.v1.Review
-	3,  // 9: dengbei.node.v1.Accounts.SignIn:input_type -> dengbei.node.v1.SignInRequest
-	5,  // 10: dengbei.node.v1.Accounts.Me:input_type -> dengbei.node.v1.MeRequest
-	7,  // 11: dengbei.node.v1.Accounts.Sessions:input_type -> dengbei.node.v1.SessionsRequest
-	9,  // 12: dengbei.node.v1.Accounts.Revoke:input_type -> dengbei.node.v1.RevokeRequest
-	11, // 13: dengbei.node.v1.Accounts.AddToken:input_type -> dengbei.node.v1.AddTokenRequest
-	12, // 14: dengbei.node.v1.Accounts.List:input_type -> dengbei.node.v1.ListAccountsRequest
-	14, // 15: dengbei.node.v1.Accounts.Add:input_type -> dengbei.node.v1.AddAccountRequest
-	16, // 16: dengbei.node.v1.Accounts.Reset:input_type -> dengbei.node.v1.AccountRequest
-	18, // 17: dengbei.node.v1.Accounts.Limit:input_type -> dengbei.node.v1.LimitRequest
-	16, // 18: dengbei.node.v1.Accounts.Suspend:input_type -> dengbei.node.v1.AccountRequest
-	16, // 19: dengbei.node.v1.Accounts.Unlock:input_type -> dengbei.node.v1.AccountRequest
-	16, // 20: dengbei.node.v1.Accounts.Close:input_type -> dengbei.node.v1.AccountRequest
-	19, // 21: dengbei.node.v1.Accounts.Visitor:input_type -> dengbei.node.v1.VisitorRequest
-	22, // 22: dengbei.node.v1.Reviews.List:input_type -> dengbei.node.v1.ListReviewsRequest
-	24, // 23: dengbei.node.v1.Reviews.Decide:input_type -> dengbei.node.v1.DecideReviewRequest
-	4,  // 24: dengbei.node.v1.Accounts.SignIn:output_type -> dengbei.node.v1.NewSession
-	6,  // 25: dengbei.node.v1.Accounts.Me:output_type -> dengbei.node.v1.MeReply
-	8,  // 26: dengbei.node.v1.Accounts.Sessions:output_type -> dengbei.node.v1.SessionsReply
-	10, // 27: dengbei.node.v1.Accounts.Revoke:output_type -> dengbei.node.v1.RevokeReply
-	4,  // 28: dengbei.node.v1.Accounts.AddToken:output_type -> dengbei.node.v1.NewSession
-	13, // 29: dengbei.node.v1.Accounts.List:output_type -> dengbei.node.v1.ListAccountsReply
-	15, // 30: dengbei.node.v1.Accounts.Add:output_type -> dengbei.node.v1.AddAccountReply
-	17, // 31: dengbei.node.v1.Accounts.Reset:output_type -> dengbei.node.v1.ResetReply
-	0,  // 32: dengbei.node.v1.Accounts.Limit:output_type -> dengbei.node.v1.Account
-	0,  // 33: dengbei.node.v1.Accounts.Suspend:output_type -> dengbei.node.v1.Account
-	0,  // 34: dengbei.node.v1.Accounts.Unlock:output_type -> dengbei.node.v1.Account
-	0,  // 35: dengbei.node.v1.Accounts.Close:output_type -> dengbei.node.v1.Account
-	20, // 36: dengbei.node.v1.Accounts.Visitor:output_type -> dengbei.node.v1.VisitorReply
-	23, // 37: dengbei.node.v1.Reviews.List:output_type -> dengbei.node.v1.ListReviewsReply
-	21, // 38: dengbei.node.v1.Reviews.Decide:output_type -> dengbei.node.v1.Review
-	24, // [24:39] is the sub-list for method output_type
-	9,  // [9:24] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	26, // 4: dengbei.node.v1.MeReply.names:type_name -> dengbei.node.v1.MeReply.NamesEntry
+	2,  // 5: dengbei.node.v1.SessionsReply.sessions:type_name -> dengbei.node.v1.Session
+	0,  // 6: dengbei.node.v1.ListAccountsReply.accounts:type_name -> dengbei.node.v1.Account
+	1,  // 7: dengbei.node.v1.LimitRequest.limits:type_name -> dengbei.node.v1.Limits
+	1,  // 8: dengbei.node.v1.VisitorReply.limits:type_name -> dengbei.node.v1.Limits
+	21, // 9: dengbei.node.v1.ListReviewsReply.reviews:type_name -> dengbei.node.v1.Review
+	3,  // 10: dengbei.node.v1.Accounts.SignIn:input_type -> dengbei.node.v1.SignInRequest
+	5,  // 11: dengbei.node.v1.Accounts.Me:input_type -> dengbei.node.v1.MeRequest
+	7,  // 12: dengbei.node.v1.Accounts.Sessions:input_type -> dengbei.node.v1.SessionsRequest
+	9,  // 13: dengbei.node.v1.Accounts.Revoke:input_type -> dengbei.node.v1.RevokeRequest
+	11, // 14: dengbei.node.v1.Accounts.AddToken:input_type -> dengbei.node.v1.AddTokenRequest
+	12, // 15: dengbei.node.v1.Accounts.List:input_type -> dengbei.node.v1.ListAccountsRequest
+	14, // 16: dengbei.node.v1.Accounts.Add:input_type -> dengbei.node.v1.AddAccountRequest
+	16, // 17: dengbei.node.v1.Accounts.Reset:input_type -> dengbei.node.v1.AccountRequest
+	18, // 18: dengbei.node.v1.Accounts.Limit:input_type -> dengbei.node.v1.LimitRequest
+	16, // 19: dengbei.node.v1.Accounts.Suspend:input_type -> dengbei.node.v1.AccountRequest
+	16, // 20: dengbei.node.v1.Accounts.Unlock:input_type -> dengbei.node.v1.AccountRequest
+	16, // 21: dengbei.node.v1.Accounts.Close:input_type -> dengbei.node.v1.AccountRequest
+	19, // 22: dengbei.node.v1.Accounts.Visitor:input_type -> dengbei.node.v1.VisitorRequest
+	22, // 23: dengbei.node.v1.Reviews.List:input_type -> dengbei.node.v1.ListReviewsRequest
+	24, // 24: dengbei.node.v1.Reviews.Decide:input_type -> dengbei.node.v1.DecideReviewRequest
+	4,  // 25: dengbei.node.v1.Accounts.SignIn:output_type -> dengbei.node.v1.NewSession
+	6,  // 26: dengbei.node.v1.Accounts.Me:output_type -> dengbei.node.v1.MeReply
+	8,  // 27: dengbei.node.v1.Accounts.Sessions:output_type -> dengbei.node.v1.SessionsReply
+	10, // 28: dengbei.node.v1.Accounts.Revoke:output_type -> dengbei.node.v1.RevokeReply
+	4,  // 29: dengbei.node.v1.Accounts.AddToken:output_type -> dengbei.node.v1.NewSession
+	13, // 30: dengbei.node.v1.Accounts.List:output_type -> dengbei.node.v1.ListAccountsReply
+	15, // 31: dengbei.node.v1.Accounts.Add:output_type -> dengbei.node.v1.AddAccountReply
+	17, // 32: dengbei.node.v1.Accounts.Reset:output_type -> dengbei.node.v1.ResetReply
+	0,  // 33: dengbei.node.v1.Accounts.Limit:output_type -> dengbei.node.v1.Account
+	0,  // 34: dengbei.node.v1.Accounts.Suspend:output_type -> dengbei.node.v1.Account
+	0,  // 35: dengbei.node.v1.Accounts.Unlock:output_type -> dengbei.node.v1.Account
+	0,  // 36: dengbei.node.v1.Accounts.Close:output_type -> dengbei.node.v1.Account
+	20, // 37: dengbei.node.v1.Accounts.Visitor:output_type -> dengbei.node.v1.VisitorReply
+	23, // 38: dengbei.node.v1.Reviews.List:output_type -> dengbei.node.v1.ListReviewsReply
+	21, // 39: dengbei.node.v1.Reviews.Decide:output_type -> dengbei.node.v1.Review
+	25, // [25:40] is the sub-list for method output_type
+	10, // [10:25] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_account_proto_init() }
@@ -1856,7 +1954,7 @@ func file_node_nodepb_account_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_account_proto_rawDesc), len(file_node_nodepb_account_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

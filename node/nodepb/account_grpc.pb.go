@@ -605,8 +605,8 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Reviews (双人复核) are what one officer has prepared and another decides on. A call that needs one ends with the reason REVIEW, and is
-// made again once that is approved.
+// Reviews (双人复核) are what one officer has prepared and another decides on. A call that needs one ends with the reason REVIEW.
+// Approving carries it out, and the first repeat of the call returns the result. A call that returns a secret or a stream runs only when it is repeated.
 type ReviewsClient interface {
 	// List gives what the caller has prepared or may decide on, the newest first; for the auditor everything.
 	List(ctx context.Context, in *ListReviewsRequest, opts ...grpc.CallOption) (*ListReviewsReply, error)
@@ -645,8 +645,8 @@ func (c *reviewsClient) Decide(ctx context.Context, in *DecideReviewRequest, opt
 // All implementations must embed UnimplementedReviewsServer
 // for forward compatibility.
 //
-// Reviews (双人复核) are what one officer has prepared and another decides on. A call that needs one ends with the reason REVIEW, and is
-// made again once that is approved.
+// Reviews (双人复核) are what one officer has prepared and another decides on. A call that needs one ends with the reason REVIEW.
+// Approving carries it out, and the first repeat of the call returns the result. A call that returns a secret or a stream runs only when it is repeated.
 type ReviewsServer interface {
 	// List gives what the caller has prepared or may decide on, the newest first; for the auditor everything.
 	List(context.Context, *ListReviewsRequest) (*ListReviewsReply, error)

@@ -216,7 +216,10 @@ func (o *Oversight) keptCall(e logbook.Entry, r rule) (rpc.End, error) {
 	if err != nil {
 		return nil, err
 	}
-	return func(_ any, err error) error {
+	return func(reply any, err error) error {
+		if _, ok := reply.(*rpc.Stored); ok { // nothing was done a second time
+			e.Reason = "STORED_RESULT"
+		}
 		if compared {
 			e.After = o.cfg.Digest(r.kind, e.Object)
 		}

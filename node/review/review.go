@@ -1,7 +1,7 @@
 // Package review keeps what one officer has prepared until another has decided on it (双人复核).
 //
-// A review is about one act: who wants to call which method with which request. Once it is approved, the one who prepared it can do exactly
-// that, once. Which acts need a review, and who may decide, is said elsewhere. Reviews lie on the node, so they work without a quorum.
+// A review is about one act: who wants to call which method with which request. Once it is approved, exactly that is
+// done, at most once. Which acts need a review, and who may decide, is said elsewhere. Reviews lie on the node, so they work without a quorum.
 //
 // The package reads no clock: callers say what time it is. The files are described in docs/formats/accounts.md.
 package review
@@ -50,8 +50,12 @@ const (
 	Waiting  State = "waiting"
 	Approved State = "approved"
 	Refused  State = "refused"
-	Done     State = "done" // also while the act is under way, and if the node died under it
+	Done     State = "done"
 	Expired  State = "expired"
+
+	Running     State = "running"
+	Failed      State = "failed"
+	Interrupted State = "interrupted" // it is not known whether the act took effect
 )
 
 // Review is an act and the decision on it.
@@ -64,6 +68,12 @@ type Review struct {
 	DecidedBy string    `json:"decided_by,omitempty"`
 	Decided   time.Time `json:"decided,omitzero"`
 	Reason    string    `json:"reason,omitempty"` // of the decision
+
+	Call    string  `json:"call,omitempty"`    // the request message, "<type>:<base64>"; empty in those of earlier builds
+	Collect bool    `json:"collect,omitempty"` // it runs only when its preparer repeats it
+	Subject string  `json:"subject,omitempty"` // what it changes: a later act on the same subject makes its result outdated
+	Outcome Outcome `json:"outcome,omitzero"`
+	Unread  bool    `json:"unread,omitempty"` // the next repeat gets the outcome
 }
 
 // Open reports whether something is still to come of r.
@@ -139,11 +149,17 @@ func (s *Store) put(r Review) error {
 // Take uses up the approval of an act. If there is none, it returns the review that waits for it, which it prepares if need be, and [ErrWaits].
 // stands says whether somebody who has approved still may: if not, the review waits again.
 func (s *Store) Take(a Act, stands func(account string) bool, now time.Time) (Review, error) {
-	if len(a.Request) > maxTextBytes {
-		return Review{}, fmt.Errorf("a request of %d bytes is more than anybody reviews, make several of it: %w", len(a.Request), ErrState)
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	return s.take(Review{Act: a}, Done, stands, now)
+}
+
+// take puts the approved review of draft's act into the state taken.
+func (s *Store) take(draft Review, taken State, stands func(account string) bool, now time.Time) (Review, error) {
+	a := draft.Act
+	if len(a.Request) > maxTextBytes || len(draft.Call) > 4*maxTextBytes {
+		return Review{}, fmt.Errorf("a request of %d bytes is more than anybody reviews, make several of it: %w", max(len(a.Request), len(draft.Call)*3/4), ErrState)
+	}
 	open := 0
 	for _, r := range s.all {
 		switch {
@@ -153,7 +169,7 @@ func (s *Store) Take(a Act, stands func(account string) bool, now time.Time) (Re
 		case r.State == Waiting:
 			return r, ErrWaits
 		case stands(r.DecidedBy):
-			r.State = Done
+			r.State, r.Outcome = taken, Outcome{}
 			return r, s.put(r)
 		default:
 			r.State, r.DecidedBy, r.Decided, r.Reason = Waiting, "", time.Time{}, ""
@@ -165,8 +181,8 @@ func (s *Store) Take(a Act, stands func(account string) bool, now time.Time) (Re
 	}
 	var id [6]byte
 	rand.Read(id[:])
-	r := Review{ID: hex.EncodeToString(id[:]), Act: a, State: Waiting, Prepared: now, Until: now.Add(s.waits)}
-	return r, cmp.Or(s.put(r), ErrWaits)
+	draft.ID, draft.State, draft.Prepared, draft.Until = hex.EncodeToString(id[:]), Waiting, now, now.Add(s.waits)
+	return draft, cmp.Or(s.put(draft), ErrWaits)
 }
 
 // GiveBack lets an approval that [Store.Take] returned count again, for its act was not done.
@@ -179,8 +195,16 @@ func (s *Store) GiveBack(r Review) error {
 
 // Decide approves or refuses a review. Whoever prepared it may refuse it, and an approval can be taken back until it is used.
 func (s *Store) Decide(id, by string, approve bool, reason string, now time.Time) (Review, error) {
+	if approve {
+		return s.decide(id, by, Approved, reason, now)
+	}
+	return s.decide(id, by, Refused, reason, now)
+}
+
+func (s *Store) decide(id, by string, next State, reason string, now time.Time) (Review, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	approve := next != Refused
 	r, ok := s.all[id]
 	switch r = r.at(now); {
 	case !ok:
@@ -191,12 +215,12 @@ func (s *Store) Decide(id, by string, approve bool, reason string, now time.Time
 		return r, fmt.Errorf("a reason of %d bytes, at most %d: %w", len(reason), maxTextBytes, ErrState)
 	case by == r.By && approve, by == r.About && by != r.By:
 		return r, fmt.Errorf("review %s: %w", id, ErrOwn)
-	case approve && r.State == Approved:
+	case next == Approved && r.State == Approved:
 		return r, nil
 	}
-	r.State, r.DecidedBy, r.Decided, r.Reason = Refused, by, now, reason
+	r.State, r.DecidedBy, r.Decided, r.Reason, r.Outcome = next, by, now, reason, Outcome{}
 	if approve {
-		r.State, r.Until = Approved, now.Add(approvedFor)
+		r.Until = now.Add(approvedFor)
 	}
 	return r, s.put(r)
 }

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"sync"
@@ -18,6 +19,7 @@ type Call struct {
 	Caller  identity.Peer
 	Address string // of the caller, host:port
 	Request any    // the first message, or the name of what it is about; nil if none came before the call was refused or ended
+	New     bool   // the caller says that it is no repeat of an earlier call, see [AsNew]
 }
 
 // End is told how a call ended, with its reply if it has a single one, and returns the error that the caller gets.
@@ -34,7 +36,7 @@ type Arrival struct {
 
 // begin has a call overseen and reviewed. refused is why it is not to be handled.
 func (g guard) begin(ctx context.Context, method string, req any, refused error) (End, error) {
-	c := Call{Method: method, Caller: CallerOf(ctx), Address: AddressOf(ctx), Request: req}
+	c := Call{Method: method, Caller: CallerOf(ctx), Address: AddressOf(ctx), Request: req, New: isNew(ctx)}
 	end, err := End(func(_ any, err error) error { return err }), refused
 	if g.cfg.Oversee != nil {
 		end, err = g.cfg.Oversee(c, refused)
@@ -46,6 +48,9 @@ func (g guard) begin(ctx context.Context, method string, req any, refused error)
 		return nil, end(nil, ErrDenied)
 	}
 	ended, err := g.cfg.Review(c)
+	if stored, ok := err.(*Stored); ok {
+		return nil, cmp.Or(end(stored, nil), err)
+	}
 	if err != nil {
 		return nil, end(nil, err)
 	}

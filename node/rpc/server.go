@@ -29,7 +29,8 @@ type ServerConfig struct {
 	// Admit finds out who an officer is, or a caller that shows a secret and no credential, and whether he is signed in. It is asked when a call
 	// begins, and again while it lasts. Without it all of these are refused.
 	Admit func(context.Context, Arrival) (identity.Peer, error)
-	// Review is asked about calls that need a second person. Unless it refuses, it is told how the call ended. Without it they are refused.
+	// Review is asked about calls that need a second person. Unless it refuses, or answers with a [Stored] reply, it is told how the call
+	// ended. Without it they are refused.
 	Review func(Call) (ended func(error), err error)
 	// Oversee, if set, is told of every call before it is handled, with refused set if it will not be, and returns that or why else not. What
 	// it returns is told of the answer before the caller gets it, and may put an error in its place.
@@ -141,6 +142,9 @@ func (g guard) unary(ctx context.Context, req any, info *grpc.UnaryServerInfo, n
 func (g guard) call(ctx context.Context, method string, req any, next grpc.UnaryHandler) (any, error) {
 	ctx, err := g.enter(ctx, method)
 	end, err := g.begin(ctx, method, req, err)
+	if stored, ok := err.(*Stored); ok {
+		return stored.Reply, nil
+	}
 	if err != nil {
 		return nil, err
 	}

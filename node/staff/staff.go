@@ -44,7 +44,7 @@ func SignIn(ctx context.Context, cfg config.Config, password string) error {
 	return nil
 }
 
-var waiting = regexp.MustCompile("have the role (.+) run `dengbei review approve ([0-9a-f]+)`")
+var waiting = regexp.MustCompile("have the role (.+) run `dengbei review approve ([0-9a-f]+)")
 
 // ByTwo calls do. If its error says that a second officer has to approve, he does, and do is called again.
 func ByTwo(ctx context.Context, cfg config.Config, do func() error) error {

@@ -44,14 +44,8 @@ func (s *Service) DueAgreements(now, horizon time.Time) ([]*nodepb.DueItem, erro
 // PutAgreement proposes or approves an agreement between two centres, or ends it, for the one whose node this is.
 func (s NetworkServer) PutAgreement(ctx context.Context, req *nodepb.PutAgreementRequest) (*nodepb.PutAgreementReply, error) {
 	a := req.GetAgreement()
-	if a == nil {
-		return nil, fmt.Errorf("no agreement in the request: %w", rpc.ErrInvalid)
-	}
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+	if err := s.checkParty(ctx, a); err != nil {
 		return nil, err
-	}
-	if centre := s.cfg.Centre; a.GetOwner() != centre && a.GetHolder() != centre {
-		return nil, fmt.Errorf("an agreement between %s and %s is registered at one of them, this is %s: %w", a.GetOwner(), a.GetHolder(), centre, rpc.ErrElsewhere)
 	}
 	if err := s.ledger.AwaitFounded(ctx); err != nil {
 		return nil, err
@@ -84,4 +78,18 @@ func (s NetworkServer) Agreements(ctx context.Context, req *nodepb.AgreementsReq
 		reply.Agreements = append(reply.Agreements, found...)
 	}
 	return reply, nil
+}
+
+// checkParty refuses an agreement to which this centre is no party.
+func (s *Service) checkParty(ctx context.Context, a *registrypb.Agreement) error {
+	if a == nil {
+		return fmt.Errorf("no agreement in the request: %w", rpc.ErrInvalid)
+	}
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return err
+	}
+	if centre := s.cfg.Centre; a.GetOwner() != centre && a.GetHolder() != centre {
+		return fmt.Errorf("an agreement between %s and %s is registered at one of them, this is %s: %w", a.GetOwner(), a.GetHolder(), centre, rpc.ErrElsewhere)
+	}
+	return nil
 }

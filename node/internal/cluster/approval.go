@@ -26,8 +26,8 @@ func (s NetworkServer) AutoApprove(ctx context.Context, req *nodepb.AutoApproveR
 
 // SignApproval signs an auto-approval policy and puts it in force.
 func (s *Service) SignApproval(a approval.Policy) error {
-	if a.Name == "" || slices.ContainsFunc(a.Results, func(r string) bool { return r != "PASS" && r != "MANUAL" && r != "WARN" }) {
-		return fmt.Errorf("an auto-approval policy has a name, and accepts no other results than PASS, MANUAL and WARN: %w", rpc.ErrInvalid)
+	if err := checkPolicy(a); err != nil {
+		return err
 	}
 	s.rotateMu.Lock() // which signs the policy before anew
 	defer s.rotateMu.Unlock()
@@ -51,4 +51,11 @@ func (s *Service) DuePolicy(_, horizon time.Time) ([]*nodepb.DueItem, error) {
 	}
 	return []*nodepb.DueItem{{Kind: "policy", Subject: policy.Name, UntilMillis: policy.ValidUntil.UnixMilli(),
 		Text: "after it every submission waits for an officer: sign the next one with `dengbei policy auto-approve`"}}, nil
+}
+
+func checkPolicy(a approval.Policy) error {
+	if a.Name == "" || slices.ContainsFunc(a.Results, func(r string) bool { return r != "PASS" && r != "MANUAL" && r != "WARN" }) {
+		return fmt.Errorf("an auto-approval policy has a name, and accepts no other results than PASS, MANUAL and WARN: %w", rpc.ErrInvalid)
+	}
+	return nil
 }

@@ -113,13 +113,21 @@ func (s NetworkServer) ChangeVote(ctx context.Context, req *nodepb.ChangeVoteReq
 		return nil, err
 	}
 	defer done()
-	c := &registrypb.ChangeVote{Code: m.GetCode(), Serial: m.GetSerial(), Voter: req.GetVoter()}
+	c, err := s.voteCommand(ctx, m, req.GetVoter())
+	if err != nil {
+		return nil, err
+	}
+	return s.proposeOrder(ctx, registry.MemberID(m), c)
+}
+
+func (s *Service) voteCommand(ctx context.Context, m *registrypb.Member, voter bool) (_ *registrypb.Command, err error) {
+	c := &registrypb.ChangeVote{Code: m.GetCode(), Serial: m.GetSerial(), Voter: voter}
 	if c.GetVoter() {
 		if c.SealedLogKey, err = s.sealLogKey(m.GetSealingRecipient()); err != nil {
 			return nil, err
 		}
 	}
-	if m.GetVoter() != req.GetVoter() {
+	if m.GetVoter() != voter {
 		if err := s.VotersHold(ctx, m); err != nil {
 			return nil, err
 		}
@@ -127,7 +135,7 @@ func (s NetworkServer) ChangeVote(ctx context.Context, req *nodepb.ChangeVoteReq
 			return nil, err
 		}
 	}
-	return s.proposeOrder(ctx, registry.MemberID(m), &registrypb.Command{Kind: &registrypb.Command_ChangeVote{ChangeVote: c}})
+	return &registrypb.Command{Kind: &registrypb.Command_ChangeVote{ChangeVote: c}}, nil
 }
 
 // VotersHold refuses a change of m's vote after which the voters could not go on.

@@ -168,11 +168,8 @@ func (s NetworkServer) RotateLogKey(ctx context.Context, _ *nodepb.RotateLogKeyR
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
-	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+	if err := s.CheckLogKeyRotation(ctx); err != nil {
 		return nil, err
-	}
-	if m, err := s.ledger.State().MemberByServerID(s.serverID); err != nil || !m.GetVoter() {
-		return nil, fmt.Errorf("centre %s is no voter, and has no key of the log: %w", s.cfg.Centre, errors.Join(rpc.ErrElsewhere, err))
 	}
 	vkey, err := s.rotateLogKey(ctx)
 	return &nodepb.RotateLogKeyReply{Vkey: vkey}, err

@@ -439,6 +439,12 @@ func (l *Ledger) Await(ctx context.Context, level nodepb.ReadLevel) error {
 	return l.raft.WaitApplied(ctx, index)
 }
 
+// Check returns why the leader would not admit a command, judged by this node's state. It proposes nothing.
+func (l *Ledger) Check(c *registrypb.Command) error {
+	c.AtMillis = time.Now().UnixMilli()
+	return l.State().Admit(c)
+}
+
 // TooNew returns an error matching [registry.ErrLevel] for a command that some centre's build cannot read yet.
 func TooNew(state *registry.State, c *registrypb.Command) error {
 	c.AtMillis = time.Now().UnixMilli()

@@ -17,6 +17,14 @@ import (
 
 // Propose offers a unit an agreement. The one that it has binds until it has signed.
 func (s RegistrantsServer) Propose(ctx context.Context, req *nodepb.ProposeUnitAgreementRequest) (*nodepb.UnitEntry, error) {
+	d, err := s.draftProposal(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	return s.putUnit(ctx, d)
+}
+
+func (s *Service) draftProposal(ctx context.Context, req *nodepb.ProposeUnitAgreementRequest) (*draft, error) {
 	d, err := s.draft(ctx, req.GetId(), registry.UnitProposed, "")
 	if err != nil {
 		return nil, err
@@ -24,7 +32,7 @@ func (s RegistrantsServer) Propose(ctx context.Context, req *nodepb.ProposeUnitA
 	d.unit.Proposal = &registrypb.UnitAgreement{
 		Id: req.GetAgreement(), Version: d.unit.GetVersion(), UntilMillis: req.GetUntilMillis(), Use: req.GetUse(), Drills: req.GetDrills(),
 	}
-	return s.putUnit(ctx, d)
+	return d, nil
 }
 
 // Agree takes a unit's signature under what was proposed to it.

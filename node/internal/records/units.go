@@ -3,6 +3,7 @@ package records
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"crypto/x509"
 	"encoding/hex"
 	"errors"
@@ -215,8 +216,18 @@ func (s *Service) draft(ctx context.Context, id, change, reason string) (*draft,
 
 // putUnit registers a draft, sealed to this centre and those above it.
 func (s *Service) putUnit(ctx context.Context, d *draft) (*nodepb.UnitEntry, error) {
-	caller := rpc.CallerOf(ctx).Subject
-	d.hidden.Fields[sealedBy] = call.AccountOf(caller)
+	c, err := s.unitCommand(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	if _, err = s.ledger.ProposeOne(ctx, c); err != nil {
+		return nil, err
+	}
+	return s.showUnit(rpc.CallerOf(ctx).Subject, d.unit.GetId())
+}
+
+func (s *Service) unitCommand(ctx context.Context, d *draft) (*registrypb.Command, error) {
+	d.hidden.Fields[sealedBy] = call.AccountOf(rpc.CallerOf(ctx).Subject)
 	for name, text := range d.hidden.Fields {
 		if len(text) > maxUnitText {
 			return nil, fmt.Errorf("%s of %d bytes, at most %d: %w", name, len(text), maxUnitText, rpc.ErrInvalid)
@@ -226,15 +237,19 @@ func (s *Service) putUnit(ctx context.Context, d *draft) (*nodepb.UnitEntry, err
 	if d.unit.Sealed, err = s.keys.SealHidden(s.ledger.State(), d.hidden); err != nil {
 		return nil, err
 	}
-	_, err = s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutUnit{PutUnit: &registrypb.PutUnit{Unit: d.unit}}})
-	if err != nil {
-		return nil, err
-	}
-	return s.showUnit(caller, d.unit.GetId())
+	return &registrypb.Command{Kind: &registrypb.Command_PutUnit{PutUnit: &registrypb.PutUnit{Unit: d.unit}}}, nil
 }
 
 // Change makes the next version of the entry of a unit of this centre.
 func (s RegistrantsServer) Change(ctx context.Context, req *nodepb.ChangeUnitRequest) (*nodepb.UnitEntry, error) {
+	d, err := s.draftChange(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	return s.putUnit(ctx, d)
+}
+
+func (s *Service) draftChange(ctx context.Context, req *nodepb.ChangeUnitRequest) (*draft, error) {
 	d, err := s.draft(ctx, req.GetId(), req.GetChange(), req.GetReason())
 	if err != nil {
 		return nil, err
@@ -277,7 +292,7 @@ func (s RegistrantsServer) Change(ctx context.Context, req *nodepb.ChangeUnitReq
 	if req.Person != nil {
 		u.Name, d.hidden.Fields[keyring.SealedPerson] = "", strings.TrimSpace(req.GetPerson())
 	}
-	return s.putUnit(ctx, d)
+	return d, nil
 }
 
 // unitMeant returns the unit that an officer names, or that calls itself.
@@ -326,18 +341,28 @@ func (s RegistrantsServer) Decide(ctx context.Context, req *nodepb.ApplicationRe
 
 // enter has the unit in the register whose credential is asked for, and returns its entry.
 func (s *Service) enter(ctx context.Context, req *nodepb.AddRegistrantRequest) (*registrypb.Unit, error) {
+	u, change, err := s.entryFor(req)
+	if err != nil || change == nil {
+		return u, err
+	}
+	e, err := RegistrantsServer{Service: s}.Change(ctx, change)
+	return e.GetUnit(), err
+}
+
+// entryFor returns the entry of a registrant's unit, or the change that makes one.
+func (s *Service) entryFor(req *nodepb.AddRegistrantRequest) (*registrypb.Unit, *nodepb.ChangeUnitRequest, error) {
 	state := s.ledger.State()
 	u, err := state.Unit(req.GetId())
 	switch {
 	case err != nil && !errors.Is(err, registry.ErrNotFound):
-		return nil, err
+		return nil, nil, err
 	case u.GetUntilMillis() != 0:
-		return nil, fmt.Errorf("unit %s: %w", u.GetId(), registry.ErrUnitEnded)
+		return nil, nil, fmt.Errorf("unit %s: %w", u.GetId(), registry.ErrUnitEnded)
 	case u.GetVersion() > 0 && req.GetName() != "" && req.GetName() != u.GetName():
-		return nil, fmt.Errorf("unit %s is %q in the register, not %q: rename it with `dengbei registrant rename`, or leave the name out: %w",
+		return nil, nil, fmt.Errorf("unit %s is %q in the register, not %q: rename it with `dengbei registrant rename`, or leave the name out: %w",
 			u.GetId(), u.GetName(), req.GetName(), rpc.ErrInvalid)
 	case u.GetVersion() > 0:
-		return u, nil
+		return u, nil, nil
 	}
 	change := &nodepb.ChangeUnitRequest{Id: req.GetId(), Change: registry.UnitEntered, Fonds: &req.Fonds, CreditCode: &req.CreditCode, Contact: &req.Contact, OnMillis: req.GetOnMillis()}
 	if req.GetScope() != "" {
@@ -348,8 +373,7 @@ func (s *Service) enter(ctx context.Context, req *nodepb.AddRegistrantRequest) (
 	} else {
 		change.Name = &req.Name
 	}
-	e, err := RegistrantsServer{Service: s}.Change(ctx, change)
-	return e.GetUnit(), err
+	return nil, change, nil
 }
 
 // predecessors lists the units that a unit succeeds, as the register has it.
@@ -366,22 +390,9 @@ func (s *Service) predecessors(id string) ([]string, error) {
 
 // AddRegistrant registers a unit of this centre's jurisdiction and has its credential issued.
 func (s RegistrationServer) AddRegistrant(ctx context.Context, req *nodepb.AddRegistrantRequest) (*nodepb.AddRegistrantReply, error) {
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
-		return nil, err
-	}
-	code, short, ok := strings.Cut(req.GetId(), "/")
-	if !ok || code != s.cfg.Centre {
-		return nil, fmt.Errorf("registrant %q: want %s/<short name>, the registrants of another centre are added there: %w", req.GetId(), s.cfg.Centre, rpc.ErrInvalid)
-	}
-	if err := s.ledger.AwaitFounded(ctx); err != nil {
-		return nil, err
-	}
-	key, err := identity.RequestKeySHA256(req.GetCsr())
+	short, key, err := s.credentialOf(ctx, req)
 	if err != nil {
-		return nil, fmt.Errorf("registrant %s: %w: %w", req.GetId(), rpc.ErrInvalid, err)
-	}
-	if slices.ContainsFunc(s.accounts.List(), func(a account.Account) bool { return a.Name == short || a.Key == hex.EncodeToString(key[:]) }) {
-		return nil, fmt.Errorf("registrant %s has the name or the key of an officer, and who decides hands nothing in: %w", req.GetId(), account.ErrConflict)
+		return nil, err
 	}
 	unit, err := s.enter(ctx, req)
 	if err != nil {
@@ -410,4 +421,26 @@ func (s RegistrationServer) AddRegistrant(ctx context.Context, req *nodepb.AddRe
 		return nil, err
 	}
 	return &nodepb.AddRegistrantReply{Certificate: issued.GetCertificate(), CaCertificate: issued.GetCaCertificate()}, nil
+}
+
+// credentialOf returns the account name and the key's digest of a registrant's new credential, unless it may not have them.
+func (s *Service) credentialOf(ctx context.Context, req *nodepb.AddRegistrantRequest) (short string, key [sha256.Size]byte, err error) {
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return "", key, err
+	}
+	code, short, ok := strings.Cut(req.GetId(), "/")
+	if !ok || code != s.cfg.Centre {
+		return "", key, fmt.Errorf("registrant %q: want %s/<short name>, the registrants of another centre are added there: %w", req.GetId(), s.cfg.Centre, rpc.ErrInvalid)
+	}
+	if err := s.ledger.AwaitFounded(ctx); err != nil {
+		return "", key, err
+	}
+	key, err = identity.RequestKeySHA256(req.GetCsr())
+	if err != nil {
+		return "", key, fmt.Errorf("registrant %s: %w: %w", req.GetId(), rpc.ErrInvalid, err)
+	}
+	if slices.ContainsFunc(s.accounts.List(), func(a account.Account) bool { return a.Name == short || a.Key == hex.EncodeToString(key[:]) }) {
+		return "", key, fmt.Errorf("registrant %s has the name or the key of an officer, and who decides hands nothing in: %w", req.GetId(), account.ErrConflict)
+	}
+	return short, key, nil
 }

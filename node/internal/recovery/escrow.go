@@ -54,20 +54,19 @@ func (s CAEscrowServer) Split(ctx context.Context, req *nodepb.SplitCARequest) (
 // draw makes a secret and its shares, and keeps the secret until the caller has stored them.
 func (s *Service) draw(threshold uint32, officers []string, register registerFunc) (*nodepb.SplitReply, error) {
 	x := &split{id: rand.Text(), threshold: threshold, shares: uint32(len(officers)), register: register}
-	if x.threshold < 2 || x.shares < x.threshold || x.shares > identity.MaxShares {
-		return nil, fmt.Errorf("%d of %d shares: want at least 2, of at most %d: %w", x.threshold, x.shares, identity.MaxShares, rpc.ErrInvalid)
+	if err := checkShares(threshold, officers); err != nil {
+		return nil, err
 	}
 	secret, shares, err := identity.Split(s.network.GetNetwork(), s.cfg.Centre, int(x.shares), int(x.threshold))
 	if err != nil {
 		return nil, err
 	}
-	reply, seen := &nodepb.SplitReply{Split: x.id}, map[string]bool{}
+	reply := &nodepb.SplitReply{Split: x.id}
 	for i, text := range officers {
 		officer, err := identity.ParseRecipient(text)
-		if err != nil || seen[officer.String()] {
-			return nil, fmt.Errorf("officer %d: want an age recipient that gets no other share: %w", i+1, rpc.ErrInvalid)
+		if err != nil {
+			return nil, err
 		}
-		seen[officer.String()] = true
 		sealed, err := identity.SealShare(shares[i], officer)
 		if err != nil {
 			return nil, err

@@ -18,11 +18,12 @@ func reviewCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "review",
 		Short: "what one officer has prepared and another decides on (双人复核)",
-		Long: `A command that needs two people does nothing at first but name a review. Another officer reads that and approves it; then whoever prepared
-it gives the same command again, within a day, and it is done, once. "account rights" says what needs whom.`,
+		Long: `A command that needs two people does nothing at first but name a review. Another officer reads what it will do, and approving
+does it. Whoever prepared it may give the same command again, within a day, to see the result; giving it once more starts a new review. A command
+that returns a secret or records is carried out only when it is given again. "account rights" says what needs whom.`,
 	}
 	cmd.AddCommand(reviewListCommand(a),
-		reviewDecideCommand(a, "approve", "approve what somebody else has prepared", true),
+		reviewDecideCommand(a, "approve", "approve and carry out what somebody else has prepared", true),
 		reviewDecideCommand(a, "refuse", "refuse a review, or take it or its approval back", false))
 	return cmd
 }
@@ -39,6 +40,12 @@ type reviewView struct {
 	DecidedBy  string   `json:"decided_by,omitempty"`
 	Decided    string   `json:"decided,omitempty"`
 	Reason     string   `json:"reason,omitempty"`
+
+	Sentence      string `json:"sentence,omitempty"`
+	SentenceZh    string `json:"sentence_zh,omitempty"`
+	Collect       bool   `json:"collect,omitempty"`
+	FailureReason string `json:"failure_reason,omitempty"`
+	Failure       string `json:"failure,omitempty"`
 }
 
 func showReviews(a *cli.App, all ...*nodepb.Review) error {
@@ -47,6 +54,7 @@ func showReviews(a *cli.App, all ...*nodepb.Review) error {
 		views = append(views, reviewView{
 			r.GetId(), r.GetMethod(), r.GetRequest(), r.GetState(), r.GetPreparedBy(), term.Instant(r.GetPreparedAtMillis()),
 			term.Instant(r.GetUntilMillis()), r.GetRoles(), r.GetDecidedBy(), term.Instant(r.GetDecidedAtMillis()), r.GetReason(),
+			r.GetSentenceEn(), r.GetSentenceZh(), r.GetCollect(), r.GetFailureReason(), r.GetFailure(),
 		})
 	}
 	return a.Print(map[string]any{"reviews": views}, func(w io.Writer) {
@@ -55,13 +63,21 @@ func showReviews(a *cli.App, all ...*nodepb.Review) error {
 		}
 		for _, v := range views {
 			fmt.Fprintf(w, "%s  %s  %s, prepared by %s at %s\n", v.ID, v.State, v.Method, v.PreparedBy, v.Prepared)
-			for line := range strings.Lines(v.Request) {
+			for line := range strings.Lines(strings.TrimSpace(v.SentenceZh + "\n" + v.Sentence + "\n" + v.Request)) {
 				fmt.Fprintf(w, "    %s\n", term.Safe(strings.TrimSpace(line)))
 			}
 			if v.DecidedBy != "" {
 				fmt.Fprintf(w, "  decided by %s at %s %s\n", v.DecidedBy, v.Decided, term.Safe(v.Reason))
 			} else {
 				fmt.Fprintf(w, "  for the role %s, until %s\n", strings.Join(v.Roles, " or "), v.Until)
+			}
+			switch {
+			case v.Failure != "" && v.State == "approved":
+				fmt.Fprintf(w, "  NOT carried out yet: %s (%s); approve it again, or have %s repeat the command\n", term.Safe(v.Failure), v.FailureReason, v.PreparedBy)
+			case v.Failure != "":
+				fmt.Fprintf(w, "  %s: %s (%s)\n", strings.ToUpper(v.State), term.Safe(v.Failure), v.FailureReason)
+			case v.State == "approved":
+				fmt.Fprintf(w, "  it is carried out when %s repeats the command, or collects it in the console\n", v.PreparedBy)
 			}
 		}
 	})

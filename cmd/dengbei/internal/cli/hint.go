@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"cmp"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+
+	"dengbei/node/review"
+)
+
+// hinted is an error whose text has a more complete command than the node knew.
+type hinted struct {
+	error
+	text string
+}
+
+func (h hinted) Error() string { return h.text }
+func (h hinted) Unwrap() error { return h.error }
+
+// CompleteHint adds the flags that name the node and the second officer to the command in an error that asks for an approval, so that
+// it works when pasted. Other errors are returned as they are.
+func (a *App) CompleteHint(err error) error {
+	p, ok := review.PendingOf(err)
+	if !ok {
+		return err
+	}
+	target, bad := a.Target.Resolve(a.Env, AsSecurity)
+	if bad != nil {
+		return err
+	}
+	accounts := p.Accounts
+	if len(accounts) == 0 { // an earlier build names none; the first accounts are called as their roles
+		accounts = p.Roles
+	}
+	words := []string{p.Command()}
+	at := slices.IndexFunc(accounts, func(name string) bool { return Exists(filepath.Join(target.CredentialDir, name+".crt")) })
+	if at >= 0 {
+		words = append(words, "--as", accounts[at])
+	}
+	file := cmp.Or(a.Target.Config, a.Env("DENGBEI_CONFIG"))
+	switch {
+	case at < 0: // the second officer's credential is elsewhere, and DENGBEI_CREDENTIAL names it there
+		words = append(words, "--node", shellWord(target.Address))
+	case a.Target.Node == "" && a.Target.Credential == "" && file != "":
+		words = append(words, "--config", shellPath(file))
+	default:
+		words = append(words, "--node", shellWord(target.Address), "--credential", shellPath(target.CredentialDir))
+	}
+	return hinted{err, strings.Replace(err.Error(), p.Command(), strings.Join(words, " "), 1)}
+}
+
+func shellPath(path string) string {
+	if abs, err := filepath.Abs(path); err == nil {
+		path = abs
+	}
+	return shellWord(path)
+}
+
+var plainWord = regexp.MustCompile(`^[\pL\pN_./:-]+$`)
+
+// shellWord quotes text for the shell, if it needs that.
+func shellWord(text string) string {
+	switch {
+	case plainWord.MatchString(text):
+		return text
+	case runtime.GOOS == "windows":
+		return `"` + text + `"`
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}

@@ -1,0 +1,95 @@
+// Package dualcontrol carries out what needs two officers (双人复核). It checks a request before anybody is asked, describes it in plain
+// language, and runs it in its preparer's name when it is approved. A request that returns a secret or a stream runs when its preparer
+// repeats it, so that no secret is stored.
+//
+// A review is on disk as running before its action begins. If the node dies then, the action is reported as interrupted and never repeated.
+package dualcontrol
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"dengbei/node/access"
+	"dengbei/node/account"
+	"dengbei/node/alarm"
+	"dengbei/node/identity"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/incident"
+	"dengbei/node/logbook"
+	"dengbei/node/nodepb"
+	"dengbei/node/oversight"
+	"dengbei/node/review"
+	"dengbei/node/rpc"
+)
+
+// Config is what the service depends on.
+type Config struct {
+	Centre, ServerID string
+	Log              *slog.Logger
+	Incidents        *incident.Reporter
+	Stopping         <-chan struct{} // closed when the node stops
+	Store            *review.Store
+	Accounts         *account.Store
+
+	Checks   map[string]Check // by method, as "Network/Invite"
+	Handlers func() Handlers
+
+	Subject  func(account string, role identity.Role) identity.Subject
+	Name     func(id string) string // of a centre, a unit or "<account>@<code>"; empty if it has none
+	Restrict func(method string, roles []identity.Role) error
+	Oversee  func(rpc.Call, error) (rpc.End, error)
+	Audit    func(logbook.Entry) error
+	Digest   func(kind, id string) string
+}
+
+// Service is the reviews of a running node. It is safe for concurrent use.
+type Service struct{ cfg Config }
+
+// New returns the service, after reporting the actions that the last run of the node left unfinished.
+func New(cfg Config) *Service {
+	s := &Service{cfg}
+	for _, r := range cfg.Store.List(time.Now()) {
+		if r.State != review.Running {
+			continue
+		}
+		stopped := fmt.Errorf("the node stopped: %w", rpc.ErrOutcomeUnknown)
+		s.finish(r, nil, stopped, r.Direct())
+	}
+	return s
+}
+
+// reportInterrupted tells the officers of an action that may or may not have taken effect.
+func (s *Service) reportInterrupted(r review.Review) {
+	s.cfg.Incidents.Raise(alarm.Failure, "an approved action was interrupted", errors.New(r.Outcome.Failure))
+	e := logbook.Entry{Action: oversight.ActionReview, Outcome: logbook.Failed, Reason: "INTERRUPTED", Object: r.ID, After: s.cfg.Digest(oversight.Review, r.ID)}
+	if err := s.cfg.Audit(e); err != nil {
+		s.cfg.Log.Warn("an interrupted action is not in the audit log", "review", r.ID, "err", err)
+	}
+}
+
+// deciders returns the roles that decide on an act.
+func deciders(a review.Act) []identity.Role {
+	if r := access.Of(access.Full(a.Method)).Review; r != nil {
+		return r.By
+	}
+	return nil // of another build
+}
+
+// mayApprove reports whether an account may approve an act now.
+func mayApprove(a account.Account, act review.Act) bool {
+	return a.Active() && a.Name != act.By && a.Name != act.About && a.Limits.None() && slices.Contains(deciders(act), a.Role)
+}
+
+// Due lists the reviews that wait for a decision, or for being carried out.
+func (s *Service) Due(now, _ time.Time) (items []*nodepb.DueItem, _ error) {
+	for _, r := range s.cfg.Store.List(now) {
+		if r.Open() {
+			items = append(items, &nodepb.DueItem{Kind: "review", Subject: r.ID, SinceMillis: call.MillisOf(r.Prepared),
+				Text: fmt.Sprintf("%s of %s is %s: see `dengbei review list`", r.Method, r.By, r.State)})
+		}
+	}
+	return items, nil
+}

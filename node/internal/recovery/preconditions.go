@@ -1,0 +1,49 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+
+	"dengbei/node/identity"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+)
+
+// The methods in this file refuse a request before a second officer is asked to approve it. They change nothing.
+
+// CheckSplit checks a request for [EscrowServer.Split].
+func (s *Service) CheckSplit(_ context.Context, req *nodepb.SplitRequest) error {
+	return checkShares(req.GetThreshold(), req.GetOfficers())
+}
+
+// CheckCASplit checks a request for [CAEscrowServer.Split].
+func (s *Service) CheckCASplit(ctx context.Context, req *nodepb.SplitCARequest) error {
+	if err := s.cluster.CheckCA(ctx); err != nil {
+		return err
+	}
+	return checkShares(req.GetThreshold(), req.GetOfficers())
+}
+
+// CheckRecovery checks a request for [EscrowServer.Recover]. The shares may still be presented after the approval.
+func (s *Service) CheckRecovery(context.Context, *nodepb.RecoverRequest) error {
+	if !s.recoverMu.TryLock() {
+		return fmt.Errorf("a recovery is running: %w", rpc.ErrState)
+	}
+	s.recoverMu.Unlock()
+	return nil
+}
+
+func checkShares(threshold uint32, officers []string) error {
+	if threshold < 2 || uint32(len(officers)) < threshold || len(officers) > identity.MaxShares {
+		return fmt.Errorf("%d of %d shares: want at least 2, of at most %d: %w", threshold, len(officers), identity.MaxShares, rpc.ErrInvalid)
+	}
+	seen := map[string]bool{}
+	for i, text := range officers {
+		officer, err := identity.ParseRecipient(text)
+		if err != nil || seen[officer.String()] {
+			return fmt.Errorf("officer %d: want an age recipient that gets no other share: %w", i+1, rpc.ErrInvalid)
+		}
+		seen[officer.String()] = true
+	}
+	return nil
+}
