@@ -28,6 +28,7 @@ import (
 
 	"compress/gzip"
 
+	"filippo.io/age"
 	"github.com/pquerna/otp/totp"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -189,10 +190,10 @@ func (d *doors) collusion(t *testing.T) {
 	operator.json(t, "POST Accounts/Add", `{"account":"security","role":"custodian","replace":true}`).want(t, http.StatusForbidden, "DUTY_CONFLICT")
 	security.json(t, "POST Accounts/Suspend", `{"account":"auditor"}`).want(t, http.StatusForbidden, "DUTY_CONFLICT")
 	add(`{"account":"puppet","role":"custodian"}`)
-	first, _, err1 := identity.NewOfficerKey()
-	second, _, err2 := identity.NewOfficerKey()
+	first, err1 := age.GenerateX25519Identity()
+	second, err2 := age.GenerateX25519Identity()
 	must(t, err1, err2)
-	split := prepare(operator, "POST Backups/Split", fmt.Sprintf(`{"threshold":2,"officers":[%q,%q]}`, first, second))
+	split := prepare(operator, "POST Backups/Split", fmt.Sprintf(`{"threshold":2,"officers":[%q,%q]}`, first.Recipient(), second.Recipient()))
 	invite := prepare(operator, "POST Network/Invite", `{"code":"330400"}`)
 	for _, p := range []*person{operator, security, d.people[identity.Auditor]} {
 		p.json(t, "POST Accounts/Reset", `{"account":"puppet"}`).want(t, http.StatusForbidden)
