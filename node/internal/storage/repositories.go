@@ -269,7 +269,8 @@ func (k *Repositories) create(ctx context.Context, id, class string, epoch uint3
 		return nil, fmt.Errorf("repository %s: %w", id, err)
 	}
 	healing := k.healing(id, files)
-	options := repository.Options{CacheDir: datadir.TablesDir(k.cfg)}
+	// The password is 256 random bits, so a higher cost would only slow down every opening.
+	options := repository.Options{CacheDir: datadir.TablesDir(k.cfg), Scrypt: repository.Scrypt{N: 1 << 10, R: 8, P: 1}}
 	repo, err := repository.Init(ctx, healing, password, options)
 	if errors.Is(err, repository.ErrExists) {
 		repo, err = repository.Open(ctx, healing, password, options)
