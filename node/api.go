@@ -43,6 +43,9 @@ type (
 // the node was started. A directory that belongs to a network gives [ErrEnrolled].
 func Found(cfg config.Config, o FoundOptions) (*Founded, error) { return cluster.Found(cfg, o) }
 
+// CheckConfig returns what [Found] would refuse in a configuration that [config.Load] has accepted. It writes nothing.
+func CheckConfig(cfg config.Config) error { return cluster.CheckConfig(cfg) }
+
 // Enrol joins the network that issued token, into an empty data directory. It may be repeated with the same token after
 // an interruption, from the same directory.
 func Enrol(ctx context.Context, cfg config.Config, token string) (*Enrolled, error) {

@@ -5,7 +5,6 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
-	"dengbei/registry"
 )
 
 // maxNames is how many names one call gets.
@@ -38,6 +37,5 @@ func (n *Node) nameOf(id string) string {
 		u, _ := n.ledger.State().Unit(id)
 		return u.GetName()
 	}
-	d, _ := registry.DivisionOf(id)
-	return d.Name
+	return n.ledger.State().Divisions().Name(id)
 }

@@ -57,6 +57,8 @@ func (n *Node) preconditions() map[string]dualcontrol.Check {
 		"Network/AutoApprove":      dualcontrol.CheckOf(n.cluster.CheckAutoApproval),
 		"Network/Invite":           dualcontrol.CheckOf(n.cluster.CheckInvitation),
 		"Network/ChangeVote":       dualcontrol.CheckOf(n.cluster.CheckVote),
+		"Divisions/Import":         dualcontrol.CheckOf(n.cluster.CheckImport),
+		"Divisions/Consent":        dualcontrol.CheckOf(n.cluster.CheckConsent),
 		"Network/AddRegistrant":    dualcontrol.CheckOf(n.records.CheckRegistrant),
 		"Registrants/Change":       dualcontrol.CheckOf(n.records.CheckChange),
 		"Registrants/Propose":      dualcontrol.CheckOf(n.records.CheckProposal),

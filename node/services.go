@@ -89,6 +89,7 @@ func (n *Node) rpcServer() (*grpc.Server, error) {
 func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterEnrolmentServer(s, cluster.EnrolmentServer{Service: n.cluster})
 	nodepb.RegisterNetworkServer(s, n.networkService())
+	nodepb.RegisterDivisionsServer(s, cluster.DivisionsServer{Service: n.cluster})
 	nodepb.RegisterSubmissionsServer(s, ingest.SubmissionsServer{Service: n.ingest})
 	nodepb.RegisterViewerServer(s, n.viewer)
 	nodepb.RegisterRecordsServer(s, n.recordsService())

@@ -64,7 +64,7 @@ func (s networkService) Status(ctx context.Context, _ *nodepb.StatusRequest) (*n
 	state := n.ledger.State()
 	reply := &nodepb.StatusReply{Network: n.network.GetNetwork(), ServerId: n.serverID, Code: n.cfg.Centre, Leader: n.raft.Leader(), Quorum: n.cluster.HasQuorum()}
 	code := rpc.CallerOf(ctx).Subject.Code
-	whole := code == n.cfg.Centre || registry.Supervises(code, n.cfg.Centre)
+	whole := code == n.cfg.Centre || state.Divisions().Supervises(code, n.cfg.Centre)
 	err := replicaStatus(state, reply, whole)
 	if err != nil {
 		return nil, err

@@ -54,19 +54,19 @@ func (s *State) Admit(c *registrypb.Command) error {
 	case *registrypb.Command_FoundNetwork:
 		return admitFounding(k.FoundNetwork)
 	case *registrypb.Command_InviteMember:
-		return first(admitInvitation(k.InviteMember, now), s.admitRevocation(k.InviteMember.GetReplaces()))
+		return first(s.admitInvitation(k.InviteMember, now), s.admitRevocation(k.InviteMember.GetReplaces()))
 	case *registrypb.Command_EnrolMember:
 		return s.admitEnrolment(k.EnrolMember, now)
 	case *registrypb.Command_PutRegistrant:
-		return first(admitRegistrant(k.PutRegistrant.GetRegistrant()), s.admitSuccession(k.PutRegistrant.GetRegistrant()))
+		return first(s.admitRegistrant(k.PutRegistrant.GetRegistrant()), s.admitSuccession(k.PutRegistrant.GetRegistrant()))
 	case *registrypb.Command_PutAgreement:
 		a := k.PutAgreement.GetAgreement()
-		if err := first(admitID("agreement", a.GetId()), admitCode(a.GetOwner()), s.admitHolder(a)); err != nil || a.GetClass() == "" {
+		if err := first(admitID("agreement", a.GetId()), s.admitCode(a.GetOwner()), s.admitHolder(a)); err != nil || a.GetClass() == "" {
 			return err
 		}
 		return admitClass(a.GetClass())
 	case *registrypb.Command_PutRepository:
-		return admitRepository(k.PutRepository.GetRepository())
+		return s.admitRepository(k.PutRepository.GetRepository())
 	case *registrypb.Command_RegisterSubmission:
 		return s.admitSubmission(k.RegisterSubmission)
 	case *registrypb.Command_PutReceipt:
@@ -76,21 +76,21 @@ func (s *State) Admit(c *registrypb.Command) error {
 	case *registrypb.Command_SignStatement:
 		return s.admitStatement(k.SignStatement)
 	case *registrypb.Command_PutEscrow:
-		return admitCode(k.PutEscrow.GetCode())
+		return s.admitCode(k.PutEscrow.GetCode())
 	case *registrypb.Command_RelocateSubmission:
-		return first(admitCode(k.RelocateSubmission.GetAuthority()), admitID("repository", k.RelocateSubmission.GetManifest().GetRepository()))
+		return first(s.admitCode(k.RelocateSubmission.GetAuthority()), admitID("repository", k.RelocateSubmission.GetManifest().GetRepository()))
 	case *registrypb.Command_PrepareCancellation:
 		return s.admitPreparation(k.PrepareCancellation, now)
 	case *registrypb.Command_CancelRecord:
 		return s.admitCancellation(k.CancelRecord, now)
 	case *registrypb.Command_PutEvent:
-		return admitEvent(k.PutEvent)
+		return s.admitEvent(k.PutEvent)
 	case *registrypb.Command_MoveCa:
-		return admitCode(k.MoveCa.GetCode())
+		return s.admitCode(k.MoveCa.GetCode())
 	case *registrypb.Command_ReportLevel:
-		return admitCode(k.ReportLevel.GetCode())
+		return s.admitCode(k.ReportLevel.GetCode())
 	case *registrypb.Command_DrainMember:
-		return admitCode(k.DrainMember.GetCode())
+		return s.admitCode(k.DrainMember.GetCode())
 	case *registrypb.Command_ChangeVote:
 		return s.admitVote(k.ChangeVote)
 	case *registrypb.Command_PrepareRemoval:
@@ -98,9 +98,9 @@ func (s *State) Admit(c *registrypb.Command) error {
 	case *registrypb.Command_RemoveMember:
 		return s.admitRemoval(k.RemoveMember, now)
 	case *registrypb.Command_PutSm2Key:
-		return admitCode(k.PutSm2Key.GetAuthority())
+		return s.admitCode(k.PutSm2Key.GetAuthority())
 	case *registrypb.Command_PutTimestamp:
-		return first(admitCode(k.PutTimestamp.GetAuthority()), s.admitTimestamp(k.PutTimestamp))
+		return first(s.admitCode(k.PutTimestamp.GetAuthority()), s.admitTimestamp(k.PutTimestamp))
 	case *registrypb.Command_PutUnit:
 		return s.admitUnit(k.PutUnit.GetUnit(), now)
 	case *registrypb.Command_RotateKeys:
@@ -108,17 +108,17 @@ func (s *State) Admit(c *registrypb.Command) error {
 	case *registrypb.Command_RotateLogKey, *registrypb.Command_ConfirmLogKey, *registrypb.Command_NoteKeys:
 		return nil // Apply checks all of it
 	case *registrypb.Command_PutVerification:
-		return admitVerification(k.PutVerification)
+		return s.admitVerification(k.PutVerification)
 	case *registrypb.Command_PutDeclaration:
-		return admitDeclaration(k.PutDeclaration)
+		return s.admitDeclaration(k.PutDeclaration)
 	case *registrypb.Command_PrepareProtection:
 		return admitProtection(k.PrepareProtection, now)
 	case *registrypb.Command_DecideProtection:
 		return nil // Apply checks all of it
 	case *registrypb.Command_NoteSilence:
-		return admitCode(k.NoteSilence.GetCode())
+		return s.admitCode(k.NoteSilence.GetCode())
 	case *registrypb.Command_PutDoubt:
-		return first(admitCode(k.PutDoubt.GetHolder()), admitID("repository", k.PutDoubt.GetRepository()))
+		return first(s.admitCode(k.PutDoubt.GetHolder()), admitID("repository", k.PutDoubt.GetRepository()))
 	case *registrypb.Command_PutAppraisal:
 		return s.admitAppraisal(k.PutAppraisal)
 	case *registrypb.Command_DecideAppraisal:
@@ -128,31 +128,33 @@ func (s *State) Admit(c *registrypb.Command) error {
 	case *registrypb.Command_LiftHold:
 		return s.admitHold(k.LiftHold.GetCentre(), k.LiftHold.GetSeq(), k.LiftHold.GetSealed())
 	case *registrypb.Command_RewriteBackup:
-		return first(admitCode(k.RewriteBackup.GetAuthority()), admitID("repository", k.RewriteBackup.GetManifest().GetRepository()))
+		return first(s.admitCode(k.RewriteBackup.GetAuthority()), admitID("repository", k.RewriteBackup.GetManifest().GetRepository()))
 	case *registrypb.Command_ReleaseRecords:
 		return s.admitRelease(k.ReleaseRecords)
 	case *registrypb.Command_PutDeletion:
-		return admitCode(k.PutDeletion.GetHolder())
+		return s.admitCode(k.PutDeletion.GetHolder())
 	case *registrypb.Command_PutDrill:
-		return admitDrill(k.PutDrill)
+		return s.admitDrill(k.PutDrill)
 	case *registrypb.Command_RotateCa:
 		return admitCA(k.RotateCa)
 	case *registrypb.Command_RotateCredential, *registrypb.Command_RotateGossipKey, *registrypb.Command_PutArrival:
 		return nil // Apply checks all of it
 	case *registrypb.Command_PutStep:
-		return admitStep(k.PutStep)
+		return s.admitStep(k.PutStep)
 	case *registrypb.Command_PutPlan:
-		return admitPlan(k.PutPlan)
+		return s.admitPlan(k.PutPlan)
 	case *registrypb.Command_PutLogbookHead:
-		return admitCode(k.PutLogbookHead.GetCode())
+		return s.admitCode(k.PutLogbookHead.GetCode())
 	case *registrypb.Command_RequestUse:
-		return admitUse(k.RequestUse, now)
+		return s.admitUse(k.RequestUse, now)
 	case *registrypb.Command_DecideUse:
-		return admitUseDecision(k.DecideUse, now)
+		return s.admitUseDecision(k.DecideUse, now)
 	case *registrypb.Command_PutRestore:
-		return admitRestore(k.PutRestore)
+		return s.admitRestore(k.PutRestore)
 	case *registrypb.Command_PutItemRoots:
-		return admitItemRoots(k.PutItemRoots)
+		return s.admitItemRoots(k.PutItemRoots)
+	case *registrypb.Command_ChangeDivisions, *registrypb.Command_ConsentDivisions:
+		return nil // Apply checks all of it
 	case *registrypb.Command_RecoverNetwork:
 		return fmt.Errorf("recovery of a network is nothing to propose, `dengbei network recover` writes it into the log: %w", ErrMalformed)
 	default:
@@ -169,19 +171,7 @@ func first(errs ...error) error {
 	return nil
 }
 
-func admitCode(code string) error {
-	_, err := DivisionOf(code)
-	return err
-}
-
-// admitCurrent also refuses codes that were replaced: nothing new begins under them.
-func admitCurrent(code string) error {
-	d, err := DivisionOf(code)
-	if err == nil && !d.InUse() {
-		return fmt.Errorf("code %s was replaced by %s: %w", code, d.Successor, ErrUnknownCode)
-	}
-	return err
-}
+func (s *State) admitCode(code string) error { return s.admitted().admitCode(code) }
 
 func admitID(what, id string) error {
 	if !validID(id) {
@@ -229,10 +219,16 @@ func admitFounding(c *registrypb.FoundNetwork) error {
 	if len(c.GetCaCertificate()) == 0 {
 		return fmt.Errorf("network without the certificate of its authority: %w", ErrMalformed)
 	}
-	return first(admitName("the network", c.GetName()), admitMember(c.GetOrigin(), c.GetFounder()))
+	table := divisions()
+	if d, err := foundDivisions(c); err != nil {
+		return err
+	} else if d != nil {
+		table = d.table
+	}
+	return first(admitName("the network", c.GetName()), admitMember(table, c.GetOrigin(), c.GetFounder()))
 }
 
-func admitMember(origin string, m *registrypb.Member) error {
+func admitMember(table *DivisionTable, origin string, m *registrypb.Member) error {
 	for _, a := range []struct{ what, value string }{
 		{"peer", m.GetPeerAddress()}, {"gossip", m.GetGossipAddress()}, {"web", m.GetWebAddress()},
 	} {
@@ -262,16 +258,16 @@ func admitMember(origin string, m *registrypb.Member) error {
 			return err
 		}
 	}
-	return first(admitCurrent(m.GetCode()), admitLength("digest of the credential", m.GetCredentialSha256(), sha256.Size),
+	return first(table.admitCurrent(m.GetCode()), admitLength("digest of the credential", m.GetCredentialSha256(), sha256.Size),
 		admitLength("receipt key", m.GetReceiptKey(), ed25519.PublicKeySize),
 		admitText("verifier key", m.GetCosignerVkey(), 1<<10), admitText("recipient", m.GetSealingRecipient(), 1<<10))
 }
 
-func admitInvitation(c *registrypb.InviteMember, now int64) error {
+func (s *State) admitInvitation(c *registrypb.InviteMember, now int64) error {
 	if c.GetExpiresAtMillis() <= now {
 		return fmt.Errorf("invitation for %s: %w", c.GetCode(), ErrInvitationExpired)
 	}
-	return first(admitLength("hash of the token", c.GetTokenSha256(), sha256.Size), admitCurrent(c.GetCode()))
+	return first(admitLength("hash of the token", c.GetTokenSha256(), sha256.Size), s.admitted().admitCurrent(c.GetCode()))
 }
 
 // admitRevocation keeps the member that has the CA: without it nobody could be invited, not even itself.
@@ -301,7 +297,7 @@ func (s *State) admitEnrolment(c *registrypb.EnrolMember, now int64) error {
 	if err := s.admitAuthorityKey(c.GetMember()); err != nil {
 		return err
 	}
-	return admitMember(n.GetOrigin(), c.GetMember())
+	return admitMember(s.admitted(), n.GetOrigin(), c.GetMember())
 }
 
 // admitAuthorityKey refuses a key that its authority has replaced: what it signs now would count for nothing.
@@ -335,21 +331,21 @@ func (s *State) admitRotation(c *registrypb.RotateKeys) error {
 	if had >= maxAuthorityKeys {
 		return fmt.Errorf("authority %s has had %d keys, and all of them stand in every policy file: %w", c.GetCode(), had, ErrTooLarge)
 	}
-	return admitCode(c.GetCode())
+	return s.admitCode(c.GetCode())
 }
 
 // admitResponsible refuses an authority that is not that of a unit's division.
-func admitResponsible(id, authority string) error {
+func (s *State) admitResponsible(id, authority string) error {
 	code, _, _ := strings.Cut(id, "/")
-	responsible, err := CurrentDivision(code)
+	responsible, err := s.admitted().Current(code)
 	if err == nil && responsible.Code != authority {
 		err = fmt.Errorf("registrant %.80q belongs to centre %s, not to %.12q: %w", id, responsible.Code, authority, ErrUnknownRegistrant)
 	}
 	return err
 }
 
-func admitRegistrant(r *registrypb.Registrant) error {
-	return first(admitResponsible(r.GetId(), r.GetAuthority()), admitID("registrant", r.GetId()), admitCurrent(r.GetAuthority()),
+func (s *State) admitRegistrant(r *registrypb.Registrant) error {
+	return first(s.admitResponsible(r.GetId(), r.GetAuthority()), admitID("registrant", r.GetId()), s.admitted().admitCurrent(r.GetAuthority()),
 		admitLength("digest of the registrant's credential", r.GetCredentialSha256(), sha256.Size),
 		admitName("registrant", r.GetName()), admitText("fonds", r.GetFonds(), 255),
 		admitLength("public key of the registrant", r.GetPublicKey(), ed25519.PublicKeySize))
@@ -371,14 +367,14 @@ func (s *State) admitSuccession(r *registrypb.Registrant) error {
 		if err != nil {
 			return err
 		}
-		if responsible, err := CurrentDivision(old.GetAuthority()); err != nil || responsible.Code != r.GetAuthority() {
+		if responsible, err := s.admitted().Current(old.GetAuthority()); err != nil || responsible.Code != r.GetAuthority() {
 			return fmt.Errorf("registrant %s succeeds %s of authority %s: %w", r.GetId(), id, old.GetAuthority(), ErrUnknownRegistrant)
 		}
 	}
 	return nil
 }
 
-func admitRepository(r *registrypb.Repository) error {
+func (s *State) admitRepository(r *registrypb.Repository) error {
 	seen := make(map[string]bool, len(r.GetFiles()))
 	keys := 0
 	for _, f := range r.GetFiles() {
@@ -397,14 +393,14 @@ func admitRepository(r *registrypb.Repository) error {
 	if !seen["config"] || keys == 0 {
 		return fmt.Errorf("repository %s: config and at least one key cannot be rebuilt and must be registered: %w", r.GetId(), ErrMalformed)
 	}
-	return first(admitID("repository", r.GetId()), admitCode(r.GetOwner()), admitClass(r.GetClass()))
+	return first(admitID("repository", r.GetId()), s.admitCode(r.GetOwner()), admitClass(r.GetClass()))
 }
 
 func (s *State) admitSubmission(c *registrypb.RegisterSubmission) error {
 	if len(c.GetSubmission()) != sha256.Size || !validSubmission(c) {
 		return fmt.Errorf("submission %x of %.12q: lengths of seeds, digests and names: %w", c.GetSubmission(), c.GetAuthority(), ErrMalformed)
 	}
-	if err := admitCode(c.GetAuthority()); err != nil {
+	if err := s.admitCode(c.GetAuthority()); err != nil {
 		return err
 	}
 	if err := admitText("sealed case", string(c.GetSealedCase()), maxCaseBytes); err != nil {
@@ -474,7 +470,7 @@ func (s *State) admitHandingIn(c *registrypb.RegisterSubmission) error {
 }
 
 func (s *State) admitReceipt(r *registrypb.Receipt) error {
-	if err := first(admitCode(r.GetHolder()), admitID("repository", r.GetRepository()),
+	if err := first(s.admitCode(r.GetHolder()), admitID("repository", r.GetRepository()),
 		admitLength("digest of the manifest", r.GetManifest(), sha256.Size)); err != nil {
 		return err
 	}
@@ -508,7 +504,7 @@ func (s *State) admitStatement(c *registrypb.SignStatement) error {
 	if n := len(c.GetSignatures()); n == 0 || n > maxSignatures {
 		return fmt.Errorf("%d signatures of %.12q, want 1 to %d: %w", n, c.GetAuthority(), maxSignatures, ErrMalformed)
 	}
-	if err := admitCode(c.GetAuthority()); err != nil {
+	if err := s.admitCode(c.GetAuthority()); err != nil {
 		return err
 	}
 	m, err := s.Member(c.GetAuthority())

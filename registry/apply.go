@@ -202,6 +202,10 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.putRestore(k.PutRestore)
 	case *registrypb.Command_PutItemRoots:
 		return t.putItemRoots(k.PutItemRoots)
+	case *registrypb.Command_ChangeDivisions:
+		return t.changeDivisions(k.ChangeDivisions)
+	case *registrypb.Command_ConsentDivisions:
+		return t.consentDivisions(k.ConsentDivisions)
 	case *registrypb.Command_RecoverNetwork:
 		return t.recoverNetwork(k.RecoverNetwork)
 	default:

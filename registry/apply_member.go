@@ -21,6 +21,10 @@ func (t *tx) foundNetwork(c *registrypb.FoundNetwork) Result {
 	if c.GetName() == "" || !validID(c.GetOrigin()) || !validMember(c.GetOrigin(), f) {
 		return refuse(RejectMalformed, "network %q, log %q, founder %q", c.GetName(), c.GetOrigin(), f.GetCode())
 	}
+	table, err := foundDivisions(c)
+	if err != nil {
+		return refuse(RejectMalformed, "divisions of founder %s: %v", f.GetCode(), err)
+	}
 	keys := append(policyKeys(f), policyKey{c.GetLogVkey(), "log"})
 	if other := t.taken(keys); other != "" {
 		return refuse(RejectKeyTaken, "founder %s: %s", f.GetCode(), other)
@@ -31,6 +35,10 @@ func (t *tx) foundNetwork(c *registrypb.FoundNetwork) Result {
 		LogVkey: c.GetLogVkey(), Quorum: c.GetQuorum(), FoundedAtMillis: t.meta.now}
 	t.store(key(keyNetwork), t.net)
 	t.reach(f.GetLevel())
+	if table != nil {
+		t.storeDivisions(table)
+		t.reach(divisionsLevel)
+	}
 	return Result{Member: id}
 }
 

@@ -152,7 +152,7 @@ func (s *State) responsible(authority string, seq uint64) (*registrypb.Record, e
 	if err != nil {
 		return nil, err
 	}
-	if d, err := CurrentDivision(r.GetAuthority()); r.GetAuthority() != authority && (err != nil || d.Code != authority) {
+	if d, err := s.admitted().Current(r.GetAuthority()); r.GetAuthority() != authority && (err != nil || d.Code != authority) {
 		return nil, fmt.Errorf("record %s of %s: %.12q does not answer for it: %w", r.GetNumber(), r.GetAuthority(), authority, ErrUnknownRecord)
 	}
 	if answers, err := s.answersFor(authority, r); err != nil || !answers {

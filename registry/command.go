@@ -55,7 +55,7 @@ func unknownField(c *registrypb.Command) protowire.Number {
 	}
 	switch k := c.GetKind().(type) {
 	case *registrypb.Command_FoundNetwork:
-		return max(unknownIn(k.FoundNetwork), unknownInMember(k.FoundNetwork.GetFounder()))
+		return max(unknownIn(k.FoundNetwork), unknownInMember(k.FoundNetwork.GetFounder()), unknownInEach(k.FoundNetwork.GetDivisions()))
 	case *registrypb.Command_InviteMember:
 		return unknownIn(k.InviteMember)
 	case *registrypb.Command_EnrolMember:
@@ -134,6 +134,10 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return unknownIn(k.NoteSilence)
 	case *registrypb.Command_PutItemRoots:
 		return max(unknownIn(k.PutItemRoots, k.PutItemRoots.GetManifest()), unknownInEach(k.PutItemRoots.GetRoots()))
+	case *registrypb.Command_ChangeDivisions:
+		return max(unknownIn(k.ChangeDivisions), unknownInEach(k.ChangeDivisions.GetRows()))
+	case *registrypb.Command_ConsentDivisions:
+		return unknownIn(k.ConsentDivisions)
 	case *registrypb.Command_PutDoubt:
 		return unknownIn(k.PutDoubt)
 	case *registrypb.Command_PutAppraisal:

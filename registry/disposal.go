@@ -446,7 +446,7 @@ func (s *State) admitAppraisal(c *registrypb.Appraisal) error {
 		return fmt.Errorf("appraisal that waits %d ms before anything is destroyed; the leader of the network wants %s (disposal_wait): %w",
 			c.GetWaitMillis(), s.wait, ErrMalformed)
 	}
-	return first(admitCode(c.GetAuthority()), admitSealed(c.GetSealed()))
+	return first(s.admitCode(c.GetAuthority()), admitSealed(c.GetSealed()))
 }
 
 func admitSealed(b []byte) error {
@@ -458,14 +458,14 @@ func admitSealed(b []byte) error {
 }
 
 func (s *State) admitAppraisalDecision(c *registrypb.DecideAppraisal) error {
-	return first(admitCode(c.GetAuthority()), admitSealed(c.GetSealed()))
+	return first(s.admitCode(c.GetAuthority()), admitSealed(c.GetSealed()))
 }
 
 func (s *State) admitRelease(c *registrypb.ReleaseRecords) error {
 	if c.GetSignature() == "" {
 		return fmt.Errorf("order of %.12q that its authority has not signed: upgrade that node: %w", c.GetAuthority(), ErrSignature)
 	}
-	return first(admitCode(c.GetAuthority()), admitID("repository", c.GetManifest().GetRepository()), admitSealed(c.GetSealed()))
+	return first(s.admitCode(c.GetAuthority()), admitID("repository", c.GetManifest().GetRepository()), admitSealed(c.GetSealed()))
 }
 
 // admitHold lets the authority of a record hold it, and every centre above that.
@@ -477,8 +477,8 @@ func (s *State) admitHold(centre string, seq uint64, sealed []byte) error {
 	if err != nil {
 		return err
 	}
-	if d, err := CurrentDivision(r.GetAuthority()); r.GetAuthority() != centre && (err != nil || d.Code != centre) &&
-		!Supervises(centre, r.GetAuthority()) {
+	if d, err := s.admitted().Current(r.GetAuthority()); r.GetAuthority() != centre && (err != nil || d.Code != centre) &&
+		!s.admitted().Supervises(centre, r.GetAuthority()) {
 		return fmt.Errorf("record %s is held by authority %s or a centre above it, not by %.12q: %w", r.GetNumber(), r.GetAuthority(), centre,
 			ErrUnknownRecord)
 	}

@@ -4,7 +4,7 @@ import (
 	_ "embed"
 	"encoding/csv"
 	"fmt"
-	"slices"
+	"maps"
 	"strconv"
 	"strings"
 	"sync"
@@ -52,7 +52,8 @@ type Division struct {
 // InUse reports whether the code has not been replaced.
 func (d Division) InUse() bool { return d.Successor == "" && d.Until == 0 }
 
-// FullName returns the name with those of the divisions above it: 浙江省杭州市上城区.
+// FullName returns the name with those of the divisions above it in Zhejiang's table: 浙江省杭州市上城区. Other divisions need
+// [DivisionTable.FullName].
 func (d Division) FullName() string {
 	name := d.Name
 	for d.Parent != "" {
@@ -67,43 +68,19 @@ func (d Division) FullName() string {
 
 // DivisionOf returns the division of a code, in use or not, or an error matching [ErrUnknownCode].
 //
-// The table comes with the build, so the answer may differ between builds: commands are checked against it in
-// [State.Admit] and never while they are applied.
-func DivisionOf(code string) (Division, error) {
-	d, ok := divisions().byCode[code]
-	if !ok {
-		return Division{}, fmt.Errorf("code %.12q: %w", code, ErrUnknownCode)
-	}
-	return d, nil
-}
+// It knows Zhejiang alone, like the other functions and methods here that take no table. A network's table is [Reader.Divisions].
+func DivisionOf(code string) (Division, error) { return divisions().Of(code) }
 
-// Divisions returns the whole table by code.
-func Divisions() []Division { return slices.Clone(divisions().all) }
+// Divisions returns Zhejiang's table by code.
+func Divisions() []Division { return divisions().All() }
 
-// TakenOver returns the division that answers now for a code that went out of use, and the year in which that was, 0 if it is not recorded; ok is false
-// if the code is in use, or unknown.
-func TakenOver(code string) (now Division, since int, ok bool) {
-	old, err := DivisionOf(code)
-	if err != nil || old.InUse() {
-		return Division{}, 0, false
-	}
-	now, err = CurrentDivision(code)
-	return now, old.Until, err == nil
-}
+// TakenOver is [DivisionTable.TakenOver] in Zhejiang's table.
+func TakenOver(code string) (now Division, since int, ok bool) { return divisions().TakenOver(code) }
 
-// CurrentDivision follows successors of a code to the one in use.
-func CurrentDivision(code string) (Division, error) {
-	d, err := DivisionOf(code)
-	for range len(divisions().all) {
-		if err != nil || d.Successor == "" {
-			break
-		}
-		d, err = DivisionOf(d.Successor)
-	}
-	return d, err
-}
+// CurrentDivision is [DivisionTable.Current] in Zhejiang's table.
+func CurrentDivision(code string) (Division, error) { return divisions().Current(code) }
 
-// At returns the division of a level that d lies in, or d itself if it is no lower.
+// At returns the division of a level in Zhejiang's table that d lies in, or d itself if it is no lower.
 func (d Division) At(level Level) (Division, error) {
 	for d.Level > level {
 		var err error
@@ -114,70 +91,53 @@ func (d Division) At(level Level) (Division, error) {
 	return d, nil
 }
 
-// Supervises reports whether the division of code upper is above that of code lower: the same city or province.
-func Supervises(upper, lower string) bool {
-	for lower != "" {
-		d, err := DivisionOf(lower)
-		if err != nil || d.Parent == "" {
-			return false
-		}
-		if d.Parent == upper {
-			return true
-		}
-		lower = d.Parent
-	}
-	return false
-}
+// Supervises is [DivisionTable.Supervises] in Zhejiang's table.
+func Supervises(upper, lower string) bool { return divisions().Supervises(upper, lower) }
 
-// Area returns the codes of all divisions, past and present, that lie in the area of a code: those below it too, and for a code
-// that was replaced the area of its successor. An unknown code gives an error matching [ErrUnknownCode].
-func Area(code string) ([]string, error) {
-	area, err := CurrentDivision(code)
-	if err != nil {
-		return nil, err
-	}
-	var out []string
-	for _, d := range divisions().all {
-		now, err := CurrentDivision(d.Code)
+// Area is [DivisionTable.Area] in Zhejiang's table.
+func Area(code string) ([]string, error) { return divisions().Area(code) }
+
+// BuiltinDivisions returns the table that every network begins with: all provinces, and the cities and counties of Zhejiang.
+func BuiltinDivisions() *DivisionTable { return builtinDivisions() }
+
+// Commands are applied against the built-in table, so these files never change. Later changes are imported.
+var (
+	//go:embed divisions.csv
+	divisionsCSV string
+	//go:embed divisions_provinces.csv
+	provincesCSV string
+)
+
+var (
+	divisions        = sync.OnceValue(func() *DivisionTable { return embeddedDivisions(divisionsCSV) })
+	builtinDivisions = sync.OnceValue(func() *DivisionTable { return embeddedDivisions(divisionsCSV, provincesCSV) })
+)
+
+func embeddedDivisions(files ...string) *DivisionTable {
+	byCode := map[string]Division{}
+	for _, text := range files {
+		rows, err := parseDivisions(text)
 		if err != nil {
-			return nil, err
+			panic("registry: the built-in table of divisions is broken, take another build: " + err.Error())
 		}
-		if now.Code == area.Code || Supervises(area.Code, now.Code) {
-			out = append(out, d.Code)
-		}
+		maps.Copy(byCode, rows)
 	}
-	return out, nil
+	return newDivisionTable(byCode)
 }
-
-//go:embed divisions.csv
-var divisionsCSV string
-
-type divisionTable struct {
-	all    []Division
-	byCode map[string]Division
-}
-
-var divisions = sync.OnceValue(func() divisionTable {
-	t, err := parseDivisions(divisionsCSV)
-	if err != nil {
-		panic("registry: the built-in table of divisions is broken, take another build: " + err.Error())
-	}
-	return t
-})
 
 // parseDivisions reads code, name, longitude, latitude, first year, last year and successor, with a header line.
-func parseDivisions(text string) (divisionTable, error) {
+func parseDivisions(text string) (map[string]Division, error) {
 	r := csv.NewReader(strings.NewReader(text))
 	r.FieldsPerRecord = 7
 	rows, err := r.ReadAll()
 	if err != nil {
-		return divisionTable{}, fmt.Errorf("read divisions: %w", err)
+		return nil, fmt.Errorf("read divisions: %w", err)
 	}
-	t := divisionTable{byCode: make(map[string]Division, len(rows))}
+	byCode := make(map[string]Division, len(rows))
 	for _, row := range rows[1:] {
 		d := Division{Code: row[0], Name: row[1], Successor: row[6]}
 		if !validCode(d.Code) {
-			return t, fmt.Errorf("division %q: code of other than six digits", d.Code)
+			return nil, fmt.Errorf("division %q: code of other than six digits", d.Code)
 		}
 		d.Level, d.Parent = place(d.Code)
 		for i, v := range []*int32{&d.LongitudeE6, &d.LatitudeE6} {
@@ -186,7 +146,7 @@ func parseDivisions(text string) (divisionTable, error) {
 			}
 			n, err := strconv.ParseInt(row[2+i], 10, 32)
 			if err != nil {
-				return t, fmt.Errorf("division %s: %w", d.Code, err)
+				return nil, fmt.Errorf("division %s: %w", d.Code, err)
 			}
 			*v = int32(n)
 		}
@@ -195,13 +155,12 @@ func parseDivisions(text string) (divisionTable, error) {
 				continue
 			}
 			if *v, err = strconv.Atoi(row[4+i]); err != nil {
-				return t, fmt.Errorf("division %s: %w", d.Code, err)
+				return nil, fmt.Errorf("division %s: %w", d.Code, err)
 			}
 		}
-		t.all = append(t.all, d)
-		t.byCode[d.Code] = d
+		byCode[d.Code] = d
 	}
-	return t, nil
+	return byCode, nil
 }
 
 // place reads level and parent from a code: its last pair of digits that is not 00 is its own, the rest its parent's.

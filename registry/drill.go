@@ -56,17 +56,17 @@ func (t *tx) putPlan(c *registrypb.Plan) Result {
 	return Result{}
 }
 
-func admitDrill(c *registrypb.Drill) error {
+func (s *State) admitDrill(c *registrypb.Drill) error {
 	if c.GetKind() != DrillOfCopies && c.GetKind() != DrillOfKeys {
 		return fmt.Errorf("drill of %.40q: want %s or %s: %w", c.GetKind(), DrillOfCopies, DrillOfKeys, ErrMalformed)
 	}
 	if n := len(c.GetSealed()); n > maxReportBytes {
 		return fmt.Errorf("drill report of %d sealed bytes, at most %d: %w", n, maxReportBytes, ErrTooLarge)
 	}
-	return admitCode(c.GetCentre())
+	return s.admitCode(c.GetCentre())
 }
 
-func admitPlan(c *registrypb.Plan) error {
+func (s *State) admitPlan(c *registrypb.Plan) error {
 	lines := append(append(append([]string(nil), c.GetContacts()...), c.GetShares()...), c.GetNotes()...)
 	if len(lines) > maxPlanLines {
 		return fmt.Errorf("plan with %d contacts, shares and notes, at most %d: it has to fit on two pages: %w", len(lines), maxPlanLines, ErrTooLarge)
@@ -76,7 +76,7 @@ func admitPlan(c *registrypb.Plan) error {
 			return fmt.Errorf("plan: %.80q: want a line of at most 255 bytes: %w", l, ErrMalformed)
 		}
 	}
-	return admitCode(c.GetCentre())
+	return s.admitCode(c.GetCentre())
 }
 
 // Drill returns the report of a centre's drill by its ID.

@@ -52,14 +52,14 @@ func eventKey(e *registrypb.Event) []byte {
 	return key(keyRecordEvent, e.GetSeq(), uint64(e.GetAtMillis()), e.GetId())
 }
 
-func admitEvent(e *registrypb.Event) error {
+func (s *State) admitEvent(e *registrypb.Event) error {
 	if !slices.Contains(life.Observations(), life.Event(e.GetKind())) {
 		return fmt.Errorf("event %.40q: want one of %v: %w", e.GetKind(), life.Observations(), ErrMalformed)
 	}
 	if len(e.GetSealed()) > maxSealedEvent {
 		return fmt.Errorf("event with %d sealed bytes, at most %d: %w", len(e.GetSealed()), maxSealedEvent, ErrTooLarge)
 	}
-	return admitCode(e.GetCentre())
+	return s.admitCode(e.GetCentre())
 }
 
 // Events returns what happened to a record, or to everything in its repository since it is there: the newest events, at most

@@ -55,6 +55,10 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 	switch k := kind.(type) {
 	case *registrypb.FoundNetwork:
 		c.Kind = &registrypb.Command_FoundNetwork{FoundNetwork: k}
+	case *registrypb.ChangeDivisions:
+		c.Kind = &registrypb.Command_ChangeDivisions{ChangeDivisions: k}
+	case *registrypb.ConsentDivisions:
+		c.Kind = &registrypb.Command_ConsentDivisions{ConsentDivisions: k}
 	case *registrypb.InviteMember:
 		c.Kind = &registrypb.Command_InviteMember{InviteMember: k}
 		k.Signature = signedOnce(k.Signature, InvitationStatement(testOrigin, k))

@@ -17,11 +17,11 @@ import (
 // MaxItemRoots bounds the roots in one command: every replica checks a signature for each.
 const MaxItemRoots = 256
 
-func admitItemRoots(c *registrypb.PutItemRoots) error {
+func (s *State) admitItemRoots(c *registrypb.PutItemRoots) error {
 	if n := len(c.GetRoots()); n > MaxItemRoots {
 		return fmt.Errorf("%d item roots, at most %d: %w", n, MaxItemRoots, ErrTooLarge)
 	}
-	return admitCode(c.GetAuthority())
+	return s.admitCode(c.GetAuthority())
 }
 
 // putItemRoots appends a leaf for each record's item list. A root that is registered already is skipped, so a retry changes nothing.

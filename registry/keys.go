@@ -78,6 +78,8 @@ const (
 	keyItemRoot   = 0x87 // seq → ItemRoot whose leaf stands there
 	keyItemRootOf = 0x88 // seq of a record → seq of its newest ItemRoot
 
+	keyDivisions = 0x90 // one value: DivisionState
+
 	keyLogbook     = '{' // code, serial → newest LogbookHead
 	keyLogbookDay  = '|' // code, serial, seq → LogbookHead whose leaf stands there
 	keyLogbookLeaf = '}' // seq → key of that LogbookHead

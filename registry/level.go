@@ -12,10 +12,16 @@ import (
 // cannot read; what came with it is then named in levelOf.
 const BuildLevel = 4
 
+// divisionsLevel is the level from which on the table of divisions is in the registry.
+const divisionsLevel = 4
+
 // levelOf returns the lowest level whose builds can read a command.
 func levelOf(c *registrypb.Command) uint32 {
 	switch k := c.GetKind().(type) {
 	case *registrypb.Command_FoundNetwork:
+		if len(k.FoundNetwork.GetDivisions()) > 0 {
+			return max(k.FoundNetwork.GetFounder().GetLevel(), divisionsLevel)
+		}
 		return max(k.FoundNetwork.GetFounder().GetLevel(), 1)
 	case *registrypb.Command_ChangeVote, *registrypb.Command_DrainMember, *registrypb.Command_PrepareRemoval, *registrypb.Command_RemoveMember,
 		*registrypb.Command_PutUnit, *registrypb.Command_RotateKeys, *registrypb.Command_RotateLogKey, *registrypb.Command_ConfirmLogKey,
@@ -34,6 +40,8 @@ func levelOf(c *registrypb.Command) uint32 {
 		return 3
 	case *registrypb.Command_PutItemRoots:
 		return 4
+	case *registrypb.Command_ChangeDivisions, *registrypb.Command_ConsentDivisions:
+		return divisionsLevel
 	case *registrypb.Command_ReleaseRecords:
 		if k.ReleaseRecords.GetSignature() != "" {
 			return 3

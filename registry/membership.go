@@ -248,7 +248,7 @@ func (s *State) admitHolder(a *registrypb.Agreement) error {
 	if h := a.GetByMedia(); h != nil { // which may lie in any province
 		return first(admitName("holder "+a.GetHolder(), h.GetName()), admitText("hazard zone", h.GetHazardZone(), 255), admitText("site", h.GetSite(), 255))
 	}
-	if err := admitCode(a.GetHolder()); err != nil {
+	if err := s.admitCode(a.GetHolder()); err != nil {
 		return err
 	}
 	m, err := s.Member(a.GetHolder())

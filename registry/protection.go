@@ -126,7 +126,7 @@ func Doubted(doubts []*registrypb.Doubt, code string, serial uint64) bool {
 	})
 }
 
-func admitDeclaration(d *registrypb.Declaration) error {
+func (s *State) admitDeclaration(d *registrypb.Declaration) error {
 	if d.GetLongitudeE6() < -180e6 || d.GetLongitudeE6() > 180e6 || d.GetLatitudeE6() < -90e6 || d.GetLatitudeE6() > 90e6 {
 		return fmt.Errorf("coordinates of %.12q: want micro-degrees: %w", d.GetCode(), ErrMalformed)
 	}
@@ -135,7 +135,7 @@ func admitDeclaration(d *registrypb.Declaration) error {
 			return err
 		}
 	}
-	return admitCode(d.GetCode())
+	return s.admitCode(d.GetCode())
 }
 
 func admitProtection(c *registrypb.PrepareProtection, now int64) error {

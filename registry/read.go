@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 	"google.golang.org/protobuf/proto"
@@ -18,6 +19,8 @@ type Reader struct {
 	db   pebble.Reader
 	gate *gate
 	head func() meta
+
+	divisions *atomic.Pointer[divisionState] // a view shares the newest with its state
 }
 
 // View is a Reader of one moment of the state. It must be closed, soon: it keeps old data on disk, and a state waits
@@ -45,7 +48,7 @@ func (s *State) View() (*View, error) {
 		s.gate.leave()
 		return nil, errors.Join(fmt.Errorf("view of the registry: %w", err), snap.Close())
 	}
-	v.Reader = Reader{db: snap, gate: s.gate, head: func() meta { return m }}
+	v.Reader = Reader{db: snap, gate: s.gate, head: func() meta { return m }, divisions: s.divisions}
 	return v, nil
 }
 

@@ -73,6 +73,8 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 		cmd(started, signRemovalOrder(late)), cmd(started+1, testRemoval(leaves, "c", "b")),
 		cmd(started+1, testRemovalOrder(leaves, "a")), cmd(started+1, testRemoval(leaves, "a", "a")), cmd(started+1, testRemoval(leaves, "a", "b"))))
 	add(entry(cmd(started+1, &registrypb.RecoverNetwork{Survivor: ServerID(hangzhou, 1), Lost: []string{"330109-4"}, Reason: "fire", Quorum: 1})))
+	add(entry(cmd(started, testDivisionChange(1, row("330300", "温州市", LevelCity, hangzhou), row("430100", "长沙市", LevelCity, "430000")))))
+	add(entry(cmd(started, testConsent(g.t, g.s, wenzhou))))
 	add(entry(testUses()...))
 	add(entry(cmd(started, testSuccession(g.t)), cmd(started, testCredential(shangcheng, false)), cmd(started, testCredential(shangcheng, true)),
 		cmd(started, &registrypb.RotateGossipKey{Generation: 1})))

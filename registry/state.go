@@ -138,7 +138,7 @@ func openOn(fs vfs.FS, dir string, opts Options) (*State, error) {
 		return nil, fmt.Errorf("open registry state %s: %w", dir, err)
 	}
 	s := &State{pebble: db, live: newLive(db), dir: dir, level: cmp.Or(opts.Level, BuildLevel), wait: opts.DisposalWait, check: opts.CheckNote, checkTime: opts.CheckTimestamp, damaged: opts.Damaged, changed: make(chan struct{})}
-	s.Reader = Reader{db: s.live, gate: gate, head: func() meta { return *s.latest.Load() }}
+	s.Reader = Reader{db: s.live, gate: gate, head: func() meta { return *s.latest.Load() }, divisions: new(atomic.Pointer[divisionState])}
 	if err = s.load(); err == nil {
 		watch.state.Store(s)
 	}
@@ -215,6 +215,9 @@ func (s *State) load() error {
 	if n, err := s.Network(); err == nil && n.GetLevel() > s.level {
 		return fmt.Errorf("the log is of level %d, this build reads %d: %w", n.GetLevel(), s.level, ErrUnknownKind)
 	} else if err != nil && !errors.Is(err, ErrNotFound) {
+		return err
+	}
+	if err := s.loadDivisions(); err != nil {
 		return err
 	}
 	s.apply.reset()

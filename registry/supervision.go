@@ -34,11 +34,11 @@ func stepKey(s *registrypb.Step, number uint32) []byte {
 	return binary.BigEndian.AppendUint32(key(keyStep, s.GetCentre(), s.GetMatter()), number)
 }
 
-func admitStep(c *registrypb.Step) error {
+func (s *State) admitStep(c *registrypb.Step) error {
 	if n := len(c.GetSealed()); n > maxStepBytes {
 		return fmt.Errorf("step of %d sealed bytes, at most %d: %w", n, maxStepBytes, ErrTooLarge)
 	}
-	return admitCode(c.GetCentre())
+	return s.admitCode(c.GetCentre())
 }
 
 // Matters returns those of a centre whose IDs begin with prefix, oldest first, each as its steps.

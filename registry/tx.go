@@ -25,6 +25,8 @@ type tx struct {
 	meta   meta
 	net    *registrypb.Network // nil before the founding
 
+	divisions *divisionState
+
 	roster   bool     // a member or registrant changed
 	often    bool     // a key changed that is [often] read
 	leaves   [][]byte // registered, not yet in the tree
@@ -41,7 +43,7 @@ func (s *State) begin() *tx {
 		s.apply.reset()
 	}
 	t := &tx{s: s, fresh: make(map[string]int, s.apply.written), writes: make([]keyValue, 0, s.apply.written), meta: *s.latest.Load()}
-	t.treeSize = int64(t.meta.size)
+	t.treeSize, t.divisions = int64(t.meta.size), s.divisions.Load()
 	t.net, _ = load(t, key(keyNetwork), &registrypb.Network{})
 	return t
 }
@@ -67,6 +69,7 @@ func (t *tx) commit() {
 		halt("write a batch of entries", err)
 	}
 	m := t.meta
+	t.s.divisions.Store(t.divisions)
 	t.s.latest.Store(&m)
 	if t.roster {
 		t.s.roster.Add(1)

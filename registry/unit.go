@@ -153,7 +153,7 @@ func (s *State) admitUnit(u *registrypb.Unit, now int64) error {
 	if known != nil && known.GetVersion() == u.GetVersion() {
 		return nil // a lost reply is asked for; Apply knows whether it is that
 	}
-	if err := first(admitID("unit", u.GetId()), admitResponsible(u.GetId(), u.GetAuthority()), admitCurrent(u.GetAuthority()),
+	if err := first(admitID("unit", u.GetId()), s.admitResponsible(u.GetId(), u.GetAuthority()), s.admitted().admitCurrent(u.GetAuthority()),
 		admitText("fonds", u.GetFonds(), 255), admitUnitName(u), admitUnitDates(u, now), s.admitSuccessors(u), admitChange(known, u)); err != nil {
 		return err
 	}

@@ -170,34 +170,34 @@ func mayRestore(u *registrypb.Use, now int64) Result {
 // registry would give to a new one.
 func MayRestore(u *registrypb.Use, atMillis int64) error { return mayRestore(u, atMillis).Err() }
 
-func admitUse(c *registrypb.Use, now int64) error {
+func (s *State) admitUse(c *registrypb.Use, now int64) error {
 	if n := len(c.GetRequest()); n > maxUseText {
 		return fmt.Errorf("request for use of %d sealed bytes, at most %d: %w", n, maxUseText, ErrTooLarge)
 	}
 	if c.GetExpiresAtMillis() > now+maxUseWaitMillis {
 		return fmt.Errorf("request for use that waits for more than %d days: %w", maxUseWaitMillis/(24*60*60*1000), ErrMalformed)
 	}
-	return admitCode(c.GetCentre())
+	return s.admitCode(c.GetCentre())
 }
 
-func admitUseDecision(c *registrypb.DecideUse, now int64) error {
+func (s *State) admitUseDecision(c *registrypb.DecideUse, now int64) error {
 	if n := len(c.GetSealed()); n > maxUseText {
 		return fmt.Errorf("decision on a request for use of %d sealed bytes, at most %d: %w", n, maxUseText, ErrTooLarge)
 	}
 	if c.GetUntilMillis() > now+maxUseValidMillis {
 		return fmt.Errorf("approval of a request for use for more than five years: %w", ErrMalformed)
 	}
-	return admitCode(c.GetCentre())
+	return s.admitCode(c.GetCentre())
 }
 
-func admitRestore(c *registrypb.Restore) error {
+func (s *State) admitRestore(c *registrypb.Restore) error {
 	if n := max(len(c.GetOrder()), len(c.GetOutcome())); n > maxUseText {
 		return fmt.Errorf("restore with %d sealed bytes, at most %d: %w", n, maxUseText, ErrTooLarge)
 	}
 	if n := len(c.GetRecords()); n > MaxRestoredRecords {
 		return fmt.Errorf("restore that names %d records, at most %d: %w", n, MaxRestoredRecords, ErrTooLarge)
 	}
-	return admitCode(c.GetCentre())
+	return s.admitCode(c.GetCentre())
 }
 
 // Use returns a request for use at a centre by its ID.

@@ -66,7 +66,7 @@ func (t *tx) putVerification(c *registrypb.Verification) Result {
 
 func verificationKey(authority string, id []byte) []byte { return key(keyVerification, authority, id) }
 
-func admitVerification(c *registrypb.Verification) error {
+func (s *State) admitVerification(c *registrypb.Verification) error {
 	if n := len(c.GetQuestion()); n > maxQuestionBytes {
 		return fmt.Errorf("question of %d sealed bytes, at most %d: %w", n, maxQuestionBytes, ErrTooLarge)
 	}
@@ -76,7 +76,7 @@ func admitVerification(c *registrypb.Verification) error {
 	if n := len(c.GetRecords()); n > maxVerifiedRecords {
 		return fmt.Errorf("verification of %d records, at most %d: %w", n, maxVerifiedRecords, ErrTooLarge)
 	}
-	return admitCode(c.GetAuthority())
+	return s.admitCode(c.GetAuthority())
 }
 
 // Verification returns a question to an authority by its ID, with the answer if there is one.

@@ -11,7 +11,7 @@ func Reads(method string) bool {
 	if _, known := rights[method]; !known {
 		return false
 	}
-	if slices.Contains([]string{"Records/Find", "Records/Case", "Records/Statistics", "Uses/Plan", "ItemSearch/List", "ItemSearch/Browse"}, Short(method)) {
+	if slices.Contains([]string{"Records/Find", "Records/Case", "Records/Statistics", "Uses/Plan", "Divisions/Preview", "ItemSearch/List", "ItemSearch/Browse"}, Short(method)) {
 		return true // queries that are not marked NO_SIDE_EFFECTS
 	}
 	d := Descriptor(method)

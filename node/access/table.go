@@ -105,6 +105,11 @@ func table() map[string]Right {
 		"Network/Remove":             by(registrar),
 		"Network/Drain":              by(operator),
 
+		"Divisions/List":    officers.and(registrant, verifier, centre).with(Token | Limited),
+		"Divisions/Preview": desks.and(operator),
+		"Divisions/Import":  by(operator).second(registrar, custodian), // a parent has rights over its children's records
+		"Divisions/Consent": by(operator).second(registrar, custodian),
+
 		"Submissions/Submit":  by(registrant).with(Home),
 		"Submissions/Supply":  desks.and(registrant).with(Home),
 		"Submissions/List":    readers.and(registrant).with(Token | Limited),

@@ -232,29 +232,23 @@ func (f *Facts) centre(code string) placement.Centre {
 		d = &registrypb.Declaration{LongitudeE6: m.GetLongitudeE6(), LatitudeE6: m.GetLatitudeE6(), Site: x.GetSite(), Power: x.GetPower(),
 			Array: x.GetArray(), Administrator: x.GetAdministrator()}
 	}
-	return centreOf(code, d)
+	return centreOf(f.registry.Divisions(), code, d)
 }
 
-// ByMedia returns the holder of an agreement by media, with its newest receipt, which may be nil.
+// ByMedia returns the holder of an agreement by media, with its newest receipt, which may be nil. Its city is that of the built-in table.
 func ByMedia(a *registrypb.Agreement, x *registrypb.Receipt) placement.MediaHolder {
 	h := a.GetByMedia()
 	d := &registrypb.Declaration{LongitudeE6: h.GetLongitudeE6(), LatitudeE6: h.GetLatitudeE6(), HazardZone: h.GetHazardZone(), Site: cmp.Or(h.GetSite(), h.GetName())}
 	return placement.MediaHolder{
-		Candidate: placement.Candidate{Centre: centreOf(a.GetHolder(), d), Sequence: x.GetManifestSequence(), SizeBytes: int64(x.GetSizeBytes())},
+		Candidate: placement.Candidate{Centre: centreOf(registry.BuiltinDivisions(), a.GetHolder(), d), Sequence: x.GetManifestSequence(), SizeBytes: int64(x.GetSizeBytes())},
 		Verified:  registry.FormatTime(x.GetVerifiedAtMillis()),
 	}
 }
 
-func centreOf(code string, d *registrypb.Declaration) placement.Centre {
-	c := placement.Centre{Code: code, City: code, LongitudeE6: d.GetLongitudeE6(), LatitudeE6: d.GetLatitudeE6(), Zone: d.GetHazardZone(),
+func centreOf(divisions *registry.DivisionTable, code string, d *registrypb.Declaration) placement.Centre {
+	return placement.Centre{Code: code, City: divisions.City(code), LongitudeE6: d.GetLongitudeE6(), LatitudeE6: d.GetLatitudeE6(), Zone: d.GetHazardZone(),
 		Domains: map[placement.Domain]string{placement.Site: d.GetSite(), placement.Power: d.GetPower(), placement.Array: d.GetArray(),
 			placement.Administrator: d.GetAdministrator()}}
-	if x, err := registry.CurrentDivision(code); err == nil {
-		if city, err := x.At(registry.LevelCity); err == nil {
-			c.City = city.Code
-		}
-	}
-	return c
 }
 
 func classOf(c *registrypb.ProtectionClass) placement.Class {

@@ -31,6 +31,14 @@ type Config struct {
 	// Centre is this centre's GB/T 2260 code, six digits. Required; it must be the code of the invitation.
 	Centre string `yaml:"centre"`
 
+	// Division describes a centre whose code is not built in (provinces and all of Zhejiang are). It is read once, when this centre founds
+	// a network. Later the network's table holds, see `dengbei network division`.
+	Division Division `yaml:"division"`
+
+	// AuthorityName is the name of the authority as on its seal, such as 长沙县档案局. Certificates are issued in it. Empty (default): the
+	// name of the division stands in.
+	AuthorityName string `yaml:"authority_name"`
+
 	// Peer is the mTLS port for Raft, gRPC and the command line. Default listen 0.0.0.0:7400.
 	Peer Endpoint `yaml:"peer"`
 
@@ -371,6 +379,13 @@ func (e Endpoint) Local() string {
 		return net.JoinHostPort("127.0.0.1", port)
 	}
 	return e.Listen
+}
+
+// Division is the administrative division of a founder.
+type Division struct {
+	Name       string `yaml:"name"`        // such as 长沙县
+	Parent     string `yaml:"parent"`      // code of the division above it: its city, or its province
+	ParentName string `yaml:"parent_name"` // of a parent that is not built in, such as 长沙市
 }
 
 // Domain is a declared failure domain. Two copies that share any non-empty value count as one place.

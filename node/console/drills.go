@@ -59,5 +59,5 @@ func (c *console) drill(v *visit) error {
 	if v.value("file") != "" {
 		return v.give("drill-"+r.ID+".txt", d.GetReport())
 	}
-	return drill.Render(v.paper(), d.GetReport(), r, authorityName(r.Centre), v.l.lang)
+	return drill.Render(v.paper(), d.GetReport(), r, c.divisions(v).FullName(r.Centre), v.l.lang)
 }

@@ -45,7 +45,7 @@ func (c *console) itemProof(v *visit) error {
 	if err != nil {
 		return err
 	}
-	return certificate.RenderItemHTML(v.paper(), proved, certificate.Page{Lang: v.l.lang, Authority: authorityName(proved.Record.Authority)})
+	return certificate.RenderItemHTML(v.paper(), proved, certificate.Page{Lang: v.l.lang, Authority: c.divisions(v).FullName(proved.Record.Authority)})
 }
 
 func (c *console) getItems(v *visit) error {

@@ -117,6 +117,9 @@ func regionOf(centres map[string]string, from string, links map[string]string) (
 			r.Links = append(r.Links, link{home, s, links[code]})
 		}
 	}
+	if len(r.Marks) == 0 { // only Zhejiang's divisions have coordinates
+		return region{}
+	}
 	return r
 }
 

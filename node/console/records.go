@@ -69,14 +69,6 @@ func (c *console) policy(v *visit, number string) (*tlog.Policy, error) {
 	return tlog.ParsePolicy(p.GetPolicy())
 }
 
-// authorityName is empty for a code that nobody knows.
-func authorityName(code string) string {
-	if d, err := registry.DivisionOf(code); err == nil {
-		return d.FullName()
-	}
-	return ""
-}
-
 // certificate shows the certificate as a page to print and seal.
 func (c *console) certificate(v *visit) error {
 	number := v.part("number")
@@ -92,12 +84,12 @@ func (c *console) certificate(v *visit) error {
 	if err != nil {
 		return err
 	}
-	page := certificate.Page{Lang: v.l.lang, Authority: authorityName(held.Authority)}
+	page := certificate.Page{Lang: v.l.lang, Authority: c.divisions(v).FullName(held.Authority)}
 	if page.Lang == certificate.DefaultLanguage {
 		page.Title = r.GetTitle()
 	}
-	if now, since, ok := registry.TakenOver(held.Authority); ok {
-		page.Successor, page.Since = now.Code+" "+now.FullName(), since
+	if now, since, ok := c.divisions(v).TakenOver(held.Authority); ok {
+		page.Successor, page.Since = now.Code+" "+c.divisions(v).FullName(now.Code), since
 	}
 	return certificate.RenderHTML(v.paper(), held, page)
 }

@@ -13,7 +13,6 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/nodepb"
-	"dengbei/registry"
 	"dengbei/registry/certificate"
 	"dengbei/registry/supervision"
 )
@@ -39,7 +38,7 @@ func newRenderer() *renderer {
 
 func (r *renderer) functions() template.FuncMap {
 	return template.FuncMap{
-		"safe": certificate.Printable, "size": size, "time": moment, "centre": centreName, "join": strings.Join, "lines": lines,
+		"safe": certificate.Printable, "size": size, "time": moment, "join": strings.Join, "lines": lines,
 		"commands": commands, "tenths": tenths, "table": r.table, "again": r.again, "collectable": collectable,
 
 		"t":       func(key string, values ...any) string { return r.v.l.text(key, values...) },
@@ -51,6 +50,7 @@ func (r *renderer) functions() template.FuncMap {
 		"step":    func(s string) string { return supervision.Words(s, r.v.l.lang) },
 		"explain": func(key string) string { return config.Explain(key, r.v.l.lang) },
 
+		"centre": func(id string) string { return centreName(r.c.divisions(r.v), id) },
 		"u":      func(parts ...string) string { return r.c.path(parts...) },
 		"q":      func(name string) string { return r.v.value(name) },
 		"form":   func() url.Values { return r.v.r.Form },
@@ -114,14 +114,6 @@ func (c *console) render(v *visit, code int, name string, data any) {
 		v.w.WriteHeader(code)
 		_, _ = v.w.Write(page.Bytes()) // whoever has gone away needs no answer
 	}
-}
-
-// centreName puts its division's name to the code or server ID of a centre.
-func centreName(id string) string {
-	if d, err := registry.DivisionOf(id[:min(len(id), 6)]); err == nil {
-		return d.Name + " " + id
-	}
-	return certificate.Printable(id)
 }
 
 // commands shows a text of the node's, in which they stand in backquotes.

@@ -22,7 +22,8 @@ type statisticsPage struct {
 }
 
 func (c *console) statistics(v *visit) error {
-	area, err := registry.CurrentDivision(cmp.Or(v.value("area"), c.me.GetCode()))
+	divisions := c.divisions(v)
+	area, err := divisions.Current(cmp.Or(v.value("area"), c.me.GetCode()))
 	if err != nil {
 		return invalid("%v", err)
 	}
@@ -30,7 +31,7 @@ func (c *console) statistics(v *visit) error {
 	if area.Level == registry.LevelProvince {
 		req.Per = registry.LevelCity.String()
 	}
-	parts := slices.DeleteFunc(slices.Clone(registry.Divisions()), func(d registry.Division) bool { return !d.InUse() || d.Parent != area.Code && d != area })
+	parts := slices.DeleteFunc(divisions.All(), func(d registry.Division) bool { return !d.InUse() || d.Parent != area.Code && d != area })
 	for _, d := range parts {
 		req.Coverage = append(req.Coverage, &nodepb.CoverageQuestion{Area: d.Code, UntilMillis: now.UnixMilli()})
 	}
@@ -54,20 +55,20 @@ func (c *console) statistics(v *visit) error {
 		p.Charts = []chart{byYear(r.GetTallies()), today}
 		return c.show(v, "statistics", p, nil)
 	case v.value("of") != "coverage":
-		return v.giveTable("statistics-"+area.Code, tallyTable(v.l, r.GetTallies()))
+		return v.giveTable("statistics-"+area.Code, tallyTable(v.l, divisions, r.GetTallies()))
 	case r.GetTargetsProblem() != "": // the file would not say that they are lacking
 		return invalid("coverage_targets: %s", r.GetTargetsProblem())
 	}
-	return v.giveTable("coverage-"+area.Code, coverageTable(v.l, p.Coverage))
+	return v.giveTable("coverage-"+area.Code, coverageTable(v.l, divisions, p.Coverage))
 }
 
 // tenths rounds down: what falls short of a target does not look as if it were there.
 func tenths(percent float64) float64 { return math.Floor(percent*10+1e-9) / 10 }
 
-func coverageTable(l *language, all []coverage.Standing) sheet.Table {
+func coverageTable(l *language, divisions *registry.DivisionTable, all []coverage.Standing) sheet.Table {
 	table := sheet.Table{Rows: func(row func([]any) error) error {
 		for _, s := range all {
-			cells := []any{centreName(s.Area), s.By, s.Units, s.InScope, tenths(s.Percent), "", "", ""}
+			cells := []any{centreName(divisions, s.Area), s.By, s.Units, s.InScope, tenths(s.Percent), "", "", ""}
 			if s.State != "" {
 				copy(cells[5:], []any{s.Name, s.Target, l.word("target", s.State)})
 			}
@@ -95,14 +96,14 @@ func byYear(tallies []*nodepb.Tally) chart {
 	return c
 }
 
-func tallyTable(l *language, tallies []*nodepb.Tally) sheet.Table {
+func tallyTable(l *language, divisions *registry.DivisionTable, tallies []*nodepb.Tally) sheet.Table {
 	table := sheet.Table{Rows: func(row func([]any) error) error {
 		for _, t := range tallies {
 			files, bytes := any(t.GetFiles()), any(t.GetSizeBytes())
 			if t.GetUndisclosed() {
 				files, bytes = "", ""
 			}
-			if err := row([]any{centreName(t.GetCode()), t.GetYear(), l.word("class", t.GetClass()), t.GetRecords(), files, bytes, t.GetEnded()}); err != nil {
+			if err := row([]any{centreName(divisions, t.GetCode()), t.GetYear(), l.word("class", t.GetClass()), t.GetRecords(), files, bytes, t.GetEnded()}); err != nil {
 				return err
 			}
 		}

@@ -164,7 +164,7 @@ func (c *console) forms(v *visit) error {
 	if g.err != nil {
 		return g.err
 	}
-	h, err := handover.Of(s, unit, report, v.l.shared)
+	h, err := handover.In(c.divisions(v), s, unit, report, v.l.shared)
 	if err != nil {
 		return err
 	}

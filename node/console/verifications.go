@@ -46,9 +46,9 @@ func (c *console) verification(v *visit) error {
 		return err
 	}
 	if v.value("print") != "" {
-		return certificate.RenderReportHTML(v.paper(), r, certificate.Page{Lang: v.l.lang, Authority: authorityName(r.Authority)})
+		return certificate.RenderReportHTML(v.paper(), r, certificate.Page{Lang: v.l.lang, Authority: c.divisions(v).FullName(r.Authority)})
 	}
-	p.Words, p.Mood = new(r.Words(v.l.shared, authorityName(r.Authority))), mood(r.Answer() == certificate.Yes)
+	p.Words, p.Mood = new(r.Words(v.l.shared, c.divisions(v).FullName(r.Authority))), mood(r.Answer() == certificate.Yes)
 	return c.show(v, "verification", p, nil)
 }
 

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"dengbei/node/sheet"
+	"dengbei/registry"
 )
 
 // visit is one request for a page.
@@ -26,6 +27,8 @@ type visit struct {
 	body io.ReadCloser // without the bound of a form
 	l    *language
 	live *live // nil unless pages are sent as events
+
+	divisions *registry.DivisionTable // nil until a page asks for it
 }
 
 func invalid(format string, args ...any) error {

@@ -17,14 +17,20 @@ import (
 	"dengbei/registry/transfer"
 )
 
-// Of puts together what is known of a submission that was shown with its packages. unit and report may be nil.
+// Of puts together what is known of a submission that was shown with its packages. unit and report may be nil. It names the
+// centre by the built-in table of divisions.
 func Of(s *nodepb.Submission, unit *nodepb.UnitEntry, report *fournature.Report, texts *certificate.Texts) (*form.Handover, error) {
+	return In(registry.BuiltinDivisions(), s, unit, report, texts)
+}
+
+// In is [Of] with a network's table of divisions.
+func In(divisions *registry.DivisionTable, s *nodepb.Submission, unit *nodepb.UnitEntry, report *fournature.Report, texts *certificate.Texts) (*form.Handover, error) {
 	h := &form.Handover{
 		Name: cmp.Or(s.GetBatch(), s.GetTitle()), Fonds: unit.GetUnit().GetFonds(), Bytes: int64(s.GetSizeBytes()), Numbers: s.GetNumbers(),
 		Sender: form.Party{Unit: cmp.Or(unit.GetUnit().GetName(), unit.GetPerson(), s.GetRegistrant())}, Receiver: form.Party{Unit: s.GetCentre()},
 	}
-	if d, err := registry.DivisionOf(s.GetCentre()); err == nil {
-		h.Receiver.Unit += " " + d.FullName()
+	if name := divisions.FullName(s.GetCentre()); name != "" {
+		h.Receiver.Unit += " " + name
 	}
 	if s.GetDecidedBy() != "" {
 		h.Receiver.Conclusion = texts.Text("state." + strings.ToLower(s.GetState()))

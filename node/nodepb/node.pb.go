@@ -538,6 +538,9 @@ type InviteRequest struct {
 	Voter         bool                   `protobuf:"varint,2,opt,name=voter,proto3" json:"voter,omitempty"`
 	Replace       bool                   `protobuf:"varint,3,opt,name=replace,proto3" json:"replace,omitempty"`
 	ValidSeconds  int64                  `protobuf:"varint,4,opt,name=valid_seconds,json=validSeconds,proto3" json:"valid_seconds,omitempty"` // 0 = one hour
+	Name          string                 `protobuf:"bytes,5,opt,name=name,proto3" json:"name,omitempty"`                                      // of a division that the table lacks, which is entered with it: 长沙县
+	Parent        string                 `protobuf:"bytes,6,opt,name=parent,proto3" json:"parent,omitempty"`                                  // code of the division above that one
+	ParentName    string                 `protobuf:"bytes,7,opt,name=parent_name,json=parentName,proto3" json:"parent_name,omitempty"`        // if the table lacks the parent too: it is entered as a city of its province
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -598,6 +601,27 @@ func (x *InviteRequest) GetValidSeconds() int64 {
 		return x.ValidSeconds
 	}
 	return 0
+}
+
+func (x *InviteRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *InviteRequest) GetParent() string {
+	if x != nil {
+		return x.Parent
+	}
+	return ""
+}
+
+func (x *InviteRequest) GetParentName() string {
+	if x != nil {
+		return x.ParentName
+	}
+	return ""
 }
 
 type InviteReply struct {
@@ -1308,7 +1332,7 @@ func (x *DueReply) GetItems() []*DueItem {
 
 type DueItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// review, decision, correction, parts, appraisal, disposal, keys, protection, pause, quota, use, verification, agreement, copies, carrier, policy, removal, application, report, credential, delivery, case, transfer, retention, inspection, time-stamp, supervision, failure
+	// review, decision, correction, parts, appraisal, disposal, keys, protection, pause, quota, use, verification, agreement, copies, carrier, policy, removal, division, application, report, credential, delivery, case, transfer, retention, inspection, time-stamp, supervision, failure
 	Kind          string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Subject       string `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`                             // a registrant, an agreement, a repository, a policy, a centre or a year
 	Count         uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`                                // of what the text is about
@@ -5811,8 +5835,9 @@ type CertificateReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Certificate   []byte                 `protobuf:"bytes,1,opt,name=certificate,proto3" json:"certificate,omitempty"`
 	Number        string                 `protobuf:"bytes,2,opt,name=number,proto3" json:"number,omitempty"`
-	Status        *RecordStatus          `protobuf:"bytes,24,opt,name=status,proto3" json:"status,omitempty"` // without the file
-	Title         string                 `protobuf:"bytes,3,opt,name=title,proto3" json:"title,omitempty"`    // heading that its authority prints in Chinese; empty = the usual one
+	Status        *RecordStatus          `protobuf:"bytes,24,opt,name=status,proto3" json:"status,omitempty"`                                   // without the file
+	Title         string                 `protobuf:"bytes,3,opt,name=title,proto3" json:"title,omitempty"`                                      // heading that its authority prints in Chinese; empty = the usual one
+	AuthorityName string                 `protobuf:"bytes,4,opt,name=authority_name,json=authorityName,proto3" json:"authority_name,omitempty"` // as on its seal; empty if this node does not know it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5871,6 +5896,13 @@ func (x *CertificateReply) GetStatus() *RecordStatus {
 func (x *CertificateReply) GetTitle() string {
 	if x != nil {
 		return x.Title
+	}
+	return ""
+}
+
+func (x *CertificateReply) GetAuthorityName() string {
+	if x != nil {
+		return x.AuthorityName
 	}
 	return ""
 }
@@ -10742,12 +10774,16 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x06origin\x18\t \x01(\tR\x06origin\x1aF\n" +
 	"\x18OfficerCertificatesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01J\x04\b\x05\x10\x06J\x04\b\x06\x10\a\"x\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01J\x04\b\x05\x10\x06J\x04\b\x06\x10\a\"\xc5\x01\n" +
 	"\rInviteRequest\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x14\n" +
 	"\x05voter\x18\x02 \x01(\bR\x05voter\x12\x18\n" +
 	"\areplace\x18\x03 \x01(\bR\areplace\x12#\n" +
-	"\rvalid_seconds\x18\x04 \x01(\x03R\fvalidSeconds\"{\n" +
+	"\rvalid_seconds\x18\x04 \x01(\x03R\fvalidSeconds\x12\x12\n" +
+	"\x04name\x18\x05 \x01(\tR\x04name\x12\x16\n" +
+	"\x06parent\x18\x06 \x01(\tR\x06parent\x12\x1f\n" +
+	"\vparent_name\x18\a \x01(\tR\n" +
+	"parentName\"{\n" +
 	"\vInviteReply\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12*\n" +
 	"\x11expires_at_millis\x18\x02 \x01(\x03R\x0fexpiresAtMillis\x12*\n" +
@@ -11188,12 +11224,13 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\tserver_id\x18\x02 \x01(\tR\bserverId\x12\x14\n" +
 	"\x05owner\x18\x03 \x01(\bR\x05owner\x12,\n" +
 	"\x12verified_at_millis\x18\x04 \x01(\x03R\x10verifiedAtMillis\x12:\n" +
-	"\x06domain\x18\x05 \x01(\v2\".dengbei.registry.v1.FailureDomainR\x06domain\"\x99\x01\n" +
+	"\x06domain\x18\x05 \x01(\v2\".dengbei.registry.v1.FailureDomainR\x06domain\"\xc0\x01\n" +
 	"\x10CertificateReply\x12 \n" +
 	"\vcertificate\x18\x01 \x01(\fR\vcertificate\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x125\n" +
 	"\x06status\x18\x18 \x01(\v2\x1d.dengbei.node.v1.RecordStatusR\x06status\x12\x14\n" +
-	"\x05title\x18\x03 \x01(\tR\x05title\"@\n" +
+	"\x05title\x18\x03 \x01(\tR\x05title\x12%\n" +
+	"\x0eauthority_name\x18\x04 \x01(\tR\rauthorityName\"@\n" +
 	"\x12FindRecordsRequest\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\tR\x06digest\x12\x12\n" +
 	"\x04here\x18\x02 \x01(\bR\x04here\"\x97\x01\n" +

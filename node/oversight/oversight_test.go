@@ -132,6 +132,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterReplicasServer(server, nodepb.UnimplementedReplicasServer{})
 	nodepb.RegisterCAEscrowServer(server, nodepb.UnimplementedCAEscrowServer{})
 	nodepb.RegisterEnrolmentServer(server, nodepb.UnimplementedEnrolmentServer{})
+	nodepb.RegisterDivisionsServer(server, nodepb.UnimplementedDivisionsServer{})
 	nodepb.RegisterNetworkServer(server, nodepb.UnimplementedNetworkServer{})
 	nodepb.RegisterSubmissionsServer(server, nodepb.UnimplementedSubmissionsServer{})
 	nodepb.RegisterRecordsServer(server, nodepb.UnimplementedRecordsServer{})

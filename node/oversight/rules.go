@@ -70,6 +70,11 @@ func rules() map[string]rule {
 		"/dengbei.node.v1.Network/Remove":             {kept, "code", Member},
 		"/dengbei.node.v1.Network/Drain":              {kept, "code", Member},
 
+		"/dengbei.node.v1.Divisions/List":    {way: counted},
+		"/dengbei.node.v1.Divisions/Preview": {way: noted, object: "area"},
+		"/dengbei.node.v1.Divisions/Import":  {way: kept},
+		"/dengbei.node.v1.Divisions/Consent": {way: kept, object: "place"},
+
 		"/dengbei.node.v1.Submissions/Submit":  {way: kept, object: "announcement.digest"},
 		"/dengbei.node.v1.Submissions/Supply":  {kept, "continuation.submission", Submission},
 		"/dengbei.node.v1.Submissions/List":    {way: noted, object: "registrant"},

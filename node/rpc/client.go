@@ -54,6 +54,7 @@ type Client struct {
 	Items         nodepb.ItemsClient
 	Backups       nodepb.BackupsClient
 	Carriers      nodepb.CarriersClient
+	Divisions     nodepb.DivisionsClient
 	Placement     nodepb.PlacementClient
 	Peering       nodepb.PeeringClient
 	Registrants   nodepb.RegistrantsClient
@@ -140,6 +141,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Items:         nodepb.NewItemsClient(conn),
 		Backups:       nodepb.NewBackupsClient(conn),
 		Carriers:      nodepb.NewCarriersClient(conn),
+		Divisions:     nodepb.NewDivisionsClient(conn),
 		Placement:     nodepb.NewPlacementClient(conn),
 		Drills:        nodepb.NewDrillsClient(conn),
 		Recovery:      nodepb.NewRecoveryClient(conn),

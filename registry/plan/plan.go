@@ -98,7 +98,7 @@ func Of(state *registry.State, code string) (*Plan, error) {
 	ca := sha256.Sum256(network.GetCaCertificate())
 	p := &Plan{
 		Network: network.GetName(), Origin: network.GetOrigin(), CA: hex.EncodeToString(ca[:]),
-		Centre: code, Name: nameOf(code), AsOf: at(state.NowMillis()),
+		Centre: code, Name: state.Divisions().FullName(code), AsOf: at(state.NowMillis()),
 	}
 	for _, m := range members {
 		if m.GetCode() == code {
@@ -124,7 +124,7 @@ func Of(state *registry.State, code string) (*Plan, error) {
 	if err := p.addCopies(state); err != nil {
 		return nil, err
 	}
-	p.addPeers(members, network.GetCaHolder())
+	p.addPeers(state.Divisions(), members, network.GetCaHolder())
 	drills, err := state.Drills(code)
 	for _, d := range drills {
 		if d.GetKind() == registry.DrillOfKeys {
@@ -172,12 +172,12 @@ func (p *Plan) addCopies(state *registry.State) error {
 }
 
 // addPeers lists whoever has the CA, copies or a vote, in this order.
-func (p *Plan) addPeers(members []*registrypb.Member, caHolder string) {
+func (p *Plan) addPeers(divisions *registry.DivisionTable, members []*registrypb.Member, caHolder string) {
 	for _, m := range members {
 		if !registry.Active(m) || m.GetCode() == p.Centre {
 			continue
 		}
-		x := Peer{Code: m.GetCode(), Name: nameOf(m.GetCode()), Address: m.GetPeerAddress(), CA: registry.MemberID(m) == caHolder, Voter: m.GetVoter()}
+		x := Peer{Code: m.GetCode(), Name: divisions.FullName(m.GetCode()), Address: m.GetPeerAddress(), CA: registry.MemberID(m) == caHolder, Voter: m.GetVoter()}
 		x.Holds = slices.ContainsFunc(p.Copies, func(c Copy) bool {
 			return slices.ContainsFunc(c.Holders, func(h Holder) bool { return h.Code == x.Code })
 		})
@@ -189,14 +189,6 @@ func (p *Plan) addPeers(members []*registrypb.Member, caHolder string) {
 		return slices.Index([]bool{x.CA, x.Holds, true}, true)
 	}
 	slices.SortStableFunc(p.Peers, func(a, b Peer) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Code, b.Code)) })
-}
-
-func nameOf(code string) string {
-	d, err := registry.DivisionOf(code)
-	if err != nil {
-		return ""
-	}
-	return d.FullName()
 }
 
 // at is an instant of the registry; 0 is none.

@@ -129,6 +129,8 @@ type Command struct {
 	//	*Command_PutStep
 	//	*Command_PutDoubt
 	//	*Command_PutItemRoots
+	//	*Command_ChangeDivisions
+	//	*Command_ConsentDivisions
 	Kind          isCommand_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -664,6 +666,24 @@ func (x *Command) GetPutItemRoots() *PutItemRoots {
 	return nil
 }
 
+func (x *Command) GetChangeDivisions() *ChangeDivisions {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_ChangeDivisions); ok {
+			return x.ChangeDivisions
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetConsentDivisions() *ConsentDivisions {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_ConsentDivisions); ok {
+			return x.ConsentDivisions
+		}
+	}
+	return nil
+}
+
 type isCommand_Kind interface {
 	isCommand_Kind()
 }
@@ -884,6 +904,14 @@ type Command_PutItemRoots struct {
 	PutItemRoots *PutItemRoots `protobuf:"bytes,144,opt,name=put_item_roots,json=putItemRoots,proto3,oneof"`
 }
 
+type Command_ChangeDivisions struct {
+	ChangeDivisions *ChangeDivisions `protobuf:"bytes,152,opt,name=change_divisions,json=changeDivisions,proto3,oneof"`
+}
+
+type Command_ConsentDivisions struct {
+	ConsentDivisions *ConsentDivisions `protobuf:"bytes,153,opt,name=consent_divisions,json=consentDivisions,proto3,oneof"`
+}
+
 func (*Command_FoundNetwork) isCommand_Kind() {}
 
 func (*Command_InviteMember) isCommand_Kind() {}
@@ -992,6 +1020,10 @@ func (*Command_PutDoubt) isCommand_Kind() {}
 
 func (*Command_PutItemRoots) isCommand_Kind() {}
 
+func (*Command_ChangeDivisions) isCommand_Kind() {}
+
+func (*Command_ConsentDivisions) isCommand_Kind() {}
+
 // FoundNetwork is the first command of a log.
 type FoundNetwork struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1001,6 +1033,7 @@ type FoundNetwork struct {
 	LogVkey       string                 `protobuf:"bytes,4,opt,name=log_vkey,json=logVkey,proto3" json:"log_vkey,omitempty"`                   // signed-note verifier key of the log
 	Quorum        uint32                 `protobuf:"varint,5,opt,name=quorum,proto3" json:"quorum,omitempty"`                                   // cosignatures a checkpoint needs; 0 = a majority of the voters
 	Founder       *Member                `protobuf:"bytes,6,opt,name=founder,proto3" json:"founder,omitempty"`
+	Divisions     []*Division            `protobuf:"bytes,7,rep,name=divisions,proto3" json:"divisions,omitempty"` // the founder's and those above it, by code, unless it lies in Zhejiang's built-in table
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1073,6 +1106,13 @@ func (x *FoundNetwork) GetQuorum() uint32 {
 func (x *FoundNetwork) GetFounder() *Member {
 	if x != nil {
 		return x.Founder
+	}
+	return nil
+}
+
+func (x *FoundNetwork) GetDivisions() []*Division {
+	if x != nil {
+		return x.Divisions
 	}
 	return nil
 }
@@ -5789,9 +5829,9 @@ var File_registry_registrypb_command_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
-	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\x1fregistry/registrypb/drill.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a%registry/registrypb/supervision.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
+	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a%registry/registrypb/supervision.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x8e\x1f\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xb9 \n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -5856,15 +5896,18 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"putArrival\x127\n" +
 	"\bput_step\x18\x88\x01 \x01(\v2\x19.dengbei.registry.v1.StepH\x00R\aputStep\x12:\n" +
 	"\tput_doubt\x18\x89\x01 \x01(\v2\x1a.dengbei.registry.v1.DoubtH\x00R\bputDoubt\x12J\n" +
-	"\x0eput_item_roots\x18\x90\x01 \x01(\v2!.dengbei.registry.v1.PutItemRootsH\x00R\fputItemRootsB\x06\n" +
-	"\x04kindJ\x04\b\x13\x10\x14\"\xcb\x01\n" +
+	"\x0eput_item_roots\x18\x90\x01 \x01(\v2!.dengbei.registry.v1.PutItemRootsH\x00R\fputItemRoots\x12R\n" +
+	"\x10change_divisions\x18\x98\x01 \x01(\v2$.dengbei.registry.v1.ChangeDivisionsH\x00R\x0fchangeDivisions\x12U\n" +
+	"\x11consent_divisions\x18\x99\x01 \x01(\v2%.dengbei.registry.v1.ConsentDivisionsH\x00R\x10consentDivisionsB\x06\n" +
+	"\x04kindJ\x04\b\x13\x10\x14\"\x88\x02\n" +
 	"\fFoundNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12%\n" +
 	"\x0eca_certificate\x18\x03 \x01(\fR\rcaCertificate\x12\x19\n" +
 	"\blog_vkey\x18\x04 \x01(\tR\alogVkey\x12\x16\n" +
 	"\x06quorum\x18\x05 \x01(\rR\x06quorum\x125\n" +
-	"\afounder\x18\x06 \x01(\v2\x1b.dengbei.registry.v1.MemberR\afounder\"\xb6\b\n" +
+	"\afounder\x18\x06 \x01(\v2\x1b.dengbei.registry.v1.MemberR\afounder\x12;\n" +
+	"\tdivisions\x18\a \x03(\v2\x1d.dengbei.registry.v1.DivisionR\tdivisions\"\xb6\b\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x14\n" +
@@ -6420,9 +6463,12 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*RotateGossipKey)(nil),     // 75: dengbei.registry.v1.RotateGossipKey
 	(*Step)(nil),                // 76: dengbei.registry.v1.Step
 	(*Doubt)(nil),               // 77: dengbei.registry.v1.Doubt
-	(*ItemRoot)(nil),            // 78: dengbei.registry.v1.ItemRoot
-	(*ReleasedRecord)(nil),      // 79: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 80: dengbei.registry.v1.MovedSnapshot
+	(*ChangeDivisions)(nil),     // 78: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 79: dengbei.registry.v1.ConsentDivisions
+	(*Division)(nil),            // 80: dengbei.registry.v1.Division
+	(*ItemRoot)(nil),            // 81: dengbei.registry.v1.ItemRoot
+	(*ReleasedRecord)(nil),      // 82: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 83: dengbei.registry.v1.MovedSnapshot
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,  // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -6480,40 +6526,43 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	76, // 52: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
 	77, // 53: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
 	25, // 54: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	3,  // 55: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	4,  // 56: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	10, // 57: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,  // 58: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	12, // 59: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	15, // 60: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	33, // 61: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	14, // 62: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	19, // 63: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	18, // 64: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	24, // 65: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	21, // 66: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	21, // 67: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	26, // 68: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	78, // 69: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	21, // 70: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	24, // 71: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	27, // 72: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	28, // 73: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	64, // 74: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	33, // 75: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	38, // 76: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,  // 77: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	51, // 78: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	5,  // 79: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	21, // 80: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	79, // 81: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	21, // 82: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	80, // 83: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	84, // [84:84] is the sub-list for method output_type
-	84, // [84:84] is the sub-list for method input_type
-	84, // [84:84] is the sub-list for extension type_name
-	84, // [84:84] is the sub-list for extension extendee
-	0,  // [0:84] is the sub-list for field type_name
+	78, // 55: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	79, // 56: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	3,  // 57: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	80, // 58: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	4,  // 59: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	10, // 60: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,  // 61: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	12, // 62: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	15, // 63: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	33, // 64: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	14, // 65: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	19, // 66: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	18, // 67: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	24, // 68: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	21, // 69: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	21, // 70: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	26, // 71: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	81, // 72: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	21, // 73: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	24, // 74: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	27, // 75: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	28, // 76: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	64, // 77: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	33, // 78: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	38, // 79: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,  // 80: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	51, // 81: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	5,  // 82: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	21, // 83: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	82, // 84: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	21, // 85: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	83, // 86: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	87, // [87:87] is the sub-list for method output_type
+	87, // [87:87] is the sub-list for method input_type
+	87, // [87:87] is the sub-list for extension type_name
+	87, // [87:87] is the sub-list for extension extendee
+	0,  // [0:87] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -6524,6 +6573,7 @@ func file_registry_registrypb_command_proto_init() {
 	file_registry_registrypb_placement_proto_init()
 	file_registry_registrypb_disposal_proto_init()
 	file_registry_registrypb_credential_proto_init()
+	file_registry_registrypb_division_proto_init()
 	file_registry_registrypb_drill_proto_init()
 	file_registry_registrypb_item_proto_init()
 	file_registry_registrypb_logbook_proto_init()
@@ -6585,6 +6635,8 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_PutStep)(nil),
 		(*Command_PutDoubt)(nil),
 		(*Command_PutItemRoots)(nil),
+		(*Command_ChangeDivisions)(nil),
+		(*Command_ConsentDivisions)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -24,6 +24,6 @@ func RequireOwnCentre(ctx context.Context, centre string) error {
 func RegistrantOf(s identity.Subject) string { return s.Code + "/" + s.Account }
 
 // MayKnow reports whether a caller is an officer who may know what the node of a centre can open of an authority's records.
-func MayKnow(caller identity.Subject, centre, authority string) bool {
-	return !caller.Has(identity.Registrant) && (caller.Code == centre || caller.Code == authority || registry.Supervises(caller.Code, authority))
+func MayKnow(divisions *registry.DivisionTable, caller identity.Subject, centre, authority string) bool {
+	return !caller.Has(identity.Registrant) && (caller.Code == centre || caller.Code == authority || divisions.Supervises(caller.Code, authority))
 }

@@ -54,6 +54,8 @@ func competent(caller identity.Subject, caHolder func() string, c *registrypb.Co
 		code, _, _ = strings.Cut(k.PutDoubt.GetRepository(), "-")
 	case *registrypb.Command_PutItemRoots:
 		code = k.PutItemRoots.GetAuthority()
+	case *registrypb.Command_ConsentDivisions:
+		code = k.ConsentDivisions.GetCode()
 	case *registrypb.Command_PutDrill:
 		code = k.PutDrill.GetCentre()
 	case *registrypb.Command_PutStep:
@@ -99,7 +101,7 @@ func competent(caller identity.Subject, caHolder func() string, c *registrypb.Co
 		code = k.PutDeclaration.GetCode()
 	case *registrypb.Command_InviteMember, *registrypb.Command_EnrolMember, *registrypb.Command_ChangeVote, *registrypb.Command_PrepareRemoval,
 		*registrypb.Command_RemoveMember, *registrypb.Command_PrepareProtection, *registrypb.Command_DecideProtection,
-		*registrypb.Command_RotateCa, *registrypb.Command_RotateGossipKey:
+		*registrypb.Command_RotateCa, *registrypb.Command_RotateGossipKey, *registrypb.Command_ChangeDivisions:
 		if caller.ServerID() != caHolder() {
 			return fmt.Errorf("%s may not change the membership or the rules of the network: %w", caller, rpc.ErrDenied)
 		}

@@ -51,6 +51,10 @@ func Found(cfg config.Config, o FoundOptions) (*Founded, error) {
 	if o.Origin == "" {
 		o.Origin = o.Name + "/registry/1"
 	}
+	divisions, err := checkFounder(cfg)
+	if err != nil {
+		return nil, err
+	}
 	if err := FreshDataDir(cfg); err != nil {
 		return nil, err
 	}
@@ -85,7 +89,7 @@ func Found(cfg config.Config, o FoundOptions) (*Founded, error) {
 		return nil, fmt.Errorf("found network %s: %w", o.Name, err)
 	}
 	founding, err := proto.MarshalOptions{Deterministic: true}.Marshal(&registrypb.FoundNetwork{
-		Name: o.Name, Origin: o.Origin, CaCertificate: ca.Cert.Raw, LogVkey: logVKey, Quorum: o.Quorum, Founder: member,
+		Name: o.Name, Origin: o.Origin, CaCertificate: ca.Cert.Raw, LogVkey: logVKey, Quorum: o.Quorum, Founder: member, Divisions: divisions,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("found network %s: %w", o.Name, err)
@@ -109,9 +113,6 @@ func FoundingPath(cfg config.Config) string { return cfg.Path("founding.pb") }
 func FreshDataDir(cfg config.Config) error {
 	if err := cfg.MakeDataDir(); err != nil {
 		return err
-	}
-	if _, err := registry.CurrentDivision(cfg.Centre); err != nil {
-		return fmt.Errorf("centre %s: %w", cfg.Centre, err)
 	}
 	switch _, err := os.Stat(datadir.NetworkPath(cfg)); {
 	case err == nil:

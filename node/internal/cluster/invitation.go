@@ -149,9 +149,15 @@ const (
 	longestInvitation = 30 * 24 * time.Hour
 )
 
-// Invite makes a token for one enrolment. With replace the active member of the code is revoked at once.
+// invitedDivisions returns the rows that enter the division of an invitation in the table, or why it cannot be invited. It changes nothing.
+func (s *Service) invitedDivisions(req *nodepb.InviteRequest) ([]*registrypb.Division, error) {
+	return s.ledger.State().DivisionEntry(req.GetCode(), req.GetName(), req.GetParent(), req.GetParentName())
+}
+
+// Invite makes a token for one enrolment. With replace the active member of the code is revoked at once. A division that the table lacks is
+// entered first.
 func (s NetworkServer) Invite(ctx context.Context, req *nodepb.InviteRequest) (*nodepb.InviteReply, error) {
-	if _, err := registry.CurrentDivision(req.GetCode()); err != nil {
+	if _, err := s.invitedDivisions(req); err != nil {
 		return nil, err
 	}
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
@@ -187,6 +193,13 @@ func (s NetworkServer) Invite(ctx context.Context, req *nodepb.InviteRequest) (*
 			return nil, err
 		}
 	case !errors.Is(err, registry.ErrNotFound):
+		return nil, err
+	}
+	rows, err := s.invitedDivisions(req)
+	if err == nil && len(rows) > 0 {
+		err = s.changeDivisions(ctx, rows)
+	}
+	if err != nil {
 		return nil, err
 	}
 	token, err := identity.NewToken(s.network.GetNetwork(), req.GetCode(), ca.Fingerprint(), s.cfg.Peer.Advertise)

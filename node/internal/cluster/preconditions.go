@@ -73,7 +73,7 @@ func (s *Service) CheckAutoApproval(_ context.Context, req *nodepb.AutoApproveRe
 
 // CheckInvitation checks a request for [NetworkServer.Invite].
 func (s *Service) CheckInvitation(ctx context.Context, req *nodepb.InviteRequest) error {
-	if _, err := registry.CurrentDivision(req.GetCode()); err != nil {
+	if _, err := s.invitedDivisions(req); err != nil {
 		return err
 	}
 	if err := s.CheckCA(ctx); err != nil {

@@ -77,7 +77,7 @@ func (s SubmissionsServer) Supply(unattended nodepb.Submissions_SupplyServer) er
 	if err != nil {
 		return err
 	}
-	if err := mayRead(caller, view); err != nil {
+	if err := mayRead(s.ledger.State().Divisions(), caller, view); err != nil {
 		return err
 	}
 	if err := s.mayHandIn(view.GetRegistrant()); err != nil {

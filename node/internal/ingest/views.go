@@ -165,8 +165,8 @@ func (s *Service) RegisteredView(id digest.Digest) (*nodepb.Submission, error) {
 }
 
 // mayRead keeps officers to their centre and those below it, and a registrant to its own submissions.
-func mayRead(caller identity.Subject, v *nodepb.Submission) error {
-	if caller.Code != v.GetCentre() && !registry.Supervises(caller.Code, v.GetCentre()) {
+func mayRead(divisions *registry.DivisionTable, caller identity.Subject, v *nodepb.Submission) error {
+	if caller.Code != v.GetCentre() && !divisions.Supervises(caller.Code, v.GetCentre()) {
 		return fmt.Errorf("%s has no right to what centre %s received: %w", caller, v.GetCentre(), rpc.ErrDenied)
 	}
 	if caller.Has(identity.Registrant) && v.GetRegistrant() != call.RegistrantOf(caller) {
@@ -179,7 +179,7 @@ func mayRead(caller identity.Subject, v *nodepb.Submission) error {
 func (s *Service) shown(ctx context.Context, id digest.Digest) (*nodepb.Submission, error) {
 	v, err := s.view(id)
 	if err == nil {
-		err = mayRead(rpc.CallerOf(ctx).Subject, v)
+		err = mayRead(s.ledger.State().Divisions(), rpc.CallerOf(ctx).Subject, v)
 	}
 	if err == nil && !s.records.SubmissionWithin(ctx, id, v.GetRegistrant()) {
 		err = fmt.Errorf("submission %s is outside the limits of this account: %w", id.Hex(), rpc.ErrDenied)
@@ -193,7 +193,7 @@ func (s *Service) shown(ctx context.Context, id digest.Digest) (*nodepb.Submissi
 // List returns this centre's submissions, oldest first, a page at a time.
 func (s SubmissionsServer) List(ctx context.Context, req *nodepb.ListSubmissionsRequest) (*nodepb.ListSubmissionsReply, error) {
 	caller := rpc.CallerOf(ctx).Subject
-	if err := mayRead(caller, &nodepb.Submission{Centre: s.cfg.Centre, Registrant: call.RegistrantOf(caller)}); err != nil {
+	if err := mayRead(s.ledger.State().Divisions(), caller, &nodepb.Submission{Centre: s.cfg.Centre, Registrant: call.RegistrantOf(caller)}); err != nil {
 		return nil, err
 	}
 	if req.GetLimit() > call.MaxPageSize {

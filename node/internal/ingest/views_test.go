@@ -5,6 +5,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/registry"
 )
 
 func TestSubmissionsAreReadByTheirCentreAndRegistrant(t *testing.T) {
@@ -19,7 +20,7 @@ func TestSubmissionsAreReadByTheirCentreAndRegistrant(t *testing.T) {
 		{who("330282", "registrar", identity.Registrar), false}, // which may hold its copies
 		{who("330102", "unit", identity.Registrant), true}, {who("330102", "other", identity.Registrant), false},
 	} {
-		if err := mayRead(tt.who, &nodepb.Submission{Centre: "330102", Registrant: "330102/unit"}); (err == nil) != tt.want {
+		if err := mayRead(registry.BuiltinDivisions(), tt.who, &nodepb.Submission{Centre: "330102", Registrant: "330102/unit"}); (err == nil) != tt.want {
 			t.Errorf("mayRead(%s) = %v; want allowed %t", tt.who, err, tt.want)
 		}
 	}

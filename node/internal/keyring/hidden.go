@@ -207,7 +207,7 @@ func Readers(state *registry.State, codes ...string) ([]age.Recipient, error) {
 	}
 	var out []age.Recipient
 	for _, m := range members {
-		if !slices.ContainsFunc(codes, func(code string) bool { return SealedTo(m.GetCode(), code) }) {
+		if !slices.ContainsFunc(codes, func(code string) bool { return SealedTo(state.Divisions(), m.GetCode(), code) }) {
 			continue
 		}
 		r, err := identity.ParseRecipient(m.GetSealingRecipient())
@@ -220,8 +220,8 @@ func Readers(state *registry.State, codes ...string) ([]age.Recipient, error) {
 }
 
 // SealedTo reports whether centre code reads the hidden values of an authority: it is that centre, or above it.
-func SealedTo(code, authority string) bool {
-	return code == authority || registry.Supervises(code, authority)
+func SealedTo(divisions *registry.DivisionTable, code, authority string) bool {
+	return code == authority || divisions.Supervises(code, authority)
 }
 
 // SealedPerson is the name of a natural person among what is sealed with a unit's entry.

@@ -131,6 +131,7 @@ func (s *Service) mediaCopies(r *registrypb.Repository, now time.Time) (out []me
 			return nil, err
 		}
 		c := mediaCopy{MediaHolder: assignment.ByMedia(a, x.GetReceipt())}
+		c.City = s.ledger.State().Divisions().City(c.Code)
 		set := all.Only(func(e *carrier.Entry) bool { return e.Repository == r.GetId() && e.Set == carrier.SetFor(c.Code) })
 		had := set.Only(func(e *carrier.Entry) bool { return e.SoundAt(time.UnixMilli(x.GetListedAtMillis())) }) // and none that is still here
 		switch {

@@ -82,7 +82,7 @@ func caseOf(k *keyring.Keys, rec *registrypb.Record) string {
 func (s *Service) Names(caller identity.Subject, p CasePart) bool {
 	return slices.ContainsFunc(p.Agencies, func(agency string) bool {
 		code, _, _ := strings.Cut(agency, "/")
-		return caller.Has(identity.Registrant) && agency == call.RegistrantOf(caller) || call.MayKnow(caller, s.cfg.Centre, code)
+		return caller.Has(identity.Registrant) && agency == call.RegistrantOf(caller) || call.MayKnow(s.ledger.State().Divisions(), caller, s.cfg.Centre, code)
 	})
 }
 

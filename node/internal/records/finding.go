@@ -248,8 +248,8 @@ const (
 
 // findScope says where a caller of a centre's node may look for files: in the centre's own records, and in those of the centres
 // below it that are also the caller's own or below it. members are the codes of all that ever were.
-func findScope(caller identity.Subject, centre string, members []string) (here bool, below []string, err error) {
-	reads := func(code string) bool { return caller.Code == code || registry.Supervises(caller.Code, code) }
+func findScope(divisions *registry.DivisionTable, caller identity.Subject, centre string, members []string) (here bool, below []string, err error) {
+	reads := func(code string) bool { return caller.Code == code || divisions.Supervises(caller.Code, code) }
 	if caller.Has(identity.Registrant) {
 		if caller.Code != centre {
 			return false, nil, fmt.Errorf("%s asks for its records at centre %s, this is %s: %w", caller, caller.Code, centre, rpc.ErrElsewhere)
@@ -257,7 +257,7 @@ func findScope(caller identity.Subject, centre string, members []string) (here b
 		return true, nil, nil
 	}
 	for _, code := range members {
-		if registry.Supervises(centre, code) && reads(code) && !slices.Contains(below, code) {
+		if divisions.Supervises(centre, code) && reads(code) && !slices.Contains(below, code) {
 			below = append(below, code)
 		}
 	}
@@ -284,7 +284,7 @@ func (s RecordsServer) Find(ctx context.Context, req *nodepb.FindRecordsRequest)
 	for i, m := range members {
 		codes[i] = m.GetCode()
 	}
-	here, below, err := findScope(caller, s.cfg.Centre, codes)
+	here, below, err := findScope(s.ledger.State().Divisions(), caller, s.cfg.Centre, codes)
 	if err != nil {
 		return nil, err
 	}

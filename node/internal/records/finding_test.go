@@ -7,6 +7,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 )
 
 func TestFindScope(t *testing.T) {
@@ -31,7 +32,7 @@ func TestFindScope(t *testing.T) {
 		{"a registrant above it", who("330102", identity.Registrant), "330100", "", rpc.ErrElsewhere},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			here, below, err := findScope(tt.who, tt.centre, members)
+			here, below, err := findScope(registry.BuiltinDivisions(), tt.who, tt.centre, members)
 			if !errors.Is(err, tt.err) {
 				t.Fatalf("findScope: %v; want %v", err, tt.err)
 			}

@@ -25,8 +25,8 @@ import (
 
 // unsealForCatalogue lets the catalogue show what this centre may know of a record. Most records of a large network are sealed to
 // others, and to find that out by trying costs as much as registering one.
-func unsealForCatalogue(centre string, k *keyring.Keys, rec *registrypb.Record) (catalogue.Details, bool) {
-	if !keyring.SealedTo(centre, rec.GetAuthority()) {
+func unsealForCatalogue(divisions *registry.DivisionTable, centre string, k *keyring.Keys, rec *registrypb.Record) (catalogue.Details, bool) {
+	if !keyring.SealedTo(divisions, centre, rec.GetAuthority()) {
 		return catalogue.Details{}, false
 	}
 	hidden, err := k.OpenHidden(rec.GetContent().GetSealed())
@@ -38,9 +38,11 @@ func unsealForCatalogue(centre string, k *keyring.Keys, rec *registrypb.Record) 
 }
 
 // CatalogueOptions lets a catalogue index what a centre may know of records. looked says when a record was last inspected.
-func CatalogueOptions(centre string, k *keyring.Keys, looked func(*registrypb.Record) (catalogue.Look, bool)) catalogue.Options {
+func CatalogueOptions(state func() *registry.State, centre string, k *keyring.Keys, looked func(*registrypb.Record) (catalogue.Look, bool)) catalogue.Options {
 	return catalogue.Options{
-		Unseal: func(rec *registrypb.Record) (catalogue.Details, bool) { return unsealForCatalogue(centre, k, rec) },
+		Unseal: func(rec *registrypb.Record) (catalogue.Details, bool) {
+			return unsealForCatalogue(state().Divisions(), centre, k, rec)
+		},
 		Case:   func(rec *registrypb.Record) string { return caseOf(k, rec) },
 		Listed: func(rec *registrypb.Record) bool { return rec.GetAuthority() == centre },
 		Looked: looked,
@@ -171,7 +173,7 @@ func (s *Service) filterOf(caller identity.Subject, req *nodepb.ListRecordsReque
 	case area != "" && authority != "":
 		return f, fmt.Errorf("area %s and authority %s: name one of them: %w", area, authority, rpc.ErrInvalid)
 	case area != "":
-		codes, err := registry.Area(area)
+		codes, err := s.ledger.State().Divisions().Area(area)
 		if err != nil {
 			return f, err
 		}
@@ -207,7 +209,7 @@ func (s *Service) filterOf(caller identity.Subject, req *nodepb.ListRecordsReque
 // MaySearch keeps people of other centres from finding out by search what they may not read: the catalogue knows every
 // title, case and batch that this node can open.
 func (s *Service) MaySearch(caller identity.Subject, text string) error {
-	if text == "" || caller.Has(identity.Registrant) || caller.Code == s.cfg.Centre || registry.Supervises(caller.Code, s.cfg.Centre) {
+	if text == "" || caller.Has(identity.Registrant) || caller.Code == s.cfg.Centre || s.ledger.State().Divisions().Supervises(caller.Code, s.cfg.Centre) {
 		return nil
 	}
 	return fmt.Errorf("%s searches titles, cases, batches and forms at centre %s, not at %s: %w", caller, caller.Code, s.cfg.Centre, rpc.ErrDenied)

@@ -78,7 +78,7 @@ func (s *Service) lookUp(number string) (*registrypb.Record, error) {
 // could tell them.
 func (s *Service) Opener(caller identity.Subject, rec *registrypb.Record) *keyring.Keys {
 	own := caller.Has(identity.Registrant) && rec.GetRegistrant() == call.RegistrantOf(caller)
-	if own || call.MayKnow(caller, s.cfg.Centre, rec.GetAuthority()) {
+	if own || call.MayKnow(s.ledger.State().Divisions(), caller, s.cfg.Centre, rec.GetAuthority()) {
 		return s.keys
 	}
 	return nil
@@ -203,7 +203,7 @@ func (s RecordsServer) Certificate(ctx context.Context, req *nodepb.ShowRecordRe
 	}
 	reply := &nodepb.CertificateReply{Certificate: b, Number: rec.GetNumber(), Status: s.statusFor(rec, true)}
 	if rec.GetAuthority() == s.cfg.Centre {
-		reply.Title = s.cfg.CertificateTitle
+		reply.Title, reply.AuthorityName = s.cfg.CertificateTitle, s.cfg.AuthorityName
 	}
 	return reply, nil
 }

@@ -89,7 +89,7 @@ func (s RegistrantsServer) Reports(ctx context.Context, req *nodepb.ReportsReque
 			break
 		}
 		v := &nodepb.UnitReport{Unit: s.entryOf(caller, u)}
-		if d, err := registry.CurrentDivision(u.GetAuthority()); err == nil {
+		if d, err := s.ledger.State().Divisions().Current(u.GetAuthority()); err == nil {
 			v.Region = d.Code
 		}
 		rec, err := s.ledger.State().Report(req.GetYear(), u.GetId())

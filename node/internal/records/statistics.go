@@ -33,7 +33,7 @@ func (s RecordsServer) Statistics(ctx context.Context, req *nodepb.StatisticsReq
 	}
 	var area []string // nil for all
 	if req.GetArea() != "" {
-		if area, err = registry.Area(req.GetArea()); err != nil {
+		if area, err = s.ledger.State().Divisions().Area(req.GetArea()); err != nil {
 			return nil, err
 		}
 	}
@@ -43,7 +43,9 @@ func (s RecordsServer) Statistics(ctx context.Context, req *nodepb.StatisticsReq
 	}
 	reply := &nodepb.StatisticsReply{Watermark: watermark}
 	caller := rpc.CallerOf(ctx).Subject
-	if reply.Tallies, err = sumTallies(all, area, level, func(authority string) bool { return call.MayKnow(caller, s.cfg.Centre, authority) }); err != nil {
+	divisions := s.ledger.State().Divisions()
+	known := func(authority string) bool { return call.MayKnow(divisions, caller, s.cfg.Centre, authority) }
+	if reply.Tallies, err = sumTallies(divisions, all, area, level, known); err != nil {
 		return nil, err
 	}
 	count := &census{service: s.Service, units: map[string][]*registrypb.Unit{}}
@@ -74,7 +76,7 @@ type census struct {
 
 // coverage counts the units that the register has in an area at an instant, and those of them that had a record by then.
 func (c *census) coverage(ctx context.Context, area string, until int64) (*nodepb.Coverage, error) {
-	codes, err := registry.Area(area)
+	codes, err := c.service.ledger.State().Divisions().Area(area)
 	if err != nil {
 		return nil, err
 	}
@@ -138,7 +140,7 @@ func levelOf(per string) (registry.Level, error) {
 // sumTallies adds up tallies by the divisions of a level as they are now. area lists the codes that count, nil for all. How many
 // files and bytes there are is sealed in each record: a sum that an authority is in of which the caller may not know that, or of
 // which this node cannot open the records, is left out.
-func sumTallies(all []catalogue.Tally, area []string, level registry.Level, known func(authority string) bool) ([]*nodepb.Tally, error) {
+func sumTallies(divisions *registry.DivisionTable, all []catalogue.Tally, area []string, level registry.Level, known func(authority string) bool) ([]*nodepb.Tally, error) {
 	type key struct {
 		code, class string
 		year        int
@@ -149,13 +151,11 @@ func sumTallies(all []catalogue.Tally, area []string, level registry.Level, know
 		if area != nil && !slices.Contains(area, t.Authority) {
 			continue
 		}
-		d, err := registry.CurrentDivision(t.Authority)
+		d, err := divisions.Current(t.Authority)
 		if err != nil {
 			return nil, err
 		}
-		if d, err = d.At(level); err != nil {
-			return nil, err
-		}
+		d = divisions.At(d, level)
 		k := key{d.Code, t.Class, t.Year}
 		sum := sums[k]
 		if sum == nil {

@@ -31,7 +31,7 @@ func TestSumTallies(t *testing.T) {
 		{"per province", nil, registry.LevelProvince, "330000 2026 critical 16, 330000 2026 standard 11, 330000 2027 standard 4, "},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			sums, err := sumTallies(all, tt.area, tt.level, func(string) bool { return true })
+			sums, err := sumTallies(registry.BuiltinDivisions(), all, tt.area, tt.level, func(string) bool { return true })
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -64,7 +64,9 @@ func TestSumsDiscloseNothingSealed(t *testing.T) {
 		{"330205", registry.LevelCity, "330100 not disclosed 0 0, 330200 not disclosed 0 0, 330600 not disclosed 0 0, "},
 	} {
 		caller := identity.Subject{Network: "test", Code: tt.code, Serial: 1, Account: "registrar", Roles: []identity.Role{identity.Registrar}}
-		sums, err := sumTallies(all, nil, tt.level, func(authority string) bool { return call.MayKnow(caller, "330000", authority) })
+		sums, err := sumTallies(registry.BuiltinDivisions(), all, nil, tt.level, func(authority string) bool {
+			return call.MayKnow(registry.BuiltinDivisions(), caller, "330000", authority)
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

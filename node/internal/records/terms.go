@@ -59,15 +59,15 @@ const remembered = 366 * 24 * time.Hour
 
 // DueTerms are records to be transferred to the archive, and records whose retention ends. Nothing is deleted for either.
 func (s *Service) DueTerms(ctx context.Context, now, horizon time.Time) ([]*nodepb.DueItem, error) {
-	codes, err := registry.Area(s.cfg.Centre)
+	codes, err := s.ledger.State().Divisions().Area(s.cfg.Centre)
 	if err != nil {
 		return nil, err
 	}
 	codes = slices.DeleteFunc(codes, func(code string) bool {
-		d, err := registry.CurrentDivision(code)
+		d, err := s.ledger.State().Divisions().Current(code)
 		return err != nil || d.Code != s.cfg.Centre
 	})
-	here, err := registry.DivisionOf(s.cfg.Centre)
+	here, err := s.ledger.State().Divisions().Of(s.cfg.Centre)
 	if err != nil {
 		return nil, err
 	}

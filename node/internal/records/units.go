@@ -45,13 +45,13 @@ const maxUnitText = 4 << 10
 
 // ownUnit reports whether a unit is this centre's, also when it was entered under a code that this centre's replaced.
 func (s *Service) ownUnit(u *registrypb.Unit) bool {
-	d, err := registry.CurrentDivision(u.GetAuthority())
+	d, err := s.ledger.State().Divisions().Current(u.GetAuthority())
 	return err == nil && d.Code == s.cfg.Centre
 }
 
 // Units returns the units of an area by ID, or with no area those of this centre.
 func (s *Service) Units(area string) ([]*registrypb.Unit, error) {
-	codes, err := registry.Area(cmp.Or(area, s.cfg.Centre))
+	codes, err := s.ledger.State().Divisions().Area(cmp.Or(area, s.cfg.Centre))
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (s *Service) entryOf(caller identity.Subject, u *registrypb.Unit) *nodepb.U
 // openUnit opens what is sealed with an entry, for a caller who may know it.
 func (s *Service) openUnit(caller identity.Subject, u *registrypb.Unit) (keyring.Hidden, error) {
 	own := caller.Has(identity.Registrant) && call.RegistrantOf(caller) == u.GetId()
-	if !own && !call.MayKnow(caller, s.cfg.Centre, u.GetAuthority()) {
+	if !own && !call.MayKnow(s.ledger.State().Divisions(), caller, s.cfg.Centre, u.GetAuthority()) {
 		return keyring.Hidden{}, rpc.ErrDenied
 	}
 	return s.keys.OpenHidden(u.GetSealed())

@@ -484,7 +484,7 @@ func (f *Findings) name(rec *registrypb.Record) (string, error) {
 
 // answersFor returns the authority that speaks for the records of a code: its own, or the one that took its division over once its centre was removed.
 func (s *Service) answersFor(code string) (string, error) {
-	now, err := registry.CurrentDivision(code)
+	now, err := s.ledger.State().Divisions().Current(code)
 	if err != nil || now.Code == code || code == s.cfg.Centre {
 		return code, nil //nolint:nilerr // of a code that nobody knows it is nobody else
 	}

@@ -187,7 +187,7 @@ func (s *Service) centre(ctx context.Context, code string) (string, error) {
 		return "", err
 	}
 	code = cmp.Or(code, s.cfg.Centre)
-	if !keyring.SealedTo(s.cfg.Centre, code) {
+	if !keyring.SealedTo(s.ledger.State().Divisions(), s.cfg.Centre, code) {
 		return "", fmt.Errorf("drills of centre %.20q are for it and those above it: %w", code, rpc.ErrElsewhere)
 	}
 	return code, nil

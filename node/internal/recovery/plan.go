@@ -44,7 +44,7 @@ func (s *Service) planOf(code string) (*nodepb.RecoveryPlanReply, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.Sealed = !keyring.SealedTo(s.cfg.Centre, code); !p.Sealed {
+	if p.Sealed = !keyring.SealedTo(s.ledger.State().Divisions(), s.cfg.Centre, code); !p.Sealed {
 		all, err := s.offsite.CarriersOf(code)
 		if err != nil {
 			return nil, err

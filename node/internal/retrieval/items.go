@@ -35,7 +35,7 @@ func (s *Service) recordOf(ctx context.Context, text string) (item.ID, *registry
 	}
 	caller := rpc.CallerOf(ctx).Subject
 	own := caller.Code == rec.GetAuthority() && !caller.Has(identity.Centre) // a node's credential only forwards questions from above
-	if !own && !registry.Supervises(caller.Code, rec.GetAuthority()) {
+	if !own && !s.ledger.State().Divisions().Supervises(caller.Code, rec.GetAuthority()) {
 		return id, nil, fmt.Errorf("%s may not read the items of centre %s: %w", caller, rec.GetAuthority(), rpc.ErrDenied)
 	}
 	return id, rec, nil
@@ -82,7 +82,7 @@ func withinClearance(ctx context.Context, id item.ID, restricted bool) error {
 // below returns a client of the centre that has an item, with the item, if that is a centre below this one; else nil.
 func (s *Service) below(ctx context.Context, req *nodepb.ShowItemRequest) (nodepb.ItemsClient, *nodepb.Item, error) {
 	id, rec, err := s.recordOf(ctx, req.GetId())
-	if err != nil || !registry.Supervises(s.cfg.Centre, rec.GetAuthority()) {
+	if err != nil || !s.ledger.State().Divisions().Supervises(s.cfg.Centre, rec.GetAuthority()) {
 		return nil, nil, err
 	}
 	m, err := s.ledger.State().Member(rec.GetAuthority())

@@ -18,8 +18,8 @@ import (
 
 // maySearch decides whether a caller of the node of one centre may search the items of target. It goes by codes alone, so a refusal
 // says nothing about what exists. Officers reach as far as with Records/Find. A node's own credential is no officer: it only forwards.
-func maySearch(caller identity.Subject, centre, target string) error {
-	above := registry.Supervises(caller.Code, target)
+func maySearch(divisions *registry.DivisionTable, caller identity.Subject, centre, target string) error {
+	above := divisions.Supervises(caller.Code, target)
 	var allowed bool
 	switch {
 	case caller.Has(identity.Registrant) && caller.Code != centre:
@@ -29,7 +29,7 @@ func maySearch(caller identity.Subject, centre, target string) error {
 	case caller.Has(identity.Centre):
 		allowed = target == centre && above
 	default:
-		allowed = (caller.Code == target || above) && (target == centre || registry.Supervises(centre, target))
+		allowed = (caller.Code == target || above) && (target == centre || divisions.Supervises(centre, target))
 	}
 	if !allowed {
 		return fmt.Errorf("%s has no right to search the items of centre %.20q here: %w", caller, target, rpc.ErrDenied)

@@ -31,7 +31,7 @@ const (
 // List returns a page of the items that a request selects and the caller may see.
 func (s Server) List(ctx context.Context, req *nodepb.ListItemsRequest) (*nodepb.ListItemsReply, error) {
 	centre := cmp.Or(req.GetCentre(), s.cfg.Centre)
-	if err := maySearch(rpc.CallerOf(ctx).Subject, s.cfg.Centre, centre); err != nil {
+	if err := maySearch(s.cfg.Ledger.State().Divisions(), rpc.CallerOf(ctx).Subject, s.cfg.Centre, centre); err != nil {
 		return nil, err
 	}
 	if centre != s.cfg.Centre {
@@ -178,7 +178,7 @@ func retention(text string) (string, error) {
 // Browse counts the items that the caller may see by fonds, year or volume.
 func (s Server) Browse(ctx context.Context, req *nodepb.BrowseItemsRequest) (*nodepb.BrowseItemsReply, error) {
 	centre := cmp.Or(req.GetCentre(), s.cfg.Centre)
-	if err := maySearch(rpc.CallerOf(ctx).Subject, s.cfg.Centre, centre); err != nil {
+	if err := maySearch(s.cfg.Ledger.State().Divisions(), rpc.CallerOf(ctx).Subject, s.cfg.Centre, centre); err != nil {
 		return nil, err
 	}
 	if centre != s.cfg.Centre {

@@ -12,6 +12,7 @@ import (
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node"
 	"dengbei/node/config"
 	"dengbei/node/doctor"
 )
@@ -36,6 +37,9 @@ func configCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "config", Short: "explain and check a node's configuration"}
 	check := &cobra.Command{Use: "check --config FILE", Short: "name the line that is wrong, or list what the file sets"}
 	cmd.AddCommand(configured(check, func(_ context.Context, c config.Config) error {
+		if err := node.CheckConfig(c); err != nil {
+			return term.Falsef("%s: %v", c.File(), err)
+		}
 		set := slices.DeleteFunc(c.Settings(), func(s config.Setting) bool { return s.Line == 0 })
 		return a.Print(map[string]any{"file": c.File(), "settings": set}, func(w io.Writer) {
 			for _, s := range set {

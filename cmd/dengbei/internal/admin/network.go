@@ -21,7 +21,7 @@ func networkCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "network", Short: "found a network, invite and remove centres, see who is there"}
 	cmd.AddCommand(networkInitCommand(a), networkInviteCommand(a), networkMembersCommand(a), networkStatusCommand(a),
 		networkTakeCACommand(a), networkPromoteCommand(a), networkDemoteCommand(a), networkRemoveCommand(a), networkApproveRemovalCommand(a),
-		networkDrainCommand(a), networkTransferLeadershipCommand(a), networkRecoverCommand(a), networkSnapshotCommand(a))
+		networkDrainCommand(a), networkTransferLeadershipCommand(a), networkRecoverCommand(a), networkSnapshotCommand(a), divisionCommand(a))
 	return cmd
 }
 
@@ -32,7 +32,8 @@ func networkInitCommand(a *cli.App) *cobra.Command {
 		Use:   "init --config FILE --name NAME [--origin ORIGIN]",
 		Short: "found a network: its CA, its keys and its first voter, here",
 		Long: `Found a network on this machine: the CA, the gossip key, the key of the log and the first voter. This is done once in the
-life of a network, usually at the province. The CA's key stays in this node's data directory: keep a copy off-line.`,
+life of a network, usually at the province. The CA's key stays in this node's data directory: keep a copy off-line.
+A city or county outside Zhejiang states its name and parent under "division" in the configuration.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if opt.Name == "" {
 				return term.Usagef("give --name NAME")
@@ -67,19 +68,22 @@ life of a network, usually at the province. The CA's key stays in this node's da
 func networkInviteCommand(a *cli.App) *cobra.Command {
 	var voter, replace bool
 	var valid time.Duration
+	var name, parent, parentName string
 	cmd := &cobra.Command{
 		Use:   "invite CODE",
 		Short: "make a single-use token that enrols the centre CODE",
 		Long: `Make a token with which the centre of this GB/T 2260 code enrols once. With --replace the centre's present identity is revoked
 by this very command: use it after a machine was lost. A centre that answers is not lost, and is not replaced: see "network remove". The
-token is a secret until it is used.`,
+token is a secret until it is used. A division that the table lacks is entered with --name and --parent; see "network division".`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if valid < 0 || valid > 0 && valid < time.Second {
 				return term.Usagef("--valid %v: want at least one second", valid)
 			}
 			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				r, err := c.Network.Invite(cmd.Context(), &nodepb.InviteRequest{Code: args[0], Voter: voter, Replace: replace, ValidSeconds: int64(valid / time.Second)})
+				r, err := c.Network.Invite(cmd.Context(), &nodepb.InviteRequest{
+					Code: args[0], Voter: voter, Replace: replace, ValidSeconds: int64(valid / time.Second), Name: name, Parent: parent, ParentName: parentName,
+				})
 				if err != nil {
 					return fmt.Errorf("invite %s: %w", args[0], err)
 				}
@@ -99,6 +103,9 @@ token is a secret until it is used.`,
 		},
 	}
 	a.AddTargetFlags(cmd)
+	cmd.Flags().StringVar(&name, "name", "", "`NAME` of the division, if the table lacks it")
+	cmd.Flags().StringVar(&parent, "parent", "", "`CODE` of the division above it")
+	cmd.Flags().StringVar(&parentName, "parent-name", "", "`NAME` of that parent, if the table lacks it too")
 	cmd.Flags().BoolVar(&voter, "voter", false, "the centre will vote")
 	cmd.Flags().BoolVar(&replace, "replace", false, "revoke the centre's present identity")
 	cmd.Flags().DurationVar(&valid, "valid", time.Hour, "how long the token may be used")

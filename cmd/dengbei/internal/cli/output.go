@@ -53,14 +53,8 @@ func WritePage(out string, render func(io.Writer) error) error {
 	return WriteFileDurable(out, b.Bytes(), 0o644, true)
 }
 
-// AreaOf returns the name of the area of an authority, empty if this build does not know its code.
-func AreaOf(authority string) string {
-	d, err := registry.DivisionOf(authority)
-	if err != nil {
-		return ""
-	}
-	return d.FullName()
-}
+// AreaOf returns the name of the area of an authority for commands that have no node, empty if its code is not built in.
+func AreaOf(authority string) string { return registry.BuiltinDivisions().FullName(authority) }
 
 // Exists reports whether path is taken. A path that cannot be examined counts as taken.
 func Exists(path string) bool {

@@ -518,7 +518,8 @@ that is not confirmed to be gone, and the carriers that people have to destroy; 
 				if err != nil {
 					return err
 				}
-				p, err := papersOf(d)
+				divisions, _ := c.DivisionTable(cmd.Context()) // only for names
+				p, err := papersOf(divisions, d)
 				if err != nil {
 					return err
 				}
@@ -544,7 +545,7 @@ that is not confirmed to be gone, and the carriers that people have to destroy; 
 }
 
 // papersOf puts together what the papers say.
-func papersOf(d *nodepb.Disposal) (*appraisal.Papers, error) {
+func papersOf(divisions *registry.DivisionTable, d *nodepb.Disposal) (*appraisal.Papers, error) {
 	report, err := appraisal.Parse([]byte(d.GetReport()))
 	if err != nil {
 		return nil, fmt.Errorf("appraisal %s: %w", d.GetId(), err)
@@ -555,7 +556,7 @@ func papersOf(d *nodepb.Disposal) (*appraisal.Papers, error) {
 		}
 		return time.UnixMilli(millis)
 	}
-	p := &appraisal.Papers{ID: d.GetId(), Authority: strings.TrimSpace(d.GetAuthority() + " " + cli.AreaOf(d.GetAuthority())), Report: report,
+	p := &appraisal.Papers{ID: d.GetId(), Authority: strings.TrimSpace(d.GetAuthority() + " " + divisions.FullName(d.GetAuthority())), Report: report,
 		PreparedBy: d.GetPreparedBy(), PreparedAt: at(d.GetPreparedAtMillis()), ApprovedBy: d.GetApprovedBy(), ApprovedAt: at(d.GetApprovedAtMillis())}
 	for _, r := range d.GetRecords() {
 		p.Records = append(p.Records, appraisal.Record{Number: r.GetNumber(), Title: r.GetTitle(), Unit: r.GetRegistrant(), Files: r.GetFiles(),

@@ -289,10 +289,11 @@ centre may know it: of your own centre's units and of those below it.`,
 				if err := reports(cmd.Context(), c.Registrants, year, area, t.add); err != nil {
 					return err
 				}
+				divisions, _ := c.DivisionTable(cmd.Context()) // only for names
 				v := struct {
 					Year    uint32         `json:"year"`
 					Regions []reportTotals `json:"regions"`
-				}{year, t.rows()}
+				}{year, t.rows(divisions)}
 				return a.Print(v, func(w io.Writer) {
 					fmt.Fprintln(w, "REGION\tNAME\tUNITS\tREPORTED\tPERCENT\tFORMS KNOWN\tDIGITAL ROOMS\tVOLUMES\tITEMS\tELECTRONIC\tGB")
 					for _, r := range v.Regions {
@@ -331,16 +332,14 @@ func (t *reportTally) add(r reportView) {
 	}
 }
 
-func (t *reportTally) rows() []reportTotals {
+func (t *reportTally) rows(divisions *registry.DivisionTable) []reportTotals {
 	out := []reportTotals{}
 	for _, region := range t.regions {
 		sum := t.sums[region]
 		row := reportTotals{Region: region, Units: t.units[region], Reported: t.reports[region], Disclosed: sum.Reports, DigitalRooms: sum.DigitalRooms,
 			Volumes: sum.Volumes, Items: sum.Items, Electronic: sum.Electronic, Gigabytes: strconv.FormatFloat(float64(sum.Megabytes)/1000, 'f', 3, 64)}
 		row.Percent = 100 * float64(row.Reported) / float64(row.Units)
-		if d, err := registry.DivisionOf(region); err == nil {
-			row.Name = d.Name
-		}
+		row.Name = divisions.Name(region)
 		out = append(out, row)
 	}
 	return out

@@ -91,5 +91,6 @@ func handoverOf(ctx context.Context, c *rpc.Client, given string, texts *certifi
 			return nil, fmt.Errorf("inspection report of %s: %w", given, err)
 		}
 	}
-	return handover.Of(s, unit, report, texts)
+	divisions, _ := c.DivisionTable(ctx) // only for names
+	return handover.In(divisions, s, unit, report, texts)
 }

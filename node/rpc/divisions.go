@@ -1,0 +1,30 @@
+package rpc
+
+import (
+	"context"
+	"fmt"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"dengbei/node/nodepb"
+	"dengbei/registry"
+)
+
+// DivisionTable returns the network's table of divisions. With an error, and from a node that is too old to have one, it returns the
+// built-in table: who only wants names can go on with that.
+func (c *Client) DivisionTable(ctx context.Context) (*registry.DivisionTable, error) {
+	builtin := registry.BuiltinDivisions()
+	r, err := c.Divisions.List(ctx, &nodepb.ListDivisionsRequest{RegisteredOnly: true})
+	if status.Code(err) == codes.Unimplemented {
+		return builtin, nil
+	}
+	var table *registry.DivisionTable
+	if err == nil {
+		table, err = builtin.With(r.GetDivisions())
+	}
+	if err != nil {
+		return builtin, fmt.Errorf("table of divisions: %w", err)
+	}
+	return table, nil
+}
