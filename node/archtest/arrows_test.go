@@ -187,8 +187,8 @@ func arrows() map[string][]string {
 		},
 		"cmd/dengbei/internal/demo": {
 			"chunkstore", "chunkstore/digest", "chunkstore/repository", "cmd/dengbei/internal/backup", "cmd/dengbei/internal/cli",
-			"cmd/dengbei/internal/submission", "cmd/dengbei/internal/upload", "cmd/dengbei/term", "node/config", "node/launch", "node/nodepb",
-			"node/rpc", "node/staff", "registry/intake",
+			"cmd/dengbei/internal/submission", "cmd/dengbei/internal/upload", "cmd/dengbei/loopback", "cmd/dengbei/term", "node/config",
+			"node/console", "node/launch", "node/nodepb", "node/rpc", "node/staff", "registry/intake",
 		},
 		"cmd/dengbei": {
 			"cmd/dengbei/...", "node", "node/account", "node/identity", "node/recipient", "node/rpc", "node/version", "registry",

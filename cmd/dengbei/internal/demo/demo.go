@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
@@ -59,7 +60,7 @@ the one that runs in production. Nothing leaves this machine. The exit status is
 	f.StringVar(&o.input, "input", "", "register the files of `DIR` (default: this project's documents and sources)")
 	f.StringVar(&o.dir, "dir", "", "work in the empty directory `DIR` (default: a temporary one)")
 	f.BoolVar(&o.keep, "keep", false, "leave data, certificates and restored files in place")
-	f.BoolVar(&o.serve, "serve", false, "leave the five nodes running until Ctrl-C, and print how to talk to them")
+	f.BoolVar(&o.serve, "serve", false, "leave the five nodes running until Ctrl-C, and print addresses of a signed-in console")
 	return cmd
 }
 
@@ -324,6 +325,18 @@ func (d *demo) serve(ctx context.Context) error {
 		r := d.input.registrants[0]
 		d.more("%s submit FOLDER --node %s --credential %s --wait offsite", d.exe, r.centre.config.Peer.Listen, r.dir)
 	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error {
+		if err := d.serveConsoles(ctx, g, d.deliveries[0].registrant.centre); err != nil {
+			return err
+		}
+		return d.watch(ctx)
+	})
+	return g.Wait()
+}
+
+// watch waits until ctx ends or a node does.
+func (d *demo) watch(ctx context.Context) error {
 	select {
 	case <-ctx.Done():
 		return nil
