@@ -176,8 +176,8 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 		Pipeline: n.pipeline, Cluster: n.cluster, Integrity: n.integrity, Offsite: n.offsite, Records: n.records, Preservation: n.preservation,
 	})
 	n.setup, err = setup.Open(setup.Config{
-		Node: n.cfg, Log: n.log, Network: n.network, Accounts: n.accounts, Ledger: n.ledger, Repositories: n.repos, Cluster: n.cluster,
-		Offsite: n.offsite, Records: n.records, Recovery: n.recovery, Audit: n.oversight.Note,
+		Node: n.cfg, Log: n.log, Network: n.network, Credential: n.cred, Accounts: n.accounts, Ledger: n.ledger, Repositories: n.repos,
+		Cluster: n.cluster, Offsite: n.offsite, Records: n.records, Recovery: n.recovery, Audit: n.oversight.Note,
 		Notifies: func() bool { return len(n.cfg.Notifications.Rules) > 0 },
 	})
 	n.wireDualControl()

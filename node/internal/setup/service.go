@@ -35,6 +35,7 @@ type Config struct {
 	Node         config.Config
 	Log          *slog.Logger
 	Network      *nodepb.EnrolReply
+	Credential   *identity.Current
 	Accounts     *account.Store
 	Ledger       *ledger.Ledger
 	Repositories *storage.Repositories
@@ -124,7 +125,7 @@ func (s *Service) issueLinks() error {
 			err = s.note("LINK", o.Account)
 		}
 		if err == nil { // so that the officer can sign in on the command line too
-			err = rpc.Target{CredentialDir: datadir.CredentialsDir(s.c.Node), Name: o.Account}.Pin(s.c.Node.Centre, s.c.Network.GetCaCertificate())
+			err = rpc.Target{CredentialDir: datadir.CredentialsDir(s.c.Node), Name: o.Account}.Pin(s.c.Node.Centre, s.c.Credential.Load().CA.Raw)
 		}
 		if err == nil {
 			err = s.c.Accounts.AssignFirst(account.Assignment{Name: o.Account, Role: o.Role, FullName: o.FullName, Replace: true}, secret, time.Now())

@@ -1,13 +1,13 @@
 package setup
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"slices"
 	"time"
 
 	"dengbei/node/config"
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 )
@@ -63,7 +63,7 @@ func (s *Service) show(w http.ResponseWriter, r *http.Request, status int, name 
 	}
 	page := statusPage{
 		Centre: s.centreName(), Code: s.c.Node.Centre, Authority: p.Authority, Archive: p.Archive, Network: s.c.Network.GetNetwork(),
-		Origin: s.c.Network.GetOrigin(), CAFingerprint: fmt.Sprintf("%x", sha256.Sum256(s.c.Network.GetCaCertificate())), Node: s.c.Node,
+		Origin: s.c.Network.GetOrigin(), CAFingerprint: fmt.Sprintf("%x", identity.Fingerprint(s.c.Credential.Load().CA)), Node: s.c.Node,
 		HoldsCA: s.c.Cluster.CAHolder() == registry.MemberID(s.c.Network.GetMember()), Day: time.Now().Format(time.DateOnly), Threshold: threshold,
 		Examined: p.Examined, Lost: p.Lost, Escrowed: p.Escrowed, Recovery: s.c.Offsite.RecoveryProgress(), Recovered: p.Recovered, Complete: s.complete(p),
 	}
