@@ -1,5 +1,5 @@
 #!/bin/sh
-# After an installation or an upgrade. A new node is not started: it has to be enrolled first.
+# After an installation or an upgrade. A new node is not started: its first start begins the set-up.
 set -e
 getent group dengbei >/dev/null || groupadd --system dengbei
 getent passwd dengbei >/dev/null || useradd --system --gid dengbei --home-dir /var/lib/dengbei --shell /bin/false dengbei

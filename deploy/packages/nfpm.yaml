@@ -9,7 +9,7 @@ description: Registration and backup of archival records between archive centres
 license: Apache-2.0
 contents:
   - {src: "${PROGRAMS}/*", dst: /usr/bin/, expand: true, file_info: {mode: 0755}}
-  - {src: deploy/systemd/*.service, dst: /usr/lib/systemd/system/, file_info: {mode: 0644}}
+  - {src: "${STAGE}/units/*", dst: /usr/lib/systemd/system/, expand: true, file_info: {mode: 0644}}
   - {src: "${STAGE}/node.yaml", dst: /usr/share/dengbei/node.yaml, expand: true}
   - {src: "${STAGE}/doc", dst: /usr/share/doc/dengbei, type: tree, expand: true}
   - {src: "${STAGE}/man/*", dst: /usr/share/man/man1/, expand: true}
