@@ -16,6 +16,7 @@ import (
 	"strings"
 
 	"dengbei/node/account"
+	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/registry"
 	"dengbei/registry/typed"
@@ -37,6 +38,7 @@ type form struct {
 	Way        way       `json:"way"`
 	Invitation string    `json:"invitation,omitempty"`
 	Division   string    `json:"division,omitempty"` // code, chosen from the list
+	Unlisted   unlisted  `json:"unlisted,omitzero"`
 	Authority  string    `json:"authority"`
 	Archive    string    `json:"archive"`
 	Storage    string    `json:"storage"`
@@ -47,6 +49,14 @@ type form struct {
 	Longitude  string    `json:"longitude,omitempty"`
 	Latitude   string    `json:"latitude,omitempty"`
 	Network    string    `json:"network,omitempty"`
+}
+
+// unlisted is a founder's division that is not built in. It lies in the one chosen from the list, directly or through a city.
+type unlisted struct {
+	Code     string `json:"code"`
+	Name     string `json:"name"`
+	City     string `json:"city,omitempty"`
+	CityName string `json:"city_name,omitempty"`
 }
 
 // roles are the rows of the form: the smallest staff, and an optional second registrar.
@@ -73,6 +83,7 @@ func readForm(w way, values url.Values) form {
 		Way: w, Invitation: ascii("invitation"), Division: ascii("division"), Authority: text("authority"), Archive: text("archive"),
 		Storage: text("storage"), Host: strings.Trim(ascii("host"), "[]"), PeerPort: ascii("peer"), GossipPort: ascii("gossip"),
 		Longitude: ascii("longitude"), Latitude: ascii("latitude"), Network: strings.ToLower(ascii("network")),
+		Unlisted: unlisted{Code: ascii("code"), Name: text("name"), City: ascii("parent"), CityName: text("parent_name")},
 	}
 	for i, role := range roles() {
 		f.Officers = append(f.Officers, officer{Role: role, FullName: text(fmt.Sprint("name", i)), Account: strings.ToLower(ascii(fmt.Sprint("account", i)))})
@@ -117,11 +128,21 @@ func (p *plan) identify() error {
 		p.Code, p.Network = token.Code, token.Network
 		return nil
 	}
-	d, err := registry.DivisionOf(p.Form.Division)
+	d, err := registry.BuiltinDivisions().Of(p.Form.Division)
 	if err != nil || !d.InUse() {
 		return &problem{Key: "problem.division"}
 	}
-	p.Code, p.Network = d.Code, cmp.Or(p.Form.Network, "dengbei-"+d.Code)
+	p.Code = d.Code
+	if u := p.Form.Unlisted; u != (unlisted{}) {
+		p.Code, p.Division = u.Code, config.Division{Name: u.Name, Parent: cmp.Or(u.City, d.Code), ParentName: u.CityName}
+		if _, err := registry.FoundingDivisions(u.Code, u.Name, p.Division.Parent, u.CityName); err != nil {
+			return &problem{Key: "problem.unlisted", Value: u.Code + " " + u.Name, Detail: err.Error()}
+		}
+		if (u.City == "") != (u.CityName == "") || !strings.HasPrefix(u.Code, d.Code[:2]) { // a mistyped code would stay for ever
+			return &problem{Key: "problem.unlisted", Value: u.Code + " " + u.Name}
+		}
+	}
+	p.Network = cmp.Or(p.Form.Network, "dengbei-"+p.Code)
 	if !validNetwork(p.Network, p.Code) {
 		return &problem{Key: "problem.network"}
 	}
@@ -157,7 +178,7 @@ func (f form) checkOfficers() error {
 // place reads the coordinates. Without any, those of the division count, if the table has them.
 func (p *plan) place() error {
 	if p.Form.Longitude == "" && p.Form.Latitude == "" {
-		if d, err := registry.DivisionOf(p.Code); err == nil {
+		if d, err := registry.BuiltinDivisions().Of(p.Code); err == nil {
 			p.Longitude, p.Latitude = float64(d.LongitudeE6)/1e6, float64(d.LatitudeE6)/1e6
 		}
 		return nil

@@ -29,13 +29,14 @@ const (
 type plan struct {
 	Form form `json:"form"`
 
-	Code      string  `json:"code"`
-	Network   string  `json:"network"`
-	DataDir   string  `json:"data_dir"`
-	Bind      string  `json:"bind"` // host on which the ports listen
-	Ports     ports   `json:"ports"`
-	Longitude float64 `json:"longitude"`
-	Latitude  float64 `json:"latitude"`
+	Code      string          `json:"code"`
+	Division  config.Division `json:"division,omitzero"`
+	Network   string          `json:"network"`
+	DataDir   string          `json:"data_dir"`
+	Bind      string          `json:"bind"` // host on which the ports listen
+	Ports     ports           `json:"ports"`
+	Longitude float64         `json:"longitude"`
+	Latitude  float64         `json:"latitude"`
 }
 
 type ports struct {
@@ -52,6 +53,8 @@ func planFile(dir string) durable.JSONFile[plan] {
 type configFile struct {
 	DataDir        string          `yaml:"data_dir"`
 	Centre         string          `yaml:"centre"`
+	Division       config.Division `yaml:"division,omitempty"`
+	AuthorityName  string          `yaml:"authority_name"`
 	Peer           config.Endpoint `yaml:"peer"`
 	Gossip         config.Endpoint `yaml:"gossip"`
 	Web            config.Endpoint `yaml:"web"`
@@ -69,6 +72,7 @@ func (p plan) endpoint(port int) config.Endpoint {
 func (p plan) config() config.Config {
 	c := config.Default()
 	c.DataDir, c.Centre, c.Longitude, c.Latitude = p.DataDir, p.Code, p.Longitude, p.Latitude
+	c.Division, c.AuthorityName = p.Division, p.Form.Authority
 	c.Peer, c.Gossip, c.Web = p.endpoint(p.Ports.Peer), p.endpoint(p.Ports.Gossip), p.endpoint(p.Ports.Web)
 	return c
 }
@@ -97,7 +101,7 @@ func (p plan) carryOut(ctx context.Context, dir string) error {
 	if err := removeInitialCredentials(c); err != nil {
 		return err
 	}
-	if err := progressFile(c).Save(progress{Authority: p.Form.Authority, Archive: p.Form.Archive, Officers: p.Form.named()}); err != nil {
+	if err := progressFile(c).Save(progress{Archive: p.Form.Archive, Officers: p.Form.named()}); err != nil {
 		return err
 	}
 	if c.DataDir == dir {
@@ -105,7 +109,7 @@ func (p plan) carryOut(ctx context.Context, dir string) error {
 	}
 	text, err := yaml.Marshal(configFile{
 		DataDir: c.DataDir, Centre: c.Centre, Peer: c.Peer, Gossip: c.Gossip, Web: c.Web, WebCertificate: webCertificate, WebKey: webKey,
-		Longitude: c.Longitude, Latitude: c.Latitude,
+		Division: c.Division, AuthorityName: c.AuthorityName, Longitude: c.Longitude, Latitude: c.Latitude,
 	})
 	if err != nil {
 		return err

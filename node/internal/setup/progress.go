@@ -14,9 +14,8 @@ import (
 //
 // It holds links and shares in the clear. They give access to nothing but what lies in the clear in the same directory.
 type progress struct {
-	Authority string    `json:"authority"`
-	Archive   string    `json:"archive"`
-	Officers  []officer `json:"officers"`
+	Archive  string    `json:"archive"`
+	Officers []officer `json:"officers"`
 
 	Examined  bool       `json:"examined,omitempty"` // Lost is known
 	Lost      bool       `json:"lost,omitempty"`     // the registry has repositories of this centre that are not here

@@ -105,6 +105,8 @@ func TestFormIsCheckedBeforeAnythingIsWritten(t *testing.T) {
 	w := newWizard(t, dir)
 	for _, tt := range []struct{ field, value, want string }{
 		{"division", "330103", "problem.division"}, // out of use
+		{"code", "420100", "problem.unlisted"},
+		{"name", "武汉市", "problem.unlisted"},
 		{"authority", " ", "problem.names"},
 		{"network", "浙江", "problem.network"},
 		{"name2", "", "problem.staff"},
@@ -129,6 +131,28 @@ func TestFormIsCheckedBeforeAnythingIsWritten(t *testing.T) {
 	}
 	if name, err := foreignEntry(dir); name != "" || err != nil {
 		t.Errorf("refused forms have left %q (%v)", name, err)
+	}
+}
+
+func TestUnlistedDivision(t *testing.T) {
+	for _, tt := range []struct {
+		province string
+		give     unlisted
+		parent   string // empty: it is refused
+	}{
+		{"420000", unlisted{Code: "429004", Name: "仙桃市"}, "420000"},
+		{"430000", unlisted{Code: "430121", Name: "长沙县", City: "430100", CityName: "长沙市"}, "430100"},
+		{"110000", unlisted{Code: "110108", Name: "海淀区"}, "110000"},
+		{"650000", unlisted{Code: "659001", Name: "石河子市", City: "660000", CityName: "新疆生产建设兵团"}, "660000"},
+		{"420000", unlisted{Code: "430121", Name: "长沙县"}, ""},
+		{"430000", unlisted{Code: "430121", Name: "长沙县", CityName: "长沙市"}, ""},
+		{"430000", unlisted{Code: "430121", Name: "长沙县", City: "4", CityName: "长沙市"}, ""},
+		{"430000", unlisted{Code: "4", Name: "长沙县"}, ""},
+	} {
+		p := plan{Form: form{Way: wayFound, Division: tt.province, Unlisted: tt.give}}
+		if err := p.identify(); (err != nil) != (tt.parent == "") || err == nil && (p.Code != tt.give.Code || p.Division.Parent != tt.parent) {
+			t.Errorf("%+v in %s: %s under %s, %v; want it under %q", tt.give, tt.province, p.Code, p.Division.Parent, err, tt.parent)
+		}
 	}
 }
 

@@ -62,7 +62,7 @@ func (s *Service) show(w http.ResponseWriter, r *http.Request, status int, name 
 		return
 	}
 	page := statusPage{
-		Centre: s.centreName(), Code: s.c.Node.Centre, Authority: p.Authority, Archive: p.Archive, Network: s.c.Network.GetNetwork(),
+		Centre: s.c.Ledger.State().Divisions().FullName(s.c.Node.Centre), Code: s.c.Node.Centre, Authority: s.c.Node.AuthorityName, Archive: p.Archive, Network: s.c.Network.GetNetwork(),
 		Origin: s.c.Network.GetOrigin(), CAFingerprint: fmt.Sprintf("%x", identity.Fingerprint(s.c.Credential.Load().CA)), Node: s.c.Node,
 		HoldsCA: s.c.Cluster.CAHolder() == registry.MemberID(s.c.Network.GetMember()), Day: time.Now().Format(time.DateOnly), Threshold: threshold,
 		Examined: p.Examined, Lost: p.Lost, Escrowed: p.Escrowed, Recovery: s.c.Offsite.RecoveryProgress(), Recovered: p.Recovered, Complete: s.complete(p),
@@ -88,13 +88,6 @@ func (p statusPage) Phase() string {
 		return "phase." + phase
 	}
 	return "phase.waiting"
-}
-
-func (s *Service) centreName() string {
-	if d, err := registry.DivisionOf(s.c.Node.Centre); err == nil {
-		return d.FullName()
-	}
-	return ""
 }
 
 func (s *Service) confirm(w http.ResponseWriter, r *http.Request) {

@@ -158,10 +158,13 @@ type formPage struct {
 	Loopback  bool
 }
 
+// NameOf returns a built-in division's name with those above it.
+func (formPage) NameOf(code string) string { return registry.BuiltinDivisions().FullName(code) }
+
 func (w *Wizard) listen() *net.TCPAddr { return w.Listener.Addr().(*net.TCPAddr) }
 
 func (w *Wizard) formPage(f form, p *problem) formPage {
-	divisions := slices.DeleteFunc(registry.Divisions(), func(d registry.Division) bool { return !d.InUse() })
+	divisions := slices.DeleteFunc(registry.BuiltinDivisions().All(), func(d registry.Division) bool { return !d.InUse() })
 	return formPage{form: f, Divisions: divisions, Problem: p, Loopback: w.listen().IP.IsLoopback()}
 }
 
