@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dengbei/node/alarm"
+	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/job"
@@ -109,7 +110,7 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 	if free, err := space.Free(n.cfg.DataDir); known(err) && free < n.cfg.ReserveBytes {
 		add(alarm.Space, "less than reserve_bytes is free on the disk of "+n.cfg.DataDir+": deliveries are refused")
 	}
-	for _, o := range n.notifier.Outcomes() {
+	for _, o := range n.notifier.Load().Outcomes() {
 		if o.Err != nil {
 			add(alarm.Undelivered, "notifications of the rule "+o.Rule+" are not delivered: `dengbei alarm test` says why")
 		}
@@ -128,14 +129,17 @@ func (n *Node) alarmsJob() job.Job {
 
 // notificationsJob follows the rules of the notifications. A delivery that fails is an alarm of its own.
 func (n *Node) notificationsJob() job.Job {
-	if len(n.cfg.Notifications.Rules) == 0 {
-		return job.Job{}
-	}
 	const every = 10 * time.Second
 	return job.Job{Name: "notifications", Delay: every, Every: every, Run: job.Plain(func(ctx context.Context) error {
-		n.notifier.Round(ctx, n.facts(ctx))
+		if notifier := n.notifier.Load(); len(notifier.Outcomes()) > 0 {
+			notifier.Round(ctx, n.facts(ctx))
+		}
 		return nil
 	})}
+}
+
+func (n *Node) useNotifications(c config.Notifications) {
+	n.notifier.Store(notify.Open(c, n.cfg.Path("notified.json"), n.log))
 }
 
 func (n *Node) facts(ctx context.Context) notify.Facts {
@@ -155,7 +159,7 @@ func (n *Node) alarmsView() *nodepb.AlarmsReply {
 			Id: a.ID(), Kind: string(a.Kind), Severity: string(a.Kind.Severity()), Text: a.Text, SinceMillis: call.MillisOf(a.Since), Times: a.Times,
 		})
 	}
-	for _, o := range n.notifier.Outcomes() {
+	for _, o := range n.notifier.Load().Outcomes() {
 		x := &nodepb.Notification{Rule: o.Rule, AtMillis: call.MillisOf(o.At)}
 		if o.Err != nil {
 			x.Failure = strings.ToValidUTF8(o.Err.Error(), "?")

@@ -15,6 +15,7 @@ import (
 	"net/http"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -158,7 +159,7 @@ type Node struct {
 	alarms    alarm.Board
 	incidents *incident.Reporter
 	scheduler *job.Scheduler
-	notifier  *notify.Notifier
+	notifier  atomic.Pointer[notify.Notifier]
 	metrics   *metrics.Metrics
 	tracer    tracing.Tracer
 }
@@ -320,7 +321,8 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	onClose(n.quarantine.Close)
 	n.alarms.Load(n.cfg.Path("alarms.json"), time.Now())
 	onClose(n.alarms.Save)
-	n.notifier, n.metrics = notify.Open(n.cfg.Notifications, n.cfg.Path("notified.json"), n.log), metrics.New()
+	n.useNotifications(n.cfg.Notifications)
+	n.metrics = metrics.New()
 	n.openRollback()
 	if err := n.openLogbook(); err != nil {
 		return err

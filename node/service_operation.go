@@ -57,7 +57,7 @@ func (s operationService) Notify(ctx context.Context, _ *nodepb.NotifyRequest) (
 	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
-	if len(s.n.notifier.Test(context.WithoutCancel(ctx), s.n.facts(ctx))) == 0 { // that the caller has left is no failure of a rule
+	if len(s.n.notifier.Load().Test(context.WithoutCancel(ctx), s.n.facts(ctx))) == 0 { // that the caller has left is no failure of a rule
 		return nil, fmt.Errorf("nobody is notified: add notifications.rules to the configuration, and restart the node: %w", rpc.ErrState)
 	}
 	return s.n.alarmsView(), nil

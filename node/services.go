@@ -15,6 +15,7 @@ import (
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/rollback"
 	"dengbei/node/internal/search"
+	"dengbei/node/internal/settings"
 	"dengbei/node/internal/setup"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -111,6 +112,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterSetupServer(s, setup.Server{Service: n.setup})
 	nodepb.RegisterReviewsServer(s, dualcontrol.Server{Service: n.dualControl})
 	nodepb.RegisterOperationServer(s, operationService{n: n})
+	nodepb.RegisterSettingsServer(s, &settings.Server{Config: n.cfg, Keys: n.keys.Deciding, Notify: n.useNotifications})
 	nodepb.RegisterRollbacksServer(s, rollback.Server{Service: n.rollbacks})
 	nodepb.RegisterReplicasServer(s, n.comparer)
 	nodepb.RegisterCAEscrowServer(s, recovery.CAEscrowServer{Service: n.recovery})

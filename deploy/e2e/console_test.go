@@ -38,7 +38,7 @@ func TestConsole(t *testing.T) {
 	}
 	needs(t, "chromium")
 	targets := filepath.Join(lay(t, map[string]string{"a": "targets: [{name: 进馆单位登记备份, area: 330100, by: 2099-12-31, percent: 80}]"}), "a")
-	d := openDoors(t, "audit_every: 5s\ncertificate_title: 登记证明\ncoverage_targets: "+targets+"\n"+
+	d := openDoors(t, "audit_every: 5s\ndisposal_wait: 0s\ncertificate_title: 登记证明\ncoverage_targets: "+targets+"\n"+
 		"notifications: {rules: [{name: 值班室, file: told.jsonl}]}\n")
 	s := &shift{doors: d, b: openBrowser(t), sites: map[identity.Role]string{}, credential: d.Path("registrants", d.home.Code)}
 	for role, p := range d.people {
@@ -61,6 +61,7 @@ func TestConsole(t *testing.T) {
 			})
 		}
 	}
+	t.Run("Jobs", s.jobs)
 	t.Run("Accessible", func(t *testing.T) {
 		if s.b.axe == "" {
 			t.Skipf("set %s to axe.min.js", envAxe)
@@ -82,6 +83,7 @@ type shift struct {
 	files       map[string]string // of the record that is handed in
 	number      string
 	certificate string
+	looked      map[string]bool // paths of the routine jobs
 }
 
 func (s *shift) as(role identity.Role, page string) *browser {

@@ -40,6 +40,7 @@ import (
 
 	"dengbei/node/access"
 	"dengbei/node/account"
+	"dengbei/node/console"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -216,6 +217,11 @@ func (d *doors) otherSite(t *testing.T) {
 		security.form(t, "people/verifier/suspend", "", header...).want(t, http.StatusForbidden, "cross-origin")
 		security.form(t, "sign-in", "", header...).want(t, http.StatusForbidden, "cross-origin")
 		unit.json(t, "POST Registrants/Apply", "{}", header...).want(t, http.StatusForbidden, "CROSS_ORIGIN")
+		for _, page := range console.Pages() {
+			if line := d.pageLine(page); strings.HasPrefix(line, "POST") {
+				security.ask(t, line, nil, header...).want(t, http.StatusForbidden, "cross-origin")
+			}
+		}
 	}
 	unit.json(t, "POST Registrants/Apply", "{}", "Content-Type", "text/plain").want(t, http.StatusUnsupportedMediaType)
 	security.ask(t, "GET /console/people/verifier/suspend", nil).want(t, http.StatusNotFound)

@@ -222,6 +222,11 @@ func table() map[string]Right {
 		"Operation/Settings":    by(operator, security, auditor, centre).with(Token),
 		"Operation/Metrics":     by(operator, supervisor, centre).with(Token),
 
+		"Settings/Show":                by(operator, security, auditor),
+		"Settings/Change":              by(operator),
+		"Settings/ChangeNotifications": by(operator).with(Home),
+		"Settings/AutoApproval":        readers.and(security, auditor),
+
 		"CAEscrow/Split": keys.with(Home),
 
 		"Rollbacks/Show":    by(operator, security, auditor, registrar, custodian).with(Token),

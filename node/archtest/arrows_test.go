@@ -122,11 +122,16 @@ func arrows() map[string][]string {
 		"node/coverage": {"node/nodepb"},
 		"node/handover": {
 			"chunkstore/digest", "node/nodepb", "registry", "registry/certificate", "registry/form", "registry/fournature", "registry/transfer",
+			"registry/appraisal",
 		},
 		"node/recipient": {"registry/restored", "chunkstore/digest", "node/durable", "node/nodepb", "registry", "registry/intake", "registry/item"},
 		"node/console": { // a client like the command line: it shows what these have
 			"node/rpc", "node/access", "node/alarm", "node/config", "node/gateway", "node/identity", "node/logbook", "node/nodepb", "node/recipient",
 			"node/coverage", "node/handover", "node/review", "node/sheet", "node/use", "chunkstore/digest", "registry", "registry/...",
+			"node/console/internal/routine",
+		},
+		"node/console/internal/routine": {
+			"node/rpc", "node/access", "node/handover", "node/identity", "node/nodepb", "node/sheet", "registry", "registry/...", "replication/carrier",
 		},
 		"node/rpc": {
 			"node/access", "node/identity", "node/logbook", "node/nodepb", "chunkstore", "chunkstore/digest", "registry", "registry/...", "replication",
@@ -169,7 +174,7 @@ func arrows() map[string][]string {
 		"cmd/dengbei/internal/record": {
 			"chunkstore/digest", "cmd/dengbei/internal/cli", "cmd/dengbei/internal/submission", "cmd/dengbei/internal/upload",
 			"cmd/dengbei/term", "node/coverage", "node/identity", "node/nodepb", "node/recipient", "node/rpc", "node/sheet", "node/use",
-			"registry", "registry/...",
+			"node/handover", "registry", "registry/...",
 		},
 		"cmd/dengbei/internal/item": {
 			"chunkstore/digest", "cmd/dengbei/internal/cli", "cmd/dengbei/term", "node/durable", "node/identity", "node/nodepb", "node/recipient",

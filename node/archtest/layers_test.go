@@ -17,7 +17,7 @@ func nodeLayers() []string {
 		"incident", "job", "datadir", "call", "inspection", "render", "reserve", "keyring", "approval", "ledger",
 		"storage", "payload", "checkpoint", "itemlist", "cluster", "integrity", "offsite", "records", "itemindex", "search",
 		"retrieval", "ingest", "viewer", "preservation", "recovery",
-		"setup", "rollback", "replica", "dualcontrol",
+		"setup", "rollback", "replica", "dualcontrol", "settings",
 		"fixture", // last, for only tests use it
 	}
 }

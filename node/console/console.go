@@ -135,9 +135,14 @@ func (c *console) fail(v *visit, err error) {
 		c.render(v, http.StatusConflict, "second", nil)
 		return
 	}
-	s := status.Convert(err)
-	code, key := http.StatusInternalServerError, "failed.other"
-	switch s.Code() {
+	code, key := classify(err)
+	c.render(v, code, "failed", struct{ Key, Detail string }{key, status.Convert(err).Message()})
+}
+
+// classify returns the status of a failure, and the key of its text.
+func classify(err error) (code int, key string) {
+	code, key = http.StatusInternalServerError, "failed.other"
+	switch status.Code(err) {
 	case codes.Unauthenticated:
 		code, key = http.StatusForbidden, "failed.session"
 	case codes.PermissionDenied:
@@ -155,7 +160,7 @@ func (c *console) fail(v *visit, err error) {
 	if errors.Is(err, rpc.ErrOutcomeUnknown) {
 		key = "failed.unknown"
 	}
-	c.render(v, code, "failed", struct{ Key, Detail string }{key, s.Message()})
+	return code, key
 }
 
 // path returns the address of a page by the parts of its path, which may hold anything.

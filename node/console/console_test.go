@@ -50,6 +50,11 @@ func TestCatalogueIsComplete(t *testing.T) {
 			asked["menu."+path] = true
 		}
 	}
+	for _, paths := range roleWork() {
+		for _, path := range paths {
+			asked["work."+path] = true
+		}
+	}
 	for _, role := range identity.OfficerRoles() {
 		asked["role."+string(role)] = true
 	}
@@ -57,6 +62,9 @@ func TestCatalogueIsComplete(t *testing.T) {
 		if access.Of(method).Review != nil {
 			asked["act."+access.Short(method)] = true
 		}
+	}
+	for _, key := range jobKeys(t) {
+		asked[key] = true
 	}
 	for pattern, key := range map[string]*regexp.Regexp{"pages/*.html": regexp.MustCompile(`\bt "([^"]+)"|"([a-z]+\.[a-z_]+)"`), "*.go": regexp.MustCompile(`"([a-z]+\.[a-z_]+)"`)} {
 		files, err := filepath.Glob(pattern)

@@ -42,7 +42,12 @@ func (c *console) dueItem(v *visit, i *nodepb.DueItem) dueItem {
 		"decision": {"Submissions/Decide", "decision"}, "correction": {"Submissions/List", "submissions?state=returned"},
 		"parts": {"Submissions/List", "submissions?state=announced"}, "review": {"Reviews/List", "reviews"}, "use": {"Uses/Decide", "uses?waiting=1"},
 		"verification": {"Verifications/Decide", "verifications?waiting=1"}, "copies": {"Placement/Plan", "network"},
-		"agreement": {"Network/Agreements", "network"}, "supervision": {"Supervision/Show", "matters/" + i.GetSubject()},
+		"agreement": {"Network/Agreements", "agreements"}, "carrier": {"Carriers/List", "media"}, "keys": {"Backups/Present", "escrow"},
+		"division": {"Divisions/Consent", "divisions"},
+		"policy":   {"Settings/AutoApproval", "policy"}, "removal": {"Network/Members", "members"}, "report": {"Registrants/Reports", "reports"},
+		"appraisal": {"Disposals/List", "disposals"}, "disposal": {"Disposals/List", "disposals"}, "retention": {"Disposals/Appraise", "disposals/appraise"},
+		"application": {"Registrants/Decide", "units"}, "credential": {"Network/AddRegistrant", "units"},
+		"supervision": {"Supervision/Show", "matters/" + i.GetSubject()},
 	}[i.GetKind()]
 	if where[0] != "" && c.may(where[0]) {
 		x.Page = c.prefix + where[1]
@@ -50,11 +55,13 @@ func (c *console) dueItem(v *visit, i *nodepb.DueItem) dueItem {
 	return x
 }
 
-func (c *console) due(v *visit) error {
+func (c *console) due(v *visit) error { return c.showDue(v, "due") }
+
+func (c *console) showDue(v *visit, page string) error {
 	g := c.gather(v)
 	alarms := want(g, "Operation/Alarms", c.Operation.Alarms, nil)
 	items := c.dueItems(v, g, alarms.GetAlarms())
-	return c.show(v, "due", map[string]any{"Items": items, "Known": alarms != nil || c.is(identity.Registrant)}, g.err)
+	return c.show(v, page, map[string]any{"Items": items, "Known": alarms != nil || c.is(identity.Registrant)}, g.err)
 }
 
 type calendarPage struct {

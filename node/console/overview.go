@@ -29,7 +29,7 @@ func (p overviewPage) First() []dueItem { return p.Due[:min(len(p.Due), 8)] }
 
 func (c *console) overview(v *visit) error {
 	if !c.may("Network/Status") {
-		return c.then(v, nil, "due")
+		return c.showDue(v, "home")
 	}
 	g := c.gather(v)
 	alarms := want(g, "Operation/Alarms", c.Operation.Alarms, nil).GetAlarms()

@@ -1,7 +1,5 @@
 package console
 
-import "slices"
-
 // Page is one address of the console.
 type Page struct {
 	Pattern string // as [http.ServeMux] takes it, below the prefix
@@ -20,7 +18,7 @@ func Pages() []Page {
 	form := func(pattern, method string, show func(*c, *visit) error) Page {
 		return Page{pattern, method, true, show}
 	}
-	return []Page{
+	return append([]Page{
 		page("GET /{$}", "Accounts/Me", (*c).overview),
 		page("GET /due", "Accounts/Me", (*c).due),
 		page("GET /calendar", "Network/Due", (*c).calendar),
@@ -92,36 +90,5 @@ func Pages() []Page {
 		page("POST /people/{account}/unlock", "Accounts/Unlock", (*c).unlock),
 		page("POST /sessions/{id}/revoke", "Accounts/Revoke", (*c).revoke),
 		page("GET /settings", "Operation/Settings", (*c).settings),
-	}
-}
-
-// group is a part of the menu. The text of a page is "menu." and its path.
-type group struct {
-	Key   string
-	Paths []string
-}
-
-func groups() []group {
-	return []group{
-		{"group.today", []string{"due", "calendar", "alarms", "reviews"}},
-		{"group.registration", []string{"hand-in", "inspection", "decision", "submissions", "records"}},
-		{"group.use", []string{"items", "uses", "restore", "verifications"}},
-		{"group.backup", []string{"copies", "network", "drills", "recovery"}},
-		{"group.supervision", []string{"units", "supervision", "assessments", "statistics"}},
-		{"group.system", []string{"audit", "people", "settings"}},
-	}
-}
-
-// menu has the pages that the person may see.
-func (c *console) menu() (menu []group) {
-	pages := Pages()
-	for _, g := range groups() {
-		g.Paths = slices.DeleteFunc(g.Paths, func(path string) bool {
-			return !slices.ContainsFunc(pages, func(p Page) bool { return p.Pattern == "GET /"+path && c.may(p.Method) })
-		})
-		if len(g.Paths) > 0 {
-			menu = append(menu, g)
-		}
-	}
-	return menu
+	}, jobPages()...)
 }

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 
+	"dengbei/node/console/internal/routine"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
@@ -47,7 +48,9 @@ func (c *console) record(v *visit) error {
 		Map  region
 		Cut  bool
 		List *fileList
-	}{r, regionOf(copies, r.GetRecord().GetAuthority(), copies), len(r.GetEvents()) >= events, c.recordFiles(v, r)}, err)
+		Jobs []routine.Link
+	}{r, regionOf(copies, r.GetRecord().GetAuthority(), copies), len(r.GetEvents()) >= events, c.recordFiles(v, r),
+		c.jobLinks(v, r.GetRecord().GetNumber(), routine.RecordJobs(r, c.me.GetCode()))}, err)
 }
 
 // certificateFile gives the certificate as whoever has to keep or check it needs it.

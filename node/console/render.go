@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dengbei/node/config"
+	"dengbei/node/console/internal/routine"
 	"dengbei/node/nodepb"
 	"dengbei/registry/certificate"
 	"dengbei/registry/supervision"
@@ -57,6 +58,12 @@ func (r *renderer) functions() template.FuncMap {
 		"menu":   func() []group { return r.c.menu() },
 		"may":    func(method string) bool { return r.c.may(method) },
 		"me":     func() *nodepb.MeReply { return r.c.me },
+		"jobs":   func(id string, paths ...string) []routine.Link { return r.c.jobLinks(r.v, id, paths) },
+		"work":   func() []string { return r.c.work() },
+		"icon":   icon,
+		"notice": func() string { return jobNotice(r.v) },
+		"within": func(address string) string { return r.c.prefix + address },
+		"inline": inline, "headings": openTable,
 		"leaves": func() bool { return r.c.door && r.c.me.GetSession() != "" },
 	}
 }
@@ -72,9 +79,16 @@ func (r *renderer) again(name string, value any) string {
 
 // table opens one with headings by their keys. The style sheet puts them before each cell on a phone.
 func (r *renderer) table(keys ...string) template.HTML {
-	var labels, headings strings.Builder
+	texts := make([]string, len(keys))
 	for i, key := range keys {
-		text := r.v.l.text(key)
+		texts[i] = r.v.l.text(key)
+	}
+	return openTable(texts)
+}
+
+func openTable(texts []string) template.HTML {
+	var labels, headings strings.Builder
+	for i, text := range texts {
 		fmt.Fprintf(&labels, "--c%d:%q;", i+1, text)
 		fmt.Fprintf(&headings, "<th>%s</th>", template.HTMLEscapeString(text))
 	}

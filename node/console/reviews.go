@@ -66,10 +66,10 @@ func (c *console) collectReview(v *visit) error {
 
 // collectors has a function for each method whose result can be collected, which takes the request as it is stored.
 func collectors() map[string]func(*console, *visit, []byte) error {
-	return map[string]func(*console, *visit, []byte) error{
+	return withJobCollectors(map[string]func(*console, *visit, []byte) error{
 		"Uses/Restore": collector((*console).sendRestore),
 		"Items/Get":    collector((*console).sendItems),
-	}
+	})
 }
 
 func collector[T any, M interface {

@@ -1,15 +1,11 @@
 package console
 
 import (
-	"bytes"
 	"net/http"
 	"slices"
 
-	"filippo.io/age"
-
-	"dengbei/node/identity"
+	"dengbei/node/console/internal/routine"
 	"dengbei/node/nodepb"
-	"dengbei/registry/typed"
 )
 
 // checklist is what a centre still lacks.
@@ -49,7 +45,7 @@ func (c *console) presentMyShare(v *visit) error {
 	if err != nil {
 		return err
 	}
-	share, err := readShareFiles(parts["share"].content, parts["key"].content)
+	_, share, err := routine.ReadShare(parts["share"].content, parts["key"].content)
 	if err != nil {
 		list, err := c.Setup.Checklist(v.ctx, &nodepb.ChecklistRequest{})
 		if err == nil {
@@ -59,16 +55,4 @@ func (c *console) presentMyShare(v *visit) error {
 	}
 	_, err = c.Backups.Present(v.ctx, &nodepb.PresentRequest{Share: share})
 	return c.then(v, err, "share")
-}
-
-// readShareFiles returns a share in the clear. Either file may have been saved again by an editor, in another encoding.
-func readShareFiles(file, key []byte) ([]byte, error) {
-	file, _ = typed.Decode(file) // what is no text is no share
-	key, _ = typed.Decode(key)
-	identities, _ := age.ParseIdentities(bytes.NewReader(key)) // a share in the clear needs none
-	share, err := identity.OpenShare(file, identities...)
-	if err != nil {
-		return nil, err
-	}
-	return share.Encode()
 }

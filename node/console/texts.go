@@ -3,10 +3,12 @@ package console
 import (
 	"embed"
 	"fmt"
+	"maps"
 	"math"
 	"strings"
 	"sync"
 
+	"dengbei/node/console/internal/routine"
 	"dengbei/registry/certificate"
 	"dengbei/registry/locale"
 )
@@ -29,6 +31,8 @@ var catalogue = sync.OnceValue(func() map[string]*language {
 		if err != nil {
 			panic("console: locale " + lang + ": " + err.Error()) // they are part of the program
 		}
+		texts = maps.Clone(texts)
+		maps.Copy(texts, routine.Texts()[lang])
 		all[lang] = &language{lang: lang, texts: texts, shared: shared}
 	}
 	return all

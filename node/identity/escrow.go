@@ -273,6 +273,15 @@ func OpenShare(data []byte, identities ...age.Identity) (Share, error) {
 	return ParseShare(text)
 }
 
+// NewOfficerKey returns an age identity file for an officer who will keep a share, and the recipient that the share is sealed to.
+func NewOfficerKey() (recipient string, file []byte, err error) {
+	id, err := age.GenerateX25519Identity()
+	if err != nil {
+		return "", nil, fmt.Errorf("officer's key: %w", err)
+	}
+	return id.Recipient().String(), fmt.Appendf(nil, "# public key: %s\n%s\n", id.Recipient(), id), nil
+}
+
 // ParseShare is the inverse of [Share.Encode]. Errors match [ErrShare], and quote nothing secret.
 func ParseShare(text []byte) (Share, error) {
 	var f shareFile

@@ -25,10 +25,11 @@ const (
 
 type DueRecordsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Registrant    string                 `protobuf:"bytes,1,opt,name=registrant,proto3" json:"registrant,omitempty"`                 // empty = all
-	Days          uint32                 `protobuf:"varint,2,opt,name=days,proto3" json:"days,omitempty"`                            // whose term ends within so many days; 0 = has ended
-	BeforeSeq     uint64                 `protobuf:"varint,3,opt,name=before_seq,json=beforeSeq,proto3" json:"before_seq,omitempty"` // continues a list, which is newest first
-	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`                          // 0 = 500, the most
+	Registrant    string                 `protobuf:"bytes,1,opt,name=registrant,proto3" json:"registrant,omitempty"`                       // empty = all
+	Days          uint32                 `protobuf:"varint,2,opt,name=days,proto3" json:"days,omitempty"`                                  // whose term ends within so many days; 0 = has ended
+	BeforeSeq     uint64                 `protobuf:"varint,3,opt,name=before_seq,json=beforeSeq,proto3" json:"before_seq,omitempty"`       // continues a list, which is newest first
+	Limit         uint32                 `protobuf:"varint,4,opt,name=limit,proto3" json:"limit,omitempty"`                                // 0 = 500, the most
+	WithoutTerm   bool                   `protobuf:"varint,5,opt,name=without_term,json=withoutTerm,proto3" json:"without_term,omitempty"` // instead, those whose retention term is not known: an appraisal gives them one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -89,6 +90,13 @@ func (x *DueRecordsRequest) GetLimit() uint32 {
 		return x.Limit
 	}
 	return 0
+}
+
+func (x *DueRecordsRequest) GetWithoutTerm() bool {
+	if x != nil {
+		return x.WithoutTerm
+	}
+	return false
 }
 
 type DueRecordsReply struct {
@@ -1174,7 +1182,7 @@ var File_node_nodepb_disposal_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\n" +
-	"\x1anode/nodepb/disposal.proto\x12\x0fdengbei.node.v1\"|\n" +
+	"\x1anode/nodepb/disposal.proto\x12\x0fdengbei.node.v1\"\x9f\x01\n" +
 	"\x11DueRecordsRequest\x12\x1e\n" +
 	"\n" +
 	"registrant\x18\x01 \x01(\tR\n" +
@@ -1182,7 +1190,8 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\x04days\x18\x02 \x01(\rR\x04days\x12\x1d\n" +
 	"\n" +
 	"before_seq\x18\x03 \x01(\x04R\tbeforeSeq\x12\x14\n" +
-	"\x05limit\x18\x04 \x01(\rR\x05limit\"o\n" +
+	"\x05limit\x18\x04 \x01(\rR\x05limit\x12!\n" +
+	"\fwithout_term\x18\x05 \x01(\bR\vwithoutTerm\"o\n" +
 	"\x0fDueRecordsReply\x124\n" +
 	"\arecords\x18\x01 \x03(\v2\x1a.dengbei.node.v1.DueRecordR\arecords\x12&\n" +
 	"\x0fnext_before_seq\x18\x02 \x01(\x04R\rnextBeforeSeq\"\xe7\x01\n" +

@@ -1510,6 +1510,7 @@ func (x *HoldingStatus) GetLastError() string {
 type PutAgreementRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Agreement     *registrypb.Agreement  `protobuf:"bytes,1,opt,name=agreement,proto3" json:"agreement,omitempty"`
+	Mutual        bool                   `protobuf:"varint,2,opt,name=mutual,proto3" json:"mutual,omitempty"` // say the same of the opposite direction, whose ID is this one's with "-r" appended
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1549,6 +1550,13 @@ func (x *PutAgreementRequest) GetAgreement() *registrypb.Agreement {
 		return x.Agreement
 	}
 	return nil
+}
+
+func (x *PutAgreementRequest) GetMutual() bool {
+	if x != nil {
+		return x.Mutual
+	}
+	return false
 }
 
 type PutAgreementReply struct {
@@ -10862,9 +10870,10 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x12receipted_sequence\x18\x05 \x01(\x04R\x11receiptedSequence\x12/\n" +
 	"\x13registered_sequence\x18\x06 \x01(\x04R\x12registeredSequence\x12\x1d\n" +
 	"\n" +
-	"last_error\x18\a \x01(\tR\tlastError\"S\n" +
+	"last_error\x18\a \x01(\tR\tlastError\"k\n" +
 	"\x13PutAgreementRequest\x12<\n" +
-	"\tagreement\x18\x01 \x01(\v2\x1e.dengbei.registry.v1.AgreementR\tagreement\"Q\n" +
+	"\tagreement\x18\x01 \x01(\v2\x1e.dengbei.registry.v1.AgreementR\tagreement\x12\x16\n" +
+	"\x06mutual\x18\x02 \x01(\bR\x06mutual\"Q\n" +
 	"\x11PutAgreementReply\x12<\n" +
 	"\tagreement\x18\x01 \x01(\v2\x1e.dengbei.registry.v1.AgreementR\tagreement\"E\n" +
 	"\x11AgreementsRequest\x120\n" +

@@ -128,6 +128,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterRollbacksServer(server, nodepb.UnimplementedRollbacksServer{})
 	nodepb.RegisterItemSearchServer(server, nodepb.UnimplementedItemSearchServer{})
 	nodepb.RegisterViewerServer(server, nodepb.UnimplementedViewerServer{})
+	nodepb.RegisterSettingsServer(server, nodepb.UnimplementedSettingsServer{})
 	nodepb.RegisterItemsServer(server, nodepb.UnimplementedItemsServer{})
 	nodepb.RegisterReplicasServer(server, nodepb.UnimplementedReplicasServer{})
 	nodepb.RegisterCAEscrowServer(server, nodepb.UnimplementedCAEscrowServer{})

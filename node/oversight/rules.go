@@ -220,6 +220,11 @@ func rules() map[string]rule {
 
 		"/dengbei.node.v1.Replicas/StateDigest": {way: counted},
 
+		"/dengbei.node.v1.Settings/Show":                {way: noted},
+		"/dengbei.node.v1.Settings/Change":              {way: kept},
+		"/dengbei.node.v1.Settings/ChangeNotifications": {way: kept, object: "remove"},
+		"/dengbei.node.v1.Settings/AutoApproval":        {way: counted},
+
 		"/dengbei.node.v1.CAEscrow/Split": {way: kept},
 
 		"/dengbei.node.v1.Rollbacks/Show":    {way: noted},

@@ -67,6 +67,7 @@ type Client struct {
 	Setup         nodepb.SetupClient
 	Reviews       nodepb.ReviewsClient
 	Operation     nodepb.OperationClient
+	Settings      nodepb.SettingsClient
 	Supervision   nodepb.SupervisionClient
 	Rollbacks     nodepb.RollbacksClient
 	ItemSearch    nodepb.ItemSearchClient
@@ -154,6 +155,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Setup:         nodepb.NewSetupClient(conn),
 		Reviews:       nodepb.NewReviewsClient(conn),
 		Operation:     nodepb.NewOperationClient(conn),
+		Settings:      nodepb.NewSettingsClient(conn),
 		Supervision:   nodepb.NewSupervisionClient(conn),
 		Rollbacks:     nodepb.NewRollbacksClient(conn),
 		ItemSearch:    nodepb.NewItemSearchClient(conn),

@@ -100,7 +100,8 @@ func run(ctx context.Context, f *flags) (err error) {
 	r.SetQuick(f.Quick)
 	r.Note("%d records of a county, %d submissions of the city; of %d answers the 95th percentile", f.records, f.submissions, f.times)
 	for _, p := range console.Pages() {
-		if path, ok := strings.CutPrefix(strings.TrimSuffix(p.Pattern, "{$}"), "GET /"); ok && !strings.HasSuffix(path, "/view") { // ../items measures the viewer
+		if path, ok := strings.CutPrefix(strings.TrimSuffix(p.Pattern, "{$}"), "GET /"); ok && !strings.HasSuffix(path, "/view") && // ../items measures the viewer
+			!(p.Form && strings.Contains(path, "/")) { // the form of a routine job
 			if err := c.measure(ctx, r, p.Method, path, f.times); err != nil {
 				return err
 			}
@@ -144,7 +145,7 @@ func (c *city) measure(ctx context.Context, r *report.Report, method, path strin
 
 // ask asks for a page as somebody who may call its method, and returns where that sends him.
 func (c *city) ask(ctx context.Context, method, verb, page string) (string, error) {
-	roles := []identity.Role{identity.Custodian, identity.Registrar, identity.Auditor, identity.Registrant}
+	roles := []identity.Role{identity.Custodian, identity.Registrar, identity.Auditor, identity.Registrant, identity.Operator}
 	role := roles[slices.IndexFunc(roles, func(r identity.Role) bool { return access.Allowed(access.Full(method), []identity.Role{r}) })]
 	r, err := http.NewRequestWithContext(ctx, verb, "https://"+c.home.Config.Web.Listen+"/console/"+page, http.NoBody)
 	if err != nil {

@@ -50,9 +50,21 @@ func (s NetworkServer) PutAgreement(ctx context.Context, req *nodepb.PutAgreemen
 	if err := s.ledger.AwaitFounded(ctx); err != nil {
 		return nil, err
 	}
-	_, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: &registrypb.PutAgreement{Agreement: a, By: s.cfg.Centre}}})
-	if err != nil {
-		return nil, err
+	directions := []*registrypb.Agreement{a}
+	if req.GetMutual() {
+		if a.GetByMedia() != nil || a.GetAmends() != "" {
+			return nil, fmt.Errorf("a mutual agreement is between two members, and amends none: %w", rpc.ErrInvalid)
+		}
+		directions = append(directions, &registrypb.Agreement{
+			Id: a.GetId() + "-r", Owner: a.GetHolder(), Holder: a.GetOwner(), Class: a.GetClass(),
+			FromMillis: a.GetFromMillis(), UntilMillis: a.GetUntilMillis(), Ended: a.GetEnded(),
+		})
+	}
+	for _, d := range directions { // after a failure between the two, the same request completes them
+		put := &registrypb.PutAgreement{Agreement: d, By: s.cfg.Centre}
+		if _, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: put}}); err != nil {
+			return nil, err
+		}
 	}
 	now, err := s.ledger.State().Agreement(a.GetId())
 	if err != nil {

@@ -89,7 +89,7 @@ func (s DisposalsServer) Due(ctx context.Context, req *nodepb.DueRecordsRequest)
 			}
 			reply.NextBeforeSeq = row.Seq
 			scanned++
-			x, err := s.dueRecord(ctx, row.Seq, horizon)
+			x, err := s.dueRecord(ctx, row.Seq, horizon, req.GetWithoutTerm())
 			if err != nil {
 				return nil, err
 			}
@@ -105,8 +105,8 @@ func (s DisposalsServer) Due(ctx context.Context, req *nodepb.DueRecordsRequest)
 	return reply, nil
 }
 
-// dueRecord returns a record whose term ends before the horizon, nil if it is none.
-func (s *Service) dueRecord(ctx context.Context, seq uint64, horizon time.Time) (*nodepb.DueRecord, error) {
+// dueRecord returns a record whose term ends before the horizon, or with withoutTerm one that has no term; nil if it is none.
+func (s *Service) dueRecord(ctx context.Context, seq uint64, horizon time.Time, withoutTerm bool) (*nodepb.DueRecord, error) {
 	rec, err := s.ledger.State().RecordBySeq(seq)
 	if err != nil || storage.NotDestroyed(rec) != nil {
 		return nil, err
@@ -119,7 +119,7 @@ func (s *Service) dueRecord(ctx context.Context, seq uint64, horizon time.Time) 
 		s.log.Warn("nobody knows here when the retention term of a record ends", "number", rec.GetNumber(), "err", err)
 		return nil, nil
 	}
-	if !known || until.IsZero() || !until.Before(horizon) {
+	if known == withoutTerm || known && (until.IsZero() || !until.Before(horizon)) {
 		return nil, nil
 	}
 	hidden, err := s.keys.OpenHidden(rec.GetContent().GetSealed())
@@ -133,7 +133,7 @@ func (s *Service) dueRecord(ctx context.Context, seq uint64, horizon time.Time) 
 	}
 	return &nodepb.DueRecord{Number: rec.GetNumber(), Registrant: rec.GetRegistrant(), Title: title, Formed: uint32(t.Formed),
 		RetentionYears: int32(t.Retention),
-		UntilMillis:    until.UnixMilli(), State: records.PhaseName(registry.StateOf(rec)), Held: registry.Held(rec)}, nil
+		UntilMillis:    call.MillisOf(until), State: records.PhaseName(registry.StateOf(rec)), Held: registry.Held(rec)}, nil
 }
 
 // doomed returns the positions of records that some appraisal, which nobody has stopped, has on its list.

@@ -60,6 +60,7 @@ func (g *agreementTerms) complete(id string) (err error) {
 }
 
 func agreementProposeCommand(a *cli.App) *cobra.Command {
+	var mutual bool
 	g := agreementTerms{Agreement: &registrypb.Agreement{}}
 	cmd := a.WithTargetFlags(&cobra.Command{
 		Use:   "propose ID --owner CODE --holder CODE --class CLASS",
@@ -71,15 +72,21 @@ approves. Said by both, it is an approval by both.`,
 			if err := g.complete(args[0]); err != nil {
 				return err
 			}
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error { return putAgreement(cmd.Context(), a, c, g.Agreement) })
+			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error { return putAgreement(cmd.Context(), a, c, g.Agreement, mutual) })
 		},
 	})
 	g.add(cmd)
+	mutualFlag(cmd, &mutual)
 	return cmd
+}
+
+func mutualFlag(cmd *cobra.Command, mutual *bool) {
+	cmd.Flags().BoolVar(mutual, "mutual", false, "also the opposite direction, whose ID ends with -r")
 }
 
 // agreementAnswerCommand says something about an agreement that is registered.
 func agreementAnswerCommand(a *cli.App, verb, short string, change func(*registrypb.Agreement)) *cobra.Command {
+	var mutual bool
 	cmd := &cobra.Command{
 		Use:   verb + " ID",
 		Short: short,
@@ -93,7 +100,7 @@ func agreementAnswerCommand(a *cli.App, verb, short string, change func(*registr
 				for _, g := range all.GetAgreements() {
 					if g.GetId() == args[0] {
 						change(g)
-						return putAgreement(cmd.Context(), a, c, g)
+						return putAgreement(cmd.Context(), a, c, g, mutual)
 					}
 				}
 				return fmt.Errorf("agreement %s: this centre is no party to one of that name: %w", args[0], registry.ErrNotFound)
@@ -101,11 +108,12 @@ func agreementAnswerCommand(a *cli.App, verb, short string, change func(*registr
 		},
 	}
 	a.AddTargetFlags(cmd)
+	mutualFlag(cmd, &mutual)
 	return cmd
 }
 
-func putAgreement(ctx context.Context, a *cli.App, c *rpc.Client, g *registrypb.Agreement) error {
-	reply, err := c.Network.PutAgreement(ctx, &nodepb.PutAgreementRequest{Agreement: g})
+func putAgreement(ctx context.Context, a *cli.App, c *rpc.Client, g *registrypb.Agreement, mutual bool) error {
+	reply, err := c.Network.PutAgreement(ctx, &nodepb.PutAgreementRequest{Agreement: g, Mutual: mutual})
 	if err != nil {
 		return fmt.Errorf("agreement %s: %w", g.GetId(), err)
 	}

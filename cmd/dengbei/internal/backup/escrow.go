@@ -190,15 +190,14 @@ The file is the officer's own: whoever has it and the share has the share.`,
 }
 
 func writeOfficerKey(path string) (recipient string, err error) {
-	id, err := age.GenerateX25519Identity()
+	recipient, text, err := identity.NewOfficerKey()
 	if err != nil {
+		return "", err
+	}
+	if err := cli.WriteFileDurable(path, text, 0o600, false); err != nil {
 		return "", fmt.Errorf("officer's key: %w", err)
 	}
-	text := fmt.Sprintf("# public key: %s\n%s\n", id.Recipient(), id)
-	if err := cli.WriteFileDurable(path, []byte(text), 0o600, false); err != nil {
-		return "", fmt.Errorf("officer's key: %w", err)
-	}
-	return id.Recipient().String(), nil
+	return recipient, nil
 }
 
 // CombineShares returns the secret where there is no node to do so.

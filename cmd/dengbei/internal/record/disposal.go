@@ -16,6 +16,7 @@ import (
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/handover"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/sheet"
@@ -519,7 +520,7 @@ that is not confirmed to be gone, and the carriers that people have to destroy; 
 					return err
 				}
 				divisions, _ := c.DivisionTable(cmd.Context()) // only for names
-				p, err := papersOf(divisions, d)
+				p, err := handover.DisposalPapers(divisions, d)
 				if err != nil {
 					return err
 				}
@@ -542,34 +543,4 @@ that is not confirmed to be gone, and the carriers that people have to destroy; 
 	cmd.Flags().StringSliceVar(&which, "which", kinds, "`PAPER`s to print")
 	cmd.Flags().StringVar(&lang, "lang", certificate.DefaultLanguage, "`LANGUAGE`: zh-CN or en")
 	return cmd
-}
-
-// papersOf puts together what the papers say.
-func papersOf(divisions *registry.DivisionTable, d *nodepb.Disposal) (*appraisal.Papers, error) {
-	report, err := appraisal.Parse([]byte(d.GetReport()))
-	if err != nil {
-		return nil, fmt.Errorf("appraisal %s: %w", d.GetId(), err)
-	}
-	at := func(millis int64) time.Time {
-		if millis == 0 {
-			return time.Time{}
-		}
-		return time.UnixMilli(millis)
-	}
-	p := &appraisal.Papers{ID: d.GetId(), Authority: strings.TrimSpace(d.GetAuthority() + " " + divisions.FullName(d.GetAuthority())), Report: report,
-		PreparedBy: d.GetPreparedBy(), PreparedAt: at(d.GetPreparedAtMillis()), ApprovedBy: d.GetApprovedBy(), ApprovedAt: at(d.GetApprovedAtMillis())}
-	for _, r := range d.GetRecords() {
-		p.Records = append(p.Records, appraisal.Record{Number: r.GetNumber(), Title: r.GetTitle(), Unit: r.GetRegistrant(), Files: r.GetFiles(),
-			Bytes: r.GetSizeBytes(), DestroyedAt: at(r.GetDestroyedAtMillis())})
-	}
-	for _, r := range d.GetReleases() {
-		x := appraisal.Release{Repository: r.GetRepository(), Order: r.GetOrder(), At: at(r.GetReleasedAtMillis()), By: r.GetReleasedBy(),
-			Witnesses: r.GetWitnesses(), Carriers: r.GetCarriers()}
-		for _, c := range r.GetCopies() {
-			x.Copies = append(x.Copies, appraisal.Copy{Centre: c.GetCentre(), DeletedAt: at(c.GetDeletedAtMillis()), Files: c.GetFiles(),
-				Bytes: c.GetSizeBytes()})
-		}
-		p.Releases = append(p.Releases, x)
-	}
-	return p, nil
 }

@@ -1,0 +1,264 @@
+package routine
+
+import (
+	"bytes"
+	"cmp"
+	"io"
+	"strconv"
+	"strings"
+
+	"dengbei/node/handover"
+	"dengbei/node/nodepb"
+	"dengbei/registry"
+	"dengbei/registry/appraisal"
+)
+
+func disposalJobs() []Job {
+	return []Job{
+		view("disposals", "Disposals/List", "disposal list", disposals),
+		form("disposals/appraise", "Disposals/Appraise", "disposal appraise LIST.csv", func(r *Request) error { return appraise(r, false) }),
+		form("disposals/terms", "Disposals/Appraise", "disposal appraise LIST.csv", func(r *Request) error { return appraise(r, true) }),
+		view("disposals/show", "Disposals/Show", "disposal show ID", showDisposal),
+		view("disposals/print", "Disposals/Show", "disposal print ID", printDisposal),
+		form("disposals/approve", "Disposals/Approve", "disposal approve ID", approveDisposal),
+		form("disposals/stop", "Disposals/Stop", "disposal stop ID", stopDisposal),
+		form("disposals/destroy", "Disposals/Release", "disposal release ID", destroy),
+	}
+}
+
+func (r *Request) disposalState(d *nodepb.Disposal) Cell {
+	c := text(r.word("disposal", d.GetState()))
+	if d.GetState() == "prepared" || d.GetState() == "approved" {
+		c.Mood = look
+	}
+	if d.GetState() == "approved" {
+		c.Note = r.Text("disposal.not_before", moment(d.GetReleasableAtMillis()))
+	}
+	return c
+}
+
+func disposals(r *Request) error {
+	all, err := r.Disposals.List(r.Ctx, &nodepb.ListDisposalsRequest{})
+	r.page.Actions = r.links("", "disposals/appraise", "disposals/terms")
+	s := r.table("", "disposals.none", "job.disposals/show", "column.state", "disposal.to_destroy", "disposal.destroyed")
+	for _, d := range all.GetDisposals() {
+		s.row(Cell{Text: r.Text("disposal.title", moment(d.GetPreparedAtMillis())), Href: href("disposals/show", d.GetId())}, r.disposalState(d),
+			count(uint64(d.GetDestroy())), count(uint64(d.GetDestroyed())))
+	}
+	return err
+}
+
+// recordsPerAppraisal keeps the form short. A longer list goes through a table file.
+const recordsPerAppraisal = 100
+
+// appraise takes the verdicts on records whose term has ended, or with withoutTerm on those that have none.
+func appraise(r *Request, withoutTerm bool) error {
+	before, _ := strconv.ParseUint(r.value("after"), 10, 64) // anything else is the first page
+	due, err := r.Disposals.Due(r.Ctx, &nodepb.DueRecordsRequest{WithoutTerm: withoutTerm, BeforeSeq: before, Limit: recordsPerAppraisal})
+	if err != nil {
+		return err
+	}
+	if next := due.GetNextBeforeSeq(); next != 0 {
+		r.page.Actions = []Link{{Text: r.Text("next"), Href: r.job.Path + "?after=" + strconv.FormatUint(next, 10)}}
+	}
+	if len(due.GetRecords()) == 0 {
+		r.section("").Empty = r.Text("disposals.nothing_due")
+		return nil
+	}
+	choices := words(r, "verdict", "destroy", "10", "30", "permanent")
+	if withoutTerm {
+		choices = choices[1:]
+	}
+	f := r.form()
+	f.Heading("disposals.verdicts")
+	var verdicts []appraisal.Verdict
+	for _, rec := range due.GetRecords() {
+		verdict := f.Select(rec.GetNumber(), "", optional, choices)
+		hint := rec.GetNumber()
+		if !withoutTerm {
+			hint = r.Text("disposals.ended", hint, day(rec.GetUntilMillis()-1))
+		}
+		f.Label(cmp.Or(rec.GetTitle(), rec.GetNumber()), hint)
+		switch years, err := strconv.Atoi(verdict); {
+		case err == nil:
+			verdicts = append(verdicts, appraisal.Verdict{Number: rec.GetNumber(), KeepUntil: now().Year() + years})
+		case verdict == "permanent":
+			verdicts = append(verdicts, appraisal.Verdict{Number: rec.GetNumber(), KeepUntil: appraisal.Permanent})
+		case verdict == "destroy":
+			verdicts = append(verdicts, appraisal.Verdict{Number: rec.GetNumber(), KeepUntil: appraisal.Destroy})
+		}
+	}
+	listed, err := appraisal.ReadList(bytes.NewReader(f.File("verdict_list", optional).Content), now().Year())
+	verdicts = append(verdicts, listed...)
+	f.Want(err == nil, "disposals.bad_list")
+	f.Want(len(verdicts) > 0, "disposals.no_verdict")
+	f.Heading("disposals.group")
+	group := append(groupMembers(appraisal.Archive, f.Text("archive_name", "", required), f.Lines("archive_people", nil, required)),
+		groupMembers(appraisal.Unit, f.Text("unit_name", "", required), f.Lines("unit_people", nil, required))...)
+	opinion := strings.Join(f.Lines("opinion", nil, required), " ")
+	if !f.Accepted() {
+		return nil
+	}
+	return registerAppraisal(r, group, opinion, verdicts)
+}
+
+func groupMembers(side appraisal.Side, organisation string, names []string) (members []appraisal.Member) {
+	for _, name := range names {
+		members = append(members, appraisal.Member{Name: name, Of: organisation, Side: side})
+	}
+	return members
+}
+
+func registerAppraisal(r *Request, group []appraisal.Member, opinion string, verdicts []appraisal.Verdict) error {
+	report, err := appraisal.New(group, opinion, verdicts)
+	if err != nil {
+		return r.refuse("disposals.bad_report", appraisal.MaxRecords)
+	}
+	encoded, err := report.Encode()
+	if err != nil {
+		return err
+	}
+	d, err := r.Disposals.Appraise(r.Ctx, &nodepb.AppraiseRequest{Report: string(encoded)})
+	if err == nil {
+		r.page.Back = href("disposals/show", d.GetId())
+	}
+	return r.prepared(err)
+}
+
+// disposal shows the appraisal that the page is about with its records, and returns it.
+func (r *Request) disposal() (*nodepb.Disposal, error) {
+	if r.id() == "" {
+		return nil, r.refuse("form.gone")
+	}
+	d, err := r.Disposals.Show(r.Ctx, &nodepb.ShowDisposalRequest{Id: r.id()})
+	if err != nil {
+		return nil, err
+	}
+	if r.job.Form {
+		r.page.Back = href("disposals/show", d.GetId())
+	}
+	s, state := r.section(""), r.disposalState(d)
+	r.fact(s, "column.state", strings.TrimSpace(state.Text+" "+state.Note))
+	r.fact(s, "column.by", d.GetPreparedBy())
+	r.fact(s, "disposal.approved_by", d.GetApprovedBy())
+	r.fact(s, "disposal.stopped", d.GetStoppedWhy())
+	if report, err := appraisal.Parse([]byte(d.GetReport())); err == nil { // it may not be disclosed
+		var names []string
+		for _, m := range report.Group {
+			names = append(names, m.Of+" "+m.Name)
+		}
+		r.fact(s, "disposals.group", r.list(names))
+		r.fact(s, "field.opinion", report.Opinion)
+	}
+	s = r.table("disposals.verdicts", "", "column.title", "column.result")
+	for _, rec := range d.GetRecords() {
+		s.row(r.record(rec.GetNumber(), rec.GetTitle()), r.verdict(rec))
+	}
+	return d, nil
+}
+
+func (r *Request) verdict(rec *nodepb.DisposedRecord) Cell {
+	switch until := rec.GetKeepUntilMillis(); {
+	case rec.GetDestroyedAtMillis() != 0:
+		return Cell{Text: r.Text("disposal.destroyed"), Note: moment(rec.GetDestroyedAtMillis())}
+	case until == registry.KeptForEver:
+		return text(r.word("verdict", "permanent"))
+	case until != 0:
+		return text(r.Text("disposal.kept_until", day(until-1)))
+	case rec.GetHeld():
+		return Cell{Text: r.Text("disposal.held"), Mood: look}
+	}
+	return Cell{Text: r.Text("disposal.to_destroy"), Mood: bad}
+}
+
+func showDisposal(r *Request) error {
+	d, err := r.disposal()
+	if err != nil {
+		return err
+	}
+	r.page.Title = r.Text("disposal.title", moment(d.GetPreparedAtMillis()))
+	switch own := d.GetAuthority() == r.Me.GetCode(); {
+	case own && d.GetState() == "prepared":
+		r.page.Actions = r.links(d.GetId(), "disposals/approve", "disposals/stop")
+	case own && d.GetState() == "approved":
+		r.page.Actions = r.links(d.GetId(), "disposals/destroy", "disposals/stop")
+	}
+	if d.GetReport() != "" {
+		r.page.Actions = append(r.page.Actions, r.links(d.GetId(), "disposals/print")...)
+	}
+	for _, release := range d.GetReleases() {
+		s := r.table("", "", "column.centre", "column.state")
+		s.Heading = r.Text("disposal.order", moment(release.GetReleasedAtMillis()))
+		r.fact(s, "disposal.witnesses", r.list(release.GetWitnesses()))
+		r.fact(s, "disposal.carriers", r.list(release.GetCarriers()))
+		for _, c := range release.GetCopies() {
+			state := Cell{Text: r.Text("disposal.unconfirmed"), Mood: look}
+			if c.GetDeletedAtMillis() != 0 {
+				state = Cell{Text: r.Text("disposal.destroyed"), Note: moment(c.GetDeletedAtMillis())}
+			} else if c.GetAway() {
+				state = Cell{Text: r.Text("disposal.away"), Mood: bad}
+			}
+			s.row(text(r.Centre(c.GetCentre())), state)
+		}
+	}
+	return nil
+}
+
+func printDisposal(r *Request) error {
+	d, err := r.disposal()
+	if err != nil || d.GetReport() == "" {
+		return err
+	}
+	papers, err := handover.DisposalPapers(r.KnownDivisions(), d)
+	if err != nil {
+		return err
+	}
+	kinds := []appraisal.Kind{appraisal.PaperReport, appraisal.PaperList}
+	if d.GetDestroyed() > 0 {
+		kinds = appraisal.Kinds()
+	}
+	r.page.Paper = func(w io.Writer) error { return appraisal.Render(w, papers, r.Lang, kinds...) }
+	return nil
+}
+
+func approveDisposal(r *Request) error {
+	d, err := r.disposal()
+	if err != nil || !r.form().Accepted() {
+		return err
+	}
+	return r.done(failure(r.Disposals.Approve(r.Ctx, &nodepb.DecideDisposalRequest{Id: d.GetId()})))
+}
+
+func stopDisposal(r *Request) error {
+	d, err := r.disposal()
+	if err != nil {
+		return err
+	}
+	f := r.form()
+	if reason := f.Text("reason", "", required); f.Accepted() {
+		return r.done(failure(r.Disposals.Stop(r.Ctx, &nodepb.DecideDisposalRequest{Id: d.GetId(), Reason: reason})))
+	}
+	return nil
+}
+
+func destroy(r *Request) error {
+	d, err := r.disposal()
+	if err != nil {
+		return err
+	}
+	f := r.form()
+	witnesses := []string{f.Text("witness_one", "", required), f.Text("witness_two", "", required)}
+	f.Want(witnesses[0] != witnesses[1], "disposal.two_witnesses")
+	if f.Confirm("final"); !f.Accepted() {
+		return nil
+	}
+	d, err = r.Disposals.Release(r.Ctx, &nodepb.ReleaseDisposalRequest{Id: d.GetId(), Witnesses: witnesses})
+	var waits []string
+	for _, code := range d.GetWaitsFor() {
+		waits = append(waits, r.Centre(code))
+	}
+	if len(waits) > 0 {
+		return r.refuse("disposal.waits", r.list(waits))
+	}
+	return r.done(err)
+}

@@ -1,0 +1,187 @@
+package routine
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"filippo.io/age"
+
+	"dengbei/node/identity"
+	"dengbei/node/nodepb"
+	"dengbei/registry/drill"
+	"dengbei/registry/plan"
+	"dengbei/registry/typed"
+)
+
+func escrowJobs() []Job {
+	return []Job{
+		view("escrow", "Backups/Present", "plan show", showEscrow),
+		form("escrow/key", "Backups/Present", "escrow officer-key", makeOfficerKey),
+		collected(form("escrow/split", "Backups/Split", "escrow split", splitKeys), showShares),
+		form("escrow/confirm", "Backups/Escrow", "escrow split", confirmSplit),
+		form("escrow/present", "Backups/Present", "escrow present", presentShare),
+		form("escrow/try", "Drills/Open", "escrow try", tryShares),
+		form("escrow/contacts", "Recovery/ChangePlan", "plan change", changePlan),
+		view("escrow/plan", "Recovery/Plan", "plan print", printPlan),
+	}
+}
+
+func (r *Request) plan() (*plan.Plan, error) {
+	reply, err := r.Recovery.Plan(r.Ctx, &nodepb.RecoveryPlanRequest{})
+	if err != nil {
+		return nil, err
+	}
+	p := &plan.Plan{}
+	return p, json.Unmarshal(reply.GetPlan(), p)
+}
+
+func showEscrow(r *Request) error {
+	if r.May("Recovery/Plan") {
+		p, err := r.plan()
+		if err != nil {
+			return err
+		}
+		s := r.section("")
+		s.Mood, s.Text, s.Actions = bad, []string{r.Text("escrow.never")}, r.links("", "escrow/plan", "escrow/contacts")
+		if e := p.Escrow; e != nil {
+			s.Mood, s.Text[0] = good, r.Text("escrow.state", day(e.Made.UnixMilli()), e.Shares, e.Threshold)
+		}
+		if !p.LastKeys.IsZero() {
+			r.fact(s, "escrow.tried", day(p.LastKeys.UnixMilli()))
+		}
+		r.fact(s, "field.keepers", r.list(p.Shares))
+		r.fact(s, "field.contacts", r.list(p.Contacts))
+	}
+	s := r.section("escrow.rehearsal")
+	s.Text, s.Actions = []string{r.Text("escrow.rehearsal_steps")}, r.links("", "escrow/present", "escrow/try")
+	s = r.section("escrow.new")
+	s.Text, s.Actions = []string{r.Text("escrow.new_steps")}, r.links("", "escrow/key", "escrow/split")
+	return nil
+}
+
+func makeOfficerKey(r *Request) error {
+	if !r.form().Accepted() {
+		return nil
+	}
+	recipient, file, err := identity.NewOfficerKey()
+	if err == nil {
+		s := r.result(good, r.Text("escrow.key_made"))
+		s.Secret, s.Files = recipient, []File{{"escrow-key-" + r.Me.GetAccount() + ".txt", file}}
+	}
+	return err
+}
+
+func splitKeys(r *Request) error {
+	f := r.form()
+	req := &nodepb.SplitRequest{Officers: strings.Fields(strings.Join(f.Lines("officers", nil, required), " "))}
+	for i, officer := range req.GetOfficers() {
+		f.Want(failure(identity.ParseRecipient(officer)) == nil && !slices.Contains(req.GetOfficers()[:i], officer), "escrow.bad_key", i+1)
+	}
+	f.Want(len(req.GetOfficers()) >= 2 && len(req.GetOfficers()) <= identity.MaxShares, "escrow.count", identity.MaxShares)
+	if req.Threshold = uint32(f.Number("threshold", 2, 2, int64(max(2, len(req.GetOfficers()))))); !f.Accepted() {
+		return nil
+	}
+	return showShares(r, req)
+}
+
+// showShares registers nothing: a bundle whose shares were never saved would be worse than the one before.
+func showShares(r *Request, req *nodepb.SplitRequest) error {
+	reply, err := r.Backups.Split(r.Ctx, req)
+	if err != nil {
+		return err
+	}
+	s := r.result(look, r.Text("escrow.shares_made"))
+	for i, share := range reply.GetShares() {
+		name := fmt.Sprintf("share-%d.age", i+1)
+		s.Files, s.Facts = append(s.Files, File{name, share}), append(s.Facts, Fact{name, req.GetOfficers()[i]})
+	}
+	r.section("").Actions = r.buttons(reply.GetSplit(), "escrow/confirm")
+	return nil
+}
+
+func confirmSplit(r *Request) error {
+	if r.id() == "" {
+		return r.refuse("form.gone")
+	}
+	if !r.form().Accepted() {
+		return nil
+	}
+	return r.done(failure(r.Backups.Escrow(r.Ctx, &nodepb.EscrowRequest{Split: r.id()})))
+}
+
+// ReadShare opens a share file, and also returns it as the node takes it. Either file may have been saved again by an editor, in another encoding.
+func ReadShare(file, key []byte) (share identity.Share, encoded []byte, err error) {
+	file, _ = typed.Decode(file) // what is no text is no share
+	key, _ = typed.Decode(key)
+	identities, _ := age.ParseIdentities(bytes.NewReader(key)) // a share in the clear needs none
+	if share, err = identity.OpenShare(file, identities...); err == nil {
+		encoded, err = share.Encode()
+	}
+	return share, encoded, err
+}
+
+func presentShare(r *Request) error {
+	f := r.form()
+	file, key := f.File("share", required), f.File("share_key", optional)
+	if !f.Accepted() {
+		return nil
+	}
+	share, encoded, err := ReadShare(file.Content, key.Content)
+	if err != nil {
+		return r.refuse("escrow.unreadable")
+	}
+	if share.Code != r.Me.GetCode() {
+		return r.refuse("escrow.foreign", r.Centre(share.Code))
+	}
+	reply, err := r.Backups.Present(r.Ctx, &nodepb.PresentRequest{Share: encoded})
+	if err == nil {
+		r.result(good, r.Text("escrow.presented", len(reply.GetAccounts()), share.Threshold)).Actions = r.links("", "escrow/try")
+	}
+	return err
+}
+
+func tryShares(r *Request) error {
+	if !r.form().Accepted() {
+		return nil
+	}
+	d, err := r.Drills.Open(r.Ctx, &nodepb.OpenKeysRequest{})
+	if err != nil {
+		return err
+	}
+	report, err := drill.Parse(d.GetReport())
+	if err != nil {
+		return err
+	}
+	mood, verdict := good, "escrow.opens"
+	if report.Result() != drill.Back {
+		mood, verdict = bad, "escrow.does_not_open"
+	}
+	r.result(mood, r.Text(verdict)).Actions = []Link{{Text: r.Text("drills.report"), Href: "drills/" + d.GetId()}}
+	return nil
+}
+
+func changePlan(r *Request) error {
+	p, err := r.plan()
+	if err != nil {
+		return err
+	}
+	f := r.form()
+	req := &nodepb.ChangePlanRequest{Contacts: f.Lines("contacts", p.Contacts, required), Shares: f.Lines("keepers", p.Shares, optional),
+		Notes: f.Lines("notes", p.Notes, optional)}
+	if !f.Accepted() {
+		return nil
+	}
+	return r.done(failure(r.Recovery.ChangePlan(r.Ctx, req)))
+}
+
+func printPlan(r *Request) error {
+	p, err := r.plan()
+	if err == nil {
+		r.page.Paper = func(w io.Writer) error { return plan.Render(w, p, r.Lang, plan.Sheets()...) }
+	}
+	return err
+}

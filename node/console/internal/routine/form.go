@@ -1,0 +1,225 @@
+package routine
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"dengbei/node/access"
+	"dengbei/registry/typed"
+)
+
+// Form declares the fields of a job and reads them. Each method adds a field and returns its typed value, which counts only if
+// [Form.Accepted] is true afterwards. A field's label has the key "field." and its name, its hint "hint." and its name.
+type Form struct {
+	Fields []*Field
+	Submit string
+	Danger bool // it cannot be undone
+	Upload bool // it has a field for a file
+
+	r       *Request
+	invalid bool
+}
+
+// Field is one of a form.
+type Field struct {
+	Kind              string // the type of an HTML input, or select, checkboxes, textarea, heading or signature
+	Name, Label, Hint string
+	Value             string
+	Required, Checked bool
+	Choices           []Choice
+	Problem           string
+}
+
+// Choice is a value with the name by which people know it.
+type Choice struct {
+	Value, Text string
+	Chosen      bool
+}
+
+// need says whether a field may stay empty.
+type need bool
+
+const (
+	required need = true
+	optional need = false
+)
+
+func (r *Request) form() *Form {
+	f := &Form{r: r, Submit: r.page.Title}
+	if review := access.Of(access.Full(r.job.Method)).Review; review != nil && review.When == "" {
+		f.Submit = r.Text("form.prepare")
+	}
+	r.page.Form = f
+	return f
+}
+
+// Accepted reports whether the form was submitted with every field in order.
+func (f *Form) Accepted() bool {
+	if f.invalid {
+		f.r.page.Problem = f.r.Text("form.invalid")
+	}
+	return f.r.Post && !f.invalid
+}
+
+func (f *Form) add(kind, name, initial string, n need) *Field {
+	x := &Field{Kind: kind, Name: name, Label: f.r.Text("field." + name), Hint: f.r.optional("hint." + name), Value: initial, Required: bool(n)}
+	f.Fields = append(f.Fields, x)
+	if f.r.Post {
+		x.Value = f.r.value(name)
+		f.check(x, x.Value != "" || !x.Required, "form.required")
+	}
+	return x
+}
+
+// check marks a submitted field that is not in order. Its first problem stays.
+func (f *Form) check(x *Field, ok bool, key string, values ...any) {
+	if f.r.Post && !ok && x.Problem == "" {
+		x.Problem, f.invalid = f.r.Text(key, values...), true
+	}
+}
+
+// Want marks the field that was added last unless a condition holds.
+func (f *Form) Want(ok bool, key string, values ...any) {
+	f.check(f.Fields[len(f.Fields)-1], ok, key, values...)
+}
+
+// Label names the field that was added last, for one whose name is no key.
+func (f *Form) Label(label, hint string) {
+	x := f.Fields[len(f.Fields)-1]
+	x.Label, x.Hint = label, hint
+}
+
+// Heading begins a group of fields.
+func (f *Form) Heading(key string) {
+	f.Fields = append(f.Fields, &Field{Kind: "heading", Label: f.r.Text(key)})
+}
+
+// Hidden carries what the person has seen, such as a revision, to the submission.
+func (f *Form) Hidden(name, value string) string { return f.add("hidden", name, value, optional).Value }
+
+// Text is one line.
+func (f *Form) Text(name, initial string, n need) string {
+	return f.add("text", name, initial, n).Value
+}
+
+// Password is never sent back to the browser.
+func (f *Form) Password(name string) string {
+	f.add("password", name, "", optional).Value = ""
+	return f.r.Values.Get(name)
+}
+
+// Lines returns the lines that are not empty.
+func (f *Form) Lines(name string, initial []string, n need) (lines []string) {
+	for line := range strings.Lines(f.add("textarea", name, strings.Join(initial, "\n"), n).Value) {
+		if line = strings.TrimSpace(line); line != "" {
+			lines = append(lines, line)
+		}
+	}
+	return lines
+}
+
+// Number is a whole number within limits.
+func (f *Form) Number(name string, initial, least, most int64) int64 {
+	x := f.add("number", name, strconv.FormatInt(initial, 10), required)
+	n, err := strconv.ParseInt(typed.Compact(x.Value), 10, 64)
+	f.check(x, err == nil && least <= n && n <= most, "form.range", least, most)
+	return n
+}
+
+// Decimal is a number within limits.
+func (f *Form) Decimal(name string, initial float64, least, most int64) float64 {
+	x := f.add("number", name, strconv.FormatFloat(initial, 'f', -1, 64), required)
+	n, err := strconv.ParseFloat(typed.Compact(x.Value), 64)
+	f.check(x, err == nil && !math.IsNaN(n) && float64(least) <= n && n <= float64(most), "form.range", least, most)
+	return n
+}
+
+// Day returns the first millisecond of a day, or 0 if the field is empty.
+func (f *Form) Day(name string) int64 {
+	x := f.add("date", name, "", optional)
+	t, err := time.ParseInLocation(time.DateOnly, x.Value, archiveTime)
+	f.check(x, x.Value == "" || err == nil && t.UnixMilli() > 0, "form.day")
+	if err != nil {
+		return 0
+	}
+	return t.UnixMilli()
+}
+
+// LastDay returns the instant at which a day ends, or 0 if the field is empty. The day must not be over.
+func (f *Form) LastDay(name string) int64 {
+	start := f.Day(name)
+	if start == 0 {
+		return 0
+	}
+	end := start + (24 * time.Hour).Milliseconds()
+	f.Want(end > time.Now().UnixMilli(), "form.past")
+	return end
+}
+
+// Check is a check box.
+func (f *Form) Check(name string, initial bool) bool {
+	x := f.add("checkbox", name, "", optional)
+	x.Checked = x.Value != "" || initial && !f.r.Post
+	return x.Checked
+}
+
+// Confirm is a check box that has to be ticked, for what cannot be undone.
+func (f *Form) Confirm(name string) {
+	x := f.add("checkbox", name, "", required)
+	x.Checked, f.Danger = x.Value != "", true
+}
+
+// Select is one of some choices.
+func (f *Form) Select(name, initial string, n need, choices []Choice) string {
+	x := f.add("select", name, initial, n)
+	if x.Choices = slices.Clone(choices); n == optional || initial == "" && len(choices) != 1 {
+		x.Choices = slices.Insert(x.Choices, 0, Choice{})
+	}
+	i := slices.IndexFunc(x.Choices, func(c Choice) bool { return c.Value == x.Value })
+	if f.check(x, i >= 0 || x.Value == "", "form.choice"); i >= 0 {
+		x.Choices[i].Chosen = true
+	}
+	return x.Value
+}
+
+// Several is any number of some choices, returned in their order.
+func (f *Form) Several(name string, initial []string, choices []Choice) (chosen []string) {
+	x := f.add("checkboxes", name, "", optional)
+	if x.Choices = slices.Clone(choices); f.r.Post {
+		initial = f.r.Values[name]
+	}
+	for i, c := range x.Choices {
+		if x.Choices[i].Chosen = slices.Contains(initial, c.Value); x.Choices[i].Chosen {
+			chosen = append(chosen, c.Value)
+		}
+	}
+	f.check(x, len(chosen) == len(initial), "form.choice")
+	return chosen
+}
+
+// File is an upload.
+func (f *Form) File(name string, n need) File {
+	x, file := f.add("file", name, "", optional), f.r.Files[name]
+	x.Required, f.Upload = bool(n), true
+	f.check(x, len(file.Content) > 0 || n == optional, "form.file")
+	return file
+}
+
+// Signature has the browser sign a statement with the unit's key, and returns the signature in base64.
+func (f *Form) Signature(statement []byte) string {
+	x := f.add("signature", "signature", "", required)
+	signature := x.Value
+	x.Value = string(statement)
+	return signature
+}
+
+// words returns codes of a family as choices.
+func words[T ~string](r *Request, family string, codes ...T) (choices []Choice) {
+	for _, code := range codes {
+		choices = append(choices, Choice{Value: string(code), Text: r.word(family, string(code))})
+	}
+	return choices
+}

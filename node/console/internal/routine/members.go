@@ -1,0 +1,221 @@
+package routine
+
+import (
+	"cmp"
+	"encoding/hex"
+	"slices"
+	"time"
+
+	"dengbei/node/nodepb"
+	"dengbei/registry"
+	"dengbei/registry/typed"
+)
+
+func memberJobs() []Job {
+	return []Job{
+		view("members", "Network/Members", "network members", members),
+		collected(form("members/invite", "Network/Invite", "network invite CODE", invite), showInvitation),
+		collected(form("members/reinvite", "Network/Invite", "network invite CODE --replace", reinvite), showInvitation),
+		form("members/promote", "Network/ChangeVote", "network promote CODE", func(r *Request) error { return changeVote(r, true) }),
+		form("members/demote", "Network/ChangeVote", "network demote CODE", func(r *Request) error { return changeVote(r, false) }),
+		form("members/remove", "Network/PrepareRemoval", "network remove CODE", prepareRemoval),
+		form("members/confirm-removal", "Network/Remove", "network approve-removal CODE", confirmRemoval),
+	}
+}
+
+func (r *Request) members() (*nodepb.MembersReply, error) {
+	all, err := r.Network.Members(r.Ctx, &nodepb.MembersRequest{})
+	slices.SortFunc(all.GetMembers(), func(a, b *nodepb.MemberStatus) int { return cmp.Compare(a.GetServerId(), b.GetServerId()) })
+	return all, err
+}
+
+// otherCentres returns the members but this one.
+func (r *Request) otherCentres() (choices []Choice, err error) {
+	all, err := r.members()
+	for _, m := range all.GetMembers() {
+		if code := m.GetMember().GetCode(); code != r.Me.GetCode() {
+			choices = append(choices, Choice{Value: code, Text: r.Centre(code)})
+		}
+	}
+	return choices, err
+}
+
+// member returns the one that the page is about, and names it there.
+func (r *Request) member() (*nodepb.MemberStatus, *Section, error) {
+	all, err := r.members()
+	m := first(all.GetMembers(), func(m *nodepb.MemberStatus) bool { return m.GetMember().GetCode() == r.id() })
+	if m == nil {
+		return nil, nil, cmp.Or(err, r.refuse("form.gone"))
+	}
+	s := r.section("")
+	r.fact(s, "column.centre", r.Centre(r.id()))
+	r.fact(s, "network.role", r.word("role", m.GetRaftRole()))
+	return m, s, nil
+}
+
+func removalWaits(m *nodepb.MemberStatus) bool {
+	return m.GetMember().GetRemoval().GetExpiresAtMillis() > time.Now().UnixMilli()
+}
+
+func members(r *Request) error {
+	all, err := r.members()
+	if err != nil {
+		return err
+	}
+	holder := first(all.GetMembers(), func(m *nodepb.MemberStatus) bool { return m.GetServerId() == all.GetCaHolder() })
+	manages := holder.GetMember().GetCode() == r.Me.GetCode()
+	if manages {
+		r.page.Actions = r.links("", "members/invite", "divisions/import")
+	} else {
+		r.page.Lead = r.Text("members.elsewhere", r.Centre(all.GetCaHolder()))
+	}
+	s := r.table("", "", "column.centre", "network.role", "members.contact", "members.since", "people.action")
+	for _, m := range all.GetMembers() {
+		code := m.GetMember().GetCode()
+		name, contact, actions := text(r.Centre(code)), Cell{Text: r.Text("members.online"), Mood: good}, Cell{}
+		if m == holder {
+			name.Note = r.Text("members.founder")
+		}
+		if !m.GetAlive() {
+			contact = Cell{Text: r.Text("members.offline"), Mood: bad}
+		}
+		if removalWaits(m) {
+			contact.Note = r.Text("due.removal")
+		}
+		if manages && m != holder {
+			vote, removal := "members/promote", "members/remove"
+			if m.GetMember().GetVoter() {
+				vote = "members/demote"
+			}
+			if removalWaits(m) {
+				removal = "members/confirm-removal"
+			}
+			actions.Links = r.links(code, vote, "members/reinvite", removal)
+		}
+		s.row(name, text(r.word("role", m.GetRaftRole())), contact, text(day(m.GetMember().GetEnrolledAtMillis())), actions)
+	}
+	return nil
+}
+
+func invite(r *Request) error {
+	all, err := r.members()
+	if err != nil {
+		return err
+	}
+	isMember := func(code string) bool {
+		return first(all.GetMembers(), func(m *nodepb.MemberStatus) bool { return m.GetMember().GetCode() == code }) != nil
+	}
+	f := r.form()
+	listed := f.Select("division", "", optional, r.divisionChoices(func(d registry.Division) bool { return !isMember(d.Code) }))
+	req := &nodepb.InviteRequest{Code: listed, Voter: f.Check("voter", len(all.GetMembers()) < 3), ValidSeconds: invitationSeconds(f)}
+	f.Heading("invitation.unlisted")
+	code := typed.Code(f.Text("division_code", "", optional))
+	f.Want((listed == "") != (code == ""), "invitation.one_division")
+	name := f.Text("division_name", "", optional)
+	parent := f.Select("parent", "", optional, r.parentChoices())
+	cityCode, cityName := typed.Code(f.Text("city_code", "", optional)), f.Text("city_name", "", optional)
+	if !f.Accepted() {
+		return nil
+	}
+	if listed == "" {
+		req.Code, req.Name, req.Parent, req.ParentName = code, name, cmp.Or(cityCode, parent), cityName
+		if _, err := r.KnownDivisions().Entry(req.GetCode(), req.GetName(), req.GetParent(), req.GetParentName()); err != nil {
+			return r.refuse("invitation.bad_division")
+		}
+	}
+	return showInvitation(r, req)
+}
+
+func invitationSeconds(f *Form) int64 { return f.Number("valid_days", 3, 1, 30) * 24 * 3600 }
+
+func reinvite(r *Request) error {
+	m, _, err := r.member()
+	if err != nil {
+		return err
+	}
+	f := r.form()
+	req := &nodepb.InviteRequest{Code: r.id(), Voter: m.GetMember().GetVoter(), Replace: true, ValidSeconds: invitationSeconds(f)}
+	if f.Confirm("lost"); !f.Accepted() {
+		return nil
+	}
+	return showInvitation(r, req)
+}
+
+func showInvitation(r *Request, req *nodepb.InviteRequest) error {
+	reply, err := r.Network.Invite(r.Ctx, req)
+	if err != nil {
+		return err
+	}
+	s := r.result(good, r.Text("invitation.made", cmp.Or(req.GetName(), r.Centre(req.GetCode())), moment(reply.GetExpiresAtMillis())), r.Text("invitation.secret"))
+	s.Secret, s.Files = reply.GetToken(), []File{{"invitation-" + req.GetCode() + ".txt", []byte(reply.GetToken() + "\n")}}
+	return nil
+}
+
+func changeVote(r *Request, voter bool) error {
+	if _, _, err := r.member(); err != nil || !r.form().Accepted() {
+		return err
+	}
+	_, err := r.Network.ChangeVote(r.Ctx, &nodepb.ChangeVoteRequest{Code: r.id(), Voter: voter})
+	return r.done(err)
+}
+
+// dependencies shows what goes with a centre, and returns the repositories that no other centre has.
+func dependencies(r *Request, s *Section) (only []Choice, err error) {
+	d, err := r.Network.PrepareRemoval(r.Ctx, &nodepb.PrepareRemovalRequest{Code: r.id()}) // without a reason it prepares nothing
+	r.fact(s, "column.records", r.Text("removal.records", d.GetRecords()))
+	for _, c := range d.GetCopies() {
+		name := r.Text("removal.copy", c.GetRepository(), r.Centre(c.GetOwner()), c.GetElsewhere())
+		if r.fact(s, "copies.repository", name); c.GetElsewhere() == 0 {
+			only = append(only, Choice{Value: c.GetRepository(), Text: name})
+		}
+	}
+	return only, err
+}
+
+func prepareRemoval(r *Request) error {
+	_, s, err := r.member()
+	if err != nil {
+		return err
+	}
+	only, err := dependencies(r, s)
+	if err != nil {
+		return err
+	}
+	f := r.form()
+	req := &nodepb.PrepareRemovalRequest{Code: r.id(), Reason: f.Text("reason", "", required)}
+	if len(only) > 0 {
+		req.GiveUp = f.Several("give_up", nil, only)
+	}
+	if !f.Accepted() {
+		return nil
+	}
+	_, err = r.Network.PrepareRemoval(r.Ctx, req)
+	return r.prepared(err)
+}
+
+func confirmRemoval(r *Request) error {
+	m, s, err := r.member()
+	if err != nil {
+		return err
+	}
+	if !removalWaits(m) {
+		return r.refuse("form.gone")
+	}
+	if _, err := dependencies(r, s); err != nil {
+		return err
+	}
+	removal := m.GetMember().GetRemoval()
+	r.fact(s, "column.by", removal.GetOfficer())
+	r.fact(s, "field.reason", removal.GetReason())
+	r.fact(s, "field.give_up", r.list(removal.GetGivenUp()))
+	f := r.form()
+	seen, err := hex.DecodeString(f.Hidden("seen", hex.EncodeToString(removal.GetId())))
+	if f.Confirm("final"); !f.Accepted() {
+		return nil
+	}
+	if err != nil {
+		return r.refuse("form.gone")
+	}
+	_, err = r.Network.Remove(r.Ctx, &nodepb.RemoveRequest{Code: r.id(), Id: seen})
+	return r.done(err)
+}

@@ -1,0 +1,146 @@
+package routine
+
+import (
+	"encoding/hex"
+	"errors"
+	"io"
+	"net/url"
+	"time"
+
+	"dengbei/node/nodepb"
+	"dengbei/registry"
+	"dengbei/registry/fournature"
+)
+
+func recordJobs() []Job {
+	return []Job{
+		form("records/cancel", "Records/PrepareCancellation", "record cancel NUMBER", prepareCancellation),
+		form("records/confirm-cancellation", "Records/Cancel", "record approve-cancellation NUMBER", confirmCancellation),
+		form("records/hold", "Disposals/Hold", "disposal hold NUMBER", holdRecord),
+		form("records/lift", "Disposals/Lift", "disposal lift NUMBER", liftHold),
+		form("records/inspect", "Records/Inspect", "record inspect NUMBER", inspectRecord),
+	}
+}
+
+// RecordJobs returns the paths of the jobs that apply to a record, for an officer of a centre.
+func RecordJobs(rec *nodepb.Record, centre string) (paths []string) {
+	if rec.GetState() == "destroyed" {
+		return nil
+	}
+	own := rec.GetRecord().GetAuthority() == centre
+	if own {
+		paths = append(paths, "records/inspect")
+	}
+	if registry.Held(rec.GetRecord()) {
+		paths = append(paths, "records/lift")
+	} else if own || !rec.GetUndisclosed() {
+		paths = append(paths, "records/hold")
+	}
+	switch {
+	case !own || rec.GetRecord().GetEnded() != nil:
+	case cancellationWaits(rec):
+		paths = append(paths, "records/confirm-cancellation")
+	default:
+		paths = append(paths, "records/cancel")
+	}
+	return paths
+}
+
+func cancellationWaits(rec *nodepb.Record) bool {
+	return rec.GetRecord().GetEnded() == nil && rec.GetCancellation().GetExpiresAtMillis() > time.Now().UnixMilli()
+}
+
+// aboutRecord names the record that a form is about, and has the form lead back to it.
+func (r *Request) aboutRecord() (*nodepb.Record, *Section, error) {
+	rec, err := r.Records.Show(r.Ctx, &nodepb.ShowRecordRequest{Number: r.id()})
+	if err != nil {
+		return nil, nil, err
+	}
+	r.page.Back = "records/" + url.PathEscape(r.id())
+	s := r.section("")
+	r.fact(s, "column.title", rec.GetTitle())
+	r.fact(s, "column.number", rec.GetRecord().GetNumber())
+	r.fact(s, "column.registrant", r.unitNamed(rec.GetRecord().GetRegistrant()))
+	return rec, s, nil
+}
+
+// withReason runs a job on a record that asks for nothing but a reason.
+func withReason(r *Request, do func(reason string) error) error {
+	if _, _, err := r.aboutRecord(); err != nil {
+		return err
+	}
+	f := r.form()
+	if reason := f.Text("reason", "", required); f.Accepted() {
+		return do(reason)
+	}
+	return nil
+}
+
+func prepareCancellation(r *Request) error {
+	return withReason(r, func(reason string) error {
+		return r.prepared(failure(r.Records.PrepareCancellation(r.Ctx, &nodepb.PrepareCancellationRequest{Number: r.id(), Reason: reason})))
+	})
+}
+
+func confirmCancellation(r *Request) error {
+	rec, s, err := r.aboutRecord()
+	if err != nil {
+		return err
+	}
+	if !cancellationWaits(rec) {
+		return r.refuse("form.gone")
+	}
+	r.fact(s, "column.by", rec.GetCancellation().GetPreparedBy())
+	r.fact(s, "field.reason", rec.GetCancellation().GetReason())
+	f := r.form()
+	seen, err := hex.DecodeString(f.Hidden("seen", hex.EncodeToString(rec.GetRecord().GetCancellation().GetSeed())))
+	if f.Confirm("final"); !f.Accepted() {
+		return nil
+	}
+	if err != nil {
+		return r.refuse("form.gone")
+	}
+	return r.done(failure(r.Records.Cancel(r.Ctx, &nodepb.CancelRequest{Number: r.id(), Seed: seen})))
+}
+
+func holdRecord(r *Request) error {
+	return withReason(r, func(reason string) error {
+		return r.done(failure(r.Disposals.Hold(r.Ctx, &nodepb.HoldRecordRequest{Number: r.id(), Reason: reason})))
+	})
+}
+
+func liftHold(r *Request) error {
+	return withReason(r, func(reason string) error {
+		holds, err := r.Disposals.Lift(r.Ctx, &nodepb.HoldRecordRequest{Number: r.id(), Reason: reason})
+		if first(holds.GetHolds(), func(h *nodepb.RecordHold) bool { return h.GetCentre() == r.Me.GetCode() && h.GetLiftedAtMillis() == 0 }) != nil {
+			return r.prepared(err)
+		}
+		return r.done(err)
+	})
+}
+
+func inspectRecord(r *Request) error {
+	if _, _, err := r.aboutRecord(); err != nil {
+		return err
+	}
+	f := r.form()
+	req := &nodepb.ShowRecordRequest{Number: r.id(), Settle: f.Text("settle", "", optional)}
+	if !f.Accepted() {
+		return nil
+	}
+	stream, err := r.Records.Inspect(r.Ctx, req)
+	var report []byte
+	for err == nil {
+		var piece *nodepb.ReportReply
+		piece, err = stream.Recv()
+		report = append(report, piece.GetReport()...)
+	}
+	if !errors.Is(err, io.EOF) {
+		return err
+	}
+	parsed, err := fournature.ParseReport(report)
+	if err == nil {
+		r.page.Paper = func(w io.Writer) error { return parsed.RenderHTML(w, r.Lang) }
+	}
+	return err
+}

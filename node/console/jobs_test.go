@@ -1,0 +1,82 @@
+package console
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"dengbei/node/console/internal/routine"
+	"dengbei/node/nodepb"
+	"dengbei/registry/locale"
+)
+
+// jobKeys returns the keys of the texts that the routine jobs ask for.
+func jobKeys(t *testing.T) (keys []string) {
+	ifThere := func(key string) {
+		if catalogue()["en"].has(key) {
+			keys = append(keys, key)
+		}
+	}
+	for _, j := range routine.Jobs() {
+		keys = append(keys, "job."+j.Path)
+		ifThere("lead." + j.Path)
+	}
+	for family, codes := range map[string]string{
+		"direction": "both out in media", "application": "none open approved refused", "accept": "PASS MANUAL WARN", "medium": "optical tape drive",
+		"change":   "entered corrected renamed ended applied approved refused proposed agreed withdrawn",
+		"severity": "notice warning critical", "quiet": "22-7 18-8", "tls": "starttls implicit none", "verdict": "destroy 10 30 permanent",
+		"disposal": "prepared approved stopped done",
+	} {
+		for code := range strings.FieldsSeq(codes) {
+			keys = append(keys, family+"."+code)
+		}
+	}
+	files, err := filepath.Glob("internal/routine/*.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	named := regexp.MustCompile(`"([a-z]+\.[a-z_]+)"|(?:\bf\.(\w+)\(|scaled\(f, )"([a-z_]+)"[,)]`)
+	for _, file := range files {
+		for _, m := range named.FindAllStringSubmatch(read(t, file), -1) {
+			switch key, method, field := m[1], m[2], m[3]; {
+			case key != "" && !slices.Contains([]string{".crt", ".key"}, filepath.Ext(key)):
+				keys = append(keys, key)
+			case field != "" && !slices.Contains([]string{"Hidden", "add"}, method):
+				keys = append(keys, "field."+field)
+				ifThere("hint." + field)
+			}
+		}
+	}
+	return keys
+}
+
+func TestJobsReplaceNoText(t *testing.T) {
+	for key := range locale.Embedded(localeFiles)()["en"] {
+		if _, twice := routine.Texts()["en"][key]; twice {
+			t.Errorf("%s is in both catalogues", key)
+		}
+	}
+}
+
+func TestEveryEntryOfTheMenuHasAPageAndAnIcon(t *testing.T) {
+	for _, g := range groups() {
+		for _, path := range g.Paths {
+			if iconPaths[path] == "" || !slices.ContainsFunc(Pages(), func(p Page) bool { return p.Pattern == "GET /"+path }) {
+				t.Errorf("%s has no icon or no page", path)
+			}
+		}
+	}
+	for role, paths := range roleWork() {
+		if got := (&console{me: &nodepb.MeReply{Role: string(role)}}).work(); !slices.Equal(got, paths) {
+			t.Errorf("%s may open %q of its work %q", role, got, paths)
+		}
+	}
+}
+
+func TestStyleSheetUsesNoSelectorThatChromium86Lacks(t *testing.T) {
+	if found := regexp.MustCompile(`:is\(|:where\(|-inline:|\binset:`).FindAllString(read(t, "static/console.css"), -1); found != nil {
+		t.Errorf("the style sheet has %q", found)
+	}
+}

@@ -1,0 +1,71 @@
+package console
+
+import (
+	"slices"
+	"strings"
+
+	"dengbei/node/identity"
+)
+
+// group is a part of the menu. The text of a page is "menu." and its path.
+type group struct {
+	Key   string
+	Paths []string
+}
+
+// Has reports whether the page with a title's key is in the group.
+func (g group) Has(title string) bool {
+	return slices.Contains(g.Paths, strings.TrimPrefix(title, "menu."))
+}
+
+// groups has every page of the menu. The first group is always open, and also gets the role's own work.
+func groups() []group {
+	return []group{
+		{"", []string{"due", "reviews", "alarms"}},
+		{"group.registration", []string{"hand-in", "inspection", "decision", "submissions", "records", "policy", "disposals"}},
+		{"group.use", []string{"items", "uses", "restore", "verifications"}},
+		{"group.supervision", []string{"unit", "units", "reports", "supervision", "assessments", "statistics", "calendar"}},
+		{"group.backup", []string{"copies", "agreements", "media", "drills", "escrow", "recovery"}},
+		{"group.network", []string{"network", "members", "divisions", "keys"}},
+		{"group.system", []string{"audit", "people", "recipients", "settings"}},
+	}
+}
+
+// roleWork has the pages on which each role does its daily work. A page's description is "work." and its path.
+func roleWork() map[identity.Role][]string {
+	return map[identity.Role][]string{
+		identity.Operator:   {"copies", "agreements", "members", "escrow", "people", "recipients"},
+		identity.Security:   {"people", "escrow", "network"},
+		identity.Auditor:    {"audit", "people", "settings"},
+		identity.Registrar:  {"decision", "records", "items", "units", "reports", "disposals"},
+		identity.Custodian:  {"inspection", "uses", "items", "copies", "drills", "media"},
+		identity.Supervisor: {"statistics", "records", "units", "reports", "supervision", "copies"},
+		identity.Verifier:   {"verifications"},
+		identity.Registrant: {"hand-in", "submissions", "records", "items", "uses", "unit"},
+	}
+}
+
+// allowed drops the pages that the person may not see.
+func (c *console) allowed(paths []string) []string {
+	pages := Pages()
+	return slices.DeleteFunc(paths, func(path string) bool {
+		return !slices.ContainsFunc(pages, func(p Page) bool { return strings.TrimPrefix(p.Pattern, "GET /") == path && c.may(p.Method) })
+	})
+}
+
+func (c *console) work() []string { return c.allowed(roleWork()[identity.Role(c.me.GetRole())]) }
+
+// menu has the pages that the person may see.
+func (c *console) menu() (menu []group) {
+	work := c.work()
+	for i, g := range groups() {
+		g.Paths = slices.DeleteFunc(c.allowed(g.Paths), func(path string) bool { return slices.Contains(work, path) })
+		if i == 0 {
+			g.Paths = append(g.Paths, work...)
+		}
+		if len(g.Paths) > 0 {
+			menu = append(menu, g)
+		}
+	}
+	return menu
+}
