@@ -57,6 +57,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return first(s.admitInvitation(k.InviteMember, now), s.admitRevocation(k.InviteMember.GetReplaces()))
 	case *registrypb.Command_EnrolMember:
 		return s.admitEnrolment(k.EnrolMember, now)
+	case *registrypb.Command_ChangeBrowsers:
+		return s.admitBrowsers(k.ChangeBrowsers)
 	case *registrypb.Command_PutRegistrant:
 		return first(s.admitRegistrant(k.PutRegistrant.GetRegistrant()), s.admitSuccession(k.PutRegistrant.GetRegistrant()))
 	case *registrypb.Command_PutAgreement:
@@ -462,8 +464,7 @@ func (s *State) admitHandingIn(c *registrypb.RegisterSubmission) error {
 	if err != nil {
 		return err
 	}
-	if len(registrant.GetPublicKey()) != ed25519.PublicKeySize ||
-		!ed25519.Verify(registrant.GetPublicKey(), SubmissionStatement(c.GetSubmission()), c.GetRegistrantSignature()) {
+	if !SignedBy(registrant, SubmissionStatement(c.GetSubmission()), c.GetRegistrantSignature()) {
 		return fmt.Errorf("submission %x of %s: %w", c.GetSubmission(), c.GetRegistrant(), ErrSignature)
 	}
 	return s.MayHandIn(c.GetRegistrant(), c.GetReceivedAtMillis())

@@ -204,7 +204,7 @@ func (t *tx) agrees(known, u *registrypb.Unit) bool {
 	statement := UnitAgreementStatement(u.GetId(), a)
 	r, ok := load(t, key(keyRegistrant, u.GetId()), &registrypb.Registrant{})
 	return ok && u.GetProposal() == nil && bytes.Equal(statement, UnitAgreementStatement(u.GetId(), known.GetProposal())) &&
-		ed25519.Verify(r.GetPublicKey(), statement, a.GetSignature())
+		SignedBy(r, statement, a.GetSignature())
 }
 
 // Agreed returns the agreement of a unit that binds at an instant, nil if none does.

@@ -102,6 +102,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.inviteMember(k.InviteMember)
 	case *registrypb.Command_EnrolMember:
 		return t.enrolMember(k.EnrolMember)
+	case *registrypb.Command_ChangeBrowsers:
+		return t.changeBrowsers(k.ChangeBrowsers)
 	case *registrypb.Command_PutRegistrant:
 		return t.putRegistrant(k.PutRegistrant)
 	case *registrypb.Command_PutAgreement:

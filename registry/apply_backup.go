@@ -23,11 +23,16 @@ func (t *tx) putRegistrant(c *registrypb.PutRegistrant) Result {
 	}
 	known, ok := load(t, key(keyRegistrant, r.GetId()), &registrypb.Registrant{})
 	r.Succeeds = join(known.GetSucceeds(), r.GetSucceeds())
+	r.Browsers = known.GetBrowsers()
 	if ok && proto.Equal(known, r) {
 		return Result{Existing: true}
 	}
 	if ok && !c.GetReplace() && (!bytes.Equal(known.GetPublicKey(), r.GetPublicKey()) || !bytes.Equal(known.GetCredentialSha256(), r.GetCredentialSha256())) {
 		return refuse(RejectRegistrantExists, "registrant %s", r.GetId())
+	}
+	if len(known.GetPublicKey()) > 0 && (!bytes.Equal(known.GetPublicKey(), r.GetPublicKey()) || !bytes.Equal(known.GetCredentialSha256(), r.GetCredentialSha256())) {
+		r.Browsers = nil // the old key may have been stolen, and used to enrol browsers
+		t.dropBrowserCode(r.GetId())
 	}
 	t.store(key(keyRegistrant, r.GetId()), r)
 	return Result{}

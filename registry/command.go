@@ -65,7 +65,10 @@ func unknownField(c *registrypb.Command) protowire.Number {
 	case *registrypb.Command_RecoverNetwork:
 		return max(unknownIn(k.RecoverNetwork), unknownInMember(k.RecoverNetwork.GetMember()))
 	case *registrypb.Command_PutRegistrant:
-		return unknownIn(k.PutRegistrant, k.PutRegistrant.GetRegistrant())
+		r := k.PutRegistrant.GetRegistrant()
+		return max(unknownIn(k.PutRegistrant, r), unknownInEach(r.GetBrowsers()))
+	case *registrypb.Command_ChangeBrowsers:
+		return unknownIn(k.ChangeBrowsers, k.ChangeBrowsers.GetCode(), k.ChangeBrowsers.GetEnrol())
 	case *registrypb.Command_PutAgreement:
 		return unknownIn(k.PutAgreement, k.PutAgreement.GetAgreement(), k.PutAgreement.GetAgreement().GetByMedia())
 	case *registrypb.Command_PutRepository:

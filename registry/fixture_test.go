@@ -111,6 +111,8 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_PutUnit{PutUnit: &registrypb.PutUnit{Unit: k}}
 	case *registrypb.RotateKeys:
 		c.Kind = &registrypb.Command_RotateKeys{RotateKeys: k}
+	case *registrypb.ChangeBrowsers:
+		c.Kind = &registrypb.Command_ChangeBrowsers{ChangeBrowsers: k}
 	case *registrypb.RotateLogKey:
 		c.Kind = &registrypb.Command_RotateLogKey{RotateLogKey: k}
 	case *registrypb.ConfirmLogKey:

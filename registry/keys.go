@@ -46,6 +46,8 @@ const (
 	keyCreditCode  = '2' // unified credit code → ID of the unit that has it
 	keyReport      = '3' // year, registrant → seq of its annual report that is in force
 
+	keyBrowserCode = 0x90 // ID of a unit → its BrowserCode, until that is used
+
 	keySM2          = 'V' // Ed25519 public key of an authority → SM2Key that stands beside it
 	keyTimeline     = 'W' // one value: log size of the newest checkpoint in the timeline, and its leaves
 	keyTimelineHash = 'X' // index as golang.org/x/mod/sumdb/tlog counts them → hash of the timeline

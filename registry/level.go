@@ -47,6 +47,12 @@ func levelOf(c *registrypb.Command) uint32 {
 			return 3
 		}
 		return 2
+	case *registrypb.Command_ChangeBrowsers:
+		return 4
+	case *registrypb.Command_PutRegistrant:
+		if len(k.PutRegistrant.GetRegistrant().GetBrowsers()) > 0 {
+			return 4
+		}
 	case *registrypb.Command_PutEvent:
 		if k.PutEvent.GetHeld() {
 			return 3

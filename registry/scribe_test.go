@@ -76,6 +76,7 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	add(entry(cmd(started, testDivisionChange(1, row("330300", "温州市", LevelCity, hangzhou), row("430100", "长沙市", LevelCity, "430000")))))
 	add(entry(cmd(started, testConsent(g.t, g.s, wenzhou))))
 	add(entry(testUses()...))
+	add(entry(cmd(started, testBrowserCode(shangcheng+"/rsj", "a", false)), cmd(started, testBrowser(shangcheng+"/rsj", "a"))))
 	add(entry(cmd(started, testSuccession(g.t)), cmd(started, testCredential(shangcheng, false)), cmd(started, testCredential(shangcheng, true)),
 		cmd(started, &registrypb.RotateGossipKey{Generation: 1})))
 	plain := g.submission() // of an authority that signs with SM2 too

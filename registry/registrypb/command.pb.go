@@ -126,6 +126,7 @@ type Command struct {
 	//	*Command_RotateCredential
 	//	*Command_RotateGossipKey
 	//	*Command_PutArrival
+	//	*Command_ChangeBrowsers
 	//	*Command_PutStep
 	//	*Command_PutDoubt
 	//	*Command_PutItemRoots
@@ -639,6 +640,15 @@ func (x *Command) GetPutArrival() *PutArrival {
 	return nil
 }
 
+func (x *Command) GetChangeBrowsers() *ChangeBrowsers {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_ChangeBrowsers); ok {
+			return x.ChangeBrowsers
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetPutStep() *Step {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_PutStep); ok {
@@ -892,6 +902,10 @@ type Command_PutArrival struct {
 	PutArrival *PutArrival `protobuf:"bytes,131,opt,name=put_arrival,json=putArrival,proto3,oneof"`
 }
 
+type Command_ChangeBrowsers struct {
+	ChangeBrowsers *ChangeBrowsers `protobuf:"bytes,132,opt,name=change_browsers,json=changeBrowsers,proto3,oneof"`
+}
+
 type Command_PutStep struct {
 	PutStep *Step `protobuf:"bytes,136,opt,name=put_step,json=putStep,proto3,oneof"`
 }
@@ -1013,6 +1027,8 @@ func (*Command_RotateCredential) isCommand_Kind() {}
 func (*Command_RotateGossipKey) isCommand_Kind() {}
 
 func (*Command_PutArrival) isCommand_Kind() {}
+
+func (*Command_ChangeBrowsers) isCommand_Kind() {}
 
 func (*Command_PutStep) isCommand_Kind() {}
 
@@ -2004,6 +2020,7 @@ type Registrant struct {
 	CredentialSha256      []byte                 `protobuf:"bytes,6,opt,name=credential_sha256,json=credentialSha256,proto3" json:"credential_sha256,omitempty"`                    // of its credential's key in SubjectPublicKeyInfo form
 	Succeeds              []string               `protobuf:"bytes,24,rep,name=succeeds,proto3" json:"succeeds,omitempty"`                                                           // registrants whose records it may amend: former names, merged units. Added to, never taken back
 	CredentialUntilMillis int64                  `protobuf:"varint,80,opt,name=credential_until_millis,json=credentialUntilMillis,proto3" json:"credential_until_millis,omitempty"` // when its credential ends; 0 = not recorded
+	Browsers              []*Browser             `protobuf:"bytes,81,rep,name=browsers,proto3" json:"browsers,omitempty"`                                                           // assigned by Apply. A unit that works in browsers alone has no public_key and no credential
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache
 }
@@ -2092,6 +2109,13 @@ func (x *Registrant) GetCredentialUntilMillis() int64 {
 		return x.CredentialUntilMillis
 	}
 	return 0
+}
+
+func (x *Registrant) GetBrowsers() []*Browser {
+	if x != nil {
+		return x.Browsers
+	}
+	return nil
 }
 
 type PutRegistrant struct {
@@ -2819,7 +2843,7 @@ type RegisterSubmission struct {
 	Class               string                 `protobuf:"bytes,5,opt,name=class,proto3" json:"class,omitempty"`
 	Records             []*NewRecord           `protobuf:"bytes,6,rep,name=records,proto3" json:"records,omitempty"`
 	Manifest            *Manifest              `protobuf:"bytes,7,opt,name=manifest,proto3" json:"manifest,omitempty"`                                                  // the backup that holds the records
-	RegistrantSignature []byte                 `protobuf:"bytes,8,opt,name=registrant_signature,json=registrantSignature,proto3" json:"registrant_signature,omitempty"` // Ed25519 over the submission statement
+	RegistrantSignature []byte                 `protobuf:"bytes,8,opt,name=registrant_signature,json=registrantSignature,proto3" json:"registrant_signature,omitempty"` // over the submission statement: Ed25519, or ECDSA by one of its browsers
 	Vkey                string                 `protobuf:"bytes,40,opt,name=vkey,proto3" json:"vkey,omitempty"`                                                         // key with which the authority signed decisions and amendments; refused if it is not the present one
 	SealedCase          []byte                 `protobuf:"bytes,90,opt,name=sealed_case,json=sealedCase,proto3" json:"sealed_case,omitempty"`                           // age: the case that the records are from and who takes part in it, to the centres of these and those above them
 	unknownFields       protoimpl.UnknownFields
@@ -5829,9 +5853,9 @@ var File_registry_registrypb_command_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
-	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a%registry/registrypb/supervision.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
+	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a%registry/registrypb/supervision.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xb9 \n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x8a!\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -5893,7 +5917,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x11rotate_credential\x18\x81\x01 \x01(\v2%.dengbei.registry.v1.RotateCredentialH\x00R\x10rotateCredential\x12S\n" +
 	"\x11rotate_gossip_key\x18\x82\x01 \x01(\v2$.dengbei.registry.v1.RotateGossipKeyH\x00R\x0frotateGossipKey\x12C\n" +
 	"\vput_arrival\x18\x83\x01 \x01(\v2\x1f.dengbei.registry.v1.PutArrivalH\x00R\n" +
-	"putArrival\x127\n" +
+	"putArrival\x12O\n" +
+	"\x0fchange_browsers\x18\x84\x01 \x01(\v2#.dengbei.registry.v1.ChangeBrowsersH\x00R\x0echangeBrowsers\x127\n" +
 	"\bput_step\x18\x88\x01 \x01(\v2\x19.dengbei.registry.v1.StepH\x00R\aputStep\x12:\n" +
 	"\tput_doubt\x18\x89\x01 \x01(\v2\x1a.dengbei.registry.v1.DoubtH\x00R\bputDoubt\x12J\n" +
 	"\x0eput_item_roots\x18\x90\x01 \x01(\v2!.dengbei.registry.v1.PutItemRootsH\x00R\fputItemRoots\x12R\n" +
@@ -5991,7 +6016,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x02id\x18\x03 \x01(\fR\x02id\x12\x18\n" +
 	"\aofficer\x18\x04 \x01(\tR\aofficer\x12\x0e\n" +
 	"\x02by\x18\x05 \x01(\tR\x02by\x12\x1c\n" +
-	"\tsignature\x18\x06 \x01(\tR\tsignature\"\x84\x02\n" +
+	"\tsignature\x18\x06 \x01(\tR\tsignature\"\xbe\x02\n" +
 	"\n" +
 	"Registrant\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
@@ -6002,7 +6027,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"public_key\x18\x05 \x01(\fR\tpublicKey\x12+\n" +
 	"\x11credential_sha256\x18\x06 \x01(\fR\x10credentialSha256\x12\x1a\n" +
 	"\bsucceeds\x18\x18 \x03(\tR\bsucceeds\x126\n" +
-	"\x17credential_until_millis\x18P \x01(\x03R\x15credentialUntilMillis\"j\n" +
+	"\x17credential_until_millis\x18P \x01(\x03R\x15credentialUntilMillis\x128\n" +
+	"\bbrowsers\x18Q \x03(\v2\x1c.dengbei.registry.v1.BrowserR\bbrowsers\"j\n" +
 	"\rPutRegistrant\x12?\n" +
 	"\n" +
 	"registrant\x18\x01 \x01(\v2\x1f.dengbei.registry.v1.RegistrantR\n" +
@@ -6461,14 +6487,16 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*RotateCA)(nil),            // 73: dengbei.registry.v1.RotateCA
 	(*RotateCredential)(nil),    // 74: dengbei.registry.v1.RotateCredential
 	(*RotateGossipKey)(nil),     // 75: dengbei.registry.v1.RotateGossipKey
-	(*Step)(nil),                // 76: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 77: dengbei.registry.v1.Doubt
-	(*ChangeDivisions)(nil),     // 78: dengbei.registry.v1.ChangeDivisions
-	(*ConsentDivisions)(nil),    // 79: dengbei.registry.v1.ConsentDivisions
-	(*Division)(nil),            // 80: dengbei.registry.v1.Division
-	(*ItemRoot)(nil),            // 81: dengbei.registry.v1.ItemRoot
-	(*ReleasedRecord)(nil),      // 82: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 83: dengbei.registry.v1.MovedSnapshot
+	(*ChangeBrowsers)(nil),      // 76: dengbei.registry.v1.ChangeBrowsers
+	(*Step)(nil),                // 77: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 78: dengbei.registry.v1.Doubt
+	(*ChangeDivisions)(nil),     // 79: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 80: dengbei.registry.v1.ConsentDivisions
+	(*Division)(nil),            // 81: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 82: dengbei.registry.v1.Browser
+	(*ItemRoot)(nil),            // 83: dengbei.registry.v1.ItemRoot
+	(*ReleasedRecord)(nil),      // 84: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 85: dengbei.registry.v1.MovedSnapshot
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,  // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -6523,46 +6551,48 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	74, // 49: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
 	75, // 50: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
 	16, // 51: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	76, // 52: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	77, // 53: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
-	25, // 54: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	78, // 55: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
-	79, // 56: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
-	3,  // 57: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	80, // 58: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	4,  // 59: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	10, // 60: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,  // 61: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	12, // 62: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	15, // 63: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	33, // 64: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	14, // 65: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	19, // 66: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	18, // 67: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	24, // 68: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	21, // 69: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	21, // 70: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	26, // 71: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	81, // 72: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	21, // 73: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	24, // 74: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	27, // 75: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	28, // 76: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	64, // 77: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	33, // 78: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	38, // 79: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,  // 80: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	51, // 81: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	5,  // 82: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	21, // 83: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	82, // 84: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	21, // 85: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	83, // 86: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	87, // [87:87] is the sub-list for method output_type
-	87, // [87:87] is the sub-list for method input_type
-	87, // [87:87] is the sub-list for extension type_name
-	87, // [87:87] is the sub-list for extension extendee
-	0,  // [0:87] is the sub-list for field type_name
+	76, // 52: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
+	77, // 53: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	78, // 54: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	25, // 55: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
+	79, // 56: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	80, // 57: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	3,  // 58: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	81, // 59: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	4,  // 60: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	10, // 61: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,  // 62: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	82, // 63: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	12, // 64: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	15, // 65: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	33, // 66: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	14, // 67: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	19, // 68: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	18, // 69: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	24, // 70: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	21, // 71: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	21, // 72: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	26, // 73: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	83, // 74: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	21, // 75: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	24, // 76: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	27, // 77: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	28, // 78: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	64, // 79: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	33, // 80: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	38, // 81: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,  // 82: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	51, // 83: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	5,  // 84: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	21, // 85: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	84, // 86: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	21, // 87: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	85, // 88: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	89, // [89:89] is the sub-list for method output_type
+	89, // [89:89] is the sub-list for method input_type
+	89, // [89:89] is the sub-list for extension type_name
+	89, // [89:89] is the sub-list for extension extendee
+	0,  // [0:89] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -6570,6 +6600,7 @@ func file_registry_registrypb_command_proto_init() {
 	if File_registry_registrypb_command_proto != nil {
 		return
 	}
+	file_registry_registrypb_browser_proto_init()
 	file_registry_registrypb_placement_proto_init()
 	file_registry_registrypb_disposal_proto_init()
 	file_registry_registrypb_credential_proto_init()
@@ -6632,6 +6663,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_RotateCredential)(nil),
 		(*Command_RotateGossipKey)(nil),
 		(*Command_PutArrival)(nil),
+		(*Command_ChangeBrowsers)(nil),
 		(*Command_PutStep)(nil),
 		(*Command_PutDoubt)(nil),
 		(*Command_PutItemRoots)(nil),

@@ -18,6 +18,8 @@ func competent(caller identity.Subject, caHolder func() string, c *registrypb.Co
 		code = k.RegisterSubmission.GetAuthority()
 	case *registrypb.Command_PutRegistrant:
 		code = k.PutRegistrant.GetRegistrant().GetAuthority()
+	case *registrypb.Command_ChangeBrowsers:
+		code = k.ChangeBrowsers.GetAuthority()
 	case *registrypb.Command_PutRepository:
 		code = k.PutRepository.GetRepository().GetOwner()
 	case *registrypb.Command_PutReceipt:
