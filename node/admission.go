@@ -11,6 +11,7 @@ import (
 	"dengbei/node/access"
 	"dengbei/node/account"
 	"dengbei/node/identity"
+	"dengbei/node/internal/browserkey"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -23,7 +24,9 @@ func (n *Node) guard() rpc.ServerConfig {
 // admit is for [rpc.ServerConfig]. Only an officer's own centre knows whether he still is one, so others ask there with every call.
 func (n *Node) admit(ctx context.Context, a rpc.Arrival) (p identity.Peer, err error) {
 	bare := access.Of(a.Method).Has(access.Bare)
-	if a.Caller.Verified && a.Caller.Subject.ServerID() != n.serverID {
+	if session, ok := browserkey.ParseSession(a.Secret); ok && !a.Caller.Verified {
+		p, err = n.records.AdmitBrowser(session, a, time.Now())
+	} else if a.Caller.Verified && a.Caller.Subject.ServerID() != n.serverID {
 		p, err = n.askHome(ctx, a, bare)
 	} else {
 		p, err = n.admitOwn(a, bare)

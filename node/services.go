@@ -103,6 +103,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterPlacementServer(s, offsite.PlacementServer{Service: n.offsite})
 	nodepb.RegisterPeeringServer(s, cluster.PeeringServer{Service: n.cluster})
 	nodepb.RegisterRegistrantsServer(s, records.RegistrantsServer{Service: n.records})
+	nodepb.RegisterBrowsersServer(s, records.BrowsersServer{Service: n.records})
 	nodepb.RegisterTransportServer(s, offsite.TransportServer{Service: n.offsite})
 	nodepb.RegisterDisposalsServer(s, preservation.DisposalsServer{Service: n.preservation})
 	nodepb.RegisterDrillsServer(s, recovery.DrillsServer{Service: n.recovery})

@@ -41,6 +41,7 @@ func (n *Node) webHandler() http.Handler {
 	mux.Handle("/console/", http.StripPrefix("/console", console.Door(n.dialInside, "/console/")))
 	mux.Handle("/setup/", n.setup.Pages())
 	mux.Handle(gateway.Prefix, gateway.New(n.dialInside))
+	mux.Handle(console.UnitPrefix, console.ForUnits(n.dialWithoutCredential))
 	mux.Handle("/restic/{repository}/", &resticDoor{n: n})
 	mux.Handle("GET /{$}", http.RedirectHandler("/console/", http.StatusSeeOther))
 	return guarded(mux)
@@ -83,6 +84,11 @@ func (n *Node) dialInside(r *http.Request, secret string) (*rpc.Client, error) {
 		c.Subject = caller.Subject
 	}
 	return c, err
+}
+
+// dialWithoutCredential ignores a credential in the browser's store, which may be an officer's.
+func (n *Node) dialWithoutCredential(r *http.Request, secret string) (*rpc.Client, error) {
+	return n.inside.Dial(identity.Peer{}, r.RemoteAddr, secret, func() { admitted(r) })
 }
 
 // webCertificate reads the certificate that browsers know.

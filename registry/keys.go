@@ -46,7 +46,7 @@ const (
 	keyCreditCode  = '2' // unified credit code → ID of the unit that has it
 	keyReport      = '3' // year, registrant → seq of its annual report that is in force
 
-	keyBrowserCode = 0x90 // ID of a unit → its BrowserCode, until that is used
+	keyBrowserCode = 0x98 // ID of a unit → its BrowserCode, until that is used
 
 	keySM2          = 'V' // Ed25519 public key of an authority → SM2Key that stands beside it
 	keyTimeline     = 'W' // one value: log size of the newest checkpoint in the timeline, and its leaves

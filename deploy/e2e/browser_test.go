@@ -51,7 +51,7 @@ type browser struct {
 	address  string     // of the page that it shows
 	asked    []string   // "GET /console/…", of what has come through a site
 	sent     strings.Builder
-	breaks   bool     // the line does, in the next large file
+	breaks   []string // methods whose next large request breaks off, in this order
 	troubles []string // of scripts, and what the pages' policy has blocked
 }
 
@@ -141,8 +141,8 @@ func (b *browser) site(p *person) string {
 		b.mu.Lock()
 		defer b.mu.Unlock()
 		b.asked = append(b.asked, r.In.Method+" "+r.In.URL.Path)
-		if b.sent.Write(all); b.breaks && r.In.ContentLength > 1<<20 {
-			b.breaks, r.Out.Body = false, io.NopCloser(io.LimitReader(r.Out.Body, 1<<20))
+		if b.sent.Write(all); len(b.breaks) > 0 && b.breaks[0] == r.In.Method && r.In.ContentLength > 1<<20 {
+			b.breaks, r.Out.Body = b.breaks[1:], io.NopCloser(io.LimitReader(r.Out.Body, 1<<20))
 		}
 	}})
 	b.t.Cleanup(func() {

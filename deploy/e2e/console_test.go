@@ -62,6 +62,11 @@ func TestConsole(t *testing.T) {
 		}
 	}
 	t.Run("Jobs", s.jobs)
+	t.Run("EnrolledBrowser", func(t *testing.T) {
+		s.b.t, s.b.lang = t, "zh-CN"
+		s.b.do(chromedp.EmulateViewport(s.b.width(), 720))
+		s.enrolledBrowser(t)
+	})
 	t.Run("Accessible", func(t *testing.T) {
 		if s.b.axe == "" {
 			t.Skipf("set %s to axe.min.js", envAxe)
@@ -178,9 +183,14 @@ func (s *shift) handIn(t *testing.T) {
 	drop().press(".main").sees("a.txt 是本单位的签名密钥", "a.txt is your unit's key")
 	delete(s.files, "a.txt")
 	b.mu.Lock()
-	b.breaks = true
+	b.breaks = []string{http.MethodPost, http.MethodPatch} // of the description, and of the files
 	b.mu.Unlock()
-	drop().press(".main").sees("传送中断", "broke off").click(".main").sees("完整检测报告", "whole report")
+	drop().click(".main").sees("完整检测报告", "whole report") // it resumes by itself
+	b.mu.Lock()
+	if len(b.breaks) > 0 {
+		t.Errorf("no %s request was interrupted", b.breaks)
+	}
+	b.mu.Unlock()
 	first := s.here()
 
 	s.as(identity.Custodian, "inspection").look("inspection-desk").click("td a").fill("[name=reason]", "已查看").click("[value=pass]").sees(first)

@@ -210,6 +210,12 @@ func table() map[string]Right {
 		"Registrants/Agree":    by(registrant).with(Home),
 		"Registrants/Withdraw": by(registrar, registrant),
 
+		"Browsers/Invite": onlyIf(by(registrar, registrant).with(Home).second(registrar, security), "if an officer asks for a unit that has had a key",
+			func(r *nodepb.InviteBrowserRequest) bool { return r.GetAdditional() }),
+		"Browsers/Enrol":  by(Anyone).with(Home),
+		"Browsers/List":   by(registrar, registrant),
+		"Browsers/Revoke": by(registrar, registrant),
+
 		"Transport/Pause":    by(operator).with(Token),
 		"Transport/Resume":   by(operator).with(Token),
 		"Transport/Copies":   keepers.and(supervisor).with(Token | Limited),

@@ -38,6 +38,8 @@ type console struct {
 	prefix string
 	door   bool            // people sign in and out here
 	me     *nodepb.MeReply // nil until the node has said who it is
+
+	browser bool // the person is a unit that is known by its browser's key
 }
 
 // may reports whether the person may call a method of the node's services, such as "Records/List".
@@ -72,6 +74,10 @@ func routes(mux *http.ServeMux, handler func(page func(*console, *visit) error) 
 		mux.Handle(p.Pattern, handler(func(c *console, v *visit) (err error) {
 			if c.me, err = c.Accounts.Me(v.ctx, &nodepb.MeRequest{}); err == nil {
 				return c.open(v, p)
+			}
+			if c.browser && rpc.Refused(err) {
+				c.askBrowser(v)
+				return nil
 			}
 			if !c.door || !rpc.Refused(err) {
 				return err

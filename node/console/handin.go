@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,11 +25,11 @@ import (
 	"dengbei/registry/intake"
 )
 
-// The browser hashes a folder and sends the list; here it is read as a package and described. The browser signs that with the unit's key,
-// which stays with it, and sends the files through the JSON API. Nothing is kept here.
+// The browser hashes a folder and sends the list; here it is read as a package and described. The browser signs that with its own key or
+// the unit's, and sends the files through the JSON API. Nothing is kept here.
 const (
-	mostFiles       = 5000     // each is a request that looks through the description
-	describingBytes = 24 << 20 // of the list, and the catalogues and manifests that have to be read
+	mostFiles       = 100_000
+	describingBytes = 48 << 20 // of the list, and the catalogues and manifests that have to be read
 )
 
 func (c *console) handIn(v *visit) error {
@@ -50,9 +51,10 @@ type folder struct {
 	}
 }
 
-// described is the answer: one of Need, Faults, and the rest.
+// described is the answer: one of its fields.
 type described struct {
 	Need        string   `json:"need,omitempty"`   // path of a file that has to come with the list
+	Pieces      []span   `json:"pieces,omitempty"` // of the only file, which have to come with the list
 	Faults      []string `json:"faults,omitempty"` // what to mend
 	Description string   `json:"description,omitempty"`
 }
@@ -129,13 +131,25 @@ func (c *console) read(v *visit, f folder, parts map[string]part) (d described, 
 		return d, err
 	}
 	var needed atomic.Value // whatever the reader makes of the error
+	var large *partialFile
+	if len(r.Files) == 1 && r.Files[0].SizeBytes > wholeBytes && strings.EqualFold(path.Ext(r.Files[0].Path), ".zip") {
+		large = newPartialFile(r.Files[0].SizeBytes, parts)
+	}
 	found, err := delivery.Read(ctx, delivery.Tree{Files: r.Files, Open: func(path string) (io.ReadCloser, error) {
+		if large != nil {
+			return large.open(), nil
+		}
 		if content, ok := sent[path]; ok {
 			return inMemory{bytes.NewReader(content)}, nil
 		}
 		needed.CompareAndSwap(nil, path)
 		return nil, errNotSent
-	}}, delivery.Options{Form: f.Form, Columns: me.GetColumns(), Remote: true})
+	}}, delivery.Options{Form: f.Form, Columns: me.GetColumns(), Remote: true, Skim: large != nil}) // the inspection reads every byte later
+	if large != nil {
+		if d.Pieces = large.wanted(); len(d.Pieces) > 0 {
+			return d, nil
+		}
+	}
 	if d.Need, _ = needed.Load().(string); d.Need != "" {
 		return d, nil
 	} else if err != nil {

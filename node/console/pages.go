@@ -31,6 +31,9 @@ func Pages() []Page {
 
 		form("GET /hand-in", "Submissions/Submit", (*c).handIn),
 		form("POST /hand-in", "Submissions/Submit", (*c).describe),
+		page("GET /browsers", "Browsers/List", (*c).browsers),
+		page("POST /browsers", "Browsers/Invite", (*c).inviteBrowser),
+		page("POST /browsers/{id}/revoke", "Browsers/Revoke", (*c).revokeBrowser),
 		form("GET /inspection", "Submissions/Confirm", (*c).archiveDesk),
 		form("GET /decision", "Submissions/Decide", (*c).authorityDesk),
 		page("GET /submissions", "Submissions/List", (*c).submissions),

@@ -20,6 +20,7 @@ import (
 const (
 	headerSignature = "Dengbei-Signature"
 	headerOffset    = "Upload-Offset"
+	headerFiles     = "Upload-Files"
 	pieceBytes      = 256 << 10
 )
 
@@ -34,9 +35,12 @@ func uploadRoutes() []Route {
 	return []Route{
 		{http.MethodPost, "uploads", "Submissions/Submit", mediaBytes, (*exchange).announce, describe(
 			"Announces a submission by its description (docs/formats/submission.md). The same one again changes nothing.",
-			parameter{headerSignature, "header", "the registrant's Ed25519 over the submission statement, base64", true, &schema{Type: "string"}})},
+			parameter{headerSignature, "header", "the registrant's signature over the submission statement, base64", true, &schema{Type: "string"}})},
 		{http.MethodGet, "uploads/{id}", "Submissions/Supply", "", (*exchange).lacking, describe(
 			"Lists the first files that are lacking, each with the byte at which it goes on. Once none is, the answer has the receipt.", id)},
+		{http.MethodPatch, "uploads/{id}", "Submissions/Supply", mediaBytes, (*exchange).supplyMany, describe(
+			"Takes the rest of the first files that are lacking, one after the other with nothing between them. It needs Content-Length.", id,
+			number(headerFiles, "header", "how many files the body holds; default 1"))},
 		{http.MethodPatch, "uploads/{id}/{record}/{file}", "Submissions/Supply", mediaBytes, (*exchange).supply, describe(
 			"Takes the rest of a file. What has come before a break stays. The answer to the last file has the receipt.", id,
 			number("record", "path", "its place in the description, from 0"), number("file", "path", "its place in the record, from 0"),
@@ -145,6 +149,58 @@ func (x *exchange) supply() error {
 		f := &nodepb.FileData{Record: want.GetRecord(), File: want.GetFile(), Data: piece, Last: last}
 		return &nodepb.SubmitRequest{Part: &nodepb.SubmitRequest_File{File: f}}
 	}))
+}
+
+// supplyMany spares a submission of many small files one request, and one reading of its description, for each.
+func (x *exchange) supplyMany() error {
+	count, err := strconv.ParseUint(cmp.Or(x.r.Header.Get(headerFiles), "1"), 10, 31)
+	if err != nil {
+		return fmt.Errorf("%s is a number: %w", headerFiles, rpc.ErrInvalid)
+	}
+	stream, reply, err := x.goOn(false)
+	if err != nil || reply.GetLacking() == nil {
+		return x.answer(reply, err)
+	}
+	files := reply.GetLacking().GetFiles()
+	for reply.GetLacking().GetMore() {
+		if reply, err = stream.Recv(); err != nil {
+			return err
+		}
+	}
+	files = files[:min(len(files), int(count))]
+	var size int64
+	for _, f := range files {
+		size += int64(f.GetSizeBytes() - f.GetOffset())
+	}
+	if len(files) != int(count) || size != x.r.ContentLength {
+		return newProblem(http.StatusConflict, "OFFSET", "the body is not the rest of the first files that are lacking: ask what is lacking")
+	}
+	for _, f := range files {
+		if err := x.sendFile(stream, f); errors.Is(err, io.EOF) {
+			break // the node has ended the call, and says why
+		} else if err != nil {
+			return err
+		}
+	}
+	return x.answer(lastReply(stream))
+}
+
+// sendFile passes the rest of one file on from the body.
+func (x *exchange) sendFile(stream delivery, f *nodepb.LackingFile) error {
+	for left, last := f.GetSizeBytes()-f.GetOffset(), false; !last; {
+		piece := make([]byte, min(left, pieceBytes))
+		n, broken := io.ReadFull(x.body, piece)
+		left -= uint64(n)
+		last = left == 0
+		data := &nodepb.FileData{Record: f.GetRecord(), File: f.GetFile(), Data: piece[:n], Last: last}
+		if err := stream.Send(&nodepb.SubmitRequest{Part: &nodepb.SubmitRequest_File{File: data}}); err != nil {
+			return err
+		}
+		if broken != nil {
+			return newProblem(http.StatusRequestTimeout, "BODY", "the body broke off or came too slowly: ask what is lacking")
+		}
+	}
+	return nil
 }
 
 // names reports whether a brief list has a file, and fills in where that goes on.

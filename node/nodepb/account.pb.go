@@ -496,7 +496,7 @@ type MeReply struct {
 	Code          string                 `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`      // of the caller's centre
 	Serial        uint64                 `protobuf:"varint,4,opt,name=serial,proto3" json:"serial,omitempty"` // of its enrolment
 	Limits        *Limits                `protobuf:"bytes,5,opt,name=limits,proto3" json:"limits,omitempty"`
-	Session       string                 `protobuf:"bytes,6,opt,name=session,proto3" json:"session,omitempty"`                                                                           // ID; empty for a registrant
+	Session       string                 `protobuf:"bytes,6,opt,name=session,proto3" json:"session,omitempty"`                                                                           // ID; of a registrant that of its browser, or empty
 	Visitor       bool                   `protobuf:"varint,7,opt,name=visitor,proto3" json:"visitor,omitempty"`                                                                          // of another centre than the one that answers
 	Columns       map[string]string      `protobuf:"bytes,8,rep,name=columns,proto3" json:"columns,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // if asked for: what headings of a unit's catalogues stand for, as its centre has saved it
 	Names         map[string]string      `protobuf:"bytes,9,rep,name=names,proto3" json:"names,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`     // for name_of, as far as they are known and the caller may know them

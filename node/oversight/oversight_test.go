@@ -142,6 +142,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterCarriersServer(server, nodepb.UnimplementedCarriersServer{})
 	nodepb.RegisterPeeringServer(server, nodepb.UnimplementedPeeringServer{})
 	nodepb.RegisterRegistrantsServer(server, nodepb.UnimplementedRegistrantsServer{})
+	nodepb.RegisterBrowsersServer(server, nodepb.UnimplementedBrowsersServer{})
 	nodepb.RegisterLogbooksServer(server, nodepb.UnimplementedLogbooksServer{})
 	nodepb.RegisterUsesServer(server, nodepb.UnimplementedUsesServer{})
 	nodepb.RegisterPlacementServer(server, nodepb.UnimplementedPlacementServer{})

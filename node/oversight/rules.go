@@ -155,6 +155,11 @@ func rules() map[string]rule {
 		"/dengbei.node.v1.Registrants/Withdraw": {kept, "id", Unit},
 		"/dengbei.node.v1.Registrants/Reports":  {way: noted, object: "area"},
 
+		"/dengbei.node.v1.Browsers/Invite": {way: kept, object: "unit"},
+		"/dengbei.node.v1.Browsers/Enrol":  {way: noted},
+		"/dengbei.node.v1.Browsers/List":   {way: noted, object: "unit"},
+		"/dengbei.node.v1.Browsers/Revoke": {way: kept, object: "id"},
+
 		"/dengbei.node.v1.Placement/Plan":       {way: counted},
 		"/dengbei.node.v1.Placement/Protection": {way: counted},
 		"/dengbei.node.v1.Placement/Prepare":    {way: kept},

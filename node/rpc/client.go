@@ -58,6 +58,7 @@ type Client struct {
 	Placement     nodepb.PlacementClient
 	Peering       nodepb.PeeringClient
 	Registrants   nodepb.RegistrantsClient
+	Browsers      nodepb.BrowsersClient
 	Transport     nodepb.TransportClient
 	Disposals     nodepb.DisposalsClient
 	Drills        nodepb.DrillsClient
@@ -148,6 +149,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Recovery:      nodepb.NewRecoveryClient(conn),
 		Peering:       nodepb.NewPeeringClient(conn),
 		Registrants:   nodepb.NewRegistrantsClient(conn),
+		Browsers:      nodepb.NewBrowsersClient(conn),
 		Transport:     nodepb.NewTransportClient(conn),
 		Disposals:     nodepb.NewDisposalsClient(conn),
 		Logbooks:      nodepb.NewLogbooksClient(conn),

@@ -125,7 +125,7 @@ func (g guard) enter(ctx context.Context, method string) (context.Context, error
 	if admitted := infoOf(ctx).admitted; admitted != nil && err == nil && !access.Of(method).Open() {
 		admitted()
 	}
-	if caller.Subject.Officer() {
+	if caller.Subject.Officer() || caller.Session != "" { // a unit's browser has a session too
 		ctx = WithCaller(ctx, caller)
 	}
 	return ctx, err

@@ -68,6 +68,7 @@ for (const input of all("[data-digest]")) {
 for (const field of all("[data-statement]")) {
   const input = document.getElementById("key");
   fill(input, field, async () => (await signer(input))(field.dataset.statement));
+  if (input.type !== "file") input.dispatchEvent(new Event("change")); // an enrolled browser has its key already
 }
 
 document.querySelector("nav [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });

@@ -1,4 +1,5 @@
 // SHA-256 (FIPS 180-4) and SM3 (GB/T 32905) of files of any size. Browsers have no SM3, and SHA-256 only for what fits into memory.
+import { sign } from "./browser-key.js";
 
 const left = (x, n) => (x << n) | (x >>> (32 - n));
 const w = new Int32Array(68);
@@ -50,10 +51,17 @@ export async function digests(blob, names, progress = () => {}) {
   const padding = new DataView(new ArrayBuffer(72 - ((blob.size + 8) % 64)));
   padding.setUint8(0, 0x80);
   padding.setBigUint64(padding.byteLength - 8, BigInt(blob.size) * 8n);
-  const padded = new Blob([blob, padding]), piece = 2 << 20;
+  const piece = 2 << 20;
   const states = names.map((name) => Int32Array.from(algorithms[name].start));
-  for (let at = 0; at < padded.size; at += piece) {
-    const data = new DataView(await padded.slice(at, at + piece).arrayBuffer());
+  for (let at = 0; at <= blob.size; at += piece) {
+    let bytes = new Uint8Array(await (blob.size < piece ? blob : blob.slice(at, at + piece)).arrayBuffer());
+    if (at + piece > blob.size) {
+      const padded = new Uint8Array(bytes.length + padding.byteLength);
+      padded.set(bytes);
+      padded.set(new Uint8Array(padding.buffer), bytes.length);
+      bytes = padded;
+    }
+    const data = new DataView(bytes.buffer);
     names.forEach((name, n) => {
       for (let i = 0; i < data.byteLength; i += 64) {
         for (let j = 0; j < 16; j++) w[j] = data.getInt32(i + 4 * j);
@@ -66,8 +74,10 @@ export async function digests(blob, names, progress = () => {}) {
   return Object.fromEntries(names.map((name, n) => [name, `${name}:${hex(states[n])}`]));
 }
 
-// signer returns what signs a text with the Ed25519 key in the file of an input, in base64. Its errors are in the words of the input.
+// signer returns what signs a text, in base64: with the browser's own key, or with the Ed25519 key in the file of an input. Its errors are in the
+// words of the input.
 export async function signer(input) {
+  if (input.type !== "file") return sign;
   try {
     const pem = await input.files[0].slice(0, 4096).text();
     const der = Uint8Array.from(atob(pem.replace(/-----[^-]*-----/g, "")), (c) => c.charCodeAt(0));

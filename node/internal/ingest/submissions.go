@@ -342,9 +342,9 @@ func mayAmend(state *registry.State, sub *intake.Submission, id digest.Digest, b
 	return nil
 }
 
-// signedBy reports whether a registrant has signed a submission with the key that it has now.
+// signedBy reports whether a registrant has signed a submission with a key that it has now.
 func signedBy(r *registrypb.Registrant, id digest.Digest, signature []byte) bool {
-	return len(r.GetPublicKey()) == ed25519.PublicKeySize && ed25519.Verify(r.GetPublicKey(), registry.SubmissionStatement(id.Bytes()), signature)
+	return registry.SignedBy(r, registry.SubmissionStatement(id.Bytes()), signature)
 }
 
 // existing returns the answer for a submission that was handed in before, here or before this centre was lost. It is nil if

@@ -2,7 +2,6 @@ package records
 
 import (
 	"context"
-	"crypto/ed25519"
 	"fmt"
 	"time"
 
@@ -75,7 +74,7 @@ func (s *Service) Permits(unit string, drill bool) (bool, error) {
 		return false, err
 	}
 	r, err := s.ledger.State().Registrant(unit)
-	return err == nil && ed25519.Verify(r.GetPublicKey(), registry.UnitAgreementStatement(unit, a), a.GetSignature()), err
+	return err == nil && registry.SignedBy(r, registry.UnitAgreementStatement(unit, a), a.GetSignature()), err
 }
 
 // Permitted refuses to give out records without a request for use unless all their units permit that: a copy is no archive that was transferred.

@@ -89,7 +89,7 @@ func (s *Service) signed(by string, r *nodepb.UseRequest) error {
 	if err != nil {
 		return err
 	}
-	if !use.SignedBy(unit.GetPublicKey(), s.cfg.Centre, by, r) {
+	if !registry.SignedBy(unit, use.Statement(s.cfg.Centre, by, r), r.GetSignature()) {
 		return fmt.Errorf("request for use %s of %s: %w", r.GetId(), by, registry.ErrSignature)
 	}
 	return nil

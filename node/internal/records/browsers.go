@@ -1,0 +1,196 @@
+package records
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"dengbei/node/account"
+	"dengbei/node/identity"
+	"dengbei/node/internal/browserkey"
+	"dengbei/node/internal/call"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+// BrowsersServer enrols and revokes the browsers of this centre's units.
+type BrowsersServer struct {
+	nodepb.UnimplementedBrowsersServer
+	*Service
+}
+
+// browserUnit returns the ID and the short name of the unit that a request is about.
+func (s *Service) browserUnit(ctx context.Context, asked string) (id, short string, err error) {
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return "", "", err
+	}
+	if id, err = unitMeant(ctx, asked); err != nil {
+		return "", "", err
+	}
+	short, own := strings.CutPrefix(id, s.cfg.Centre+"/")
+	if !own || !identity.ValidAccount(short) {
+		return "", "", fmt.Errorf("unit %.80q: want %s/<short name> with a short name of a-z and 0-9: %w", id, s.cfg.Centre, rpc.ErrInvalid)
+	}
+	return id, short, nil
+}
+
+// Invite makes an enrolment code. Whoever has it can act as the unit, so an officer alone makes one only for a unit that has never had a key.
+func (s BrowsersServer) Invite(ctx context.Context, req *nodepb.InviteBrowserRequest) (*nodepb.BrowserInvitation, error) {
+	id, short, err := s.browserUnit(ctx, req.GetUnit())
+	if err != nil {
+		return nil, err
+	}
+	caller := rpc.CallerOf(ctx).Subject
+	if err := s.asks.Ask(caller.String(), time.Now()); err != nil {
+		return nil, err
+	}
+	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		return nil, err
+	}
+	if _, taken := s.accounts.Get(short); taken {
+		return nil, fmt.Errorf("unit %s has the name of an officer, choose another short name: %w", id, account.ErrConflict)
+	}
+	first := caller.Officer() && !req.GetAdditional()
+	if _, err := s.ledger.State().Registrant(id); err == nil && first {
+		return nil, fmt.Errorf("unit %s has had a key, so a second officer has to approve an additional browser: %w", id, rpc.ErrState)
+	}
+	if err := s.enterForBrowser(ctx, id, req.GetName()); err != nil {
+		return nil, err
+	}
+	reply := &nodepb.BrowserInvitation{Unit: id, Code: browserkey.NewCode(short), UntilMillis: time.Now().Add(browserkey.CodeLife).UnixMilli()}
+	_, sum, _ := browserkey.ParseCode(reply.GetCode())
+	code := &registrypb.BrowserCode{Sha256: sum, UntilMillis: reply.GetUntilMillis(), First: first}
+	if err := s.changeBrowsers(ctx, &registrypb.ChangeBrowsers{Registrant: id, Code: code}); err != nil {
+		return nil, err
+	}
+	return reply, nil
+}
+
+// enterForBrowser makes sure that a unit exists. An officer who gives a name enters it.
+func (s *Service) enterForBrowser(ctx context.Context, id, name string) error {
+	if name != "" && rpc.CallerOf(ctx).Subject.Officer() {
+		_, err := s.enter(ctx, &nodepb.AddRegistrantRequest{Id: id, Name: name})
+		return err
+	}
+	u, err := s.ledger.State().Unit(id)
+	if u.GetUntilMillis() != 0 {
+		return fmt.Errorf("unit %s: %w", id, registry.ErrUnitEnded)
+	}
+	return err
+}
+
+func (s *Service) changeBrowsers(ctx context.Context, c *registrypb.ChangeBrowsers) error {
+	c.Authority = s.cfg.Centre
+	_, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_ChangeBrowsers{ChangeBrowsers: c}})
+	return err
+}
+
+// Enrol registers a browser's key. Anybody may call it, so a wrong code reaches no log and says nothing about units.
+func (s BrowsersServer) Enrol(ctx context.Context, req *nodepb.EnrolBrowserRequest) (*nodepb.UnitBrowsers, error) {
+	short, sum, ok := browserkey.ParseCode(req.GetCode())
+	id := s.cfg.Centre + "/" + short
+	if !ok {
+		return nil, registry.ErrInvitation
+	}
+	if r, err := s.ledger.State().Registrant(id); err == nil && slices.ContainsFunc(r.GetBrowsers(), func(b *registrypb.Browser) bool {
+		return bytes.Equal(b.GetId(), sum) && bytes.Equal(b.GetPublicKey(), req.GetPublicKey())
+	}) {
+		return &nodepb.UnitBrowsers{Unit: id}, nil // the first reply was lost
+	}
+	code, err := s.ledger.State().BrowserCode(id)
+	if err != nil && !errors.Is(err, registry.ErrNotFound) {
+		return nil, err
+	}
+	if !bytes.Equal(code.GetSha256(), sum) || code.GetUntilMillis() <= time.Now().UnixMilli() {
+		return nil, registry.ErrInvitation
+	}
+	if err := s.asks.Ask(id, time.Now()); err != nil {
+		return nil, err
+	}
+	succeeds, err := s.predecessors(id)
+	if err != nil {
+		return nil, err
+	}
+	// A predecessor that never had a key has no records to amend.
+	succeeds = slices.DeleteFunc(succeeds, func(old string) bool {
+		_, err := s.ledger.State().Registrant(old)
+		return errors.Is(err, registry.ErrNotFound)
+	})
+	browser := &registrypb.Browser{Id: sum, PublicKey: req.GetPublicKey(), Name: strings.TrimSpace(req.GetName())}
+	if err := s.changeBrowsers(ctx, &registrypb.ChangeBrowsers{Registrant: id, Enrol: browser, Succeeds: succeeds}); err != nil {
+		return nil, err
+	}
+	return &nodepb.UnitBrowsers{Unit: id}, nil
+}
+
+// List gives the browsers of a unit.
+func (s BrowsersServer) List(ctx context.Context, req *nodepb.ListBrowsersRequest) (*nodepb.UnitBrowsers, error) {
+	id, _, err := s.browserUnit(ctx, req.GetUnit())
+	if err != nil {
+		return nil, err
+	}
+	return s.browsersOf(id)
+}
+
+func (s *Service) browsersOf(id string) (*nodepb.UnitBrowsers, error) {
+	u, err := s.ledger.State().Unit(id)
+	if err != nil {
+		return nil, err
+	}
+	r, err := s.ledger.State().Registrant(id)
+	if err != nil && !errors.Is(err, registry.ErrNotFound) {
+		return nil, err
+	}
+	reply := &nodepb.UnitBrowsers{Unit: id, Name: u.GetName(), HasHadKey: err == nil}
+	for _, b := range r.GetBrowsers() {
+		reply.Browsers = append(reply.Browsers, &nodepb.UnitBrowser{Id: browserID(b), Name: b.GetName(), EnrolledAtMillis: b.GetEnrolledAtMillis()})
+	}
+	return reply, nil
+}
+
+// browserID is as long as the ID of an officer's session.
+func browserID(b *registrypb.Browser) string { return hex.EncodeToString(b.GetId()[:6]) }
+
+// Revoke ends one browser's key.
+func (s BrowsersServer) Revoke(ctx context.Context, req *nodepb.RevokeBrowserRequest) (*nodepb.UnitBrowsers, error) {
+	id, _, err := s.browserUnit(ctx, req.GetUnit())
+	if err != nil {
+		return nil, err
+	}
+	r, err := s.ledger.State().Registrant(id)
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(r.GetBrowsers(), func(b *registrypb.Browser) bool { return browserID(b) == req.GetId() })
+	if i < 0 {
+		return nil, fmt.Errorf("browser %.20q of %s: %w", req.GetId(), id, rpc.ErrNotFound)
+	}
+	if err := s.changeBrowsers(ctx, &registrypb.ChangeBrowsers{Registrant: id, Revoke: r.GetBrowsers()[i].GetId()}); err != nil {
+		return nil, err
+	}
+	return s.browsersOf(id)
+}
+
+// AdmitBrowser returns the unit whose browser has signed a session, or [account.ErrSession]. A call that began in time goes on after the
+// session has expired, until the browser is revoked.
+func (s *Service) AdmitBrowser(session browserkey.Session, a rpc.Arrival, now time.Time) (identity.Peer, error) {
+	if left := session.Until.Sub(now); left > browserkey.SessionLife || left <= 0 && !a.Lasting {
+		return identity.Peer{}, account.ErrSession
+	}
+	r, err := s.ledger.State().Registrant(s.cfg.Centre + "/" + session.ShortName)
+	if err != nil && !errors.Is(err, registry.ErrNotFound) {
+		return identity.Peer{}, err
+	}
+	b := registry.SigningBrowser(r, session.Statement(a.From), session.Signature)
+	if b == nil {
+		return identity.Peer{}, account.ErrSession
+	}
+	return identity.Peer{Subject: s.cluster.AccountSubject(s.serverID, session.ShortName, identity.Registrant), Verified: true, Session: browserID(b)}, nil
+}
