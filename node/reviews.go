@@ -60,6 +60,7 @@ func (n *Node) preconditions() map[string]dualcontrol.Check {
 		"Divisions/Import":         dualcontrol.CheckOf(n.cluster.CheckImport),
 		"Divisions/Consent":        dualcontrol.CheckOf(n.cluster.CheckConsent),
 		"Network/AddRegistrant":    dualcontrol.CheckOf(n.records.CheckRegistrant),
+		"Browsers/Invite":          dualcontrol.CheckOf(n.records.CheckBrowserInvitation),
 		"Registrants/Change":       dualcontrol.CheckOf(n.records.CheckChange),
 		"Registrants/Propose":      dualcontrol.CheckOf(n.records.CheckProposal),
 		"Uses/Restore":             dualcontrol.CheckOf(n.retrieval.CheckRestore),

@@ -95,6 +95,8 @@ func subjectOf(request proto.Message) string {
 	switch r := request.(type) {
 	case *nodepb.PutAgreementRequest:
 		return r.GetAgreement().GetId()
+	case *nodepb.InviteBrowserRequest:
+		return r.GetUnit()
 	case interface{ GetAccount() string }:
 		return r.GetAccount()
 	case interface{ GetId() string }:

@@ -41,8 +41,41 @@ func (s *Service) browserUnit(ctx context.Context, asked string) (id, short stri
 	return id, short, nil
 }
 
-// Invite makes an enrolment code. Whoever has it can act as the unit, so an officer alone makes one only for a unit that has never had a key.
+// CheckBrowserInvitation checks a request for [BrowsersServer.Invite], and changes nothing. Whoever has a code can act as the unit, so an
+// officer alone makes one only for a unit that has never had a key.
+func (s *Service) CheckBrowserInvitation(ctx context.Context, req *nodepb.InviteBrowserRequest) error {
+	id, short, err := s.browserUnit(ctx, req.GetUnit())
+	if err != nil {
+		return err
+	}
+	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		return err
+	}
+	if _, taken := s.accounts.Get(short); taken {
+		return fmt.Errorf("unit %s has the name of an officer, choose another short name: %w", id, account.ErrConflict)
+	}
+	officer := rpc.CallerOf(ctx).Subject.Officer()
+	if !officer && (req.GetAdditional() || req.GetName() != "") {
+		return fmt.Errorf("name and additional are for officers, leave them out: %w", rpc.ErrInvalid)
+	}
+	if _, err := s.ledger.State().Registrant(id); err == nil && officer && !req.GetAdditional() {
+		return fmt.Errorf("unit %s has had a key, so a second officer has to approve an additional browser: %w", id, rpc.ErrState)
+	}
+	u, err := s.ledger.State().Unit(id)
+	switch {
+	case u.GetUntilMillis() != 0:
+		return fmt.Errorf("unit %s: %w", id, registry.ErrUnitEnded)
+	case errors.Is(err, registry.ErrNotFound) && req.GetName() != "":
+		return nil
+	}
+	return err
+}
+
+// Invite makes an enrolment code.
 func (s BrowsersServer) Invite(ctx context.Context, req *nodepb.InviteBrowserRequest) (*nodepb.BrowserInvitation, error) {
+	if err := s.CheckBrowserInvitation(ctx, req); err != nil {
+		return nil, err
+	}
 	id, short, err := s.browserUnit(ctx, req.GetUnit())
 	if err != nil {
 		return nil, err
@@ -51,39 +84,18 @@ func (s BrowsersServer) Invite(ctx context.Context, req *nodepb.InviteBrowserReq
 	if err := s.asks.Ask(caller.String(), time.Now()); err != nil {
 		return nil, err
 	}
-	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
-		return nil, err
+	if req.GetName() != "" {
+		if _, err := s.enter(ctx, &nodepb.AddRegistrantRequest{Id: id, Name: req.GetName()}); err != nil {
+			return nil, err
+		}
 	}
-	if _, taken := s.accounts.Get(short); taken {
-		return nil, fmt.Errorf("unit %s has the name of an officer, choose another short name: %w", id, account.ErrConflict)
-	}
-	first := caller.Officer() && !req.GetAdditional()
-	if _, err := s.ledger.State().Registrant(id); err == nil && first {
-		return nil, fmt.Errorf("unit %s has had a key, so a second officer has to approve an additional browser: %w", id, rpc.ErrState)
-	}
-	if err := s.enterForBrowser(ctx, id, req.GetName()); err != nil {
-		return nil, err
-	}
-	reply := &nodepb.BrowserInvitation{Unit: id, Code: browserkey.NewCode(short), UntilMillis: time.Now().Add(browserkey.CodeLife).UnixMilli()}
-	_, sum, _ := browserkey.ParseCode(reply.GetCode())
-	code := &registrypb.BrowserCode{Sha256: sum, UntilMillis: reply.GetUntilMillis(), First: first}
+	reply := &nodepb.BrowserInvitation{Unit: id, Secret: browserkey.NewCode(short), UntilMillis: time.Now().Add(browserkey.CodeLife).UnixMilli()}
+	_, sum, _ := browserkey.ParseCode(reply.GetSecret())
+	code := &registrypb.BrowserCode{Sha256: sum, UntilMillis: reply.GetUntilMillis(), First: caller.Officer() && !req.GetAdditional()}
 	if err := s.changeBrowsers(ctx, &registrypb.ChangeBrowsers{Registrant: id, Code: code}); err != nil {
 		return nil, err
 	}
 	return reply, nil
-}
-
-// enterForBrowser makes sure that a unit exists. An officer who gives a name enters it.
-func (s *Service) enterForBrowser(ctx context.Context, id, name string) error {
-	if name != "" && rpc.CallerOf(ctx).Subject.Officer() {
-		_, err := s.enter(ctx, &nodepb.AddRegistrantRequest{Id: id, Name: name})
-		return err
-	}
-	u, err := s.ledger.State().Unit(id)
-	if u.GetUntilMillis() != 0 {
-		return fmt.Errorf("unit %s: %w", id, registry.ErrUnitEnded)
-	}
-	return err
 }
 
 func (s *Service) changeBrowsers(ctx context.Context, c *registrypb.ChangeBrowsers) error {
