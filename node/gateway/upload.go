@@ -38,9 +38,11 @@ func uploadRoutes() []Route {
 			parameter{headerSignature, "header", "the registrant's signature over the submission statement, base64", true, &schema{Type: "string"}})},
 		{http.MethodGet, "uploads/{id}", "Submissions/Supply", "", (*exchange).lacking, describe(
 			"Lists the first files that are lacking, each with the byte at which it goes on. Once none is, the answer has the receipt.", id)},
-		{http.MethodPatch, "uploads/{id}", "Submissions/Supply", mediaBytes, (*exchange).supplyMany, describe(
-			"Takes the rest of the first files that are lacking, one after the other with nothing between them. It needs Content-Length.", id,
-			number(headerFiles, "header", "how many files the body holds; default 1"))},
+		{http.MethodPatch, "uploads/{id}", "Submissions/Supply", mediaBytes, (*exchange).supplyMany, func(o *operation) {
+			describe("Takes the rest of the first files that are lacking, one after the other with nothing between them. It needs Content-Length.", id,
+				number(headerFiles, "header", "how many files the body holds; default 1"))(o)
+			o.ID += "_Many"
+		}},
 		{http.MethodPatch, "uploads/{id}/{record}/{file}", "Submissions/Supply", mediaBytes, (*exchange).supply, describe(
 			"Takes the rest of a file. What has come before a break stays. The answer to the last file has the receipt.", id,
 			number("record", "path", "its place in the description, from 0"), number("file", "path", "its place in the record, from 0"),

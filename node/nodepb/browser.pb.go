@@ -86,7 +86,7 @@ func (x *InviteBrowserRequest) GetAdditional() bool {
 type BrowserInvitation struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Unit          string                 `protobuf:"bytes,1,opt,name=unit,proto3" json:"unit,omitempty"`
-	Code          string                 `protobuf:"bytes,2,opt,name=code,proto3" json:"code,omitempty"` // shown this once
+	Secret        string                 `protobuf:"bytes,2,opt,name=secret,proto3" json:"secret,omitempty"` // the code; shown this once
 	UntilMillis   int64                  `protobuf:"varint,3,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -129,9 +129,9 @@ func (x *BrowserInvitation) GetUnit() string {
 	return ""
 }
 
-func (x *BrowserInvitation) GetCode() string {
+func (x *BrowserInvitation) GetSecret() string {
 	if x != nil {
-		return x.Code
+		return x.Secret
 	}
 	return ""
 }
@@ -437,10 +437,10 @@ const file_node_nodepb_browser_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1e\n" +
 	"\n" +
 	"additional\x18\x03 \x01(\bR\n" +
-	"additional\"^\n" +
+	"additional\"b\n" +
 	"\x11BrowserInvitation\x12\x12\n" +
-	"\x04unit\x18\x01 \x01(\tR\x04unit\x12\x12\n" +
-	"\x04code\x18\x02 \x01(\tR\x04code\x12!\n" +
+	"\x04unit\x18\x01 \x01(\tR\x04unit\x12\x16\n" +
+	"\x06secret\x18\x02 \x01(\tR\x06secret\x12!\n" +
 	"\funtil_millis\x18\x03 \x01(\x03R\vuntilMillis\"\\\n" +
 	"\x13EnrolBrowserRequest\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x1d\n" +
