@@ -178,7 +178,7 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 	n.setup, err = setup.Open(setup.Config{
 		Node: n.cfg, Log: n.log, Network: n.network, Credential: n.cred, Accounts: n.accounts, Ledger: n.ledger, Repositories: n.repos,
 		Cluster: n.cluster, Offsite: n.offsite, Records: n.records, Recovery: n.recovery, Audit: n.oversight.Note,
-		Notifies: func() bool { return len(n.cfg.Notifications.Rules) > 0 },
+		Notifies: func() bool { return len(n.notifier.Load().Outcomes()) > 0 },
 	})
 	n.wireDualControl()
 	return err

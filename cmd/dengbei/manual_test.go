@@ -2,9 +2,11 @@ package main
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,6 +14,7 @@ import (
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/console"
 )
 
 func newRoot() *cobra.Command { return rootCommand(&cli.App{Console: &term.Console{}}) }
@@ -58,5 +61,43 @@ func TestCommandsThatPagesAndAlarmsNameExist(t *testing.T) {
 				t.Errorf("%s: dengbei %s: %v", file, m[1], err)
 			}
 		}
+	}
+}
+
+func TestEveryCommandHasAPageOrAReason(t *testing.T) {
+	page, err := os.ReadFile("../../docs/reference/console.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	listed, code := map[string]int{}, regexp.MustCompile("`([^`]+)`")
+	for line := range strings.Lines(string(page)) {
+		cells := strings.Split(line, "|")
+		switch len(cells) {
+		case 5: // page, path, commands
+			path := strings.Trim(cells[2], " `")
+			if strings.HasPrefix(path, "/") && !slices.ContainsFunc(console.Pages(), func(p console.Page) bool { return p.Pattern == "GET "+path }) {
+				t.Errorf("the console has no page %s", path)
+			}
+			cells = cells[2:]
+			fallthrough
+		case 4: // commands, reason
+			for _, m := range code.FindAllStringSubmatch(cells[1], -1) {
+				listed["dengbei "+m[1]]++
+			}
+		}
+	}
+	unused := maps.Clone(listed)
+	for all := newRoot().Commands(); len(all) > 0; all = append(all[1:], all[0].Commands()...) {
+		delete(unused, all[0].CommandPath())
+		rows := 0
+		for c := all[0]; c != nil; c = c.Parent() {
+			rows += listed[c.CommandPath()]
+		}
+		if rows != 1 && !all[0].HasSubCommands() && !all[0].Hidden {
+			t.Errorf("%s is in %d rows of docs/reference/console.md; want one", all[0].CommandPath(), rows)
+		}
+	}
+	for name := range unused {
+		t.Errorf("docs/reference/console.md lists %s, which is no command", name)
 	}
 }

@@ -297,7 +297,7 @@ func decideApplication(r *Request) error {
 	r.fact(r.page.Sections[0], "column.state", r.unitState(e))
 	r.fact(r.page.Sections[0], "field.reason", e.GetReason())
 	f := r.form()
-	req := &nodepb.ApplicationRequest{Id: r.id(), Approve: f.Select("decision", "", required, words(r, "application", "approved", "refused")) == "approved"}
+	req := &nodepb.ApplicationRequest{Id: r.id(), Approve: f.Select("decision", "", required, words(r, "change", "approved", "refused")) == "approved"}
 	req.Reason = f.Text("reason", "", optional)
 	if f.Want(req.GetApprove() || req.GetReason() != "", "form.required"); !f.Accepted() {
 		return nil
