@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"context"
 	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -36,7 +37,7 @@ const secondRegistrar identity.Role = "second"
 
 // jobs submits every form of the routine jobs in the browser, and checks its effect at the node.
 func (s *shift) jobs(t *testing.T) {
-	s.b.t, s.b.lang, s.looked = t, "zh-CN", map[string]bool{}
+	s.b.t, s.b.lang, s.looked, s.contents = t, "zh-CN", map[string]bool{}, map[string]string{}
 	s.b.do(chromedp.EmulateViewport(s.b.width(), 720)).open(s.sites[stranger] + "?lang=" + s.b.lang)
 	s.home.AddOfficer(t, "second", identity.Registrar, s.Path("second"))
 	s.people[secondRegistrar] = s.load(t, s.Path("second"), "client")
@@ -45,7 +46,8 @@ func (s *shift) jobs(t *testing.T) {
 		name string
 		do   func(*testing.T)
 	}{
-		{"Home", s.homes}, {"Agreements", s.agreementJobs}, {"Units", s.unitJobs}, {"Accounts", s.accountJobs}, {"Disposal", s.disposalJobs},
+		{"Home", s.homes}, {"Agreements", s.agreementJobs}, {"Units", s.unitJobs}, {"Reports", s.reportJobs}, {"Accounts", s.accountJobs},
+		{"Disposal", s.disposalJobs},
 		{"Records", s.recordJobs}, {"Escrow", s.escrowJobs}, {"Settings", s.settingsJobs}, {"Media", s.mediaJobs}, {"Keys", s.keyJobs},
 		{"Divisions", s.divisionJobs}, {"Members", s.memberJobs},
 	} {
@@ -53,6 +55,9 @@ func (s *shift) jobs(t *testing.T) {
 			s.b.t = t
 			part.do(t)
 		})
+	}
+	if s.b.t = t; s.b.axe != "" {
+		s.findBarriers(t)
 	}
 	s.b.mu.Lock()
 	defer s.b.mu.Unlock()
@@ -70,9 +75,37 @@ func (s *shift) visit(role identity.Role, page string) *browser {
 	s.as(role, page)
 	if path, _, _ := strings.Cut(page, "?"); !s.looked[path] {
 		s.looked[path] = true
-		s.b.look("job-" + strings.ReplaceAll(path, "/", "-"))
+		s.look("job-" + strings.ReplaceAll(path, "/", "-"))
 	}
 	return s.b
+}
+
+// look is [browser.look], but keeps the page's content for [shift.findBarriers]: loading axe for each page takes longer than all the rest.
+func (s *shift) look(name string) *browser {
+	s.b.t.Helper()
+	axe := s.b.axe
+	defer func() { s.b.axe = axe }()
+	s.b.axe, s.contents[name] = "", s.b.text(`document.querySelector("nav") ? document.querySelector("main").innerHTML : ""`)
+	if s.contents[name] == "" { // a page for printing has a frame of its own
+		s.b.axe = axe
+	}
+	return s.b.look(name)
+}
+
+// findBarriers puts each kept content into the frame that they share, and has axe check it.
+func (s *shift) findBarriers(t *testing.T) {
+	contents, err := json.Marshal(s.contents)
+	must(t, err)
+	b := s.as(identity.Operator, "keys")
+	b.text(b.axe + `; window.contents = ` + string(contents) + `; ""`)
+	for name := range s.contents {
+		found := b.text(fmt.Sprintf(`document.querySelector("main").innerHTML = contents[%q];
+			axe.run("main", {resultTypes: ["violations"], preload: false}).then(r => r.violations.filter(v => /serious|critical/.test(v.impact))
+			.map(v => v.id + " " + v.nodes[0].html.slice(0, 200)).join("\n"))`, name))
+		if found != "" {
+			b.barriers = append(b.barriers, name+": "+found)
+		}
+	}
 }
 
 // submit fills in a job's form, given names and values, and sends it.
@@ -132,7 +165,9 @@ func (s *shift) byTwo(role identity.Role, page string, fields ...string) *browse
 	return s.b
 }
 
-func (s *shift) secret() string { return s.b.text(`document.querySelector("#secret")?.innerText ?? ""`) }
+func (s *shift) secret() string {
+	return s.b.text(`document.querySelector("#secret")?.innerText ?? ""`)
+}
 
 // saved writes the files that a page offers into a new folder.
 func (s *shift) saved(t *testing.T) string {
@@ -152,7 +187,8 @@ func (s *shift) homes(*testing.T) {
 		identity.Operator: "copies", identity.Security: "people", identity.Auditor: "audit", identity.Registrar: "decision",
 		identity.Verifier: "verifications", identity.Registrant: "hand-in",
 	} {
-		s.as(role, "").until(`document.querySelector(".tiles a").pathname == "/console/%s"`, first).look("home-" + string(role))
+		s.as(role, "").until(`document.querySelector(".tiles a").pathname == "/console/%s"`, first)
+		s.look("home-" + string(role))
 	}
 }
 
@@ -240,7 +276,27 @@ func (s *shift) unitJobs(t *testing.T) {
 	if s.done(registrar, about("units/withdraw", own)); unit(own).GetAgreement() != nil {
 		t.Error("the agreement has not ended")
 	}
-	s.visit(registrar, fmt.Sprint("reports?year=", registry.Year(time.Now().UnixMilli()))).sees("市水利局").download("[href*=xlsx]", "missing-reports-*.xlsx")
+}
+
+// register submits what the hand-in page holds, has it accepted, and returns its number.
+func (s *shift) register(t *testing.T) string {
+	s.b.fill("[name=secrecy]", "GK").choose("#key", filepath.Join(s.credential, "signing.key")).click(".main").sees("完整检测报告")
+	id := s.here()
+	s.people[identity.Registrar].form(t, "submissions/"+id+"/decide", "verdict=accept").want(t, http.StatusSeeOther)
+	s.people[identity.Registrar].json(t, "GET Submissions/Watch?until=published&id="+id, "").want(t, http.StatusOK, "event: end")
+	return s.shown(t, id).GetRecord().GetNumber()
+}
+
+func (s *shift) reportJobs(t *testing.T) {
+	year := fmt.Sprint(registry.Year(time.Now().UnixMilli()))
+	s.submit(identity.Registrant, "unit/report", "year", year, "items", "40", "electronic", "7", "gigabytes", "1.5").look("job-annual").
+		choose("#attachments", filepath.Join(lay(t, map[string]string{"制度.txt": "归档制度"}), "制度.txt"))
+	first := s.register(t)
+	s.as(identity.Registrant, "records/"+first).sees("附件/制度.txt").click(".links a").fill("[name=items]", "41").click("#job .main")
+	if s.register(t); s.shown(t, first).GetState() != "superseded" {
+		t.Error("the second report has not amended the first")
+	}
+	s.visit(identity.Registrar, "reports?year="+year).sees("已报 1 个").sees("41 件").sees("市水利局").download("[href*=xlsx]", "missing-reports-*.xlsx")
 }
 
 func (s *shift) accountJobs(t *testing.T) {
@@ -455,7 +511,7 @@ func (s *shift) divisionJobs(t *testing.T) {
 
 	s.submit(operator, about("divisions/edit", s.holder.Code), "parent", "430000")
 	confirm()
-	moved := &shift{doors: &doors{Network: s.Network, home: s.holder, people: map[identity.Role]*person{}}, b: s.b, looked: s.looked}
+	moved := &shift{doors: &doors{Network: s.Network, home: s.holder, people: map[identity.Role]*person{}}, b: s.b, looked: s.looked, contents: s.contents}
 	for _, role := range []identity.Role{operator, identity.Registrar} {
 		moved.people[role] = moved.load(t, s.holder.Config.Path("credentials"), string(role))
 	}

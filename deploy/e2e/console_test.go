@@ -88,7 +88,8 @@ type shift struct {
 	files       map[string]string // of the record that is handed in
 	number      string
 	certificate string
-	looked      map[string]bool // paths of the routine jobs
+	looked      map[string]bool   // paths of the routine jobs
+	contents    map[string]string // of their pages, by name
 }
 
 func (s *shift) as(role identity.Role, page string) *browser {

@@ -20,6 +20,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/gateway"
 	"dengbei/node/nodepb"
+	"dengbei/registry/annual"
 	"dengbei/registry/certificate"
 	"dengbei/registry/delivery"
 	"dengbei/registry/intake"
@@ -37,12 +38,15 @@ func (c *console) handIn(v *visit) error {
 	if !c.door {
 		api = c.prefix + api[1:]
 	}
-	return c.show(v, "hand-in", map[string]any{"API": api, "Files": mostFiles, "Bytes": describingBytes}, nil)
+	report, _ := annual.Parse([]byte(v.value("annual"))) // nil unless the form of an annual report has led here
+	return c.show(v, "hand-in", map[string]any{"API": api, "Files": mostFiles, "Bytes": describingBytes, "Report": report, "ReportFile": annual.FileName}, nil)
 }
 
 // folder is what the browser says of one.
 type folder struct {
 	Name, Title, Note, Opening, Secrecy, Corrects string
+	Amends                                        string // number of the record that it replaces
+	Report                                        int    `json:",string"` // year that it is the annual report for
 	Form                                          string // to read it as; empty: it is recognised
 	Files                                         []struct {
 		Path        string
@@ -109,7 +113,7 @@ func (inMemory) Close() error { return nil }
 
 // read has the content of the n-th file in the part of that name, if it has come.
 func (c *console) read(v *visit, f folder, parts map[string]part) (d described, err error) {
-	r, sent := intake.Record{Title: cmp.Or(f.Title, f.Name), Opening: f.Opening, Secrecy: f.Secrecy}, map[string][]byte{}
+	r, sent := intake.Record{Title: cmp.Or(f.Title, f.Name), Opening: f.Opening, Secrecy: f.Secrecy, Amends: f.Amends, Report: f.Report}, map[string][]byte{}
 	for i, x := range f.Files {
 		r.Files = append(r.Files, intake.File{Path: x.Path, SizeBytes: x.Size, SHA256: x.SHA256, SM3: x.SM3})
 		if p, ok := parts[strconv.Itoa(i)]; ok {

@@ -50,7 +50,7 @@ func (c *console) record(v *visit) error {
 		List *fileList
 		Jobs []routine.Link
 	}{r, regionOf(copies, r.GetRecord().GetAuthority(), copies), len(r.GetEvents()) >= events, c.recordFiles(v, r),
-		c.jobLinks(v, r.GetRecord().GetNumber(), routine.RecordJobs(r, c.me.GetCode()))}, err)
+		routine.RecordLinks(jobConsole{c, v}, c.me, r)}, err)
 }
 
 // certificateFile gives the certificate as whoever has to keep or check it needs it.

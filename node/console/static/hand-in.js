@@ -191,12 +191,19 @@ async function handIn({ name, files, kind }) {
   return id;
 }
 
+// annualReport is the form that the page shows, with its attachments.
+function annualReport() {
+  const { file, text, title } = $("annual").dataset;
+  const attachments = Array.from($("attachments").files, (blob) => ({ path: "附件/" + blob.name, blob }));
+  return { name: title, files: [{ path: file, blob: new Blob([text]) }, ...attachments], kind: "folder" };
+}
+
 form.addEventListener("submit", async (e) => {
   e.preventDefault();
   if (form.hasAttribute("aria-busy")) return;
   form.setAttribute("aria-busy", "true");
   complain([]);
-  const id = await handIn(chosen).catch((e) => complain(e.all ?? [e.message]));
+  const id = await handIn($("annual") ? annualReport() : chosen).catch((e) => complain(e.all ?? [e.message]));
   form.removeAttribute("aria-busy");
   phase("", 0);
   $("progress").hidden = true;

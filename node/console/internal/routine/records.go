@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"time"
 
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/fournature"
@@ -22,8 +23,24 @@ func recordJobs() []Job {
 	}
 }
 
-// RecordJobs returns the paths of the jobs that apply to a record, for an officer of a centre.
-func RecordJobs(rec *nodepb.Record, centre string) (paths []string) {
+// RecordLinks returns links to what the person may do with a record.
+func RecordLinks(c Console, me *nodepb.MeReply, rec *nodepb.Record) []Link {
+	record := rec.GetRecord()
+	if me.GetRole() != string(identity.Registrant) {
+		return Links(c, record.GetNumber(), officerJobs(rec, me.GetCode())...)
+	}
+	if record.GetEnded() != nil || rec.GetState() == "destroyed" {
+		return nil
+	}
+	amend := Link{Text: c.Text("record.amend"), Href: "hand-in?" + url.Values{"amends": {record.GetNumber()}}.Encode()}
+	if record.GetContent().GetReportYear() != 0 {
+		amend.Href = href("unit/report", record.GetNumber())
+	}
+	return []Link{amend}
+}
+
+// officerJobs returns the paths of the jobs that apply to a record at a centre.
+func officerJobs(rec *nodepb.Record, centre string) (paths []string) {
 	if rec.GetState() == "destroyed" {
 		return nil
 	}

@@ -3,7 +3,10 @@ package routine
 import (
 	"bytes"
 	"fmt"
+	"math"
+	"net/url"
 	"strconv"
+	"unicode/utf8"
 
 	"dengbei/node/nodepb"
 	"dengbei/node/sheet"
@@ -11,7 +14,10 @@ import (
 )
 
 func reportJobs() []Job {
-	return []Job{view("reports", "Registrants/Reports", "report list --year YEAR", reports)}
+	return []Job{
+		view("reports", "Registrants/Reports", "report list --year YEAR", reports),
+		form("unit/report", "Submissions/Submit", "report submit --year YEAR FILE", fillReport),
+	}
 }
 
 // maxReportPages bounds the units of one centre at 1,000 a page.
@@ -97,3 +103,38 @@ func (r *Request) giveTable(name string, s *Section) error {
 	r.page.File = &File{name, b.Bytes()}
 	return err
 }
+
+// fillReport has a unit fill in its annual report, and leads to the page that signs and submits it. With an ID it amends that report.
+func fillReport(r *Request) error {
+	e, err := r.Registrants.Show(r.Ctx, &nodepb.ShowUnitRequest{})
+	if err != nil {
+		return err
+	}
+	year := int64(now().Year() - 1)
+	if r.id() != "" {
+		amended, _, err := r.aboutRecord()
+		if err != nil {
+			return err
+		}
+		year = int64(amended.GetRecord().GetContent().GetReportYear())
+	}
+	const most = 1_000_000_000
+	f := r.form()
+	f.Submit = r.Text("reports.next")
+	report := annual.Form{Year: int(f.Number("year", year, 1949, int64(now().Year()))), Fonds: f.Text("fonds", e.GetUnit().GetFonds(), optional),
+		Volumes: uint64(f.Number("volumes", 0, 0, most)), Items: uint64(f.Number("items", 0, 0, most))}
+	report.Electronic = uint64(f.Number("electronic", 0, 0, most))
+	f.Want(report.Electronic <= report.Items, "reports.more_than_all")
+	report.Megabytes = uint64(math.Round(1000 * f.Decimal("gigabytes", 0, 0, most)))
+	report.DigitalRoom = f.Check("digital_room", false)
+	report.ScopeTable = day(f.Day("scope_table"))
+	report.Remarks = f.Text("remarks", "", optional)
+	f.Want(utf8.RuneCountInString(report.Remarks+report.Fonds) <= maxRemarks && failure(annual.Parse(report.Encode())) == nil, "reports.bad_text", maxRemarks)
+	if f.Accepted() {
+		r.page.Redirect = "hand-in?" + url.Values{"annual": {string(report.Encode())}, "amends": {r.id()}}.Encode()
+	}
+	return nil
+}
+
+// maxRemarks keeps a report short enough for an address. Longer texts are attachments.
+const maxRemarks = 300

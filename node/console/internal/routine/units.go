@@ -127,7 +127,7 @@ func showUnit(r *Request) error {
 	}
 	r.page.Title, r.page.Actions = unitName(e), actions("units/correct", "units/rename", "units/end")
 	if r.isUnit() {
-		r.page.Menu, r.page.Back = "menu.unit", ""
+		r.page.Menu, r.page.Back, r.page.Actions = "menu.unit", "", r.links("", "unit/report")
 	}
 
 	s := r.section("")
@@ -152,6 +152,9 @@ func showUnit(r *Request) error {
 
 	s = r.section("units.credential")
 	s.Text, s.Actions = []string{r.Text("unit.no_credential")}, actions("units/credential")
+	if r.May("Browsers/List") && u.GetAuthority() == r.Me.GetCode() {
+		s.Actions = slices.Insert(s.Actions, 0, Link{Text: r.Text("menu.browsers"), Href: "browsers?" + url.Values{"unit": {u.GetId()}}.Encode()})
+	}
 	if e.GetRegistrant() {
 		s.Text[0] = r.Text("unit.has_credential")
 	}
