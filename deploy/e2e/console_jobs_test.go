@@ -289,14 +289,15 @@ func (s *shift) register(t *testing.T) string {
 
 func (s *shift) reportJobs(t *testing.T) {
 	year := fmt.Sprint(registry.Year(time.Now().UnixMilli()))
-	s.submit(identity.Registrant, "unit/report", "year", year, "items", "40", "electronic", "7", "gigabytes", "1.5").look("job-annual").
+	s.submit(identity.Registrant, "unit/report", "year", year, "volumes", "3", "items", "40", "electronic", "7", "gigabytes", "1.5").look("job-annual").
 		choose("#attachments", filepath.Join(lay(t, map[string]string{"制度.txt": "归档制度"}), "制度.txt"))
 	first := s.register(t)
-	s.as(identity.Registrant, "records/"+first).sees("附件/制度.txt").click(".links a").fill("[name=items]", "41").click("#job .main")
+	s.as(identity.Registrant, "records/"+first).sees("附件/制度.txt").click(".links a").
+		fill("[name=volumes]", "3", "[name=items]", "41", "[name=electronic]", "7", "[name=gigabytes]", "1.5").click("#job .main")
 	if s.register(t); s.shown(t, first).GetState() != "superseded" {
 		t.Error("the second report has not amended the first")
 	}
-	s.visit(identity.Registrar, "reports?year="+year).sees("已报 1 个").sees("41 件").sees("市水利局").download("[href*=xlsx]", "missing-reports-*.xlsx")
+	s.visit(identity.Registrar, "reports?year="+year).sees("已报 1 个").sees("41 件，其中电子档案 7 件、1.5 GB").sees("市水利局").download("[href*=xlsx]", "missing-reports-*.xlsx")
 }
 
 func (s *shift) accountJobs(t *testing.T) {
@@ -352,6 +353,12 @@ func (s *shift) disposalJobs(t *testing.T) {
 	}
 	s.as(registrar, "disposals/terms").until(`!document.querySelector("[name='%s'], [name='%s']")`, s.record.number, expired)
 
+	network.Until(t, time.Minute, "the record is due", func(ctx context.Context) error {
+		if due, err := s.home.Registrar.Disposals.Due(ctx, &nodepb.DueRecordsRequest{}); len(due.GetRecords()) == 0 {
+			return fmt.Errorf("nothing is: %v", err)
+		}
+		return nil
+	})
 	id := appraise("disposals/appraise", expired, "destroy")
 	s.done(secondRegistrar, about("disposals/approve", id))
 	network.Until(t, time.Minute, "the record is destroyed", func(context.Context) error { // the holder may first have to fetch something
@@ -368,7 +375,7 @@ func (s *shift) disposalJobs(t *testing.T) {
 
 func (s *shift) recordJobs(t *testing.T) {
 	const registrar = identity.Registrar
-	s.submit(identity.Custodian, about("records/inspect", s.number)).sees("长期保存")
+	s.submit(identity.Custodian, about("records/inspect", s.number)).sees("长期保存").until(`!document.querySelector("nav")`) // the report
 	if s.done(identity.Custodian, about("records/hold", s.number), "reason", "诉讼"); !registry.Held(s.shown(t, s.number).GetRecord()) {
 		t.Error("the record is not held")
 	}

@@ -49,8 +49,19 @@ func (r *Request) member() (*nodepb.MemberStatus, *Section, error) {
 	}
 	s := r.section("")
 	r.fact(s, "column.centre", r.Centre(r.id()))
-	r.fact(s, "network.role", r.word("role", m.GetRaftRole()))
+	r.fact(s, "network.role", r.memberRole(m))
 	return m, s, nil
+}
+
+// memberRole follows the registry: Raft's role changes some seconds later.
+func (r *Request) memberRole(m *nodepb.MemberStatus) string {
+	switch {
+	case !m.GetMember().GetVoter():
+		return r.Text("role.nonvoter")
+	case m.GetRaftRole() == "leader":
+		return r.Text("role.leader")
+	}
+	return r.Text("role.voter")
 }
 
 func removalWaits(m *nodepb.MemberStatus) bool {
@@ -92,7 +103,7 @@ func members(r *Request) error {
 			}
 			actions.Links = r.links(code, vote, "members/reinvite", removal)
 		}
-		s.row(name, text(r.word("role", m.GetRaftRole())), contact, text(day(m.GetMember().GetEnrolledAtMillis())), actions)
+		s.row(name, text(r.memberRole(m)), contact, text(day(m.GetMember().GetEnrolledAtMillis())), actions)
 	}
 	return nil
 }

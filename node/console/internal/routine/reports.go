@@ -130,6 +130,11 @@ func fillReport(r *Request) error {
 	report.ScopeTable = day(f.Day("scope_table"))
 	report.Remarks = f.Text("remarks", "", optional)
 	f.Want(utf8.RuneCountInString(report.Remarks+report.Fonds) <= maxRemarks && failure(annual.Parse(report.Encode())) == nil, "reports.bad_text", maxRemarks)
+	for _, x := range f.Fields {
+		if !r.Post && x.Value == "0" { // a figure that nobody has typed must not be reported
+			x.Value = ""
+		}
+	}
 	if f.Accepted() {
 		r.page.Redirect = "hand-in?" + url.Values{"annual": {string(report.Encode())}, "amends": {r.id()}}.Encode()
 	}
