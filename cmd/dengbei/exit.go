@@ -8,7 +8,6 @@ import (
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/internal/upload"
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node"
 	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/recipient"
@@ -46,8 +45,8 @@ func exitCode(ctx context.Context, err error) int {
 // isRefusedHere reports whether this program itself found out what a node would have refused for: the exit status does not
 // tell who looked.
 func isRefusedHere(err error) bool {
-	for _, refusal := range []error{registry.ErrInvitation, registry.ErrUnknownCode, identity.ErrToken, node.ErrEnrolled, node.ErrRunning, node.ErrSnapshot,
-		rpc.ErrDenied, account.ErrSignIn, account.ErrNewPassword, recipient.ErrTarget, recipient.ErrReadBack} {
+	for _, refusal := range append(centreRefusals(), registry.ErrInvitation, registry.ErrUnknownCode, identity.ErrToken,
+		rpc.ErrDenied, account.ErrSignIn, account.ErrNewPassword, recipient.ErrTarget, recipient.ErrReadBack) {
 		if errors.Is(err, refusal) {
 			return true
 		}

@@ -15,17 +15,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"dengbei/cmd/dengbei/clerk"
-	"dengbei/cmd/dengbei/internal/admin"
-	"dengbei/cmd/dengbei/internal/backup"
 	"dengbei/cmd/dengbei/internal/cli"
-	"dengbei/cmd/dengbei/internal/demo"
 	"dengbei/cmd/dengbei/internal/item"
 	"dengbei/cmd/dengbei/internal/record"
 	"dengbei/cmd/dengbei/internal/registrant"
 	"dengbei/cmd/dengbei/internal/submission"
-	"dengbei/cmd/dengbei/repo"
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node"
 	"dengbei/node/version"
 	"dengbei/registry"
 )
@@ -36,7 +31,7 @@ func main() {
 
 // mainExit is main without os.Exit, so that a test binary can stand in for the program.
 func mainExit() int {
-	_ = node.KeepOutOfCores() // for passwords and shares; a node says if it cannot
+	prepareProcess()
 	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
 	if !signal.Ignored(syscall.SIGHUP) { // under nohup it stays ignored
 		signals = append(signals, syscall.SIGHUP) // the terminal is gone
@@ -44,7 +39,7 @@ func mainExit() int {
 	ctx, stop := signal.NotifyContext(context.Background(), signals...)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second Ctrl-C ends the program at once
-	return run(ctx, os.Args[1:], &term.Console{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Env: os.Getenv})
+	return run(ctx, os.Args[1:], &term.Console{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Env: environment})
 }
 
 // run executes one command line and returns its exit code.
@@ -81,8 +76,9 @@ DENGBEI_CONFIG, DENGBEI_NODE and DENGBEI_CREDENTIAL stand in for the flags. Offi
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		return term.Usagef("%s: %v; see %[1]s --help", cmd.CommandPath(), err)
 	})
-	root.AddCommand(slices.Concat(submission.Commands(a), registrant.Commands(a), record.Commands(a), backup.Commands(a), admin.Commands(a))...)
-	root.AddCommand(item.Command(a), manCommand(a), demo.Command(a, run), clerk.Command(a.Console), repo.Command(a.Console))
+	root.AddCommand(slices.Concat(submission.Commands(a), registrant.Commands(a), record.Commands(a))...)
+	root.AddCommand(item.Command(a), manCommand(a), clerk.Command(a.Console))
+	addCentreCommands(root, a)
 	tidy(root, exitHelp)
 	help := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
@@ -97,7 +93,7 @@ func tidy(cmd *cobra.Command, help string) {
 	for _, sub := range cmd.Commands() {
 		help := help
 		if sub.Name() == "repo" {
-			help = repo.ExitHelp
+			help = repoExitHelp
 		}
 		if sub.Args != nil {
 			sub.Args = usageArgs(sub.Args)

@@ -2,16 +2,13 @@
 package durable
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime"
 	"syscall"
-	"time"
 )
 
 // ErrLocked is returned by [Lock] for a file that somebody else has locked.
@@ -49,8 +46,8 @@ func stream(path string, mode fs.FileMode, replace bool, write func(io.Writer) e
 	if err != nil {
 		return err
 	}
-	defer os.Remove(f.Name())                                  // nothing is there after a rename
-	if err = f.Chmod(mode); err == nil || IsUnsupported(err) { // a file system without modes decides for itself
+	defer os.Remove(f.Name())                                     // nothing is there after a rename
+	if err = setMode(f, mode); err == nil || IsUnsupported(err) { // a file system without modes decides for itself
 		err = write(f)
 	}
 	if err == nil {
@@ -63,7 +60,7 @@ func stream(path string, mode fs.FileMode, replace bool, write func(io.Writer) e
 		return err
 	}
 	if replace {
-		err = os.Rename(f.Name(), path)
+		err = rename(f.Name(), path)
 	} else {
 		err = renameNew(f.Name(), path)
 	}
@@ -73,31 +70,8 @@ func stream(path string, mode fs.FileMode, replace bool, write func(io.Writer) e
 	return syncDir(dir)
 }
 
-// renameNew gives the file at from the name to, unless that is taken. from may stay as a second name.
-func renameNew(from, to string) error {
-	err := os.Link(from, to) // fails if to exists, unlike a rename
-	if err == nil || errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	// exFAT, FAT32 and many shares have no hard links. A lock on the directory keeps apart the processes of this machine.
-	dir, err := os.Open(filepath.Dir(to))
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	for end := time.Now().Add(lockWait); errors.Is(lock(dir), ErrLocked); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			return ErrLocked
-		}
-	}
-	if _, err := os.Lstat(to); !errors.Is(err, fs.ErrNotExist) {
-		return cmp.Or(err, fs.ErrExist)
-	}
-	return os.Rename(from, to)
-}
-
-// lockWait is how long renameNew waits for another process, which holds the lock for one rename.
-const lockWait = 10 * time.Second
+// Rename is [os.Rename]. On Windows it waits a few seconds for a program that has a file open, as virus scanners do with new ones.
+func Rename(from, to string) error { return rename(from, to) }
 
 // IsUnsupported reports whether err, from setting a mode or from locking, says that the file system has no such thing.
 func IsUnsupported(err error) bool {
@@ -106,15 +80,7 @@ func IsUnsupported(err error) bool {
 
 // SyncDir makes the names in dir survive power loss. A file system that has no call for it gives an error: see [SyncExportDir].
 func SyncDir(dir string) error {
-	if runtime.GOOS == "windows" {
-		return nil // it opens no directory to be synced; NTFS writes names through its journal
-	}
-	d, err := os.Open(dir)
-	if err != nil {
-		return fmt.Errorf("sync %s: %w", dir, err)
-	}
-	defer d.Close()
-	if err := d.Sync(); err != nil {
+	if err := flushDir(dir); err != nil {
 		return fmt.Errorf("sync %s: %w", dir, err)
 	}
 	return nil

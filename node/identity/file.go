@@ -64,9 +64,10 @@ func readUpTo(path string, private bool, most int) (data []byte, err error) {
 	if !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("read %s: not a regular file", path)
 	}
-	if perm := info.Mode().Perm(); private && perm&0o077 != 0 {
-		return nil, fmt.Errorf("read %s: %w: its mode is %04o; run chmod 0600 on it, and find out who could have read it",
-			path, ErrFileMode, perm)
+	if private {
+		if err := checkPrivate(f, info); err != nil {
+			return nil, err
+		}
 	}
 	data, err = io.ReadAll(io.LimitReader(f, int64(most)+1))
 	if err != nil {

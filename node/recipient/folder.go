@@ -12,6 +12,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -228,7 +229,7 @@ func Settle(partial, target string) error {
 	if err := os.Remove(target); err != nil && !errors.Is(err, fs.ErrNotExist) { // os.Rename takes no directory's place
 		return err
 	}
-	if err := os.Rename(partial, target); err != nil {
+	if err := durable.Rename(partial, target); err != nil {
 		return err
 	}
 	return durable.SyncExportDir(filepath.Dir(target))
@@ -262,7 +263,7 @@ func (d *folder) write(b []byte) error {
 		return nil
 	}
 	_, err := d.f.Write(b)
-	if errors.Is(err, syscall.EFBIG) { // FAT32 ends at 4 GiB
+	if errors.Is(err, syscall.EFBIG) || slices.ContainsFunc(systemSizeErrors, func(size error) bool { return errors.Is(err, size) }) { // FAT32 ends at 4 GiB
 		err = d.drop()
 		d.refused = fmt.Errorf("%w: %w", errRefused, syscall.EFBIG)
 	}

@@ -16,3 +16,5 @@ func isMountPoint(dir string) bool {
 	abs, err := filepath.Abs(dir)
 	return err == nil && unix.Stat(abs, &own) == nil && unix.Stat(filepath.Dir(abs), &parent) == nil && own.Dev != parent.Dev
 }
+
+var systemMediumErrors, systemSizeErrors []error

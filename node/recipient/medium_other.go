@@ -1,4 +1,4 @@
-//go:build !linux
+//go:build !linux && !windows
 
 package recipient
 
@@ -7,3 +7,5 @@ import "os"
 func dropCache(*os.File) {}
 
 func isMountPoint(string) bool { return false }
+
+var systemMediumErrors, systemSizeErrors []error

@@ -83,8 +83,8 @@ func (n *namer) claim(dir, name string, create func(to string) error) (string, e
 // mayBeName reports whether another name could succeed. File systems refuse names with nearly every error, ENOENT among them, so this
 // lists the errors that are about the medium.
 func mayBeName(err error) bool {
-	for _, medium := range []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EIO, syscall.EROFS, syscall.ENODEV, syscall.ENOTCONN, syscall.ESTALE,
-		syscall.EHOSTDOWN, syscall.ETIMEDOUT} {
+	for _, medium := range append([]error{syscall.ENOSPC, syscall.EDQUOT, syscall.EIO, syscall.EROFS, syscall.ENODEV, syscall.ENOTCONN, syscall.ESTALE,
+		syscall.EHOSTDOWN, syscall.ETIMEDOUT}, systemMediumErrors...) {
 		if errors.Is(err, medium) {
 			return false
 		}

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
 	"dengbei/node/account"
 	"dengbei/node/logbook"
@@ -176,7 +175,7 @@ func statusTable() []row {
 		{registry.ErrCorrupt, codes.DataLoss, "STATE_CORRUPT"},
 
 		{supervision.ErrStep, codes.InvalidArgument, "STEP"},
-		{chunkstore.ErrFull, codes.ResourceExhausted, "STORE_FULL"},
+		{errStoreFull, codes.ResourceExhausted, "STORE_FULL"},
 		{logbook.ErrUnwritable, codes.ResourceExhausted, "LOGBOOK_UNWRITABLE"},
 		{digest.ErrMismatch, codes.DataLoss, "DIGEST_MISMATCH"},
 		{digest.ErrSyntax, codes.InvalidArgument, "DIGEST_SYNTAX"},

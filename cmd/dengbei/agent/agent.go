@@ -238,7 +238,7 @@ func (a *Agent) spool(ctx context.Context, log *slog.Logger, job *Job, dir strin
 	for _, warning := range d.Warnings {
 		log.Warn("the dump may not be faithful", "folder", folder, "why", warning)
 	}
-	if err := os.Rename(making, folder); err != nil {
+	if err := durable.Rename(making, folder); err != nil {
 		return err
 	}
 	return durable.SyncDir(dir)

@@ -98,7 +98,7 @@ func syncFiles(folder string) error {
 		return err
 	}
 	for _, e := range entries {
-		f, err := os.Open(filepath.Join(folder, e.Name()))
+		f, err := os.OpenFile(filepath.Join(folder, e.Name()), syncFlag, 0)
 		if err == nil {
 			err = errors.Join(f.Sync(), f.Close())
 		}

@@ -182,11 +182,11 @@ func (w *workshop) finish(o *Order, r *Result) error {
 		if err := isFree(catalogue); err != nil {
 			return err
 		}
-		if err := os.Rename(filepath.Join(w.dir, catalogueName), catalogue); err != nil {
+		if err := durable.Rename(filepath.Join(w.dir, catalogueName), catalogue); err != nil {
 			return err
 		}
 	}
-	if err := os.Rename(made, o.Target); err != nil {
+	if err := durable.Rename(made, o.Target); err != nil {
 		return err
 	}
 	return durable.SyncExportDir(filepath.Dir(o.Target))

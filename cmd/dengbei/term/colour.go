@@ -12,7 +12,7 @@ const (
 
 // Paint colours a text for standard output if that is a terminal, unless NO_COLOR is set or TERM is dumb.
 func (c *Console) Paint(colour Colour, text string) string {
-	if colour == "" || !IsTerminal(c.Out) || c.Env("NO_COLOR") != "" || c.Env("TERM") == "dumb" {
+	if colour == "" || !takesEscapes(c.Out) || c.Env("NO_COLOR") != "" || c.Env("TERM") == "dumb" {
 		return text
 	}
 	return "\x1b[" + string(colour) + "m" + text + "\x1b[0m"

@@ -1,3 +1,5 @@
+//go:build !windows
+
 package submission
 
 import (
@@ -203,3 +205,5 @@ func (l *listing) add(dir, prefix string, e fs.DirEntry) error {
 	l.files = append(l.files, intake.File{Path: prefix + e.Name(), SizeBytes: info.Size()})
 	return nil
 }
+
+func inspectCommands(a *cli.App) []*cobra.Command { return []*cobra.Command{inspectCommand(a)} }

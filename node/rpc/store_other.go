@@ -1,0 +1,7 @@
+//go:build !windows
+
+package rpc
+
+import "dengbei/chunkstore"
+
+var errStoreFull = chunkstore.ErrFull
