@@ -16,7 +16,7 @@ build:
 release:
 	CGO_ENABLED=0 go build -trimpath -tags $(TAGS) -o bin/ ./cmd/...
 
-# packages puts those for Debian and RPM into dist/, screenshots a picture of every page of the console.
+# packages puts those for Debian, RPM and Windows into dist/, screenshots a picture of every page of the console.
 packages:
 	deploy/packages/build dist
 
