@@ -50,7 +50,7 @@ func (s *shift) enrolledBrowser(t *testing.T) {
 		return b.click("#invite-browser").look("browser-invitation").text(`document.querySelector("#enrol-link").href`)
 	}
 	registrar.form(t, "browsers", "name=市方志办&unit="+unit).want(t, http.StatusOK, "/unit/enrol#fangzhi-")
-	s.as(identity.Registrar, "browsers?unit="+unit+"&lang="+b.lang)
+	s.as(identity.Registrar, "units/show?id="+unit+"&lang="+b.lang).click("main [href*=browsers]")
 	link := invite()
 
 	b.open(site+"?lang="+b.lang).until(`!document.querySelector("#enrol").hidden`).fill("[name=code]", "fangzhi-AAAAA-AAAAA-AAAAA-AAAAA").
