@@ -29,13 +29,16 @@ func (p overviewPage) First() []dueItem { return p.Due[:min(len(p.Due), 8)] }
 
 func (c *console) overview(v *visit) error {
 	if !c.may("Network/Status") {
+		if c.checklist(c.gather(v)).ShareDue { // their first page has no checklist
+			return c.then(v, nil, "share")
+		}
 		return c.showDue(v, "home")
 	}
 	g := c.gather(v)
 	alarms := want(g, "Operation/Alarms", c.Operation.Alarms, nil).GetAlarms()
 	p := overviewPage{Status: need(g, c.Network.Status, nil), Safety: want(g, "Operation/Safety", c.Operation.Safety, nil), Due: c.dueItems(v, g, alarms)}
 	p.Safe, p.Network = safety(p.Safety, alarms), wholeness(p.Status, g.health(), alarms)
-	p.Checklist = checklist{want(g, "Setup/Checklist", c.Setup.Checklist, nil)}
+	p.Checklist = c.checklist(g)
 	p.Growth, _ = overTime(v.l, p.Safety.GetDays())
 	return c.show(v, "overview", p, g.err)
 }

@@ -2,22 +2,10 @@ package console
 
 import (
 	"net/http"
-	"slices"
 
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/nodepb"
 )
-
-// checklist is what a centre still lacks.
-type checklist struct{ *nodepb.ChecklistReply }
-
-// Open reports whether a step is not done.
-func (l checklist) Open() bool {
-	return slices.ContainsFunc(l.GetSteps(), func(s *nodepb.ChecklistStep) bool { return !s.GetDone() })
-}
-
-// ShareDue reports whether the person has something to do on the page of the share.
-func (l checklist) ShareDue() bool { return l.GetShare() == "ready" || l.GetShare() == "wanted" }
 
 type sharePage struct {
 	*nodepb.ChecklistReply
