@@ -215,6 +215,8 @@ func (d *doors) otherSite(t *testing.T) {
 	security, unit := d.people[identity.Security], d.people[identity.Registrant]
 	for _, header := range [][]string{{"Sec-Fetch-Site", "cross-site"}, {"Sec-Fetch-Site", "same-site"}, {"Origin", "https://elsewhere.example"}} {
 		security.form(t, "people/verifier/suspend", "", header...).want(t, http.StatusForbidden, "cross-origin")
+		security.form(t, "share", "", header...).want(t, http.StatusForbidden, "cross-origin")
+		security.form(t, "enrol/none", "", header...).want(t, http.StatusForbidden, "cross-origin")
 		security.form(t, "sign-in", "", header...).want(t, http.StatusForbidden, "cross-origin")
 		unit.json(t, "POST Registrants/Apply", "{}", header...).want(t, http.StatusForbidden, "CROSS_ORIGIN")
 		for _, page := range console.Pages() {

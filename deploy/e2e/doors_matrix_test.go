@@ -174,6 +174,11 @@ func (d *doors) isForm(line string) bool {
 }
 
 func (d *doors) pages(t *testing.T) (ways []way) {
+	for _, p := range d.people { // no role stands in for the set-up token, or for an enrolment link
+		for _, line := range []string{"GET /setup/", "GET /setup/sheet", "POST /setup/sheet", "GET /console/enrol/none", "POST /console/enrol/none"} {
+			p.ask(t, line, nil).want(t, http.StatusNotFound)
+		}
+	}
 	for _, page := range console.Pages() {
 		line := d.pageLine(page)
 		ways = append(ways, way{line, page.Method, func(p *person) (bool, string) {

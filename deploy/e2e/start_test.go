@@ -1,0 +1,367 @@
+package e2e
+
+import (
+	"archive/tar"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	cdpnetwork "github.com/chromedp/cdproto/network"
+	"github.com/chromedp/chromedp"
+	"github.com/pquerna/otp/totp"
+
+	"dengbei/deploy/e2e/network"
+	"dengbei/node/account"
+	"dengbei/node/identity"
+	"dengbei/node/launch"
+	"dengbei/node/staff"
+)
+
+// TestStart runs one command for each centre and does everything else in a browser: one centre alone, then three in Hubei, of which
+// one is a county directly under the province, and then the loss and recovery of that county.
+func TestStart(t *testing.T) {
+	t.Parallel()
+	if os.Getenv(network.EnvRun) != "1" {
+		t.Skipf("starts three nodes and a browser: set %s=1 to run it", network.EnvRun)
+	}
+	needs(t, "chromium")
+	launcher := launch.New()
+	t.Cleanup(launcher.Close)
+	w := &walk{t: t, b: openBrowser(t), launcher: launcher, looked: map[string]bool{}}
+	w.b.lang = "zh-CN"
+	w.b.do(chromedp.EmulateViewport(w.b.width(), 720))
+
+	city := w.start("420100", "武汉市")
+	w.found(city)
+	w.enrolOfficers(city)
+	w.saveShares(city)
+	w.confirmSheet(city)
+	beforeOwn := w.forms
+	w.as(city, identity.Registrar, "")
+	w.look("checklist")
+	w.follow("#checklist [href*=archive]")
+	w.register(city, "馆藏")
+	alone := w.forms
+	w.as(city, identity.Operator, "").until(`document.querySelectorAll("#checklist .good").length == 4`)
+	if t.Logf("one centre: %d form submissions to its first certificate", alone); alone > 12 {
+		t.Error("want at most 12")
+	}
+
+	province, county := w.start("420000", "湖北省"), w.start("429004", "仙桃市")
+	w.join(province, "join", w.invite(city, "members/invite", "[name=division]", province.code))
+	w.enrolOfficers(province)
+	w.saveShares(province)
+	w.confirmSheet(province)
+	w.join(county, "join", w.invite(city, "members/invite", "[name=division_code]", county.code, "[name=division_name]", county.name, "[name=parent]", province.code))
+	w.enrolOfficers(county)
+	w.run(county) // after a power failure, the browser and the officers go on where they were
+	w.saveShares(county)
+	w.confirmSheet(county)
+	w.agree(county, city)
+	w.agree(county, province)
+	w.as(county, identity.Registrar, "units/add").fill("[name=unit_name]", "仙桃市民政局", "[name=short_name]", "minzheng")
+	w.submit("#job .main")
+	w.as(county, identity.Registrar, "browsers?unit="+county.code+"/minzheng")
+	number := w.register(county, "予以登记")
+	w.reload(county, identity.Custodian, "", `document.querySelector("#answers .mood").matches(".good")`) // which takes two off-site copies
+	three := w.forms - (alone - beforeOwn)
+	if t.Logf("three centres: %d form submissions to the first certificate with two off-site copies, %d with the first centre's own record", three, w.forms); three > 40 {
+		t.Error("want at most 40")
+	}
+	w.download(county, number, "予以登记")
+
+	beforeRecovery := w.forms
+	county.kill()
+	must(t, os.RemoveAll(county.dir))
+	again := w.startAt(county.code, county.name, county.ports) // where the unit's browser is enrolled
+	w.replaceToken(again)
+	w.join(again, "recover", w.invite(city, "members/reinvite?id="+county.code, "[name=lost]", ""))
+	w.enrolOfficers(again)
+	for _, role := range []identity.Role{identity.Security, identity.Registrar, identity.Custodian} {
+		w.reload(again, role, "share", `document.querySelector("[name=share]")`)
+		w.look("share-present").choose("[name=share]", county.shares[role])
+		w.submit("#share button")
+	}
+	w.b.open(again.site + "/setup/").sees("已恢复 1 项登记、1 个文件，全部与登记证书一致")
+	w.look("setup-recovered")
+	w.saveShares(again)
+	w.confirmSheet(again)
+	t.Logf("recovery: %d form submissions", w.forms-beforeRecovery)
+	w.download(again, number, "予以登记")
+
+	w.b.mu.Lock()
+	defer w.b.mu.Unlock()
+	for _, found := range append(w.b.barriers, w.b.troubles...) {
+		t.Error(found)
+	}
+	if w.b.axe == "" {
+		t.Run("Accessible", func(t *testing.T) { t.Skipf("set %s to axe.min.js", envAxe) })
+	}
+}
+
+// walk is the people of several centres, who take turns at one browser.
+type walk struct {
+	t        *testing.T
+	b        *browser
+	launcher *launch.Launcher
+	forms    int // submitted so far
+	looked   map[string]bool
+}
+
+// started is a centre under `dengbei start`.
+type started struct {
+	code, name string
+	dir, site  string
+	ports      []int  // web, peer, gossip
+	address    string // with the token
+	kill       func()
+	sessions   map[identity.Role]string
+	shares     map[identity.Role]string // files
+}
+
+func (w *walk) start(code, name string) *started {
+	ports, err := launch.FreePorts(3)
+	must(w.t, err)
+	return w.startAt(code, name, ports)
+}
+
+func (w *walk) startAt(code, name string, ports []int) *started {
+	c := &started{
+		code: code, name: name, dir: filepath.Join(w.t.TempDir(), code), site: fmt.Sprint("https://127.0.0.1:", ports[0]), ports: ports, kill: func() {},
+		sessions: map[identity.Role]string{}, shares: map[identity.Role]string{},
+	}
+	w.run(c)
+	return c
+}
+
+type setupAddress struct {
+	URL string `json:"setup_url"`
+}
+
+// run starts the centre's process, after killing the one before.
+func (w *walk) run(c *started) {
+	c.kill()
+	log, err := os.Create(filepath.Join(w.t.TempDir(), "log"))
+	must(w.t, err)
+	defer log.Close()
+	cmd := exec.Command(programs.Dengbei, "start", "--dir", c.dir, "--listen", strings.TrimPrefix(c.site, "https://"), "--json")
+	cmd.Stderr = log
+	out, err := cmd.StdoutPipe()
+	must(w.t, err, w.launcher.Start(cmd))
+	c.kill = func() {
+		_ = cmd.Process.Kill() // it may be gone
+		_ = cmd.Wait()
+	}
+	kill := c.kill
+	w.t.Cleanup(func() {
+		if kill(); w.t.Failed() {
+			w.t.Logf("%s:\n%s", c.code, launch.Tail(log.Name(), 15))
+		}
+	})
+	var said setupAddress
+	must(w.t, json.NewDecoder(out).Decode(&said))
+	c.address = said.URL
+}
+
+const setupRefusal = "此地址无效或已过期"
+
+func (w *walk) replaceToken(c *started) {
+	out, err := exec.Command(programs.Dengbei, "start", "--dir", c.dir, "--new-token", "--json").Output()
+	var said setupAddress
+	must(w.t, err, json.Unmarshal(out, &said))
+	w.b.open(c.address).sees(setupRefusal)
+	c.address = said.URL
+}
+
+// submit sends a form, and counts it.
+func (w *walk) submit(button string) *browser {
+	w.t.Helper()
+	w.forms++
+	return w.b.click(button)
+}
+
+// follow clicks a link, which is no form.
+func (w *walk) follow(link string) *browser {
+	w.t.Helper()
+	return w.b.until(`document.querySelector(%q)?.matches("a[href]")`, link).click(link)
+}
+
+// look checks a page the first time that it is shown, in both languages.
+func (w *walk) look(name string) *browser {
+	w.t.Helper()
+	if !w.looked[name] {
+		w.looked[name] = true
+		address := w.b.text("location.origin + location.pathname")
+		for _, w.b.lang = range []string{"en", "zh-CN"} {
+			w.b.do(chromedp.EmulateViewport(w.b.width(), 720)).open(address + "?lang=" + w.b.lang).look(name)
+		}
+	}
+	return w.b
+}
+
+func (w *walk) fillIn(c *started) *browser {
+	w.b.fill("[name=authority]", c.name+"档案局", "[name=archive]", c.name+"档案馆", "[name=peer]", fmt.Sprint(c.ports[1]), "[name=gossip]", fmt.Sprint(c.ports[2]))
+	place := map[string][2]string{"420000": {"114.34", "30.55"}, "420100": {"114.30", "30.59"}, "429004": {"113.44", "30.33"}}[c.code]
+	for i, name := range []string{"赵明", "钱红", "孙立", "李静", "周平"} {
+		w.b.fill(fmt.Sprintf("[name=name%d]", i), name)
+	}
+	return w.b.fill("[name=longitude]", place[0], "[name=latitude]", place[1])
+}
+
+func (w *walk) found(c *started) {
+	w.b.open(c.site + "/setup/").sees(setupRefusal).open(c.address)
+	w.look("setup-ways")
+	w.follow("[href$=found]")
+	w.look("setup-found").fill("[name=division]", "420000", "[name=code]", c.code, "[name=name]", c.name)
+	w.fillIn(c)
+	w.submit(".main").sees("湖北省武汉市")
+}
+
+func (w *walk) join(c *started, way, invitation string) {
+	w.b.open(c.address)
+	w.follow("[href$=" + way + "]")
+	w.look("setup-"+way).fill("[name=invitation]", invitation)
+	w.fillIn(c)
+	w.submit(".main")
+}
+
+func (w *walk) enrolOfficers(c *started) {
+	w.b.until(`document.querySelectorAll(".link").length == 5`)
+	links := strings.Fields(w.look("setup-officers").text(`[...document.querySelectorAll(".link")].map(l => l.innerText).join(" ")`))
+	for i, role := range account.First() {
+		w.b.do(cdpnetwork.DeleteCookies(officerCookie).WithURL(c.site)).open(links[i])
+		code, err := totp.GenerateCode(w.look("enrol").text(`document.querySelector("#seed").innerText`), time.Now())
+		must(w.t, err)
+		password := staff.NewPassword()
+		w.b.until(`document.querySelector("main img").naturalWidth > 100`).fill("[name=new]", password, "[name=again]", password, "[name=code]", code)
+		w.submit(".main").sees("我的密钥份额").do(chromedp.ActionFunc(func(ctx context.Context) error {
+			cookies, err := cdpnetwork.GetCookies().Do(ctx)
+			for _, cookie := range cookies {
+				if cookie.Name == officerCookie {
+					c.sessions[role] = cookie.Value
+				}
+			}
+			return err
+		}))
+	}
+	w.b.open(links[0]).sees("此链接无效")
+	w.look("enrol-used")
+}
+
+const officerCookie = "__Host-dengbei"
+
+// as opens a page of the console with the session that an officer's own browser would have.
+func (w *walk) as(c *started, role identity.Role, page string) *browser {
+	w.t.Helper()
+	return w.b.do(cdpnetwork.SetCookie(officerCookie, c.sessions[role]).WithURL(c.site + "/").WithSecure(true).WithHTTPOnly(true)).open(c.site + "/console/" + page)
+}
+
+// reload opens a page until an expression is true there.
+func (w *walk) reload(c *started, role identity.Role, page, expression string) {
+	w.t.Helper()
+	network.Until(w.t, 2*time.Minute, expression, func(context.Context) error {
+		if shown := w.as(c, role, page).text(`(() => { try { if (` + expression + `) return "" } catch {} return document.body.innerText })()`); shown != "" {
+			<-time.After(300 * time.Millisecond)
+			return errors.New(shown)
+		}
+		return nil
+	})
+}
+
+func (w *walk) saveShares(c *started) {
+	for i, role := range account.First() {
+		w.reload(c, role, "share", `document.querySelector("#collect")`)
+		c.shares[role] = w.look("share").download("#collect", "share-*.json")
+		if share, err := identity.ReadShare(c.shares[role]); err != nil || share.Index != i+1 || share.Code != c.code {
+			w.t.Fatalf("%s has share %d of %s: %v", role, share.Index, share.Code, err)
+		}
+	}
+}
+
+func (w *walk) confirmSheet(c *started) {
+	w.b.open(c.site + "/setup/")
+	w.follow("[href$=sheet]").sees(c.name + "档案局")
+	w.look("setup-sheet").press("[name=printed]")
+	w.submit(".main").until(`location.pathname == "/console/"`).open(c.address).sees(setupRefusal)
+	if _, err := os.Stat(filepath.Join(c.dir, "setup.json")); !errors.Is(err, os.ErrNotExist) {
+		w.t.Errorf("the node still has the shares: %v", err)
+	}
+}
+
+func (w *walk) approve(c *started) {
+	w.t.Helper()
+	w.as(c, identity.Registrar, "reviews")
+	w.submit("[value=approve]")
+}
+
+// invite returns an invitation. fields are selectors and values; an empty value ticks a box.
+func (w *walk) invite(c *started, page string, fields ...string) string {
+	w.reload(c, identity.Operator, page, `document.querySelector("#job")`)
+	for i := 0; i < len(fields); i += 2 {
+		if fields[i+1] == "" {
+			w.b.press(fields[i])
+		} else {
+			w.b.fill(fields[i], fields[i+1])
+		}
+	}
+	w.submit("#job .main")
+	w.approve(c)
+	w.as(c, identity.Operator, "reviews")
+	return w.submit("[action$=collect] button").until(`document.querySelector("#secret")`).text(`document.querySelector("#secret").innerText`)
+}
+
+func (w *walk) agree(from, to *started) {
+	w.as(from, identity.Operator, "agreements/propose").fill("[name=partner]", to.code)
+	w.submit("#job .main")
+	w.approve(from)
+	w.reload(to, identity.Operator, "agreements", `document.querySelector("[action*='agreements/accept']")`)
+	w.submit("[action*='agreements/accept'] button")
+	w.approve(to)
+}
+
+// register begins at the registrar's page of a unit's browsers. The unit enrols this one and submits a file, which the registrar accepts.
+// It returns the number on the certificate.
+func (w *walk) register(c *started, content string) string {
+	w.submit("#invite-browser")
+	w.follow("#enrol-link").until(`document.querySelector("[name=code]").value`)
+	w.submit(".main").until(`document.querySelector("#hand-in")`).choose("#folder", lay(w.t, map[string]string{"正文.txt": content})).sees("1 个文件").
+		fill("[name=secrecy]", "GK")
+	submission := path.Base(w.submit(".main").sees("完整检测报告").text("location.pathname"))
+	w.as(c, identity.Registrar, "submissions/"+submission)
+	w.submit("[value=accept]")
+	w.reload(c, identity.Registrar, "submissions/"+submission, `document.querySelector("#state a[href*=records]")`)
+	number := path.Base(w.follow("#state a[href*=records]").text("location.pathname"))
+	w.reload(c, identity.Registrar, "records/"+number+"/certificate", fmt.Sprintf(`document.body.innerText.includes(%q) && !document.querySelector("nav")`, number))
+	return number
+}
+
+// download has the unit request its record, and fetch it once the custodian has approved.
+func (w *walk) download(c *started, number, content string) {
+	w.b.open(c.site+"/unit/uses").fill("[name=numbers]", number, "[name=purpose]", "核对")
+	w.submit("form[method=post] .main").until(`document.querySelector("[name=signature]").value`)
+	request := path.Base(w.submit(".main").sees("核对").text("location.pathname"))
+	w.as(c, identity.Custodian, "uses/"+request)
+	w.submit("[value=approve]").open(c.site + "/unit/uses/" + request)
+	f, err := os.Open(w.follow(".main").download(".main", "*.tar"))
+	must(w.t, err)
+	defer f.Close()
+	for r := tar.NewReader(f); ; {
+		h, err := r.Next()
+		must(w.t, err)
+		if h.Name == number+"/data/正文.txt" {
+			if got, err := io.ReadAll(r); err != nil || string(got) != content {
+				w.t.Errorf("the download has %q (%v); want %q", got, err, content)
+			}
+			return
+		}
+	}
+}
