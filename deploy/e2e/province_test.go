@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/text/encoding/unicode"
+
 	"dengbei/deploy/e2e/network"
 )
 
@@ -76,6 +78,17 @@ func TestAnotherProvince(t *testing.T) {
 	must(t, n.CLI(ctx, nil, "policy", "get", "-o", policy, "--config", county.File))
 	if out, err := exec.CommandContext(ctx, programs.Verify, "--policy", policy, certificate).CombinedOutput(); err != nil || !strings.Contains(string(out), "430121") {
 		t.Errorf("dengbei-verify: %s, %v; want that the certificate of 430121 holds", out, err)
+	}
+
+	if _, err := os.Stat("/usr/share/fonts/truetype/wqy"); err != nil {
+		t.Log("no Chinese font: the PDF is not tried")
+	} else {
+		must(t, n.CLI(ctx, nil, "certificate", "pdf", found.Items[0].Record, "-o", n.Path("certificate.pdf"), "--config", county.File))
+		pdf, err := os.ReadFile(n.Path("certificate.pdf"))
+		author, _ := unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewEncoder().String("长沙县档案局")
+		if err != nil || !strings.Contains(string(pdf), "/Author ("+author+")") {
+			t.Errorf("the PDF: %v; want it issued by 长沙县档案局", err)
+		}
 	}
 
 	// The centre with the CA consents to its own move by signing it.

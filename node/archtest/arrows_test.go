@@ -43,28 +43,29 @@ func arrows() map[string][]string {
 
 		"chunkstore/internal/atomicfile": {},
 
-		"registry":              {"registry/internal/durable", "chunkstore/digest", "registry/life", "registry/registrypb", "registry/tlog"},
-		"registry/life":         {},
-		"registry/registrypb":   {},
-		"registry/tlog":         {"chunkstore/digest"},
-		"registry/item":         {"registry/tlog"},
-		"registry/certificate":  {"registry/item", "registry/restored", "registry/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
-		"registry/appraisal":    {"registry/typed", "registry/internal/table", "registry/locale"}, // what people write down, whatever a registry is
-		"registry/annual":       {"registry/typed"},                                               // a form that people fill in, whatever a registry is
-		"registry/intake":       {"registry/typed", "registry/internal/durable", "chunkstore/digest", "registry/life"},
-		"registry/delivery":     {"registry/typed", "registry/internal/table", "registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer", "registry/internal/unpack"},
-		"registry/plainxml":     {},
-		"registry/transfer":     {}, // names that whoever packs and whoever reads share
-		"registry/fournature":   {"registry/typed", "registry/locale", "chunkstore/digest", "registry/intake", "registry/structure", "registry/internal/unpack"},
-		"registry/structure":    {"registry/plainxml", "registry/timestamp", "registry/internal/unpack"},
-		"registry/page":         {"registry/locale"}, // how paper looks, whatever stands on it
-		"registry/drill":        {"chunkstore/digest", "registry/page", "registry/tlog"},
-		"registry/supervision":  {"registry/page"},
-		"registry/plan":         {"registry", "registry/page", "registry/registrypb"},
-		"registry/divisionlist": {"registry", "registry/internal/table", "registry/registrypb", "registry/typed"},
-		"registry/form":         {"registry/locale", "chunkstore/digest", "registry/fournature"},                   // prints what an inspection has found
-		"registry/reading":      {"registry/typed", "registry/delivery", "registry/fournature", "registry/intake"}, // brings the two together
-		"registry/catalogue":    {"chunkstore/digest", "registry", "registry/internal/pagesum", "registry/registrypb", "registry/tlog"},
+		"registry":                {"registry/internal/durable", "chunkstore/digest", "registry/life", "registry/registrypb", "registry/tlog"},
+		"registry/life":           {},
+		"registry/registrypb":     {},
+		"registry/tlog":           {"chunkstore/digest"},
+		"registry/item":           {"registry/tlog"},
+		"registry/certificate":    {"registry/item", "registry/restored", "registry/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
+		"registry/appraisal":      {"registry/typed", "registry/internal/table", "registry/locale"}, // what people write down, whatever a registry is
+		"registry/annual":         {"registry/typed"},                                               // a form that people fill in, whatever a registry is
+		"registry/intake":         {"registry/typed", "registry/internal/durable", "chunkstore/digest", "registry/life"},
+		"registry/delivery":       {"registry/typed", "registry/internal/table", "registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer", "registry/internal/unpack"},
+		"registry/plainxml":       {},
+		"registry/transfer":       {}, // names that whoever packs and whoever reads share
+		"registry/fournature":     {"registry/typed", "registry/locale", "chunkstore/digest", "registry/intake", "registry/structure", "registry/internal/unpack"},
+		"registry/structure":      {"registry/plainxml", "registry/timestamp", "registry/internal/unpack"},
+		"registry/page":           {"registry/locale"}, // how paper looks, whatever stands on it
+		"registry/drill":          {"chunkstore/digest", "registry/page", "registry/tlog"},
+		"registry/supervision":    {"registry/page"},
+		"registry/plan":           {"registry", "registry/page", "registry/registrypb"},
+		"registry/divisionlist":   {"registry", "registry/internal/table", "registry/registrypb", "registry/typed"},
+		"registry/certificatepdf": {"registry/certificate"},
+		"registry/form":           {"registry/locale", "chunkstore/digest", "registry/fournature"},                   // prints what an inspection has found
+		"registry/reading":        {"registry/typed", "registry/delivery", "registry/fournature", "registry/intake"}, // brings the two together
+		"registry/catalogue":      {"chunkstore/digest", "registry", "registry/internal/pagesum", "registry/registrypb", "registry/tlog"},
 
 		"registry/restored":            {}, // names that a restore writes and the verifier reads
 		"registry/typed":               {}, // values as people type them, so that all readers agree

@@ -36,7 +36,7 @@ type Config struct {
 	Division Division `yaml:"division"`
 
 	// AuthorityName is the name of the authority as on its seal, such as 长沙县档案局. Certificates are issued in it. Empty (default): the
-	// name of the division stands in.
+	// name of the division, followed by 档案主管部门.
 	AuthorityName string `yaml:"authority_name"`
 
 	// Peer is the mTLS port for Raft, gRPC and the command line. Default listen 0.0.0.0:7400.

@@ -76,7 +76,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 				continue
 			}
 			for _, m := range key.FindAllStringSubmatch(read(t, file), -1) {
-				if key := strings.Join(m[1:], ""); !slices.Contains([]string{".js", ".css", ".txt"}, filepath.Ext(key)) {
+				if key := strings.Join(m[1:], ""); !slices.Contains([]string{".js", ".css", ".pdf", ".txt"}, filepath.Ext(key)) {
 					asked[key] = true
 				}
 			}

@@ -47,6 +47,7 @@ func Pages() []Page {
 		page("GET /records/{number}", "Records/Show", (*c).record),
 		page("GET /records/{number}/view", "Viewer/RecordPage", (*c).viewRecord),
 		page("GET /records/{number}/certificate", "Records/Certificate", (*c).certificate),
+		page("GET /records/{number}/certificate.pdf", "Records/Certificate", (*c).certificatePDF),
 		page("GET /records/{number}/certificate.txt", "Records/Certificate", (*c).certificateFile),
 
 		page("GET /items", "ItemSearch/List", (*c).searchItems),

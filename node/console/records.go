@@ -6,7 +6,6 @@ import (
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	"dengbei/registry/certificate"
 	"dengbei/registry/tlog"
 )
 
@@ -70,29 +69,4 @@ func (c *console) policy(v *visit, number string) (*tlog.Policy, error) {
 		return nil, err
 	}
 	return tlog.ParsePolicy(p.GetPolicy())
-}
-
-// certificate shows the certificate as a page to print and seal.
-func (c *console) certificate(v *visit) error {
-	number := v.part("number")
-	r, err := c.Records.Certificate(v.ctx, &nodepb.ShowRecordRequest{Number: number})
-	if err != nil {
-		return err
-	}
-	policy, err := c.policy(v, number)
-	if err != nil {
-		return err
-	}
-	held, err := certificate.Verify(r.GetCertificate(), policy)
-	if err != nil {
-		return err
-	}
-	page := certificate.Page{Lang: v.l.lang, Authority: c.divisions(v).FullName(held.Authority)}
-	if page.Lang == certificate.DefaultLanguage {
-		page.Title = r.GetTitle()
-	}
-	if now, since, ok := c.divisions(v).TakenOver(held.Authority); ok {
-		page.Successor, page.Since = now.Code+" "+c.divisions(v).FullName(now.Code), since
-	}
-	return certificate.RenderHTML(v.paper(), held, page)
 }

@@ -27,7 +27,7 @@ type itemPage struct {
 	Style                            template.CSS
 	Lang, Title, ID, Lead, Authority string
 	Date, MoreFiles                  string
-	Rows                             []pageRow
+	Rows                             []Row
 	Files                            []itemPageFile
 	T                                func(key string) string
 }
@@ -48,7 +48,7 @@ func RenderItemHTML(w io.Writer, v *VerifiedItem, page Page) error {
 	}
 	data.Lead = t.Text("item.lead", "title", shorten(it.Title), "authority", data.Authority, "number", record.Number,
 		"time", record.RegisteredAt.Format(time.DateTime), "listed", v.ListedAt.Format(time.DateTime))
-	for _, row := range []pageRow{
+	for _, row := range []Row{
 		{Name: t.Text("item.code"), Value: shorten(it.Code)},
 		{Name: t.Text("item.author"), Value: shorten(it.Author)},
 		{Name: t.Text("item.document_number"), Value: shorten(it.DocumentNumber)},

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -18,13 +19,14 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
+	"dengbei/registry/certificatepdf"
 	"dengbei/registry/timestamp"
 	"dengbei/registry/tlog"
 )
 
 func certificateCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "certificate", Short: "registration certificates (登记证书)"}
-	cmd.AddCommand(certificateGetCommand(a), certificateStatusCommand(a), certificateVerifyCommand(a), certificatePrintCommand(a), certificateDiscloseCommand(a))
+	cmd.AddCommand(certificateGetCommand(a), certificatePDFCommand(a), certificateStatusCommand(a), certificateVerifyCommand(a), certificatePrintCommand(a), certificateDiscloseCommand(a))
 	return cmd
 }
 
@@ -72,6 +74,29 @@ time-stamped, that comes up to an hour later: the certificate is then the same w
 		},
 	})
 	cmd.Flags().StringVarP(&out, "output", "o", "", "`FILE` to write (default: standard output)")
+	return cmd
+}
+
+func certificatePDFCommand(a *cli.App) *cobra.Command {
+	var out, lang string
+	cmd := a.WithTargetFlags(&cobra.Command{
+		Use:   "pdf NUMBER [-o FILE.pdf]",
+		Short: "get the certificate of a record as a PDF, to print and seal",
+		Long: `Write the certificate as one A4 page in the name of its authority, with the technical proof as an annex and the certificate file
+attached. This machine needs a Chinese TrueType font.`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
+				held, page, err := c.PrintableCertificate(cmd.Context(), args[0], lang)
+				if err != nil {
+					return fmt.Errorf("certificate %s: %w", args[0], err)
+				}
+				return writeCertificate(a, held, page, cmp.Or(out, held.Number+".pdf"), true)
+			})
+		},
+	})
+	cmd.Flags().StringVarP(&out, "output", "o", "", "`FILE.pdf` to write (default: NUMBER.pdf)")
+	cmd.Flags().StringVar(&lang, "lang", certificate.DefaultLanguage, "`LANGUAGE`: zh-CN or en")
 	return cmd
 }
 
@@ -140,9 +165,10 @@ func certificatePrintCommand(a *cli.App) *cobra.Command {
 	var policy, roots, out string
 	var page certificate.Page
 	cmd := &cobra.Command{
-		Use:   "print CERTIFICATE --policy FILE -o PAGE.html",
+		Use:   "print CERTIFICATE --policy FILE -o PAGE.html|FILE.pdf",
 		Short: "make a page for printing, with the whole certificate in QR codes; needs no node and no network",
-		Long: `Check a certificate and write it as a page for a browser and for A4 paper, with room for a seal. The QR codes on it carry the whole
+		Long: `Check a certificate and write it as a page for a browser and for A4 paper, with room for a seal, or as a PDF if the name ends in
+.pdf. The QR codes of its annex carry the whole
 certificate file: what is read from them, each on a line of its own in a text file, is taken by "certificate verify" and by
 dengbei-verify in place of the file.`,
 		Args: cobra.ExactArgs(1),
@@ -156,7 +182,7 @@ dengbei-verify in place of the file.`,
 	f := cmd.Flags()
 	f.StringVar(&policy, "policy", "", "policy `FILE` with the keys to trust (required)")
 	rootsFlag(cmd, &roots)
-	f.StringVarP(&out, "output", "o", "", "`PAGE.html` to write (required)")
+	f.StringVarP(&out, "output", "o", "", "`PAGE.html` or FILE.pdf to write (required)")
 	f.StringVar(&page.Lang, "lang", certificate.DefaultLanguage, "language of the page: zh-CN or en")
 	f.StringVar(&page.Title, "title", "", "heading in place of 登记证书, such as 登记证明")
 	f.StringVar(&page.Authority, "authority", "", "`NAME` of the registering authority as it stands on its seal (default: the name of its area)")
@@ -176,7 +202,17 @@ func printCertificate(a *cli.App, file, policy, roots, out string, page certific
 	if now, since, ok := registry.TakenOver(held.Authority); ok {
 		page.Successor, page.Since = now.Code+" "+now.FullName(), since
 	}
-	if err := cli.WritePage(out, func(w io.Writer) error { return certificate.RenderHTML(w, held, page) }); err != nil {
+	return writeCertificate(a, held, page, out, strings.EqualFold(filepath.Ext(out), ".pdf"))
+}
+
+func writeCertificate(a *cli.App, held *certificate.Verified, page certificate.Page, out string, pdf bool) error {
+	err := cli.WritePage(out, func(w io.Writer) error {
+		if pdf {
+			return certificatepdf.Render(w, held, page, certificatepdf.FontDirs())
+		}
+		return certificate.RenderHTML(w, held, page)
+	})
+	if err != nil {
 		return err
 	}
 	v := struct {
