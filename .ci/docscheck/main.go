@@ -22,6 +22,7 @@ import (
 func main() {
 	write := flag.Bool("write", false, "rewrite the generated pages in docs/reference")
 	flag.Parse()
+	os.Setenv("LC_ALL", "C.UTF-8") // the reference is English
 	bin, err := os.MkdirTemp("", "docscheck-")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

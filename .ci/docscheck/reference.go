@@ -53,7 +53,7 @@ func (p programs) output(args ...string) (string, error) {
 }
 
 var (
-	commandList = regexp.MustCompile(`Available Commands:\n((?:  .*\n)+)`)
+	commandList = regexp.MustCompile(`Available Commands:\n((?:(?:  |== ).*\n)+)`)
 	// repeated matches what a command's help repeats from that of its parents.
 	repeated   = regexp.MustCompile(`(?m)^Global Flags:\n(?:  .*\n)+|^Use "dengbei .*\n|^Exit status: 0 done, 1 checked and false or refused, .*\n`)
 	blankLines = regexp.MustCompile(`\n{3,}`)
@@ -81,7 +81,7 @@ func (p programs) commandsPage() (string, error) {
 			return nil
 		}
 		for line := range strings.Lines(list[1]) {
-			if sub := strings.Fields(line)[0]; sub != "help" && sub != "completion" {
+			if sub := strings.Fields(line)[0]; sub != "==" && sub != "help" && sub != "completion" {
 				if err := walk(append(path[:len(path):len(path)], sub)); err != nil {
 					return err
 				}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/internal/help"
 	"dengbei/cmd/dengbei/internal/upload"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/account"
@@ -58,6 +59,10 @@ func isRefusedHere(err error) bool {
 func exit(ctx context.Context, a *cli.App, err error) int {
 	code := exitCode(ctx, err)
 	if err == nil {
+		return code
+	}
+	if help.Chinese(a.Env) && !a.JSON { // a program that asks for JSON may read the error too
+		fmt.Fprintln(a.Err, "dengbei:", help.ErrorInChinese(a.CompleteHint(err), code))
 		return code
 	}
 	if code == cli.ExitInterrupted {

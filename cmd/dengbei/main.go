@@ -16,6 +16,7 @@ import (
 
 	"dengbei/cmd/dengbei/clerk"
 	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/internal/help"
 	"dengbei/cmd/dengbei/internal/item"
 	"dengbei/cmd/dengbei/internal/record"
 	"dengbei/cmd/dengbei/internal/registrant"
@@ -62,7 +63,8 @@ func rootCommand(a *cli.App) *cobra.Command {
 
 ` + exitHelp + `
 A command finds its node by --config FILE (on the node's own machine) or by --node HOST:PORT and --credential DIR;
-DENGBEI_CONFIG, DENGBEI_NODE and DENGBEI_CREDENTIAL stand in for the flags. Officers sign in first: "dengbei account sign-in".`,
+DENGBEI_CONFIG, DENGBEI_NODE and DENGBEI_CREDENTIAL stand in for the flags. Officers sign in first: "dengbei account sign-in".
+Help and errors are Chinese if LC_ALL, LC_MESSAGES or LANG asks for that, as zh_CN.UTF-8 does.`,
 		Example:       "  dengbei demo\n  export DENGBEI_CONFIG=/etc/dengbei/node.yaml   # which the examples of the commands count on\n  dengbei node doctor",
 		Version:       fmt.Sprintf("%s, level %d", version.String(), registry.BuildLevel),
 		SilenceUsage:  true,
@@ -79,13 +81,31 @@ DENGBEI_CONFIG, DENGBEI_NODE and DENGBEI_CREDENTIAL stand in for the flags. Offi
 	root.AddCommand(slices.Concat(submission.Commands(a), registrant.Commands(a), record.Commands(a))...)
 	root.AddCommand(item.Command(a), manCommand(a), clerk.Command(a.Console))
 	addCentreCommands(root, a)
+	shareDecisions(a, root)
+	help.AddSpellings(root)
 	tidy(root, exitHelp)
-	help := root.HelpFunc()
+	standard := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		explain(root)
-		help(cmd, args)
+		if help.Chinese(a.Env) {
+			help.InChinese(cmd, exitHelp)
+			return
+		}
+		help.English(cmd, func() { standard(cmd, args) })
 	})
 	return root
+}
+
+// shareDecisions offers the decisions about a submission below "submission" too, where people look for them.
+func shareDecisions(a *cli.App, root *cobra.Command) {
+	submissions, _, _ := root.Find([]string{"submission"})
+	for _, cmd := range record.Commands(a) {
+		for _, sub := range cmd.Commands() {
+			if cmd.Name() == "record" && slices.Contains([]string{"accept", "return", "refuse"}, sub.Name()) {
+				submissions.AddCommand(sub)
+			}
+		}
+	}
 }
 
 // tidy makes every command report wrong arguments as wrong usage, refuse words it does not know, and name the exit codes in its help.

@@ -42,6 +42,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
+	os.Setenv("LC_ALL", "C.UTF-8") // the tests read English help
 	if os.Getenv(envRun) != "1" {
 		os.Exit(m.Run())
 	}

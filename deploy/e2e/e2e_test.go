@@ -30,6 +30,7 @@ var programs network.Programs
 func TestMain(m *testing.M) { os.Exit(run(m)) }
 
 func run(m *testing.M) int {
+	os.Setenv("LC_ALL", "C.UTF-8") // the tests read English messages
 	if os.Getenv(network.EnvRun) != "1" {
 		return m.Run()
 	}

@@ -196,6 +196,9 @@ func arrows() map[string][]string {
 			"cmd/dengbei/internal/submission", "cmd/dengbei/internal/upload", "cmd/dengbei/loopback", "cmd/dengbei/term", "node/config",
 			"node/console", "node/launch", "node/nodepb", "node/rpc", "node/staff", "registry/intake",
 		},
+		"cmd/dengbei/internal/help": {
+			"cmd/dengbei/internal/cli", "cmd/dengbei/term", "node/config", "node/review", "node/rpc", "registry/certificatepdf", "registry/locale",
+		},
 		"cmd/dengbei": {
 			"cmd/dengbei/...", "node", "node/account", "node/identity", "node/recipient", "node/rpc", "node/version", "registry",
 		},

@@ -1,0 +1,103 @@
+package help
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/term"
+	"dengbei/node/config"
+	"dengbei/node/review"
+	"dengbei/node/rpc"
+	"dengbei/registry/certificatepdf"
+)
+
+// ErrorInChinese words an error that ends the program with an exit code. Unless the Chinese says everything, the English text follows it:
+// that has the names and numbers.
+func ErrorInChinese(err error, exitCode int) string {
+	var usage *term.UsageError
+	if exitCode == cli.ExitInterrupted {
+		return text("error.interrupted")
+	}
+	if errors.As(err, &usage) {
+		if message := usageInChinese(usage.Error()); message != "" {
+			return message
+		}
+	}
+	if p, ok := review.PendingOf(err); ok {
+		return pendingInChinese(err, p)
+	}
+	kind := map[int]string{cli.ExitUsage: "error.usage", cli.ExitFalse: "error.false"}[exitCode]
+	if own := (*term.CodeError)(nil); errors.As(err, &own) { // its code has a meaning of its own
+		kind = ""
+	}
+	return cmp.Or(cause(err), text(kind), text("error.unknown")) + "\n" + textWith("error.detail", err.Error())
+}
+
+// usageInChinese translates a message by the longest pattern that matches all of it. It is empty if none does.
+func usageInChinese(message string) string {
+	longestFirst := func(a, b string) int { return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a, b)) }
+	for _, pattern := range slices.SortedFunc(maps.Keys(usageTexts()), longestFirst) {
+		values := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(pattern), `\{\}`, "(.*?)") + "$").FindStringSubmatch(message)
+		if values == nil {
+			continue
+		}
+		var pairs []string
+		for i, value := range values {
+			pairs = append(pairs, "{"+strconv.Itoa(i)+"}", value)
+		}
+		return strings.NewReplacer(pairs...).Replace(usageTexts()[pattern])
+	}
+	return ""
+}
+
+func pendingInChinese(err error, p review.Pending) string {
+	_, flags, _ := strings.Cut(err.Error(), "`"+p.Command())
+	flags, _, _ = strings.Cut(flags, "`")
+	key := "error.review"
+	if p.Collect {
+		key = "error.collect"
+	}
+	message := textWith(key, p.Command()+flags)
+	if len(p.Accounts) > 0 {
+		message += "\n" + textWith("error.approvers", strings.Join(p.Accounts, "、"))
+	}
+	return message
+}
+
+// cause names what went wrong, if it is of a known kind.
+func cause(err error) string {
+	var path *fs.PathError
+	switch local := errors.As(err, &path); {
+	case rpc.Reason(err) != "":
+		return rpc.Explain(rpc.Reason(err))
+	case status.Code(err) == codes.Unavailable:
+		return text("error.unreachable")
+	case errors.Is(err, syscall.ENOSPC):
+		return text("error.full")
+	case local && errors.Is(err, fs.ErrNotExist):
+		return textWith("error.missing", term.Safe(path.Path))
+	case local && errors.Is(err, fs.ErrPermission):
+		return textWith("error.permission", term.Safe(path.Path))
+	case local && errors.Is(err, fs.ErrExist):
+		return textWith("error.exists", term.Safe(path.Path))
+	case errors.Is(err, config.ErrInvalid):
+		return text("error.config")
+	case errors.Is(err, certificatepdf.ErrNoFont):
+		return text("error.font")
+	}
+	if reason := rpc.ReasonOf(err); reason != "INTERNAL" { // found here, and not by a node
+		return rpc.Explain(reason)
+	}
+	return ""
+}
