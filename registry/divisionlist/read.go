@@ -2,6 +2,7 @@
 package divisionlist
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -155,9 +156,9 @@ func startsWithDigit(s string) bool { return s != "" && s[0] >= '0' && s[0] <= '
 
 var remarkStart = regexp.MustCompile(`(?i)^(合计|总计|小计|共|注|备注|说明|制表|填表|total|sum|note)`)
 
-// isRemark tells notes and totals from a division whose code is mistyped. The ministry's list has a few districts without any code.
+// isRemark tells notes and totals from a division whose code is mistyped or missing. The ministry lists two districts that have no code.
 func isRemark(code, name string) bool {
-	return code == "" || name == "" || remarkStart.MatchString(code)
+	return name == "" || remarkStart.MatchString(cmp.Or(code, name)) || code == "" && (name == "西沙区" || name == "南沙区")
 }
 
 var (
@@ -228,9 +229,12 @@ func (l layout) readEnd(row []string, e *entry) (err error) {
 
 var codeForm = regexp.MustCompile(`^([1-9][0-9](?:[0-9]{2}){0,2})(?:\.0+)?$|^([1-9][0-9]{5})([0-9]{3}|[0-9]{6})(?:\.0+)?$`)
 
+// exponentForm is how a spreadsheet may show a code without losing a digit.
+var exponentForm = regexp.MustCompile(`^([1-9])\.([0-9]{5})[Ee]\+?0?5$`)
+
 // parseCode takes six digits, and the shorter and longer codes of the statistical lists. That of a town or a village gives "".
 func parseCode(text string) (string, error) {
-	m := codeForm.FindStringSubmatch(strings.ReplaceAll(text, ",", ""))
+	m := codeForm.FindStringSubmatch(exponentForm.ReplaceAllString(strings.ReplaceAll(text, ",", ""), "$1$2"))
 	switch {
 	case m == nil:
 		return "", fmt.Errorf("%.20q is no code of six digits", text)
