@@ -44,16 +44,16 @@ func TestAnotherProvince(t *testing.T) {
 	}
 
 	list := [][]any{{"代码", "名称", "上级代码"}, {430100, "长沙市", 430000}, {430121, "长沙县", 430100}}
-	for i := range 30 { // more than a reviewer is shown
-		list = append(list, []any{430150 + i, fmt.Sprint("县", i), 430100})
+	for i := range 3200 { // as many as the whole country has
+		list = append(list, []any{900001 + i, fmt.Sprint("示例自治县", i), 430100})
 	}
 	file := filepath.Join(lay(t, map[string]string{"区划.xlsx": workbook(t, list...)}), "区划.xlsx")
 	if err := n.Alone(ctx, "", nil, "network", "division", "import", file, "--config", county.File); err == nil {
 		t.Fatal("one officer has changed the table")
 	}
 	divide(county, "preview", "import", file, "--dry-run")
-	if len(change.Added) != 31 || len(change.Changed) != 1 {
-		t.Fatalf("the list would make %+v; want 31 added and 1 changed", change)
+	if len(change.Added) != 3201 || len(change.Changed) != 1 {
+		t.Fatalf("the list would add %d and change %d; want 3201 and 1", len(change.Added), len(change.Changed))
 	}
 	must(t, n.CLI(ctx, nil, "network", "division", "import", file, "--config", county.File))
 	divide(county, "up to date", "import", file)
@@ -86,7 +86,7 @@ func TestAnotherProvince(t *testing.T) {
 		must(t, n.CLI(ctx, nil, "certificate", "pdf", found.Items[0].Record, "-o", n.Path("certificate.pdf"), "--config", county.File))
 		pdf, err := os.ReadFile(n.Path("certificate.pdf"))
 		author, _ := unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewEncoder().String("长沙县档案局")
-		if err != nil || !strings.Contains(string(pdf), "/Author ("+author+")") {
+		if err != nil || !strings.Contains(string(pdf), "/Author ("+strings.ReplaceAll(author, `\`, `\\`)+")") {
 			t.Errorf("the PDF: %v; want it issued by 长沙县档案局", err)
 		}
 	}

@@ -88,8 +88,9 @@ func (r Review) at(now time.Time) Review {
 
 const (
 	approvedFor  = 24 * time.Hour
-	maxOpen      = 128      // of one account: a province invites a hundred centres
-	maxTextBytes = 16 << 10 // nobody reviews more
+	maxOpen      = 128       // of one account: a province invites a hundred centres
+	maxTextBytes = 16 << 10  // nobody reviews more
+	maxCallBytes = 256 << 10 // encoded; a list of all the country's divisions takes half
 )
 
 // Store is the reviews of a centre, which it keeps for good. It is safe for concurrent use. What returned without an error of the disk survives
@@ -157,7 +158,7 @@ func (s *Store) Take(a Act, stands func(account string) bool, now time.Time) (Re
 // take puts the approved review of draft's act into the state taken.
 func (s *Store) take(draft Review, taken State, stands func(account string) bool, now time.Time) (Review, error) {
 	a := draft.Act
-	if len(a.Request) > maxTextBytes || len(draft.Call) > 4*maxTextBytes {
+	if len(a.Request) > maxTextBytes || len(draft.Call) > maxCallBytes {
 		return Review{}, fmt.Errorf("a request of %d bytes is more than anybody reviews, make several of it: %w", max(len(a.Request), len(draft.Call)*3/4), ErrState)
 	}
 	open := 0
