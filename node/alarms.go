@@ -25,7 +25,7 @@ func (n *Node) markRunning(onClose func(func() error)) error {
 	path := n.cfg.Path("running")
 	switch _, err := os.Stat(path); {
 	case err == nil:
-		n.incidents.Raise(alarm.Interrupted, "the node's last run did not end in order", errors.New("it was killed, it crashed, or the machine lost power"))
+		n.incidents.Raise(alarm.Interrupted, "the node did not shut down cleanly", errors.New("it was killed, it crashed, or the machine lost power"))
 	case !errors.Is(err, fs.ErrNotExist):
 		return err
 	default:
@@ -51,7 +51,7 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 	}
 	known := func(err error) bool {
 		if err != nil {
-			add(alarm.Failure, "not all alarms can be found out: "+err.Error())
+			add(alarm.Failure, "some alarms cannot be checked: "+err.Error())
 		}
 		return err == nil
 	}
@@ -62,7 +62,7 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 		add(alarm.Recovering, "this centre's repositories are not here, and nothing is registered until `dengbei recover` has run")
 	}
 	if own, err := n.ledger.State().MemberByServerID(n.serverID); err == nil && own.GetDrainingSinceMillis() != 0 {
-		add(alarm.Draining, fmt.Sprintf("this centre takes nothing new on: run `dengbei network drain %s --undo` if it stays", n.cfg.Centre))
+		add(alarm.Draining, fmt.Sprintf("this centre accepts no new work: run `dengbei network drain %s --undo` if it stays", n.cfg.Centre))
 	}
 	for _, p := range n.links.Pauses() {
 		add(alarm.Paused, fmt.Sprintf("copying to and from centre %s is paused: `dengbei backup resume %[1]s` when it may go on", p.Centre))
@@ -100,7 +100,7 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 		add(alarm.Lag, "a holder has lacked records for more than a day: see `dengbei backup holders`")
 	}
 	for _, centre := range n.breaks.Unsteady(now) {
-		add(alarm.Line, fmt.Sprintf("the line to centre %s keeps breaking in the middle of copies", centre))
+		add(alarm.Line, fmt.Sprintf("the link to centre %s keeps dropping during copies", centre))
 	}
 	for _, x := range n.replicator.Status() {
 		if x.State == replication.StateFull {

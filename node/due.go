@@ -57,6 +57,6 @@ func (n *Node) orFailure(found []*nodepb.DueItem, err error) []*nodepb.DueItem {
 	if err == nil {
 		return found
 	}
-	text := "not all that is due can be found out: " + strings.ToValidUTF8(err.Error(), "?")
+	text := "some tasks cannot be listed: " + strings.ToValidUTF8(err.Error(), "?")
 	return append(found, &nodepb.DueItem{Kind: "failure", Subject: n.cfg.Centre, Text: text})
 }

@@ -158,7 +158,7 @@ func (v *voter) change(t *testing.T, key []byte, f func(testing.TB, []byte) []by
 	fixture.ChangeState(t, dirs[0], key, f)
 }
 
-// A leader whose tree was changed on its disk signs nothing in the log's name, and lets another centre lead.
+// A leader whose tree was changed on its disk has stopped signing the log, and lets another centre lead.
 func TestChangedLeaderSignsNothing(t *testing.T) {
 	t.Parallel()
 	c := newTestNetwork(t, 3, calm)
@@ -178,7 +178,7 @@ func TestChangedLeaderSignsNothing(t *testing.T) {
 			w.register(t.Context(), 0, w.submit(0, 1, false))
 		}
 		return slices.ContainsFunc(changed.now().incidentTexts(), func(said string) bool {
-			return strings.Contains(said, "signs nothing in the log's name") && strings.Contains(said, "was changed")
+			return strings.Contains(said, "has stopped signing the log") && strings.Contains(said, "was changed")
 		})
 	})
 	w.published(t)

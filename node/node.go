@@ -415,7 +415,7 @@ func (n *Node) accept(entry []byte) error {
 	}
 	err := n.fsm.State().Acceptable(entry, time.Now().Add(cluster.MaxAhead).UnixMilli())
 	if err != nil && n.sound.Err() == nil {
-		n.incidents.Raise(alarm.Diverged, "this centre keeps an entry of the leader out of the registry", err)
+		n.incidents.Raise(alarm.Diverged, "this centre rejected a log entry from the leader", err)
 	}
 	return err
 }

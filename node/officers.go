@@ -45,7 +45,7 @@ func (n *Node) firstAccounts() error {
 		return nil
 	}
 	if _, unknown := n.fsm.State().LogbookHead(n.serverID); unknown == nil && len(n.accounts.List()) == 0 { // the node has run before
-		n.incidents.Raise(alarm.KeyFile, "all accounts are gone, and the first ones are made anew",
+		n.incidents.Raise(alarm.KeyFile, "all accounts are missing, so the initial ones were created again",
 			fmt.Errorf("%s is missing; stop the node and put it back from a copy, or add the officers again", n.cfg.Path("accounts.json")))
 	}
 	for _, role := range account.First() {

@@ -69,7 +69,7 @@ func (n *Node) awaitRoom(err error) {
 			exitUnwritable(err)
 		}
 	case <-time.After(roomRetry):
-		n.toldFull.Do(func() { n.incidents.Raise(alarm.Space, "the registry here waits for room on the disk", err) })
+		n.toldFull.Do(func() { n.incidents.Raise(alarm.Space, "the registry is waiting for free disk space", err) })
 	}
 }
 

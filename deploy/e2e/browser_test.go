@@ -47,6 +47,8 @@ type browser struct {
 	axe       string
 	barriers  []string // that axe has found
 
+	foreign map[string]string // English words and bare IDs on Chinese pages, with a page that has them; nil: not looked for
+
 	mu       sync.Mutex // guards the rest
 	address  string     // of the page that it shows
 	asked    []string   // "GET /console/…", of what has come through a site
@@ -216,7 +218,7 @@ func (b *browser) sees(texts ...string) *browser {
 	if b.lang == "en" {
 		texts = texts[len(texts)-1:]
 	}
-	return b.until(`(document.querySelector("main") ?? document.body).innerText.includes(%q)`, texts[0])
+	return b.until(`(document.querySelector("main") ?? document.body).innerText.includes(%q)`, texts[0]).readLanguage()
 }
 
 // fill sets fields, given as selectors and values.
@@ -277,7 +279,7 @@ func (b *browser) look(name string) *browser {
 	].filter(Boolean).join()`, b.lang)); wrong != "" {
 		b.t.Errorf("%s: %s", name, wrong)
 	}
-	if b.axe != "" {
+	if b.readLanguage(); b.axe != "" {
 		found := b.text(b.axe + `;
 			axe.run({resultTypes: ["violations"], preload: false}).then(r => r.violations.filter(v => /serious|critical/.test(v.impact))
 			.map(v => v.id + " " + v.nodes[0].html.slice(0, 200)).join("\n"))`)

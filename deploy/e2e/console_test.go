@@ -41,6 +41,7 @@ func TestConsole(t *testing.T) {
 	d := openDoors(t, "audit_every: 5s\ndisposal_wait: 0s\ncertificate_title: 登记证明\ncoverage_targets: "+targets+"\n"+
 		"notifications: {rules: [{name: 值班室, file: told.jsonl}]}\n")
 	s := &shift{doors: d, b: openBrowser(t), sites: map[identity.Role]string{}, credential: d.Path("registrants", d.home.Code)}
+	s.b.foreign = map[string]string{}
 	for role, p := range d.people {
 		s.sites[role] = s.b.site(p)
 	}
@@ -73,6 +74,11 @@ func TestConsole(t *testing.T) {
 		}
 		for _, found := range s.b.barriers {
 			t.Error(found)
+		}
+	})
+	t.Run("Chinese", func(t *testing.T) {
+		for _, text := range slices.Sorted(maps.Keys(s.b.foreign)) {
+			t.Errorf("the Chinese page %s shows %s", s.b.foreign[text], text)
 		}
 	})
 	t.Run("EveryPage", s.everyPage)
@@ -199,7 +205,7 @@ func (s *shift) handIn(t *testing.T) {
 		look("submission").
 		click(linkToText).until(pageIsShown).look("viewer").click("[href$='#files']").
 		fill("[form=decide]", "请补附身份证明").click("[value=return]").sees("请补附身份证明")
-	s.as(identity.Registrant, "").sees("请补正后再移交", "mend, and hand in again")
+	s.as(identity.Registrant, "").sees("请补正后再移交", "correct it, and submit again")
 
 	s.files["附件/身份证明.txt"] = "已核对"
 	b.open(s.ownConsole(t)+"submissions/"+first+"?lang="+b.lang).click(".main").choose("#key", key).choose("#folder", lay(t, s.files)).sees("婚姻登记").
@@ -328,13 +334,15 @@ func (s *shift) supervise(*testing.T) {
 
 func (s *shift) pages(*testing.T) {
 	s.as(identity.Custodian, "").sees("密钥尚未分存", "not in escrow").look("overview")
-	s.as(identity.Operator, "alarms").click("#test").sees("已送出", "delivered").look("alarms")
+	s.as(identity.Operator, "due").sees("杭州市一般档案第 1 库", "standard repository 1").look("due")
+	s.as(identity.Operator, "alarms").click("#test").sees("已送出", "delivered").press("main summary").sees("的口令尚未分存", "is not in escrow").look("alarms")
+	s.as(identity.Registrar, "records/330100-2026-000001-x").sees("登记号的格式", "not a registration number").look("bad-number")
 	s.as(identity.Operator, "records").sees("没有这项权限", "may not call").look("no-right")
 	s.as(identity.Auditor, "share/file").until(`document.querySelector(".mood.bad")`) // only set-up makes one: see TestStart
-	s.as(identity.Registrant, "decision").sees(byTable)
+	s.as(identity.Registrant, "decision").sees("此项业务由登记员办理", byTable)
 	s.as(identity.Registrar, "records/"+s.number).sees("宁波市 330200").look("record")
 	for _, p := range [][3]string{
-		{"operator", "due", s.repository}, {"operator", "copies", "宁波市"}, {"operator", "network", "km"}, {"operator", "recovery", "dengbei recover"},
+		{"operator", "copies", "宁波市"}, {"operator", "network", "km"}, {"operator", "recovery", "dengbei recover"},
 		{"operator", "settings", s.home.File}, {"auditor", "audit?refused=1", "Submissions/Decide"}, {"security", "people", "clerk-zh"},
 		{"custodian", "reviews?all", "原件损毁"}, {"custodian", "restore", ""}, {"custodian", "share", ""}, {"supervisor", "submissions", closedTitle},
 		{"supervisor", "records?text=退休", s.record.number}, {"supervisor", "assessments", "本年度评估"},

@@ -161,7 +161,7 @@ func (f *faults) kills(t *testing.T) {
 		alarmed(t, c, "it was killed")
 	}
 	wrong := func(a string) bool {
-		return strings.Contains(a, "it was killed") || strings.Contains(a, f.holder.Code) && !strings.Contains(a, "keeps breaking")
+		return strings.Contains(a, "it was killed") || strings.Contains(a, f.holder.Code) && !strings.Contains(a, "keeps dropping")
 	}
 	if s, err := f.other.Status(t.Context()); err != nil || slices.ContainsFunc(s.GetAlarms(), wrong) {
 		t.Errorf("alarms %q, %v; want nobody accused for having been killed, and nothing of a kill here", s.GetAlarms(), err)
@@ -201,7 +201,7 @@ func (f *faults) slowLine(t *testing.T) {
 	f.handIn(t, int(rate*lasts.Seconds())).wait(t)
 	f.lags(t, "fetching")
 	atClass(t, f.owner, time.Minute+2*lasts)
-	alarmed(t, f.holder, "keeps breaking")
+	alarmed(t, f.holder, "keeps dropping")
 	t.Logf("what the line carries in %v was confirmed after %.1f s", lasts, time.Since(began).Seconds())
 }
 
@@ -238,7 +238,7 @@ func (f *faults) lyingHolder(t *testing.T) {
 		for _, p := range packs(t, f.Network, f.holder, f.owner.Code) {
 			must(t, os.Remove(p.path))
 		}
-		alarmed(t, f.owner, f.holder.Code, "cannot show what it has confirmed")
+		alarmed(t, f.owner, f.holder.Code, "failed the audit")
 		plan("its copy does not count", "has failed its audits")
 		alarmed(t, f.owner, "is not met")
 	}
@@ -289,7 +289,7 @@ func (f *faults) bitFlips(t *testing.T) {
 		flip(t, p.path)
 	}
 	for _, p := range spoilt {
-		alarmed(t, f.holder, "disk has spoilt", p.name())
+		alarmed(t, f.holder, "disk is corrupt", p.name())
 		network.Until(t, time.Minute, "the pack is as it was", func(context.Context) error { return p.sound() })
 	}
 	t.Logf("%d of %d packs were spoilt and mended", len(spoilt), len(all))

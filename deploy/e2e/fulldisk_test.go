@@ -102,7 +102,7 @@ func TestFullDataDirectory(t *testing.T) {
 	started := make(chan error, 1)
 	go func() { started <- city.Serve(ctx) }()
 	network.Until(t, time.Minute, "a node without a reserve waits", func(context.Context) error {
-		if last := launch.Tail(city.LogFile(), 1); !strings.Contains(last, "waits for room") {
+		if last := launch.Tail(city.LogFile(), 1); !strings.Contains(last, "waiting for free disk space") {
 			return errors.New(last)
 		}
 		return nil

@@ -121,7 +121,7 @@ func TestMostVotersLost(t *testing.T) {
 	city.Launch(t)
 	network.Until(t, time.Minute, "the dead voter is told", func(ctx context.Context) error {
 		s, err := city.Status(ctx)
-		if err == nil && !slices.ContainsFunc(s.GetAlarms(), func(a string) bool { return strings.Contains(a, "gone on without this centre") }) {
+		if err == nil && !slices.ContainsFunc(s.GetAlarms(), func(a string) bool { return strings.Contains(a, "no longer in the network") }) {
 			err = fmt.Errorf("its alarms are %q", s.GetAlarms())
 		}
 		return err

@@ -77,7 +77,7 @@ func TestDisksRot(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	alarmed(t, owner, "cannot show", "330100") // its copy may be whole again a moment later
+	alarmed(t, owner, "failed the audit", "330100") // its copy may be whole again a moment later
 	network.Until(t, time.Minute, "330100 has its copy again", func(ctx context.Context) error {
 		for _, p := range lost {
 			if _, err := os.Stat(p.path); err != nil {

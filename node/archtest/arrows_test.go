@@ -129,8 +129,9 @@ func arrows() map[string][]string {
 		"node/console": { // a client like the command line: it shows what these have
 			"node/rpc", "node/access", "node/alarm", "node/config", "node/gateway", "node/identity", "node/logbook", "node/nodepb", "node/recipient",
 			"node/coverage", "node/handover", "node/review", "node/sheet", "node/use", "chunkstore/digest", "registry", "registry/...",
-			"node/console/internal/routine", "node/internal/browserkey",
+			"node/console/internal/message", "node/console/internal/routine", "node/internal/browserkey",
 		},
+		"node/console/internal/message": {"registry/locale"},
 		"node/console/internal/routine": {
 			"node/rpc", "node/access", "node/handover", "node/identity", "node/nodepb", "node/sheet", "registry", "registry/...", "replication/carrier",
 		},

@@ -134,6 +134,7 @@ func (c *console) language(w http.ResponseWriter, r *http.Request) *language {
 
 // fail says what went wrong, and what to do about it where that is known.
 func (c *console) fail(v *visit, err error) {
+	why := problemOf(err)
 	if errors.Is(err, rpc.ErrInvalid) {
 		err = invalid("%v", err)
 	}
@@ -142,7 +143,7 @@ func (c *console) fail(v *visit, err error) {
 		return
 	}
 	code, key := classify(err)
-	c.render(v, code, "failed", struct{ Key, Detail string }{key, status.Convert(err).Message()})
+	c.render(v, code, "failed", failedPage{key, why})
 }
 
 // classify returns the status of a failure, and the key of its text.

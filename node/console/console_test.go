@@ -38,6 +38,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 		"outcome": "begun done failed refused", "class": "standard important critical", "lack": "copies places remote medium certificates",
 		"drill": "copies keys back failed not_run", "use": "open approved refused withdrawn expired used-up", "imported": "entered known new refused",
 		"share": "none preparing ready collected wanted presented", "checklist": "officers recovery sheet escrow unit record copies notifications",
+		"service": "web start stop configuration credential repair alarm review equip head receipt rollback view",
 		"target":  "reached open missed",
 		"problem": "unsupported damaged encrypted limit no-page", "note": "text-only truncated font-missing incomplete",
 	} {
@@ -59,6 +60,10 @@ func TestCatalogueIsComplete(t *testing.T) {
 		asked["role."+string(role)] = true
 	}
 	for _, method := range access.Methods() {
+		service, verb, _ := strings.Cut(access.Short(method), "/")
+		if asked["service."+service] = true; catalogue()["en"].has("verb." + verb) { // only common verbs have a name
+			asked["verb."+verb] = true
+		}
 		if access.Of(method).Review != nil {
 			asked["act."+access.Short(method)] = true
 		}

@@ -26,7 +26,10 @@ func Door(dial func(r *http.Request, secret string) (*rpc.Client, error), prefix
 					return err
 				}
 				defer c.Close()
-				return page(c, v)
+				if err := page(c, v); err != nil { // here, for the page of a failure asks for names too
+					c.fail(v, err)
+				}
+				return nil
 			})
 		}
 	}

@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"time"
 
@@ -16,6 +17,12 @@ type dueItem struct {
 	Page   string // where it is done; empty: on none that the person has
 	Urgent bool
 }
+
+// hexID matches the subjects that mean nothing to people.
+var hexID = regexp.MustCompile(`^[0-9a-f]{12,}$`)
+
+// Named reports whether the subject is something that has a name.
+func (i dueItem) Named() bool { return !hexID.MatchString(i.GetSubject()) }
 
 // rank has what is urgent first, and what is for colleagues or the command line last.
 func (i dueItem) rank() int { return slices.Index([]bool{i.Urgent, i.Page != "", true}, true) }

@@ -33,7 +33,7 @@ func jobPages() (pages []Page) {
 
 type jobPage struct {
 	*routine.Page
-	Detail string // of the problem
+	Why problem
 }
 
 func (c *console) runJob(v *visit, j routine.Job) error {
@@ -64,7 +64,7 @@ func (c *console) runJob(v *visit, j routine.Job) error {
 		if code == http.StatusForbidden { // the person has the right to this job, but not in this case
 			key = "failed.refused"
 		}
-		p.Problem, page.Detail = v.l.text(key), status.Convert(err).Message()
+		p.Problem, page.Why = v.l.text(key), problemOf(err)
 	case p.Problem != "" && r.Post:
 		code = http.StatusConflict
 	case p.Redirect != "":
@@ -132,6 +132,14 @@ func (j jobConsole) Centre(id string) string { return centreName(j.KnownDivision
 
 // KnownDivisions implements [routine.Console].
 func (j jobConsole) KnownDivisions() *registry.DivisionTable { return j.c.divisions(j.v) }
+
+// Name implements [routine.Console].
+func (j jobConsole) Name(id string) string {
+	if name := j.c.name(j.v, id); !j.c.fetchNames(j.v) {
+		return name
+	}
+	return j.c.name(j.v, id)
+}
 
 // Size implements [routine.Console].
 func (j jobConsole) Size(bytes uint64) string { return size(bytes) }

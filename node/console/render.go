@@ -40,7 +40,7 @@ func newRenderer() *renderer {
 func (r *renderer) functions() template.FuncMap {
 	return template.FuncMap{
 		"safe": certificate.Printable, "size": size, "time": moment, "join": strings.Join, "lines": lines,
-		"commands": commands, "tenths": tenths, "table": r.table, "again": r.again, "collectable": collectable,
+		"commands": commands, "tenths": tenths, "table": r.table, "again": r.again, "collectable": collectable, "reasonIn": reasonIn, "approver": approver,
 
 		"t":       func(key string, values ...any) string { return r.v.l.text(key, values...) },
 		"word":    func(family string, code any) string { return r.v.l.word(family, fmt.Sprint(code)) },
@@ -49,6 +49,13 @@ func (r *renderer) functions() template.FuncMap {
 		"state":   func(s string) string { return r.v.l.shared.Text("state." + strings.ToLower(s)) },
 		"event":   func(s string) string { return r.v.l.shared.Text("event." + strings.ToLower(s)) },
 		"step":    func(s string) string { return supervision.Words(s, r.v.l.lang) },
+		"name":    func(id string) string { return r.c.name(r.v, id) },
+		"person":  func(account string) string { return r.c.person(r.v, account, r.c.me.GetCode()) },
+		"centres": func(codes []string) string { return r.c.centres(r.v, codes) },
+		"format":  func(name string) string { return r.v.l.format(name) },
+		"note":    func(text string) string { return r.c.note(r.v, text) },
+		"detail":  func(text string, reason ...string) *detail { return r.c.detail(r.v, text, strings.Join(reason, "")) },
+		"action":  func(action string) string { return r.v.l.action(action) },
 		"explain": func(key string) string { return config.Explain(key, r.v.l.lang) },
 
 		"centre": func(id string) string { return centreName(r.c.divisions(r.v), id) },
@@ -113,6 +120,10 @@ func (c *console) render(v *visit, code int, name string, data any) {
 	var page bytes.Buffer
 	r.c, r.v = c, v
 	err := r.pages.ExecuteTemplate(&page, name, data)
+	if err == nil && c.fetchNames(v) {
+		page.Reset()
+		err = r.pages.ExecuteTemplate(&page, name, data)
+	}
 	r.c, r.v = nil, nil
 	select {
 	case renderers <- r:

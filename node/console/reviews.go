@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/nodepb"
@@ -36,7 +37,7 @@ func (c *console) review(v *visit, id string) (*nodepb.Review, error) {
 		return nil, err
 	}
 	if len(r.GetReviews()) != 1 || r.GetReviews()[0].GetId() != id { // an earlier build ignores the ID
-		return nil, rpc.ToStatus(review.ErrUnknown)
+		return nil, refusedFor(review.ErrUnknown)
 	}
 	return r.GetReviews()[0], nil
 }
@@ -52,6 +53,11 @@ func (c *console) decideReview(v *visit) error {
 	return err
 }
 
+// refusedFor returns a domain error as the node would answer it.
+func refusedFor(err error) error {
+	return &rpc.Error{Code: status.Code(rpc.ToStatus(err)), Reason: rpc.ReasonOf(err), Message: err.Error()}
+}
+
 // collectReview repeats the call of an approved review for its preparer, and gives out what it returns.
 func (c *console) collectReview(v *visit) error {
 	r, err := c.review(v, v.part("id"))
@@ -59,7 +65,7 @@ func (c *console) collectReview(v *visit) error {
 		return err
 	}
 	if r.GetState() != string(review.Approved) || r.GetPreparedBy() != c.me.GetAccount() || !collectable(r) {
-		return rpc.ToStatus(review.ErrState) // a repeat would start a new review
+		return refusedFor(review.ErrState) // a repeat would start a new review
 	}
 	return collectors()[r.GetMethod()](c, v, r.GetCall())
 }

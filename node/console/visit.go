@@ -21,12 +21,13 @@ import (
 
 // visit is one request for a page.
 type visit struct {
-	w    http.ResponseWriter
-	r    *http.Request
-	ctx  context.Context
-	body io.ReadCloser // without the bound of a form
-	l    *language
-	live *live // nil unless pages are sent as events
+	w     http.ResponseWriter
+	r     *http.Request
+	ctx   context.Context
+	body  io.ReadCloser // without the bound of a form
+	l     *language
+	names names
+	live  *live // nil unless pages are sent as events
 
 	divisions *registry.DivisionTable // nil until a page asks for it
 }

@@ -122,7 +122,7 @@ func (o *Oversight) unwritten(err error) error {
 	}
 	now := time.Now().Unix()
 	if last := o.alarmed.Load(); now-last >= 60 && o.alarmed.CompareAndSwap(last, now) {
-		o.cfg.Alarm("calls are refused that have to be in the logbook", err)
+		o.cfg.Alarm("calls are refused because the audit log cannot be written", err)
 	}
 	return err
 }

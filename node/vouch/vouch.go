@@ -198,7 +198,7 @@ func (v *Voucher) report(head logbook.Position) error {
 			return err
 		}
 	}
-	v.cfg.Alarm("the logbook was turned back, cut or written anew",
+	v.cfg.Alarm("the audit log was rolled back, truncated or rewritten",
 		fmt.Errorf("entry %d, which the registry knows, is not in it (%s): have the auditor run `dengbei logbook verify`", head.Entries, v.own()))
 	return nil
 }

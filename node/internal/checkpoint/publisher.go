@@ -69,7 +69,7 @@ func (p *Publisher) Job() job.Job {
 			began := time.Now()
 			err := p.Publish(ctx)
 			if errors.Is(err, ErrOwnLog) || p.unfit(err, time.Now()) { // another centre must lead
-				p.alarm("this centre signs nothing in the log's name", err)
+				p.alarm("this centre has stopped signing the log", err)
 				err = errors.Join(err, p.raft.TransferLeadership(ctx, ""))
 			}
 			return max(job.Now, publishEvery-time.Since(began)), err // a slow voter must not stretch the period
@@ -189,7 +189,7 @@ func (p *Publisher) collect(ctx context.Context, state *registry.State, policy *
 			defer cancel()
 			line, err := p.Cosign(ctx, m, cp, signed)
 			if errors.Is(err, rpc.ErrDiverged) {
-				p.alarm("centre "+registry.MemberID(m)+" does not countersign what this one says of the log", err)
+				p.alarm("centre "+registry.MemberID(m)+" refuses to countersign this centre's checkpoint", err)
 			}
 			if err != nil {
 				err = fmt.Errorf("cosigner %s: %w", registry.MemberID(m), err)

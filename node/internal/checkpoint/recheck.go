@@ -25,7 +25,7 @@ const (
 )
 
 // RecheckJob makes sure, beginning with the start of the node, that the registry on this disk is still what was registered. If it is not,
-// this centre countersigns nothing any more.
+// this centre has stopped countersigning.
 func (s *Service) RecheckJob() job.Job {
 	return job.Job{
 		Name: "recheck-log", Every: recheckEvery, Failure: job.Alarm(alarm.Diverged, "the registry on this disk cannot be read"),
@@ -33,7 +33,7 @@ func (s *Service) RecheckJob() job.Job {
 			err := RecheckLog(ctx, s.ledger.State(), recheckPause)
 			if errors.Is(err, ErrOwnLog) && ctx.Err() == nil {
 				s.cosigner.Stop(err)
-				s.incidents.Halt(alarm.Diverged, "this centre countersigns nothing any more", err)
+				s.incidents.Halt(alarm.Diverged, "this centre has stopped countersigning", err)
 				return job.Handled(err)
 			}
 			return err

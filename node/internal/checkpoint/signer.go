@@ -81,7 +81,7 @@ func (s *Signer) Some(ctx context.Context) (int, error) {
 			continue
 		}
 		if err := s.Decided(authorities, r); err != nil {
-			s.alarm("a record stands in this centre's name that its authority did not decide on: no certificate is made; find out who has this node's credential", err)
+			s.alarm("a record was registered in this centre's name without its authority's decision: no certificate is issued; find out who has this node's credential", err)
 			continue
 		}
 		commitment, err := registry.Commitment(network.GetOrigin(), r)

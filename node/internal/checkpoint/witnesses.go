@@ -147,7 +147,7 @@ func (w *Witnesses) Ask(ctx context.Context, done uint64, said []string) (uint64
 		}
 		if text != "" && text != said[i] {
 			if errors.Is(err, witness.ErrOtherLog) {
-				w.alarm("the log has two histories, or a witness errs", err)
+				w.alarm("the log has two histories, or a witness is wrong", err)
 			} else {
 				w.log.Warn("a witness does not countersign", "err", err)
 			}

@@ -149,7 +149,7 @@ func (s *Service) TakeCAJob() job.Job {
 		case err == nil:
 			s.log.Info("the network's CA is here", "centre", s.serverID)
 		case errors.Is(err, registry.ErrSignature), errors.Is(err, registry.ErrNotMember), errors.Is(err, rpc.ErrDenied), errors.Is(err, rpc.ErrElsewhere):
-			s.incidents.Raise(alarm.Keys, "the network does not take this centre for the holder of its CA", err)
+			s.incidents.Raise(alarm.Keys, "the network does not recognise this centre as the holder of its CA", err)
 			return job.Final(err)
 		}
 		return err

@@ -227,7 +227,7 @@ func (s *Service) Heed(voter string, err error) {
 	out := fmt.Errorf("%s answers: %w: %s", voter, err, backByInvitation)
 	if s.divergence.PutOut(out) {
 		s.cosigner.Stop(out)
-		s.incidents.Halt(alarm.LeftOut, "the network has gone on without this centre, which registers and signs nothing any more", out)
+		s.incidents.Halt(alarm.LeftOut, "this centre is no longer in the network, and has stopped registering and signing", out)
 	}
 }
 
@@ -262,7 +262,7 @@ func (s *Service) divergenceJob() job.Job {
 			s.Heed(id, at.Err)
 			if why := at.GetKeptOut(); why != "" && why != told {
 				told = why
-				s.incidents.Halt(alarm.LeftOut, "the network does not take this centre's registry back", errors.New(why))
+				s.incidents.Halt(alarm.LeftOut, "the network rejects this centre's registry", errors.New(why))
 			}
 		}
 		return nil

@@ -130,7 +130,7 @@ func (w writer) text(value, format string) string {
 		name = w.name(value)
 	}
 	if name != "" && plain.MatchString(value) { // two may have the same name
-		return w.quote(name) + w.format("aside", value)
+		return w.quote(name) + w.format("aside", strings.TrimPrefix(value, w.centre+"/"))
 	}
 	return w.quote(value)
 }

@@ -31,7 +31,7 @@ func (d *Pipeline) NoteConversions(id digest.Digest, numbers []string) error {
 func (d *Pipeline) NoteConversion(original, number, by string, at time.Time) {
 	rec, err := d.ledger.State().RecordByNumber(original)
 	if err != nil {
-		d.incidents.Raise(alarm.Failure, "a conversion is not kept with the original", err)
+		d.incidents.Raise(alarm.Failure, "a conversion could not be linked to its original", err)
 		return
 	}
 	if rec.GetAuthority() != d.cfg.Centre { // of a centre that this one succeeds: what is registered about it is closed

@@ -238,7 +238,7 @@ func (d *Pipeline) setBack(id digest.Digest, err error) {
 	}
 	s.until = time.Now().Add(s.wait)
 	d.mu.Unlock()
-	d.log.Error("submission stands back", "submission", id.Hex(), "err", err)
+	d.log.Error("submission failed and will be retried", "submission", id.Hex(), "err", err)
 }
 
 // Due lists the submissions that a filter selects and that do not stand back, the most urgent first.
@@ -272,12 +272,12 @@ func (d *Pipeline) Stuck() []string {
 	var out []string
 	for id, s := range d.retries {
 		if s.wait > 0 {
-			out = append(out, fmt.Sprintf("submission %s does not get on: %s", id.Hex(), s.text))
+			out = append(out, fmt.Sprintf("submission %s is stuck: %s", id.Hex(), s.text))
 		}
 	}
 	slices.Sort(out)
 	if len(out) > most {
-		out = append(out[:most], fmt.Sprintf("%d more submissions do not get on: see last_error in `dengbei submission list --json`", len(out)-most))
+		out = append(out[:most], fmt.Sprintf("%d more submissions are stuck: see last_error in `dengbei submission list --json`", len(out)-most))
 	}
 	return out
 }

@@ -86,7 +86,7 @@ const LostRemedy = "its bytes were lost at this centre and no copy was found: it
 // Mark is [Losses.Note] for a caller that cannot act on a failure, which raises an alarm.
 func (l *Losses) Mark(rec *registrypb.Record, lost bool) {
 	if err := l.Note(rec.GetNumber(), lost); err != nil {
-		l.incidents.Raise(alarm.Failure, "the list of lost records cannot be kept", err)
+		l.incidents.Raise(alarm.Failure, "the list of lost records cannot be saved", err)
 	}
 }
 

@@ -131,11 +131,11 @@ func (s *Service) auditRepository(ctx context.Context, r *registrypb.Repository,
 		case err != nil:
 			if last := latest(a.Proven, a.Since, a.Told); time.Since(last) > auditSilent*s.cfg.AuditEvery {
 				a.Told = time.Now()
-				s.incidents.Raise(alarm.Holder, "a centre has not shown for long that it still has its copy", fmt.Errorf("repository %s: %w", r.GetId(), err))
+				s.incidents.Raise(alarm.Holder, "a centre has not proved for a long time that it still has its copy", fmt.Errorf("repository %s: %w", r.GetId(), err))
 			}
 		case fault != "":
 			a.Round, a.Fault, a.Faults, a.Owed = round, fault, a.Faults+1, owed
-			s.incidents.Raise(alarm.Holder, "a centre cannot show what it has confirmed to have", fmt.Errorf("%s of repository %s: %s", x.GetHolder(), r.GetId(), fault))
+			s.incidents.Raise(alarm.Holder, "a centre failed the audit of a copy that it confirmed", fmt.Errorf("%s of repository %s: %s", x.GetHolder(), r.GetId(), fault))
 			said[upTo], failed[upTo] = append(said[upTo], x.GetHolder()+": "+fault), true
 		default:
 			a.Round, a.Proven, a.Fault, a.Faults, a.Owed = round, time.Now(), "", 0, ""

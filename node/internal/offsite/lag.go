@@ -68,7 +68,7 @@ func (s *Service) lagJob() job.Job {
 	next := time.Now().Add(lagWhenAsked)
 	return job.Job{
 		Name: "copy-lag", Every: lagWhenAsked, When: func() bool { return s.LagWasAsked() || time.Now().After(next) },
-		Failure: job.Alarm(alarm.Failure, "size and lag are not noted"),
+		Failure: job.Alarm(alarm.Failure, "size and lag cannot be recorded"),
 		Run: job.Plain(func(ctx context.Context) error {
 			due := time.Now().After(next)
 			err := s.NoteLag(ctx, time.Now())

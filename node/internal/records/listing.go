@@ -52,7 +52,7 @@ func CatalogueOptions(state func() *registry.State, centre string, k *keyring.Ke
 // catalogueJob keeps the catalogue up with the state, also when a snapshot puts another state in its place.
 func (s *Service) catalogueJob() job.Job {
 	return job.Job{
-		Name: "catalogue", Every: time.Second, Failure: job.Alarm(alarm.Failure, "the catalogue does not follow the registry"),
+		Name: "catalogue", Every: time.Second, Failure: job.Alarm(alarm.Failure, "the catalogue is not being updated from the registry"),
 		Run: job.Plain(func(ctx context.Context) error { return s.catalogue.Follow(ctx, s.ledger.State()) }),
 	}
 }

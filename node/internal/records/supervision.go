@@ -197,7 +197,7 @@ func (s *Service) DueMatters(_, horizon time.Time) (items []*nodepb.DueItem, _ e
 			continue
 		}
 		item := &nodepb.DueItem{Kind: "supervision", Subject: hex.EncodeToString(last.GetMatter()), UntilMillis: last.GetUntilMillis(),
-			Text: "a check of a unit stands at its " + last.GetKind() + ": see `dengbei supervision show`"}
+			Text: "a check of a unit is at the step " + last.GetKind() + ": see `dengbei supervision show`"}
 		if item.GetUntilMillis() == 0 {
 			item.SinceMillis = last.GetRegisteredAtMillis()
 		}
@@ -215,7 +215,7 @@ func (s *Service) DueNotices(ctx context.Context) (items []*nodepb.DueItem, _ er
 		}
 		if m, _ := s.openMatter(ctx, steps, 1); m != nil {
 			items = append(items, &nodepb.DueItem{Kind: "supervision", Subject: m.GetId(), UntilMillis: m.GetUntilMillis(),
-				Text: "a notice to mend: see `dengbei supervision show`, and answer with `dengbei supervision add reply`"})
+				Text: "a notice requires corrections: see `dengbei supervision show`, and answer with `dengbei supervision add reply`"})
 		}
 	}
 	return items, err

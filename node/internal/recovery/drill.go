@@ -55,7 +55,7 @@ func (s *Service) drillJob() job.Job {
 		return job.Job{}
 	}
 	return job.Job{
-		Name: "drill", Every: min(time.Hour, s.cfg.DrillEvery/10), Failure: job.Alarm(alarm.Failure, "drills do not take place"),
+		Name: "drill", Every: min(time.Hour, s.cfg.DrillEvery/10), Failure: job.Alarm(alarm.Failure, "scheduled drills are not running"),
 		Run: job.Plain(func(ctx context.Context) error { return s.DrillDue(ctx, time.Now()) }),
 	}
 }
@@ -231,7 +231,7 @@ func (s *Service) DrillWith(ctx context.Context, x *registrypb.Receipt, records 
 		if lacks(err) {
 			t.Cause = drill.Absent
 		}
-		s.incidents.Raise(alarm.Holder, "a record could not be got back from a centre that has confirmed to have it",
+		s.incidents.Raise(alarm.Holder, "a record could not be restored from a centre that confirmed its copy",
 			fmt.Errorf("%s: record %s: %w", x.GetHolder(), last.GetNumber(), err))
 		s.outbox.Note(life.AuditFailed, about, ledger.SystemActor, fmt.Sprintf("not got back from %s: %.200s", x.GetHolder(), err))
 	case last == nil: // nothing lies there that could have come back

@@ -43,7 +43,7 @@ func (s *Service) Lend(ctx context.Context, repository, name string) (replicatio
 	caller := rpc.CallerOf(ctx).Subject
 	switch borrows, err := s.Borrows(CopyOf{caller.Code, repository}, caller.Serial, name); {
 	case borrows:
-		s.incidents.Raise(alarm.Holder, "a centre asks for what it has confirmed to have", fmt.Errorf("%s, of repository %s: it mends its copy, or answers audits "+
+		s.incidents.Raise(alarm.Holder, "a centre requests files that it confirmed it has", fmt.Errorf("%s, of repository %s: it is repairing its copy, or answers audits "+
 			"with the bytes of others; ask its operator what happened to its disk", caller.Code, repository))
 	case err != nil && !errors.Is(err, registry.ErrClosed):
 		s.log.Warn("whether a holder should have a file is not known", "peer", caller.Code, "repository", repository, "err", err)

@@ -208,7 +208,7 @@ func (h *healer) close(repository, why string) error {
 	if known, err := h.repos.Closed(repository); err != nil || known != "" {
 		return err
 	}
-	h.incidents.Raise(alarm.Damaged, "a repository is written no more, the next one takes what comes", fmt.Errorf("%s: %s", repository, why))
+	h.incidents.Raise(alarm.Damaged, "a repository is closed for writing, and new records go to the next one", fmt.Errorf("%s: %s", repository, why))
 	return h.repos.Close(repository, why)
 }
 

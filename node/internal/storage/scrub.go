@@ -53,7 +53,7 @@ func (s *Service) scrubJob() job.Job {
 		return job.Job{}
 	}
 	return job.Job{
-		Name: "scrub", Every: min(time.Hour, s.cfg.ScrubEvery/10), Failure: job.Alarm(alarm.Failure, "a repository cannot be read through"),
+		Name: "scrub", Every: min(time.Hour, s.cfg.ScrubEvery/10), Failure: job.Alarm(alarm.Failure, "a repository cannot be scrubbed"),
 		Run: func(ctx context.Context) (time.Duration, error) {
 			read, err := s.ScrubOldest(ctx)
 			if read {
@@ -181,7 +181,7 @@ func (s *Service) ScrubFiles(ctx context.Context, k KeptFiles, at ScrubProgress,
 		}
 	}
 	if gap != nil {
-		s.incidents.Raise(alarm.Damaged, "a repository is read through only as far as its files are known", gap)
+		s.incidents.Raise(alarm.Damaged, "a repository was scrubbed only in part, because its file list is incomplete", gap)
 	} else if k.own || at.Damaged > 0 { // that a copy is sound is for the owner's audits to say
 		kind, about := life.FixityOK, ledger.AboutRepository(k.UpTo)
 		about.Held = !k.own
@@ -221,7 +221,7 @@ func (s *Service) scrubFile(ctx context.Context, store *Store, own bool, f manif
 		}
 	}
 	if err == nil {
-		s.incidents.Raise(alarm.Healed, "this centre's disk has spoilt a file, which is replaced", fmt.Errorf("%s of repository %s: %w", f.Name, store.ID, errRot))
+		s.incidents.Raise(alarm.Healed, "a file on this centre's disk is corrupt and is being replaced", fmt.Errorf("%s of repository %s: %w", f.Name, store.ID, errRot))
 	}
 	return false, err
 }

@@ -139,8 +139,8 @@ func (r *Request) disposal() (*nodepb.Disposal, error) {
 	}
 	s, state := r.section(""), r.disposalState(d)
 	r.fact(s, "column.state", strings.TrimSpace(state.Text+" "+state.Note))
-	r.fact(s, "column.by", d.GetPreparedBy())
-	r.fact(s, "disposal.approved_by", d.GetApprovedBy())
+	r.fact(s, "column.by", r.Name(d.GetPreparedBy()))
+	r.fact(s, "disposal.approved_by", r.Name(d.GetApprovedBy()))
 	r.fact(s, "disposal.stopped", d.GetStoppedWhy())
 	if report, err := appraisal.Parse([]byte(d.GetReport())); err == nil { // it may not be disclosed
 		var names []string

@@ -97,7 +97,7 @@ func showShares(r *Request, req *nodepb.SplitRequest) error {
 	s := r.result(look, r.Text("escrow.shares_made"))
 	for i, share := range reply.GetShares() {
 		name := fmt.Sprintf("share-%d.age", i+1)
-		s.Files, s.Facts = append(s.Files, File{name, share}), append(s.Facts, Fact{name, req.GetOfficers()[i]})
+		s.Files, s.Facts = append(s.Files, File{name, share}), append(s.Facts, Fact{Name: name, Value: req.GetOfficers()[i], Code: true})
 	}
 	r.section("").Actions = r.buttons(reply.GetSplit(), "escrow/confirm")
 	return nil

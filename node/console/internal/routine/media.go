@@ -48,7 +48,7 @@ func media(r *Request) error {
 	}
 	var due []string
 	for _, u := range all.GetUnwritten() {
-		due = append(due, r.Text("media.unwritten", u.GetRepository(), r.Size(u.GetSizeBytes()), u.GetSet()))
+		due = append(due, r.Text("media.unwritten", r.Name(u.GetRepository()), r.Size(u.GetSizeBytes()), u.GetSet()))
 	}
 	for _, x := range all.GetSamplings() {
 		due = append(due, r.Text("media.sample", day(x.GetDueAtMillis()), r.list(x.GetCarriers())))

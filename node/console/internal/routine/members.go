@@ -175,7 +175,7 @@ func dependencies(r *Request, s *Section) (only []Choice, err error) {
 	d, err := r.Network.PrepareRemoval(r.Ctx, &nodepb.PrepareRemovalRequest{Code: r.id()}) // without a reason it prepares nothing
 	r.fact(s, "column.records", r.Text("removal.records", d.GetRecords()))
 	for _, c := range d.GetCopies() {
-		name := r.Text("removal.copy", c.GetRepository(), r.Centre(c.GetOwner()), c.GetElsewhere())
+		name := r.Text("removal.copy", r.Name(c.GetRepository()), r.Centre(c.GetOwner()), c.GetElsewhere())
 		if r.fact(s, "copies.repository", name); c.GetElsewhere() == 0 {
 			only = append(only, Choice{Value: c.GetRepository(), Text: name})
 		}
@@ -216,7 +216,7 @@ func confirmRemoval(r *Request) error {
 		return err
 	}
 	removal := m.GetMember().GetRemoval()
-	r.fact(s, "column.by", removal.GetOfficer())
+	r.fact(s, "column.by", r.Name(removal.GetOfficer()))
 	r.fact(s, "field.reason", removal.GetReason())
 	r.fact(s, "field.give_up", r.list(removal.GetGivenUp()))
 	f := r.form()

@@ -42,7 +42,10 @@ type Section struct {
 }
 
 // Fact is a named value.
-type Fact struct{ Name, Value string }
+type Fact struct {
+	Name, Value string
+	Code        bool // the value is an identifier
+}
 
 // Cell is one of a table.
 type Cell struct {

@@ -20,6 +20,8 @@ type Console interface {
 	Text(key string, values ...any) string
 	// Centre returns the name of a centre, by its code or server ID.
 	Centre(id string) string
+	// Name returns the name of an officer, a unit or a repository, by its ID.
+	Name(id string) string
 	// KnownDivisions returns the network's table of divisions.
 	KnownDivisions() *registry.DivisionTable
 	// Size returns a number of bytes for people.
@@ -146,7 +148,7 @@ func (r *Request) table(heading, empty string, columns ...string) *Section {
 // fact adds one to a section, unless it is empty.
 func (r *Request) fact(s *Section, key, value string) {
 	if value != "" {
-		s.Facts = append(s.Facts, Fact{r.Text(key), value})
+		s.Facts = append(s.Facts, Fact{Name: r.Text(key), Value: value})
 	}
 }
 

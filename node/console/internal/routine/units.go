@@ -136,7 +136,7 @@ func showUnit(r *Request) error {
 	r.fact(s, "column.fonds", u.GetFonds())
 	r.fact(s, "field.credit_code", u.GetCreditCode())
 	r.fact(s, "field.contact", e.GetContact())
-	r.fact(s, "units.id", u.GetId())
+	s.Facts = append(s.Facts, Fact{Name: r.Text("units.id"), Value: u.GetId(), Code: true})
 	if u.GetEveryDays() > 0 {
 		r.fact(s, "field.every_days", fmt.Sprint(u.GetEveryDays()))
 	}

@@ -1,0 +1,65 @@
+package e2e
+
+import (
+	"context"
+	"regexp"
+	"strings"
+
+	"github.com/chromedp/chromedp"
+
+	"dengbei/deploy/e2e/network"
+)
+
+// shownText gives the path of a page and what it says, a line for each text, also in folded parts and labels. It leaves out code, what people have typed,
+// and the folded English original of a message.
+const shownText = `(() => {
+	const page = document.body.cloneNode(true);
+	page.querySelectorAll("script, noscript, style, code, .secret, textarea, details.original > p").forEach(e => e.remove());
+	const texts = [location.pathname, document.title], walk = document.createTreeWalker(page, NodeFilter.SHOW_TEXT);
+	while (walk.nextNode()) texts.push(walk.currentNode.data);
+	for (const name of ["aria-label", "title", "alt"]) page.querySelectorAll("[" + name + "]").forEach(e => texts.push(e.getAttribute(name)));
+	return document.documentElement.lang == "zh-CN" ? texts.join("\n") : "";
+})()`
+
+var (
+	// notLanguage is what has no Chinese form: commands, paths, keys, digests, and names of files, formats and products.
+	notLanguage = regexp.MustCompile(`dengbei[ -~]*|[!-~]{20,}|[\w-]*[/._][\w/.-]*[a-z]\w*|\w+_\w+|\b[0-9a-f]{8,}\b|` +
+		`[A-Z][ -~]*（(x-)?fmt/\d+）|English|Cookie|Microsoft[ -~]*|Excel|Word|PowerPoint|JavaScript|BagIt|LibreOffice|siegfried|pronom|\btar\b`)
+	// typedByTests are the names that the tests give to accounts, units, records, sites and policies.
+	typedByTests = regexp.MustCompile(`clerk|danwei|wangfang|catalogue only|second|none|unpackaged|-archive`)
+
+	englishWord   = regexp.MustCompile(`\b[A-Za-z][a-z]{2,}\b`)
+	englishPhrase = regexp.MustCompile(`[a-z]{2} [a-z]{2}`)
+	bareID        = regexp.MustCompile(`\d{6}/[a-z]|@\d{6}|\d{6}-standard|[0-9a-f]{16}`)
+
+	// documents are printed and signed, with their IDs and digests in full.
+	documents = regexp.MustCompile(`/(certificate|report|inspect|forms|proof|verify|print|escrow/plan)$|/(drills|verifications)/\w+$`)
+)
+
+// isForeign reports whether a text of a Chinese page is in English, or has an ID in the place of a name.
+func isForeign(path, text string) bool {
+	words := typedByTests.ReplaceAllString(notLanguage.ReplaceAllString(text, "…"), "")
+	if documents.MatchString(path) || strings.HasSuffix(path, "/settings") { // which explains the words that a setting takes
+		return englishPhrase.MatchString(words)
+	}
+	return englishWord.MatchString(words) || bareID.MatchString(text)
+}
+
+// readLanguage notes English words and bare IDs, if the page is in Chinese.
+func (b *browser) readLanguage() *browser {
+	b.t.Helper()
+	if b.foreign == nil || b.lang == "en" {
+		return b
+	}
+	var shown string
+	network.Until(b.t, browserWait, "the page is read", func(context.Context) error { // a live page may be reloading
+		return b.try(chromedp.Evaluate(shownText, &shown))
+	})
+	path, text, _ := strings.Cut(shown, "\n")
+	for line := range strings.Lines(text) {
+		if isForeign(path, line) {
+			b.foreign[strings.TrimSpace(line)] = path
+		}
+	}
+	return b
+}
