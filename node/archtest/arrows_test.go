@@ -167,16 +167,16 @@ func arrows() map[string][]string {
 		},
 		"cmd/dengbei/internal/submission": {
 			"cmd/dengbei/agent", "cmd/dengbei/internal/cli", "cmd/dengbei/internal/upload", "cmd/dengbei/term", "node", "node/config",
-			"node/handover", "node/nodepb", "node/rpc", "registry", "registry/...",
+			"node/handover", "node/nodepb", "node/rpc", "registry", "registry/...", "node/durable",
 		},
 		"cmd/dengbei/internal/registrant": {
 			"cmd/dengbei/internal/cli", "cmd/dengbei/internal/submission", "cmd/dengbei/internal/upload", "cmd/dengbei/term", "node/identity",
-			"node/nodepb", "node/rpc", "node/sheet", "registry", "registry/...",
+			"node/nodepb", "node/rpc", "node/sheet", "registry", "registry/...", "node/durable",
 		},
 		"cmd/dengbei/internal/record": {
 			"chunkstore/digest", "cmd/dengbei/internal/cli", "cmd/dengbei/internal/submission", "cmd/dengbei/internal/upload",
 			"cmd/dengbei/term", "node/coverage", "node/identity", "node/nodepb", "node/recipient", "node/rpc", "node/sheet", "node/use",
-			"node/handover", "registry", "registry/...",
+			"node/handover", "registry", "registry/...", "node/durable",
 		},
 		"cmd/dengbei/internal/item": {
 			"chunkstore/digest", "cmd/dengbei/internal/cli", "cmd/dengbei/term", "node/durable", "node/identity", "node/nodepb", "node/recipient",

@@ -58,3 +58,5 @@ func flushDir(dir string) error {
 	defer d.Close()
 	return d.Sync()
 }
+
+func lacksDeleteCall(error) bool { return false }

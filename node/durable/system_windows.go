@@ -83,3 +83,5 @@ func flushDir(dir string) error {
 	}
 	return err
 }
+
+func lacksDeleteCall(err error) bool { return errors.Is(err, windows.ERROR_INVALID_FUNCTION) }

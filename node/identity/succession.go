@@ -90,7 +90,7 @@ func DropNextCA(dir string) error {
 	err := Settle(dir, caName)
 	for _, suffix := range []string{".crt", ".key"} { // a certificate that is left alone would pass for the present one
 		if err == nil {
-			err = os.RemoveAll(filepath.Join(dir, Next(caName)+suffix))
+			err = durable.RemoveAll(filepath.Join(dir, Next(caName)+suffix))
 		}
 		if err == nil {
 			err = durable.SyncDir(dir)

@@ -158,7 +158,7 @@ func (d *folder) sweep(keep map[string]bool) error {
 		if err != nil || name == "." || keep[name] {
 			return err
 		}
-		if err := d.root.RemoveAll(name); err != nil || !e.IsDir() {
+		if err := durable.RemoveAllIn(d.root, name); err != nil || !e.IsDir() {
 			return err
 		}
 		return fs.SkipDir
@@ -200,7 +200,7 @@ func (f *Folder) Partial() string { return f.partial }
 func (f *Folder) Close() error { return f.dir.close() }
 
 // Remove takes away what is there. After [Folder.Settle] it does nothing.
-func (f *Folder) Remove() error { return errors.Join(f.Close(), os.RemoveAll(f.partial)) }
+func (f *Folder) Remove() error { return errors.Join(f.Close(), durable.RemoveAll(f.partial)) }
 
 // CheckTarget refuses a target that is there, unless it is an empty directory.
 func CheckTarget(target string) error {
@@ -273,7 +273,7 @@ func (d *folder) write(b []byte) error {
 func (d *folder) drop() error {
 	d.refused = nil
 	err := d.end()
-	if rerr := d.root.Remove(partName); rerr != nil && !errors.Is(rerr, fs.ErrNotExist) {
+	if rerr := durable.RemoveIn(d.root, partName); rerr != nil && !errors.Is(rerr, fs.ErrNotExist) {
 		err = errors.Join(err, rerr)
 	}
 	return err
@@ -335,7 +335,7 @@ func (d *folder) finish(tags []intake.TagFile) error {
 			return err
 		}
 	}
-	if err := d.root.RemoveAll(probeName); err != nil {
+	if err := durable.RemoveAllIn(d.root, probeName); err != nil {
 		return err
 	}
 	for _, dir := range d.names.dirs {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 
+	"dengbei/node/durable"
 	"dengbei/registry/intake"
 	"dengbei/registry/restored"
 )
@@ -115,10 +116,10 @@ func (n *namer) probe(name string) error {
 		if len(n.kept) < maxShapes {
 			n.kept[shape] = true
 		}
-		return n.root.Remove(file)
+		return durable.RemoveIn(n.root, file)
 	}
-	_ = n.root.Remove(file) // the name that is listed may not lead to it
-	if err := errors.Join(n.root.RemoveAll(probeName), n.root.Mkdir(probeName, 0o700)); err != nil {
+	_ = durable.RemoveIn(n.root, file) // the name that is listed may not lead to it
+	if err := errors.Join(durable.RemoveAllIn(n.root, probeName), n.root.Mkdir(probeName, 0o700)); err != nil {
 		return err
 	}
 	return fmt.Errorf("the file system alters the name %q", name)

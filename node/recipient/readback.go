@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/durable"
 )
 
 // ErrReadBack is returned when the target does not give back what was written to it.
@@ -30,7 +31,7 @@ func (f *Folder) ReadBack(ctx context.Context, read func(n int)) error {
 		if bad++; bad == 1 {
 			first = fmt.Errorf("%q: %w", name, err)
 		}
-		_ = f.dir.root.Remove(name) // one that stays fails again
+		_ = durable.RemoveIn(f.dir.root, name) // one that stays fails again
 		return nil
 	}
 	err := f.dir.entries(func(e entry) error {

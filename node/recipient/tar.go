@@ -26,6 +26,7 @@ type archive struct {
 	alone bool // one record's own bag, which has its lists
 	begun bool
 	list  *os.File
+	named bool // list still has its name: Windows removes no open file
 }
 
 func (a *archive) begin(name string, it *Item) error {
@@ -57,9 +58,7 @@ func (a *archive) note(e entry) (err error) {
 		if a.list, err = os.CreateTemp("", "dengbei-restored-"); err != nil {
 			return err
 		}
-		if err := os.Remove(a.list.Name()); err != nil {
-			return err
-		}
+		a.named = os.Remove(a.list.Name()) != nil
 	}
 	_, err = io.WriteString(a.list, e.line())
 	return err
@@ -102,5 +101,9 @@ func (a *archive) close() error {
 	if a.list == nil {
 		return nil
 	}
-	return a.list.Close()
+	err := a.list.Close()
+	if a.named {
+		err = errors.Join(err, os.Remove(a.list.Name()))
+	}
+	return err
 }

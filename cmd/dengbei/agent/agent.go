@@ -221,8 +221,8 @@ func (a *Agent) spool(ctx context.Context, log *slog.Logger, job *Job, dir strin
 	if _, err := os.Stat(folder); err == nil || last[folder] != nil {
 		return nil
 	}
-	making := filepath.Join(dir, ".part")        // which nobody hands in
-	if err := os.RemoveAll(making); err != nil { // of an attempt that was cut off
+	making := filepath.Join(dir, ".part")             // which nobody hands in
+	if err := durable.RemoveAll(making); err != nil { // of an attempt that was cut off
 		return err
 	}
 	if err := os.Mkdir(making, 0o700); err != nil {
@@ -233,7 +233,7 @@ func (a *Agent) spool(ctx context.Context, log *slog.Logger, job *Job, dir strin
 		err = syncFiles(making)
 	}
 	if err != nil {
-		return errors.Join(err, os.RemoveAll(making))
+		return errors.Join(err, durable.RemoveAll(making))
 	}
 	for _, warning := range d.Warnings {
 		log.Warn("the dump may not be faithful", "folder", folder, "why", warning)

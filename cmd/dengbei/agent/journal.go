@@ -138,7 +138,7 @@ func (j *journal) forget(d *Delivery) error {
 		return err
 	}
 	j.all = slices.DeleteFunc(slices.Clone(j.all), func(x *Delivery) bool { return x == d }) // somebody may be going through it
-	return os.RemoveAll(j.path(d.ID))
+	return durable.RemoveAll(j.path(d.ID))
 }
 
 // clear removes the dump of a registered delivery, and those before it that the centre has turned down: it takes their place.
@@ -149,7 +149,7 @@ func (j *journal) clear(d *Delivery) error {
 	}
 	for _, x := range j.all {
 		if isDump(x) && (x == d || x.settled() && x.At.Before(d.At)) {
-			if err := os.RemoveAll(x.Folder); err != nil {
+			if err := durable.RemoveAll(x.Folder); err != nil {
 				return err
 			}
 		}

@@ -80,7 +80,7 @@ func (w *workshop) open() error {
 		return ErrBusy
 	}
 	for _, left := range made() {
-		if err := os.RemoveAll(filepath.Join(w.dir, left)); err != nil {
+		if err := durable.RemoveAll(filepath.Join(w.dir, left)); err != nil {
 			return err
 		}
 	}
@@ -196,7 +196,7 @@ func (w *workshop) finish(o *Order, r *Result) error {
 func (w *workshop) remove() error {
 	err := w.root.Close()
 	for _, left := range made() {
-		err = errors.Join(err, os.RemoveAll(filepath.Join(w.dir, left)))
+		err = errors.Join(err, durable.RemoveAll(filepath.Join(w.dir, left)))
 	}
 	err = errors.Join(err, w.lock.Close(), os.Remove(w.lock.Name())) // Windows removes no file that is open
 	_ = os.Remove(w.dir)                                             // only if it is empty

@@ -84,7 +84,7 @@ func NewDirectory(target string, fill func(dir string) error) error {
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(partial) // gone already once it has its name
+	defer durable.RemoveAll(partial) // gone already once it has its name
 	if err := fill(partial); err != nil {
 		return err
 	}

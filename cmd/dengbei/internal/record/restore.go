@@ -19,6 +19,7 @@ import (
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/internal/upload"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/durable"
 	"dengbei/node/nodepb"
 	"dengbei/node/recipient"
 	"dengbei/node/rpc"
@@ -186,7 +187,7 @@ func restore(ctx context.Context, a *cli.App, c *rpc.Client, r *restoreOptions) 
 		if err != nil {
 			return err
 		}
-		defer os.RemoveAll(dir)
+		defer durable.RemoveAll(dir)
 		r.target = filepath.Join(dir, "records")
 	}
 	v, err := restoreFolder(ctx, a, c, r)

@@ -17,6 +17,7 @@ import (
 	"dengbei/cmd/dengbei/internal/submission"
 	"dengbei/cmd/dengbei/internal/upload"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/durable"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/sheet"
@@ -94,7 +95,7 @@ unit has reported is open. A unit has one report for a year: a better one takes 
 			if err != nil {
 				return fmt.Errorf("put the report together: %w", err)
 			}
-			defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+			defer func() { err = errors.Join(err, durable.RemoveAll(dir)) }()
 			if err := gatherReport(dir, int(year), args); err != nil {
 				return err
 			}

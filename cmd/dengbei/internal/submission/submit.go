@@ -18,6 +18,7 @@ import (
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/internal/upload"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/durable"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -495,7 +496,7 @@ func spool(a *cli.App, name string) (path string, remove func(), err error) {
 		return "", nil, fmt.Errorf("keep standard input: %w", err)
 	}
 	remove = func() {
-		if err := os.RemoveAll(dir); err != nil {
+		if err := durable.RemoveAll(dir); err != nil {
 			a.Note("warning: %v", err)
 		}
 	}
