@@ -100,9 +100,19 @@ func (s *shift) manyFiles(t *testing.T, site string) {
 		files[fmt.Sprintf("卷%03d/第%05d件.txt", i/500, i)] = strings.Repeat(fmt.Sprintln("正文", i), i%20)
 	}
 	dir, began := lay(t, files), time.Now()
-	s.b.open(site+"hand-in").choose("#folder", dir).sees(fmt.Sprint(count, " 个文件")).fill("[name=secrecy]", "GK").press(".main")
+	limit := browserWait + time.Duration(count)*30*time.Millisecond
+	s.b.open(site+"hand-in").choose("#folder", dir)
+	network.Until(t, limit, "the browser has listed the folder", func(context.Context) error {
+		var chosen string
+		err := s.b.try(chromedp.Evaluate(`document.querySelector("#chosen").innerText`, &chosen))
+		if err == nil && !strings.Contains(chosen, fmt.Sprint(count, " 个文件")) {
+			err = fmt.Errorf("the page says %q", chosen)
+		}
+		return err
+	})
+	s.b.fill("[name=secrecy]", "GK").press(".main")
 	var faults string
-	network.Until(t, browserWait+time.Duration(count)*30*time.Millisecond, "the folder is received", func(context.Context) error {
+	network.Until(t, limit, "the folder is received", func(context.Context) error {
 		var state string
 		err := s.b.try(chromedp.Evaluate(`location.pathname.includes("/submissions/") ? "received" : "at " + document.querySelector("#faults").innerText`, &state))
 		if faults = strings.TrimPrefix(state, "at "); err == nil && faults == "" {

@@ -33,12 +33,14 @@ func TestWindowsClient(t *testing.T) {
 	files := map[string]string{"正文.txt": "予以登记\r\n", "附件 一/身份证明（复印件）.txt": "已核对\n", "附件 一/𠮷祥/扫描件.bin": string(content("scan", 3<<20))}
 	folder := lay(t, files)
 	c.AddOfficer(t, "archivist", identity.Custodian, n.Path("archivist"))
-	restore := func(t *testing.T, number, target string) {
+	restore := func(t *testing.T, number string) (bag string) {
+		target := filepath.Join(t.TempDir(), "恢复")
 		var use struct{ ID string }
 		out, _ := w.run(t, 0, unit("use", "request", number, "--purpose", "补办证明")...)
 		must(t, json.Unmarshal([]byte(out), &use))
 		must(t, n.CLI(t.Context(), nil, "use", "approve", use.ID, "--node", c.Config.Peer.Listen, "--credential", n.Path("archivist")))
 		w.run(t, 0, unit("restore", "--use", use.ID, "--target", w.path(target), "--policy", w.path(work, "policy.txt"))...)
+		return filepath.Join(target, number)
 	}
 	w.run(t, 0, unit("policy", "get", "-o", w.path(work, "policy.txt"))...)
 
@@ -46,8 +48,7 @@ func TestWindowsClient(t *testing.T) {
 		var submitted submitOutput
 		out, _ := w.run(t, 0, unit("submit", w.path(folder), "--wait", "published")...)
 		must(t, json.Unmarshal([]byte(out), &submitted))
-		target := filepath.Join(work, "恢复")
-		restore(t, submitted.number(t), target)
+		target := restore(t, submitted.number(t))
 		if got := filesBelow(t, target, "data"); !maps.Equal(got, files) {
 			t.Errorf("restored %q; want the same files as %q", slices.Sorted(maps.Keys(got)), slices.Sorted(maps.Keys(files)))
 		}
@@ -61,8 +62,7 @@ func TestWindowsClient(t *testing.T) {
 		odd := map[string]string{"问?.txt": "1", "时间 10:30.txt": "2", "A.txt": "3", "a.txt": "4", "NUL": "5", "末尾.": "6"}
 		var submitted submitOutput
 		must(t, n.CLI(t.Context(), &submitted, "submit", lay(t, odd), "--wait", "published", "--node", c.Config.Peer.Listen, "--credential", credential))
-		target := filepath.Join(work, "odd")
-		restore(t, submitted.number(t), target)
+		target := restore(t, submitted.number(t))
 		if got := filesBelow(t, target, "data"); !slices.Equal(slices.Sorted(maps.Values(got)), slices.Sorted(maps.Values(odd))) {
 			t.Errorf("restored %q; want every file of %q under some name", got, odd)
 		}
@@ -71,6 +71,7 @@ func TestWindowsClient(t *testing.T) {
 		outgoing := filepath.Join(work, "待移交")
 		must(t, os.Mkdir(outgoing, 0o755))
 		w.run(t, 0, "pack", w.path(lay(t, map[string]string{"通知.txt": "关于登记备份的通知"})), "--unit", "市民政局", "-o", w.path(outgoing, "移交包"))
+		must(t, os.Remove(filepath.Join(outgoing, "移交包-表格.html"))) // the forms for printing
 		config := fmt.Sprintf("\ufeffnode: %s\r\ncredential: %s\r\nstate: 状态\r\njobs:\r\n  - name: 收文\r\n    folder: %s\r\n    marker: bagit.txt\r\n",
 			c.Config.Peer.Listen, w.path(credential), w.path(outgoing))
 		must(t, os.WriteFile(filepath.Join(work, "agent.yaml"), []byte(config), 0o644))
