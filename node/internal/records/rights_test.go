@@ -6,7 +6,9 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
@@ -14,7 +16,8 @@ import (
 
 // A node opens sealed fields for those who could open them at their own centre.
 func TestOpenerAndSearchGoByTheCallersCentre(t *testing.T) {
-	n := &Service{cfg: config.Config{Centre: "330102"}, keys: &keyring.Keys{}}
+	replica := ledger.New(nil, fixture.OpenFSM(t), nil, "", nil, nil) // for its table of divisions
+	n := &Service{cfg: config.Config{Centre: "330102"}, keys: &keyring.Keys{}, ledger: replica}
 	rec := &registrypb.Record{Authority: "330102", Registrant: "330102/unit"}
 	who := func(code, account string, role identity.Role) identity.Subject {
 		return identity.Subject{Network: "test", Code: code, Serial: 1, Account: account, Roles: []identity.Role{role}}
@@ -45,7 +48,7 @@ func TestOpenerAndSearchGoByTheCallersCentre(t *testing.T) {
 			}
 		})
 	}
-	province := &Service{cfg: config.Config{Centre: "330000"}, keys: &keyring.Keys{}}
+	province := &Service{cfg: config.Config{Centre: "330000"}, keys: &keyring.Keys{}, ledger: replica}
 	if province.Opener(who("330282", "registrar", identity.Registrar), rec) != nil {
 		t.Error("the province's node opens a county's record for another county")
 	}
