@@ -118,7 +118,7 @@ func (l *language) format(name string) string {
 	}
 	for _, f := range [][2]string{
 		{"Plain Text", "format.text"}, {"Microsoft Excel", "format.excel"}, {"Microsoft Word", "format.word"}, {"Acrobat PDF/A", "format.pdfa"},
-		{"Acrobat PDF", "format.pdf"}, {"Tagged Image", "format.tiff"}, {"JPEG File", "format.jpeg"}, {"Portable Network", "format.png"},
+		{"Acrobat PDF", "format.acrobat"}, {"Tagged Image", "format.tiff"}, {"JPEG File", "format.jpeg"}, {"Portable Network", "format.png"},
 		{"ZIP Format", "format.zip"}, {"Extensible Markup", "format.xml"}, {"Comma Separated", "format.csv"},
 	} {
 		if strings.HasPrefix(name, f[0]) {
