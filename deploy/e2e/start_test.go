@@ -45,6 +45,7 @@ func TestStart(t *testing.T) {
 	w.enrolOfficers(city)
 	w.saveShares(city)
 	w.confirmSheet(city)
+	w.presentByCommand(city)
 	beforeOwn := w.forms
 	w.as(city, identity.Registrar, "")
 	w.look("checklist")
@@ -64,6 +65,7 @@ func TestStart(t *testing.T) {
 	w.join(county, "join", w.invite(city, "members/invite", "[name=division_code]", county.code, "[name=division_name]", county.name, "[name=parent]", province.code))
 	w.enrolOfficers(county)
 	w.run(county) // after a power failure, the browser and the officers go on where they were
+	w.reload(county, identity.Operator, "../healthz", `document.body.innerText.includes('"quorum":true')`)
 	w.saveShares(county)
 	w.confirmSheet(county)
 	w.agree(county, city)
@@ -72,7 +74,9 @@ func TestStart(t *testing.T) {
 	w.submit("#job .main")
 	w.as(county, identity.Registrar, "browsers?unit="+county.code+"/minzheng")
 	number := w.register(county, "予以登记")
-	w.reload(county, identity.Custodian, "", `document.querySelector("#answers .mood").matches(".good")`) // which takes two off-site copies
+	// Either verdict is given only with two off-site copies. A busy machine may raise a warning.
+	w.reload(county, identity.Custodian, "", `document.querySelector("#answers .mood")?.matches(".good") ||
+		document.querySelector("#answers .mood:first-child > strong.look")?.innerText.includes("告警")`)
 	three := w.forms - (alone - beforeOwn)
 	if t.Logf("three centres: %d form submissions to the first certificate with two off-site copies, %d with the first centre's own record", three, w.forms); three > 40 {
 		t.Error("want at most 40")
@@ -125,7 +129,8 @@ type started struct {
 	address    string // with the token
 	kill       func()
 	sessions   map[identity.Role]string
-	shares     map[identity.Role]string // files
+	shares     map[identity.Role]string    // files
+	factors    map[identity.Role][2]string // password and seed
 }
 
 func (w *walk) start(code, name string) *started {
@@ -137,7 +142,7 @@ func (w *walk) start(code, name string) *started {
 func (w *walk) startAt(code, name string, ports []int) *started {
 	c := &started{
 		code: code, name: name, dir: filepath.Join(w.t.TempDir(), code), site: fmt.Sprint("https://127.0.0.1:", ports[0]), ports: ports, kill: func() {},
-		sessions: map[identity.Role]string{}, shares: map[identity.Role]string{},
+		sessions: map[identity.Role]string{}, shares: map[identity.Role]string{}, factors: map[identity.Role][2]string{},
 	}
 	w.run(c)
 	return c
@@ -239,9 +244,10 @@ func (w *walk) enrolOfficers(c *started) {
 	links := strings.Fields(w.look("setup-officers").text(`[...document.querySelectorAll(".link")].map(l => l.innerText).join(" ")`))
 	for i, role := range account.First() {
 		w.b.do(cdpnetwork.DeleteCookies(officerCookie).WithURL(c.site)).open(links[i])
-		code, err := totp.GenerateCode(w.look("enrol").text(`document.querySelector("#seed").innerText`), time.Now())
+		seed, password := w.look("enrol").text(`document.querySelector("#seed").innerText`), staff.NewPassword()
+		c.factors[role] = [2]string{password, seed}
+		code, err := totp.GenerateCode(seed, time.Now())
 		must(w.t, err)
-		password := staff.NewPassword()
 		w.b.until(`document.querySelector("main img").naturalWidth > 100`).fill("[name=new]", password, "[name=again]", password, "[name=code]", code)
 		w.submit(".main").sees("我的密钥份额").do(chromedp.ActionFunc(func(ctx context.Context) error {
 			cookies, err := cdpnetwork.GetCookies().Do(ctx)
@@ -259,22 +265,29 @@ func (w *walk) enrolOfficers(c *started) {
 
 const officerCookie = "__Host-dengbei"
 
-// as opens a page of the console with the session that an officer's own browser would have.
-func (w *walk) as(c *started, role identity.Role, page string) *browser {
-	w.t.Helper()
-	return w.b.do(cdpnetwork.SetCookie(officerCookie, c.sessions[role]).WithURL(c.site + "/").WithSecure(true).WithHTTPOnly(true)).open(c.site + "/console/" + page)
+// session gives the browser the cookie that an officer's own would have.
+func (c *started) session(role identity.Role) chromedp.Action {
+	return cdpnetwork.SetCookie(officerCookie, c.sessions[role]).WithURL(c.site + "/").WithSecure(true).WithHTTPOnly(true)
 }
 
-// reload opens a page until an expression is true there.
-func (w *walk) reload(c *started, role identity.Role, page, expression string) {
+func (w *walk) as(c *started, role identity.Role, page string) *browser {
 	w.t.Helper()
+	return w.b.do(c.session(role)).open(c.site + "/console/" + page)
+}
+
+// reload opens a page until an expression is true there, and returns its value. A live page may reload itself meanwhile.
+func (w *walk) reload(c *started, role identity.Role, page, expression string) string {
+	w.t.Helper()
+	var got struct{ Value, Page string }
 	network.Until(w.t, 2*time.Minute, expression, func(context.Context) error {
-		if shown := w.as(c, role, page).text(`(() => { try { if (` + expression + `) return "" } catch {} return document.body.innerText })()`); shown != "" {
-			<-time.After(300 * time.Millisecond)
-			return errors.New(shown)
+		err := w.b.try(c.session(role), chromedp.Navigate(c.site+"/console/"+page),
+			chromedp.Evaluate(`({Value: String((`+expression+`) || ""), Page: document.body.innerText})`, &got))
+		if err == nil && got.Value == "" {
+			err = errors.New(got.Page)
 		}
-		return nil
+		return err
 	})
+	return got.Value
 }
 
 func (w *walk) saveShares(c *started) {
@@ -283,6 +296,20 @@ func (w *walk) saveShares(c *started) {
 		c.shares[role] = w.look("share").download("#collect", "share-*.json")
 		if share, err := identity.ReadShare(c.shares[role]); err != nil || share.Index != i+1 || share.Code != c.code {
 			w.t.Fatalf("%s has share %d of %s: %v", role, share.Index, share.Code, err)
+		}
+	}
+}
+
+// presentByCommand shows that accounts and shares from the set-up pages work on the command line too.
+func (w *walk) presentByCommand(c *started) {
+	factors := c.factors[identity.Custodian]
+	code, err := totp.GenerateCode(factors[1], time.Now().Add(30*time.Second)) // the present one may be the one that enrolled
+	must(w.t, err)
+	for _, args := range [][]string{{"account", "sign-in", "custodian"}, {"escrow", "present", c.shares[identity.Custodian]}} {
+		cmd := exec.Command(programs.Dengbei, append(args, "--config", filepath.Join(c.dir, "node.yaml"))...)
+		cmd.Stdin = strings.NewReader(factors[0] + "\n" + code + "\n")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			w.t.Errorf("%v: %v\n%s", args, err, out)
 		}
 	}
 }
@@ -338,8 +365,7 @@ func (w *walk) register(c *started, content string) string {
 	submission := path.Base(w.submit(".main").sees("完整检测报告").text("location.pathname"))
 	w.as(c, identity.Registrar, "submissions/"+submission)
 	w.submit("[value=accept]")
-	w.reload(c, identity.Registrar, "submissions/"+submission, `document.querySelector("#state a[href*=records]")`)
-	number := path.Base(w.follow("#state a[href*=records]").text("location.pathname"))
+	number := path.Base(w.reload(c, identity.Registrar, "submissions/"+submission, `document.querySelector("#state a[href*=records]")?.pathname`))
 	w.reload(c, identity.Registrar, "records/"+number+"/certificate", fmt.Sprintf(`document.body.innerText.includes(%q) && !document.querySelector("nav")`, number))
 	return number
 }
