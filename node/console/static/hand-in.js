@@ -141,7 +141,14 @@ async function describe(name, files, kind) {
 
 // hash reads several files at a time: with small ones the browser mostly waits.
 async function hash(files) {
-  const left = files.filter((f) => !f.sums), progress = phase(texts.hashing, left.reduce((sum, f) => sum + f.blob.size, 0));
+  const left = files.filter((f) => !f.sums);
+  let total = 0;
+  phase(texts.hashing, 0);
+  for (const [i, f] of left.entries()) {
+    total += f.blob.size;
+    if (i % 200 === 199) await new Promise((ok) => setTimeout(ok)); // the first look at a size can block the page
+  }
+  const progress = phase(texts.hashing, total);
   const reader = async () => {
     for (let f; (f = left.pop()); ) {
       f.sums = await digests(f.blob, ["sha256", "sm3"], progress).catch(() => {
