@@ -20,6 +20,7 @@ import (
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/nodepb"
+	"dengbei/node/review"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
@@ -235,6 +236,12 @@ func (n *Node) rewire(t testing.TB) {
 // rewireServices builds the services again over the parts that there are.
 func (n *Node) rewireServices(t testing.TB) {
 	t.Helper()
+	if n.reviews == nil { // a node that is put together by hand has no officers
+		var err error
+		if n.reviews, err = review.Open(t.TempDir(), time.Hour); err != nil {
+			t.Fatal(err)
+		}
+	}
 	if err := n.wireServices(fixture.CloseWith(t)); err != nil {
 		t.Fatal(err)
 	}
