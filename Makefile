@@ -21,7 +21,10 @@ packages:
 	deploy/packages/build dist
 
 screenshots:
-	DENGBEI_E2E=1 DENGBEI_SCREENSHOTS=$(CURDIR)/dist/screenshots go test -count=1 ./deploy/e2e -run TestConsole
+	DENGBEI_E2E=1 DENGBEI_SCREENSHOTS=$(CURDIR)/dist/screenshots go test -count=1 -timeout 30m ./deploy/e2e -run '^(TestConsole|TestStart)$$'
+	for f in docs/zh/images/*.png; do cp "dist/screenshots/zh-CN-1280-$${f##*/}" "$$f" || exit; done
+	cp dist/screenshots/zh-CN-1280-overview.png docs/images/console.png
+	$(MAKE) reference
 
 test:
 	go test ./...

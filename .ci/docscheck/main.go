@@ -1,7 +1,7 @@
 // Command docscheck holds documentation to the programs: every dengbei and dengbei-verify command in a shell block or in
 // backquotes of a Markdown file must exist with the flags shown, every relative link must lead to a file of the tree and to the
 // heading it names, and every test, Go file and package.Name in backquotes must be there. The pages on commands, configuration
-// and rights must be what the programs print; -write rewrites them.
+// and rights must be what the programs print, and the guides that a node serves what docs/zh says; -write rewrites them.
 //
 //	docscheck [-write] [FILE|DIR…]
 package main
@@ -20,7 +20,7 @@ import (
 )
 
 func main() {
-	write := flag.Bool("write", false, "rewrite the generated pages in docs/reference")
+	write := flag.Bool("write", false, "rewrite the generated pages")
 	flag.Parse()
 	os.Setenv("LC_ALL", "C.UTF-8") // the reference is English
 	bin, err := os.MkdirTemp("", "docscheck-")
@@ -48,7 +48,9 @@ func check(bin string, write bool, args []string) (findings []string, err error)
 		return nil, fmt.Errorf("build the programs: %w", err)
 	}
 	p := programs{bin: bin, help: map[string]string{}}
-	if findings, err = p.reference(write); err != nil || len(args) == 0 {
+	findings, err = p.reference(write)
+	stale, errGuides := guides(write)
+	if findings, err = append(findings, stale...), errors.Join(err, errGuides); err != nil || len(args) == 0 {
 		return findings, err
 	}
 	src, err := readSource(".")

@@ -87,6 +87,7 @@ func routes(mux *http.ServeMux, handler func(page func(*console, *visit) error) 
 		}))
 	}
 	mux.Handle("GET /static/{file}", http.FileServerFS(static))
+	mux.HandleFunc("GET /static/guide/{file}", serveGuide)
 	return http.NewCrossOriginProtection().Handler(mux)
 }
 

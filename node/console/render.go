@@ -13,6 +13,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/console/internal/routine"
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/registry/certificate"
 	"dengbei/registry/supervision"
@@ -67,6 +68,7 @@ func (r *renderer) functions() template.FuncMap {
 		"me":     func() *nodepb.MeReply { return r.c.me },
 		"jobs":   func(id string, paths ...string) []routine.Link { return r.c.jobLinks(r.v, id, paths) },
 		"work":   func() []string { return r.c.work() },
+		"guide":  func() string { return guideName(r.v.r.URL.Path, identity.Role(r.c.me.GetRole())) },
 		"icon":   icon,
 		"notice": func() string { return jobNotice(r.v) },
 		"within": func(address string) string { return r.c.prefix + address },
