@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"dengbei/registry"
 	"dengbei/registry/annual"
 )
 
@@ -23,7 +24,7 @@ func TestReportTally(t *testing.T) {
 	} {
 		tally.add(r)
 	}
-	rows := tally.rows()
+	rows := tally.rows(registry.BuiltinDivisions())
 	want := reportTotals{Region: "330102", Name: "上城区", Units: 3, Reported: 2, Percent: 200.0 / 3, Disclosed: 1, DigitalRooms: 1, Volumes: 2, Items: 40, Electronic: 30, Gigabytes: "1.500"}
 	if len(rows) != 2 || rows[0] != want || rows[1].Units != 1 || rows[1].Reported != 0 {
 		t.Errorf("rows %+v; want %+v and a region without reports", rows, want)
