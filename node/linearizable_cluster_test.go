@@ -28,6 +28,7 @@ import (
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/nodepb"
+	"dengbei/node/review"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -272,6 +273,8 @@ func (v *voter) start() {
 	must(err)
 	r.peers = rpc.NewPeers(v.cred, c.trust, "", resolve)
 	r.ledger = ledger.New(r.raft, r.fsm, r.peers, v.id, nil, r.log)
+	r.reviews, err = review.Open(r.cfg.Path("reviews"), time.Hour)
+	must(err)
 	must(r.wireServices(func(func() error) {}))
 	r.loops.Go(func() { r.ledger.Run(r.ctx) })
 	r.loops.Go(func() {
