@@ -429,6 +429,7 @@ func (s *scene) kept(ctx context.Context, repo *repository.Repository, steps int
 // TestPowerCuts replays the write log of each operation up to every step, with what was not synced kept, lost or torn.
 // See [chunktest.Recorder.Crashes] for the model.
 func TestPowerCuts(t *testing.T) {
+	chunktest.Long(t)
 	if testing.Short() {
 		t.Skip("power cuts are NOT replayed: -short")
 	}

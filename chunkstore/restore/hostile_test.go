@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"dengbei/chunkstore/chunktest"
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 )
@@ -111,6 +112,7 @@ func TestDeepTrees(t *testing.T) {
 }
 
 func TestWideDirectory(t *testing.T) {
+	chunktest.Long(t)
 	const entries = 100_000
 	if testing.Short() {
 		t.Skip("100,000 files are NOT restored: -short")

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore"
+	"dengbei/chunkstore/chunktest"
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 )
@@ -191,6 +192,7 @@ func TestStockRestic(t *testing.T) {
 }
 
 func TestStockResticAppendOnlyAndQuota(t *testing.T) {
+	chunktest.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
 	server, err := New(Config{Path: dir, AppendOnly: true, MaxBytes: 8_000_000})
@@ -214,6 +216,7 @@ func TestStockResticAppendOnlyAndQuota(t *testing.T) {
 }
 
 func TestStockResticThroughAViewOfAPoisonedDirectory(t *testing.T) {
+	chunktest.Long(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "r")
 	files, err := chunkstore.Create(dir)

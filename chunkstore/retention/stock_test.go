@@ -162,6 +162,7 @@ func chosen(id string, reasons []string, left retention.Counters, old bool) stri
 
 // Stock restic and we select the same from generated histories, for the same reasons.
 func TestSelectsAsStockRestic(t *testing.T) {
+	chunktest.Long(t)
 	const seed = 7
 	rnd := rand.New(rand.NewChaCha8([32]byte{seed}))
 	repo, files := newRepo(t)

@@ -216,6 +216,7 @@ func TestCopyStopsWithItsContext(t *testing.T) {
 }
 
 func TestWithStockRestic(t *testing.T) {
+	chunktest.Long(t)
 	from, to, dir := pair(t)
 	restic(t, to.Dir(), "copy", "--from-repo", from.Dir())
 	wantRestored(t, to, dir)

@@ -50,6 +50,7 @@ func copyBetween(ctx context.Context, fromDir, toDir string, begin func()) error
 
 // Processes that copy are killed at any moment; what the target has is whole after each, and the next goes on.
 func TestKilledProcesses(t *testing.T) {
+	chunktest.Long(t)
 	repo, from := chunktest.NewRepository(t, repository.Options{})
 	dir := t.TempDir()
 	for i := range 4 {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"dengbei/chunkstore/chunktest"
 )
 
 // browse starts a real browser without a window. DENGBEI_SCREENSHOTS names a directory for pictures of what it shows.
@@ -72,6 +74,7 @@ func browse(t *testing.T, width, height int64) (ctx context.Context, picture fun
 
 // A clerk packs a folder from the first page to the forms, on a wide screen and on a phone.
 func TestClerkPacksAFolder(t *testing.T) {
+	chunktest.Long(t)
 	for _, screen := range []struct {
 		name          string
 		width, height int64

@@ -174,6 +174,7 @@ func (c cancelling) Read([]byte) (int, error) {
 }
 
 func TestFormat1IsRead(t *testing.T) {
+	chunktest.Long(t)
 	o := newOffice(t)
 	o.write("src/a", "a")
 	current := o.repo
