@@ -138,8 +138,12 @@ func (d *doors) routes(t *testing.T) (ways []way) {
 	document, err := openapi3.NewLoader().LoadFromData([]byte(d.people[stranger].json(t, "GET openapi.json", "").text))
 	must(t, err)
 	must(t, document.Validate(t.Context()))
-	if document.Paths.Len() != len(gateway.Routes()) {
-		t.Errorf("%d operations are described, and there are %d", document.Paths.Len(), len(gateway.Routes()))
+	operations := 0
+	for _, path := range document.Paths.Map() {
+		operations += len(path.Operations())
+	}
+	if operations != len(gateway.Routes()) {
+		t.Fatalf("%d operations are described, and there are %d", operations, len(gateway.Routes()))
 	}
 	for _, r := range gateway.Routes() {
 		line, body := r.Verb+" "+d.fill(r.Path), ""

@@ -176,7 +176,10 @@ var described = sync.OnceValues(func() (text, page []byte) {
 	}}}
 	unread := json.Unmarshal(commentsFile, &d.comments)
 	for _, r := range Routes() {
-		d.Paths[Prefix+r.Path] = map[string]*operation{strings.ToLower(r.Verb): d.operation(r)}
+		if d.Paths[Prefix+r.Path] == nil {
+			d.Paths[Prefix+r.Path] = map[string]*operation{}
+		}
+		d.Paths[Prefix+r.Path][strings.ToLower(r.Verb)] = d.operation(r)
 	}
 	text, err := json.Marshal(object{
 		"openapi": "3.0.3", "info": object{"title": "dengbei", "version": "1"}, "paths": d.Paths,
