@@ -122,7 +122,7 @@ func (c *city) measure(ctx context.Context, r *report.Report, method, path strin
 	queries := map[string][]string{
 		"records": {"", "?text=婚姻", "?text=杭州+婚姻+合同", "?text=第777号", "?text=宁波+温州", "?text=婚姻&state=cancelled", "?text=婚姻&registrant=" + c.home.Registrant.ID,
 			"?area=330000&state=certified&since=2020-01-01"},
-		"restore/plan": {"?numbers=" + c.ids["records"]}, "audit": {"", "?text=nobody"},
+		"restore/plan": {"?numbers=" + c.ids["records"]}, "audit": {"", "?text=nobody"}, "browsers": {"?unit=" + c.home.Registrant.ID},
 	}[path]
 	if queries == nil {
 		queries = []string{""}
