@@ -217,6 +217,9 @@ func (s *shift) handIn(t *testing.T) {
 	b.click("#state a[href*=records]").sees("已发证", "certified")
 	s.number = s.here()
 	s.certificate = textOf(t, b.download("[href$='.txt']", "*.tlog-proof"))
+	if pdf := textOf(t, s.b.download("[href$='certificate.pdf']", "*.pdf")); !strings.HasPrefix(pdf, "%PDF-") {
+		t.Errorf("the certificate's PDF begins with %.20q", pdf)
+	}
 	b.click(".main").sees(s.number).until(`(document.querySelector("h1").innerText == "登记证明") == %t`, b.lang != "en").look("certificate")
 	s.as(identity.Registrant, "records/"+s.number).click("[href$=report]").look("inspection-report")
 	s.as(identity.Custodian, "submissions/"+second).click("[href$=forms]").sees(s.number).sees("330100 浙江省杭州市").

@@ -160,7 +160,7 @@ func (s *shift) findItem(t *testing.T, y *yearOfItems) (id string) {
 func (s *shift) downloadAndProve(t *testing.T, y *yearOfItems, id string) {
 	b := s.as(identity.Registrant, "items/"+id).look("item").click(".main").fill("[name=purpose]", "核定工龄").click(".main").
 		choose("#key", filepath.Join(s.credential, "signing.key")).until(`document.querySelector("[name=signature]").value`).click(".main")
-	s.as(identity.Custodian, "uses?waiting=1").sees("按件申请").click("td a").sees(y.name).sees(s.home.Registrant.ID).look("use-of-items").
+	s.as(identity.Custodian, "uses?waiting=1").sees("按件申请").click("td a").sees(y.name).sees(s.home.Name+"登记单位").look("use-of-items").
 		fill("[name=restores]", "3").click("[value=approve]")
 	s.as(identity.Registrant, "items/"+id).click("td a").until(pageIsShown)
 	s.as(identity.Registrant, "items/"+id).look("item-approved")
