@@ -43,10 +43,13 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 	notices := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return n.records.DueNotices(ctx) }
 	inspections := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return n.preservation.DueInspections(ctx) }
 	dueItems := func(_, horizon time.Time) ([]*nodepb.DueItem, error) { return n.preservation.DueItems(ctx, horizon) }
+	dueRecords := func(_, horizon time.Time) ([]*nodepb.DueItem, error) {
+		return n.preservation.DueRetention(ctx, horizon)
+	}
 	for _, more := range []func(now, horizon time.Time) ([]*nodepb.DueItem, error){
 		n.dualControl.Due, n.records.DueVerifications, n.retrieval.DueUses, n.cluster.DueAgreements, n.offsite.DueCopies, n.offsite.DuePauses, n.offsite.DueCarriers, n.recovery.DueKeys, n.cluster.DuePolicy, n.cluster.DueRemovals, n.cluster.DueMoves,
 		n.offsite.DueProtection, n.preservation.DueDisposals, n.records.DueUnits, deliveries, n.records.DueCases, terms, n.checkpoint.DueTimestamps, inspections, n.offsite.DueShipments, n.records.DueUnitAgreements,
-		n.records.DueMatters, notices, transfers, n.preservation.DueRetention, dueItems, n.purge.Due,
+		n.records.DueMatters, notices, transfers, dueRecords, dueItems, n.purge.Due,
 	} {
 		items = append(items, n.orFailure(more(now, horizon))...)
 	}

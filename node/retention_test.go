@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/preservation"
 	"dengbei/node/nodepb"
@@ -63,7 +65,56 @@ func TestRetentionComesFromTheItems(t *testing.T) {
 	if got, err := c.Node.preservation.TermsOf(t.Context(), old); err != nil || got != (catalogue.Terms{Formed: 2005, Retention: 10}) {
 		t.Errorf("terms of an older record = %+v, %v; want ten years from 2005", got, err)
 	}
-	if items, err := c.Node.preservation.DueRetention(time.Now(), time.Now()); err != nil || len(items) != 1 || items[0].GetCount() != 1 {
+	if items, err := c.Node.preservation.DueRetention(t.Context(), time.Now()); err != nil || len(items) != 1 || items[0].GetCount() != 1 {
 		t.Errorf("DueRetention = %v, %v; want a reminder of the older record", items, err)
+	}
+}
+
+func TestItemTermsAreReadOnce(t *testing.T) {
+	t.Parallel()
+	c := newItemDisposal(t)
+	read := func(when string, at time.Time, records, reminded int) {
+		t.Helper()
+		if n, err := c.preservation.ReadTerms(t.Context(), at); n != records || err != nil {
+			t.Errorf("%s: read the terms of %d records, %v; want %d", when, n, err, records)
+		}
+		due, err := c.preservation.DueItems(t.Context(), time.Now())
+		if err != nil || len(due) != min(reminded, 1) || reminded > 0 && int(due[0].GetCount()) != reminded {
+			t.Errorf("%s: reminders are %v, %v; want one of %d records", when, due, err, reminded)
+		}
+	}
+	c.listed("", map[string]string{"通知.txt": "一个文件夹只有一个期限"})
+	even := c.listed("table", map[string]string{"目录.csv": "档号,题名,日期,保管期限\nA1,甲,20010305,10年\nA2,乙,20010305,10年\n", "A1.txt": "甲", "A2.txt": "乙"})
+	c.delivered(t, intake.Record{Title: "文书档案", Form: "table"}, mixedDelivery())
+	c.catalogued(t)
+	read("one list is not registered", time.Now(), 2, 0)
+	c.listItems(t)
+	later := time.Now().Add(2 * time.Hour)
+	read("later", later, 1, 1)
+
+	c.rewire(t)
+	read("after a start", later, 0, 1)
+
+	if _, err := c.decide(time.Now().Year()+1, itemID(even, 2)); err != nil {
+		t.Fatal(err)
+	}
+	read("one item has got a longer term", later, 1, 2)
+}
+
+func TestShorterLookBackBringsRemindersForward(t *testing.T) {
+	t.Parallel()
+	c := newItemDisposal(t)
+	for _, tt := range []struct{ lookBackYears, reminders int }{{100, 0}, {0, 1}} {
+		c.cfg.LookBackYears = tt.lookBackYears
+		if c.rewire(t); tt.reminders == 0 {
+			c.listed("table", mixedDelivery())
+		}
+		jobs := c.preservation.Jobs()
+		if _, err := jobs[slices.IndexFunc(jobs, func(j job.Job) bool { return j.Name == "retention" })].Run(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if due, err := c.preservation.DueItems(t.Context(), time.Now()); err != nil || len(due) != tt.reminders {
+			t.Errorf("with %d years, reminders are %v, %v; want %d", tt.lookBackYears, due, err, tt.reminders)
+		}
 	}
 }

@@ -56,6 +56,7 @@ func (n *Node) assemble(onClose func(func() error)) (err error) {
 		return preservation.LastLook(n.cfg.Centre, n.ledger.State(), n.keys, n.log, rec)
 	}
 	opts := records.CatalogueOptions(n.fsm.State, n.cfg.Centre, n.keys, looked)
+	opts.UnreadTerms = func(rec *registrypb.Record) bool { return preservation.HasUnreadTerms(n.cfg.Centre, n.keys, rec) }
 	opts.Size = func() uint64 { return n.fsm.State().Size() }
 	opts.Damaged = func(err error) {
 		n.incidents.Raise(alarm.Healed, "the catalogue is damaged, and is rebuilt from the registry", err)

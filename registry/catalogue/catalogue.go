@@ -75,6 +75,9 @@ type Options struct {
 	// See [Catalogue.Looks].
 	Looked func(*registrypb.Record) (look Look, ok bool)
 
+	// UnreadTerms reports whether a record has retention terms that only its files tell: see [Catalogue.UnreadTerms]. nil is for none.
+	UnreadTerms func(*registrypb.Record) bool
+
 	// Size returns the registry's [Source.Size]. A catalogue that is emptied counts as being rebuilt until it has read that far. nil is 0.
 	Size func() uint64
 
@@ -103,7 +106,7 @@ type Catalogue struct {
 }
 
 // schemaVersion changes when the tables do, or what is put into them; a file of another version is filled anew.
-const schemaVersion = 15
+const schemaVersion = 16
 
 const schema = `
 CREATE TABLE meta (key TEXT PRIMARY KEY, value INTEGER NOT NULL) WITHOUT ROWID;
@@ -144,6 +147,13 @@ CREATE TABLE formed (
 	authority TEXT, registrant TEXT, year INTEGER, retention INTEGER, digitised INTEGER, records INTEGER,
 	PRIMARY KEY (authority, registrant, year, retention, digitised)
 ) WITHOUT ROWID;
+CREATE TABLE unread_terms (seq INTEGER PRIMARY KEY, due INTEGER NOT NULL);
+CREATE INDEX unread_terms_due ON unread_terms (due, seq);
+CREATE TABLE read_terms (seq INTEGER PRIMARY KEY, formed INTEGER, retention INTEGER, digitised INTEGER, uncounted INTEGER);
+CREATE INDEX read_terms_uncounted ON read_terms (uncounted);
+CREATE TABLE item_terms (seq INTEGER PRIMARY KEY, first INTEGER, alone INTEGER, verdicts INTEGER, keep_until INTEGER, look_back INTEGER);
+CREATE INDEX item_terms_alone ON item_terms (alone);
+CREATE INDEX item_terms_look_back ON item_terms (look_back);
 INSERT INTO meta VALUES ('watermark', 0), ('fresh', 0), ('runs', 0), ('goal', 0), ('commits', 0);
 `
 
@@ -152,6 +162,7 @@ DROP TABLE IF EXISTS record; DROP TABLE IF EXISTS words; DROP TABLE IF EXISTS me
 DROP TABLE IF EXISTS unlisted; DROP TABLE IF EXISTS fresh; DROP TABLE IF EXISTS file;
 DROP TABLE IF EXISTS tally; DROP TABLE IF EXISTS unit; DROP TABLE IF EXISTS formed; DROP TABLE IF EXISTS grouped;
 DROP TABLE IF EXISTS look; DROP TABLE IF EXISTS format; DROP TABLE IF EXISTS ended_words;
+DROP TABLE IF EXISTS unread_terms; DROP TABLE IF EXISTS read_terms; DROP TABLE IF EXISTS item_terms;
 `
 
 // Open opens the catalogue at path, or makes an empty one. A file that cannot be read or has an older form is replaced

@@ -43,8 +43,7 @@ type FileList struct {
 // first that wait longest.
 func (c *Catalogue) Unlisted(ctx context.Context, now time.Time, limit int) ([]uint64, error) {
 	out, err := view(ctx, c, func(tx *sql.Tx, _ progress) ([]uint64, error) {
-		return collect(ctx, tx, func(rows *sql.Rows, seq *uint64) error { return rows.Scan(seq) },
-			"SELECT seq FROM unlisted WHERE due <= ? ORDER BY due, seq LIMIT ?", now.UnixMilli(), limit)
+		return collect(ctx, tx, scanSeq, "SELECT seq FROM unlisted WHERE due <= ? ORDER BY due, seq LIMIT ?", now.UnixMilli(), limit)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("records without a list of files: %w", err)

@@ -266,6 +266,11 @@ func (c *Catalogue) insert(ctx context.Context, tx *sql.Tx, from, next uint64, r
 				return err
 			}
 		}
+		if c.opts.UnreadTerms != nil && c.opts.UnreadTerms(r) {
+			if _, err := tx.ExecContext(ctx, "INSERT OR IGNORE INTO unread_terms VALUES (?, 0)", int64(r.GetSeq())); err != nil {
+				return err
+			}
+		}
 		if c.opts.Looked != nil {
 			if look, ok := c.opts.Looked(r); ok {
 				if _, err := looked.ExecContext(ctx, int64(look.Seq), look.At, look.Failed); err != nil {

@@ -32,6 +32,14 @@ func Seconds(n int64) time.Duration {
 	return time.Duration(min(max(n, -1), math.MaxInt32)) * time.Second
 }
 
+// Clip shortens a text for an answer to so many characters and an ellipsis.
+func Clip(text string, maxRunes int) string {
+	if runes := []rune(text); len(runes) > maxRunes {
+		return string(runes[:maxRunes]) + "…"
+	}
+	return text
+}
+
 // ParseID reads the ID of a submission from a request.
 func ParseID(s string) (digest.Digest, error) {
 	d, err := digest.Parse(s)

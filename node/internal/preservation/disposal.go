@@ -365,6 +365,9 @@ func (s DisposalsServer) Approve(ctx context.Context, req *nodepb.DecideDisposal
 	if c.Signature, err = s.keys.SignNow(s.ledger.State(), func(origin string) []byte { return registry.AppraisalStatement(origin, a) }); err != nil {
 		return nil, err
 	}
+	if err := s.readTermsAfter(ctx, a); err != nil {
+		return nil, err
+	}
 	return s.propose(ctx, a.GetId(), &registrypb.Command{Kind: &registrypb.Command_DecideAppraisal{DecideAppraisal: c}})
 }
 

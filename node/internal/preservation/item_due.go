@@ -2,52 +2,30 @@ package preservation
 
 import (
 	"context"
-	"errors"
-	"maps"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"dengbei/node/internal/call"
-	"dengbei/node/internal/job"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/storage"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
+	"dengbei/registry/catalogue"
 	"dengbei/registry/registrypb"
 )
 
 // itemsPerDueRecord is how many items a page of the due list may have for each record that it may have.
 const itemsPerDueRecord = 5
 
-// firstEnds remembers when the first item of a record is due, so that an item list is read again only from then on. It is filled after each
-// start, and stored nowhere.
-type firstEnds struct {
-	mu    sync.Mutex
-	bySeq map[uint64]firstEnd
-
-	nextRoot uint64 // where the job goes on in the log; only the job uses it
+// termsBasis is what the terms of a record's items depend on beside its files. A note with another basis is out of date.
+func (s *Service) termsBasis(rec *registrypb.Record) catalogue.TermsBasis {
+	return catalogue.TermsBasis{Verdicts: len(rec.GetItemVerdicts()), KeepUntilMillis: rec.GetKeepUntilMillis(), LookBackYears: s.cfg.LookBackYears}
 }
 
-// firstEnd holds as long as the record has the same verdicts.
-type firstEnd struct {
-	first     termEnd // of an item with content
-	alone     termEnd // of one that can be destroyed before the record is due
-	verdicts  int
-	keepUntil int64
-}
-
-func (f *firstEnds) get(rec *registrypb.Record) (firstEnd, bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	e, ok := f.bySeq[rec.GetSeq()]
-	return e, ok && e.verdicts == len(rec.GetItemVerdicts()) && e.keepUntil == rec.GetKeepUntilMillis()
-}
-
-func (f *firstEnds) put(rec *registrypb.Record, items keptItems) firstEnd {
-	e := firstEnd{first: never, alone: never, verdicts: len(rec.GetItemVerdicts()), keepUntil: rec.GetKeepUntilMillis()}
-	files, last := items.staying(func(*keptItem) bool { return false }), termEnd(0)
+// firstEnds says when the first items of a record are due. It is noted, so that the item list is read again only from then on.
+func (s *Service) firstEnds(rec *registrypb.Record, items keptItems) catalogue.ItemTerms {
+	first, alone, last := never, never, termEnd(0)
+	files := items.staying(func(*keptItem) bool { return false })
 	for i := range items {
 		x := &items[i]
 		if !x.Accompanying {
@@ -56,43 +34,41 @@ func (f *firstEnds) put(rec *registrypb.Record, items keptItems) firstEnd {
 		if !x.hasContent() {
 			continue
 		}
-		e.first = min(e.first, x.end)
+		first = min(first, x.end)
 		for _, file := range x.Files {
 			if file.Container == "" {
-				e.alone = min(e.alone, files[file.Path])
+				alone = min(alone, files[file.Path])
 			}
 		}
 	}
-	if e.alone == last { // the record's own reminder has it
-		e.alone = never
+	if alone == last { // the record's own reminder has it
+		alone = never
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.bySeq == nil {
-		f.bySeq = map[uint64]firstEnd{}
-	}
-	f.bySeq[rec.GetSeq()] = e
-	return e
-}
-
-// dueAlone returns the positions of the records that had items to destroy before a time when they were last read.
-func (f *firstEnds) dueAlone(horizon time.Time) []uint64 {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return slices.DeleteFunc(slices.Collect(maps.Keys(f.bySeq)), func(seq uint64) bool { return !f.bySeq[seq].alone.before(horizon) })
+	return catalogue.ItemTerms{Seq: rec.GetSeq(), First: int64(first), Alone: int64(alone), Basis: s.termsBasis(rec)}
 }
 
 // itemsIfDue returns the items of a record if some may be due before the horizon, and others not; else nil.
 func (s *Service) itemsIfDue(ctx context.Context, rec *registrypb.Record, horizon time.Time) (keptItems, error) {
-	if e, ok := s.firstEnds.get(rec); ok && !e.first.before(horizon) || rec.GetAuthority() != s.cfg.Centre || storage.NotDestroyed(rec) != nil {
+	if rec.GetAuthority() != s.cfg.Centre || storage.NotDestroyed(rec) != nil {
 		return nil, nil
 	}
-	if mixed, err := s.mayMixTerms(rec); err != nil || !mixed {
+	if mixed, err := mayMixTerms(s.keys, rec); err != nil || !mixed {
 		return nil, err
 	}
+	noted, ok, _ := s.catalogue.ItemTermsOf(ctx, rec.GetSeq()) // else the item list tells
+	if ok && noted.Basis == s.termsBasis(rec) && !termEnd(noted.First).before(horizon) {
+		return nil, nil
+	}
 	items, err := s.itemsOf(ctx, rec)
-	if err != nil || !s.firstEnds.put(rec, items).first.before(horizon) {
+	if err != nil {
 		return nil, err
+	}
+	ends := s.firstEnds(rec, items)
+	if ends != noted {
+		_ = s.catalogue.PutItemTerms(ctx, ends) // an answer needs no free disk
+	}
+	if !termEnd(ends.First).before(horizon) {
+		return nil, nil
 	}
 	return items, nil
 }
@@ -181,71 +157,40 @@ func (p *dueItemsPage) add(ctx context.Context, seq uint64) (full bool, err erro
 	return full, nil
 }
 
-// maxListedText bounds a title or code in a list of items, so that the longest list fits into one answer.
-const maxListedText = 300
+// maxListedRunes bounds a title or code in a list of items, so that the longest list fits into one answer.
+const maxListedRunes = 100
 
-func clip(text string) string {
-	if len(text) <= maxListedText {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxListedText], "") + "…"
-}
-
-// itemTermsJob reads each item list once after a start, for the reminder of items that are due.
-func (s *Service) itemTermsJob() job.Job {
-	return job.Job{
-		Name: "item-terms", Delay: reinspectPause, Every: reinspectPause, Failure: job.Warn("the retention terms of items are not read yet"),
-		Run: job.Batches(s.ReadItemTerms),
-	}
-}
-
-// ReadItemTerms reads the terms of some item lists that it has not seen, and returns how many lists it looked at.
-func (s *Service) ReadItemTerms(ctx context.Context) (int, error) {
-	if recovering, err := s.repos.Recovering(); err != nil || recovering {
-		return 0, err
-	}
-	roots, err := s.ledger.State().ItemRoots(s.firstEnds.nextRoot, call.MaxPageSize)
-	if err != nil {
-		return 0, err
-	}
-	for _, root := range roots {
-		rec, err := s.ledger.State().RecordBySeq(root.GetRecord())
-		if err = errors.Join(err, s.repos.Urgent.Wait(ctx)); err != nil {
-			return 0, err
-		}
-		if _, err := s.itemsIfDue(ctx, rec, time.Time{}); err != nil && ctx.Err() == nil {
-			s.log.Warn("the retention terms of a record's items are read when they are asked for", "number", rec.GetNumber(), "err", err)
-		}
-		s.firstEnds.nextRoot = root.GetSeq() + 1
-	}
-	return len(roots), nil
-}
+func clip(text string) string { return call.Clip(text, maxListedRunes) }
 
 // DueItems reminds of the records that have items which can be destroyed before the horizon, while the rest of the record stays.
 func (s *Service) DueItems(ctx context.Context, horizon time.Time) ([]*nodepb.DueItem, error) {
 	reminder := &nodepb.DueItem{Kind: "retention", Subject: s.cfg.Centre,
 		Text: "records with items (件) whose retention term ends before that of the others: see `dengbei disposal due`, and have them appraised (鉴定)"}
-	for _, seq := range s.firstEnds.dueAlone(horizon) {
-		rec, err := s.ledger.State().RecordBySeq(seq)
+	noted, err := s.catalogue.ItemsDueAlone(ctx, horizon)
+	if err != nil {
+		return nil, err
+	}
+	for _, ends := range noted {
+		rec, err := s.ledger.State().RecordBySeq(ends.Seq)
 		if err != nil {
 			return nil, err
 		}
 		if storage.NotDestroyed(rec) != nil {
 			continue
 		}
-		e, ok := s.firstEnds.get(rec)
-		if !ok {
+		if ends.Basis != s.termsBasis(rec) {
 			items, err := s.itemsOf(ctx, rec)
 			if err != nil {
 				return nil, err
 			}
-			e = s.firstEnds.put(rec, items)
+			ends = s.firstEnds(rec, items)
+			_ = s.catalogue.PutItemTerms(ctx, ends) // as in itemsIfDue
 		}
-		if !e.alone.before(horizon) {
+		if !termEnd(ends.Alone).before(horizon) {
 			continue
 		}
-		if reminder.Count++; reminder.GetCount() == 1 || e.alone.millis() < reminder.GetUntilMillis() {
-			reminder.UntilMillis = e.alone.millis()
+		if reminder.Count++; reminder.GetCount() == 1 || ends.Alone < reminder.GetUntilMillis() {
+			reminder.UntilMillis = ends.Alone
 		}
 	}
 	if reminder.GetCount() == 0 {

@@ -160,11 +160,11 @@ func among(ordinals []uint32) func(*keptItem) bool {
 }
 
 // mayMixTerms reports whether the items of a record can have different terms.
-func (s *Service) mayMixTerms(rec *registrypb.Record) (bool, error) {
+func mayMixTerms(keys *keyring.Keys, rec *registrypb.Record) (bool, error) {
 	if rec.GetSeries() != "" {
 		return false, nil
 	}
-	hidden, err := s.keys.OpenHidden(rec.GetContent().GetSealed())
+	hidden, err := keys.OpenHidden(rec.GetContent().GetSealed())
 	if err != nil {
 		return false, err
 	}
@@ -183,7 +183,7 @@ func (s *Service) lastItemEnd(ctx context.Context, rec *registrypb.Record) (term
 	if err != nil || terms.Retention != 0 {
 		return last, err
 	}
-	if mixed, err := s.mayMixTerms(rec); err != nil || !mixed {
+	if mixed, err := mayMixTerms(s.keys, rec); err != nil || !mixed {
 		return last, err
 	}
 	items, err := s.itemsOf(ctx, rec)

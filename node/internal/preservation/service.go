@@ -54,9 +54,6 @@ type Service struct {
 	records   *records.Service
 	lists     *itemlist.Lists
 
-	derived   derivedTerms
-	firstEnds firstEnds
-
 	disposing sync.Mutex // held while the content of records is taken out of this centre's repositories
 }
 
@@ -71,7 +68,7 @@ func New(c Config) *Service {
 
 // Jobs returns the background jobs of the service.
 func (s *Service) Jobs() []job.Job {
-	return []job.Job{s.reinspectJob(), s.termsJob(), s.itemTermsJob(), s.reclaimJob()}
+	return []job.Job{s.reinspectJob(), s.termsJob(), s.reclaimJob()}
 }
 
 // InspectionServer answers the call of the Records service that inspects a stored record.

@@ -56,12 +56,7 @@ func severity(r fournature.Result) int {
 	return slices.Index([]fournature.Result{fournature.Skip, fournature.Pass, fournature.Open, fournature.Warn, fournature.Pending, fournature.Fail}, r)
 }
 
-func clip(text string) string {
-	if runes := []rune(text); len(runes) > maxTextRunes {
-		return string(runes[:maxTextRunes]) + "…"
-	}
-	return text
-}
+func clip(text string) string { return call.Clip(text, maxTextRunes) }
 
 // outcomeOf returns a record's outcome in the newest inspection of a transfer. It is zero if there is none, or if it cannot be opened any more.
 func (s *Service) outcomeOf(x *registrypb.Transfer, seq uint64) (o outcome, _ error) {

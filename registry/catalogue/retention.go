@@ -1,0 +1,146 @@
+package catalogue
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"time"
+)
+
+// Retention terms that only a record's files tell are read once and noted here, so that a start reads none again.
+
+// ReadTerms are the terms of a record that was registered without them, as its files give them.
+type ReadTerms struct {
+	Seq uint64
+	Terms
+	Uncounted bool // it has a deadline only by these terms, so [Catalogue.Formed] does not count it
+}
+
+// ItemTerms says when the first items of a record are due, in milliseconds since 1970-01-01 UTC.
+type ItemTerms struct {
+	Seq   uint64
+	First int64 // of any item
+	Alone int64 // of one that can be destroyed before the rest of the record
+	Basis TermsBasis
+}
+
+// TermsBasis is what [ItemTerms] depend on beside the record's files.
+type TermsBasis struct {
+	Verdicts        int // on its items
+	KeepUntilMillis int64
+	LookBackYears   int
+}
+
+// UnreadTerms returns the positions of at most limit records whose terms are to be read now. See [Options.UnreadTerms].
+func (c *Catalogue) UnreadTerms(ctx context.Context, now time.Time, limit int) ([]uint64, error) {
+	seqs, err := view(ctx, c, func(tx *sql.Tx, _ progress) ([]uint64, error) {
+		return collect(ctx, tx, scanSeq, "SELECT seq FROM unread_terms WHERE due <= ? ORDER BY due, seq LIMIT ?", now.UnixMilli(), limit)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("records with unread terms: %w", err)
+	}
+	return seqs, nil
+}
+
+func scanSeq(rows *sql.Rows, seq *uint64) error { return rows.Scan(seq) }
+
+// ReadTermsAt has [Catalogue.UnreadTerms] return records from an instant on, and not before.
+func (c *Catalogue) ReadTermsAt(ctx context.Context, at time.Time, seqs ...uint64) error {
+	err := c.update(ctx, func(tx *sql.Tx) error {
+		for _, seq := range seqs {
+			if _, err := tx.Exec("INSERT OR REPLACE INTO unread_terms VALUES (?, ?)", int64(seq), at.UnixMilli()); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("schedule reading the terms of %d records: %w", len(seqs), err)
+	}
+	return nil
+}
+
+// TermsWereRead takes a record off [Catalogue.UnreadTerms], unless it was scheduled again for after an instant.
+func (c *Catalogue) TermsWereRead(ctx context.Context, seq uint64, at time.Time) error {
+	if err := c.exec(ctx, "DELETE FROM unread_terms WHERE seq = ? AND due <= ?", int64(seq), at.UnixMilli()); err != nil {
+		return fmt.Errorf("note that the terms of record %d were read: %w", seq, err)
+	}
+	return nil
+}
+
+// ShortenLookBack schedules the records whose [ItemTerms] were computed with a longer look-back period: they may be due earlier now.
+func (c *Catalogue) ShortenLookBack(ctx context.Context, years int) error {
+	if err := c.exec(ctx, "INSERT OR IGNORE INTO unread_terms SELECT seq, 0 FROM item_terms WHERE look_back > ?", years); err != nil {
+		return fmt.Errorf("schedule reading terms for a look-back period of %d years: %w", years, err)
+	}
+	return nil
+}
+
+// PutReadTerms notes the terms of a record.
+func (c *Catalogue) PutReadTerms(ctx context.Context, t ReadTerms) error {
+	if err := c.exec(ctx, "INSERT OR REPLACE INTO read_terms VALUES (?, ?, ?, ?, ?)", int64(t.Seq), t.Formed, t.Retention, t.Digitised, t.Uncounted); err != nil {
+		return fmt.Errorf("note the terms of record %d: %w", t.Seq, err)
+	}
+	return nil
+}
+
+// ReadTermsOf returns the noted terms of a record; ok is false if there are none.
+func (c *Catalogue) ReadTermsOf(ctx context.Context, seq uint64) (t ReadTerms, ok bool, err error) {
+	return only(c.readTerms(ctx, "seq = ?", int64(seq)))
+}
+
+// UncountedTerms returns the noted terms that [Catalogue.Formed] does not count.
+func (c *Catalogue) UncountedTerms(ctx context.Context) ([]ReadTerms, error) {
+	return c.readTerms(ctx, "uncounted > ?", 0)
+}
+
+func (c *Catalogue) readTerms(ctx context.Context, condition string, value int64) ([]ReadTerms, error) {
+	all, err := view(ctx, c, func(tx *sql.Tx, _ progress) ([]ReadTerms, error) {
+		return collect(ctx, tx, func(rows *sql.Rows, t *ReadTerms) error {
+			return rows.Scan(&t.Seq, &t.Formed, &t.Retention, &t.Digitised, &t.Uncounted)
+		}, "SELECT * FROM read_terms WHERE "+condition, value)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("terms of records: %w", err)
+	}
+	return all, nil
+}
+
+// PutItemTerms notes when the items of a record are due.
+func (c *Catalogue) PutItemTerms(ctx context.Context, t ItemTerms) error {
+	err := c.exec(ctx, "INSERT OR REPLACE INTO item_terms VALUES (?, ?, ?, ?, ?, ?)",
+		int64(t.Seq), t.First, t.Alone, t.Basis.Verdicts, t.Basis.KeepUntilMillis, t.Basis.LookBackYears)
+	if err != nil {
+		return fmt.Errorf("note the terms of the items of record %d: %w", t.Seq, err)
+	}
+	return nil
+}
+
+// ItemTermsOf returns what is noted of a record's items; ok is false if nothing is.
+func (c *Catalogue) ItemTermsOf(ctx context.Context, seq uint64) (t ItemTerms, ok bool, err error) {
+	return only(c.itemTerms(ctx, "seq = ?", int64(seq)))
+}
+
+// ItemsDueAlone returns the notes whose Alone is before an instant.
+func (c *Catalogue) ItemsDueAlone(ctx context.Context, before time.Time) ([]ItemTerms, error) {
+	return c.itemTerms(ctx, "alone < ?", before.UnixMilli())
+}
+
+func (c *Catalogue) itemTerms(ctx context.Context, condition string, value int64) ([]ItemTerms, error) {
+	all, err := view(ctx, c, func(tx *sql.Tx, _ progress) ([]ItemTerms, error) {
+		return collect(ctx, tx, func(rows *sql.Rows, t *ItemTerms) error {
+			return rows.Scan(&t.Seq, &t.First, &t.Alone, &t.Basis.Verdicts, &t.Basis.KeepUntilMillis, &t.Basis.LookBackYears)
+		}, "SELECT * FROM item_terms WHERE "+condition, value)
+	})
+	if err != nil {
+		return nil, fmt.Errorf("terms of items: %w", err)
+	}
+	return all, nil
+}
+
+func only[T any](all []T, err error) (one T, ok bool, _ error) {
+	if len(all) == 0 {
+		return one, false, err
+	}
+	return all[0], true, err
+}
