@@ -180,29 +180,30 @@ func (x *ShowPurgeRequest) GetLang() string {
 }
 
 type RecordPurge struct {
-	state             protoimpl.MessageState `protogen:"open.v1"`
-	Number            string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
-	Id                string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`       // 64 hex digits
-	State             string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"` // blocked, approved, ordered, done or unblocked
-	Reason            string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
-	BlockedBy         string                 `protobuf:"bytes,5,opt,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"`
-	BlockedAtMillis   int64                  `protobuf:"varint,6,opt,name=blocked_at_millis,json=blockedAtMillis,proto3" json:"blocked_at_millis,omitempty"`
-	ApprovedBy        string                 `protobuf:"bytes,7,opt,name=approved_by,json=approvedBy,proto3" json:"approved_by,omitempty"`
-	ApprovedAtMillis  int64                  `protobuf:"varint,8,opt,name=approved_at_millis,json=approvedAtMillis,proto3" json:"approved_at_millis,omitempty"`
-	UnblockedBy       string                 `protobuf:"bytes,9,opt,name=unblocked_by,json=unblockedBy,proto3" json:"unblocked_by,omitempty"`
-	UnblockedAtMillis int64                  `protobuf:"varint,10,opt,name=unblocked_at_millis,json=unblockedAtMillis,proto3" json:"unblocked_at_millis,omitempty"`
-	PurgedAtMillis    int64                  `protobuf:"varint,11,opt,name=purged_at_millis,json=purgedAtMillis,proto3" json:"purged_at_millis,omitempty"` // of the order that names the record
-	Countersigner     string                 `protobuf:"bytes,12,opt,name=countersigner,proto3" json:"countersigner,omitempty"`                            // code of a centre; empty = the network has no other that could
-	WaitsFor          string                 `protobuf:"bytes,13,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`                      // why an approved purge is not ordered yet, in English
-	Centres           []*PurgeCentre         `protobuf:"bytes,14,rep,name=centres,proto3" json:"centres,omitempty"`
-	Sharing           []*SharingRecord       `protobuf:"bytes,15,rep,name=sharing,proto3" json:"sharing,omitempty"`                                                     // other records of this centre that may have the same content
-	Uncompared        uint32                 `protobuf:"varint,16,opt,name=uncompared,proto3" json:"uncompared,omitempty"`                                              // records whose files could not be compared, or that did not fit into the list
-	ContentUnread     bool                   `protobuf:"varint,17,opt,name=content_unread,json=contentUnread,proto3" json:"content_unread,omitempty"`                   // the record's own files could not be read, so none was compared
-	Carriers          []string               `protobuf:"bytes,18,rep,name=carriers,proto3" json:"carriers,omitempty"`                                                   // numbers of the media that have some of it
-	MediaHolders      []string               `protobuf:"bytes,19,rep,name=media_holders,json=mediaHolders,proto3" json:"media_holders,omitempty"`                       // archives without a node to which its repository is shipped
-	RestoredAtMillis  []int64                `protobuf:"varint,20,rep,packed,name=restored_at_millis,json=restoredAtMillis,proto3" json:"restored_at_millis,omitempty"` // when it was given out
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	state               protoimpl.MessageState `protogen:"open.v1"`
+	Number              string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
+	Id                  string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`       // 64 hex digits
+	State               string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"` // blocked, approved, ordered, done or unblocked
+	Reason              string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	BlockedBy           string                 `protobuf:"bytes,5,opt,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"`
+	BlockedAtMillis     int64                  `protobuf:"varint,6,opt,name=blocked_at_millis,json=blockedAtMillis,proto3" json:"blocked_at_millis,omitempty"`
+	ApprovedBy          string                 `protobuf:"bytes,7,opt,name=approved_by,json=approvedBy,proto3" json:"approved_by,omitempty"`
+	ApprovedAtMillis    int64                  `protobuf:"varint,8,opt,name=approved_at_millis,json=approvedAtMillis,proto3" json:"approved_at_millis,omitempty"`
+	UnblockedBy         string                 `protobuf:"bytes,9,opt,name=unblocked_by,json=unblockedBy,proto3" json:"unblocked_by,omitempty"`
+	UnblockedAtMillis   int64                  `protobuf:"varint,10,opt,name=unblocked_at_millis,json=unblockedAtMillis,proto3" json:"unblocked_at_millis,omitempty"`
+	PurgedAtMillis      int64                  `protobuf:"varint,11,opt,name=purged_at_millis,json=purgedAtMillis,proto3" json:"purged_at_millis,omitempty"` // of the order that names the record
+	Countersigner       string                 `protobuf:"bytes,12,opt,name=countersigner,proto3" json:"countersigner,omitempty"`                            // code of a centre; empty = the network has no other that could
+	WaitsFor            string                 `protobuf:"bytes,13,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`                      // why an approved purge is not ordered yet, in English
+	Centres             []*PurgeCentre         `protobuf:"bytes,14,rep,name=centres,proto3" json:"centres,omitempty"`
+	Sharing             []*SharingRecord       `protobuf:"bytes,15,rep,name=sharing,proto3" json:"sharing,omitempty"`                                                     // other records of this centre that may have the same content
+	Uncompared          uint32                 `protobuf:"varint,16,opt,name=uncompared,proto3" json:"uncompared,omitempty"`                                              // records whose files could not be compared, or that did not fit into the list
+	ContentUnread       bool                   `protobuf:"varint,17,opt,name=content_unread,json=contentUnread,proto3" json:"content_unread,omitempty"`                   // the record's own files could not be read, so none was compared
+	Carriers            []string               `protobuf:"bytes,18,rep,name=carriers,proto3" json:"carriers,omitempty"`                                                   // numbers of the media that have some of it
+	MediaHolders        []string               `protobuf:"bytes,19,rep,name=media_holders,json=mediaHolders,proto3" json:"media_holders,omitempty"`                       // archives without a node to which its repository is shipped
+	RestoredAtMillis    []int64                `protobuf:"varint,20,rep,packed,name=restored_at_millis,json=restoredAtMillis,proto3" json:"restored_at_millis,omitempty"` // when it was given out
+	DamagedRepositories []string               `protobuf:"bytes,21,rep,name=damaged_repositories,json=damagedRepositories,proto3" json:"damaged_repositories,omitempty"`  // that may hold an earlier copy or its item list, and could not be rewritten
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *RecordPurge) Reset() {
@@ -375,6 +376,13 @@ func (x *RecordPurge) GetRestoredAtMillis() []int64 {
 	return nil
 }
 
+func (x *RecordPurge) GetDamagedRepositories() []string {
+	if x != nil {
+		return x.DamagedRepositories
+	}
+	return nil
+}
+
 // PurgeCentre is a centre that had the record's registry entry, and perhaps its files.
 type PurgeCentre struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -463,7 +471,7 @@ func (x *PurgeCentre) GetExportedAtMillis() []int64 {
 type SharingRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
-	Link          string                 `protobuf:"bytes,2,opt,name=link,proto3" json:"link,omitempty"` // files, amendment, conversion, series or submission
+	Relation      string                 `protobuf:"bytes,2,opt,name=relation,proto3" json:"relation,omitempty"` // files, amendment, conversion, series or submission
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -505,9 +513,9 @@ func (x *SharingRecord) GetNumber() string {
 	return ""
 }
 
-func (x *SharingRecord) GetLink() string {
+func (x *SharingRecord) GetRelation() string {
 	if x != nil {
-		return x.Link
+		return x.Relation
 	}
 	return ""
 }
@@ -577,7 +585,7 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\tR\x02id\">\n" +
 	"\x10ShowPurgeRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
-	"\x04lang\x18\x02 \x01(\tR\x04lang\"\xe5\x05\n" +
+	"\x04lang\x18\x02 \x01(\tR\x04lang\"\x98\x06\n" +
 	"\vRecordPurge\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
@@ -603,17 +611,18 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\x0econtent_unread\x18\x11 \x01(\bR\rcontentUnread\x12\x1a\n" +
 	"\bcarriers\x18\x12 \x03(\tR\bcarriers\x12#\n" +
 	"\rmedia_holders\x18\x13 \x03(\tR\fmediaHolders\x12,\n" +
-	"\x12restored_at_millis\x18\x14 \x03(\x03R\x10restoredAtMillis\"\xda\x01\n" +
+	"\x12restored_at_millis\x18\x14 \x03(\x03R\x10restoredAtMillis\x121\n" +
+	"\x14damaged_repositories\x18\x15 \x03(\tR\x13damagedRepositories\"\xda\x01\n" +
 	"\vPurgeCentre\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12(\n" +
 	"\x10erased_at_millis\x18\x02 \x01(\x03R\x0eerasedAtMillis\x12\x1b\n" +
 	"\thad_files\x18\x03 \x01(\bR\bhadFiles\x12*\n" +
 	"\x11deleted_at_millis\x18\x04 \x01(\x03R\x0fdeletedAtMillis\x12\x12\n" +
 	"\x04away\x18\x05 \x01(\bR\x04away\x12,\n" +
-	"\x12exported_at_millis\x18\x06 \x03(\x03R\x10exportedAtMillis\";\n" +
+	"\x12exported_at_millis\x18\x06 \x03(\x03R\x10exportedAtMillis\"C\n" +
 	"\rSharingRecord\x12\x16\n" +
-	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
-	"\x04link\x18\x02 \x01(\tR\x04link\"U\n" +
+	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1a\n" +
+	"\brelation\x18\x02 \x01(\tR\brelation\"U\n" +
 	"\vPurgeReport\x12\x12\n" +
 	"\x04file\x18\x01 \x01(\fR\x04file\x122\n" +
 	"\x05purge\x18\x02 \x01(\v2\x1c.dengbei.node.v1.RecordPurgeR\x05purge2\x8f\x03\n" +

@@ -46,9 +46,6 @@ func (h Handlers) RegisterService(service *grpc.ServiceDesc, server any) {
 // secretField matches the names of fields that hold secrets.
 var secretField = regexp.MustCompile(`(^|_)(token|secret|password|seed|share|link)s?$`)
 
-// recordLink matches secretField, but says how two records are related.
-const recordLink = "dengbei.node.v1.SharingRecord.link"
-
 // HoldsSecret reports whether a message of this type can hold a secret.
 func HoldsSecret(m protoreflect.MessageDescriptor) bool {
 	return holdsSecret(m, map[protoreflect.FullName]bool{})
@@ -62,7 +59,7 @@ func holdsSecret(m protoreflect.MessageDescriptor, seen map[protoreflect.FullNam
 	for i := range m.Fields().Len() {
 		f := m.Fields().Get(i)
 		text := f.Kind() == protoreflect.StringKind || f.Kind() == protoreflect.BytesKind
-		if text && secretField.MatchString(string(f.Name())) && f.FullName() != recordLink || f.Message() != nil && holdsSecret(f.Message(), seen) {
+		if text && secretField.MatchString(string(f.Name())) || f.Message() != nil && holdsSecret(f.Message(), seen) {
 			return true
 		}
 	}

@@ -44,7 +44,7 @@ func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record) 
 		if _, own := records.ConvertedItem(hidden.Fields[keyring.HiddenBatch]); !own {
 			continue
 		}
-		c, err := s.block(ctx, converted, "原件 "+rec.GetNumber()+" 的转换件")
+		c, err := s.block(ctx, converted, fmt.Sprintf("原件 %s 的转换件 (converted from %[1]s)", rec.GetNumber()))
 		if err != nil {
 			return err
 		}

@@ -75,6 +75,7 @@ func (s *Service) order(ctx context.Context, p *registrypb.Purge, rec *registryp
 		return err
 	}
 	removal := storage.Removal{Reason: reason, Paths: []string{"/" + strings.Trim(rec.GetContent().GetPath(), "/"), itemlist.PathOf(rec)}}
+	var damaged []string
 	for _, r := range all {
 		c := &registrypb.ReleaseRecords{Id: p.GetBlock().GetId(), Terms: &registrypb.OrderTerms{Reason: reason, Purge: &registrypb.PurgeTerms{Seq: rec.GetSeq()}}}
 		home := r.GetId() == rec.GetRepository()
@@ -83,13 +84,14 @@ func (s *Service) order(ctx context.Context, p *registrypb.Purge, rec *registryp
 			err = s.oneHolderHas(r, behind)
 		}
 		if err == nil && home {
-			err = s.name(ctx, c, p, rec)
+			err = s.name(ctx, c, p, rec, damaged)
 		}
 		if err == nil {
 			err = s.c.Storage.Rewrite(ctx, r.GetId(), func(w *storage.Rewriter) error { return s.release(ctx, w, r, removal, c, rec) })
 		}
 		if errors.Is(err, rpc.ErrLost) && !home {
 			s.c.Log.Warn("a damaged repository may still hold a purged record", "repository", r.GetId(), "number", rec.GetNumber(), "err", err)
+			damaged = append(damaged, r.GetId())
 		} else if err != nil {
 			return err
 		}
@@ -108,7 +110,7 @@ func (s *Service) repositoriesOf(rec *registrypb.Record) ([]*registrypb.Reposito
 	if err != nil {
 		return nil, err
 	}
-	all, err := state.Repositories(s.c.Node.Centre)
+	all, err := state.Repositories(rec.GetAuthority())
 	storedAgain := rec.GetRelocatedAtMillis() != 0 || root.GetReplaces() != 0
 	others := slices.DeleteFunc(all, func(r *registrypb.Repository) bool {
 		_, err := state.Head(r.GetId())
@@ -128,7 +130,7 @@ func (s *Service) oneHolderHas(r *registrypb.Repository, behind []string) error 
 }
 
 // name makes c the order that names the record, with what can be found out only while the record is still there.
-func (s *Service) name(ctx context.Context, c *registrypb.ReleaseRecords, p *registrypb.Purge, rec *registrypb.Record) error {
+func (s *Service) name(ctx context.Context, c *registrypb.ReleaseRecords, p *registrypb.Purge, rec *registrypb.Record, damaged []string) error {
 	signature, err := s.c.Keys.SignNow(s.c.Ledger.State(), func(origin string) []byte {
 		return tlog.DestructionStatement(origin, rec.GetNumber(), rec.GetSeq())
 	})
@@ -136,7 +138,7 @@ func (s *Service) name(ctx context.Context, c *registrypb.ReleaseRecords, p *reg
 		return err
 	}
 	c.Records = []*registrypb.ReleasedRecord{{Seq: rec.GetSeq(), Signature: signature}}
-	if c.Sealed, err = s.sealSharing(ctx, p, rec); err != nil {
+	if c.Sealed, err = s.sealSharing(ctx, p, rec, damaged); err != nil {
 		return err
 	}
 	c.Terms.Purge.Texts, err = s.quotingTexts(ctx, rec)

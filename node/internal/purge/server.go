@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"dengbei/node/internal/call"
@@ -208,7 +209,7 @@ func (s Server) Show(ctx context.Context, req *nodepb.ShowPurgeRequest) (*nodepb
 	return s.view(ctx, rec, p)
 }
 
-// NotInBackup returns an error matching [registry.ErrBlocked] if a repository, as it is after a manifest, holds a blocked record.
+// NotInBackup returns an error matching [registry.ErrBlocked] if a repository, as it is after a manifest, may hold a blocked record.
 func (s *Service) NotInBackup(repository string, sequence uint64) error {
 	state := s.c.Ledger.State()
 	purges, err := state.Purges()
@@ -217,8 +218,17 @@ func (s *Service) NotInBackup(repository string, sequence uint64) error {
 		if err != nil {
 			return err
 		}
-		gone := p.GetPurgedAtMillis() != 0 && p.GetOrders()[len(p.GetOrders())-1].GetManifestSequence() <= sequence
-		if registry.Blocked(rec) && rec.GetRepository() == repository && !gone {
+		holds := slices.ContainsFunc(p.GetOrders(), func(o *registrypb.PurgeOrder) bool {
+			return o.GetRepository() == repository && o.GetManifestSequence() > sequence
+		})
+		if p.GetPurgedAtMillis() == 0 && registry.Blocked(rec) {
+			all, err := s.repositoriesOf(rec)
+			if err != nil {
+				return err
+			}
+			holds = slices.ContainsFunc(all, func(r *registrypb.Repository) bool { return r.GetId() == repository })
+		}
+		if holds && registry.Blocked(rec) {
 			return fmt.Errorf("repository %s holds record %s: %w", repository, rec.GetNumber(), registry.ErrBlocked)
 		}
 	}

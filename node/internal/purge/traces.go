@@ -40,11 +40,12 @@ const (
 	linkSubmission = "submission"
 )
 
-// sharing is the other records of the centre that may have a purged record's content.
+// sharing is the other records and repositories of the centre that may have a purged record's content.
 type sharing struct {
 	Links      map[string]string `json:"links"`      // by registration number
 	Uncompared int               `json:"uncompared"` // records
 	Unread     bool              `json:"unread"`     // the purged record's own files
+	Damaged    []string          `json:"damaged"`    // repositories that could not be rewritten
 }
 
 func (x *sharing) add(link, number string) {
@@ -57,9 +58,9 @@ func (x *sharing) add(link, number string) {
 	}
 }
 
-// sealSharing finds the records that share a record's content, and seals them for its order.
-func (s *Service) sealSharing(ctx context.Context, p *registrypb.Purge, rec *registrypb.Record) (_ []byte, err error) {
-	x := &sharing{Links: map[string]string{}}
+// sealSharing finds the records that share a record's content, and seals them with the damaged repositories for its order.
+func (s *Service) sealSharing(ctx context.Context, p *registrypb.Purge, rec *registrypb.Record, damaged []string) (_ []byte, err error) {
+	x := &sharing{Links: map[string]string{}, Damaged: damaged}
 	if err := s.c.Records.AwaitCatalogue(ctx, s.c.Ledger.State().Size()); err != nil {
 		return nil, err
 	}

@@ -108,9 +108,9 @@ func (s *Service) addOutcome(ctx context.Context, v *nodepb.RecordPurge, rec *re
 	v.Countersigner = last.GetTerms().GetCountersigner()
 	shared := sharing{Unread: true}
 	_ = json.Unmarshal([]byte(s.field(last.GetSealed(), sealedSharing)), &shared) // without the key it stays unread
-	v.Uncompared, v.ContentUnread = uint32(shared.Uncompared), shared.Unread
+	v.Uncompared, v.ContentUnread, v.DamagedRepositories = uint32(shared.Uncompared), shared.Unread, shared.Damaged
 	for _, number := range slices.Sorted(maps.Keys(shared.Links)) {
-		v.Sharing = append(v.Sharing, &nodepb.SharingRecord{Number: number, Link: shared.Links[number]})
+		v.Sharing = append(v.Sharing, &nodepb.SharingRecord{Number: number, Relation: shared.Links[number]})
 	}
 	v.State = stateDone
 	for _, id := range slices.Sorted(maps.Keys(centres)) {

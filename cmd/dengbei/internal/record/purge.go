@@ -29,6 +29,7 @@ type purgeView struct {
 	Sharing       []sharingView     `json:"sharing,omitempty"`
 	Uncompared    uint32            `json:"uncompared,omitempty"`
 	ContentUnread bool              `json:"content_unread,omitempty"`
+	Damaged       []string          `json:"damaged_repositories,omitempty"`
 	Carriers      []string          `json:"carriers,omitempty"`
 	MediaHolders  []string          `json:"media_holders,omitempty"`
 	Restored      []string          `json:"restored_at,omitempty"`
@@ -61,14 +62,14 @@ func purgeOf(p *nodepb.RecordPurge) purgeView {
 		Number: p.GetNumber(), State: p.GetState(), Reason: p.GetReason(), BlockedBy: p.GetBlockedBy(), Blocked: term.Instant(p.GetBlockedAtMillis()),
 		ApprovedBy: p.GetApprovedBy(), Purged: term.Instant(p.GetPurgedAtMillis()), Countersigner: p.GetCountersigner(), WaitsFor: p.GetWaitsFor(),
 		Uncompared: p.GetUncompared(), ContentUnread: p.GetContentUnread(), Carriers: p.GetCarriers(), MediaHolders: p.GetMediaHolders(),
-		Restored: instants(p.GetRestoredAtMillis()),
+		Restored: instants(p.GetRestoredAtMillis()), Damaged: p.GetDamagedRepositories(),
 	}
 	for _, c := range p.GetCentres() {
 		v.Centres = append(v.Centres, purgeCentreView{c.GetCentre(), term.Instant(c.GetErasedAtMillis()), c.GetHadFiles(),
 			term.Instant(c.GetDeletedAtMillis()), c.GetAway(), instants(c.GetExportedAtMillis())})
 	}
 	for _, r := range p.GetSharing() {
-		v.Sharing = append(v.Sharing, sharingView{r.GetNumber(), r.GetLink()})
+		v.Sharing = append(v.Sharing, sharingView{r.GetNumber(), r.GetRelation()})
 	}
 	return v
 }
@@ -110,6 +111,7 @@ func (v purgeView) text(w io.Writer) {
 	} else if v.Uncompared > 0 {
 		line("not compared", fmt.Sprintf("%d records or more", v.Uncompared))
 	}
+	line("may remain in damaged repositories", strings.Join(v.Damaged, ", "))
 	line("media to destroy", strings.Join(v.Carriers, ", "))
 	line("shipped to", strings.Join(v.MediaHolders, ", "))
 	line("given out", strings.Join(v.Restored, ", "))

@@ -104,7 +104,7 @@ func showPurge(r *Request) error {
 	}
 	s = r.table("purge.sharing", "purge.none", "column.number", "purge.link")
 	for _, x := range p.GetSharing() {
-		s.row(r.record(x.GetNumber(), ""), text(r.word("purge.link", x.GetLink())))
+		s.row(r.record(x.GetNumber(), ""), text(r.word("purge.link", x.GetRelation())))
 	}
 	if p.GetContentUnread() || p.GetUncompared() > 0 {
 		s.Mood, s.Text = look, []string{r.Text("purge.uncompared")}
@@ -114,6 +114,7 @@ func showPurge(r *Request) error {
 	}
 	s = r.section("purge.remaining")
 	s.Text = []string{r.Text("purge.outside")}
+	r.fact(s, "purge.damaged", r.list(p.GetDamagedRepositories()))
 	r.fact(s, "purge.carriers", r.list(p.GetCarriers()))
 	r.fact(s, "purge.media_holders", r.list(p.GetMediaHolders()))
 	r.fact(s, "purge.exports", r.list(exports))
