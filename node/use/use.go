@@ -22,7 +22,7 @@ import (
 )
 
 // ErrInvalid is matched by errors for what cannot be asked for.
-var ErrInvalid = errors.New("invalid request for use")
+var ErrInvalid = errors.New("access request")
 
 // Bounds of one request: it is sealed into one command.
 const (

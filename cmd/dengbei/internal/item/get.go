@@ -18,6 +18,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/recipient"
+	"dengbei/node/review"
 	"dengbei/node/rpc"
 	"dengbei/registry/restored"
 )
@@ -56,11 +57,15 @@ It takes an approved access request (利用申请) for the item or its record: "
 				return err
 			}
 			if req.Use = x.GetUse(); req.GetUse() == "" && !c.Subject.Has(identity.Custodian) {
-				return fmt.Errorf("no approved request of yours covers item %s: make one with `dengbei use request %[1]s --purpose TEXT`: %w", args[0], rpc.ToStatus(rpc.ErrDenied))
+				return fmt.Errorf("no approved request of yours covers item %s: make one with `dengbei use request %[1]s --purpose TEXT`: %w", args[0], rpc.ErrDenied)
 			}
 		}
 		w := &folder{ctx: ctx, got: gotView{ID: args[0], Target: target}}
-		if err := cli.NewDirectory(target, func(dir string) error { return w.receive(c, req, dir) }); err != nil {
+		err := cli.NewDirectory(target, func(dir string) error { return w.receive(c, req, dir) })
+		if req.GetUse() == "" && req.GetReason() == "" && (errors.Is(err, rpc.ErrDenied) || errors.Is(err, review.ErrWaits)) {
+			return fmt.Errorf("account %s has no approved request for item %s (for another officer's, give --as or --use): %w", c.Subject.Account, args[0], err)
+		}
+		if err != nil {
 			return err
 		}
 		return a.Print(w.got, func(out io.Writer) {

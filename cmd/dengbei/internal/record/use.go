@@ -139,6 +139,9 @@ A request may name items by their IDs instead ("dengbei item list"); "dengbei it
 					}
 				}
 				u, err := c.Uses.Request(cmd.Context(), r)
+				if cli.IsRefusedByNode(err) { // so there is no request with this ID
+					return err
+				}
 				if err != nil {
 					return fmt.Errorf("request %s: %w", r.GetId(), err)
 				}
