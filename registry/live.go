@@ -14,6 +14,7 @@ import (
 type live struct {
 	*pebble.DB
 	writes atomic.Uint64               // rises before and after each batch
+	synced atomic.Uint64               // a value of writes up to which all batches are durable
 	known  atomic.Pointer[knownValues] // nil while a batch is written that changes one
 }
 
@@ -47,6 +48,19 @@ func (l *live) write(b *pebble.Batch, changesOften bool) error {
 		defer l.known.Store(&knownValues{})
 	}
 	return l.Apply(b, pebble.NoSync)
+}
+
+// sync makes the batches durable that can be read, unless that was done since the last one.
+func (l *live) sync() error {
+	writes := l.writes.Load()
+	if writes > 0 && writes == l.synced.Load() {
+		return nil
+	}
+	err := l.LogData(nil, pebble.Sync)
+	if err == nil && writes%2 == 0 { // else a batch was being written, and may come behind the sync
+		l.synced.Store(writes)
+	}
+	return err
 }
 
 // Get implements [pebble.Reader].

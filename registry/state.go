@@ -270,9 +270,10 @@ func (s *State) Close() error {
 }
 
 // Sync makes everything applied so far durable. Nothing needs it for correctness: a node that lost the tail of its
-// state in a power cut gets it again from the Raft log.
+// state in a crash gets it again from the Raft log. An index calls it before it stores how far it has read: one that is
+// ahead of the state after a crash would be taken for that of another log, and filled again.
 func (s *State) Sync() error {
-	if err := s.pebble.LogData(nil, pebble.Sync); err != nil {
+	if err := s.reading(s.live.sync); err != nil {
 		return fmt.Errorf("sync registry state %s: %w", s.dir, err)
 	}
 	return nil

@@ -30,7 +30,7 @@ import (
 // ErrCorrupt is returned for a file that is no catalogue and cannot be replaced by an empty one.
 var ErrCorrupt = errors.New("catalogue cannot be read: delete its file, it is filled again from the registry")
 
-// Source is the registry's state.
+// Source is the registry's state. If it has the method [registry.State.Sync], the catalogue calls that before it stores what it has read.
 type Source interface {
 	// Size returns the position of the next leaf.
 	Size() uint64

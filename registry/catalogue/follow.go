@@ -62,6 +62,11 @@ func (c *Catalogue) advance(ctx context.Context, src Source, enough func() bool)
 		if n := len(ended); n == batchSize {
 			next = min(next, ended[n-1].GetEnded().GetSeq()+1)
 		}
+		if durable, ok := src.(interface{ Sync() error }); ok {
+			if err := durable.Sync(); err != nil {
+				return w, fmt.Errorf("catch up with the registry at %d: %w", w, err)
+			}
+		}
 		if err := c.add(ctx, w, next, records, ended); err != nil {
 			return w, fmt.Errorf("catch up with the registry at %d: %w", w, err)
 		}

@@ -38,6 +38,8 @@ func (l *memoryLog) Records(seq uint64, limit int) ([]*registrypb.Record, error)
 	return from(l.records, seq, limit, (*registrypb.Record).GetSeq)
 }
 
+func (l *memoryLog) Sync() error { return nil }
+
 func (l *memoryLog) ItemRoots(seq uint64, limit int) ([]*registrypb.ItemRoot, error) {
 	return from(l.roots, seq, limit, (*registrypb.ItemRoot).GetSeq)
 }

@@ -19,6 +19,8 @@ type Log interface {
 	ItemRoots(seq uint64, limit int) ([]*registrypb.ItemRoot, error)
 	// Ended returns records in the order of the notices that ended them.
 	Ended(seq uint64, limit int) ([]*registrypb.Record, error)
+	// Sync makes what was read durable, so that the index is not ahead of the log after a crash.
+	Sync() error
 }
 
 // errOtherLog is returned inside an operation if the log is not the one that filled the index, which is then emptied.
@@ -97,7 +99,9 @@ func (x *Index) Follow(ctx context.Context) error {
 	for emptied := false; ; {
 		s, err := view(ctx, x, func(tx *sql.Tx) (span, error) { return readSpan(tx, x.opts.Log()) })
 		if err == nil && s.next > s.from {
-			err = x.update(ctx, func(w *writer) error { return x.note(w, s) })
+			if err = x.opts.Log().Sync(); err == nil {
+				err = x.update(ctx, func(w *writer) error { return x.note(w, s) })
+			}
 		}
 		switch {
 		case errors.Is(err, errEmptied) && !emptied:

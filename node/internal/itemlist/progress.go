@@ -46,7 +46,7 @@ func (q *queue) save(state *registry.State) {
 	}
 	p.Pending, q.savedAt = slices.AppendSeq(slices.Clone(q.arrived), maps.Keys(q.unmade)), p.Size
 	var err error
-	if p.Root, err = state.Root(p.Size); err == nil {
+	if p.Root, err = state.Root(p.Size); err == nil && state.Sync() == nil {
 		_ = datadir.SaveProgress(q.cfg, progressKind, progressName, p) // the earlier progress is still true
 	}
 }
