@@ -182,6 +182,11 @@ func (s *shift) downloadAndProve(t *testing.T, y *yearOfItems, id string) {
 	policy, target, saved := filepath.Join(t.TempDir(), "policy.txt"), filepath.Join(t.TempDir(), "item"), filepath.Join(t.TempDir(), "proof")
 	must(t, s.CLI(t.Context(), nil, s.asUnit("policy", "get", "-o", policy)...), s.CLI(t.Context(), nil, s.asUnit("item", "get", id, "--target", target)...),
 		s.CLI(t.Context(), nil, s.asUnit("item", "proof", id, "-o", saved)...))
+	for _, page := range []string{"items/" + id, "records/" + s.number} {
+		if got := s.as(identity.Registrant, page).download("[href$='policy.txt']", "policy*.txt"); textOf(t, got) != textOf(t, policy) {
+			t.Errorf("the policy file at %s is %q; want that of `policy get`", page, textOf(t, got))
+		}
+	}
 	verify := func(proof, dir string) (string, int) {
 		cmd := exec.CommandContext(t.Context(), s.Programs.Verify, proof, "--policy", policy, "--files", dir)
 		out, _ := cmd.CombinedOutput() // the exit status says it

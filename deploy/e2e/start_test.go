@@ -90,6 +90,10 @@ func TestStart(t *testing.T) {
 	w.replaceToken(again)
 	w.join(again, "recover", w.invite(city, "members/reinvite?id="+county.code, "[name=lost]", ""))
 	w.enrolOfficers(again)
+	w.reload(again, identity.Security, "share", `document.querySelector("[name=share]")`)
+	w.b.choose("[name=share]", city.shares[identity.Security])
+	w.submit("#share button")
+	w.b.sees("这份份额不属于本中心").look("share-refused")
 	for _, role := range []identity.Role{identity.Security, identity.Registrar, identity.Custodian} {
 		w.reload(again, role, "share", `document.querySelector("[name=share]")`)
 		w.look("share-present").choose("[name=share]", county.shares[role])

@@ -3,9 +3,7 @@ package console
 import (
 	"bytes"
 	"errors"
-
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
+	"net/http"
 
 	"dengbei/registry/certificate"
 	"dengbei/registry/certificatepdf"
@@ -27,7 +25,8 @@ func (c *console) certificatePDF(v *visit) error {
 	}
 	var pdf bytes.Buffer
 	if err := certificatepdf.Render(&pdf, held, page, certificatepdf.FontDirs()); errors.Is(err, certificatepdf.ErrNoFont) {
-		return status.Error(codes.FailedPrecondition, v.l.text("record.no_font"))
+		c.render(v, http.StatusConflict, "failed", failedPage{"record.no_font", problemOf(err)})
+		return nil
 	} else if err != nil {
 		return err
 	}

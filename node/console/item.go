@@ -31,6 +31,15 @@ func (c *console) itemProofFile(v *visit) error {
 	return v.give(v.part("id")+certificate.ItemProofExtension, r.GetProof())
 }
 
+// itemPolicyFile gives the keys for an item's proof, which can be newer than its record's certificate.
+func (c *console) itemPolicyFile(v *visit) error {
+	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id")})
+	if err != nil {
+		return err
+	}
+	return v.give("policy.txt", r.GetPolicy())
+}
+
 // itemProof shows the proof of an item as a page to print and seal.
 func (c *console) itemProof(v *visit) error {
 	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id")})

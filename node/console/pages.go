@@ -49,6 +49,7 @@ func Pages() []Page {
 		page("GET /records/{number}/certificate", "Records/Certificate", (*c).certificate),
 		page("GET /records/{number}/certificate.pdf", "Records/Certificate", (*c).certificatePDF),
 		page("GET /records/{number}/certificate.txt", "Records/Certificate", (*c).certificateFile),
+		page("GET /records/{number}/policy.txt", "Network/Policy", (*c).policyFile),
 
 		page("GET /series", "Series/List", (*c).series),
 
@@ -57,6 +58,7 @@ func Pages() []Page {
 		page("GET /items/{id}", "Items/Show", (*c).item),
 		page("GET /items/{id}/proof", "Items/Proof", (*c).itemProof),
 		page("GET /items/{id}/proof.txt", "Items/Proof", (*c).itemProofFile),
+		page("GET /items/{id}/policy.txt", "Items/Proof", (*c).itemPolicyFile),
 		page("POST /items/download", "Items/Get", (*c).getItems),
 
 		page("GET /uses", "Uses/List", (*c).uses),

@@ -62,6 +62,15 @@ func (c *console) certificateFile(v *visit) error {
 	return v.give(r.GetNumber()+".tlog-proof", r.GetCertificate())
 }
 
+// policyFile gives the keys with which dengbei-verify checks a record's certificate.
+func (c *console) policyFile(v *visit) error {
+	p, err := c.Network.Policy(v.ctx, &nodepb.PolicyRequest{Number: v.part("number")})
+	if err != nil {
+		return err
+	}
+	return v.give("policy.txt", p.GetPolicy())
+}
+
 // policy returns that of a record's certificate, or without a number the present one.
 func (c *console) policy(v *visit, number string) (*tlog.Policy, error) {
 	p, err := c.Network.Policy(v.ctx, &nodepb.PolicyRequest{Number: number})

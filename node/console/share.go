@@ -5,11 +5,12 @@ import (
 
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 )
 
 type sharePage struct {
 	*nodepb.ChecklistReply
-	Unreadable bool
+	Refusal string // key of the text that says why a presented share was not taken
 }
 
 // myShare is where an officer collects the share that set-up has made, or presents an earlier one for a recovery.
@@ -35,12 +36,18 @@ func (c *console) presentMyShare(v *visit) error {
 	}
 	_, share, err := routine.ReadShare(parts["share"].content, parts["key"].content)
 	if err != nil {
-		list, err := c.Setup.Checklist(v.ctx, &nodepb.ChecklistRequest{})
-		if err == nil {
-			c.render(v, http.StatusConflict, "my-share", sharePage{list, true})
-		}
-		return err
+		return c.refuseShare(v, "share.unreadable")
 	}
-	_, err = c.Backups.Present(v.ctx, &nodepb.PresentRequest{Share: share})
+	if _, err = c.Backups.Present(v.ctx, &nodepb.PresentRequest{Share: share}); rpc.Reason(err) == "INVALID" {
+		return c.refuseShare(v, "share.refused")
+	}
 	return c.then(v, err, "share")
+}
+
+func (c *console) refuseShare(v *visit, why string) error {
+	list, err := c.Setup.Checklist(v.ctx, &nodepb.ChecklistRequest{})
+	if err == nil {
+		c.render(v, http.StatusConflict, "my-share", sharePage{list, why})
+	}
+	return err
 }

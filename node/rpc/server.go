@@ -85,7 +85,7 @@ func (g guard) check(ctx context.Context, method string, lasting bool) (identity
 	}
 	a := Arrival{Method: method, Caller: caller, Secret: secretOf(ctx), From: identity.Address(AddressOf(ctx)), Lasting: lasting}
 	if g.cfg.Admit == nil || !caller.Verified && a.Secret == "" {
-		return caller, denied("a caller without a credential", method)
+		return caller, denied("a caller without a credential (officers run `dengbei account sign-in` first)", method)
 	}
 	admitted, err := g.cfg.Admit(ctx, a)
 	switch {

@@ -12,6 +12,7 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/internal/job"
 	"dengbei/node/nodepb"
+	"dengbei/registry"
 )
 
 // Counting what holders lack reads much of the log and waits for them, so pages and metrics have the last count.
@@ -74,6 +75,9 @@ func (s *Service) lagJob() job.Job {
 			err := s.NoteLag(ctx, time.Now())
 			if due {
 				next, err = time.Now().Add(lagEvery), errors.Join(err, s.noteDay(ctx))
+			}
+			if errors.Is(err, registry.ErrRebuilding) { // as after an upgrade; the catalogue has its own status
+				return job.Handled(err)
 			}
 			return err
 		}),
