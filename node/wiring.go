@@ -55,8 +55,7 @@ func (n *Node) assemble(onClose func(func() error)) (err error) {
 	looked := func(rec *registrypb.Record) (catalogue.Look, bool) {
 		return preservation.LastLook(n.cfg.Centre, n.ledger.State(), n.keys, n.log, rec)
 	}
-	opts := records.CatalogueOptions(n.fsm.State, n.cfg.Centre, n.keys, looked)
-	opts.UnreadTerms = func(rec *registrypb.Record) bool { return preservation.HasUnreadTerms(n.cfg.Centre, n.keys, rec) }
+	opts := records.CatalogueOptions(n.fsm.State, n.cfg.Centre, n.keys, looked, preservation.HasUnreadTerms)
 	opts.Size = func() uint64 { return n.fsm.State().Size() }
 	opts.Damaged = func(err error) {
 		n.incidents.Raise(alarm.Healed, "the catalogue is damaged, and is rebuilt from the registry", err)

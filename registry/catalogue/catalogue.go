@@ -55,6 +55,8 @@ type Details struct {
 	Form  string // in which it was handed in
 
 	Converts string // number of the record whose content it has in other formats
+
+	UnreadTerms bool // it has retention terms that only its files tell: see [Catalogue.UnreadTerms]
 }
 
 // Options are the settings of a [Catalogue].
@@ -74,9 +76,6 @@ type Options struct {
 	// Looked returns when a record that is kept here was last inspected, and what came of it; ok is false for others' records. nil is for none.
 	// See [Catalogue.Looks].
 	Looked func(*registrypb.Record) (look Look, ok bool)
-
-	// UnreadTerms reports whether a record has retention terms that only its files tell: see [Catalogue.UnreadTerms]. nil is for none.
-	UnreadTerms func(*registrypb.Record) bool
 
 	// Size returns the registry's [Source.Size]. A catalogue that is emptied counts as being rebuilt until it has read that far. nil is 0.
 	Size func() uint64

@@ -271,7 +271,7 @@ func (c *Catalogue) insert(ctx context.Context, tx *sql.Tx, from, next uint64, r
 				return err
 			}
 		}
-		if c.opts.UnreadTerms != nil && c.opts.UnreadTerms(r) {
+		if d.UnreadTerms {
 			if _, err := tx.ExecContext(ctx, "INSERT OR IGNORE INTO unread_terms VALUES (?, 0)", int64(r.GetSeq())); err != nil {
 				return err
 			}

@@ -31,7 +31,7 @@ type TermsBasis struct {
 	LookBackYears   int
 }
 
-// UnreadTerms returns the positions of at most limit records whose terms are to be read now. See [Options.UnreadTerms].
+// UnreadTerms returns the positions of at most limit records whose terms are to be read now. See [Details.UnreadTerms].
 func (c *Catalogue) UnreadTerms(ctx context.Context, now time.Time, limit int) ([]uint64, error) {
 	seqs, err := view(ctx, c, func(tx *sql.Tx, _ progress) ([]uint64, error) {
 		return collect(ctx, tx, scanSeq, "SELECT seq FROM unread_terms WHERE due <= ? ORDER BY due, seq LIMIT ?", now.UnixMilli(), limit)

@@ -52,7 +52,7 @@ func (s *Service) itemsIfDue(ctx context.Context, rec *registrypb.Record, horizo
 	if rec.GetAuthority() != s.cfg.Centre || storage.NotDestroyed(rec) != nil {
 		return nil, nil
 	}
-	if mixed, err := mayMixTerms(s.keys, rec); err != nil || !mixed {
+	if hidden, err := s.keys.OpenHidden(rec.GetContent().GetSealed()); err != nil || !mayMixTerms(rec, hidden) {
 		return nil, err
 	}
 	noted, ok, _ := s.catalogue.ItemTermsOf(ctx, rec.GetSeq()) // else the item list tells

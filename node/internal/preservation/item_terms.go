@@ -160,16 +160,9 @@ func among(ordinals []uint32) func(*keptItem) bool {
 }
 
 // mayMixTerms reports whether the items of a record can have different terms.
-func mayMixTerms(keys *keyring.Keys, rec *registrypb.Record) (bool, error) {
-	if rec.GetSeries() != "" {
-		return false, nil
-	}
-	hidden, err := keys.OpenHidden(rec.GetContent().GetSealed())
-	if err != nil {
-		return false, err
-	}
+func mayMixTerms(rec *registrypb.Record, hidden keyring.Hidden) bool {
 	uniform := []string{delivery.FormFolder, delivery.FormCase, delivery.FormDocument, delivery.FormStream}
-	return len(rec.GetItemVerdicts()) > 0 || !slices.Contains(uniform, hidden.PackageForm()), nil
+	return rec.GetSeries() == "" && (len(rec.GetItemVerdicts()) > 0 || !slices.Contains(uniform, hidden.PackageForm()))
 }
 
 // lastItemEnd returns the end of an item's term that the record's own may fall short of; 0 if there is none. That is a term that an item was
@@ -183,7 +176,7 @@ func (s *Service) lastItemEnd(ctx context.Context, rec *registrypb.Record) (term
 	if err != nil || terms.Retention != 0 {
 		return last, err
 	}
-	if mixed, err := mayMixTerms(s.keys, rec); err != nil || !mixed {
+	if hidden, err := s.keys.OpenHidden(rec.GetContent().GetSealed()); err != nil || !mayMixTerms(rec, hidden) {
 		return last, err
 	}
 	items, err := s.itemsOf(ctx, rec)

@@ -22,13 +22,8 @@ const (
 )
 
 // HasUnreadTerms reports whether reminders need the files of a record: it is older than terms by item, or its items can have different terms.
-func HasUnreadTerms(centre string, keys *keyring.Keys, rec *registrypb.Record) bool {
-	if rec.GetAuthority() != centre {
-		return false
-	}
-	hidden, errOpen := keys.OpenHidden(rec.GetContent().GetSealed())
-	mixed, errMixed := mayMixTerms(keys, rec)
-	return errOpen != nil || errMixed != nil || mixed || !sealedTermsHold(hidden)
+func HasUnreadTerms(rec *registrypb.Record, hidden keyring.Hidden) bool {
+	return mayMixTerms(rec, hidden) || !sealedTermsHold(hidden)
 }
 
 // termsJob reads the terms of each such record once. The catalogue keeps them, and which records are left.
@@ -99,8 +94,8 @@ func (s *Service) noteAllTerms(ctx context.Context, rec *registrypb.Record) erro
 			return err
 		}
 	}
-	if mixed, err := mayMixTerms(s.keys, rec); err != nil || !mixed {
-		return err
+	if !mayMixTerms(rec, hidden) {
+		return nil
 	}
 	items, err := s.itemsOf(ctx, rec)
 	if err != nil {

@@ -25,7 +25,8 @@ import (
 
 // unsealForCatalogue lets the catalogue show what this centre may know of a record. Most records of a large network are sealed to
 // others, and to find that out by trying costs as much as registering one.
-func unsealForCatalogue(divisions *registry.DivisionTable, centre string, k *keyring.Keys, rec *registrypb.Record) (catalogue.Details, bool) {
+func unsealForCatalogue(divisions *registry.DivisionTable, centre string, k *keyring.Keys, rec *registrypb.Record,
+	unreadTerms func(*registrypb.Record, keyring.Hidden) bool) (catalogue.Details, bool) {
 	if !keyring.SealedTo(divisions, centre, rec.GetAuthority()) {
 		return catalogue.Details{}, false
 	}
@@ -34,14 +35,19 @@ func unsealForCatalogue(divisions *registry.DivisionTable, centre string, k *key
 		return catalogue.Details{}, false
 	}
 	title, files, size := hidden.Title()
-	return catalogue.Details{Title: title, Files: files, Bytes: size, Terms: hidden.Terms(), Batch: hidden.Fields[keyring.HiddenBatch], Form: hidden.PackageForm(), Converts: hidden.Fields[keyring.SealedConverts]}, files > 0 || size > 0
+	return catalogue.Details{
+		Title: title, Files: files, Bytes: size, Terms: hidden.Terms(), Batch: hidden.Fields[keyring.HiddenBatch], Form: hidden.PackageForm(),
+		Converts: hidden.Fields[keyring.SealedConverts], UnreadTerms: rec.GetAuthority() == centre && unreadTerms(rec, hidden),
+	}, files > 0 || size > 0
 }
 
-// CatalogueOptions lets a catalogue index what a centre may know of records. looked says when a record was last inspected.
-func CatalogueOptions(state func() *registry.State, centre string, k *keyring.Keys, looked func(*registrypb.Record) (catalogue.Look, bool)) catalogue.Options {
+// CatalogueOptions lets a catalogue index what a centre may know of records. looked says when a record was last inspected, and
+// unreadTerms whether its files have to be read for its retention terms.
+func CatalogueOptions(state func() *registry.State, centre string, k *keyring.Keys, looked func(*registrypb.Record) (catalogue.Look, bool),
+	unreadTerms func(*registrypb.Record, keyring.Hidden) bool) catalogue.Options {
 	return catalogue.Options{
 		Unseal: func(rec *registrypb.Record) (catalogue.Details, bool) {
-			return unsealForCatalogue(state().Divisions(), centre, k, rec)
+			return unsealForCatalogue(state().Divisions(), centre, k, rec, unreadTerms)
 		},
 		Case:   func(rec *registrypb.Record) string { return caseOf(k, rec) },
 		Listed: func(rec *registrypb.Record) bool { return rec.GetAuthority() == centre },
