@@ -18,7 +18,6 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/recipient"
-	"dengbei/node/review"
 	"dengbei/node/rpc"
 	"dengbei/registry/restored"
 )
@@ -62,7 +61,7 @@ It takes an approved access request (利用申请) for the item or its record: "
 		}
 		w := &folder{ctx: ctx, got: gotView{ID: args[0], Target: target}}
 		err := cli.NewDirectory(target, func(dir string) error { return w.receive(c, req, dir) })
-		if req.GetUse() == "" && req.GetReason() == "" && (errors.Is(err, rpc.ErrDenied) || errors.Is(err, review.ErrWaits)) {
+		if req.GetUse() == "" && req.GetReason() == "" && (errors.Is(err, rpc.ErrDenied) || rpc.Reason(err) == "REVIEW") {
 			return fmt.Errorf("account %s has no approved request for item %s (for another officer's, give --as or --use): %w", c.Subject.Account, args[0], err)
 		}
 		if err != nil {
