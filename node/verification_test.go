@@ -414,7 +414,8 @@ func TestVerificationForTheHolderOfACertificate(t *testing.T) {
 		if err = errors.Join(err, w.Close()); err != nil {
 			t.Fatal(err)
 		}
-		if code, text := post(w.FormDataContentType(), form.Bytes()); code != 200 || !strings.Contains(text, "<h1>查验证明</h1>") || !strings.Contains(text, "现行有效") {
+		if code, text := post(w.FormDataContentType(), form.Bytes()); code != 200 || !strings.Contains(text, "<h1>查验证明</h1>") || !strings.Contains(text, "现行有效") ||
+			!strings.Contains(text, "浙江省于") {
 			t.Errorf("sent by a form: %d %s", code, text)
 		}
 	})

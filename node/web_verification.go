@@ -103,7 +103,7 @@ func (n *Node) serveReportPage(w http.ResponseWriter, r *http.Request, raw []byt
 		return err
 	}
 	secure(w)
-	return certificate.RenderReportHTML(w, report, certificate.Page{Lang: languageOf(r)})
+	return certificate.RenderReportHTML(w, report, certificate.Page{Lang: languageOf(r), Authority: n.ledger.State().Divisions().FullName(report.Authority)})
 }
 
 // refuseHolder says in every language there is why there is no report, and what to do.
