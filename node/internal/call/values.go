@@ -3,6 +3,7 @@ package call
 import (
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"dengbei/chunkstore/digest"
@@ -32,12 +33,12 @@ func Seconds(n int64) time.Duration {
 	return time.Duration(min(max(n, -1), math.MaxInt32)) * time.Second
 }
 
-// Clip shortens a text for an answer to so many characters and an ellipsis.
-func Clip(text string, maxRunes int) string {
-	if runes := []rune(text); len(runes) > maxRunes {
-		return string(runes[:maxRunes]) + "…"
+// Clip shortens a text for an answer to whole characters of at most so many bytes, and an ellipsis.
+func Clip(text string, maxBytes int) string {
+	if len(text) <= maxBytes {
+		return text
 	}
-	return text
+	return strings.ToValidUTF8(text[:maxBytes], "") + "…"
 }
 
 // ParseID reads the ID of a submission from a request.

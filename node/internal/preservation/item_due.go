@@ -157,10 +157,10 @@ func (p *dueItemsPage) add(ctx context.Context, seq uint64) (full bool, err erro
 	return full, nil
 }
 
-// maxListedRunes bounds a title or code in a list of items, so that the longest list fits into one answer.
-const maxListedRunes = 100
+// maxListedBytes bounds a title or code in a list of items, so that the longest list fits into one answer.
+const maxListedBytes = 300
 
-func clip(text string) string { return call.Clip(text, maxListedRunes) }
+func clip(text string) string { return call.Clip(text, maxListedBytes) }
 
 // DueItems reminds of the records that have items which can be destroyed before the horizon, while the rest of the record stays.
 func (s *Service) DueItems(ctx context.Context, horizon time.Time) ([]*nodepb.DueItem, error) {

@@ -27,7 +27,7 @@ const (
 	sealedOutcome   = "outcome" // JSON, beside the fields of an event
 	maxOutcomeBytes = 6 << 10   // so that it fits into an event after it is quoted once more
 	maxFindings     = 12
-	maxTextRunes    = 200
+	maxTextBytes    = 600
 )
 
 // outcome is what the inspection of one record found. It is sealed into the record's event.
@@ -56,7 +56,7 @@ func severity(r fournature.Result) int {
 	return slices.Index([]fournature.Result{fournature.Skip, fournature.Pass, fournature.Open, fournature.Warn, fournature.Pending, fournature.Fail}, r)
 }
 
-func clip(text string) string { return call.Clip(text, maxTextRunes) }
+func clip(text string) string { return call.Clip(text, maxTextBytes) }
 
 // outcomeOf returns a record's outcome in the newest inspection of a transfer. It is zero if there is none, or if it cannot be opened any more.
 func (s *Service) outcomeOf(x *registrypb.Transfer, seq uint64) (o outcome, _ error) {
