@@ -216,7 +216,8 @@ func (s *shift) handIn(t *testing.T) {
 	s.people[identity.Registrar].form(t, "submissions/"+second+"/decide", "verdict=accept").want(t, http.StatusSeeOther)
 	b.click("#state a[href*=records]").sees("已发证", "certified")
 	s.number = s.here()
-	s.certificate = textOf(t, b.download("[href$='.txt']", "*.tlog-proof"))
+	s.certificate = textOf(t, b.download("[href$='certificate.txt']", "*.tlog-proof"))
+	s.policyFile(t)
 	if pdf := textOf(t, s.b.download("[href$='certificate.pdf']", "*.pdf")); !strings.HasPrefix(pdf, "%PDF-") {
 		t.Errorf("the certificate's PDF begins with %.20q", pdf)
 	}

@@ -25,6 +25,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/registry/structure/structuretest"
+	"dengbei/registry/tlog"
 )
 
 const itemsOfAYear = 5000
@@ -220,5 +221,14 @@ func (s *shift) item(t *testing.T) {
 	if proof := textOf(t, b.download("[href$='proof.txt']", "*.item-proof")); !strings.Contains(proof, "结婚登记审查处理表") {
 		t.Errorf("the proof is %q", proof)
 	}
+	s.policyFile(t)
 	b.click("[href$=proof]").sees("单件登记证明", "Proof of Registration").look("item-proof")
+}
+
+// policyFile downloads the keys that the page offers for its certificate or proof.
+func (s *shift) policyFile(t *testing.T) {
+	t.Helper()
+	if _, err := tlog.ParsePolicy([]byte(textOf(t, s.b.download("[href$='policy.txt']", "policy*.txt")))); err != nil {
+		t.Errorf("the policy file: %v", err)
+	}
 }

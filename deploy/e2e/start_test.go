@@ -93,7 +93,7 @@ func TestStart(t *testing.T) {
 	w.reload(again, identity.Security, "share", `document.querySelector("[name=share]")`)
 	w.b.choose("[name=share]", city.shares[identity.Security])
 	w.submit("#share button")
-	w.b.sees("这份份额不属于本中心").look("share-refused")
+	w.b.sees("此份额不属于本中心").look("share-refused")
 	for _, role := range []identity.Role{identity.Security, identity.Registrar, identity.Custodian} {
 		w.reload(again, role, "share", `document.querySelector("[name=share]")`)
 		w.look("share-present").choose("[name=share]", county.shares[role])
