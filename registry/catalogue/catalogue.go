@@ -148,8 +148,8 @@ CREATE TABLE formed (
 ) WITHOUT ROWID;
 CREATE TABLE unread_terms (seq INTEGER PRIMARY KEY, due INTEGER NOT NULL);
 CREATE INDEX unread_terms_due ON unread_terms (due, seq);
-CREATE TABLE read_terms (seq INTEGER PRIMARY KEY, formed INTEGER, retention INTEGER, digitised INTEGER, uncounted INTEGER);
-CREATE INDEX read_terms_uncounted ON read_terms (uncounted);
+CREATE TABLE derived_terms (seq INTEGER PRIMARY KEY, formed INTEGER, retention INTEGER, digitised INTEGER, uncounted INTEGER);
+CREATE INDEX derived_terms_uncounted ON derived_terms (uncounted);
 CREATE TABLE item_terms (seq INTEGER PRIMARY KEY, first INTEGER, alone INTEGER, verdicts INTEGER, keep_until INTEGER, look_back INTEGER);
 CREATE INDEX item_terms_alone ON item_terms (alone);
 CREATE INDEX item_terms_look_back ON item_terms (look_back);
@@ -161,7 +161,7 @@ DROP TABLE IF EXISTS record; DROP TABLE IF EXISTS words; DROP TABLE IF EXISTS me
 DROP TABLE IF EXISTS unlisted; DROP TABLE IF EXISTS fresh; DROP TABLE IF EXISTS file;
 DROP TABLE IF EXISTS tally; DROP TABLE IF EXISTS unit; DROP TABLE IF EXISTS formed; DROP TABLE IF EXISTS grouped;
 DROP TABLE IF EXISTS look; DROP TABLE IF EXISTS format; DROP TABLE IF EXISTS ended_words;
-DROP TABLE IF EXISTS unread_terms; DROP TABLE IF EXISTS read_terms; DROP TABLE IF EXISTS item_terms;
+DROP TABLE IF EXISTS unread_terms; DROP TABLE IF EXISTS derived_terms; DROP TABLE IF EXISTS item_terms;
 `
 
 // Open opens the catalogue at path, or makes an empty one. A file that cannot be read or has an older form is replaced

@@ -9,8 +9,8 @@ import (
 
 // Retention terms that only a record's files tell are read once and noted here, so that a start reads none again.
 
-// ReadTerms are the terms of a record that was registered without them, as its files give them.
-type ReadTerms struct {
+// DerivedTerms are the terms of a record that was registered without them, as its files give them.
+type DerivedTerms struct {
 	Seq uint64
 	Terms
 	Uncounted bool // it has a deadline only by these terms, so [Catalogue.Formed] does not count it
@@ -44,8 +44,8 @@ func (c *Catalogue) UnreadTerms(ctx context.Context, now time.Time, limit int) (
 
 func scanSeq(rows *sql.Rows, seq *uint64) error { return rows.Scan(seq) }
 
-// ReadTermsAt has [Catalogue.UnreadTerms] return records from an instant on, and not before.
-func (c *Catalogue) ReadTermsAt(ctx context.Context, at time.Time, seqs ...uint64) error {
+// ScheduleTerms has [Catalogue.UnreadTerms] return records from an instant on, and not before.
+func (c *Catalogue) ScheduleTerms(ctx context.Context, at time.Time, seqs ...uint64) error {
 	err := c.update(ctx, func(tx *sql.Tx) error {
 		for _, seq := range seqs {
 			if _, err := tx.Exec("INSERT OR REPLACE INTO unread_terms VALUES (?, ?)", int64(seq), at.UnixMilli()); err != nil {
@@ -76,29 +76,29 @@ func (c *Catalogue) ShortenLookBack(ctx context.Context, years int) error {
 	return nil
 }
 
-// PutReadTerms notes the terms of a record.
-func (c *Catalogue) PutReadTerms(ctx context.Context, t ReadTerms) error {
-	if err := c.exec(ctx, "INSERT OR REPLACE INTO read_terms VALUES (?, ?, ?, ?, ?)", int64(t.Seq), t.Formed, t.Retention, t.Digitised, t.Uncounted); err != nil {
+// PutDerivedTerms notes the terms of a record.
+func (c *Catalogue) PutDerivedTerms(ctx context.Context, t DerivedTerms) error {
+	if err := c.exec(ctx, "INSERT OR REPLACE INTO derived_terms VALUES (?, ?, ?, ?, ?)", int64(t.Seq), t.Formed, t.Retention, t.Digitised, t.Uncounted); err != nil {
 		return fmt.Errorf("note the terms of record %d: %w", t.Seq, err)
 	}
 	return nil
 }
 
-// ReadTermsOf returns the noted terms of a record; ok is false if there are none.
-func (c *Catalogue) ReadTermsOf(ctx context.Context, seq uint64) (t ReadTerms, ok bool, err error) {
-	return only(c.readTerms(ctx, "seq = ?", int64(seq)))
+// DerivedTermsOf returns the noted terms of a record; ok is false if there are none.
+func (c *Catalogue) DerivedTermsOf(ctx context.Context, seq uint64) (t DerivedTerms, ok bool, err error) {
+	return only(c.derivedTerms(ctx, "seq = ?", int64(seq)))
 }
 
 // UncountedTerms returns the noted terms that [Catalogue.Formed] does not count.
-func (c *Catalogue) UncountedTerms(ctx context.Context) ([]ReadTerms, error) {
-	return c.readTerms(ctx, "uncounted > ?", 0)
+func (c *Catalogue) UncountedTerms(ctx context.Context) ([]DerivedTerms, error) {
+	return c.derivedTerms(ctx, "uncounted > ?", 0)
 }
 
-func (c *Catalogue) readTerms(ctx context.Context, condition string, value int64) ([]ReadTerms, error) {
-	all, err := view(ctx, c, func(tx *sql.Tx, _ progress) ([]ReadTerms, error) {
-		return collect(ctx, tx, func(rows *sql.Rows, t *ReadTerms) error {
+func (c *Catalogue) derivedTerms(ctx context.Context, condition string, value int64) ([]DerivedTerms, error) {
+	all, err := view(ctx, c, func(tx *sql.Tx, _ progress) ([]DerivedTerms, error) {
+		return collect(ctx, tx, func(rows *sql.Rows, t *DerivedTerms) error {
 			return rows.Scan(&t.Seq, &t.Formed, &t.Retention, &t.Digitised, &t.Uncounted)
-		}, "SELECT * FROM read_terms WHERE "+condition, value)
+		}, "SELECT * FROM derived_terms WHERE "+condition, value)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("terms of records: %w", err)

@@ -26,7 +26,7 @@ func (s *Service) TermsOf(ctx context.Context, rec *registrypb.Record) (catalogu
 	if sealedTermsHold(hidden) || storage.NotDestroyed(rec) != nil {
 		return sealed, nil
 	}
-	if noted, ok, _ := s.catalogue.ReadTermsOf(ctx, rec.GetSeq()); ok { // else the files tell
+	if noted, ok, _ := s.catalogue.DerivedTermsOf(ctx, rec.GetSeq()); ok { // else the files tell
 		return noted.Terms, nil
 	}
 	terms, err := s.readTerms(ctx, rec)
@@ -49,7 +49,7 @@ func sealedTermsHold(hidden keyring.Hidden) bool {
 func hasDeadline(t catalogue.Terms) bool { return t.Retention > 0 && t.Formed > 0 }
 
 func (s *Service) noteTerms(ctx context.Context, rec *registrypb.Record, sealed, read catalogue.Terms) error {
-	return s.catalogue.PutReadTerms(ctx, catalogue.ReadTerms{Seq: rec.GetSeq(), Terms: read, Uncounted: !hasDeadline(sealed) && hasDeadline(read)})
+	return s.catalogue.PutDerivedTerms(ctx, catalogue.DerivedTerms{Seq: rec.GetSeq(), Terms: read, Uncounted: !hasDeadline(sealed) && hasDeadline(read)})
 }
 
 func (s *Service) readTerms(ctx context.Context, rec *registrypb.Record) (catalogue.Terms, error) {

@@ -59,7 +59,7 @@ func (s *Service) ReadTerms(ctx context.Context, now time.Time) (int, error) {
 		}
 		if unread := s.noteAllTerms(ctx, rec); unread == nil {
 			err = s.catalogue.TermsWereRead(ctx, seq, now)
-		} else if err = s.catalogue.ReadTermsAt(ctx, now.Add(termsRetry), seq); err == nil && !expected(unread) {
+		} else if err = s.catalogue.ScheduleTerms(ctx, now.Add(termsRetry), seq); err == nil && !expected(unread) {
 			s.log.Warn("the retention terms of a record are read later", "number", rec.GetNumber(), "err", unread)
 		}
 		if err != nil {
@@ -121,5 +121,5 @@ func (s *Service) readTermsAfter(ctx context.Context, a *registrypb.Appraisal) e
 	if len(seqs) == 0 {
 		return nil
 	}
-	return s.catalogue.ReadTermsAt(ctx, time.Now().Add(termsSettle), seqs...)
+	return s.catalogue.ScheduleTerms(ctx, time.Now().Add(termsSettle), seqs...)
 }
