@@ -182,9 +182,7 @@ func (x *index) addPack(p IndexedPack) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.fresh[p.ID] = p.Blobs
-	t := x.view.Load().mem
-	t.addPack(p.ID, p.Blobs)
-	t.markLoose(p.ID, false)
+	x.view.Load().mem.addFresh(p.ID, p.Blobs)
 }
 
 // loosen takes back addPack's promise of an index file: the session has ended without one.
@@ -242,6 +240,9 @@ func (x *index) directory() string {
 // stays where it is.
 func (x *index) moveToDisk(ctx context.Context, dir string) {
 	v := x.view.Load()
+	if v.mem.hasMixed(x.fresh) { // the table would claim an index file and lack one of its packs; a later call writes it
+		return
+	}
 	b := newTableBuilder(dir, x.repo.master, max(v.mem.size(), 1))
 	defer b.close()
 	stays := newTable()
@@ -460,7 +461,7 @@ func (x *index) loadTable(ctx context.Context, dir string, names []ID, anew bool
 		return nil, err
 	}
 	for id, blobs := range x.fresh {
-		next.mem.addPack(id, blobs)
+		next.mem.addFresh(id, blobs)
 	}
 	if x.repo.options.ReadHeaders {
 		err = x.readHeaders(ctx, next)

@@ -249,6 +249,41 @@ func TestTableAgreesWithMemory(t *testing.T) {
 	})
 }
 
+// A repair or a prune names a pack of a running session, which then writes the table and never names that pack itself.
+func TestTableHasEveryPackOfItsIndexFiles(t *testing.T) {
+	named, other := packOf("named", 3), packOf("other", 20)
+	for name, c := range map[string]struct {
+		file  IndexFile
+		ended bool
+	}{
+		"repaired":             {file: IndexFile{Packs: []IndexedPack{named}}},
+		"repaired, then loose": {file: IndexFile{Packs: []IndexedPack{named}}, ended: true},
+		"marked":               {file: IndexFile{PacksToDelete: []IndexedPack{named}}},
+	} {
+		_, files := newRepo(t, Options{})
+		o := Options{CacheDir: t.TempDir(), memoryBlobs: 10}
+		r, err := Open(t.Context(), files, password, o)
+		must(t, err)
+		r.index.addPack(named)
+		_, err = r.SaveIndexFile(t.Context(), &c.file)
+		must(t, err)
+		must(t, r.Reload(t.Context()))
+		if c.ended {
+			r.index.loosen([]IndexedPack{named})
+		}
+		r.index.addPack(other)
+		_, err = r.indexPacks(t.Context(), []IndexedPack{other})
+		must(t, err)
+
+		again, err := Open(t.Context(), files, password, o)
+		must(t, err)
+		indexed, has := again.Indexed(packName(named.ID)), again.Has(DataBlob, named.Blobs[0].ID)
+		if want := len(c.file.Packs) > 0; !indexed || has != want {
+			t.Errorf("%s: Indexed() = %t, Has() = %t; want true, %t", name, indexed, has, want)
+		}
+	}
+}
+
 // tableRepo is a repository with a table of several blocks on disk, and what it has.
 func tableRepo(t testing.TB, packs, blobs int) (*Repository, *chunkstore.Files, Options, *table) {
 	t.Helper()

@@ -23,6 +23,7 @@ type table struct {
 	count uint32
 	slots []uint32    // position in pages + 1; length is a power of two
 	loose map[ID]bool // packs that no index file names, and that no session is about to name
+	mixed map[ID]bool // packs that a session has entered although an index file names them
 
 	marked map[ID]time.Time // packs to be deleted, unless they are in known as well
 }
@@ -42,7 +43,10 @@ const maxPlaces = 128
 const pageEntries = 1 << 13 // growing by pages never copies what is there
 
 func newTable() *table {
-	return &table{seed: maphash.MakeSeed(), known: make(map[ID]uint32), loose: make(map[ID]bool), marked: make(map[ID]time.Time), slots: make([]uint32, 1<<10)}
+	return &table{
+		seed: maphash.MakeSeed(), known: make(map[ID]uint32), loose: make(map[ID]bool), mixed: make(map[ID]bool),
+		marked: make(map[ID]time.Time), slots: make([]uint32, 1<<10),
+	}
 }
 
 // Location is where a blob lies.
@@ -74,6 +78,29 @@ func (t *table) addPack(pack ID, blobs []PackedBlob) {
 	for _, b := range blobs {
 		t.add(tableEntry{b.ID, p, b.Offset, b.Length, b.UncompressedBytes, b.Type})
 	}
+}
+
+// addFresh enters a pack that a session has yet to name in an index file. A repair or a prune may have named it already.
+func (t *table) addFresh(pack ID, blobs []PackedBlob) {
+	if t.indexed(pack) {
+		t.mu.Lock()
+		t.mixed[pack] = true
+		t.mu.Unlock()
+	}
+	t.addPack(pack, blobs)
+	t.markLoose(pack, false)
+}
+
+// hasMixed reports whether an index file names a pack that is loose or among fresh.
+func (t *table) hasMixed(fresh map[ID][]PackedBlob) bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for pack := range t.mixed {
+		if _, ok := fresh[pack]; ok || t.loose[pack] {
+			return true
+		}
+	}
+	return false
 }
 
 func (t *table) add(e tableEntry) {
