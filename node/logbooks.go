@@ -35,10 +35,11 @@ import (
 )
 
 // openLogbook opens the logbook, in which everything stands that happens from now on.
-func (n *Node) openLogbook() (err error) {
+func (n *Node) openLogbook(onClose func(func() error)) (err error) {
 	if n.logbook, err = logbook.Open(n.cfg.Path("logbooks", n.serverID), n.serverID); err != nil {
 		return err
 	}
+	onClose(n.logbook.Close) // before the first write: a start that finds the disk full is repeated
 	n.oversight = oversight.New(oversight.Config{
 		Book: n.logbook, Write: n.writeEntry, Digest: n.digestOf, Refusals: n.cfg.Logbook.AlarmRefusals, Reads: n.cfg.Logbook.AlarmReads, Logger: n.log,
 		Alarm: func(what string, err error) {

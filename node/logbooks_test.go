@@ -104,14 +104,16 @@ func TestStartsStandInTheLogbook(t *testing.T) {
 			t.Fatal(err)
 		}
 		change(&c.cfg)
-		if err := c.openLogbook(); err != nil {
+		err := c.openLogbook(func(closeIt func() error) {
+			t.Cleanup(func() {
+				if err := closeIt(); err != nil {
+					t.Error(err)
+				}
+			})
+		})
+		if err != nil {
 			t.Fatal(err)
 		}
-		t.Cleanup(func() {
-			if err := c.logbook.Close(); err != nil {
-				t.Error(err)
-			}
-		})
 	}
 	again(func(*config.Config) {})
 	again(func(cfg *config.Config) { cfg.AuditEvery = 48 * time.Hour })

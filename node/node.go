@@ -339,10 +339,9 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	n.useNotifications(n.cfg.Notifications)
 	n.metrics = metrics.New()
 	n.openRollback()
-	if err := n.openLogbook(); err != nil {
+	if err := n.openLogbook(onClose); err != nil {
 		return err
 	}
-	onClose(n.logbook.Close)
 	if err := n.openAccounts(); err != nil {
 		return err
 	}
