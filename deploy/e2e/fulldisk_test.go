@@ -11,7 +11,6 @@ import (
 
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/identity"
-	"dengbei/node/launch"
 	"dengbei/node/logbook"
 )
 
@@ -29,17 +28,7 @@ func TestFullDataDirectory(t *testing.T) {
 	ctx, province, city := t.Context(), n.Centres[0], n.Centres[1]
 	dir, deputy := city.Config.DataDir, n.Path("deputy")
 	city.AddOfficer(t, "deputy", identity.Registrar, deputy)
-	city.Stop(t)
-	must(t, os.Rename(dir, n.Path("kept")))
-	if err := mountVolume(t, dir); err != nil {
-		must(t, os.RemoveAll(dir), os.Rename(n.Path("kept"), dir))
-		city.Start(t)
-		t.Skip(err)
-	}
-	must(t, os.CopyFS(dir, os.DirFS(n.Path("kept"))), os.Remove(city.Config.Path("reserve")))
-	private(t, dir)
-	city.Start(t)
-	t.Cleanup(func() { city.Stop(t) }) // before its volume goes
+	moveToVolumes(t, n, city)
 	register := func(title string) *delivery {
 		d := deliver(t, province, title)
 		handIn(ctx, []*delivery{d}, 1).wait(t)
@@ -96,23 +85,72 @@ func TestFullDataDirectory(t *testing.T) {
 	resize(t, dir, volumeBytes)
 	certified(waiting)
 	certified(afterRestart)
-	city.Stop(t)
-	must(t, os.Remove(city.Config.Path("reserve")))
-	resize(t, dir, 0)
-	started := make(chan error, 1)
-	go func() { started <- city.Serve(ctx) }()
-	network.Until(t, time.Minute, "a node without a reserve waits", func(context.Context) error {
-		if last := launch.Tail(city.LogFile(), 1); !strings.Contains(last, "waiting for free disk space") {
-			return errors.New(last)
-		}
-		return nil
-	})
-	resize(t, dir, volumeBytes)
-	must(t, <-started)
-	certified(register("磁盘已清理"))
 	for _, c := range n.Centres {
 		if texts := alarmsOf(t, c, "diverged", "rollback"); len(texts) > 0 {
 			t.Errorf("%s takes a full disk for a changed log: %q", c.Code, texts)
 		}
 	}
+}
+
+// TestStartWaitsForRoom starts a node without a reserve on a disk that is too full for one write after another. Given room, it serves.
+func TestStartWaitsForRoom(t *testing.T) {
+	t.Parallel()
+	if os.Getenv(network.EnvRun) != "1" {
+		t.Skipf("starts a process: set %s=1 to run it", network.EnvRun)
+	}
+	n := network.Start(t, programs, []network.Spec{{Code: "330000", Name: "浙江省", Voter: true, Longitude: 120.153, Latitude: 30.267}})
+	ctx, c := t.Context(), n.Centres[0]
+	moveToVolumes(t, n, c, "state") // apart: opening the state frees space, more or less from run to run
+	for _, step := range []struct {
+		volume, removed, cause string
+		free                   int64
+	}{
+		{volume: "state", cause: "the registry is waiting for free disk space"},
+		{removed: "logbooks/configuration", cause: "logbooks/"},
+		{removed: "catalogue.db", free: 64 << 10, cause: "open catalogue"},
+	} {
+		c.Stop(t)
+		must(t, os.RemoveAll(c.Config.Path("reserve")), os.Truncate(c.LogFile(), 0))
+		if step.removed != "" {
+			must(t, os.Rename(c.Config.Path(step.removed), c.Config.Path(step.removed+".moved"))) // which frees no space
+		}
+		resize(t, c.Config.Path(step.volume), step.free)
+		started := make(chan error, 1)
+		go func() { started <- c.Serve(ctx) }()
+		network.Until(t, time.Minute, "the node waits", func(context.Context) error {
+			log, err := os.ReadFile(c.LogFile())
+			for line := range strings.Lines(string(log)) {
+				if strings.Contains(line, "wait") && strings.Contains(line, step.cause) {
+					return nil
+				}
+			}
+			return errors.Join(err, fmt.Errorf("no line names %q", step.cause))
+		})
+		resize(t, c.Config.Path(step.volume), volumeBytes)
+		must(t, <-started)
+	}
+	d := deliver(t, c, "磁盘已清理")
+	handIn(ctx, []*delivery{d}, 1).wait(t)
+	awaitState(t, c, d.ID, "registered")
+}
+
+// moveToVolumes restarts a centre with its data directory on a volume that can be resized, and each of the folders apart on another.
+// The reserve is left behind. It skips the test where nothing can be mounted.
+func moveToVolumes(t *testing.T, n *network.Network, c *network.Centre, apart ...string) {
+	t.Helper()
+	dir := c.Config.DataDir
+	c.Stop(t)
+	must(t, os.Rename(dir, n.Path("kept")))
+	if err := mountVolume(t, dir); err != nil {
+		must(t, os.RemoveAll(dir), os.Rename(n.Path("kept"), dir))
+		c.Start(t)
+		t.Skip(err)
+	}
+	for _, name := range apart {
+		must(t, mountVolume(t, c.Config.Path(name)))
+	}
+	must(t, os.CopyFS(dir, os.DirFS(n.Path("kept"))), os.Remove(c.Config.Path("reserve")))
+	private(t, dir)
+	c.Start(t)
+	t.Cleanup(func() { c.Stop(t) }) // before its volumes go
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"syscall"
 	"time"
 
 	"modernc.org/sqlite"
@@ -56,6 +57,11 @@ func noteDamage(file *pagesum.File, path string, err error) {
 	}
 }
 
+func isFull(err error) bool {
+	e, ok := errors.AsType[*sqlite.Error](err)
+	return ok && (e.Code() == sqlite3.SQLITE_FULL || e.Code() == sqlite3.SQLITE_IOERR_SHMSIZE)
+}
+
 // replace puts an empty catalogue in the place of a damaged one, unless another caller has. If that fails, the next use tries again.
 func (c *Catalogue) replace(damaged *pagesum.File) error {
 	c.swap.Lock()
@@ -96,6 +102,9 @@ func (c *Catalogue) create(damage error) error {
 	err := pagesum.Create(c.path)
 	if err == nil {
 		_, err = c.connect()
+	}
+	if isFull(err) { // SQLite drops the system's error, by which a starting node knows to wait
+		err = fmt.Errorf("%w: %w", syscall.ENOSPC, err)
 	}
 	if err != nil {
 		return fmt.Errorf("open catalogue %s: %w", c.path, err)
