@@ -3,6 +3,7 @@ package rpc
 import (
 	"errors"
 	"log/slog"
+	"strings"
 	"testing"
 
 	"google.golang.org/grpc/codes"
@@ -24,6 +25,13 @@ func TestInsideOfAClosedServer(t *testing.T) {
 	defer conn.Close()
 	if _, err := conn.Network.Status(t.Context(), &nodepb.StatusRequest{}); status.Code(err) != codes.Unavailable {
 		t.Errorf("a call to a closed server = %v; want Unavailable", err)
+	}
+}
+
+func TestCallerWithoutCredentialIsToldToSignIn(t *testing.T) {
+	_, err := guard{}.check(WithCaller(t.Context(), identity.Peer{}), nodepb.Accounts_List_FullMethodName, false)
+	if ReasonOf(err) != "DENIED" || !strings.Contains(err.Error(), "dengbei account sign-in") {
+		t.Errorf("check() = %v; want a denial that names the command to sign in", err)
 	}
 }
 
