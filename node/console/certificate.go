@@ -23,9 +23,13 @@ func (c *console) certificatePDF(v *visit) error {
 	if err != nil {
 		return err
 	}
+	return c.givePDF(v, held, page, certificatepdf.FontDirs())
+}
+
+func (c *console) givePDF(v *visit, held *certificate.Verified, page certificate.Page, fontDirs []string) error {
 	var pdf bytes.Buffer
-	if err := certificatepdf.Render(&pdf, held, page, certificatepdf.FontDirs()); errors.Is(err, certificatepdf.ErrNoFont) {
-		c.render(v, http.StatusConflict, "failed", failedPage{"record.no_font", problemOf(err)})
+	if err := certificatepdf.Render(&pdf, held, page, fontDirs); errors.Is(err, certificatepdf.ErrNoFont) {
+		c.render(v, http.StatusConflict, "failed", failedPage{Key: "record.no_font"})
 		return nil
 	} else if err != nil {
 		return err
