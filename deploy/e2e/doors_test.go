@@ -165,7 +165,9 @@ func (d *doors) person(t *testing.T, cred *identity.Credential, secret string) *
 	}
 	peer, err := grpc.NewClient("passthrough:///"+d.home.Config.Peer.Listen, grpc.WithTransportCredentials(credentials.NewTLS(conf)))
 	must(t, err)
-	p := &person{cred, secret, "https://" + d.home.Config.Web.Listen, &http.Transport{TLSClientConfig: conf}, peer}
+	// The node closes a connection after 30 idle seconds, and a POST that meets that moment is not sent again.
+	web := &http.Transport{TLSClientConfig: conf, IdleConnTimeout: 10 * time.Second}
+	p := &person{cred, secret, "https://" + d.home.Config.Web.Listen, web, peer}
 	t.Cleanup(func() {
 		p.web.CloseIdleConnections()
 		peer.Close()
