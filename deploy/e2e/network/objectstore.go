@@ -2,9 +2,15 @@ package network
 
 import (
 	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -19,7 +25,10 @@ import (
 // EnvWeed names SeaweedFS's program, where it is not on PATH as weed.
 const EnvWeed = "DENGBEI_WEED"
 
-// ObjectStore is a SeaweedFS server on loopback, with one bucket that is reached through a [Link].
+// storeDomain is the name below which the store serves virtual-hosted buckets. It does not resolve.
+const storeDomain = "s3.test"
+
+// ObjectStore is a SeaweedFS server on loopback, with one bucket that is reached through a [Link], or directly over TLS.
 type ObjectStore struct {
 	Link              *Link
 	Endpoint, Bucket  string
@@ -38,6 +47,7 @@ const (
 	filerPort
 	s3Port
 	linkPort
+	tlsPort
 	storePorts
 )
 
@@ -54,7 +64,9 @@ func NewObjectStore(t testing.TB) *ObjectStore {
 	if s.ports, err = launch.FreePorts(storePorts); err != nil {
 		t.Fatal(err)
 	}
+	certificate, key := s.certify(t)
 	for name, text := range map[string]string{
+		"s3.crt": certificate, "s3.key": key,
 		"credentials": fmt.Sprintf("AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", s.AccessKey, s.Secret),
 		"s3.json": fmt.Sprintf(`{"identities":[{"name":"centre","credentials":[{"accessKey":%q,"secretKey":%q}],"actions":["Admin","Read","Write","List"]}]}`,
 			s.AccessKey, s.Secret),
@@ -78,6 +90,28 @@ func NewObjectStore(t testing.TB) *ObjectStore {
 	return s
 }
 
+// certify returns a self-signed certificate for the store and its key, in PEM.
+func (s *ObjectStore) certify(t testing.TB) (certificate, key string) {
+	t.Helper()
+	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		t.Fatal(err)
+	}
+	template := &x509.Certificate{
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
+		DNSNames: []string{"*." + storeDomain}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+	}
+	der, errCertificate := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
+	pkcs8, errKey := x509.MarshalPKCS8PrivateKey(private)
+	if err := errors.Join(errCertificate, errKey); err != nil {
+		t.Fatal(err)
+	}
+	encode := func(kind string, b []byte) string {
+		return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: b}))
+	}
+	return encode("CERTIFICATE", der), encode("PRIVATE KEY", pkcs8)
+}
+
 // Start runs the server again after [ObjectStore.Kill].
 func (s *ObjectStore) Start(t testing.TB) {
 	t.Helper()
@@ -86,6 +120,7 @@ func (s *ObjectStore) Start(t testing.TB) {
 		"-master.peers=none", "-master.electionTimeout=200ms", "-master.heartbeatInterval=50ms", "-master.volumeSizeLimitMB=1024",
 		"-volume.max=32", "-volume.minFreeSpace=0", "-filer", "-filer.localSocket=filer.sock",
 		"-s3", "-s3.config=s3.json", "-s3.localSocket=s3.sock", "-s3.port.iceberg=0", "-s3.iam=false",
+		"-s3.cert.file=s3.crt", "-s3.key.file=s3.key", fmt.Sprint("-s3.port.https=", s.ports[tlsPort]), "-s3.domainName=" + storeDomain,
 	}
 	for part, i := range map[string]int{"master": masterPort, "volume": volumePort, "filer": filerPort, "s3": s3Port} {
 		args = append(args, fmt.Sprintf("-%s.port=%d", part, s.ports[i]), fmt.Sprintf("-%s.port.grpc=%d", part, s.ports[i+1]))
@@ -152,6 +187,20 @@ func (s *ObjectStore) Volume(name, prefix string, capacityBytes int64) config.Vo
 	return config.Volume{
 		Name: name, Endpoint: s.Endpoint, Bucket: s.Bucket, Prefix: prefix, CapacityBytes: capacityBytes, CredentialsFile: filepath.Join(s.dir, "credentials"),
 	}
+}
+
+// TLSVolume is [ObjectStore.Volume] over TLS, without the link.
+func (s *ObjectStore) TLSVolume(name, prefix string, capacityBytes int64) config.Volume {
+	v := s.Volume(name, prefix, capacityBytes)
+	v.Endpoint, v.CAFile = "https://"+loopback(s.ports[tlsPort]), filepath.Join(s.dir, "s3.crt")
+	return v
+}
+
+// VirtualHosted is [ObjectStore.TLSVolume] with the bucket in the host name. The caller must dial address in place of that host.
+func (s *ObjectStore) VirtualHosted(name, prefix string, capacityBytes int64) (v config.Volume, address string) {
+	v = s.TLSVolume(name, prefix, capacityBytes)
+	v.Endpoint, v.VirtualHosted = fmt.Sprintf("https://%s:%d", storeDomain, s.ports[tlsPort]), true
+	return v, loopback(s.ports[tlsPort])
 }
 
 // Env returns the environment with which stock restic reads the bucket.
