@@ -9,13 +9,11 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
 	"strings"
 	"time"
 
 	xtlog "golang.org/x/mod/sumdb/tlog"
 
-	"dengbei/node/config"
 	"dengbei/node/console"
 	"dengbei/node/gateway"
 	"dengbei/node/identity"
@@ -89,19 +87,6 @@ func (n *Node) dialInside(r *http.Request, secret string) (*rpc.Client, error) {
 // dialWithoutCredential ignores a credential in the browser's store, which may be an officer's.
 func (n *Node) dialWithoutCredential(r *http.Request, secret string) (*rpc.Client, error) {
 	return n.inside.Dial(identity.Peer{}, r.RemoteAddr, secret, func() { admitted(r) })
-}
-
-// webCertificate reads the certificate that browsers know.
-func webCertificate(cfg config.Config) (tls.Certificate, error) {
-	key, err := identity.ReadPrivate(cfg.WebKey)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	chain, err := os.ReadFile(cfg.WebCertificate)
-	if err != nil {
-		return tls.Certificate{}, err
-	}
-	return tls.X509KeyPair(chain, key)
 }
 
 func (n *Node) serveHealth(w http.ResponseWriter, r *http.Request) {
@@ -205,7 +190,7 @@ func admitted(r *http.Request) {
 func (n *Node) webServer() (*http.Server, net.Listener, error) {
 	conf := identity.WebTLS(n.cred, n.trust)
 	if n.cfg.WebCertificate != "" {
-		own, err := webCertificate(n.cfg)
+		own, err := identity.LoadWebCertificate(n.cfg.WebCertificate, n.cfg.WebKey)
 		if err != nil {
 			return nil, nil, fmt.Errorf("web_certificate: %w", err)
 		}

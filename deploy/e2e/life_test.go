@@ -26,7 +26,7 @@ func timeOffice(t *testing.T) (roots, lines string) {
 	server := httptest.NewServer(a)
 	t.Cleanup(server.Close)
 	roots = filepath.Join(t.TempDir(), "tsa.pem")
-	if err := os.WriteFile(roots, a.Roots, 0o600); err != nil {
+	if err := os.WriteFile(roots, append([]byte("\uFEFF"), a.Roots...), 0o600); err != nil { // as Notepad saves it
 		t.Fatal(err)
 	}
 	return roots, fmt.Sprintf("time_stamps:\n  every: 1s\n  authorities:\n    - url: %q\n      roots: %q\n", server.URL, roots)
@@ -213,6 +213,9 @@ func TestLifeOfARecord(t *testing.T) {
 		if _, err := os.Stat(filepath.Join(bundle, filepath.FromSlash(name))); err != nil {
 			t.Error(err)
 		}
+	}
+	if text, err := os.ReadFile(filepath.Join(bundle, "tsa-roots.pem")); err != nil || !strings.HasPrefix(string(text), "-----BEGIN CERTIFICATE-----\n") {
+		t.Errorf("the evidence has the roots %.40q, %v; want plain PEM", text, err)
 	}
 	certificate := filepath.Join(bundle, "certificate.tlog-proof")
 	for _, tt := range []struct {

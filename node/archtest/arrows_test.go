@@ -78,7 +78,7 @@ func arrows() map[string][]string {
 
 		"registry/internal/corpus":         {"registry/structure/structuretest"},
 		"registry/structure/structuretest": {"registry/timestamp", "registry/timestamp/timestamptest"},
-		"registry/timestamp":               {}, // RFC 3161 is nobody's but its own
+		"registry/timestamp":               {"registry/typed"}, // RFC 3161 is nobody's but its own
 		"registry/timestamp/timestamptest": {},
 
 		"replication":                 {"replication/internal/durable", "chunkstore/digest", "replication/manifest", "replication/replicationpb"},
@@ -95,7 +95,7 @@ func arrows() map[string][]string {
 		"node/logbook":   {"node/durable", "registry/tlog"}, // the hash over its heads is the registry's
 		"node/consensus": {"chunkstore/digest", "node/durable", "node/consensus/logstore"},
 		"node/gossip":    {"chunkstore/digest", "node/identity"},
-		"node/identity":  {"chunkstore/digest", "node/durable"},
+		"node/identity":  {"chunkstore/digest", "node/durable", "registry/typed"},
 		"node/links":     {"node/config", "node/durable", "replication"}, // paces what flows for it
 		"node/archtest":  {},
 		"node/vouch":     {"node/logbook"},
@@ -113,7 +113,7 @@ func arrows() map[string][]string {
 
 		"node/alarm":    {"node/durable", "registry/page"},
 		"node/config":   {"registry/typed", "node/alarm", "registry/locale", "registry/page"}, // rules name their words
-		"node/notify":   {"node/alarm", "node/config", "node/durable", "node/identity", "registry/page"},
+		"node/notify":   {"node/alarm", "node/config", "node/durable", "node/identity", "registry/page", "registry/typed"},
 		"node/metrics":  {"node/access", "node/alarm", "node/nodepb", "node/rpc", "node/version"},
 		"node/doctor":   {"node/alarm", "node/config", "node/identity", "node/nodepb", "node/rpc", "node/space", "node/version", "registry"},
 		"node/tracing":  {"node/config", "node/version"},
@@ -148,8 +148,8 @@ func arrows() map[string][]string {
 
 		"cmd/dengbei/term":     {},
 		"cmd/dengbei/loopback": {},
-		"cmd/dengbei/agent":    {"node/durable", "registry/intake"},                                  // it hands in through an interface
-		"cmd/dengbei/repo":     {"node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."}, // works without any node
+		"cmd/dengbei/agent":    {"node/durable", "registry/intake"},                                                    // it hands in through an interface
+		"cmd/dengbei/repo":     {"registry/typed", "node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."}, // works without any node
 		// The office's side: no node, no network.
 		"cmd/dengbei/packing": {"registry/typed", "registry/locale", "chunkstore/digest", "node/durable", "registry/delivery", "registry/form", "registry/fournature", "registry/intake", "registry/reading", "registry/transfer"},
 		"cmd/dengbei/clerk":   {"registry/locale", "cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/form"},

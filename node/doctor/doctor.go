@@ -4,7 +4,6 @@ package doctor
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -148,8 +147,8 @@ func (e *examination) credentials(now time.Time) {
 	}
 	if e.cfg.WebCertificate == "" {
 		e.find("credentials", Look, "set web_certificate and web_key", "browsers warn of the web port")
-	} else if web, err := tls.LoadX509KeyPair(e.cfg.WebCertificate, e.cfg.WebKey); err != nil {
-		e.find("credentials", Bad, "mend web_certificate and web_key: the node does not start so", "%v", err)
+	} else if web, err := identity.LoadWebCertificate(e.cfg.WebCertificate, e.cfg.WebKey); err != nil {
+		e.find("credentials", Bad, "correct web_certificate and web_key: otherwise the node does not start", "%v", err)
 	} else {
 		ends("web_certificate", web.Leaf.NotAfter, web.Leaf.NotAfter.AddDate(0, -1, 0), "get the next one, and restart the node")
 	}

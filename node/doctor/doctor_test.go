@@ -1,6 +1,11 @@
 package doctor
 
 import (
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
 	"math"
 	"net"
 	"os"
@@ -33,6 +38,31 @@ func TestANodeThatCannotStart(t *testing.T) {
 	}
 	if left, err := os.ReadDir(cfg.DataDir); len(left) > 0 || err != nil {
 		t.Errorf("it has left %v, %v", left, err)
+	}
+}
+
+// The doctor accepts the web certificates that the node starts with, and no others.
+func TestWebCertificate(t *testing.T) {
+	public, private, _ := ed25519.GenerateKey(nil)
+	self := &x509.Certificate{NotAfter: time.Now().AddDate(1, 0, 0)}
+	der, errCertificate := x509.CreateCertificate(rand.Reader, self, self, public, private)
+	key, errKey := x509.MarshalPKCS8PrivateKey(private)
+	cfg := config.Default()
+	cfg.DataDir = t.TempDir()
+	cfg.WebCertificate, cfg.WebKey = cfg.Path("web.cer"), cfg.Path("web.key")
+	key = append([]byte("\uFEFF"), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
+	if err := errors.Join(errCertificate, errKey, os.WriteFile(cfg.WebCertificate, der, 0o600), os.WriteFile(cfg.WebKey, key, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	for mode, want := range map[os.FileMode]string{0o600: "web_certificate ends on", 0o644: "0644"} {
+		if err := os.Chmod(cfg.WebKey, mode); err != nil {
+			t.Fatal(err)
+		}
+		e := &examination{cfg: cfg}
+		e.credentials(time.Now())
+		if got := e.findings[len(e.findings)-1]; !strings.Contains(got.Text, want) || (got.Verdict == Bad) != (mode == 0o644) {
+			t.Errorf("with a key of mode %o: %+v; want %q", mode, got, want)
+		}
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/durable"
+	"dengbei/registry/typed"
 )
 
 // appendTo opens the file each time, so that it can be rotated.
@@ -100,7 +101,7 @@ func mailClient(ctx context.Context, server config.SMTP) (*mail.Client, error) {
 	conf := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12}
 	if server.Roots != "" {
 		pem, err := os.ReadFile(server.Roots)
-		if conf.RootCAs = x509.NewCertPool(); !conf.RootCAs.AppendCertsFromPEM(pem) {
+		if conf.RootCAs = x509.NewCertPool(); !conf.RootCAs.AppendCertsFromPEM(typed.PEM(pem)) {
 			return nil, errors.Join(err, fmt.Errorf("%s has no certificate", server.Roots))
 		}
 	}

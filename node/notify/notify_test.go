@@ -147,7 +147,7 @@ func TestMail(t *testing.T) {
 	dir, conf := t.TempDir(), &tls.Config{Certificates: lender.TLS.Certificates}
 	roots, password := filepath.Join(dir, "roots"), filepath.Join(dir, "password")
 	if err := errors.Join(os.WriteFile(password, []byte("SECRET\n"), 0o600),
-		os.WriteFile(roots, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: lender.Certificate().Raw}), 0o600)); err != nil {
+		os.WriteFile(roots, append([]byte("\uFEFF"), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: lender.Certificate().Raw})...), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	for _, tt := range []struct {

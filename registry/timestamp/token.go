@@ -17,6 +17,8 @@ import (
 	"github.com/emmansun/gmsm/smx509"
 	"golang.org/x/crypto/cryptobyte"
 	cryptoasn1 "golang.org/x/crypto/cryptobyte/asn1"
+
+	"dengbei/registry/typed"
 )
 
 // MaxSize is the longest token that is looked at, in bytes.
@@ -350,8 +352,9 @@ type Roots struct{ pool *smx509.CertPool }
 // RootsIn returns the authorities whose certificates are in pool.
 func RootsIn(pool *smx509.CertPool) *Roots { return &Roots{pool} }
 
-// ParseRoots reads certificates in PEM. What is neither a certificate nor text between them is refused.
+// ParseRoots reads certificates in a form that [typed.PEM] knows. What is neither a certificate nor text between them is refused.
 func ParseRoots(text []byte) (*Roots, error) {
+	text = typed.PEM(text)
 	r := &Roots{smx509.NewCertPool()}
 	for n := 0; ; n++ {
 		block, rest := pem.Decode(text)

@@ -287,6 +287,9 @@ func TestParseRootsAndNames(t *testing.T) {
 			t.Errorf("ParseRoots of %s = %v; want ErrMalformed", name, err)
 		}
 	}
+	if _, err := timestamp.ParseRoots(slices.Concat([]byte("\uFEFF"), a.Roots)); err != nil {
+		t.Errorf("ParseRoots after a byte-order mark = %v", err)
+	}
 	if h, err := timestamp.ParseHash(""); err != nil || h != timestamp.SHA256 {
 		t.Errorf("ParseHash of nothing = %s, %v; want sha256", h, err)
 	}

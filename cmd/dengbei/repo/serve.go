@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 
 	"dengbei/chunkstore/restserver"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/registry/typed"
 )
 
 // lastRequests is how long requests may go on after the server was told to stop.
@@ -81,7 +83,12 @@ func (r *commands) serve(ctx context.Context, s serving) error {
 	server := restserver.HTTPServer(handler, log)
 	if s.tls {
 		// Read now, so that a wrong file is an error and not a server that nobody reaches.
-		pair, err := tls.LoadX509KeyPair(s.cert, s.key)
+		chain, errChain := os.ReadFile(s.cert)
+		key, errKey := os.ReadFile(s.key)
+		if err := errors.Join(errChain, errKey); err != nil {
+			return fmt.Errorf("certificate: %w", err)
+		}
+		pair, err := tls.X509KeyPair(typed.PEM(chain), typed.PEM(key))
 		if err != nil {
 			return fmt.Errorf("certificate: %w", err)
 		}

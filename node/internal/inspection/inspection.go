@@ -12,6 +12,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/registry/delivery"
 	"dengbei/registry/fournature"
+	"dengbei/registry/typed"
 )
 
 var errNoRoots = errors.New("no certificate in PEM is in it")
@@ -41,7 +42,7 @@ func Of(c config.Inspection) (scheme fournature.Scheme, options fournature.Optio
 		if err != nil {
 			return scheme, options, fmt.Errorf("signature roots: %w", err)
 		}
-		if options.Roots = smx509.NewCertPool(); !options.Roots.AppendCertsFromPEM(b) {
+		if options.Roots = smx509.NewCertPool(); !options.Roots.AppendCertsFromPEM(typed.PEM(b)) {
 			return scheme, options, fmt.Errorf("signature roots %s: %w", c.SignatureRoots, errNoRoots)
 		}
 	}

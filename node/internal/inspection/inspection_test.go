@@ -9,6 +9,7 @@ import (
 	"dengbei/node/clamd"
 	"dengbei/node/config"
 	"dengbei/registry/fournature"
+	"dengbei/registry/timestamp/timestamptest"
 )
 
 func TestInspectionOf(t *testing.T) {
@@ -23,6 +24,11 @@ func TestInspectionOf(t *testing.T) {
 	own := write("yj.yaml", "link: YJ\nversion: own\nblocking: [4-2]\n")
 	broken := write("broken.yaml", "link: YJ\n")
 	unit := write("unit.yaml", "name: unit\nversion: \"1\"\napproval: 档案局\n")
+	authority, err := timestamptest.New("Root", timestamptest.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	roots := write("roots.pem", "\uFEFF"+string(authority.Roots))
 	for name, row := range map[string]struct {
 		c       config.Inspection
 		version string // of the scheme
@@ -35,6 +41,7 @@ func TestInspectionOf(t *testing.T) {
 		"a scheme that is not there":  {config.Inspection{Scheme: filepath.Join(dir, "x")}, "", os.ErrNotExist},
 		"metadata scheme of no kind":  {config.Inspection{MetadataScheme: own}, "", fournature.ErrMetadataScheme},
 		"a scanner somewhere else":    {config.Inspection{Clamd: "192.0.2.1:3310"}, "", clamd.ErrAddress},
+		"roots saved by Notepad":      {config.Inspection{SignatureRoots: roots}, "1", nil},
 		"roots that are not there":    {config.Inspection{SignatureRoots: filepath.Join(dir, "x")}, "", os.ErrNotExist},
 		"a scheme where roots belong": {config.Inspection{SignatureRoots: own}, "", errNoRoots},
 	} {

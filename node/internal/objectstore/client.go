@@ -24,6 +24,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/registry/typed"
 )
 
 const (
@@ -54,7 +55,7 @@ func newClient(v config.Volume) (*minio.Core, *http.Transport, error) {
 			return nil, nil, fmt.Errorf("ca_file: %w", err)
 		}
 		transport.TLSClientConfig.RootCAs = x509.NewCertPool()
-		if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem) {
+		if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(typed.PEM(pem)) {
 			return nil, nil, fmt.Errorf("ca_file %s has no PEM certificate", v.CAFile)
 		}
 	}

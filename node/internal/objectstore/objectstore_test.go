@@ -3,10 +3,12 @@ package objectstore
 import (
 	"bytes"
 	"context"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -65,9 +67,9 @@ func TestSeaweedFS(t *testing.T) {
 	}
 	store.Await(t)
 	prefixes := 0
-	create := func(t *testing.T, capacityBytes int64) *files {
+	create := func(t *testing.T, capacityBytes int64) *files { // over TLS; the tests of whole nodes use plain HTTP
 		prefixes++
-		f, err := openBucket(t, store.Volume("s3", fmt.Sprint("centre/", prefixes), capacityBytes)).Open(t.Context(), owner, true)
+		f, err := openBucket(t, store.TLSVolume("s3", fmt.Sprint("centre/", prefixes), capacityBytes)).Open(t.Context(), owner, true)
 		chunktest.Must(t, err)
 		return f.(*files)
 	}
@@ -110,7 +112,7 @@ func TestSeaweedFS(t *testing.T) {
 		session := repo.NewSession()
 		_, _, err = session.SaveBlob(t.Context(), repository.DataBlob, content)
 		chunktest.Must(t, errors.Join(err, session.Flush(t.Context()), session.Close()))
-		restic := chunktest.Stock(t, f.Dir(), "--no-lock", "cat", "blob", digest.Of(content).Hex())
+		restic := chunktest.Stock(t, f.Dir(), "--no-lock", "--cacert", store.TLSVolume("", "", 0).CAFile, "cat", "blob", digest.Of(content).Hex())
 		restic.Env = append(restic.Env, store.Env()...)
 		if got := chunktest.Run(t, restic); got != string(content) {
 			t.Errorf("restic reads %d other bytes", len(got))
@@ -127,7 +129,45 @@ func TestSeaweedFS(t *testing.T) {
 			}
 		}
 	})
+	t.Run("ca_file decides whether the store is trusted", func(t *testing.T) {
+		v := store.TLSVolume("s3", "trust", 1<<30)
+		text, err := os.ReadFile(v.CAFile)
+		chunktest.Must(t, err)
+		block, _ := pem.Decode(text)
+		exported := filepath.Join(t.TempDir(), "ca.cer")
+		chunktest.Must(t, os.WriteFile(exported, block.Bytes, 0o600))
+		for file, want := range map[string]string{exported: "<nil>", "": "unknown authority"} {
+			v.CAFile = file
+			if err := openBucket(t, v).WriteMark(t.Context(), []byte("mark")); !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("WriteMark with ca_file %q = %v; want %s", file, err, want)
+			}
+		}
+	})
+	t.Run("the bucket is in the host name", func(t *testing.T) { testVirtualHosted(t, store) })
 	t.Run("deletion leaves no version", func(t *testing.T) { testVersions(t, create(t, 1<<30)) })
+}
+
+func testVirtualHosted(t *testing.T, store *network.ObjectStore) {
+	v, address := store.VirtualHosted("s3", "hosted", 1<<30)
+	client, transport, err := newClient(v)
+	chunktest.Must(t, err)
+	defer transport.CloseIdleConnections()
+	transport.DialContext = func(ctx context.Context, network, host string) (net.Conn, error) {
+		if !strings.HasPrefix(host, v.Bucket+".") {
+			t.Errorf("a request goes to %s", host)
+		}
+		return dial(ctx, network, address)
+	}
+	hosted := openBucket(t, v)
+	hosted.client = client
+	f, err := hosted.Open(t.Context(), owner, true)
+	chunktest.Must(t, err)
+	name := put(t, f.(*files), chunkstore.Pack, []byte("content"))
+	byPath := openBucket(t, store.Volume("s3", "hosted", 1<<30)).files(owner)
+	chunktest.Must(t, errors.Join(byPath.Verify(t.Context(), name), f.(*files).Erase(t.Context(), name)))
+	if _, err := byPath.Stat(name); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("after Erase: Stat = %v; want fs.ErrNotExist", err)
+	}
 }
 
 func testReceive(t *testing.T, f *files) {

@@ -22,6 +22,7 @@ import (
 	"dengbei/registry/certificatepdf"
 	"dengbei/registry/timestamp"
 	"dengbei/registry/tlog"
+	"dengbei/registry/typed"
 )
 
 func certificateCommand(a *cli.App) *cobra.Command {
@@ -314,7 +315,7 @@ func readRoots(file string) (*timestamp.Roots, []byte, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("roots %s: %w", file, err)
 	}
-	return roots, text, nil
+	return roots, typed.PEM(text), nil
 }
 
 // CompareFiles says what a certificate proved, and with dir also whether the bag there is what was registered. Files that differ come with an
