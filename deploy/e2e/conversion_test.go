@@ -115,7 +115,7 @@ func (c *converting) submitFolder(t *testing.T, files map[string]string) string 
 type conversionRun struct {
 	State                     string
 	Items, Registered, Failed int
-	Failures                  []struct{ Item, Title, Reason string }
+	Failures                  []struct{ Item, Title, Reason, Detail string }
 }
 
 func (c *converting) byCommand(t *testing.T) {
@@ -150,9 +150,8 @@ func (c *converting) byCommand(t *testing.T) {
 		t.Fatalf("one officer converts: %v; want it to wait for a second", err)
 	}
 	var run conversionRun
-	must(t, c.CLI(t.Context(), &run, c.officer("record", "convert", secret, "--wait")...))
-	if run.State != "done" || run.Items != 1 || run.Registered != 1 {
-		t.Fatalf("run %+v; want one item registered", run)
+	if err := c.CLI(t.Context(), &run, c.officer("record", "convert", secret, "--wait")...); err != nil || run.State != "done" || run.Items != 1 || run.Registered != 1 {
+		t.Fatalf("run %+v, %v; want one item registered", run, err)
 	}
 	risk(4, 1, 3)
 	c.wantAsRestricted(t, secret, "原件 2 页，转换件 2 页，文字保留 100.0%")

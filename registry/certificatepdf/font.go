@@ -33,6 +33,7 @@ func FontDirs() []string {
 
 // font is one TrueType font.
 type font struct {
+	path   string
 	file   []byte
 	parsed *sfnt.Font
 }
@@ -40,6 +41,15 @@ type font struct {
 func (f *font) has(r rune) bool {
 	i, _ := f.parsed.GlyphIndex(nil, r) // 0 means that the font lacks it
 	return i != 0 && r <= 0xFFFF        // the PDF library writes 16-bit codes
+}
+
+// FontPath returns the file of a Chinese TrueType font below dirs, or [ErrNoFont].
+func FontPath(dirs []string) (string, error) {
+	f, err := findFont(dirs)
+	if err != nil {
+		return "", err
+	}
+	return f.path, nil
 }
 
 // findFont returns a Chinese font below dirs, in the style of official documents (宋体) if there is one. What cannot be read is skipped.
@@ -62,7 +72,7 @@ func findFont(dirs []string) (*font, error) {
 		if err != nil {
 			continue
 		}
-		f := &font{file: firstFace(content)}
+		f := &font{path: path, file: firstFace(content)}
 		if f.parsed, err = sfnt.Parse(f.file); err == nil && !strings.ContainsFunc("登记档案证书A0", func(r rune) bool { return !f.has(r) }) {
 			return f, nil
 		}

@@ -18,6 +18,7 @@ import (
 	"dengbei/node/internal/storage"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/certificatepdf"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
@@ -36,6 +37,9 @@ const (
 	reasonInspection   = "inspection"
 	reasonWithdrawn    = "withdrawn"
 )
+
+// fontPackage has a Chinese font that every converter can use.
+const fontPackage = "fonts-wqy-microhei"
 
 // failure is an error of one item. Any other error is the node's, and the item is tried again.
 type failure struct {
@@ -137,11 +141,15 @@ func (s *Service) convertFile(ctx context.Context, payload *itemlist.Payload, fr
 		return "", err
 	}
 	if original.FontMissing && tool != render.Ghostscript { // the text would be there, and printed as boxes
-		return "", &failure{Reason: reasonFont, Detail: "fonts-noto-cjk"}
+		return "", &failure{Reason: reasonFont, Detail: fontPackage}
+	}
+	converter := s.converter
+	if tool == render.Ghostscript && original.HasChinese() {
+		converter.FallbackFont, _ = certificatepdf.FontPath(certificatepdf.FontDirs()) // a PDF that embeds its fonts needs none
 	}
 	dir := filepath.Join(s.workDir, "converter")
 	defer os.RemoveAll(dir)
-	made, err := s.converter.ToPDFA(ctx, tool, io.NewSectionReader(content, 0, content.Size()), dir)
+	made, err := converter.ToPDFA(ctx, tool, io.NewSectionReader(content, 0, content.Size()), dir)
 	if err != nil {
 		return "", err
 	}
@@ -152,7 +160,10 @@ func (s *Service) convertFile(ctx context.Context, payload *itemlist.Payload, fr
 	if err != nil {
 		return "", err
 	}
-	if d := render.Compare(tool, original, converted); d.What != "" {
+	switch d := render.Compare(tool, original, converted); {
+	case d.What == "text" && tool == render.Ghostscript && original.HasChinese() && converter.FallbackFont == "":
+		return "", &failure{Reason: reasonFont, Detail: fontPackage}
+	case d.What != "":
 		return "", &failure{Reason: d.What, Detail: d.Detail}
 	}
 	return noteOf(from, original, converted), nil

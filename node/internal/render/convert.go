@@ -44,6 +44,7 @@ type Converter struct {
 	LibreOffice, Ghostscript string        // the programs
 	Timeout                  time.Duration // for one file
 	MemoryBytes              int64         // of each process
+	FallbackFont             string        // TrueType file for the Chinese fonts that a PDF does not embed and Ghostscript does not know; may be empty
 }
 
 // program returns the executable of a tool.
@@ -94,6 +95,9 @@ func (c Converter) ToPDFA(ctx context.Context, t Tool, content io.Reader, dir st
 		return "", err
 	}
 	args := ghostscriptArguments(filepath.Base(source), filepath.Base(result))
+	if c.FallbackFont != "" {
+		args = append([]string{"-sCIDFSubstFont=" + c.FallbackFont}, args...)
+	}
 	if t != Ghostscript {
 		if args, err = document.OfficeArguments(dir, source); err != nil {
 			return "", err

@@ -32,6 +32,16 @@ type Measure struct {
 	FontMissing bool         // it has Chinese text, and no Chinese font is installed
 }
 
+// HasChinese reports whether the text has a Chinese character.
+func (m Measure) HasChinese() bool {
+	for r := range m.Characters {
+		if unicode.Is(unicode.Han, r) {
+			return true
+		}
+	}
+	return false
+}
+
 // Ink says how dark and how red each cell of a page is, from 0 to 255. Red is that of seals and letterheads.
 type Ink struct {
 	Dark, Red InkPlane
