@@ -32,10 +32,11 @@ func TestPeople(t *testing.T) {
 	if os.Getenv(network.EnvRun) != "1" {
 		t.Skipf("starts three processes: set %s=1 to run it", network.EnvRun)
 	}
+	// No request may fail during the rotation. With lan's timing, half a second's stall of a busy machine costs the leader its lease.
 	n := network.Start(t, programs, []network.Spec{
-		{Code: "330000", Name: "浙江省", Voter: true, Longitude: 120.153, Latitude: 30.267},
-		{Code: "330100", Name: "杭州市", Voter: true, Longitude: 120.209, Latitude: 30.246},
-		{Code: "330102", Name: "杭州市上城区", Longitude: 120.170, Latitude: 30.250},
+		{Code: "330000", Name: "浙江省", Voter: true, Longitude: 120.153, Latitude: 30.267, Timing: "wan"},
+		{Code: "330100", Name: "杭州市", Voter: true, Longitude: 120.209, Latitude: 30.246, Timing: "wan"},
+		{Code: "330102", Name: "杭州市上城区", Longitude: 120.170, Latitude: 30.250, Timing: "wan"},
 	})
 	t.Run("Duties", func(t *testing.T) { duties(t, n) })
 	t.Run("Rotation", func(t *testing.T) { rotation(t, n) })
