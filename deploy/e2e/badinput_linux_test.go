@@ -40,12 +40,16 @@ func volumeOptions(bytes int64) string { return fmt.Sprintf("size=%d,mode=0700",
 // resize makes the volume at dir as large as what is in it and free bytes more.
 func resize(t *testing.T, dir string, free int64) {
 	t.Helper()
-	var st syscall.Statfs_t
-	if err := syscall.Statfs(dir, &st); err != nil {
-		t.Fatal(err)
+	var err error
+	for range 100 {
+		var st syscall.Statfs_t
+		must(t, syscall.Statfs(dir, &st))
+		used := int64(st.Blocks-st.Bfree) * st.Bsize
+		if err = syscall.Mount("dengbei-e2e", dir, "tmpfs", syscall.MS_REMOUNT, volumeOptions(used+free)); err != syscall.EINVAL { // else more is used by now
+			break
+		}
 	}
-	used := int64(st.Blocks-st.Bfree) * st.Bsize
-	if err := syscall.Mount("dengbei-e2e", dir, "tmpfs", syscall.MS_REMOUNT, volumeOptions(used+free)); err != nil {
+	if err != nil {
 		t.Fatalf("give the volume %s %d free bytes: %v", dir, free, err)
 	}
 }

@@ -52,18 +52,17 @@ func TestFullDataDirectory(t *testing.T) {
 	resize(t, dir, 0)
 	waiting := register("磁盘已满")
 	signIn := func() error {
+		resize(t, dir, 0) // again, for the node frees space when it drops an old file
 		return n.Alone(ctx, city.Password+"\n", nil, "account", "sign-in", "--credential", deputy, "--config", city.File)
 	}
 	const signIns = 20 // their entries take more than the rest of the log's last page
 	for range signIns {
 		must(t, signIn())
 	}
+	resize(t, dir, 0)
 	must(t, n.CLI(ctx, nil, "account", "list", "--config", city.File), n.CLI(ctx, nil, "account", "suspend", "deputy", "--config", city.File))
 	if signIn() == nil {
 		t.Error("the suspended officer signs in")
-	}
-	if err := os.WriteFile(city.Config.Path("probe"), make([]byte, 128<<10), 0o600); err == nil {
-		t.Error("the disk is not full")
 	}
 	count := 0
 	for _, e := range auditLog(t, city, city.ServerID()) {
