@@ -33,7 +33,10 @@ const (
 	envAxe         = "DENGBEI_AXE"         // axe.min.js
 )
 
-const browserWait = time.Minute
+const (
+	browserWait = time.Minute
+	actionWait  = 5 * time.Minute // on a busy machine axe needs more than a minute for the page of the API
+)
 
 // browser is one window of Chromium. Its methods end the test that it serves if they fail.
 type browser struct {
@@ -175,7 +178,7 @@ func (b *browser) try(actions ...chromedp.Action) error {
 }
 
 func (b *browser) run(actions ...chromedp.Action) error {
-	ctx, cancel := context.WithTimeout(b.ctx, browserWait)
+	ctx, cancel := context.WithTimeout(b.ctx, actionWait)
 	defer cancel()
 	return chromedp.Run(ctx, actions...)
 }
@@ -207,9 +210,17 @@ func (b *browser) text(script string) (s string) {
 	return s
 }
 
+// open goes to an address. It tries again if the page that it leaves reloads itself just then, which cancels the navigation.
 func (b *browser) open(address string) *browser {
 	b.t.Helper()
-	return b.do(chromedp.Navigate(address))
+	for range 3 {
+		var reloaded bool
+		script := fmt.Sprintf(`performance.getEntriesByType("navigation")[0]?.type == "reload" && location.href != %q`, address)
+		if err := b.do(chromedp.Navigate(address)).run(chromedp.Evaluate(script, &reloaded)); err != nil || !reloaded {
+			break // after an error the next step finds out where it is
+		}
+	}
+	return b
 }
 
 // sees waits for a text: of two, the one in the browser's language.
