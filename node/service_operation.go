@@ -76,7 +76,7 @@ func (s operationService) Settings(ctx context.Context, _ *nodepb.SettingsReques
 	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
-	reply := &nodepb.SettingsReply{File: s.n.cfg.File(), Version: version.String(), Changed: s.n.cfg.Changed()}
+	reply := &nodepb.SettingsReply{File: s.n.cfg.File(), Version: version.String(), Changed: s.n.cfg.NeedsRestart(s.n.volumeSet.Configured())}
 	for _, x := range s.n.cfg.Settings() {
 		reply.Settings = append(reply.Settings, &nodepb.Setting{Key: x.Key, Value: x.Value, Usual: x.Default, Line: uint32(x.Line)})
 	}

@@ -1,10 +1,13 @@
 package config
 
 import (
+	"errors"
 	"net/url"
 	"path"
 	"path/filepath"
+	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -77,6 +80,8 @@ func (v Volume) validate() error {
 	switch byFile, byEnv := v.CredentialsFile != "", v.AccessKeyEnv != ""; {
 	case v.Endpoint == "":
 		return invalid("name", "volume %s needs a path or an endpoint", v.Name)
+	case !strings.Contains(v.Endpoint, "://"):
+		return invalid("endpoint", "endpoint of volume %s must begin with https:// or http://", v.Name)
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.Scheme+"://"+u.Host != strings.TrimSuffix(v.Endpoint, "/"):
 		return invalid("endpoint", "endpoint of volume %s: want https://HOST or https://HOST:PORT, without bucket and credentials", v.Name)
 	case !bucketName.MatchString(v.Bucket):
@@ -89,6 +94,22 @@ func (v Volume) validate() error {
 		return invalid("credentials_file", "volume %s needs either credentials_file, or access_key_env and secret_key_env", v.Name)
 	}
 	return nil
+}
+
+// NeedsRestart is [Config.Changed], except where the file differs only in its volumes, and a running node has taken them up as inUse.
+func (c Config) NeedsRestart(inUse []Volume) bool {
+	if !c.Changed() {
+		return false
+	}
+	was := Default()
+	was.file, was.text, was.lines = c.file, c.text, map[string]int{}
+	now, err := Load(c.file)
+	if errors.Join(err, was.parse(), was.Validate()) != nil || len(now.Volumes) != len(inUse) ||
+		slices.ContainsFunc(now.Volumes, func(v Volume) bool { return !slices.Contains(inUse, v) }) || slices.Equal(now.Volumes, was.Volumes) {
+		return true
+	}
+	was.Volumes, was.text, was.lines = now.Volumes, now.text, now.lines
+	return !reflect.DeepEqual(was, now)
 }
 
 func (c Config) validateVolumes() error {

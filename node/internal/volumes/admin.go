@@ -22,7 +22,7 @@ func (s *Service) Add(ctx context.Context, c config.Volume) error {
 	m, err := v.readMark()
 	switch known := st.Volumes[c.Name].ID; {
 	case err != nil && !errors.Is(err, errNoMark):
-		return Unreachable(c.Name, err)
+		return named(c.Name, err)
 	case st.uses(c.Name) && m.ID != known:
 		return fmt.Errorf("%s is not the volume on which repositories lie: mount that one, or run `dengbei backup volume give-up %s`: %w",
 			c.Location(), c.Name, rpc.ErrState)
@@ -74,7 +74,7 @@ func initialise(ctx context.Context, v *volume, m mark) error {
 		err = v.backend.WriteMark(ctx, append(text, '\n'))
 	}
 	if err != nil {
-		return Unreachable(v.Name, err)
+		return named(v.Name, err)
 	}
 	return nil
 }
@@ -87,6 +87,12 @@ func (s *Set) addedVolume(name string) (*volume, error) {
 	return v, err
 }
 
+var errNoOtherVolume = fmt.Errorf("no other volume takes repositories: first add one, or run `dengbei backup volume drain NAME --undo`: %w", rpc.ErrState)
+
+func (s *Set) othersAccept(name string) bool {
+	return slices.ContainsFunc(s.accepting(), func(v *volume) bool { return v.Name != name })
+}
+
 // Drain has every repository moved off a volume, and no new one made there. With undo the volume is used again; moves that have begun go on.
 func (s *Service) Drain(name string, undo bool) error {
 	s.admin.Lock()
@@ -94,8 +100,8 @@ func (s *Service) Drain(name string, undo bool) error {
 	if _, err := s.set.addedVolume(name); err != nil {
 		return err
 	}
-	if !undo && !slices.ContainsFunc(s.set.accepting(), func(v *volume) bool { return v.Name != name }) {
-		return fmt.Errorf("no other volume takes repositories: add one first: %w", rpc.ErrState)
+	if !undo && !s.set.othersAccept(name) {
+		return errNoOtherVolume
 	}
 	return s.set.change(func(st *state) error {
 		st.Volumes[name] = volumeEntry{ID: st.Volumes[name].ID, Draining: !undo}
@@ -162,6 +168,9 @@ func (s *Service) GiveUp(name string, acceptLoss bool) error {
 	}
 	if v.verify() == nil {
 		return fmt.Errorf("volume %s is there: drain it instead: %w", name, rpc.ErrState)
+	}
+	if !set.othersAccept(name) {
+		return errNoOtherVolume
 	}
 	err = set.change(func(st *state) error {
 		for id, e := range st.Repositories {

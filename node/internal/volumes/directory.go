@@ -42,6 +42,9 @@ func (d directory) ReadMark(context.Context) ([]byte, error) {
 }
 
 func (d directory) WriteMark(_ context.Context, mark []byte) error {
+	if _, err := os.Stat(d.root); errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("directory %s does not exist: create it, and mount the disk there", d.root)
+	}
 	for _, dir := range []string{OwnDir, HeldDir} {
 		if err := os.Mkdir(filepath.Join(d.root, dir), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err

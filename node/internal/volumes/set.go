@@ -99,6 +99,14 @@ func (s *Set) all() []*volume {
 	return slices.SortedFunc(maps.Values(s.volumes), func(a, b *volume) int { return cmp.Compare(key(a), key(b)) })
 }
 
+// Configured returns the volumes beside the data directory, as they were described at the start or when they were added.
+func (s *Set) Configured() (all []config.Volume) {
+	for _, v := range s.all()[1:] {
+		all = append(all, v.Volume)
+	}
+	return all
+}
+
 func (s *Set) volume(name string) (*volume, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

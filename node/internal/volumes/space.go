@@ -24,11 +24,17 @@ func (s *Set) space(v *volume, dir string) (Space, error) {
 			return err
 		})
 	}
-	if err != nil {
-		last := s.history.last(v.Name)
-		return Space{FreeBytes: last.FreeBytes, UsedBytes: last.UsedBytes}, err
+	last := s.history.last(v.Name)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	switch {
+	case err == nil:
+		v.size = &now
+		return now, nil
+	case v.size != nil:
+		return Space{FreeBytes: v.size.FreeBytes, UsedBytes: v.size.UsedBytes}, err
 	}
-	return now, nil
+	return Space{FreeBytes: last.FreeBytes, UsedBytes: last.UsedBytes}, err
 }
 
 // room returns how much of a volume's free space repositories may take.

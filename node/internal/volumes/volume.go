@@ -40,6 +40,7 @@ type volume struct {
 	asked    time.Time  // when a probe began that has not ended
 	scanned  bool       // its repositories were compared with the state
 	recounts time.Time  // when its usage is counted next
+	size     *Space     // when it was last measured in this process
 }
 
 func (v *volume) isData() bool { return v.Name == config.DataVolume }

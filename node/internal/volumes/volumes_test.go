@@ -312,6 +312,51 @@ func TestGiveUp(t *testing.T) {
 	}
 }
 
+func TestGiveUpNeedsAnotherVolume(t *testing.T) {
+	c := newCentre(t)
+	c.open(t, true)
+	unmount(t, c.cfg.Volumes[0].Path)
+	if err := c.GiveUp("a", true); !errors.Is(err, rpc.ErrState) || !strings.Contains(err.Error(), "--undo") {
+		t.Fatalf("GiveUp while the data directory is drained = %v; want a refusal that says what to do", err)
+	}
+	must(t, errors.Join(c.Drain(config.DataVolume, true), c.GiveUp("a", true), c.refillAll(t.Context())))
+}
+
+func TestAddNamesTheCause(t *testing.T) {
+	c := newCentre(t)
+	missing := config.Volume{Name: "c", Path: filepath.Join(t.TempDir(), "disk")}
+	if err := c.Add(t.Context(), missing); !strings.Contains(fmt.Sprint(err), missing.Path+" does not exist") {
+		t.Errorf("Add of a missing directory = %v; want it named", err)
+	}
+	away := &volume{Volume: missing, backend: silent{}}
+	if err := initialise(t.Context(), away, mark{}); !errors.Is(err, ErrUnreachable) || strings.Count(err.Error(), ErrUnreachable.Error()) != 1 {
+		t.Errorf("a store that does not answer: %v; want it called unreachable once", err)
+	}
+}
+
+// silent is a backend that does not answer.
+type silent struct{ Backend }
+
+func (silent) List(context.Context) ([]Found, error) {
+	return nil, Unreachable("store", errors.New("timeout"))
+}
+
+func TestUnreachableVolumeKeepsItsLastSize(t *testing.T) {
+	c := newCentre(t)
+	v := c.set.volumes["a"]
+	v.backend = sized{v.backend, Space{FreeBytes: 7, UsedBytes: 3}}
+	for _, state := range []string{"ready", "unreachable"} {
+		if state == "unreachable" {
+			unmount(t, v.Path)
+		}
+		reply, err := c.Status(t.Context())
+		must(t, err)
+		if got := reply.GetVolumes()[1]; got.GetState() != state || got.GetFreeBytes() != 7 || got.GetUsedBytes() != 3 {
+			t.Errorf("volume %v; want it %s with 7 bytes free and 3 used", got, state)
+		}
+	}
+}
+
 func TestRepositoriesAreFoundWithoutTheState(t *testing.T) {
 	c, _, names := filled(t)
 	ctx, path := t.Context(), c.cfg.Path(stateName)
