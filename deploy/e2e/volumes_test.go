@@ -201,6 +201,17 @@ func (f *faults) volumeUnmounted(t *testing.T) {
 	if err == nil || !slices.ContainsFunc(got.Findings, func(x doctor.Finding) bool { return x.Text == name+" is unreachable" }) {
 		t.Errorf("the doctor finds %+v, %v; want %s unreachable", got, err, name)
 	}
+	type listed struct {
+		Owner, Path, Unreachable string
+		Bytes                    uint64
+	}
+	var list struct{ Repositories []listed }
+	err = f.CLI(t.Context(), &list, "backup", "list", "--config", f.other.File)
+	if err != nil || !slices.ContainsFunc(list.Repositories, func(r listed) bool {
+		return r.Owner == f.owner.Code && strings.HasPrefix(r.Path, path) && r.Unreachable != "" && r.Bytes > 0
+	}) {
+		t.Errorf("backup list: %+v, %v; want the copy on %s marked as unreachable", list, err, path)
+	}
 	if now, _ := f.diskOfCopy(t); now != name {
 		t.Errorf("the copy is made anew on %s", now)
 	}

@@ -7667,6 +7667,7 @@ type Repository struct {
 	Closed        string                 `protobuf:"bytes,11,opt,name=closed,proto3" json:"closed,omitempty"`                                    // why an own one is read and written no more, empty if it is written
 	ReadAtMillis  int64                  `protobuf:"varint,12,opt,name=read_at_millis,json=readAtMillis,proto3" json:"read_at_millis,omitempty"` // when the node had last read every byte of it by itself; 0 = not yet
 	History       []*RecordEvent         `protobuf:"bytes,13,rep,name=history,proto3" json:"history,omitempty"`                                  // of an own one: the last scrubs, audits and drills that were registered, the newest first
+	Unreachable   string                 `protobuf:"bytes,14,opt,name=unreachable,proto3" json:"unreachable,omitempty"`                          // why its volume cannot be read; files and size_bytes are then the registered ones
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7790,6 +7791,13 @@ func (x *Repository) GetHistory() []*RecordEvent {
 		return x.History
 	}
 	return nil
+}
+
+func (x *Repository) GetUnreachable() string {
+	if x != nil {
+		return x.Unreachable
+	}
+	return ""
 }
 
 type Healed struct {
@@ -11638,7 +11646,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x11drilled_at_millis\x18\b \x01(\x03R\x0fdrilledAtMillis\x12#\n" +
 	"\rdrill_seconds\x18\t \x01(\x01R\fdrillSeconds\x12#\n" +
 	"\rdrill_problem\x18\n" +
-	" \x01(\tR\fdrillProblem\"\xfa\x02\n" +
+	" \x01(\tR\fdrillProblem\"\x9c\x03\n" +
 	"\n" +
 	"Repository\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
@@ -11655,7 +11663,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	" \x01(\x04R\tsnapshots\x12\x16\n" +
 	"\x06closed\x18\v \x01(\tR\x06closed\x12$\n" +
 	"\x0eread_at_millis\x18\f \x01(\x03R\freadAtMillis\x126\n" +
-	"\ahistory\x18\r \x03(\v2\x1c.dengbei.node.v1.RecordEventR\ahistory\"4\n" +
+	"\ahistory\x18\r \x03(\v2\x1c.dengbei.node.v1.RecordEventR\ahistory\x12 \n" +
+	"\vunreachable\x18\x0e \x01(\tR\vunreachable\"4\n" +
 	"\x06Healed\x12\x12\n" +
 	"\x04file\x18\x01 \x01(\tR\x04file\x12\x16\n" +
 	"\x06source\x18\x02 \x01(\tR\x06source\"H\n" +

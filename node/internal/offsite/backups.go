@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/check"
@@ -45,8 +46,9 @@ func (s BackupsServer) List(ctx context.Context, req *nodepb.ListBackupsRequest)
 		if errors.Is(err, chunkstore.ErrNotRepository) || storage.IsNotExist(err) {
 			continue // nothing of it is here yet
 		}
-		if err != nil && (!req.GetRegistered() || !chunkstore.Unreached(err)) {
-			return nil, err
+		fault := err
+		if fault != nil && !chunkstore.Unreached(fault) {
+			return nil, fault
 		}
 		x.Path = s.holdings.Volumes.Location(r.GetId(), x.GetHeld())
 		if read, err := s.storage.ScrubState(r.GetId()); err != nil {
@@ -74,10 +76,13 @@ func (s BackupsServer) List(ctx context.Context, req *nodepb.ListBackupsRequest)
 			}
 			x.Sequence, x.Files, x.SizeBytes = receipt.GetManifestSequence(), receipt.GetFiles(), receipt.GetSizeBytes()
 		}
-		if !req.GetRegistered() {
-			if err := s.measureCopy(ctx, store, x); err != nil {
-				return nil, err
-			}
+		if fault == nil && !req.GetRegistered() {
+			fault = s.measureCopy(ctx, store, x)
+		}
+		if chunkstore.Unreached(fault) {
+			x.Unreachable = strings.ToValidUTF8(fault.Error(), "?")
+		} else if fault != nil {
+			return nil, fault
 		}
 		reply.Repositories = append(reply.Repositories, x)
 	}
@@ -85,7 +90,7 @@ func (s BackupsServer) List(ctx context.Context, req *nodepb.ListBackupsRequest)
 }
 
 func (s *Service) measureCopy(ctx context.Context, store *storage.Store, x *nodepb.Repository) error {
-	x.Files, x.SizeBytes = 0, 0
+	var files, sizeBytes, snapshots uint64
 	for _, kind := range chunkstore.Kinds() {
 		if kind == chunkstore.Lock {
 			continue
@@ -94,13 +99,14 @@ func (s *Service) measureCopy(ctx context.Context, store *storage.Store, x *node
 			if err != nil {
 				return fmt.Errorf("repository %s: %w", x.GetId(), err)
 			}
-			x.Files++
-			x.SizeBytes += uint64(e.SizeBytes)
+			files++
+			sizeBytes += uint64(e.SizeBytes)
 			if kind == chunkstore.Snapshot {
-				x.Snapshots++
+				snapshots++
 			}
 		}
 	}
+	x.Files, x.SizeBytes, x.Snapshots = files, sizeBytes, snapshots
 	return nil
 }
 

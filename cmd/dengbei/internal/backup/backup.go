@@ -36,11 +36,13 @@ type repositoryView struct {
 	Snapshots    uint64 `json:"snapshots"`
 	Closed       string `json:"closed,omitempty"`  // why an own one is written no more
 	Read         string `json:"read_at,omitempty"` // when every byte was last read on schedule
+
+	Unreachable string `json:"unreachable,omitempty"` // why its volume cannot be read
 }
 
 func repositoryOf(r *nodepb.Repository) repositoryView {
 	return repositoryView{r.GetId(), r.GetPath(), r.GetPasswordFile(), r.GetClass(), r.GetOwner(), r.GetHeld(), r.GetFiles(), r.GetSizeBytes(), r.GetSequence(), r.GetSnapshots(), r.GetClosed(),
-		term.Instant(r.GetReadAtMillis())}
+		term.Instant(r.GetReadAtMillis()), r.GetUnreachable()}
 }
 
 func backupListCommand(a *cli.App) *cobra.Command {
@@ -69,6 +71,9 @@ the password file; a held one only with the owner's password. READ is when the n
 					for _, x := range v.Repositories {
 						if x.Closed != "" {
 							fmt.Fprintf(w, "%s is read and written no more: %s\n", x.ID, term.Safe(x.Closed))
+						}
+						if x.Unreachable != "" {
+							fmt.Fprintf(w, "%s cannot be read; its files and size are the registered ones: %s\n", x.ID, term.Safe(x.Unreachable))
 						}
 					}
 				})
