@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -71,8 +72,8 @@ Each finding is good, look (it works, and should not stay so), bad, or unknown (
 		err := a.Print(map[string]any{"findings": all}, func(w io.Writer) {
 			for _, f := range all {
 				fmt.Fprintf(w, "%s %-11s %s\n", a.Paint(colours[f.Verdict], fmt.Sprintf("%-7s", f.Verdict)), f.Check, term.Safe(f.Text))
-				if f.Detail != "" {
-					fmt.Fprintf(w, "%19s %s\n", "", term.Safe(f.Detail))
+				for line := range strings.Lines(f.Detail) {
+					fmt.Fprintf(w, "%19s %s\n", "", term.Safe(strings.TrimSuffix(line, "\n")))
 				}
 				if f.Advice != "" {
 					fmt.Fprintf(w, "%19s → %s\n", "", f.Advice)

@@ -99,8 +99,11 @@ func unitAgreementSignCommand(a *cli.App) *cobra.Command {
 		if said.Custody == registry.CustodyDistributed {
 			said.Custody = ""
 		}
+		if p == nil {
+			return term.Falsef("nothing was signed: no agreement is proposed. Two officers of the centre must propose it first")
+		}
 		if said.ID = args[0]; unitAgreementOf(p) != said {
-			return term.Falsef("nothing was signed, for this is proposed: %s", term.Safe(cmp.Or(unitAgreementOf(p).String(), "nothing")))
+			return term.Falsef("nothing was signed, because the proposal differs: %s", term.Safe(unitAgreementOf(p).String()))
 		}
 		signature, err := key.Sign(nil, registry.UnitAgreementStatement(e.GetUnit().GetId(), p), crypto.Hash(0))
 		if err != nil {
