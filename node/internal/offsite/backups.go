@@ -79,7 +79,7 @@ func (s BackupsServer) List(ctx context.Context, req *nodepb.ListBackupsRequest)
 		if fault == nil && !req.GetRegistered() {
 			fault = s.measureCopy(ctx, store, x)
 		}
-		if chunkstore.Unreached(fault) {
+		if errors.Is(fault, rpc.ErrVolume) || req.GetRegistered() && chunkstore.Unreached(fault) {
 			x.Unreachable = strings.ToValidUTF8(fault.Error(), "?")
 		} else if fault != nil {
 			return nil, fault
