@@ -22,7 +22,7 @@ func (s *Service) Add(ctx context.Context, c config.Volume) error {
 	m, err := v.readMark()
 	switch known := st.Volumes[c.Name].ID; {
 	case err != nil && !errors.Is(err, errNoMark):
-		return named(c.Name, err)
+		return Unreachable(c.Name, err)
 	case st.uses(c.Name) && m.ID != known:
 		return fmt.Errorf("%s is not the volume on which repositories lie: mount that one, or run `dengbei backup volume give-up %s`: %w",
 			c.Location(), c.Name, rpc.ErrState)
@@ -74,7 +74,7 @@ func initialise(ctx context.Context, v *volume, m mark) error {
 		err = v.backend.WriteMark(ctx, append(text, '\n'))
 	}
 	if err != nil {
-		return named(v.Name, err)
+		return Unreachable(v.Name, err)
 	}
 	return nil
 }

@@ -18,15 +18,10 @@ func (unreachableError) Error() string { return rpc.ErrVolume.Error() }
 
 func (unreachableError) Unwrap() []error { return []error{rpc.ErrVolume, syscall.ENOTCONN} }
 
-// named is [Unreachable] for a cause that may be one already.
-func named(what string, cause error) error {
+// Unreachable returns an [ErrUnreachable] with the text of cause. It wraps no other kind of cause, which may read as "missing" or "too short".
+func Unreachable(what string, cause error) error {
 	if errors.Is(cause, ErrUnreachable) {
 		return fmt.Errorf("%s: %w", what, cause)
 	}
-	return Unreachable(what, cause)
-}
-
-// Unreachable returns an [ErrUnreachable] with the text of cause. It does not wrap cause, which may read as "missing" or "too short".
-func Unreachable(what string, cause error) error {
 	return fmt.Errorf("%w: %s: %v", ErrUnreachable, what, cause)
 }

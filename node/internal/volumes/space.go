@@ -24,7 +24,6 @@ func (s *Set) space(v *volume, dir string) (Space, error) {
 			return err
 		})
 	}
-	last := s.history.last(v.Name)
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	switch {
@@ -34,6 +33,7 @@ func (s *Set) space(v *volume, dir string) (Space, error) {
 	case v.size != nil:
 		return Space{FreeBytes: v.size.FreeBytes, UsedBytes: v.size.UsedBytes}, err
 	}
+	last := s.history.last(v.Name)
 	return Space{FreeBytes: last.FreeBytes, UsedBytes: last.UsedBytes}, err
 }
 
