@@ -124,13 +124,16 @@ const (
 )
 
 // load reports false if h is no such hash.
-func (r *running) load(h hash.Hash) bool {
+func (r *running) load(h hash.Hash) bool { return r.loadNamed(h, runningName) }
+
+// loadNamed is load for any hash that marshals itself in this layout.
+func (r *running) loadNamed(h hash.Hash, name string) bool {
 	m, ok := h.(encoding.BinaryAppender)
 	if !ok {
 		return false
 	}
 	b, err := m.AppendBinary(r.buf[:0])
-	return err == nil && len(b) == runningBytes && string(b[:len(runningName)]) == runningName
+	return err == nil && len(b) == runningBytes && string(b[:len(name)]) == name
 }
 
 // missing is what it takes to fill the block.

@@ -162,20 +162,33 @@ func (d *Digest) UnmarshalText(b []byte) error {
 }
 
 // Pair hashes one stream with both algorithms in one pass. The zero Pair is not usable; see [NewPair].
-type Pair struct{ sha, sm hash.Hash }
+type Pair struct {
+	sha, sm hash.Hash
+	skipSM3 bool
+}
 
 // NewPair returns an empty Pair.
-func NewPair() *Pair { return &Pair{SHA256.New(), SM3.New()} }
+func NewPair() *Pair { return &Pair{sha: SHA256.New(), sm: SM3.New()} }
+
+// SkipSM3 is for a caller that checks the SM3 in another pass: [Pair.Sums] returns a zero one. It is no part of the marshalled state.
+func (p *Pair) SkipSM3() { p.skipSM3 = true }
 
 // Write implements [io.Writer]; it never fails.
 func (p *Pair) Write(b []byte) (int, error) {
 	p.sha.Write(b)
-	p.sm.Write(b)
+	if !p.skipSM3 {
+		p.sm.Write(b)
+	}
 	return len(b), nil
 }
 
 // Sums returns the digests of what was written so far.
-func (p *Pair) Sums() (sha256, sm3 Digest) { return FromHash(SHA256, p.sha), FromHash(SM3, p.sm) }
+func (p *Pair) Sums() (sha256, sm3 Digest) {
+	if !p.skipSM3 {
+		sm3 = FromHash(SM3, p.sm)
+	}
+	return FromHash(SHA256, p.sha), sm3
+}
 
 // MarshalBinary returns the state after what was written so far, for [Pair.UnmarshalBinary] to go on from.
 func (p *Pair) MarshalBinary() ([]byte, error) {

@@ -1,14 +1,14 @@
 package digest
 
 import (
+	"cmp"
 	"encoding/binary"
+	"hash"
+	"math"
 	"math/bits"
 
 	"golang.org/x/sys/cpu"
 )
-
-// lanes is how many contents blocks8 takes at once.
-const lanes = 8
 
 // blocks8 takes that many blocks from each of eight places into as many states (GB/T 32905, 5.3), which lie word by word.
 //
@@ -100,6 +100,41 @@ func sumsSM3(contents [][]byte) []Digest {
 					binary.BigEndian.PutUint32(sums[l.content].sum[4*word:], state[word][i])
 				}
 			}
+		}
+	}
+}
+
+// writeEachSM3 writes whole blocks of several pieces to their running hashes at once, and leaves in pieces what it has not written.
+func writeEachSM3(hashes *[lanes]hash.Hash, pieces *[lanes][]byte) {
+	var saved [lanes]running
+	for cpu.X86.HasAVX2 {
+		var state [8][lanes]uint32
+		var from [lanes]*byte
+		busy, blocks := make([]int, 0, lanes), math.MaxInt
+		for i, p := range pieces {
+			if len(p) < minBlocks*blockBytes || !saved[i].loadNamed(hashes[i], "sm3\x03") || saved[i].missing() > 0 {
+				continue
+			}
+			busy, blocks, from[i] = append(busy, i), min(blocks, len(p)/blockBytes), &p[0]
+			s := saved[i].state()
+			for word, at := range order {
+				state[word][i] = s[at]
+			}
+		}
+		if len(busy) < 2 {
+			return
+		}
+		for i := range from {
+			from[i] = cmp.Or(from[i], from[busy[0]])
+		}
+		blocks8(&state, &from, &sm3Constants, blocks)
+		for _, i := range busy {
+			var s [8]uint32
+			for word, at := range order {
+				s[at] = state[word][i]
+			}
+			saved[i].store(hashes[i], s, blocks)
+			pieces[i] = pieces[i][blocks*blockBytes:]
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"sync/atomic"
 	"time"
 
 	"github.com/restic/chunker"
@@ -90,6 +91,8 @@ type Repository struct {
 	lock    *Lock // nil if none was asked for
 
 	unreadable []Unreadable // key files; fixed once opened
+
+	lastLargeTree atomic.Pointer[decodedTree] // see FindNode
 }
 
 // Unreadable is a file that was passed over and why.

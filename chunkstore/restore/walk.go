@@ -85,11 +85,10 @@ func Find(ctx context.Context, repo *repository.Repository, snapshot digest.Dige
 			}
 			at = *found.Subtree
 		}
-		t, err := repo.LoadTree(ctx, at)
-		if err != nil {
+		if found, err = repo.FindNode(ctx, at, part); err != nil {
 			return nil, fmt.Errorf("%s in snapshot %s: %w", name, snapshot.Hex(), err)
 		}
-		if found = t.Find(part); found == nil {
+		if found == nil {
 			return nil, fmt.Errorf("%s in snapshot %s: %w", name, snapshot.Hex(), fs.ErrNotExist)
 		}
 	}
