@@ -1,11 +1,11 @@
 package registry
 
 import (
+	"cmp"
 	"crypto/ed25519"
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 
@@ -79,7 +79,7 @@ func (s *State) Admit(c *registrypb.Command) error {
 	case *registrypb.Command_SignStatement:
 		return s.admitStatement(k.SignStatement)
 	case *registrypb.Command_PutEscrow:
-		return s.admitCode(k.PutEscrow.GetCode())
+		return first(s.admitCode(k.PutEscrow.GetCode()), admitHolders(k.PutEscrow))
 	case *registrypb.Command_RelocateSubmission:
 		return first(s.admitCode(k.RelocateSubmission.GetAuthority()), admitID("repository", k.RelocateSubmission.GetManifest().GetRepository()))
 	case *registrypb.Command_PrepareCancellation:
@@ -150,10 +150,21 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return nil // Apply checks all of it
 	case *registrypb.Command_PutStep:
 		return s.admitStep(k.PutStep)
+	case *registrypb.Command_AssignRecords:
+		return s.admitAssignment(k.AssignRecords)
 	case *registrypb.Command_PutTransferStep:
 		return s.admitTransferStep(k.PutTransferStep)
 	case *registrypb.Command_PutPlan:
 		return s.admitPlan(k.PutPlan)
+	case *registrypb.Command_PutAuthorityChain:
+		return s.admitCode(k.PutAuthorityChain.GetAuthority())
+	case *registrypb.Command_PutProfile:
+		return s.admitCode(k.PutProfile.GetCode())
+	case *registrypb.Command_ChangeAddress:
+		m := k.ChangeAddress
+		return admitAddresses(m.GetCode(), m.GetPeerAddress(), m.GetGossipAddress(), m.GetWebAddress())
+	case *registrypb.Command_RefundRestore:
+		return s.admitCode(k.RefundRestore.GetCentre())
 	case *registrypb.Command_PutLogbookHead:
 		return s.admitCode(k.PutLogbookHead.GetCode())
 	case *registrypb.Command_RequestUse:
@@ -164,6 +175,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return s.admitRestore(k.PutRestore)
 	case *registrypb.Command_PutItemRoots:
 		return s.admitItemRoots(k.PutItemRoots)
+	case *registrypb.Command_CloseCentre:
+		return s.admitClosure(k.CloseCentre)
 	case *registrypb.Command_ChangeDivisions, *registrypb.Command_ConsentDivisions:
 		return nil // Apply checks all of it
 	case *registrypb.Command_RecoverNetwork:
@@ -236,20 +249,15 @@ func admitFounding(c *registrypb.FoundNetwork) error {
 	} else if d != nil {
 		table = d.table
 	}
-	return first(admitName("the network", c.GetName()), admitMember(table, c.GetOrigin(), c.GetFounder()))
+	return first(admitName("the network", c.GetName()), admitMember(c.GetOrigin(), c.GetFounder()), division.AdmitCurrent(table, c.GetFounder().GetCode()))
 }
 
-func admitMember(table *DivisionTable, origin string, m *registrypb.Member) error {
-	for _, a := range []struct{ what, value string }{
-		{"peer", m.GetPeerAddress()}, {"gossip", m.GetGossipAddress()}, {"web", m.GetWebAddress()},
-	} {
-		if a.value == "" && a.what != "peer" {
-			continue
-		}
-		host, port, err := net.SplitHostPort(a.value)
-		if err != nil || host == "" || port == "" || len(a.value) > maxAddressBytes {
-			return fmt.Errorf("%s address %.80q of %s: want host:port: %w", a.what, a.value, m.GetCode(), ErrMalformed)
-		}
+func admitMember(origin string, m *registrypb.Member) error {
+	if err := admitAddresses(m.GetCode(), m.GetPeerAddress(), m.GetGossipAddress(), m.GetWebAddress()); err != nil {
+		return err
+	}
+	if m.GetAddressGeneration() != 0 { // a build of level 4 could not read it
+		return fmt.Errorf("centre %s enrols with changed addresses: %w", m.GetCode(), ErrMalformed)
 	}
 	if err := tlog.CheckAuthorityKey(m.GetAuthorityVkey(), origin, m.GetCode()); err != nil {
 		return fmt.Errorf("authority key of %s: %w (%w)", m.GetCode(), ErrMalformed, err)
@@ -269,7 +277,7 @@ func admitMember(table *DivisionTable, origin string, m *registrypb.Member) erro
 			return err
 		}
 	}
-	return first(division.AdmitCurrent(table, m.GetCode()), admitLength("digest of the credential", m.GetCredentialSha256(), sha256.Size),
+	return first(admitLength("digest of the credential", m.GetCredentialSha256(), sha256.Size),
 		admitLength("receipt key", m.GetReceiptKey(), ed25519.PublicKeySize),
 		admitText("verifier key", m.GetCosignerVkey(), 1<<10), admitText("recipient", m.GetSealingRecipient(), 1<<10))
 }
@@ -278,7 +286,7 @@ func (s *State) admitInvitation(c *registrypb.InviteMember, now int64) error {
 	if c.GetExpiresAtMillis() <= now {
 		return fmt.Errorf("invitation for %s: %w", c.GetCode(), ErrInvitationExpired)
 	}
-	return first(admitLength("hash of the token", c.GetTokenSha256(), sha256.Size), division.AdmitCurrent(s.admitted(), c.GetCode()))
+	return first(admitLength("hash of the token", c.GetTokenSha256(), sha256.Size), s.admitCentre(c.GetCode()))
 }
 
 // admitRevocation keeps the member that has the CA: without it nobody could be invited, not even itself.
@@ -308,7 +316,24 @@ func (s *State) admitEnrolment(c *registrypb.EnrolMember, now int64) error {
 	if err := s.admitAuthorityKey(c.GetMember()); err != nil {
 		return err
 	}
-	return admitMember(s.admitted(), n.GetOrigin(), c.GetMember())
+	return first(admitMember(n.GetOrigin(), c.GetMember()), s.admitCentre(c.GetMember().GetCode()))
+}
+
+// admitCentre refuses a code under which no centre may enrol. The centre of a retired division keeps its records until it is closed, so
+// it may enrol again.
+func (r *Reader) admitCentre(code string) error {
+	if keeper := r.CentreOf(code); keeper != code {
+		return fmt.Errorf("centre %s is closed, and centre %s has its records: %w", code, keeper, ErrUnknownCode)
+	}
+	retired := division.AdmitCurrent(r.admitted(), code)
+	if retired == nil {
+		return nil
+	}
+	earlier, err := r.members(func(m *registrypb.Member) bool { return m.GetCode() == code })
+	if err != nil || len(earlier) > 0 {
+		return err
+	}
+	return retired
 }
 
 // admitAuthorityKey refuses a key that its authority has replaced: what it signs now would count for nothing.
@@ -345,9 +370,18 @@ func (s *State) admitRotation(c *registrypb.RotateKeys) error {
 	return s.admitCode(c.GetCode())
 }
 
-// admitResponsible refuses an authority that is not that of a unit's division.
+// admitResponsible refuses an authority that is not that of a unit's division. The centre of a merged division looks after its units
+// until it is closed: they need credentials to reach their records there.
 func (s *State) admitResponsible(id, authority string) error {
 	code, _, _ := strings.Cut(id, "/")
+	if code == authority && s.admitCentre(code) == nil {
+		// A unit that the successor has entered stays the successor's.
+		unit, err := s.Unit(id)
+		registrant, _ := s.Registrant(id)
+		if errors.Is(err, ErrNotFound) || unit.GetAuthority() == code && cmp.Or(registrant.GetAuthority(), code) == code {
+			return nil
+		}
+	}
 	responsible, err := s.admitted().Current(code)
 	if err == nil && responsible.Code != authority {
 		err = fmt.Errorf("registrant %.80q belongs to centre %s, not to %.12q: %w", id, responsible.Code, authority, ErrUnknownRegistrant)
@@ -356,7 +390,7 @@ func (s *State) admitResponsible(id, authority string) error {
 }
 
 func (s *State) admitRegistrant(r *registrypb.Registrant) error {
-	return first(s.admitResponsible(r.GetId(), r.GetAuthority()), admitID("registrant", r.GetId()), division.AdmitCurrent(s.admitted(), r.GetAuthority()),
+	return first(s.admitResponsible(r.GetId(), r.GetAuthority()), admitID("registrant", r.GetId()), s.admitCentre(r.GetAuthority()),
 		admitLength("digest of the registrant's credential", r.GetCredentialSha256(), sha256.Size),
 		admitName("registrant", r.GetName()), admitText("fonds", r.GetFonds(), 255),
 		admitLength("public key of the registrant", r.GetPublicKey(), ed25519.PublicKeySize))
@@ -378,7 +412,7 @@ func (s *State) admitSuccession(r *registrypb.Registrant) error {
 		if err != nil {
 			return err
 		}
-		if responsible, err := s.admitted().Current(old.GetAuthority()); err != nil || responsible.Code != r.GetAuthority() {
+		if responsible, err := s.admitted().Current(old.GetAuthority()); err != nil || responsible.Code != r.GetAuthority() && old.GetAuthority() != r.GetAuthority() {
 			return fmt.Errorf("registrant %s succeeds %s of authority %s: %w", r.GetId(), id, old.GetAuthority(), ErrUnknownRegistrant)
 		}
 	}

@@ -198,10 +198,20 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.rotateGossipKey(k.RotateGossipKey)
 	case *registrypb.Command_PutStep:
 		return t.putStep(k.PutStep)
+	case *registrypb.Command_AssignRecords:
+		return t.assignRecords(k.AssignRecords)
 	case *registrypb.Command_PutTransferStep:
 		return t.putTransferStep(k.PutTransferStep)
 	case *registrypb.Command_PutPlan:
 		return t.putPlan(k.PutPlan)
+	case *registrypb.Command_PutAuthorityChain:
+		return t.putAuthorityChain(k.PutAuthorityChain)
+	case *registrypb.Command_PutProfile:
+		return t.putProfile(k.PutProfile)
+	case *registrypb.Command_ChangeAddress:
+		return t.changeAddress(k.ChangeAddress)
+	case *registrypb.Command_RefundRestore:
+		return t.refundRestore(k.RefundRestore)
 	case *registrypb.Command_PutLogbookHead:
 		return t.putLogbookHead(k.PutLogbookHead)
 	case *registrypb.Command_RequestUse:
@@ -212,6 +222,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.putRestore(k.PutRestore)
 	case *registrypb.Command_PutItemRoots:
 		return t.putItemRoots(k.PutItemRoots)
+	case *registrypb.Command_CloseCentre:
+		return t.closeCentre(k.CloseCentre)
 	case *registrypb.Command_ChangeDivisions:
 		return t.changeDivisions(k.ChangeDivisions)
 	case *registrypb.Command_ConsentDivisions:

@@ -59,7 +59,7 @@ func (t *tx) addMember(m *registrypb.Member, voter bool) string {
 	m = proto.CloneOf(m)
 	m.Serial, m.Voter, m.EnrolledAtMillis, m.RevokedAtMillis, m.RevokedReason = t.meta.serial, voter, t.meta.now, 0, ""
 	m.VoteChangedAtMillis, m.DrainingSinceMillis, m.Removal, m.RemovedBy = nil, 0, nil, ""
-	m.LogVkey, m.FormerReceiptKeys, m.CredentialGeneration, m.NextCredentialSha256 = "", nil, 0, nil
+	m.LogVkey, m.FormerReceiptKeys, m.CredentialGeneration, m.NextCredentialSha256, m.AddressGeneration = "", nil, 0, nil, 0
 	t.store(memberKey(m.GetCode(), m.GetSerial()), m)
 	t.setValue(key(keyPlace, m.GetCode()), placeValue(m.GetSerial(), true))
 	return MemberID(m)
@@ -174,7 +174,7 @@ func (t *tx) enrolMember(c *registrypb.EnrolMember) Result {
 	}
 	k := key(keyInvitation, c.GetTokenSha256())
 	inv, ok := load(t, k, &registrypb.Invitation{})
-	if !ok || inv.GetInvite().GetCode() != m.GetCode() || inv.GetInvite().GetVoter() != m.GetVoter() {
+	if !ok || inv.GetInvite().GetCode() != m.GetCode() || inv.GetInvite().GetVoter() != m.GetVoter() || t.centreOf(m.GetCode()) != m.GetCode() {
 		return refuse(RejectInvitation, "centre %s", m.GetCode())
 	}
 	if serial := inv.GetUsedBySerial(); serial != 0 {
@@ -238,7 +238,7 @@ func (t *tx) putEscrow(c *registrypb.PutEscrow) Result {
 	}
 	number := t.count(escrowKey(c.GetCode(), 0), 1) + 1
 	t.set(escrowKey(c.GetCode(), number), marshal(&registrypb.Escrow{Code: c.GetCode(), Bundle: c.GetBundle(),
-		Threshold: c.GetThreshold(), Shares: c.GetShares(), RegisteredAtMillis: t.meta.now, Number: number}))
+		Threshold: c.GetThreshold(), Shares: c.GetShares(), RegisteredAtMillis: t.meta.now, Number: number, Split: c.GetSplit(), Holders: c.GetHolders()}))
 	return Result{}
 }
 

@@ -115,7 +115,7 @@ func (t *tx) registerSubmission(c *registrypb.RegisterSubmission) Result {
 			Submission: c.GetSubmission(), Ordinal: uint32(i), RegisteredAtMillis: t.meta.now,
 			ReceivedAtMillis: c.GetReceivedAtMillis(), Class: c.GetClass(), Content: content,
 			Repository: repository.GetId(), ManifestSequence: sequence, Snapshot: manifest.GetSnapshot(), SealedCase: c.GetSealedCase(),
-			Series: c.GetSeries(), Version: t.addVersion(c, r.Records[i].Seq),
+			Series: c.GetSeries(), Version: t.addVersion(c, r.Records[i].Seq), Assignments: t.assignmentsOf(c.GetConverts()),
 		}, o.number(uint32(i)))
 	}
 	t.supersede(c, amended, r)

@@ -16,6 +16,7 @@ const caEscrowPrefix = "dengbei/ca-escrow/v1 "
 type CAEscrow struct {
 	Fingerprint string // of the CA, in hex, as its sender states it
 	Sealed      []byte
+	Entry       *registrypb.Escrow // that holds it; nil before it is registered
 }
 
 // Bundle returns e as the bundle of a PutEscrow command.
@@ -26,7 +27,7 @@ func (e CAEscrow) Bundle() []byte {
 func parseCAEscrow(e *registrypb.Escrow) (CAEscrow, bool) {
 	rest, ok := bytes.CutPrefix(e.GetBundle(), []byte(caEscrowPrefix))
 	fingerprint, sealed, _ := bytes.Cut(rest, []byte("\n"))
-	return CAEscrow{string(fingerprint), sealed}, ok
+	return CAEscrow{string(fingerprint), sealed, e}, ok
 }
 
 // CAEscrows returns the bundles of the present CA and of earlier ones.
@@ -67,4 +68,14 @@ func (r *Reader) centreEscrow(code string, last uint64) (*registrypb.Escrow, err
 		}
 	}
 	return nil, fmt.Errorf("escrow of %q: %w", code, ErrNotFound)
+}
+
+// admitHolders bounds what an escrow says about its split.
+func admitHolders(c *registrypb.PutEscrow) error {
+	const maxBytes = 256
+	long := func(text string) bool { return len(text) > maxBytes }
+	if n := len(c.GetHolders()); n > 0 && n != int(c.GetShares()) || long(c.GetSplit()) || slices.ContainsFunc(c.GetHolders(), long) {
+		return fmt.Errorf("escrow: want one holder for each share, and texts of at most %d bytes: %w", maxBytes, ErrMalformed)
+	}
+	return nil
 }

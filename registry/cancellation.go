@@ -101,8 +101,8 @@ func (t *tx) toCancel(authority string, seq uint64) (*registrypb.Record, Result)
 // answersFor reports whether an authority can end a record as far as the state tells: it registered the record, or two officers have removed
 // the centre of the one that did. Which authority has taken over that one's division, Admit finds out: divisions change with the build.
 func (t *tx) answersFor(authority string, r *registrypb.Record) bool {
-	if r.GetAuthority() == authority {
-		return true
+	if centre := t.centreOf(r.GetAuthority()); centre == authority || centre != r.GetAuthority() {
+		return centre == authority
 	}
 	v, _ := t.value(key(keyPlace, r.GetAuthority()))
 	newest, _ := decodePlace(v)
@@ -152,7 +152,7 @@ func (s *State) responsible(authority string, seq uint64) (*registrypb.Record, e
 	if err != nil {
 		return nil, err
 	}
-	if d, err := s.admitted().Current(r.GetAuthority()); r.GetAuthority() != authority && (err != nil || d.Code != authority) {
+	if d, err := s.admitted().Current(r.GetAuthority()); !s.Keeps(authority, r) && (err != nil || d.Code != authority) {
 		return nil, fmt.Errorf("record %s of %s: %.12q does not answer for it: %w", r.GetNumber(), r.GetAuthority(), authority, ErrUnknownRecord)
 	}
 	if answers, err := s.answersFor(authority, r); err != nil || !answers {

@@ -137,6 +137,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return unknownIn(k.NoteSilence)
 	case *registrypb.Command_PutItemRoots:
 		return max(unknownIn(k.PutItemRoots, k.PutItemRoots.GetManifest()), unknownInEach(k.PutItemRoots.GetRoots()))
+	case *registrypb.Command_CloseCentre:
+		return unknownIn(k.CloseCentre)
 	case *registrypb.Command_ChangeDivisions:
 		return max(unknownIn(k.ChangeDivisions), unknownInEach(k.ChangeDivisions.GetRows()))
 	case *registrypb.Command_ConsentDivisions:
@@ -177,10 +179,20 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return unknownIn(k.RotateGossipKey)
 	case *registrypb.Command_PutStep:
 		return unknownIn(k.PutStep)
+	case *registrypb.Command_AssignRecords:
+		return unknownIn(k.AssignRecords, k.AssignRecords.GetAssignment())
 	case *registrypb.Command_PutTransferStep:
 		return unknownIn(k.PutTransferStep)
 	case *registrypb.Command_PutPlan:
 		return unknownIn(k.PutPlan)
+	case *registrypb.Command_PutAuthorityChain:
+		return unknownIn(k.PutAuthorityChain)
+	case *registrypb.Command_PutProfile:
+		return unknownIn(k.PutProfile)
+	case *registrypb.Command_ChangeAddress:
+		return unknownIn(k.ChangeAddress)
+	case *registrypb.Command_RefundRestore:
+		return unknownIn(k.RefundRestore)
 	case *registrypb.Command_PutLogbookHead:
 		return unknownIn(k.PutLogbookHead)
 	case *registrypb.Command_RequestUse:

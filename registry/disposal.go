@@ -38,6 +38,10 @@ func isBeyond(until, millis int64) bool { return until == KeptForEver || until >
 
 func disposalKey(authority string, id []byte) []byte { return key(keyDisposal, authority, id) }
 
+func (t *tx) disposalKey(centre string, id []byte) []byte {
+	return disposalKey(t.filedUnder(keyDisposal, centre, id), id)
+}
+
 func releaseKey(repository string, sequence uint64) []byte {
 	return key(keyRelease, repository, byte(0), sequence)
 }
@@ -50,7 +54,7 @@ func (t *tx) putAppraisal(c *registrypb.Appraisal) Result {
 		!validMillis(c.GetWaitMillis()) || c.GetPreparedAtMillis() != 0 || len(c.GetRecords())+len(c.GetItems()) == 0 {
 		return refuse(RejectMalformed, "appraisal %x of %s", c.GetId(), c.GetAuthority())
 	}
-	k := disposalKey(c.GetAuthority(), c.GetId())
+	k := t.disposalKey(c.GetAuthority(), c.GetId())
 	if known, ok := load(t, k, &registrypb.Disposal{}); ok {
 		same := proto.CloneOf(known.GetAppraisal())
 		same.PreparedAtMillis = 0
@@ -65,7 +69,7 @@ func (t *tx) putAppraisal(c *registrypb.Appraisal) Result {
 			return refuse(RejectMalformed, "appraisal %x: position %d, to be kept until %d", c.GetId(), x.GetSeq(), until)
 		}
 		r, ok := t.findRecord(x.GetSeq())
-		if !ok || r.GetAuthority() != c.GetAuthority() {
+		if !ok || t.centreOf(r.GetAuthority()) != c.GetAuthority() {
 			return refuse(RejectUnknownRecord, "appraisal by %s of position %d", c.GetAuthority(), x.GetSeq())
 		}
 		if refused := step(r, life.Appraise, life.Holds{life.Free: until != 0 || !Held(r)}); refused.Reject != RejectNone {
@@ -95,7 +99,7 @@ func (t *tx) decideAppraisal(c *registrypb.DecideAppraisal) Result {
 	if _, ok := t.member(c.GetAuthority()); !ok {
 		return refuse(RejectNotMember, "appraisal by %q", c.GetAuthority())
 	}
-	k := disposalKey(c.GetAuthority(), c.GetId())
+	k := t.disposalKey(c.GetAuthority(), c.GetId())
 	known, ok := load(t, k, &registrypb.Disposal{})
 	if !ok || known.GetStopped() != nil && !c.GetStop() {
 		return refuse(RejectNotAppraised, "appraisal %x of %s", c.GetId(), c.GetAuthority())
@@ -193,7 +197,7 @@ func (t *tx) liftHold(c *registrypb.LiftHold) Result {
 	switch {
 	case len(c.GetOfficer()) != sha256.Size:
 		return refuse(RejectMalformed, "end of hold %x by %s", c.GetId(), c.GetCentre())
-	case h == nil || h.GetCentre() != c.GetCentre():
+	case h == nil || t.centreOf(h.GetCentre()) != c.GetCentre():
 		return refuse(RejectUnknownRecord, "record %s is not held by %s under %x", r.GetNumber(), c.GetCentre(), c.GetId())
 	case h.GetLiftedAtMillis() != 0, bytes.Equal(h.GetLifting().GetOfficer(), c.GetOfficer()):
 		return Result{Existing: true} // one officer counts once
@@ -221,7 +225,7 @@ func (t *tx) releasing(authority string, id []byte, m *registrypb.Manifest) (*re
 	if !validSummary(m) || !validID(m.GetRepository()) || m.GetSequence() != 0 || m.GetSnapshot() != "" {
 		return nil, nil, refuse(RejectMalformed, "disposal %x by %s", id, authority)
 	}
-	d, ok := load(t, disposalKey(authority, id), &registrypb.Disposal{})
+	d, ok := load(t, t.disposalKey(authority, id), &registrypb.Disposal{})
 	if !ok || d.GetApproval() == nil || d.GetStopped() != nil || !destroysAnything(d.GetAppraisal()) {
 		return nil, nil, refuse(RejectNotAppraised, "disposal %x of %s", id, authority)
 	}
@@ -283,9 +287,9 @@ func (t *tx) destroy(id []byte, r *registrypb.Record, signature string, hidden [
 		t.set(seqKey(keyRecord, r.GetSeq()), marshal(r))
 	} else {
 		seed := sha256.Sum256(binary.BigEndian.AppendUint64(append([]byte("dengbei/destruction/v1\n"), id...), r.GetSeq()))
-		t.end(r, &registrypb.Notice{Kind: uint32(tlog.LeafDestruction), Authority: r.GetAuthority(), Seed: seed[:], Signature: signature, Hidden: hidden})
+		t.end(r, &registrypb.Notice{Kind: uint32(tlog.LeafDestruction), Authority: t.centreOf(r.GetAuthority()), Seed: seed[:], Signature: signature, Hidden: hidden})
 	}
-	t.addEvent(&registrypb.Event{Id: id[eventIDBytes:], Kind: string(life.Destroy), Centre: r.GetAuthority(), AtMillis: t.meta.now,
+	t.addEvent(&registrypb.Event{Id: id[eventIDBytes:], Kind: string(life.Destroy), Centre: t.centreOf(r.GetAuthority()), AtMillis: t.meta.now,
 		Seq: r.GetSeq()})
 }
 
@@ -357,7 +361,7 @@ func trackAll(db pebble.Reader, records []*registrypb.Record) error {
 }
 
 func (t *tx) putDeletion(c *registrypb.Deletion) Result {
-	if !validID(c.GetRepository()) || !validMillis(c.GetDeletedAtMillis()) || c.GetRegisteredAtMillis() != 0 {
+	if !validID(c.GetRepository()) || !validMillis(c.GetDeletedAtMillis()) || c.GetRegisteredAtMillis() != 0 || !validLock(c) {
 		return refuse(RejectMalformed, "deletion by %q in %q", c.GetHolder(), c.GetRepository())
 	}
 	holder, ok := t.member(c.GetHolder())
@@ -371,7 +375,7 @@ func (t *tx) putDeletion(c *registrypb.Deletion) Result {
 		return refuse(RejectNotAppraised, "manifest %d of %s releases nothing", c.GetManifestSequence(), c.GetRepository())
 	}
 	k := key(keyDeletion, c.GetRepository(), byte(0), c.GetManifestSequence(), c.GetHolder())
-	if known, ok := load(t, k, &registrypb.Deletion{}); ok && known.GetHolderSerial() == c.GetHolderSerial() {
+	if known, ok := load(t, k, &registrypb.Deletion{}); ok && known.GetHolderSerial() == c.GetHolderSerial() && !replacesDeferral(c, known) {
 		return Result{Existing: true, Sequence: c.GetManifestSequence()}
 	}
 	if !signedWith(holder.GetReceiptKey(), DeletionStatement(c), c.GetSignature()) {
@@ -423,7 +427,7 @@ func (s *State) admitHold(centre string, seq uint64, sealed []byte) error {
 		return err
 	}
 	if d, err := s.admitted().Current(r.GetAuthority()); r.GetAuthority() != centre && (err != nil || d.Code != centre) &&
-		!s.admitted().Supervises(centre, r.GetAuthority()) {
+		!s.admitted().Supervises(centre, r.GetAuthority()) && !s.admitted().Reads(centre, r.GetAuthority()) {
 		return fmt.Errorf("record %s is held by authority %s or a centre above it, not by %.12q: %w", r.GetNumber(), r.GetAuthority(), centre,
 			ErrUnknownRecord)
 	}
@@ -435,15 +439,19 @@ func (s *State) admitHold(centre string, seq uint64, sealed []byte) error {
 
 // Disposal returns an appraisal of an authority with what came of it.
 func (r *Reader) Disposal(authority string, id []byte) (*registrypb.Disposal, error) {
-	return one(r, fmt.Sprintf("appraisal %x of %.12q", id, authority), disposalKey(authority, id), &registrypb.Disposal{})
+	return keptOne(r, authority, func(code string) (*registrypb.Disposal, error) {
+		return one(r, fmt.Sprintf("appraisal %x of %.12q", id, authority), disposalKey(code, id), &registrypb.Disposal{})
+	})
 }
 
-// Disposals returns all appraisals of an authority, in the order of their IDs.
+// Disposals returns all appraisals of an authority and of the centres that it has taken over, by code and ID.
 func (r *Reader) Disposals(authority string) ([]*registrypb.Disposal, error) {
 	if !validCode(authority) {
 		return nil, nil
 	}
-	return list(r, "appraisals", key(keyDisposal, authority), func() *registrypb.Disposal { return &registrypb.Disposal{} }, nil)
+	return keptAll(r, authority, func(code string) ([]*registrypb.Disposal, error) {
+		return list(r, "appraisals", key(keyDisposal, code), func() *registrypb.Disposal { return &registrypb.Disposal{} }, nil)
+	})
 }
 
 // Releases returns the orders about a repository, oldest first.
@@ -454,5 +462,5 @@ func (r *Reader) Releases(repository string) ([]*registrypb.Release, error) {
 // Deletions returns who has deleted what an order released, by holder.
 func (r *Reader) Deletions(repository string, sequence uint64) ([]*registrypb.Deletion, error) {
 	return list(r, "deletions in "+repository, key(keyDeletion, repository, byte(0), sequence),
-		func() *registrypb.Deletion { return &registrypb.Deletion{} }, nil)
+		func() *registrypb.Deletion { return &registrypb.Deletion{} }, func(d *registrypb.Deletion) bool { return !d.GetLocked() })
 }

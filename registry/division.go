@@ -1,6 +1,9 @@
 package registry
 
-import "dengbei/registry/internal/division"
+import (
+	"dengbei/registry/internal/division"
+	"dengbei/registry/registrypb"
+)
 
 type (
 	// Level is the administrative level of a division.
@@ -42,3 +45,16 @@ func Area(code string) ([]string, error) { return division.Zhejiang().Area(code)
 
 // BuiltinDivisions returns the table that every network begins with: all provinces, and the cities and counties of Zhejiang.
 func BuiltinDivisions() *DivisionTable { return division.Builtin() }
+
+// CentreOf is [DivisionTable.CentreOf] in the network's table.
+func (r *Reader) CentreOf(authority string) string { return r.Divisions().CentreOf(authority) }
+
+// Kept is [DivisionTable.Kept] in the network's table.
+func (r *Reader) Kept(centre string) []string { return r.Divisions().Kept(centre) }
+
+// Keeps reports whether a centre is responsible for a record: it has registered it, or taken it over from a closed centre.
+func (r *Reader) Keeps(centre string, rec *registrypb.Record) bool {
+	return r.CentreOf(rec.GetAuthority()) == centre
+}
+
+func (t *tx) centreOf(authority string) string { return t.divisions.table.CentreOf(authority) }

@@ -24,7 +24,10 @@ type divisionState struct {
 
 func newDivisionState(stored *registrypb.DivisionState) (*divisionState, error) {
 	table, err := BuiltinDivisions().With(stored.GetRows())
-	return &divisionState{stored, table}, err
+	if err != nil {
+		return nil, err
+	}
+	return &divisionState{stored, table.WithFormer(stored.GetFormer()).WithClosed(keepersOf(stored.GetClosures()))}, nil
 }
 
 func (s *State) loadDivisions() error {
@@ -62,6 +65,9 @@ func (r *Reader) admitted() *DivisionTable {
 
 // DivisionEntry is [DivisionTable.Entry] for a centre that is invited: the rows that must be registered before it.
 func (r *Reader) DivisionEntry(code, name, parent, parentName string) ([]*registrypb.Division, error) {
+	if d, err := r.Divisions().Of(code); err == nil && !d.InUse() {
+		return nil, r.admitCentre(code)
+	}
 	return entryBeside(r.Divisions(), r.admitted(), code, name, parent, parentName)
 }
 
@@ -127,6 +133,7 @@ func mergeRows(old, rows []*registrypb.Division) []*registrypb.Division {
 }
 
 func (t *tx) storeDivisions(d *divisionState) {
+	t.keepFormerNames(d)
 	t.set(key(keyDivisions), marshal(d.stored))
 	t.divisions = d
 }
@@ -147,7 +154,7 @@ func (t *tx) changeDivisions(c *registrypb.ChangeDivisions) Result {
 		return refuse(RejectMalformed, "change %d of the divisions: %v", c.GetSequence(), err)
 	}
 	// Consent was given to a place in the table as it was, so none outlasts a change.
-	stored := &registrypb.DivisionState{Sequence: c.GetSequence(), Rows: now.stored.GetRows(), Signature: c.GetSignature()}
+	stored := &registrypb.DivisionState{Sequence: c.GetSequence(), Rows: now.stored.GetRows(), Signature: c.GetSignature(), Closures: now.stored.GetClosures()}
 	switch {
 	case len(c.GetRows()) == 0:
 	case t.lacksConsent(next, nil):

@@ -127,3 +127,32 @@ func TestFoundingOutsideTheBuiltinTable(t *testing.T) {
 		}
 	}
 }
+
+func TestCentreOfMergedDivisionEnrolsAgain(t *testing.T) {
+	l := newLog(t, testNetwork()...)
+	l.apply(cmd(started, testDivisionChange(1, &registrypb.Division{Code: shangcheng, Name: "上城区", Level: 3, Parent: hangzhou, Successor: "330105"})))
+	l.apply(cmd(started, testConsent(t, l.s, shangcheng)))
+	if rows, err := l.s.DivisionEntry(shangcheng, "", "", ""); err != nil || len(rows) > 0 {
+		t.Errorf("entry of the merged division: %v, %v; want none needed", rows, err)
+	}
+	for _, kind := range []any{testInvitation(shangcheng, 2, true), testEnrolment(shangcheng, 2)} {
+		if err := errors.Join(l.s.Admit(cmd(started, kind)), l.apply(cmd(started, kind))[0].Err()); err != nil {
+			t.Errorf("%T: %v", kind, err)
+		}
+	}
+	const unit = shangcheng + "/new"
+	if err := l.s.admitResponsible(unit, shangcheng); err != nil {
+		t.Errorf("the merged centre enters a unit: %v", err)
+	}
+	heir := testRegistrant(unit)
+	heir.Succeeds = []string{shangcheng + "/rsj"}
+	if err := l.s.admitSuccession(heir); err != nil {
+		t.Errorf("its unit succeeds another: %v", err)
+	}
+	if err := l.s.admitResponsible(unit, hangzhou); !errors.Is(err, ErrUnknownRegistrant) {
+		t.Errorf("another centre enters its unit: %v; want ErrUnknownRegistrant", err)
+	}
+	if err := l.s.Admit(cmd(started, testInvitation("330103", 1, false))); !errors.Is(err, ErrUnknownCode) {
+		t.Errorf("invitation under a retired code that never had a centre: %v; want ErrUnknownCode", err)
+	}
+}

@@ -30,7 +30,7 @@ func (t *tx) putEvent(e *registrypb.Event) Result {
 			return refuse(RejectUnknownRepository, "event of %s about its copy of %q", e.GetCentre(), e.GetRepository())
 		}
 	} else if e.GetRepository() == "" {
-		if r, ok := t.findRecord(e.GetSeq()); !ok || r.GetAuthority() != e.GetCentre() {
+		if r, ok := t.findRecord(e.GetSeq()); !ok || t.centreOf(r.GetAuthority()) != e.GetCentre() {
 			return refuse(RejectUnknownRecord, "event of %s about position %d", e.GetCentre(), e.GetSeq())
 		}
 	} else if p, ok := load(t, key(keyRepository, e.GetRepository()), &registrypb.Repository{}); !ok || p.GetOwner() != e.GetCentre() {
@@ -98,15 +98,7 @@ func (r *Reader) Events(record *registrypb.Record, limit int) ([]*registrypb.Eve
 // NewestEvent returns the newest event of one of some kinds that happened to the record at a position alone, or an error matching
 // [ErrNotFound].
 func (r *Reader) NewestEvent(seq uint64, kinds ...life.Event) (newest *registrypb.Event, err error) {
-	err = r.reading(func() error {
-		return scan(r.db, seqKey(keyRecordEvent, seq), nil, func(_, v []byte) (bool, error) {
-			e, err := decode("event", v, &registrypb.Event{})
-			if err == nil && slices.Contains(kinds, life.Event(e.GetKind())) {
-				newest = e
-			}
-			return true, err
-		})
-	})
+	err = r.RecordEvents(seq, kinds, func(e *registrypb.Event) { newest = e })
 	if err == nil && newest == nil {
 		err = ErrNotFound
 	}
@@ -114,6 +106,19 @@ func (r *Reader) NewestEvent(seq uint64, kinds ...life.Event) (newest *registryp
 		return nil, fmt.Errorf("newest event %v of the record at %d: %w", kinds, seq, err)
 	}
 	return newest, nil
+}
+
+// RecordEvents calls f with the events of some kinds that happened to the record at a position alone, oldest first. f must not call the reader.
+func (r *Reader) RecordEvents(seq uint64, kinds []life.Event, f func(*registrypb.Event)) error {
+	return r.reading(func() error {
+		return scan(r.db, seqKey(keyRecordEvent, seq), nil, func(_, v []byte) (bool, error) {
+			e, err := decode("event", v, &registrypb.Event{})
+			if err == nil && slices.Contains(kinds, life.Event(e.GetKind())) {
+				f(e)
+			}
+			return true, err
+		})
+	})
 }
 
 // RepositoryEvents calls f with the events of some kinds that happened to everything in a repository, oldest first, until f returns

@@ -44,8 +44,8 @@ func retentionOf(u *registrypb.Unit, r *registrypb.Registrant, millis int64) *re
 	return a.GetRetention()
 }
 
-// keptUntil returns until when a rule keeps a version. previous is the version before it, nil for the first.
-func keptUntil(rule *registrypb.RetentionRule, version, previous *registrypb.Record) int64 {
+// KeptUntil returns until when, in milliseconds, a rule keeps a version. previous is the version before it, nil for the first.
+func KeptUntil(rule *registrypb.RetentionRule, version, previous *registrypb.Record) int64 {
 	at := time.UnixMilli(version.GetRegisteredAtMillis()).In(beijing.Zone)
 	before := time.UnixMilli(previous.GetRegisteredAtMillis()).In(beijing.Zone)
 	weekYear, week := at.ISOWeek()
@@ -92,7 +92,7 @@ func (e expiry) check(r *registrypb.Record) Result {
 	if refused := step(r, life.Destroy, life.Holds{life.Appraised: true, life.Waited: true, life.Free: !Held(r)}); refused.Reject != RejectNone {
 		return refused
 	}
-	if r.GetVersion() == 0 || r.GetVersion() >= e.settled || keptBeyond(r, e.now) || keptUntil(e.rule, r, e.version(r.GetVersion()-1)) > e.now {
+	if r.GetVersion() == 0 || r.GetVersion() >= e.settled || keptBeyond(r, e.now) || KeptUntil(e.rule, r, e.version(r.GetVersion()-1)) > e.now {
 		return refuse(RejectWaiting, "version %d of series %q, record %s, has not expired", r.GetVersion(), r.GetSeries(), r.GetNumber())
 	}
 	return Result{}

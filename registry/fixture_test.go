@@ -57,6 +57,8 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_FoundNetwork{FoundNetwork: k}
 	case *registrypb.ChangeDivisions:
 		c.Kind = &registrypb.Command_ChangeDivisions{ChangeDivisions: k}
+	case *registrypb.ClosureStep:
+		c.Kind = &registrypb.Command_CloseCentre{CloseCentre: k}
 	case *registrypb.ConsentDivisions:
 		c.Kind = &registrypb.Command_ConsentDivisions{ConsentDivisions: k}
 	case *registrypb.InviteMember:
@@ -157,6 +159,8 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_PutDrill{PutDrill: k}
 	case *registrypb.Step:
 		c.Kind = &registrypb.Command_PutStep{PutStep: k}
+	case *registrypb.AssignRecords:
+		c.Kind = &registrypb.Command_AssignRecords{AssignRecords: k}
 	case *registrypb.TransferStep:
 		c.Kind = &registrypb.Command_PutTransferStep{PutTransferStep: k}
 	case *registrypb.Plan:
@@ -171,6 +175,14 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_RotateGossipKey{RotateGossipKey: k}
 	case *registrypb.LogbookHead:
 		c.Kind = &registrypb.Command_PutLogbookHead{PutLogbookHead: k}
+	case *registrypb.Profile:
+		c.Kind = &registrypb.Command_PutProfile{PutProfile: k}
+	case *registrypb.AuthorityChain:
+		c.Kind = &registrypb.Command_PutAuthorityChain{PutAuthorityChain: k}
+	case *registrypb.ChangeAddress:
+		c.Kind = &registrypb.Command_ChangeAddress{ChangeAddress: k}
+	case *registrypb.RefundRestore:
+		c.Kind = &registrypb.Command_RefundRestore{RefundRestore: k}
 	case *registrypb.Use:
 		c.Kind = &registrypb.Command_RequestUse{RequestUse: k}
 	case *registrypb.DecideUse:

@@ -133,7 +133,7 @@ func (t *tx) checkAppraisedItems(c *registrypb.Appraisal) Result {
 			seen[k] = true
 		}
 		r, ok := t.findRecord(x.GetSeq())
-		if !ok || r.GetAuthority() != c.GetAuthority() || r.GetSeries() != "" || !t.isItemRoot(x) {
+		if !ok || t.centreOf(r.GetAuthority()) != c.GetAuthority() || r.GetSeries() != "" || !t.isItemRoot(x) {
 			return refuse(RejectUnknownRecord, "appraisal by %s of items of position %d", c.GetAuthority(), x.GetSeq())
 		}
 		if refused := step(r, life.Appraise, life.Holds{life.Free: until != 0 || !Held(r)}); refused.Reject != RejectNone {
@@ -197,6 +197,6 @@ func (t *tx) destroyItems(a *registrypb.Appraisal, records []uint64) {
 		r.ItemVerdicts = append(r.ItemVerdicts,
 			&registrypb.ItemVerdict{Ordinals: ItemsToDestroy(r, itemsOnList(a, seq)), Appraisal: a.GetId(), DestroyedAtMillis: t.meta.now})
 		t.set(seqKey(keyRecord, seq), marshal(r))
-		t.addEvent(&registrypb.Event{Id: a.GetId()[eventIDBytes:], Kind: string(life.DestroyItems), Centre: r.GetAuthority(), AtMillis: t.meta.now, Seq: seq})
+		t.addEvent(&registrypb.Event{Id: a.GetId()[eventIDBytes:], Kind: string(life.DestroyItems), Centre: t.centreOf(r.GetAuthority()), AtMillis: t.meta.now, Seq: seq})
 	}
 }

@@ -46,6 +46,10 @@ const (
 	keyCreditCode  = '2' // unified credit code → ID of the unit that has it
 	keyReport      = '3' // year, registrant → seq of its annual report that is in force
 
+	keyAssigned     = 0xe5 // place in the order of assignments → seq of the record
+	keyLastAssigned = 0xe6 // one value: the last such place
+	keyOrigin       = 0xe7 // keeper, 0, registrant of a record that was assigned to it → nothing
+
 	keyBrowserCode = 0x98 // ID of a unit → its BrowserCode, until that is used
 
 	keySM2          = 'V' // Ed25519 public key of an authority → SM2Key that stands beside it
@@ -91,6 +95,11 @@ const (
 	keyTransferOpen = 0xc9 // the same → nothing, until it is complete or withdrawn
 
 	keyDivisions = 0x90 // one value: DivisionState
+
+	keyProfile = 0xda // code, serial → Profile
+	keyRefund  = 0xdb // centre, ID of a request, ID of a restore → RefundRestore
+
+	keyChain = 0xdc // authority, SHA-256 of the certificates → AuthorityChain
 
 	keyLogbook     = '{' // code, serial → newest LogbookHead
 	keyLogbookDay  = '|' // code, serial, seq → LogbookHead whose leaf stands there

@@ -10,15 +10,24 @@ import (
 
 // BuildLevel is how new this build is. It rises with each release that has a kind of command, or a field of one, which the release before
 // cannot read; what came with it is then named in levelOf.
-const BuildLevel = 4
+const BuildLevel = 5
 
 // divisionsLevel is the level from which on the table of divisions is in the registry.
 const divisionsLevel = 4
 
+// holdersLevel is the level from which on an escrow names its split and its holders.
+const holdersLevel = 5
+
 // levelOf returns the lowest level whose builds can read a command.
 func levelOf(c *registrypb.Command) uint32 {
+	if c.GetAssignRecords() != nil || c.GetPutTransferStep().GetWithoutUnit() {
+		return assignmentLevel
+	}
 	if usesTransfers(c) {
 		return transferLevel
+	}
+	if d := c.GetPutDeletion(); d.GetLocked() || d.GetLockedUntilMillis() != 0 {
+		return deferralLevel
 	}
 	if usesOrderTerms(c) {
 		return ordersLevel
@@ -27,6 +36,10 @@ func levelOf(c *registrypb.Command) uint32 {
 		return itemDisposalLevel
 	}
 	switch k := c.GetKind().(type) {
+	case *registrypb.Command_PutEscrow:
+		if k.PutEscrow.GetSplit() != "" || len(k.PutEscrow.GetHolders()) > 0 {
+			return holdersLevel
+		}
 	case *registrypb.Command_FoundNetwork:
 		if len(k.FoundNetwork.GetDivisions()) > 0 || k.FoundNetwork.GetCountersignDisposal() {
 			return max(k.FoundNetwork.GetFounder().GetLevel(), divisionsLevel)
@@ -60,7 +73,12 @@ func levelOf(c *registrypb.Command) uint32 {
 		if k.RegisterSubmission.GetConverts() != "" {
 			return conversionLevel
 		}
+	case *registrypb.Command_CloseCentre:
+		return closureLevel
 	case *registrypb.Command_ChangeDivisions, *registrypb.Command_ConsentDivisions:
+		if c.GetChangeDivisions().GetKeepNames() {
+			return formerNamesLevel
+		}
 		return divisionsLevel
 	case *registrypb.Command_ReleaseRecords:
 		if k.ReleaseRecords.GetSignature() != "" {
@@ -69,6 +87,12 @@ func levelOf(c *registrypb.Command) uint32 {
 		return 2
 	case *registrypb.Command_BlockRecord, *registrypb.Command_DecidePurge, *registrypb.Command_ConfirmPurge:
 		return ordersLevel
+	case *registrypb.Command_PutProfile, *registrypb.Command_RefundRestore:
+		return recoveryLevel
+	case *registrypb.Command_PutAuthorityChain:
+		return chainLevel
+	case *registrypb.Command_ChangeAddress:
+		return addressLevel
 	case *registrypb.Command_ChangeBrowsers:
 		return 4
 	case *registrypb.Command_PutRegistrant:

@@ -268,7 +268,7 @@ type Copy struct {
 	Elsewhere  int // other members that are known to have all of it
 }
 
-// CopiesAt returns the copies that a member has, by repository. Who owns a repository has all of it, unless it was enrolled again: whether
+// CopiesAt returns the copies that a member has, by repository. Who owns a repository has all of it, unless it took it over or was enrolled again: whether
 // it has recovered is known there only. Others have what their receipts say.
 func (r *Reader) CopiesAt(m *registrypb.Member) ([]Copy, error) {
 	all, err := r.AllMembers()
@@ -300,7 +300,7 @@ func (r *Reader) CopiesAt(m *registrypb.Member) ([]Copy, error) {
 			return nil, err
 		}
 		c, has := Copy{Repository: p.GetId(), Owner: p.GetOwner()}, p.GetOwner() == m.GetCode()
-		if !has && active[p.GetOwner()] != 0 && enrolments[p.GetOwner()] == 1 {
+		if !has && active[p.GetOwner()] != 0 && enrolments[p.GetOwner()] == 1 && FirstOwner(p.GetId()) == p.GetOwner() {
 			c.Elsewhere++
 		}
 		for _, x := range receipts {

@@ -196,6 +196,9 @@ func (r *Reader) MayConvert(registrant *registrypb.Registrant, number string) (*
 
 // succeeds reports whether a record is a registrant's own, or that of one whose place it took.
 func succeeds(r *registrypb.Registrant, old *registrypb.Record) bool {
+	if len(old.GetAssignments()) > 0 {
+		return r.GetId() == CurrentUnit(old)
+	}
 	return r.GetId() == old.GetRegistrant() || slices.Contains(r.GetSucceeds(), old.GetRegistrant())
 }
 

@@ -161,7 +161,7 @@ func (t *tx) orderedRecords(c *registrypb.ReleaseRecords, may func(*registrypb.R
 			return nil, refuse(RejectMalformed, "order %x: position %d twice, or out of order", c.GetId(), x.GetSeq())
 		}
 		r, ok := t.findRecord(x.GetSeq())
-		if !ok || r.GetAuthority() != c.GetAuthority() || r.GetRepository() != c.GetManifest().GetRepository() {
+		if !ok || t.centreOf(r.GetAuthority()) != c.GetAuthority() || r.GetRepository() != c.GetManifest().GetRepository() {
 			return nil, refuse(RejectUnknownRecord, "order %x of %s: position %d in repository %s", c.GetId(), c.GetAuthority(), x.GetSeq(),
 				c.GetManifest().GetRepository())
 		}
@@ -223,7 +223,7 @@ func (t *tx) putOrder(c *registrypb.ReleaseRecords) Result {
 	if o.disposal != nil {
 		d := proto.CloneOf(o.disposal)
 		d.Releases = append(d.Releases, proto.CloneOf(release))
-		t.store(disposalKey(c.GetAuthority(), c.GetId()), d)
+		t.store(t.disposalKey(c.GetAuthority(), c.GetId()), d)
 	}
 	return Result{Sequence: release.GetManifestSequence()}
 }

@@ -159,8 +159,8 @@ func (r *Reader) verifyOrder(x *registrypb.Release) error {
 	if err != nil {
 		return err
 	}
-	terms, owner := x.GetTerms(), repository.GetOwner()
-	if x.GetAuthority() != owner {
+	terms, owner := x.GetTerms(), x.GetAuthority()
+	if !r.everOwned(owner, repository) {
 		return fmt.Errorf("it is not the owner's: %w", ErrSignature)
 	}
 	needed := needsCountersignature(n, terms.GetReason(), x.GetReleasedAtMillis()-1)

@@ -50,7 +50,7 @@ func (t *tx) ownRecord(authority string, seq uint64) (*registrypb.Record, Result
 		return nil, refuse(RejectNotMember, "purge by %q", authority)
 	}
 	r, ok := t.findRecord(seq)
-	if !ok || r.GetAuthority() != authority {
+	if !ok || t.centreOf(r.GetAuthority()) != authority {
 		return nil, refuse(RejectUnknownRecord, "purge by %s of position %d", authority, seq)
 	}
 	return r, Result{}
@@ -112,7 +112,7 @@ func (t *tx) checkPurge(c *registrypb.ReleaseRecords) ([]*registrypb.Record, Res
 	}
 	p, _ := load(t, purgeKey(r.GetSeq()), &registrypb.Purge{})
 	unknown := func(x *registrypb.PurgedText) bool {
-		k := textKey(c.GetAuthority(), x)
+		k := textKey(t.textOwner(c.GetAuthority(), x), x)
 		return k == nil || !t.has(k)
 	}
 	switch {
@@ -156,7 +156,7 @@ func (t *tx) applyPurge(c *registrypb.ReleaseRecords, sequence uint64) {
 		t.purgeReport(r)
 		t.blankEvents(r.GetSeq())
 		for _, x := range terms.GetTexts() {
-			t.blankText(c.GetAuthority(), x)
+			t.blankText(t.textOwner(c.GetAuthority(), x), x)
 		}
 	}
 	t.store(purgeKey(terms.GetSeq()), p)
@@ -264,8 +264,7 @@ func (r *Reader) PurgeOrders(p *registrypb.Purge) (orders []*registrypb.Release,
 	return orders, nil
 }
 
-// BehindBlock returns the record at a position as if it were not blocked. It is for the node that prepares the purge, and must reach
-// no caller.
+// BehindBlock returns the record at a position as if it were not blocked. It is for the owner's node, and must reach no caller.
 func (r *Reader) BehindBlock(seq uint64) (*registrypb.Record, error) {
 	rec, err := one(r, fmt.Sprintf("record at %d", seq), seqKey(keyRecord, seq), &registrypb.Record{})
 	if err != nil {

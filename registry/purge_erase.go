@@ -50,8 +50,10 @@ func (s *State) blankedPrefixes(seqs []uint64) (prefixes [][]byte, _ error) {
 		prefixes = append(prefixes, seqKey(keyRecord, seq), seqKey(keyRecordEvent, seq))
 		for _, o := range orders {
 			for _, x := range o.GetTerms().GetPurge().GetTexts() {
-				if k := textKey(o.GetAuthority(), x); k != nil {
-					prefixes = append(prefixes, k)
+				for _, code := range s.Kept(s.CentreOf(o.GetAuthority())) {
+					if k := textKey(code, x); k != nil {
+						prefixes = append(prefixes, k)
+					}
 				}
 			}
 		}

@@ -64,6 +64,13 @@ func textKey(authority string, x *registrypb.PurgedText) []byte {
 	return nil
 }
 
+func (t *tx) textOwner(centre string, x *registrypb.PurgedText) string {
+	if kind := kindOfText(x); kind != nil {
+		return t.filedUnder(kind.key, centre, x.GetId())
+	}
+	return centre
+}
+
 // blankText removes the sealed values of a text that is known to exist.
 func (t *tx) blankText(authority string, x *registrypb.PurgedText) {
 	kind, k := kindOfText(x), textKey(authority, x)
@@ -84,6 +91,10 @@ func (t *tx) blankText(authority string, x *registrypb.PurgedText) {
 // SealedTexts returns an authority's requests for use, restores, verifications, drill reports and appraisals for whose sealed values
 // match reports true. match must not call the reader.
 func (r *Reader) SealedTexts(authority string, match func(sealed [][]byte) bool) (found []*registrypb.PurgedText, _ error) {
+	return keptAll(r, authority, func(code string) ([]*registrypb.PurgedText, error) { return r.sealedTexts(code, match) })
+}
+
+func (r *Reader) sealedTexts(authority string, match func(sealed [][]byte) bool) (found []*registrypb.PurgedText, _ error) {
 	for _, kind := range textKinds {
 		prefix := key(kind.key, authority)
 		err := r.reading(func() error {

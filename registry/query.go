@@ -134,8 +134,10 @@ func (r *Reader) Repository(id string) (*registrypb.Repository, error) {
 
 // Repositories returns an owner's repositories by ID; all if owner is empty.
 func (r *Reader) Repositories(owner string) ([]*registrypb.Repository, error) {
-	return list(r, "repositories", key(keyRepository, owner), func() *registrypb.Repository { return &registrypb.Repository{} },
-		func(p *registrypb.Repository) bool { return owner == "" || p.GetOwner() == owner })
+	return keptAll(r, owner, func(code string) ([]*registrypb.Repository, error) {
+		return list(r, "repositories", key(keyRepository, code), func() *registrypb.Repository { return &registrypb.Repository{} },
+			func(p *registrypb.Repository) bool { return owner == "" || p.GetOwner() == owner })
+	})
 }
 
 // Manifest returns the manifest of a repository with the given sequence.

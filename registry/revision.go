@@ -18,10 +18,15 @@ func (r *revisions) of(repository []byte) *atomic.Uint64 {
 // repository. It is not replicated, and starts again with each State. To miss nothing, take it first, then read.
 func (s *State) Revision(repository string) uint64 { return s.revisions.of([]byte(repository)).Load() }
 
+// PurgesRevision stands for a repository in [State.Revision] and [Memo.Get], and changes with [Reader.Purges].
+const PurgesRevision = "/purges"
+
 // revise counts the writes of a batch that has been committed.
 func (r *revisions) revise(writes []keyValue) {
 	for _, w := range writes {
 		switch w.key[0] {
+		case keyPurge:
+			r.of([]byte(PurgesRevision)).Add(1)
 		case keyRepository:
 			r.of(nil).Add(1)
 		case keyHead, keyReceipt, keyDoubt, keyRelease, keyDeletion:

@@ -75,6 +75,8 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	add(entry(cmd(started+1, &registrypb.RecoverNetwork{Survivor: ServerID(hangzhou, 1), Lost: []string{"330109-4"}, Reason: "fire", Quorum: 1})))
 	add(entry(cmd(started, testDivisionChange(1, row("330300", "温州市", LevelCity, hangzhou), row("430100", "长沙市", LevelCity, "430000")))))
 	add(entry(cmd(started, testConsent(g.t, g.s, wenzhou))))
+	add(entry(cmd(started, testClosure(shangcheng, "", shangcheng, 1)), cmd(started, testClosure(shangcheng, hangzhou, hangzhou, 2))))
+	add(entry(cmd(started, testAddress(shangcheng, 1, "192.0.2.41"))))
 	add(entry(testUses()...))
 	add(entry(cmd(started, testBrowserCode(shangcheng+"/rsj", "a", false)), cmd(started, testBrowser(shangcheng+"/rsj", "a"))))
 	add(entry(cmd(started, testSuccession(g.t)), cmd(started, testCredential(shangcheng, false)), cmd(started, testCredential(shangcheng, true)),
@@ -88,6 +90,7 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	add(entry(cmd(started+2, testOffer("341000")), cmd(started+2, testArrival(1, "341000"))))
 	add(entry(cmd(started+2, testStep(1, "a")), cmd(started+2, testStep(3, "b")), cmd(started+2, testStep(2, "c")), cmd(started+2, testStep(2, "d"))))
 	add(entry(testTransferOutcomes(g.t, g.s, started+2)...))
+	add(entry(testAssignmentOutcomes(g.t, g.s, started+2)...))
 	for _, c := range testDisposal(g.s, started+3, "old") {
 		add(entry(c))
 	}
@@ -140,6 +143,12 @@ func (g *scribe) kind() proto.Message {
 	}
 	if g.seldom(30) {
 		return g.logbook(code)
+	}
+	if g.seldom(100) {
+		return &registrypb.Profile{Code: code, Serial: g.serial(code), Sealed: make([]byte, g.random.IntN(3))}
+	}
+	if g.seldom(100) {
+		return &registrypb.RefundRestore{Centre: code, Id: testRestore(g.random.IntN(50), 0).GetId()}
 	}
 	if g.seldom(1000) {
 		return g.recovery()

@@ -390,6 +390,7 @@ func DoubtStatement(origin string, d *registrypb.Doubt) []byte {
 //	bytes <count>
 //	deleted <milliseconds since 1970-01-01 UTC, the holder's clock>
 //	copy whole, only if it gives up a surplus copy
+//	locked <milliseconds, or 0>, only if object lock defers the deletion
 func DeletionStatement(c *registrypb.Deletion) []byte {
 	b := appendLine([]byte("dengbei/deletion/v1\n"), "repository", c.GetRepository())
 	b = appendLine(b, "order", strconv.FormatUint(c.GetManifestSequence(), 10))
@@ -399,6 +400,9 @@ func DeletionStatement(c *registrypb.Deletion) []byte {
 	b = appendLine(b, "deleted", strconv.FormatInt(c.GetDeletedAtMillis(), 10))
 	if c.GetWholeCopy() {
 		b = appendLine(b, "copy", "whole")
+	}
+	if c.GetLocked() {
+		b = appendLine(b, "locked", strconv.FormatInt(c.GetLockedUntilMillis(), 10))
 	}
 	return b
 }

@@ -130,6 +130,9 @@ func (t *tx) putTransferStep(c *registrypb.TransferStep) Result {
 		return Result{Existing: true}
 	}
 	follows := taken == 0 && c.GetState() == TransferOpened || slices.Contains(transferFollows[c.GetState()], state)
+	if x.GetWithoutUnit() {
+		follows = follows && c.GetState() != TransferSigned || c.GetState() == TransferComplete && state == TransferInspected
+	}
 	if !follows || c.GetNumber() != taken+1 || taken >= maxTransferSteps && c.GetState() != TransferWithdrawn {
 		return refuse(RejectTransferState, "transfer %x is %s after %d steps", c.GetId(), cmp.Or(state, "unknown"), taken)
 	}
@@ -180,7 +183,11 @@ func (t *tx) openTransfer(x *registrypb.Transfer, c *registrypb.TransferStep) Re
 	}
 	u, _ := load(t, key(keyUnit, c.GetUnit()), &registrypb.Unit{})
 	agreement := Agreed(u, t.meta.now)
-	if agreement.GetCustody() == "" {
+	if x.WithoutUnit = c.GetWithoutUnit(); x.GetWithoutUnit() {
+		if agreement = nil; !t.unitEnded(c.GetUnit()) {
+			return refuse(RejectTransferState, "unit %s has not ended", c.GetUnit())
+		}
+	} else if agreement.GetCustody() == "" {
 		return refuse(RejectTransferState, "unit %s has no agreement on central custody", c.GetUnit())
 	}
 	x.Unit, x.Agreement = c.GetUnit(), agreement.GetId()
@@ -189,7 +196,7 @@ func (t *tx) openTransfer(x *registrypb.Transfer, c *registrypb.TransferStep) Re
 			return refuse(RejectMalformed, "transfer %x: position %d is out of order", c.GetId(), seq)
 		}
 		r, ok := t.findRecord(seq)
-		if !ok || r.GetAuthority() != c.GetAuthority() || r.GetRegistrant() != c.GetUnit() {
+		if !ok || t.centreOf(r.GetAuthority()) != c.GetAuthority() || CurrentUnit(r) != c.GetUnit() {
 			return refuse(RejectUnknownRecord, "transfer from %s of position %d", c.GetUnit(), seq)
 		}
 		if refused := transferable(r); refused.Reject != RejectNone {
@@ -202,10 +209,10 @@ func (t *tx) openTransfer(x *registrypb.Transfer, c *registrypb.TransferStep) Re
 	return Result{}
 }
 
-// takeOpinion begins an inspection. Only a repeated one may come without the unit's opinion.
+// takeOpinion begins an inspection. Only a repeated one, or one without the unit, may come without the unit's opinion.
 func takeOpinion(x *registrypb.Transfer, s, c *registrypb.TransferStep) Result {
 	if len(c.GetOpenings()) == 0 {
-		if len(x.GetSteps()) == 1 {
+		if len(x.GetSteps()) == 1 && !x.GetWithoutUnit() {
 			return refuse(RejectTransferState, "transfer %x waits for the unit's opening opinion", x.GetId())
 		}
 		return Result{}
@@ -236,7 +243,11 @@ func (t *tx) signedByUnit(x *registrypb.Transfer, signature []byte) Result {
 }
 
 func (t *tx) completeTransfer(x *registrypb.Transfer, s *registrypb.TransferStep) Result {
-	if refused := t.signedByUnit(x, LastTransferStep(x, nil).GetUnitSignature()); refused.Reject != RejectNone { // its key may have been stolen
+	if x.GetWithoutUnit() {
+		if !t.unitEnded(x.GetUnit()) {
+			return refuse(RejectTransferState, "unit %s was entered again: withdraw transfer %x", x.GetUnit(), x.GetId())
+		}
+	} else if refused := t.signedByUnit(x, LastTransferStep(x, nil).GetUnitSignature()); refused.Reject != RejectNone { // its key may have been stolen
 		return refused
 	}
 	if !t.signed(x.GetAuthority(), t.meta.size, TransferStatement(x), s.GetSignature()) {
@@ -251,6 +262,9 @@ func (t *tx) completeTransfer(x *registrypb.Transfer, s *registrypb.TransferStep
 	x.Vkey = m.GetAuthorityVkey()
 	t.changeTransferred(x, func(r *registrypb.Record) {
 		r.TransferredAtMillis = t.meta.now
+		if x.GetWithoutUnit() {
+			t.assignToArchive(r, x)
+		}
 		t.addEvent(&registrypb.Event{Id: x.GetId(), Kind: string(life.Transferred), Centre: x.GetAuthority(), AtMillis: t.meta.now, Seq: r.GetSeq(),
 			Sealed: s.GetSealed()})
 	})
@@ -283,7 +297,9 @@ func (r *Reader) Transfer(centre string, id []byte) (*registrypb.Transfer, error
 	if !validCode(centre) || len(id) != eventIDBytes {
 		return nil, fmt.Errorf("transfer %x: %w", id, ErrNotFound)
 	}
-	return one(r, fmt.Sprintf("transfer %x", id), transferKey(keyTransfer, centre, id), &registrypb.Transfer{})
+	return keptOne(r, centre, func(code string) (*registrypb.Transfer, error) {
+		return one(r, fmt.Sprintf("transfer %x", id), transferKey(keyTransfer, code, id), &registrypb.Transfer{})
+	})
 }
 
 // Transfers gives the transfers at a centre to f, newest first, from the one before the ID after on (nil = the newest), until f returns false.

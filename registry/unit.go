@@ -12,7 +12,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"dengbei/registry/internal/beijing"
-	"dengbei/registry/internal/division"
 	"dengbei/registry/registrypb"
 )
 
@@ -155,7 +154,7 @@ func (s *State) admitUnit(u *registrypb.Unit, now int64) error {
 	if known != nil && known.GetVersion() == u.GetVersion() {
 		return nil // a lost reply is asked for; Apply knows whether it is that
 	}
-	if err := first(admitID("unit", u.GetId()), s.admitResponsible(u.GetId(), u.GetAuthority()), division.AdmitCurrent(s.admitted(), u.GetAuthority()),
+	if err := first(admitID("unit", u.GetId()), s.admitResponsible(u.GetId(), u.GetAuthority()), s.admitCentre(u.GetAuthority()),
 		admitText("fonds", u.GetFonds(), 255), admitUnitName(u), admitUnitDates(u, now), s.admitSuccessors(u), admitChange(known, u)); err != nil {
 		return err
 	}

@@ -118,7 +118,7 @@ func (t *tx) putRestore(c *registrypb.Restore) Result {
 		return Result{}
 	}
 	for _, seq := range c.GetRecords() {
-		if r, ok := t.findRecord(seq); !ok || r.GetAuthority() != c.GetCentre() {
+		if r, ok := t.findRecord(seq); !ok || t.centreOf(r.GetAuthority()) != c.GetCentre() {
 			return refuse(RejectUnknownRecord, "restore %x at %s of position %d", c.GetId(), c.GetCentre(), seq)
 		}
 	}

@@ -41,6 +41,7 @@ func testUses() []*registrypb.Command {
 		cmd(started+1, testUse(90)), cmd(started+1, late), cmd(started+1, testUseDecision(90, "a", true)), cmd(started+1, testRestore(90, 90)),
 		cmd(started+1, testUseDecision(90, "b", true)), cmd(started+1, testUseDecision(90, "c", true)), cmd(started+1, testRestore(90, 90)),
 		cmd(started+1, testRestore(91, 90)), cmd(started+1, testRestore(91, 92)), cmd(started+2, testUseDecision(91, "b", true)),
+		cmd(started+2, &registrypb.RefundRestore{Centre: shangcheng, Id: testRestore(90, 90).GetId()}),
 	}
 }
 
@@ -72,6 +73,9 @@ func TestUseNeedsAnotherOfficersApproval(t *testing.T) {
 		{"a second one", 0, testRestore(2, 1, 0), ErrUseSpent},
 		{"the end of the first", 0, ended(testRestore(1, 1, 0, 1)), nil},
 		{"its end after a lost reply", 0, ended(testRestore(1, 1, 0, 1)), nil},
+		{"a refund of no restore", 0, &registrypb.RefundRestore{Centre: shangcheng, Id: testRestore(2, 1).GetId()}, ErrMalformed},
+		{"a refund", 0, &registrypb.RefundRestore{Centre: shangcheng, Id: testRestore(1, 1).GetId()}, nil},
+		{"the refund after a lost reply", 0, &registrypb.RefundRestore{Centre: shangcheng, Id: testRestore(1, 1).GetId()}, nil},
 		{"another request", 0, testUse(2), nil},
 		{"which is refused", 0, testUseDecision(2, "b", false), nil},
 		{"and then approved", 0, testUseDecision(2, "c", true), ErrUseDecided},

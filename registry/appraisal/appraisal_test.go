@@ -124,7 +124,8 @@ func TestCertificateSaysWhatIsLeft(t *testing.T) {
 }
 
 func TestTextsAreComplete(t *testing.T) {
-	used := map[string]bool{"verdict.destroy": true, "verdict.permanent": true, "verdict.until": true, "side.archive": true, "side.unit": true}
+	used := map[string]bool{"verdict.destroy": true, "verdict.permanent": true, "verdict.until": true, "side.archive": true, "side.unit": true,
+		"scope_count": true, "scope_size": true}
 	for _, m := range regexp.MustCompile(`\.T "([a-z_.]+)"`).FindAllStringSubmatch(pageHTML, -1) {
 		used[m[1]] = true
 	}

@@ -12,7 +12,9 @@ import (
 	"time"
 
 	"dengbei/registry/internal/beijing"
+	"dengbei/registry/item"
 	"dengbei/registry/locale"
+	paper "dengbei/registry/page"
 )
 
 //go:embed page.html
@@ -54,6 +56,7 @@ type Papers struct {
 	ApprovedBy string
 	ApprovedAt time.Time
 	Releases   []Release
+	Later      paper.Later
 }
 
 // Record is what is known of a record, or of an item, beside the verdict.
@@ -71,13 +74,25 @@ type Record struct {
 
 // Release is one registered order (销毁令).
 type Release struct {
-	Repository string
-	Order      uint64
-	At         time.Time
-	By         string
-	Witnesses  []string
-	Copies     []Copy
-	Carriers   []string // that people have to destroy
+	Repository        string
+	Order             uint64
+	At                time.Time
+	By                string
+	Witnesses         []string
+	Copies            []Copy
+	Carriers          []string // that people have to destroy
+	DestroyedCarriers []DestroyedCarrier
+	Compared          bool     // other records were searched for the destroyed files
+	Sharing           []string // numbers of those that kept one
+	Unsearched        []string // repositories that could not be searched in full
+}
+
+// DestroyedCarrier is what two witnesses have stated about a carrier.
+type DestroyedCarrier struct {
+	Number, Method, By string
+	Witnesses          []string
+	At                 time.Time
+	Lost               bool // it could not be found
 }
 
 // Copy is a copy at a centre.
@@ -191,10 +206,29 @@ func (p page) Destroyed() []row {
 	return slices.DeleteFunc(p.Rows(), func(r row) bool { return r.DestroyedAt.IsZero() })
 }
 
+// Scope counts what was destroyed. It states no size unless that of every row is known.
+func (p page) Scope() string {
+	var records, items, files, size uint64
+	sized := p.t["scope_size"]
+	for _, r := range p.Destroyed() {
+		if _, err := item.ParseID(r.Number); err == nil {
+			items++
+		} else {
+			records++
+		}
+		if files, size = files+r.Files, size+r.Bytes; r.Files == 0 && r.Title == "" {
+			sized = ""
+		}
+	}
+	return strings.NewReplacer("{records}", fmt.Sprint(records), "{items}", fmt.Sprint(items), "{files}", fmt.Sprint(files), "{bytes}", fmt.Sprint(size)).
+		Replace(p.t["scope_count"] + sized)
+}
+
 // Left reports whether something is not proven to be gone: a copy at a centre, or one on a carrier.
 func (p page) Left() bool {
 	return slices.ContainsFunc(p.P.Releases, func(r Release) bool {
-		return len(r.Carriers) > 0 || slices.ContainsFunc(r.Copies, func(c Copy) bool { return c.DeletedAt.IsZero() })
+		return len(r.Carriers) > 0 || slices.ContainsFunc(r.DestroyedCarriers, func(c DestroyedCarrier) bool { return c.Lost }) ||
+			slices.ContainsFunc(r.Copies, func(c Copy) bool { return c.DeletedAt.IsZero() })
 	})
 }
 

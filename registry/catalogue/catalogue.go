@@ -293,7 +293,8 @@ func (c *Catalogue) announce() {
 // Filter selects records. Zero fields select all.
 type Filter struct {
 	Authorities []string // codes, any of them
-	Registrant  string   // ID
+	Registrant  string   // ID of the unit that keeps them: see [registry.CurrentUnit]
+	Formerly    bool     // with Registrant: also what was assigned from it to its successors
 	Class       string
 	Case        string // ID of the case that they are from
 	Batch       string

@@ -43,6 +43,11 @@ func (c *Catalogue) advance(ctx context.Context, src Source, enough func() bool)
 		}
 		w = 0
 	}
+	if assignments, ok := src.(assignmentSource); ok {
+		if err := c.followAssignments(ctx, assignments); err != nil {
+			return w, fmt.Errorf("follow assignments: %w", err)
+		}
+	}
 	for w < src.Size() && !enough() {
 		if err := ctx.Err(); err != nil {
 			return w, fmt.Errorf("catch up with the registry at %d: %w", w, err)
@@ -263,7 +268,7 @@ func (c *Catalogue) insert(ctx context.Context, tx *sql.Tx, from, next uint64, r
 			r.GetRegisteredAtMillis(), int64(d.Files), int64(d.Bytes), r.GetSubmission()); err != nil {
 			return err
 		}
-		if err := c.group(ctx, tx, r, d); err != nil {
+		if err := errors.Join(c.group(ctx, tx, r, d), assign(tx, r)); err != nil {
 			return err
 		}
 		if c.opts.Listed != nil && c.opts.Listed(r) {
@@ -321,6 +326,9 @@ const (
 	groupForm     = "form "
 	groupFormat   = "format "
 	groupConverts = "converts "
+
+	groupAssignedFrom = "assigned-from "
+	groupAssignedTo   = "assigned-to "
 )
 
 // group notes the case and the batch that a record belongs to, its form, and what it was converted from.

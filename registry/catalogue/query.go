@@ -34,8 +34,17 @@ const columns = "seq, number, authority, registrant, title, class, registered_at
 // index, and stops at the limit: a page costs what it shows, however many records there are.
 func (f Filter) query(ctx context.Context, tx *sql.Tx, watermark int64) (q statement, err error) {
 	var where statement
-	if f.Registrant != "" {
+	assigned, err := inAssignment(tx, f.Registrant)
+	switch {
+	case err != nil:
+		return statement{}, err
+	case assigned && f.Formerly:
+		where.and("seq IN (SELECT seq FROM record WHERE registrant = ? UNION ALL SELECT seq FROM grouped WHERE name = ?)", f.Registrant, groupAssignedFrom+f.Registrant)
+	case f.Registrant != "":
 		where.and("registrant = ?", f.Registrant)
+	}
+	if assigned { // titles are indexed with the label of an earlier keeper
+		f.Registrant = ""
 	}
 	if f.Class != "" {
 		where.and("class = ?", f.Class)

@@ -71,13 +71,13 @@ func (b *Batch) Words(t *Texts) (lead string, columns []string, rows [][]string)
 			registered++
 		}
 		rows = append(rows, []string{
-			item.ReceivedAt.In(beijing.Zone).Format(time.DateTime), Printable(item.Title), t.Text("state." + item.State), item.Inspection, strings.Join(item.Numbers, " "),
+			item.ReceivedAt.In(beijing.Zone).Format(time.DateTime), Printable(item.Title), t.Text("state." + item.State), t.texts["result."+item.Inspection], strings.Join(item.Numbers, " "),
 			strconv.FormatUint(item.Records, 10), strconv.FormatUint(item.Files, 10), strconv.FormatUint(item.Bytes, 10), Printable(strings.Join(item.Reasons, "; ")), item.ID,
 		})
 	}
 	lead = t.Text("batch.lead", "registrant", b.Registrant, "name", b.Name, "submissions", strconv.Itoa(len(b.Items)), "registered", strconv.Itoa(registered),
 		"records", strconv.FormatUint(records, 10), "files", strconv.FormatUint(files, 10), "bytes", strconv.FormatUint(size, 10))
-	if result := b.Inspection(); result != "" {
+	if result := t.texts["result."+b.Inspection()]; result != "" {
 		lead += t.Text("batch.inspection", "result", result)
 	}
 	columns = []string{t.Text("batch.received"), t.Text("batch.title"), t.Text("batch.state"), t.Text("batch.inspected"), t.Text("batch.numbers"), t.Text("batch.records"),

@@ -30,11 +30,12 @@ const (
 	RuleTime      Rule = "time"      // the time-stamps cover the checkpoint and each other, and lead to the roots that were given
 	RuleStatus    Rule = "status"    // no status file that was given ends the record
 	RuleOrder     Rule = "order"     // the order that was given is about the record, and its authority signed it
+	RuleChain     Rule = "chain"     // a CA under the roots that were given has certified the SM2 key, and had not revoked it
 )
 
 // Rules returns every rule.
 func Rules() []Rule {
-	return []Rule{RuleForm, RulePolicy, RuleInclusion, RuleStatement, RuleDecision, RuleTime, RuleStatus, RuleOrder}
+	return []Rule{RuleForm, RulePolicy, RuleInclusion, RuleStatement, RuleDecision, RuleTime, RuleStatus, RuleOrder, RuleChain}
 }
 
 // RefusedError says which rule a certificate breaks. It matches [ErrRefused] and whatever Err matches.

@@ -12,6 +12,7 @@ type Evidence struct {
 	Status   bool     // the status file, which says that the record ended
 	Report   bool     // the inspection report
 	Roots    bool     // root certificates of time-stamping authorities
+	Chain    bool     // a CA's certificates for the authority
 }
 
 // EvidenceRoots is the name of the file with root certificates in a bundle.
@@ -57,6 +58,9 @@ func (e Evidence) Explain(v *Verified) string {
 		}
 		if e.Roots {
 			files = append(files, t.Text("evidence.roots"))
+		}
+		if e.Chain {
+			files = append(files, t.Text("evidence.chain"))
 		}
 		parts = append(parts, strings.Join(files, "\n"), t.Text("evidence.check"), "    "+check, t.Text("evidence.by_hand"))
 		if len(v.Times) > 0 {

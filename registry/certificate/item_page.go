@@ -13,6 +13,7 @@ import (
 
 	"dengbei/registry/internal/clip"
 	"dengbei/registry/item"
+	"dengbei/registry/tlog"
 )
 
 //go:embed item.html
@@ -28,15 +29,16 @@ type itemPage struct {
 	Style                            template.CSS
 	Lang, Title, ID, Lead, Authority string
 	Date, MoreFiles, Warning         string
-	Rows                             []Row
+	Facts, Rows                      []Row
+	Box                              *checkBox
 	Files                            []itemPageFile
 	T                                func(key string) string
 }
 
 type itemPageFile struct{ Name, SHA256, SM3 string }
 
-// RenderItemHTML writes the printed form of an item's proof: one self-contained page of A4, with room for a seal. Of page it uses the
-// language, the authority's name and ConversionDiffers.
+// RenderItemHTML writes the printed form of an item's proof: a sheet of A4 with room for a seal, and its annex. Of page it uses the
+// language, the names, Check and ConversionDiffers.
 func RenderItemHTML(w io.Writer, v *VerifiedItem, page Page) error {
 	t, err := LoadTexts(page.Lang)
 	if err != nil {
@@ -52,21 +54,16 @@ func RenderItemHTML(w io.Writer, v *VerifiedItem, page Page) error {
 	if page.ConversionDiffers {
 		data.Warning = t.Text("certificate.conversion_differs")
 	}
-	for _, row := range []Row{
-		{Name: t.Text("item.code"), Value: shorten(it.Code)},
-		{Name: t.Text("item.author"), Value: shorten(it.Author)},
-		{Name: t.Text("item.document_number"), Value: shorten(it.DocumentNumber)},
-		{Name: t.Text("item.date"), Value: shorten(it.Date)},
-		{Name: t.Text("item.retention"), Value: retentionText(t, it.Retention)},
+	if data.Box, err = page.Check.words(t, data.ID).box(); err != nil {
+		return err
+	}
+	data.Facts = t.ItemRows(it, page.Unit)
+	data.Rows = withValue([]Row{
 		{Name: t.Text("certificate.position"), Value: t.Text("item.position", "seq", strconv.FormatUint(v.Seq, 10),
 			"size", strconv.FormatUint(record.TreeSize, 10), "origin", record.Origin, "cosigners", strconv.Itoa(len(record.Cosigned)))},
 		{Name: t.Text("certificate.root"), Value: hex.EncodeToString(record.Root[:]), Digest: true},
 		{Name: t.Text("certificate.times"), Value: t.TimeText(record)},
-	} {
-		if row.Value != "" {
-			data.Rows = append(data.Rows, row)
-		}
-	}
+	})
 	for _, f := range it.Files[:min(len(it.Files), printedFiles)] {
 		name := t.Text("item.file", "name", shorten(path.Base(f.Path)), "bytes", strconv.FormatInt(f.SizeBytes, 10))
 		data.Files = append(data.Files, itemPageFile{name, Printable(f.SHA256), Printable(f.SM3)})
@@ -81,6 +78,24 @@ func RenderItemHTML(w io.Writer, v *VerifiedItem, page Page) error {
 		return fmt.Errorf("page of item %s: %w", v.ID, err)
 	}
 	return nil
+}
+
+// ItemRows returns what the printed proof says about an item. unit may be empty.
+func (t *Texts) ItemRows(it *item.Item, unit string) []Row {
+	var c item.Contents
+	c.Add(it)
+	return withValue([]Row{
+		{Name: t.Field(tlog.FieldRegistrant), Value: shorten(unit)},
+		{Name: t.Field(tlog.FieldTitle), Value: shorten(it.Title)},
+		{Name: t.Text("item.code"), Value: shorten(it.Code)},
+		{Name: t.Text("contents.fonds"), Value: t.List(c.Fonds)},
+		{Name: t.Text("contents.years"), Value: c.Years()},
+		{Name: t.Text("item.author"), Value: shorten(it.Author)},
+		{Name: t.Text("item.document_number"), Value: shorten(it.DocumentNumber)},
+		{Name: t.Text("item.date"), Value: shorten(it.Date)},
+		{Name: t.Text("item.retention"), Value: retentionText(t, it.Retention)},
+		{Name: t.Text("contents.files"), Value: strconv.Itoa(len(it.Files))},
+	})
 }
 
 func retentionText(t *Texts, retention string) string {

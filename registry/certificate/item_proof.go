@@ -187,3 +187,21 @@ func parseItemProof(raw []byte) (*ItemProof, error) {
 	}
 	return p, nil
 }
+
+// ItemOf returns the item that a proof claims to be about. It verifies nothing.
+func ItemOf(raw []byte) (item.ID, bool) {
+	p, err := parseItemProof(raw)
+	if err != nil {
+		return item.ID{}, false
+	}
+	return item.ID{Record: p.Number, Ordinal: p.Path.Ordinal}, true
+}
+
+// ItemPosition returns the position in the log that a proof claims for its list, which says what policy it was made under; 0 if it is no proof.
+func ItemPosition(raw []byte) uint64 {
+	p, err := parseItemProof(raw)
+	if err != nil {
+		return 0
+	}
+	return p.Index
+}

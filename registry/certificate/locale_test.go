@@ -43,6 +43,9 @@ func TestCataloguesAreComplete(t *testing.T) {
 	}
 	used["class.standard"], used["class.important"], used["class.critical"] = true, true, true
 	used["life.unchanged"], used["life.none"] = true, true // dengbei record states
+	for key := range strings.FieldsSeq("handover.GK handover.XZ web.file_yes web.file_no web.file_unknown result.PASS result.MANUAL result.WARN result.PENDING result.FAIL") {
+		used[key] = true
+	}
 	for _, s := range life.States() {
 		used["state."+strings.ToLower(string(s))] = true
 	}
@@ -54,8 +57,8 @@ func TestCataloguesAreComplete(t *testing.T) {
 			used["guard."+strings.ToLower(string(g))] = true
 		}
 	}
-	key := regexp.MustCompile(`(?:Text\(|\$?\.T )"([a-z_]+\.[a-z_]+)"`)
-	for _, pattern := range []string{"*.go", "*.html", "../../cmd/dengbei-verify/*.go", "../../node/web_verification.go", "../../node/verify.html"} {
+	key := regexp.MustCompile(`(?:Text\(|\$?\.T(?:ext)? )"([a-z_]+\.[a-z_]+)"`)
+	for _, pattern := range []string{"*.go", "*.html", "../../cmd/dengbei-verify/*.go", "../../node/web_verification.go", "../../node/internal/papercheck/*"} {
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {
 			t.Fatalf("no files %s: %v", pattern, err)

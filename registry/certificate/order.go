@@ -25,7 +25,18 @@ type Order struct {
 	ManifestSHA256 string        `json:"manifest_sha256"`
 	Destructions   []Destruction `json:"destructions"`
 	Lines          [][2]int      `json:"lines"` // of manifest-sha256.txt, from 1: the first and the last of each run, ascending
+
+	Handovers []Handover `json:"handovers,omitempty"` // from the record's authority to the one that signs, if its centre was closed
 }
+
+// Handover is a closed centre's signature of [tlog.ClosureStatement].
+type Handover struct {
+	Successor string `json:"successor"`
+	Terms     string `json:"terms"`
+	Signature string `json:"signature"`
+}
+
+const maxHandovers = 16
 
 // Destruction is one deletion order.
 type Destruction struct {
@@ -74,11 +85,20 @@ func VerifyOrder(raw []byte, policy *tlog.Policy, v *Verified) (*VerifiedOrder, 
 	if o.Origin != v.Origin || o.Number != v.Number || o.Position != v.Seq || o.ManifestSHA256 != manifest {
 		return nil, refuse(RuleOrder, fmt.Errorf("the order is about other files: record %.60q of log %.100q", o.Number, o.Origin))
 	}
-	signed := func(key tlog.AuthorityKey) bool {
-		return key.Verify(math.MaxUint64, o.Statement(), string(parts[2])) == nil
+	signer := v.Authority
+	signed := func(statement []byte, signature string) bool {
+		return slices.ContainsFunc(policy.AuthorityKeys(signer, math.MaxUint64), func(key tlog.AuthorityKey) bool {
+			return key.Verify(math.MaxUint64, statement, signature) == nil
+		})
 	}
-	if policy.Origin() != v.Origin || !slices.ContainsFunc(policy.AuthorityKeys(v.Authority, math.MaxUint64), signed) {
-		return nil, refuse(RuleOrder, fmt.Errorf("no present key of authority %s in the policy signed the order: %w", v.Authority, tlog.ErrSignature))
+	for i, h := range o.Handovers {
+		if i == maxHandovers || !signed(tlog.ClosureStatement(v.Origin, signer, h.Successor, h.Terms), h.Signature) {
+			return nil, refuse(RuleOrder, fmt.Errorf("authority %s has not passed its records to %.12q: %w", signer, h.Successor, tlog.ErrSignature))
+		}
+		signer = h.Successor
+	}
+	if policy.Origin() != v.Origin || !signed(o.Statement(), string(parts[2])) {
+		return nil, refuse(RuleOrder, fmt.Errorf("no present key of authority %s in the policy signed the order: %w", signer, tlog.ErrSignature))
 	}
 	return &VerifiedOrder{record: v, lines: o.Lines}, nil
 }

@@ -54,8 +54,19 @@ func TestOrderHoldsForItsRecordAlone(t *testing.T) {
 	foreign, foreignKey := namedKeys(netOrigin+"/330105/authority", "2026 ")
 	spec.Authorities = append(spec.Authorities, tlog.PolicyAuthority{Code: "330102", VKey: next, From: v.Seq + 100}, tlog.PolicyAuthority{Code: "330105", VKey: foreignKey})
 	refused("a retired key", raw, mustPolicy(t, spec))
+	statement := tlog.ClosureStatement(netOrigin, "330102", "330105", "00")
+	offer := n.sign(t, statement)
 	n.authority = foreign
 	refused("another authority", order.Encode(n.sign(t, order.Statement())), mustPolicy(t, spec))
+
+	last := len(spec.Authorities) - 1
+	spec.Authorities = append(spec.Authorities[:last-1], spec.Authorities[last]) // the first key is not retired
+	order.Handovers = []certificate.Handover{{Successor: "330105", Terms: "00", Signature: n.sign(t, statement)}}
+	refused("a handover that only the successor signed", order.Encode(n.sign(t, order.Statement())), mustPolicy(t, spec))
+	order.Handovers[0].Signature = offer
+	if _, err := certificate.VerifyOrder(order.Encode(n.sign(t, order.Statement())), mustPolicy(t, spec), v); err != nil {
+		t.Errorf("the order of a successor: %v", err)
+	}
 }
 
 func FuzzVerifyOrder(f *testing.F) {

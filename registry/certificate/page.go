@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"html/template"
 	"io"
+
+	"dengbei/registry/item"
 )
 
 //go:embed page.html
@@ -25,6 +27,13 @@ type Page struct {
 	Since     int    // year in which that was
 
 	ConversionDiffers bool // the record is a conversion that differs from its original
+
+	// What only a centre knows. No signature covers it.
+	AuthorityNow string         // the authority's present name, if it differs
+	Unit         string         // for an item's proof
+	Contents     *item.Contents // for a certificate
+	Check        Check
+	Chain        string // content of [ChainFileName], which a PDF carries
 }
 
 // RenderHTML writes a self-contained page, for the screen and for A4 paper: the certificate on one sheet with room for a seal, and an
@@ -39,7 +48,11 @@ func RenderHTML(w io.Writer, v *Verified, page Page) error {
 		*Sheet
 		Style template.CSS
 		Drawn []pageCode
+		Box   *checkBox
 	}{Sheet: sheet, Style: pageCSS}
+	if data.Box, err = sheet.Check.box(); err != nil {
+		return err
+	}
 	if data.Drawn, err = drawAll(sheet.CodeTexts); err != nil {
 		return err
 	}
@@ -51,7 +64,7 @@ func RenderHTML(w io.Writer, v *Verified, page Page) error {
 
 // render fills in the template of a page.
 func render(w io.Writer, page string, data any) error {
-	tmpl, err := template.New("page").Parse(page)
+	tmpl, err := template.New("page").Parse(page + checkHTML)
 	if err != nil {
 		return err
 	}

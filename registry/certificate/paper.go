@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"compress/gzip"
+	"compress/zlib"
 	"encoding/base32"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -74,8 +76,11 @@ func pack(raw []byte, fill int) ([]byte, error) {
 }
 
 // FromPaper returns the file that the codes of a printed page carry, if text is what was read from them: one code on each line, in any
-// order. Anything else is returned as it is.
+// order. For a certificate's PDF it returns the attached file. Anything else is returned as it is.
 func FromPaper(text []byte) []byte {
+	if raw := attachment(text, 0); raw != nil {
+		return raw
+	}
 	if len(text) > 2*maxCodes*codeChars {
 		return text
 	}
@@ -88,6 +93,27 @@ func FromPaper(text []byte) []byte {
 	return text
 }
 
+// AttachedChain returns the CA's certificates that a certificate's PDF carries, or nil.
+func AttachedChain(pdf []byte) []byte { return attachment(pdf, 1) }
+
+// attachment returns the nth file embedded in a PDF, or nil. It is verified like any other file, so a search for its stream is enough.
+func attachment(pdf []byte, n int) []byte {
+	if !bytes.HasPrefix(pdf, []byte("%PDF-")) {
+		return nil
+	}
+	at := embeddedFile.FindAllIndex(pdf, n+1)
+	if len(at) <= n {
+		return nil
+	}
+	r, err := zlib.NewReader(bytes.NewReader(pdf[at[n][1]:]))
+	if err != nil {
+		return nil
+	}
+	return inflated(r)
+}
+
+var embeddedFile = regexp.MustCompile(`(?s)/EmbeddedFile\b.*?stream\r?\n`)
+
 func unpack(text string) []byte {
 	packed, err := base32.StdEncoding.DecodeString(text)
 	if err != nil {
@@ -97,6 +123,10 @@ func unpack(text string) []byte {
 	if err != nil {
 		return nil
 	}
+	return inflated(r)
+}
+
+func inflated(r io.Reader) []byte {
 	raw, err := io.ReadAll(io.LimitReader(r, maxPaperBytes+1))
 	if err != nil || len(raw) > maxPaperBytes {
 		return nil

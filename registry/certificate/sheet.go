@@ -3,6 +3,7 @@ package certificate
 import (
 	"cmp"
 	"encoding/hex"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,6 +14,8 @@ import (
 
 // Sheet is the wording of a printed certificate, whatever it is printed with: a face that fits one A4 page, and an annex with the proof.
 type Sheet struct {
+	Chain string // see [Page]
+
 	Lang, Title, Authority, Number string
 
 	NumberLine string   // the number with its label
@@ -21,11 +24,14 @@ type Sheet struct {
 	Warnings   []string // the record or its authority is not what it was
 	Seal, Date string
 	Footnote   string
+	Check      CheckWords
 
 	AnnexTitle string
 	Annex      []Section
 	Codes      Section  // above the QR codes
 	CodeTexts  []string // see [OnPaper]; none if the file is too long
+
+	Items Section // after the annex, so that it can be left out
 
 	File []byte // the certificate itself
 	At   time.Time
@@ -65,9 +71,16 @@ func SheetOf(v *Verified, page Page) (*Sheet, error) {
 		Lang: t.Lang(), Title: clip.Fit(Printable(cmp.Or(page.Title, t.Text("certificate.title"))), faceHeading), Authority: clip.Fit(Printable(authority), 2*faceName),
 		Number: v.Number, NumberLine: t.Text("certificate.number", "number", v.Number), Seal: t.Text("certificate.seal"),
 		Date: v.RegisteredAt.Format(t.Text("certificate.date_layout")), Footnote: t.Text("certificate.footnote"), AnnexTitle: t.Text("certificate.annex"),
-		Codes: Section{Title: t.Text("certificate.codes_title"), Notes: []string{t.Text("certificate.codes")}}, File: v.raw, At: v.RegisteredAt,
+		Codes: Section{Title: t.Text("certificate.codes_title"), Notes: []string{t.Text("certificate.codes")}}, Chain: page.Chain, File: v.raw, At: v.RegisteredAt,
 	}
 	s.Lead, s.Facts, s.Annex = v.lead(t, s.Authority), v.facts(t), v.annex(t)
+	if s.Check = page.Check.words(t, v.Number); page.Contents != nil {
+		const afterTitle = 2
+		s.Facts, s.Items = slices.Insert(s.Facts, afterTitle, t.ContentsRows(page.Contents)...), t.itemList(page.Contents)
+	}
+	if page.AuthorityNow != "" {
+		s.Warnings = append(s.Warnings, t.Text("certificate.renamed", "name", clip.Fit(page.AuthorityNow, 2*faceName)))
+	}
 	if page.Ended != "" {
 		s.Warnings = append(s.Warnings, t.Text("certificate.ended", "state", t.Text("state."+strings.ToLower(page.Ended))))
 	}
@@ -178,7 +191,7 @@ func (v *Verified) annex(t *Texts) []Section {
 	add(t.Text("certificate.second_key"), v.SM2Key, true)
 	add(t.Text("certificate.times"), t.TimeText(v), false)
 	for _, c := range v.Cosigned {
-		add(t.Text("certificate.cosigned"), Printable(c.Name)+" · "+t.Text("certificate.cosigned_at")+" "+c.At.Format(time.RFC3339), false)
+		add(t.Text("certificate.cosigned"), Printable(c.Name)+" · "+t.Text("certificate.cosigned_at")+" "+c.At.In(v.RegisteredAt.Location()).Format(time.DateTime), false)
 	}
 	if len(v.Cosigned) == 0 {
 		add(t.Text("certificate.cosigned"), t.Text("certificate.no_cosigners"), false)

@@ -3,6 +3,7 @@
 package certificatepdf
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 
@@ -40,8 +41,10 @@ func Render(w io.Writer, v *certificate.Verified, page certificate.Page, fontDir
 	}()
 	d := newDocument(s, f)
 	d.face(s)
+	err = d.check(s.Check)
 	d.annex(s)
-	if err = d.codes(s); err == nil {
+	if err = cmp.Or(err, d.codes(s)); err == nil {
+		d.items(s.Items)
 		err = d.Output(w)
 	}
 	if err != nil {
@@ -62,7 +65,11 @@ func newDocument(s *certificate.Sheet, f *font) document {
 	d.SetCreationDate(s.At)
 	d.SetModificationDate(s.At)
 	d.SetCatalogSort(true)
-	d.SetAttachments([]fpdf.Attachment{{Content: s.File, Filename: s.Number + ".tlog-proof"}})
+	attached := []fpdf.Attachment{{Content: s.File, Filename: s.Number + ".tlog-proof"}}
+	if s.Chain != "" {
+		attached = append(attached, fpdf.Attachment{Content: []byte(s.Chain), Filename: certificate.ChainFileName})
+	}
+	d.SetAttachments(attached)
 	d.SetFooterFunc(func() {
 		if d.PageNo() > 1 {
 			d.SetY(pageHeight - 14)
@@ -104,7 +111,7 @@ func (d document) face(s *certificate.Sheet) {
 	d.SetTextColor(0, 0, 0)
 	d.SetY(sealTop)
 	for _, text := range []string{s.Authority, s.Seal, s.Date} {
-		d.paragraph(text, style{13 * scale, 8 * scale, "C"}, pageWidth-faceMargin-90, 90)
+		d.paragraph(text, style{13 * scale, 8 * scale, "C"}, pageWidth-faceMargin-80, 80)
 	}
 	d.SetTextColor(70, 70, 70)
 	d.SetY(266)
@@ -112,8 +119,33 @@ func (d document) face(s *certificate.Sheet) {
 	d.SetTextColor(0, 0, 0)
 }
 
+// check draws the link for the public beside the seal.
+func (d document) check(c certificate.CheckWords) error {
+	if c.Link == "" {
+		return nil
+	}
+	code, err := qr.EncodeText(c.Link, qr.Medium)
+	if err != nil {
+		return fmt.Errorf("QR code: %w", err)
+	}
+	const top, side = textBottom + 4, 28.0
+	d.drawCode(code, faceMargin, top, side)
+	d.SetY(top + side + 3)
+	for _, line := range c.Lines {
+		d.paragraph(line, style{8.5, 4, "L"}, faceMargin, 74)
+	}
+	return nil
+}
+
+func (d document) items(list certificate.Section) {
+	if len(list.Rows) > 0 {
+		d.AddPage()
+		d.section(list, 58)
+	}
+}
+
 const (
-	faceTop   = 36.0
+	faceTop   = 28.0
 	factNames = 32.0 // width of the first column
 )
 
@@ -208,17 +240,18 @@ func (d document) annex(s *certificate.Sheet) {
 	d.AddPage()
 	d.paragraph(s.AnnexTitle, style{14, 8, "L"}, annexMargin, pageWidth-2*annexMargin)
 	for _, section := range s.Annex {
-		d.section(section)
+		d.section(section, 38)
 	}
 }
 
-func (d document) section(s certificate.Section) {
+// section gives the first column of its table a width of names.
+func (d document) section(s certificate.Section, names float64) {
 	const width = pageWidth - 2*annexMargin
 	text := style{8, 4, "L"}
 	d.room(20)
 	d.Ln(2)
 	d.paragraph(s.Title, style{10, 6.5, "L"}, annexMargin, width)
-	d.table(s.Rows, text, annexMargin, 38)
+	d.table(s.Rows, text, annexMargin, names)
 	for _, note := range s.Notes {
 		d.Ln(1)
 		d.paragraph(note, text, annexMargin, width)
@@ -231,7 +264,7 @@ func (d document) codes(s *certificate.Sheet) error {
 	for i, text := range s.CodeTexts {
 		if i == 0 {
 			d.AddPage()
-			d.section(s.Codes)
+			d.section(s.Codes, 0)
 			d.Ln(5)
 		}
 		code, err := qr.EncodeText(text, qr.Medium)

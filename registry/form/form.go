@@ -14,6 +14,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/registry/fournature"
+	paper "dengbei/registry/page"
 )
 
 // Kind names a form.
@@ -46,20 +47,26 @@ type Handover struct {
 	Medium    string // 载体类型、规格; 在线 for what comes over the network
 	Remarks   string
 	Numbers   []string // registration numbers
+	Receipt   string   `json:",omitempty"` // 回执号
+	Received  string   `json:",omitempty"` // when, in Beijing time
 	Packages  []Package
 	Contents  []Content // the rows of the continuation sheet
 	Omitted   int       // rows beyond those of Contents
 	Sender    Party     // 移交单位
 	Receiver  Party     // 接收单位
 	Custody   *Custody  // nil unless it is a transfer to the archive
+
+	Later paper.Later `json:",omitempty"`
 }
 
 // Custody is what the transfer form of a transfer to the archive (移交进馆) has beyond that of a delivery.
 type Custody struct {
-	Agreement string // number of the unit's agreement
-	Reason    string // of the opening opinion
-	Statement string // SHA-256 of what both parties sign electronically, in hex; empty until there is something to sign
-	Records   []Opinion
+	Agreement        string // number of the unit's agreement
+	Reason           string // of the opening opinion
+	Disclosure       string // 政府信息公开情况, unless an item has its own
+	Reclassification string // 密级变更情况, likewise
+	Statement        string // SHA-256 of what both parties sign electronically, in hex; empty until there is something to sign
+	Records          []Opinion
 }
 
 // Opinion is a record with its unit's opening opinion (开放利用意见).
@@ -143,4 +150,15 @@ func Gigabytes(n int64) string {
 		m++
 	}
 	return fmt.Sprintf("%d.%03d", m/1000, m%1000)
+}
+
+// ChecksWith returns the checks that have some results, by the IDs of their items.
+func ChecksWith[R ~string](results map[string]R) (checks []Check) {
+	for _, i := range fournature.Items() {
+		if result, ok := results[i.ID]; ok {
+			name := fournature.Message{Zh: i.Name(fournature.LangZh), En: i.Name(fournature.LangEn)}
+			checks = append(checks, Check{ID: i.ID, Name: name, Nature: i.Nature(), Result: fournature.Result(result)})
+		}
+	}
+	return checks
 }

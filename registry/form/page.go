@@ -96,6 +96,9 @@ func (p page) Volume(n int64) string {
 // GB is the number alone, for columns that name the unit.
 func (page) GB(n int64) string { return Gigabytes(n) }
 
+// MB is for single items, most of which would have 0.000 GB.
+func (page) MB(n int64) string { return fmt.Sprintf("%.3f", float64(n)/1e6) }
+
 // Parties returns the sender and the receiver.
 func (p page) Parties() []*Party { return []*Party{&p.H.Sender, &p.H.Receiver} }
 
@@ -104,10 +107,12 @@ func (page) Natures() []fournature.Nature {
 	return []fournature.Nature{fournature.Authenticity, fournature.Integrity, fournature.Usability, fournature.Safety}
 }
 
-// Verdict says what a party found of one nature, and how much of it nobody has looked at; blank if it looked at nothing.
+// Verdict says what a party found of one nature, and how much of it nobody has looked at; blank for a sender who looked at nothing.
 func (p page) Verdict(party *Party, n fournature.Nature) string {
 	v := party.verdict(n)
-	if v.result == "" {
+	if v.result == "" && v.open > 0 && party == &p.H.Receiver {
+		return p.t.text("verdict.unchecked", "n", strconv.Itoa(v.open))
+	} else if v.result == "" {
 		return ""
 	}
 	s := p.t.text("verdict."+string(v.result), "n", strconv.Itoa(v.done))

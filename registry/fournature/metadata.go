@@ -32,6 +32,8 @@ type MetadataScheme struct {
 	Elements []ElementRule `yaml:"elements"`
 	// ArchivalCode is what a 档号 without blanks has to match as a whole: the unit's grammar by DA/T 13-2022, as a regular expression (RE2).
 	ArchivalCode string `yaml:"archival_code"`
+	// CodeRule says that grammar in words, for findings.
+	CodeRule string `yaml:"code_rule"`
 	// RetentionTerms are the words of the unit's own table. Empty: what this program understands, such as 永久, 30年 and D30.
 	RetentionTerms []string `yaml:"retention_terms"`
 	// Scope is the archiving scope and retention table (归档范围和保管期限表). Empty: everything is in scope.
@@ -280,7 +282,7 @@ func (d *describing) archivalCode(o *Described, values map[string][]string) {
 		}
 		i := d.looked("1-7")
 		if !d.scheme.code.MatchString(code) {
-			i.find("code_grammar", d.fail(), o.Record, o.Path, map[string]string{"code": clip.Bytes(v)})
+			i.find("code_grammar", d.fail(), o.Record, o.Path, d.scheme.codeFault(code))
 			continue
 		}
 		_, _, codeTerm, _ := typed.CodeParts(code)

@@ -6,8 +6,13 @@ import (
 	"fmt"
 	"html/template"
 	"io"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
+
+	"dengbei/registry/intake"
+	"dengbei/registry/internal/beijing"
 )
 
 //go:embed page.html
@@ -36,25 +41,40 @@ type pageItem struct {
 
 // RenderHTML writes the report as a self-contained page, for the screen and for A4 paper, with room for both parties. It names every item, what it
 // looked at, and why if nobody did. It asks for nothing from anywhere.
-func (r *Report) RenderHTML(w io.Writer, lang string) error {
+func (r *Report) RenderHTML(w io.Writer, lang string) error { return r.RenderAbout(w, lang, About{}) }
+
+// About is what a centre knows of the subject of a report.
+type About struct {
+	Facts [][2]string                 // names and values
+	Name  func(officer string) string // nil: officers go by their IDs
+}
+
+// RenderAbout is [Report.RenderHTML] with the subject named.
+func (r *Report) RenderAbout(w io.Writer, lang string, about About) error {
 	if catalogue()[lang] == nil {
 		return fmt.Errorf("%q: %w", lang, ErrLanguage)
 	}
 	say := func(code string, params map[string]string) string { return text(lang, "page."+code, params) }
 	data := struct {
 		Lang, Overall, Submission, At, Scheme, Metadata string
+		Facts                                           [][2]string
 		Tools                                           []string
 		Items                                           []pageItem
 		T                                               func(string) string
 	}{
-		Lang: lang, Overall: say("result."+string(r.Overall), nil), At: r.At.UTC().Format(time.RFC3339), Submission: "-",
+		Lang: lang, Overall: say("result."+string(r.Overall), nil), At: r.At.In(beijing.Zone).Format(time.DateTime), Facts: about.Facts, Submission: "-",
 		Scheme:   r.Scheme.Name + " " + r.Scheme.Version + " (" + r.Scheme.Digest.String() + ")",
 		Metadata: r.Metadata.Name + " " + r.Metadata.Version + " (" + r.Metadata.Digest.String() + ")",
 		T:        func(code string) string { return say(code, nil) },
 	}
 	if !r.Submission.IsZero() {
 		data.Submission = r.Submission.Hex()
+		data.Facts = append([][2]string{{say("receipt", nil), intake.ReceiptNumber(data.Submission)}}, data.Facts...)
 	}
+	if open := r.OpenItems(); len(open) > 0 && r.Overall == Warn {
+		data.Overall += say("open", map[string]string{"count": strconv.Itoa(len(open))})
+	}
+	several := slices.ContainsFunc(r.Files, func(f FileFormat) bool { return f.Record > 0 })
 	for _, t := range r.Tools {
 		data.Tools = append(data.Tools, t.Name+" "+t.Version+" "+t.Data)
 	}
@@ -68,20 +88,24 @@ func (r *Report) RenderHTML(w io.Writer, lang string) error {
 		}
 		for _, f := range i.Findings {
 			place := say("submission", nil)
-			if f.Record >= 0 {
+			if f.Record > 0 || f.Record == 0 && several {
 				place = say("record", map[string]string{"number": strconv.Itoa(f.Record + 1)})
+			} else if f.Path != "" {
+				place = ""
 			}
-			if f.Path != "" {
-				place += " " + f.Path
-			}
-			row.Findings = append(row.Findings, pageFinding{place, f.Message.In(lang)})
+			row.Findings = append(row.Findings, pageFinding{strings.TrimSpace(place + " " + f.Place(lang)), f.Plain(lang)})
 		}
 		if i.Omitted > 0 {
 			row.Omitted = say("omitted", map[string]string{"count": strconv.Itoa(i.Omitted)})
 		}
 		for _, c := range i.Confirmations {
-			row.Confirmed = append(row.Confirmed, say("confirmed", map[string]string{"result": say("result."+string(c.Result), nil), "officer": c.Officer, "role": c.Role,
-				"reason": c.Reason, "time": c.At.UTC().Format(time.RFC3339)}))
+			if about.Name != nil {
+				c.Officer = about.Name(c.Officer)
+			} else {
+				c.Officer += " (" + c.Role + ")"
+			}
+			row.Confirmed = append(row.Confirmed, say("confirmed", map[string]string{"result": say("result."+string(c.Result), nil), "officer": c.Officer,
+				"reason": c.Reason, "time": c.At.In(beijing.Zone).Format(time.DateTime)}))
 		}
 		data.Items = append(data.Items, row)
 	}

@@ -78,6 +78,26 @@ func personal(s string) string {
 	return ""
 }
 
+// MaskPersonal replaces the identity and bank card numbers in a text, also those in full-width digits, and reports whether it has any.
+func MaskPersonal(text string) (string, bool) {
+	narrow := strings.Map(func(r rune) rune {
+		if '０' <= r && r <= '９' || r == 'Ｘ' || r == 'ｘ' {
+			return r - '０' + '0'
+		}
+		return r
+	}, text)
+	var pairs []string
+	for n := range longNumbers(narrow) {
+		if personal(n) != "" {
+			pairs = append(pairs, n, "****")
+		}
+	}
+	if len(pairs) == 0 {
+		return text, false
+	}
+	return strings.NewReplacer(pairs...).Replace(narrow), true
+}
+
 // isIdentity knows the numbers of GB 11643-1999: a place, a day of birth, a serial and the check character.
 func isIdentity(n string) bool {
 	if len(n) != 18 || n[0] == '0' || n[0] > '8' || strings.IndexByte(n, 'X') >= 0 && strings.IndexByte(n, 'X') != 17 {

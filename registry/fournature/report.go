@@ -122,6 +122,22 @@ func (r *Report) Doubted() bool {
 	})
 }
 
+// OpenItems returns the IDs of the items that nobody has settled.
+func (r *Report) OpenItems() (ids []string) {
+	for n := range r.Items {
+		if r.Items[n].Settled() == Open {
+			ids = append(ids, r.Items[n].ID)
+		}
+	}
+	return ids
+}
+
+// Routine reports whether an item is open only because no program has judged it: it holds nothing up, and nothing was found. Whatever is
+// said of a signature or a seal counts as found.
+func (i *ItemResult) Routine() bool {
+	return i.Settled() == Open && !i.Blocking && !i.warns() && i.Omitted == 0 && (i.Nature != Authenticity || len(i.Findings) == 0)
+}
+
 // Secret reports whether something is classified, or has a printed secrecy mark that no officer has found harmless.
 func (r *Report) Secret() bool {
 	return slices.ContainsFunc(r.Items, func(i ItemResult) bool {
@@ -198,7 +214,7 @@ func (r Result) rank() int {
 func (i *ItemResult) find(code string, result Result, record int, path string, params map[string]string) {
 	f := Finding{Code: code, Result: result, Record: record, Path: path, Params: params}
 	if len(i.Findings) < MaxFindings {
-		f.Message = message("finding."+code, params)
+		f.Message = message(f.textKey(), params)
 	}
 	i.add(f)
 }
@@ -210,6 +226,9 @@ func (i *ItemResult) add(f Finding) {
 	}
 	if f.Result.rank() > i.Result.rank() {
 		i.Result = f.Result
+	}
+	if strings.HasPrefix(f.Code, "seal_") && slices.ContainsFunc(i.Findings, f.repeats) { // a seal across several pages is one on each
+		return
 	}
 	if len(i.Findings) == MaxFindings {
 		i.Omitted++

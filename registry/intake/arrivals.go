@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -149,16 +150,17 @@ type Unfinished struct {
 // Unfinished returns the deliveries that broke off and are not being received now, oldest first. One that cannot be read is passed over, and
 // the error says so.
 func (q *Quarantine) Unfinished() ([]Unfinished, error) {
-	parts, err := q.names(".", func(name string) bool { return strings.HasSuffix(name, partSuffix) })
-	if err != nil {
-		return nil, fmt.Errorf("list the quarantine: %w", err)
-	}
+	q.mu.Lock()
+	maps.DeleteFunc(q.parts, func(id digest.Digest, _ bool) bool {
+		_, err := q.root.Lstat(id.Hex() + partSuffix)
+		return q.receiving[id] == nil && errors.Is(err, fs.ErrNotExist)
+	})
+	parts := slices.SortedFunc(maps.Keys(q.parts), digest.Digest.Compare)
+	q.mu.Unlock()
 	var out []Unfinished
 	var unreadable error
-	slices.Sort(parts)
-	for _, part := range parts {
-		id, err := parseID(strings.TrimSuffix(part, partSuffix))
-		if err != nil || q.isReceiving(id) {
+	for _, id := range parts {
+		if q.isReceiving(id) {
 			continue
 		}
 		u, err := q.unfinished(id)

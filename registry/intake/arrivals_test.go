@@ -194,8 +194,12 @@ func TestUnfinished(t *testing.T) {
 	if n := q.UnfinishedBytes(in.id); n < 3 || n > 3+8*BlockBytes {
 		t.Errorf("3 bytes that are here take %d", n)
 	}
-	rotten := filepath.Join(dir, digest.Of(nil).Hex()+partSuffix)
-	if err := errors.Join(os.Mkdir(rotten, 0o700), os.WriteFile(filepath.Join(rotten, arrivalsName), []byte("rot"), 0o600)); err != nil {
+	other, err := q.Resume(submission("y", files), nil, at())
+	if err != nil || !errors.Is(send(t, other, files, 3), errBreak) || !other.Suspend() {
+		t.Fatal("no second delivery broke off:", err)
+	}
+	rotten := filepath.Join(dir, other.partName())
+	if err := os.WriteFile(filepath.Join(rotten, arrivalsName), []byte("rot"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if all, err := q.Unfinished(); !errors.Is(err, ErrDamaged) || len(all) != 1 {

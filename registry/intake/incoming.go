@@ -53,8 +53,11 @@ type Incoming struct {
 	synced    []any              // arrivals that are not written down yet
 	unsettled int64              // bytes that arrived since something was written down
 	settling  bool               // something is being written down
-	lost      []arrival          // what the disk did not return as it arrived
-	lostCause error              // why the first of them was lost
+	unread    [][2]int           // batched files that are synced and wait for a full batch
+	readEarly map[[2]int]bool    // those that were read back as described
+
+	lost      []arrival // what the disk did not return as it arrived
+	lostCause error     // why the first of them was lost
 }
 
 type incomingPhase uint8
@@ -124,7 +127,7 @@ func (q *Quarantine) receive(sub *Submission, signature []byte, receivedAt time.
 // incoming returns a reception of sub of which nothing has arrived.
 func (q *Quarantine) incoming(id digest.Digest, sub *Submission, resumes bool) *Incoming {
 	in := &Incoming{q: q, id: id, sub: ordered(sub), gone: make(chan struct{}), resumes: resumes,
-		dirs: map[string]struct{}{}, dirty: map[string]struct{}{}, begun: map[[2]int]arrival{}}
+		dirs: map[string]struct{}{}, dirty: map[string]struct{}{}, begun: map[[2]int]arrival{}, readEarly: map[[2]int]bool{}}
 	in.ctx, in.cancel = context.WithCancelCause(context.Background())
 	for i := range sub.Records {
 		in.arrived = append(in.arrived, make([]bool, len(sub.Records[i].Files)))
@@ -283,7 +286,7 @@ func (in *Incoming) HereBytes() (n int64) {
 // Put stores one announced file from r, which must hold exactly its bytes, after [Quarantine.Resume] or [Quarantine.Continue] those from
 // the offset on that [Incoming.Wanted] or [Incoming.Lacking] tells; r is not read past one byte more. A file that differs from its
 // description is removed and refused as a [*RuleError], and may be put again. A full disk gives [ErrFull] and ends the whole reception. After
-// nil the bytes are on their way to the disk; [Incoming.Commit] confirms.
+// nil the bytes are on their way to the disk; [Incoming.Commit] confirms, and may be the first to refuse a wrong SM3.
 func (in *Incoming) Put(ctx context.Context, record int, path string, r io.Reader) error {
 	i, err := in.find(record, path)
 	if err != nil {
@@ -381,6 +384,9 @@ func (in *Incoming) end() {
 			in.q.setLack(in.id, in.q.readLack(in.partName(), &s))
 		}
 	}
+	in.q.mu.Lock()
+	in.q.parts[in.id] = true
+	in.q.mu.Unlock()
 	in.closePart()
 	if !in.suspended {
 		// What cannot be removed now is removed by the next OpenQuarantine; it was never acknowledged.
@@ -472,6 +478,8 @@ func (in *Incoming) store(ctx context.Context, record, i int, r io.Reader) error
 		}
 		if err != nil {
 			in.failLater(fullOr(fmt.Errorf("sync %q: %w", f.Path, err)))
+		} else if in.batched(f) {
+			in.readBackEarly(record, i)
 		}
 	}()
 	return nil
@@ -517,7 +525,7 @@ func (in *Incoming) fill(ctx context.Context, w *inflow, f *File, r io.Reader) e
 func compare(f *File, pair *digest.Pair) error {
 	sha, sm := pair.Sums()
 	for _, d := range [][2]digest.Digest{{f.SHA256, sha}, {f.SM3, sm}} {
-		if d[0] != d[1] {
+		if !d[1].IsZero() && d[0] != d[1] {
 			return &RuleError{Rule: RuleDigest, Item: f.Path, What: fmt.Sprintf("%s declared, %s received", d[0], d[1]), Err: digest.ErrMismatch,
 				Way: "describe the delivery again and send it while nobody changes it"}
 		}
@@ -639,54 +647,6 @@ func (in *Incoming) slot(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-// readBack hashes every file as it is on disk.
-func (in *Incoming) readBack(ctx context.Context) error {
-	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(4)
-	for i := range in.sub.Records {
-		for j := range in.sub.Records[i].Files {
-			if gctx.Err() != nil {
-				break
-			}
-			g.Go(func() error {
-				if err := in.slot(gctx); err != nil {
-					return err
-				}
-				defer func() { <-in.q.slots }()
-				err := in.check(gctx, i, &in.sub.Records[i].Files[j])
-				if err != nil && in.continues && gctx.Err() == nil {
-					return in.lose(i, j, err)
-				}
-				return err
-			})
-		}
-	}
-	if err := g.Wait(); err != nil {
-		return err
-	}
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	return in.giveUpLost()
-}
-
-func (in *Incoming) check(ctx context.Context, record int, f *File) error {
-	h, err := in.part.Open(payloadPath(record, f.Path))
-	if err != nil {
-		return fmt.Errorf("read back %q: %w", f.Path, err)
-	}
-	defer h.Close()
-	// Both digests were compared on the way in. That these are the same bytes, one of them shows.
-	same, err := holds(ctx, h, f)
-	if err != nil {
-		return fmt.Errorf("read back %q: %w", f.Path, err)
-	}
-	if !same {
-		return fmt.Errorf("read back %q: the disk returned other bytes than were written, check it: %w", f.Path, digest.ErrMismatch)
-	}
-	return nil
 }
 
 // describe writes what stands beside the payload and syncs every folder once.

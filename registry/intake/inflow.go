@@ -59,6 +59,9 @@ func (in *Incoming) open(record, i int, name string) (*inflow, error) {
 	in.dirty[path.Dir(filepath.ToSlash(name))] = struct{}{}
 	in.mu.Unlock()
 	w := &inflow{in: in, h: h, pair: digest.NewPair(), record: record, file: i, sizeBytes: here.SizeBytes}
+	if in.batched(f) {
+		w.pair.SkipSM3()
+	}
 	if here.Hashes != nil {
 		err = w.pair.UnmarshalBinary(here.Hashes)
 	}

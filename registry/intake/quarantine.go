@@ -67,6 +67,7 @@ type Quarantine struct {
 	receiving map[digest.Digest]chan struct{} // closed when that reception has ended
 	damaged   map[digest.Digest]error
 	lacks     map[digest.Digest]Lack // what announced submissions lack
+	parts     map[digest.Digest]bool // deliveries that may have broken off, so that finding them lists no folder
 	described map[string]bool        // files of KeepDescription; some may be gone
 
 	recalling chan struct{}            // one element while a description is read again; see turn
@@ -89,7 +90,7 @@ func OpenQuarantine(dir string) (*Quarantine, error) {
 	}
 	q := &Quarantine{dir: dir, root: root, slots: make(chan struct{}, parallelIO), settle: settleBytes,
 		index: newIndex(), receiving: map[digest.Digest]chan struct{}{}, damaged: map[digest.Digest]error{}, lacks: map[digest.Digest]Lack{},
-		recalling: make(chan struct{}, 1), turns: map[string]chan struct{}{}, described: map[string]bool{}}
+		recalling: make(chan struct{}, 1), turns: map[string]chan struct{}{}, described: map[string]bool{}, parts: map[digest.Digest]bool{}}
 	if q.lock, err = root.OpenFile(lockName, os.O_RDWR|os.O_CREATE, 0o600); err == nil {
 		if err = lockFile(q.lock); err == nil {
 			err = q.scan()
@@ -122,6 +123,7 @@ func (q *Quarantine) scan() error {
 		if part, is := strings.CutSuffix(name, partSuffix); is {
 			if id, err := parseID(part); err == nil {
 				if _, err := q.unfinished(id); err == nil {
+					q.parts[id] = true
 					continue
 				}
 			}

@@ -41,7 +41,7 @@ func States() []State {
 // Event is what happens to a record.
 type Event string
 
-// The events. The last eleven never change a state; they are kept with the record for ever.
+// The events. Those of [Observations] never change a state; they are kept with the record for ever.
 const (
 	Announce    Event = "ANNOUNCE"      // the registrant hands in the catalogue, and the files later
 	Submit      Event = "SUBMIT"        // the registrant hands it in, or in again, or the last of its files
@@ -61,6 +61,7 @@ const (
 	Appraise    Event = "APPRAISE"      // 鉴定: it gets a new retention term, or stands on a list of what is to be destroyed
 	Hold        Event = "HOLD"          // 暂缓销毁: one officer keeps it from being destroyed
 	Lift        Event = "LIFT"          // two officers end that
+	Assigned    Event = "ASSIGNED"      // 划转: its unit has ended, and a successor keeps it
 	Transferred Event = "TRANSFERRED"   // 移交进馆: custody passes to the archive
 	Destroy     Event = "DESTROY"       // 销毁: the registered order
 
@@ -78,18 +79,24 @@ const (
 
 	TransferInspected Event = "TRANSFER_INSPECTED" // 进馆检测: its stored bytes were inspected for a transfer, with whatever result
 	ConversionDiffers Event = "CONVERSION_DIFFERS" // it is a conversion, and a later comparison found that it differs from its original
+
+	ReloadFailed     Event = "RELOAD_FAILED"     // it is a version of a series, and could not be loaded into a database as it was dumped
+	VersionConfirmed Event = "VERSION_CONFIRMED" // it was a suspect version of a series, and an officer found it right
+
+	OpeningDecided Event = "OPENING_DECIDED" // 开放审核: items of it were opened, kept closed or withdrawn
 )
 
 // Events returns every event in the order above.
 func Events() []Event {
 	return []Event{Announce, Submit, Inspect, Reinspect, Recognise, Accept, Return, Refuse, BackUp, BackUpAgain, Register, Certify, Amend, Prepare, Cancel,
-		Appraise, Hold, Lift, Transferred, Destroy, DestroyItems, Verified, Restored, Drilled, FixityOK, FixityFailed, Carried, Audited, AuditFailed, Converted,
-		TransferInspected, ConversionDiffers}
+		Appraise, Hold, Lift, Assigned, Transferred, Destroy, DestroyItems, Verified, Restored, Drilled, FixityOK, FixityFailed, Carried, Audited, AuditFailed, Converted,
+		TransferInspected, ConversionDiffers, ReloadFailed, VersionConfirmed, OpeningDecided}
 }
 
 // Observations returns the events that never change a state.
 func Observations() []Event {
-	return []Event{Verified, Restored, Drilled, FixityOK, FixityFailed, Carried, Audited, AuditFailed, Converted, TransferInspected, ConversionDiffers}
+	return []Event{Verified, Restored, Drilled, FixityOK, FixityFailed, Carried, Audited, AuditFailed, Converted, TransferInspected, ConversionDiffers,
+		ReloadFailed, VersionConfirmed, OpeningDecided}
 }
 
 // PREMIS returns what an event is in the vocabulary of event types of PREMIS 3.0, and its outcome; nothing for steps of the office work. An
@@ -101,12 +108,12 @@ func (e Event) PREMIS() (eventType, outcome string) {
 		TransferInspected: "validation", ConversionDiffers: "validation", Transferred: "accession",
 		Submit: "transfer", Inspect: "validation", Accept: "accession", BackUp: "replication", Register: "ingestion",
 		Certify: "digital signature generation", Amend: "modification", Cancel: "deaccession", Appraise: "appraisal", Destroy: "deletion",
-		DestroyItems: "deletion",
+		DestroyItems: "deletion", ReloadFailed: "validation", VersionConfirmed: "validation", OpeningDecided: "policy assignment",
 	}[e]
 	switch {
 	case eventType == "":
 		return "", ""
-	case e == FixityFailed || e == AuditFailed || e == ConversionDiffers:
+	case e == FixityFailed || e == AuditFailed || e == ConversionDiffers || e == ReloadFailed:
 		return eventType, "failure"
 	default:
 		return eventType, "success"
@@ -206,6 +213,7 @@ var table = []Transition{
 	{stored, Appraise, None, []Guard{Free}},
 	{stored, Hold, None, nil},
 	{stored, Lift, None, nil},
+	{registered, Assigned, None, nil},
 	{inForce, Transferred, None, nil},
 	{stored, Destroy, Destroyed, []Guard{Appraised, Waited, Free}},
 	{stored, DestroyItems, None, []Guard{Appraised, Waited, Free}},
@@ -220,6 +228,9 @@ var table = []Transition{
 	{registered, Converted, None, nil},
 	{registered, TransferInspected, None, nil},
 	{registered, ConversionDiffers, None, nil},
+	{registered, ReloadFailed, None, nil},
+	{registered, VersionConfirmed, None, nil},
+	{registered, OpeningDecided, None, nil},
 }
 
 // Holds says which guards hold. One that is not in it does not.

@@ -1,7 +1,5 @@
 // Package page makes pages for paper: from one template, with a catalogue of texts for each language. A page refers to nothing outside of it, and
 // looks the same on a screen and on A4.
-//
-// The package knows nothing of what the pages are about.
 package page
 
 import (

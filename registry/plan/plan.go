@@ -32,7 +32,8 @@ type Plan struct {
 	Notes    []string  `json:"notes"`
 	Changed  time.Time `json:"changed_at,omitzero"`
 
-	Escrow   *Escrow   `json:"escrow,omitempty"` // nil: the keys were never split
+	Escrow   *Escrow   `json:"escrow,omitempty"`        // nil: the keys were never split
+	Holders  []string  `json:"share_holders,omitempty"` // of that split
 	Peers    []Peer    `json:"peers"`
 	Copies   []Copy    `json:"copies"` // in the order in which they are brought back
 	Carriers []Carrier `json:"carriers"`
@@ -118,6 +119,7 @@ func Of(state *registry.State, code string) (*Plan, error) {
 	e, err := state.Escrow(code, 0)
 	if err == nil {
 		p.Escrow = &Escrow{Split: e.GetNumber(), Threshold: e.GetThreshold(), Shares: e.GetShares(), Made: at(e.GetRegisteredAtMillis())}
+		p.Holders = e.GetHolders()
 	} else if !errors.Is(err, registry.ErrNotFound) {
 		return nil, err
 	}

@@ -119,6 +119,10 @@ type Command struct {
 	//	*Command_PutDrill
 	//	*Command_PutPlan
 	//	*Command_PutLogbookHead
+	//	*Command_PutProfile
+	//	*Command_RefundRestore
+	//	*Command_ChangeAddress
+	//	*Command_PutAuthorityChain
 	//	*Command_RequestUse
 	//	*Command_DecideUse
 	//	*Command_PutRestore
@@ -131,8 +135,10 @@ type Command struct {
 	//	*Command_PutDoubt
 	//	*Command_PutItemRoots
 	//	*Command_PutTransferStep
+	//	*Command_AssignRecords
 	//	*Command_ChangeDivisions
 	//	*Command_ConsentDivisions
+	//	*Command_CloseCentre
 	//	*Command_BlockRecord
 	//	*Command_DecidePurge
 	//	*Command_ConfirmPurge
@@ -581,6 +587,42 @@ func (x *Command) GetPutLogbookHead() *LogbookHead {
 	return nil
 }
 
+func (x *Command) GetPutProfile() *Profile {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_PutProfile); ok {
+			return x.PutProfile
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRefundRestore() *RefundRestore {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_RefundRestore); ok {
+			return x.RefundRestore
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetChangeAddress() *ChangeAddress {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_ChangeAddress); ok {
+			return x.ChangeAddress
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetPutAuthorityChain() *AuthorityChain {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_PutAuthorityChain); ok {
+			return x.PutAuthorityChain
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetRequestUse() *Use {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_RequestUse); ok {
@@ -689,6 +731,15 @@ func (x *Command) GetPutTransferStep() *TransferStep {
 	return nil
 }
 
+func (x *Command) GetAssignRecords() *AssignRecords {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_AssignRecords); ok {
+			return x.AssignRecords
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetChangeDivisions() *ChangeDivisions {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_ChangeDivisions); ok {
@@ -702,6 +753,15 @@ func (x *Command) GetConsentDivisions() *ConsentDivisions {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_ConsentDivisions); ok {
 			return x.ConsentDivisions
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetCloseCentre() *ClosureStep {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_CloseCentre); ok {
+			return x.CloseCentre
 		}
 	}
 	return nil
@@ -914,6 +974,22 @@ type Command_PutLogbookHead struct {
 	PutLogbookHead *LogbookHead `protobuf:"bytes,120,opt,name=put_logbook_head,json=putLogbookHead,proto3,oneof"`
 }
 
+type Command_PutProfile struct {
+	PutProfile *Profile `protobuf:"bytes,215,opt,name=put_profile,json=putProfile,proto3,oneof"`
+}
+
+type Command_RefundRestore struct {
+	RefundRestore *RefundRestore `protobuf:"bytes,216,opt,name=refund_restore,json=refundRestore,proto3,oneof"`
+}
+
+type Command_ChangeAddress struct {
+	ChangeAddress *ChangeAddress `protobuf:"bytes,220,opt,name=change_address,json=changeAddress,proto3,oneof"`
+}
+
+type Command_PutAuthorityChain struct {
+	PutAuthorityChain *AuthorityChain `protobuf:"bytes,225,opt,name=put_authority_chain,json=putAuthorityChain,proto3,oneof"`
+}
+
 type Command_RequestUse struct {
 	RequestUse *Use `protobuf:"bytes,104,opt,name=request_use,json=requestUse,proto3,oneof"`
 }
@@ -962,12 +1038,20 @@ type Command_PutTransferStep struct {
 	PutTransferStep *TransferStep `protobuf:"bytes,160,opt,name=put_transfer_step,json=putTransferStep,proto3,oneof"`
 }
 
+type Command_AssignRecords struct {
+	AssignRecords *AssignRecords `protobuf:"bytes,195,opt,name=assign_records,json=assignRecords,proto3,oneof"`
+}
+
 type Command_ChangeDivisions struct {
 	ChangeDivisions *ChangeDivisions `protobuf:"bytes,152,opt,name=change_divisions,json=changeDivisions,proto3,oneof"`
 }
 
 type Command_ConsentDivisions struct {
 	ConsentDivisions *ConsentDivisions `protobuf:"bytes,153,opt,name=consent_divisions,json=consentDivisions,proto3,oneof"`
+}
+
+type Command_CloseCentre struct {
+	CloseCentre *ClosureStep `protobuf:"bytes,200,opt,name=close_centre,json=closeCentre,proto3,oneof"`
 }
 
 type Command_BlockRecord struct {
@@ -1070,6 +1154,14 @@ func (*Command_PutPlan) isCommand_Kind() {}
 
 func (*Command_PutLogbookHead) isCommand_Kind() {}
 
+func (*Command_PutProfile) isCommand_Kind() {}
+
+func (*Command_RefundRestore) isCommand_Kind() {}
+
+func (*Command_ChangeAddress) isCommand_Kind() {}
+
+func (*Command_PutAuthorityChain) isCommand_Kind() {}
+
 func (*Command_RequestUse) isCommand_Kind() {}
 
 func (*Command_DecideUse) isCommand_Kind() {}
@@ -1094,9 +1186,13 @@ func (*Command_PutItemRoots) isCommand_Kind() {}
 
 func (*Command_PutTransferStep) isCommand_Kind() {}
 
+func (*Command_AssignRecords) isCommand_Kind() {}
+
 func (*Command_ChangeDivisions) isCommand_Kind() {}
 
 func (*Command_ConsentDivisions) isCommand_Kind() {}
+
+func (*Command_CloseCentre) isCommand_Kind() {}
 
 func (*Command_BlockRecord) isCommand_Kind() {}
 
@@ -1235,6 +1331,7 @@ type Member struct {
 	FormerReceiptKeys    [][]byte               `protobuf:"bytes,41,rep,name=former_receipt_keys,json=formerReceiptKeys,proto3" json:"former_receipt_keys,omitempty"`                 // oldest first; what they signed stays good. Assigned by Apply
 	CredentialGeneration uint64                 `protobuf:"varint,70,opt,name=credential_generation,json=credentialGeneration,proto3" json:"credential_generation,omitempty"`         // how many keys its credential had before the present one; assigned by Apply
 	NextCredentialSha256 []byte                 `protobuf:"bytes,71,opt,name=next_credential_sha256,json=nextCredentialSha256,proto3" json:"next_credential_sha256,omitempty"`        // of a key that is about to take the place of that; assigned by Apply
+	AddressGeneration    uint64                 `protobuf:"varint,72,opt,name=address_generation,json=addressGeneration,proto3" json:"address_generation,omitempty"`                  // how often its addresses have changed; assigned by Apply
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -1458,6 +1555,106 @@ func (x *Member) GetNextCredentialSha256() []byte {
 	return nil
 }
 
+func (x *Member) GetAddressGeneration() uint64 {
+	if x != nil {
+		return x.AddressGeneration
+	}
+	return 0
+}
+
+// ChangeAddress replaces the three addresses of a member.
+type ChangeAddress struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	Serial        uint64                 `protobuf:"varint,2,opt,name=serial,proto3" json:"serial,omitempty"`
+	Generation    uint64                 `protobuf:"varint,3,opt,name=generation,proto3" json:"generation,omitempty"` // of the new addresses; those of the enrolment have 0
+	PeerAddress   string                 `protobuf:"bytes,4,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
+	GossipAddress string                 `protobuf:"bytes,5,opt,name=gossip_address,json=gossipAddress,proto3" json:"gossip_address,omitempty"`
+	WebAddress    string                 `protobuf:"bytes,6,opt,name=web_address,json=webAddress,proto3" json:"web_address,omitempty"`
+	Signature     string                 `protobuf:"bytes,7,opt,name=signature,proto3" json:"signature,omitempty"` // of the centre's authority, over the address statement
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeAddress) Reset() {
+	*x = ChangeAddress{}
+	mi := &file_registry_registrypb_command_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeAddress) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeAddress) ProtoMessage() {}
+
+func (x *ChangeAddress) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_command_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeAddress.ProtoReflect.Descriptor instead.
+func (*ChangeAddress) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ChangeAddress) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *ChangeAddress) GetSerial() uint64 {
+	if x != nil {
+		return x.Serial
+	}
+	return 0
+}
+
+func (x *ChangeAddress) GetGeneration() uint64 {
+	if x != nil {
+		return x.Generation
+	}
+	return 0
+}
+
+func (x *ChangeAddress) GetPeerAddress() string {
+	if x != nil {
+		return x.PeerAddress
+	}
+	return ""
+}
+
+func (x *ChangeAddress) GetGossipAddress() string {
+	if x != nil {
+		return x.GossipAddress
+	}
+	return ""
+}
+
+func (x *ChangeAddress) GetWebAddress() string {
+	if x != nil {
+		return x.WebAddress
+	}
+	return ""
+}
+
+func (x *ChangeAddress) GetSignature() string {
+	if x != nil {
+		return x.Signature
+	}
+	return ""
+}
+
 type FailureDomain struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Site          string                 `protobuf:"bytes,1,opt,name=site,proto3" json:"site,omitempty"`
@@ -1470,7 +1667,7 @@ type FailureDomain struct {
 
 func (x *FailureDomain) Reset() {
 	*x = FailureDomain{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[4]
+	mi := &file_registry_registrypb_command_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1482,7 +1679,7 @@ func (x *FailureDomain) String() string {
 func (*FailureDomain) ProtoMessage() {}
 
 func (x *FailureDomain) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[4]
+	mi := &file_registry_registrypb_command_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1495,7 +1692,7 @@ func (x *FailureDomain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureDomain.ProtoReflect.Descriptor instead.
 func (*FailureDomain) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{4}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *FailureDomain) GetSite() string {
@@ -1541,7 +1738,7 @@ type InviteMember struct {
 
 func (x *InviteMember) Reset() {
 	*x = InviteMember{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[5]
+	mi := &file_registry_registrypb_command_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1553,7 +1750,7 @@ func (x *InviteMember) String() string {
 func (*InviteMember) ProtoMessage() {}
 
 func (x *InviteMember) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[5]
+	mi := &file_registry_registrypb_command_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1566,7 +1763,7 @@ func (x *InviteMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InviteMember.ProtoReflect.Descriptor instead.
 func (*InviteMember) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{5}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *InviteMember) GetTokenSha256() []byte {
@@ -1623,7 +1820,7 @@ type EnrolMember struct {
 
 func (x *EnrolMember) Reset() {
 	*x = EnrolMember{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[6]
+	mi := &file_registry_registrypb_command_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1635,7 +1832,7 @@ func (x *EnrolMember) String() string {
 func (*EnrolMember) ProtoMessage() {}
 
 func (x *EnrolMember) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[6]
+	mi := &file_registry_registrypb_command_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1648,7 +1845,7 @@ func (x *EnrolMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EnrolMember.ProtoReflect.Descriptor instead.
 func (*EnrolMember) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{6}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *EnrolMember) GetTokenSha256() []byte {
@@ -1684,7 +1881,7 @@ type ReportLevel struct {
 
 func (x *ReportLevel) Reset() {
 	*x = ReportLevel{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[7]
+	mi := &file_registry_registrypb_command_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1696,7 +1893,7 @@ func (x *ReportLevel) String() string {
 func (*ReportLevel) ProtoMessage() {}
 
 func (x *ReportLevel) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[7]
+	mi := &file_registry_registrypb_command_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1709,7 +1906,7 @@ func (x *ReportLevel) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportLevel.ProtoReflect.Descriptor instead.
 func (*ReportLevel) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{7}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ReportLevel) GetCode() string {
@@ -1748,7 +1945,7 @@ type ChangeVote struct {
 
 func (x *ChangeVote) Reset() {
 	*x = ChangeVote{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[8]
+	mi := &file_registry_registrypb_command_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1760,7 +1957,7 @@ func (x *ChangeVote) String() string {
 func (*ChangeVote) ProtoMessage() {}
 
 func (x *ChangeVote) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[8]
+	mi := &file_registry_registrypb_command_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1773,7 +1970,7 @@ func (x *ChangeVote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeVote.ProtoReflect.Descriptor instead.
 func (*ChangeVote) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{8}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ChangeVote) GetCode() string {
@@ -1830,7 +2027,7 @@ type DrainMember struct {
 
 func (x *DrainMember) Reset() {
 	*x = DrainMember{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[9]
+	mi := &file_registry_registrypb_command_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1842,7 +2039,7 @@ func (x *DrainMember) String() string {
 func (*DrainMember) ProtoMessage() {}
 
 func (x *DrainMember) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[9]
+	mi := &file_registry_registrypb_command_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1855,7 +2052,7 @@ func (x *DrainMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainMember.ProtoReflect.Descriptor instead.
 func (*DrainMember) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{9}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DrainMember) GetCode() string {
@@ -1898,7 +2095,7 @@ type PrepareRemoval struct {
 
 func (x *PrepareRemoval) Reset() {
 	*x = PrepareRemoval{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[10]
+	mi := &file_registry_registrypb_command_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1910,7 +2107,7 @@ func (x *PrepareRemoval) String() string {
 func (*PrepareRemoval) ProtoMessage() {}
 
 func (x *PrepareRemoval) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[10]
+	mi := &file_registry_registrypb_command_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1923,7 +2120,7 @@ func (x *PrepareRemoval) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRemoval.ProtoReflect.Descriptor instead.
 func (*PrepareRemoval) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{10}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PrepareRemoval) GetCode() string {
@@ -2011,7 +2208,7 @@ type RemoveMember struct {
 
 func (x *RemoveMember) Reset() {
 	*x = RemoveMember{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[11]
+	mi := &file_registry_registrypb_command_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2023,7 +2220,7 @@ func (x *RemoveMember) String() string {
 func (*RemoveMember) ProtoMessage() {}
 
 func (x *RemoveMember) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[11]
+	mi := &file_registry_registrypb_command_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2036,7 +2233,7 @@ func (x *RemoveMember) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveMember.ProtoReflect.Descriptor instead.
 func (*RemoveMember) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{11}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RemoveMember) GetCode() string {
@@ -2099,7 +2296,7 @@ type Registrant struct {
 
 func (x *Registrant) Reset() {
 	*x = Registrant{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[12]
+	mi := &file_registry_registrypb_command_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2111,7 +2308,7 @@ func (x *Registrant) String() string {
 func (*Registrant) ProtoMessage() {}
 
 func (x *Registrant) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[12]
+	mi := &file_registry_registrypb_command_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2124,7 +2321,7 @@ func (x *Registrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Registrant.ProtoReflect.Descriptor instead.
 func (*Registrant) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{12}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Registrant) GetId() string {
@@ -2200,7 +2397,7 @@ type PutRegistrant struct {
 
 func (x *PutRegistrant) Reset() {
 	*x = PutRegistrant{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[13]
+	mi := &file_registry_registrypb_command_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2212,7 +2409,7 @@ func (x *PutRegistrant) String() string {
 func (*PutRegistrant) ProtoMessage() {}
 
 func (x *PutRegistrant) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[13]
+	mi := &file_registry_registrypb_command_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2225,7 +2422,7 @@ func (x *PutRegistrant) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRegistrant.ProtoReflect.Descriptor instead.
 func (*PutRegistrant) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{13}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PutRegistrant) GetRegistrant() *Registrant {
@@ -2263,7 +2460,7 @@ type Agreement struct {
 
 func (x *Agreement) Reset() {
 	*x = Agreement{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[14]
+	mi := &file_registry_registrypb_command_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2275,7 +2472,7 @@ func (x *Agreement) String() string {
 func (*Agreement) ProtoMessage() {}
 
 func (x *Agreement) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[14]
+	mi := &file_registry_registrypb_command_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2288,7 +2485,7 @@ func (x *Agreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agreement.ProtoReflect.Descriptor instead.
 func (*Agreement) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{14}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Agreement) GetId() string {
@@ -2385,7 +2582,7 @@ type MediaHolder struct {
 
 func (x *MediaHolder) Reset() {
 	*x = MediaHolder{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[15]
+	mi := &file_registry_registrypb_command_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2397,7 +2594,7 @@ func (x *MediaHolder) String() string {
 func (*MediaHolder) ProtoMessage() {}
 
 func (x *MediaHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[15]
+	mi := &file_registry_registrypb_command_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2410,7 +2607,7 @@ func (x *MediaHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MediaHolder.ProtoReflect.Descriptor instead.
 func (*MediaHolder) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{15}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *MediaHolder) GetName() string {
@@ -2482,7 +2679,7 @@ type PutArrival struct {
 
 func (x *PutArrival) Reset() {
 	*x = PutArrival{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[16]
+	mi := &file_registry_registrypb_command_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2494,7 +2691,7 @@ func (x *PutArrival) String() string {
 func (*PutArrival) ProtoMessage() {}
 
 func (x *PutArrival) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[16]
+	mi := &file_registry_registrypb_command_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2507,7 +2704,7 @@ func (x *PutArrival) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutArrival.ProtoReflect.Descriptor instead.
 func (*PutArrival) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{16}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *PutArrival) GetOwner() string {
@@ -2549,7 +2746,7 @@ type PutAgreement struct {
 
 func (x *PutAgreement) Reset() {
 	*x = PutAgreement{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[17]
+	mi := &file_registry_registrypb_command_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2561,7 +2758,7 @@ func (x *PutAgreement) String() string {
 func (*PutAgreement) ProtoMessage() {}
 
 func (x *PutAgreement) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[17]
+	mi := &file_registry_registrypb_command_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2574,7 +2771,7 @@ func (x *PutAgreement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutAgreement.ProtoReflect.Descriptor instead.
 func (*PutAgreement) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{17}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PutAgreement) GetAgreement() *Agreement {
@@ -2606,7 +2803,7 @@ type Repository struct {
 
 func (x *Repository) Reset() {
 	*x = Repository{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[18]
+	mi := &file_registry_registrypb_command_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2618,7 +2815,7 @@ func (x *Repository) String() string {
 func (*Repository) ProtoMessage() {}
 
 func (x *Repository) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[18]
+	mi := &file_registry_registrypb_command_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2631,7 +2828,7 @@ func (x *Repository) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repository.ProtoReflect.Descriptor instead.
 func (*Repository) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{18}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Repository) GetId() string {
@@ -2687,7 +2884,7 @@ type SeriesID struct {
 
 func (x *SeriesID) Reset() {
 	*x = SeriesID{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[19]
+	mi := &file_registry_registrypb_command_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2699,7 +2896,7 @@ func (x *SeriesID) String() string {
 func (*SeriesID) ProtoMessage() {}
 
 func (x *SeriesID) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[19]
+	mi := &file_registry_registrypb_command_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2712,7 +2909,7 @@ func (x *SeriesID) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeriesID.ProtoReflect.Descriptor instead.
 func (*SeriesID) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{19}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SeriesID) GetUnit() string {
@@ -2741,7 +2938,7 @@ type Series struct {
 
 func (x *Series) Reset() {
 	*x = Series{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[20]
+	mi := &file_registry_registrypb_command_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2753,7 +2950,7 @@ func (x *Series) String() string {
 func (*Series) ProtoMessage() {}
 
 func (x *Series) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[20]
+	mi := &file_registry_registrypb_command_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2766,7 +2963,7 @@ func (x *Series) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Series.ProtoReflect.Descriptor instead.
 func (*Series) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{20}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Series) GetId() *SeriesID {
@@ -2800,7 +2997,7 @@ type RepositoryFile struct {
 
 func (x *RepositoryFile) Reset() {
 	*x = RepositoryFile{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[21]
+	mi := &file_registry_registrypb_command_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2812,7 +3009,7 @@ func (x *RepositoryFile) String() string {
 func (*RepositoryFile) ProtoMessage() {}
 
 func (x *RepositoryFile) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[21]
+	mi := &file_registry_registrypb_command_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2825,7 +3022,7 @@ func (x *RepositoryFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepositoryFile.ProtoReflect.Descriptor instead.
 func (*RepositoryFile) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{21}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RepositoryFile) GetName() string {
@@ -2851,7 +3048,7 @@ type PutRepository struct {
 
 func (x *PutRepository) Reset() {
 	*x = PutRepository{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[22]
+	mi := &file_registry_registrypb_command_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2863,7 +3060,7 @@ func (x *PutRepository) String() string {
 func (*PutRepository) ProtoMessage() {}
 
 func (x *PutRepository) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[22]
+	mi := &file_registry_registrypb_command_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2876,7 +3073,7 @@ func (x *PutRepository) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutRepository.ProtoReflect.Descriptor instead.
 func (*PutRepository) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{22}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *PutRepository) GetRepository() *Repository {
@@ -2908,7 +3105,7 @@ type Manifest struct {
 
 func (x *Manifest) Reset() {
 	*x = Manifest{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[23]
+	mi := &file_registry_registrypb_command_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2920,7 +3117,7 @@ func (x *Manifest) String() string {
 func (*Manifest) ProtoMessage() {}
 
 func (x *Manifest) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[23]
+	mi := &file_registry_registrypb_command_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2933,7 +3130,7 @@ func (x *Manifest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Manifest.ProtoReflect.Descriptor instead.
 func (*Manifest) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{23}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Manifest) GetDigest() []byte {
@@ -3050,7 +3247,7 @@ type RegisterSubmission struct {
 
 func (x *RegisterSubmission) Reset() {
 	*x = RegisterSubmission{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[24]
+	mi := &file_registry_registrypb_command_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3062,7 +3259,7 @@ func (x *RegisterSubmission) String() string {
 func (*RegisterSubmission) ProtoMessage() {}
 
 func (x *RegisterSubmission) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[24]
+	mi := &file_registry_registrypb_command_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3075,7 +3272,7 @@ func (x *RegisterSubmission) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RegisterSubmission.ProtoReflect.Descriptor instead.
 func (*RegisterSubmission) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{24}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RegisterSubmission) GetSubmission() []byte {
@@ -3176,7 +3373,7 @@ type RelocateSubmission struct {
 
 func (x *RelocateSubmission) Reset() {
 	*x = RelocateSubmission{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[25]
+	mi := &file_registry_registrypb_command_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3188,7 +3385,7 @@ func (x *RelocateSubmission) String() string {
 func (*RelocateSubmission) ProtoMessage() {}
 
 func (x *RelocateSubmission) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[25]
+	mi := &file_registry_registrypb_command_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3201,7 +3398,7 @@ func (x *RelocateSubmission) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelocateSubmission.ProtoReflect.Descriptor instead.
 func (*RelocateSubmission) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{25}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RelocateSubmission) GetSubmission() []byte {
@@ -3251,7 +3448,7 @@ type NewRecord struct {
 
 func (x *NewRecord) Reset() {
 	*x = NewRecord{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[26]
+	mi := &file_registry_registrypb_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3263,7 +3460,7 @@ func (x *NewRecord) String() string {
 func (*NewRecord) ProtoMessage() {}
 
 func (x *NewRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[26]
+	mi := &file_registry_registrypb_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3276,7 +3473,7 @@ func (x *NewRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewRecord.ProtoReflect.Descriptor instead.
 func (*NewRecord) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{26}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *NewRecord) GetOpenSeed() []byte {
@@ -3368,7 +3565,7 @@ type PutItemRoots struct {
 
 func (x *PutItemRoots) Reset() {
 	*x = PutItemRoots{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[27]
+	mi := &file_registry_registrypb_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3380,7 +3577,7 @@ func (x *PutItemRoots) String() string {
 func (*PutItemRoots) ProtoMessage() {}
 
 func (x *PutItemRoots) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[27]
+	mi := &file_registry_registrypb_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3393,7 +3590,7 @@ func (x *PutItemRoots) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutItemRoots.ProtoReflect.Descriptor instead.
 func (*PutItemRoots) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{27}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *PutItemRoots) GetAuthority() string {
@@ -3430,7 +3627,7 @@ type Amendment struct {
 
 func (x *Amendment) Reset() {
 	*x = Amendment{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[28]
+	mi := &file_registry_registrypb_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3442,7 +3639,7 @@ func (x *Amendment) String() string {
 func (*Amendment) ProtoMessage() {}
 
 func (x *Amendment) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[28]
+	mi := &file_registry_registrypb_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3455,7 +3652,7 @@ func (x *Amendment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amendment.ProtoReflect.Descriptor instead.
 func (*Amendment) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{28}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Amendment) GetNumber() string {
@@ -3505,7 +3702,7 @@ type Notice struct {
 
 func (x *Notice) Reset() {
 	*x = Notice{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[29]
+	mi := &file_registry_registrypb_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3517,7 +3714,7 @@ func (x *Notice) String() string {
 func (*Notice) ProtoMessage() {}
 
 func (x *Notice) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[29]
+	mi := &file_registry_registrypb_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3530,7 +3727,7 @@ func (x *Notice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notice.ProtoReflect.Descriptor instead.
 func (*Notice) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{29}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Notice) GetSeq() uint64 {
@@ -3621,7 +3818,7 @@ type PrepareCancellation struct {
 
 func (x *PrepareCancellation) Reset() {
 	*x = PrepareCancellation{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[30]
+	mi := &file_registry_registrypb_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3633,7 +3830,7 @@ func (x *PrepareCancellation) String() string {
 func (*PrepareCancellation) ProtoMessage() {}
 
 func (x *PrepareCancellation) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[30]
+	mi := &file_registry_registrypb_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3646,7 +3843,7 @@ func (x *PrepareCancellation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareCancellation.ProtoReflect.Descriptor instead.
 func (*PrepareCancellation) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{30}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *PrepareCancellation) GetAuthority() string {
@@ -3728,7 +3925,7 @@ type CancelRecord struct {
 
 func (x *CancelRecord) Reset() {
 	*x = CancelRecord{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[31]
+	mi := &file_registry_registrypb_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3740,7 +3937,7 @@ func (x *CancelRecord) String() string {
 func (*CancelRecord) ProtoMessage() {}
 
 func (x *CancelRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[31]
+	mi := &file_registry_registrypb_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3753,7 +3950,7 @@ func (x *CancelRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRecord.ProtoReflect.Descriptor instead.
 func (*CancelRecord) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{31}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *CancelRecord) GetAuthority() string {
@@ -3823,7 +4020,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[32]
+	mi := &file_registry_registrypb_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3835,7 +4032,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[32]
+	mi := &file_registry_registrypb_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3848,7 +4045,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{32}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Event) GetId() []byte {
@@ -3931,7 +4128,7 @@ type Verification struct {
 
 func (x *Verification) Reset() {
 	*x = Verification{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[33]
+	mi := &file_registry_registrypb_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3943,7 +4140,7 @@ func (x *Verification) String() string {
 func (*Verification) ProtoMessage() {}
 
 func (x *Verification) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[33]
+	mi := &file_registry_registrypb_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3956,7 +4153,7 @@ func (x *Verification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verification.ProtoReflect.Descriptor instead.
 func (*Verification) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{33}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Verification) GetId() []byte {
@@ -4034,6 +4231,7 @@ type Record struct {
 	PurgedAtMillis      int64                  `protobuf:"varint,71,opt,name=purged_at_millis,json=purgedAtMillis,proto3" json:"purged_at_millis,omitempty"`                // when its title and sealed values were blanked; it stays blocked
 	ReportPurged        bool                   `protobuf:"varint,72,opt,name=report_purged,json=reportPurged,proto3" json:"report_purged,omitempty"`                        // the inspection report of its submission went with the purge of this or another record
 	ReplacedBy          string                 `protobuf:"bytes,73,opt,name=replaced_by,json=replacedBy,proto3" json:"replaced_by,omitempty"`                               // number of the record that has amended it after its purge
+	Assignments         []*RecordAssignment    `protobuf:"bytes,195,rep,name=assignments,proto3" json:"assignments,omitempty"`                                              // oldest first; the last one names its keeper, and without one that is its registrant
 	Transfer            []byte                 `protobuf:"bytes,60,opt,name=transfer,proto3" json:"transfer,omitempty"`                                                     // ID of the transfer to the archive that it is or was in; empty = none
 	TransferredAtMillis int64                  `protobuf:"varint,61,opt,name=transferred_at_millis,json=transferredAtMillis,proto3" json:"transferred_at_millis,omitempty"` // since when the archive has custody; 0 = its unit has
 	Disposal            []byte                 `protobuf:"bytes,96,opt,name=disposal,proto3" json:"disposal,omitempty"`                                                     // of the appraisal or order by which its content was destroyed; empty = it was not
@@ -4050,7 +4248,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[34]
+	mi := &file_registry_registrypb_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4062,7 +4260,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[34]
+	mi := &file_registry_registrypb_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4075,7 +4273,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{34}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Record) GetSeq() uint64 {
@@ -4239,6 +4437,13 @@ func (x *Record) GetReplacedBy() string {
 	return ""
 }
 
+func (x *Record) GetAssignments() []*RecordAssignment {
+	if x != nil {
+		return x.Assignments
+	}
+	return nil
+}
+
 func (x *Record) GetTransfer() []byte {
 	if x != nil {
 		return x.Transfer
@@ -4329,7 +4534,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[35]
+	mi := &file_registry_registrypb_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4341,7 +4546,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[35]
+	mi := &file_registry_registrypb_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4354,7 +4559,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{35}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Receipt) GetRepository() string {
@@ -4443,7 +4648,7 @@ type PutReceipt struct {
 
 func (x *PutReceipt) Reset() {
 	*x = PutReceipt{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[36]
+	mi := &file_registry_registrypb_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4455,7 +4660,7 @@ func (x *PutReceipt) String() string {
 func (*PutReceipt) ProtoMessage() {}
 
 func (x *PutReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[36]
+	mi := &file_registry_registrypb_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4468,7 +4673,7 @@ func (x *PutReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutReceipt.ProtoReflect.Descriptor instead.
 func (*PutReceipt) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{36}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *PutReceipt) GetReceipt() *Receipt {
@@ -4490,7 +4695,7 @@ type PublishCheckpoint struct {
 
 func (x *PublishCheckpoint) Reset() {
 	*x = PublishCheckpoint{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[37]
+	mi := &file_registry_registrypb_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4502,7 +4707,7 @@ func (x *PublishCheckpoint) String() string {
 func (*PublishCheckpoint) ProtoMessage() {}
 
 func (x *PublishCheckpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[37]
+	mi := &file_registry_registrypb_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4515,7 +4720,7 @@ func (x *PublishCheckpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishCheckpoint.ProtoReflect.Descriptor instead.
 func (*PublishCheckpoint) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{37}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *PublishCheckpoint) GetSize() uint64 {
@@ -4553,7 +4758,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[38]
+	mi := &file_registry_registrypb_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4565,7 +4770,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[38]
+	mi := &file_registry_registrypb_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4578,7 +4783,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{38}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Checkpoint) GetSize() uint64 {
@@ -4628,7 +4833,7 @@ type SignStatement struct {
 
 func (x *SignStatement) Reset() {
 	*x = SignStatement{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[39]
+	mi := &file_registry_registrypb_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4640,7 +4845,7 @@ func (x *SignStatement) String() string {
 func (*SignStatement) ProtoMessage() {}
 
 func (x *SignStatement) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[39]
+	mi := &file_registry_registrypb_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4653,7 +4858,7 @@ func (x *SignStatement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignStatement.ProtoReflect.Descriptor instead.
 func (*SignStatement) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{39}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SignStatement) GetAuthority() string {
@@ -4687,7 +4892,7 @@ type StatementSignature struct {
 
 func (x *StatementSignature) Reset() {
 	*x = StatementSignature{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[40]
+	mi := &file_registry_registrypb_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4699,7 +4904,7 @@ func (x *StatementSignature) String() string {
 func (*StatementSignature) ProtoMessage() {}
 
 func (x *StatementSignature) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[40]
+	mi := &file_registry_registrypb_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4712,7 +4917,7 @@ func (x *StatementSignature) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementSignature.ProtoReflect.Descriptor instead.
 func (*StatementSignature) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{40}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *StatementSignature) GetSeq() uint64 {
@@ -4737,13 +4942,15 @@ type PutEscrow struct {
 	Bundle        []byte                 `protobuf:"bytes,2,opt,name=bundle,proto3" json:"bundle,omitempty"`
 	Threshold     uint32                 `protobuf:"varint,3,opt,name=threshold,proto3" json:"threshold,omitempty"`
 	Shares        uint32                 `protobuf:"varint,4,opt,name=shares,proto3" json:"shares,omitempty"`
+	Split         string                 `protobuf:"bytes,5,opt,name=split,proto3" json:"split,omitempty"`     // names the split as its shares do; level 5
+	Holders       []string               `protobuf:"bytes,6,rep,name=holders,proto3" json:"holders,omitempty"` // names of the people, by share; level 5
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PutEscrow) Reset() {
 	*x = PutEscrow{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[41]
+	mi := &file_registry_registrypb_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4755,7 +4962,7 @@ func (x *PutEscrow) String() string {
 func (*PutEscrow) ProtoMessage() {}
 
 func (x *PutEscrow) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[41]
+	mi := &file_registry_registrypb_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4768,7 +4975,7 @@ func (x *PutEscrow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutEscrow.ProtoReflect.Descriptor instead.
 func (*PutEscrow) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{41}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *PutEscrow) GetCode() string {
@@ -4799,6 +5006,20 @@ func (x *PutEscrow) GetShares() uint32 {
 	return 0
 }
 
+func (x *PutEscrow) GetSplit() string {
+	if x != nil {
+		return x.Split
+	}
+	return ""
+}
+
+func (x *PutEscrow) GetHolders() []string {
+	if x != nil {
+		return x.Holders
+	}
+	return nil
+}
+
 type Escrow struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Code               string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
@@ -4807,13 +5028,15 @@ type Escrow struct {
 	Shares             uint32                 `protobuf:"varint,4,opt,name=shares,proto3" json:"shares,omitempty"`
 	RegisteredAtMillis int64                  `protobuf:"varint,5,opt,name=registered_at_millis,json=registeredAtMillis,proto3" json:"registered_at_millis,omitempty"`
 	Number             uint64                 `protobuf:"varint,6,opt,name=number,proto3" json:"number,omitempty"` // of the centre's splits, from 1
+	Split              string                 `protobuf:"bytes,7,opt,name=split,proto3" json:"split,omitempty"`
+	Holders            []string               `protobuf:"bytes,8,rep,name=holders,proto3" json:"holders,omitempty"`
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Escrow) Reset() {
 	*x = Escrow{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[42]
+	mi := &file_registry_registrypb_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4825,7 +5048,7 @@ func (x *Escrow) String() string {
 func (*Escrow) ProtoMessage() {}
 
 func (x *Escrow) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[42]
+	mi := &file_registry_registrypb_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4838,7 +5061,7 @@ func (x *Escrow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Escrow.ProtoReflect.Descriptor instead.
 func (*Escrow) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{42}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Escrow) GetCode() string {
@@ -4883,6 +5106,20 @@ func (x *Escrow) GetNumber() uint64 {
 	return 0
 }
 
+func (x *Escrow) GetSplit() string {
+	if x != nil {
+		return x.Split
+	}
+	return ""
+}
+
+func (x *Escrow) GetHolders() []string {
+	if x != nil {
+		return x.Holders
+	}
+	return nil
+}
+
 // MoveCA says which voter has the network's CA from now on.
 type MoveCA struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4895,7 +5132,7 @@ type MoveCA struct {
 
 func (x *MoveCA) Reset() {
 	*x = MoveCA{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[43]
+	mi := &file_registry_registrypb_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4907,7 +5144,7 @@ func (x *MoveCA) String() string {
 func (*MoveCA) ProtoMessage() {}
 
 func (x *MoveCA) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[43]
+	mi := &file_registry_registrypb_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4920,7 +5157,7 @@ func (x *MoveCA) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveCA.ProtoReflect.Descriptor instead.
 func (*MoveCA) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{43}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *MoveCA) GetCode() string {
@@ -4960,7 +5197,7 @@ type RecoverNetwork struct {
 
 func (x *RecoverNetwork) Reset() {
 	*x = RecoverNetwork{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[44]
+	mi := &file_registry_registrypb_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4972,7 +5209,7 @@ func (x *RecoverNetwork) String() string {
 func (*RecoverNetwork) ProtoMessage() {}
 
 func (x *RecoverNetwork) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[44]
+	mi := &file_registry_registrypb_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4985,7 +5222,7 @@ func (x *RecoverNetwork) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverNetwork.ProtoReflect.Descriptor instead.
 func (*RecoverNetwork) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{44}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RecoverNetwork) GetSurvivor() string {
@@ -5043,7 +5280,7 @@ type PutSM2Key struct {
 
 func (x *PutSM2Key) Reset() {
 	*x = PutSM2Key{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[45]
+	mi := &file_registry_registrypb_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5055,7 +5292,7 @@ func (x *PutSM2Key) String() string {
 func (*PutSM2Key) ProtoMessage() {}
 
 func (x *PutSM2Key) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[45]
+	mi := &file_registry_registrypb_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5068,7 +5305,7 @@ func (x *PutSM2Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSM2Key.ProtoReflect.Descriptor instead.
 func (*PutSM2Key) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{45}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *PutSM2Key) GetAuthority() string {
@@ -5110,7 +5347,7 @@ type SM2Key struct {
 
 func (x *SM2Key) Reset() {
 	*x = SM2Key{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[46]
+	mi := &file_registry_registrypb_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5122,7 +5359,7 @@ func (x *SM2Key) String() string {
 func (*SM2Key) ProtoMessage() {}
 
 func (x *SM2Key) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[46]
+	mi := &file_registry_registrypb_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5135,7 +5372,7 @@ func (x *SM2Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SM2Key.ProtoReflect.Descriptor instead.
 func (*SM2Key) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{46}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SM2Key) GetVkey() string {
@@ -5172,7 +5409,7 @@ type Timestamp struct {
 
 func (x *Timestamp) Reset() {
 	*x = Timestamp{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[47]
+	mi := &file_registry_registrypb_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5184,7 +5421,7 @@ func (x *Timestamp) String() string {
 func (*Timestamp) ProtoMessage() {}
 
 func (x *Timestamp) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[47]
+	mi := &file_registry_registrypb_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5197,7 +5434,7 @@ func (x *Timestamp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timestamp.ProtoReflect.Descriptor instead.
 func (*Timestamp) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{47}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Timestamp) GetAuthority() string {
@@ -5298,7 +5535,7 @@ type Network struct {
 
 func (x *Network) Reset() {
 	*x = Network{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[48]
+	mi := &file_registry_registrypb_command_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5310,7 +5547,7 @@ func (x *Network) String() string {
 func (*Network) ProtoMessage() {}
 
 func (x *Network) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[48]
+	mi := &file_registry_registrypb_command_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5323,7 +5560,7 @@ func (x *Network) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Network.ProtoReflect.Descriptor instead.
 func (*Network) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{48}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Network) GetName() string {
@@ -5475,7 +5712,7 @@ type PolicyNote struct {
 
 func (x *PolicyNote) Reset() {
 	*x = PolicyNote{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[49]
+	mi := &file_registry_registrypb_command_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5487,7 +5724,7 @@ func (x *PolicyNote) String() string {
 func (*PolicyNote) ProtoMessage() {}
 
 func (x *PolicyNote) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[49]
+	mi := &file_registry_registrypb_command_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5500,7 +5737,7 @@ func (x *PolicyNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyNote.ProtoReflect.Descriptor instead.
 func (*PolicyNote) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{49}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *PolicyNote) GetSeq() uint64 {
@@ -5564,7 +5801,7 @@ type AuthorityKey struct {
 
 func (x *AuthorityKey) Reset() {
 	*x = AuthorityKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[50]
+	mi := &file_registry_registrypb_command_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5576,7 +5813,7 @@ func (x *AuthorityKey) String() string {
 func (*AuthorityKey) ProtoMessage() {}
 
 func (x *AuthorityKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[50]
+	mi := &file_registry_registrypb_command_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5589,7 +5826,7 @@ func (x *AuthorityKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthorityKey.ProtoReflect.Descriptor instead.
 func (*AuthorityKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{50}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *AuthorityKey) GetCode() string {
@@ -5628,7 +5865,7 @@ type RotateKeys struct {
 
 func (x *RotateKeys) Reset() {
 	*x = RotateKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[51]
+	mi := &file_registry_registrypb_command_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5640,7 +5877,7 @@ func (x *RotateKeys) String() string {
 func (*RotateKeys) ProtoMessage() {}
 
 func (x *RotateKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[51]
+	mi := &file_registry_registrypb_command_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5653,7 +5890,7 @@ func (x *RotateKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeys.ProtoReflect.Descriptor instead.
 func (*RotateKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{51}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *RotateKeys) GetCode() string {
@@ -5710,7 +5947,7 @@ type RotateLogKey struct {
 
 func (x *RotateLogKey) Reset() {
 	*x = RotateLogKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[52]
+	mi := &file_registry_registrypb_command_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5722,7 +5959,7 @@ func (x *RotateLogKey) String() string {
 func (*RotateLogKey) ProtoMessage() {}
 
 func (x *RotateLogKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[52]
+	mi := &file_registry_registrypb_command_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5735,7 +5972,7 @@ func (x *RotateLogKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateLogKey.ProtoReflect.Descriptor instead.
 func (*RotateLogKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{52}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RotateLogKey) GetVkey() string {
@@ -5770,7 +6007,7 @@ type LogKeyCopy struct {
 
 func (x *LogKeyCopy) Reset() {
 	*x = LogKeyCopy{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[53]
+	mi := &file_registry_registrypb_command_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5782,7 +6019,7 @@ func (x *LogKeyCopy) String() string {
 func (*LogKeyCopy) ProtoMessage() {}
 
 func (x *LogKeyCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[53]
+	mi := &file_registry_registrypb_command_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5795,7 +6032,7 @@ func (x *LogKeyCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogKeyCopy.ProtoReflect.Descriptor instead.
 func (*LogKeyCopy) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{53}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *LogKeyCopy) GetCode() string {
@@ -5832,7 +6069,7 @@ type ConfirmLogKey struct {
 
 func (x *ConfirmLogKey) Reset() {
 	*x = ConfirmLogKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[54]
+	mi := &file_registry_registrypb_command_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5844,7 +6081,7 @@ func (x *ConfirmLogKey) String() string {
 func (*ConfirmLogKey) ProtoMessage() {}
 
 func (x *ConfirmLogKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[54]
+	mi := &file_registry_registrypb_command_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5857,7 +6094,7 @@ func (x *ConfirmLogKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmLogKey.ProtoReflect.Descriptor instead.
 func (*ConfirmLogKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{54}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ConfirmLogKey) GetCode() string {
@@ -5897,7 +6134,7 @@ type NoteKeys struct {
 
 func (x *NoteKeys) Reset() {
 	*x = NoteKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[55]
+	mi := &file_registry_registrypb_command_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5909,7 +6146,7 @@ func (x *NoteKeys) String() string {
 func (*NoteKeys) ProtoMessage() {}
 
 func (x *NoteKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[55]
+	mi := &file_registry_registrypb_command_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5922,7 +6159,7 @@ func (x *NoteKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteKeys.ProtoReflect.Descriptor instead.
 func (*NoteKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{55}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{56}
 }
 
 // Invitation is a token that was given out.
@@ -5936,7 +6173,7 @@ type Invitation struct {
 
 func (x *Invitation) Reset() {
 	*x = Invitation{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[56]
+	mi := &file_registry_registrypb_command_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5948,7 +6185,7 @@ func (x *Invitation) String() string {
 func (*Invitation) ProtoMessage() {}
 
 func (x *Invitation) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[56]
+	mi := &file_registry_registrypb_command_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5961,7 +6198,7 @@ func (x *Invitation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invitation.ProtoReflect.Descriptor instead.
 func (*Invitation) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{56}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Invitation) GetInvite() *InviteMember {
@@ -5991,7 +6228,7 @@ type RewriteBackup struct {
 
 func (x *RewriteBackup) Reset() {
 	*x = RewriteBackup{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[57]
+	mi := &file_registry_registrypb_command_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6003,7 +6240,7 @@ func (x *RewriteBackup) String() string {
 func (*RewriteBackup) ProtoMessage() {}
 
 func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[57]
+	mi := &file_registry_registrypb_command_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6016,7 +6253,7 @@ func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewriteBackup.ProtoReflect.Descriptor instead.
 func (*RewriteBackup) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{57}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RewriteBackup) GetAuthority() string {
@@ -6068,7 +6305,7 @@ type ReleaseRecords struct {
 
 func (x *ReleaseRecords) Reset() {
 	*x = ReleaseRecords{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[58]
+	mi := &file_registry_registrypb_command_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6080,7 +6317,7 @@ func (x *ReleaseRecords) String() string {
 func (*ReleaseRecords) ProtoMessage() {}
 
 func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[58]
+	mi := &file_registry_registrypb_command_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6093,7 +6330,7 @@ func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRecords.ProtoReflect.Descriptor instead.
 func (*ReleaseRecords) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{58}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *ReleaseRecords) GetAuthority() string {
@@ -6173,13 +6410,82 @@ func (x *ReleaseRecords) GetTerms() *OrderTerms {
 	return nil
 }
 
+// AuthorityChain is an outside CA's certificate for an authority's SM2 key, with the CA's own. The registry does not read them.
+type AuthorityChain struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Authority     string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
+	Sm2Vkey       string                 `protobuf:"bytes,2,opt,name=sm2_vkey,json=sm2Vkey,proto3" json:"sm2_vkey,omitempty"`
+	Certificates  []byte                 `protobuf:"bytes,3,opt,name=certificates,proto3" json:"certificates,omitempty"` // PEM, the authority's first
+	Signature     string                 `protobuf:"bytes,4,opt,name=signature,proto3" json:"signature,omitempty"`       // of the authority, over ChainStatement
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AuthorityChain) Reset() {
+	*x = AuthorityChain{}
+	mi := &file_registry_registrypb_command_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AuthorityChain) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AuthorityChain) ProtoMessage() {}
+
+func (x *AuthorityChain) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_command_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AuthorityChain.ProtoReflect.Descriptor instead.
+func (*AuthorityChain) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{60}
+}
+
+func (x *AuthorityChain) GetAuthority() string {
+	if x != nil {
+		return x.Authority
+	}
+	return ""
+}
+
+func (x *AuthorityChain) GetSm2Vkey() string {
+	if x != nil {
+		return x.Sm2Vkey
+	}
+	return ""
+}
+
+func (x *AuthorityChain) GetCertificates() []byte {
+	if x != nil {
+		return x.Certificates
+	}
+	return nil
+}
+
+func (x *AuthorityChain) GetSignature() string {
+	if x != nil {
+		return x.Signature
+	}
+	return ""
+}
+
 var File_registry_registrypb_command_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
-	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
+	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xb7#\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x83'\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -6230,7 +6536,12 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\fput_deletion\x18f \x01(\v2\x1d.dengbei.registry.v1.DeletionH\x00R\vputDeletion\x129\n" +
 	"\tput_drill\x18p \x01(\v2\x1a.dengbei.registry.v1.DrillH\x00R\bputDrill\x126\n" +
 	"\bput_plan\x18q \x01(\v2\x19.dengbei.registry.v1.PlanH\x00R\aputPlan\x12L\n" +
-	"\x10put_logbook_head\x18x \x01(\v2 .dengbei.registry.v1.LogbookHeadH\x00R\x0eputLogbookHead\x12;\n" +
+	"\x10put_logbook_head\x18x \x01(\v2 .dengbei.registry.v1.LogbookHeadH\x00R\x0eputLogbookHead\x12@\n" +
+	"\vput_profile\x18\xd7\x01 \x01(\v2\x1c.dengbei.registry.v1.ProfileH\x00R\n" +
+	"putProfile\x12L\n" +
+	"\x0erefund_restore\x18\xd8\x01 \x01(\v2\".dengbei.registry.v1.RefundRestoreH\x00R\rrefundRestore\x12L\n" +
+	"\x0echange_address\x18\xdc\x01 \x01(\v2\".dengbei.registry.v1.ChangeAddressH\x00R\rchangeAddress\x12V\n" +
+	"\x13put_authority_chain\x18\xe1\x01 \x01(\v2#.dengbei.registry.v1.AuthorityChainH\x00R\x11putAuthorityChain\x12;\n" +
 	"\vrequest_use\x18h \x01(\v2\x18.dengbei.registry.v1.UseH\x00R\n" +
 	"requestUse\x12?\n" +
 	"\n" +
@@ -6246,9 +6557,11 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\bput_step\x18\x88\x01 \x01(\v2\x19.dengbei.registry.v1.StepH\x00R\aputStep\x12:\n" +
 	"\tput_doubt\x18\x89\x01 \x01(\v2\x1a.dengbei.registry.v1.DoubtH\x00R\bputDoubt\x12J\n" +
 	"\x0eput_item_roots\x18\x90\x01 \x01(\v2!.dengbei.registry.v1.PutItemRootsH\x00R\fputItemRoots\x12P\n" +
-	"\x11put_transfer_step\x18\xa0\x01 \x01(\v2!.dengbei.registry.v1.TransferStepH\x00R\x0fputTransferStep\x12R\n" +
+	"\x11put_transfer_step\x18\xa0\x01 \x01(\v2!.dengbei.registry.v1.TransferStepH\x00R\x0fputTransferStep\x12L\n" +
+	"\x0eassign_records\x18\xc3\x01 \x01(\v2\".dengbei.registry.v1.AssignRecordsH\x00R\rassignRecords\x12R\n" +
 	"\x10change_divisions\x18\x98\x01 \x01(\v2$.dengbei.registry.v1.ChangeDivisionsH\x00R\x0fchangeDivisions\x12U\n" +
 	"\x11consent_divisions\x18\x99\x01 \x01(\v2%.dengbei.registry.v1.ConsentDivisionsH\x00R\x10consentDivisions\x12F\n" +
+	"\fclose_centre\x18\xc8\x01 \x01(\v2 .dengbei.registry.v1.ClosureStepH\x00R\vcloseCentre\x12F\n" +
 	"\fblock_record\x18\xb4\x01 \x01(\v2 .dengbei.registry.v1.BlockRecordH\x00R\vblockRecord\x12F\n" +
 	"\fdecide_purge\x18\xb5\x01 \x01(\v2 .dengbei.registry.v1.DecidePurgeH\x00R\vdecidePurge\x12I\n" +
 	"\rconfirm_purge\x18\xb6\x01 \x01(\v2!.dengbei.registry.v1.ConfirmPurgeH\x00R\fconfirmPurgeB\x06\n" +
@@ -6261,7 +6574,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06quorum\x18\x05 \x01(\rR\x06quorum\x125\n" +
 	"\afounder\x18\x06 \x01(\v2\x1b.dengbei.registry.v1.MemberR\afounder\x12;\n" +
 	"\tdivisions\x18\a \x03(\v2\x1d.dengbei.registry.v1.DivisionR\tdivisions\x121\n" +
-	"\x14countersign_disposal\x18\b \x01(\bR\x13countersignDisposal\"\xb6\b\n" +
+	"\x14countersign_disposal\x18\b \x01(\bR\x13countersignDisposal\"\xe5\b\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x14\n" +
@@ -6294,7 +6607,19 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\blog_vkey\x18( \x01(\tR\alogVkey\x12.\n" +
 	"\x13former_receipt_keys\x18) \x03(\fR\x11formerReceiptKeys\x123\n" +
 	"\x15credential_generation\x18F \x01(\x04R\x14credentialGeneration\x124\n" +
-	"\x16next_credential_sha256\x18G \x01(\fR\x14nextCredentialSha256\"u\n" +
+	"\x16next_credential_sha256\x18G \x01(\fR\x14nextCredentialSha256\x12-\n" +
+	"\x12address_generation\x18H \x01(\x04R\x11addressGeneration\"\xe4\x01\n" +
+	"\rChangeAddress\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
+	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x1e\n" +
+	"\n" +
+	"generation\x18\x03 \x01(\x04R\n" +
+	"generation\x12!\n" +
+	"\fpeer_address\x18\x04 \x01(\tR\vpeerAddress\x12%\n" +
+	"\x0egossip_address\x18\x05 \x01(\tR\rgossipAddress\x12\x1f\n" +
+	"\vweb_address\x18\x06 \x01(\tR\n" +
+	"webAddress\x12\x1c\n" +
+	"\tsignature\x18\a \x01(\tR\tsignature\"u\n" +
 	"\rFailureDomain\x12\x12\n" +
 	"\x04site\x18\x01 \x01(\tR\x04site\x12\x14\n" +
 	"\x05power\x18\x02 \x01(\tR\x05power\x12\x14\n" +
@@ -6542,7 +6867,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06answer\x18\x04 \x01(\fR\x06answer\x12\x18\n" +
 	"\arecords\x18\x05 \x03(\x04R\arecords\x12&\n" +
 	"\x0fasked_at_millis\x18\x06 \x01(\x03R\raskedAtMillis\x12,\n" +
-	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\x9b\n" +
+	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\xe5\n" +
 	"\n" +
 	"\x06Record\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x16\n" +
@@ -6576,7 +6901,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x10purged_at_millis\x18G \x01(\x03R\x0epurgedAtMillis\x12#\n" +
 	"\rreport_purged\x18H \x01(\bR\freportPurged\x12\x1f\n" +
 	"\vreplaced_by\x18I \x01(\tR\n" +
-	"replacedBy\x12\x1a\n" +
+	"replacedBy\x12H\n" +
+	"\vassignments\x18\xc3\x01 \x03(\v2%.dengbei.registry.v1.RecordAssignmentR\vassignments\x12\x1a\n" +
 	"\btransfer\x18< \x01(\fR\btransfer\x122\n" +
 	"\x15transferred_at_millis\x18= \x01(\x03R\x13transferredAtMillis\x12\x1a\n" +
 	"\bdisposal\x18` \x01(\fR\bdisposal\x12\x18\n" +
@@ -6625,19 +6951,23 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"signatures\"D\n" +
 	"\x12StatementSignature\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x1c\n" +
-	"\tsignature\x18\x02 \x01(\tR\tsignature\"m\n" +
+	"\tsignature\x18\x02 \x01(\tR\tsignature\"\x9d\x01\n" +
 	"\tPutEscrow\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06bundle\x18\x02 \x01(\fR\x06bundle\x12\x1c\n" +
 	"\tthreshold\x18\x03 \x01(\rR\tthreshold\x12\x16\n" +
-	"\x06shares\x18\x04 \x01(\rR\x06shares\"\xb4\x01\n" +
+	"\x06shares\x18\x04 \x01(\rR\x06shares\x12\x14\n" +
+	"\x05split\x18\x05 \x01(\tR\x05split\x12\x18\n" +
+	"\aholders\x18\x06 \x03(\tR\aholders\"\xe4\x01\n" +
 	"\x06Escrow\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06bundle\x18\x02 \x01(\fR\x06bundle\x12\x1c\n" +
 	"\tthreshold\x18\x03 \x01(\rR\tthreshold\x12\x16\n" +
 	"\x06shares\x18\x04 \x01(\rR\x06shares\x120\n" +
 	"\x14registered_at_millis\x18\x05 \x01(\x03R\x12registeredAtMillis\x12\x16\n" +
-	"\x06number\x18\x06 \x01(\x04R\x06number\"R\n" +
+	"\x06number\x18\x06 \x01(\x04R\x06number\x12\x14\n" +
+	"\x05split\x18\a \x01(\tR\x05split\x12\x18\n" +
+	"\aholders\x18\b \x03(\tR\aholders\"R\n" +
 	"\x06MoveCA\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x1c\n" +
@@ -6752,7 +7082,12 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\twitnesses\x18\b \x03(\fR\twitnesses\x12\x1c\n" +
 	"\tsignature\x18\t \x01(\tR\tsignature\x125\n" +
 	"\x05terms\x18\n" +
-	" \x01(\v2\x1f.dengbei.registry.v1.OrderTermsR\x05termsB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
+	" \x01(\v2\x1f.dengbei.registry.v1.OrderTermsR\x05terms\"\x8b\x01\n" +
+	"\x0eAuthorityChain\x12\x1c\n" +
+	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x19\n" +
+	"\bsm2_vkey\x18\x02 \x01(\tR\asm2Vkey\x12\"\n" +
+	"\fcertificates\x18\x03 \x01(\fR\fcertificates\x12\x1c\n" +
+	"\tsignature\x18\x04 \x01(\tR\tsignatureB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
 
 var (
 	file_registry_registrypb_command_proto_rawDescOnce sync.Once
@@ -6766,208 +7101,222 @@ func file_registry_registrypb_command_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_command_proto_rawDescData
 }
 
-var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
+var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
 var file_registry_registrypb_command_proto_goTypes = []any{
 	(*Entry)(nil),               // 0: dengbei.registry.v1.Entry
 	(*Command)(nil),             // 1: dengbei.registry.v1.Command
 	(*FoundNetwork)(nil),        // 2: dengbei.registry.v1.FoundNetwork
 	(*Member)(nil),              // 3: dengbei.registry.v1.Member
-	(*FailureDomain)(nil),       // 4: dengbei.registry.v1.FailureDomain
-	(*InviteMember)(nil),        // 5: dengbei.registry.v1.InviteMember
-	(*EnrolMember)(nil),         // 6: dengbei.registry.v1.EnrolMember
-	(*ReportLevel)(nil),         // 7: dengbei.registry.v1.ReportLevel
-	(*ChangeVote)(nil),          // 8: dengbei.registry.v1.ChangeVote
-	(*DrainMember)(nil),         // 9: dengbei.registry.v1.DrainMember
-	(*PrepareRemoval)(nil),      // 10: dengbei.registry.v1.PrepareRemoval
-	(*RemoveMember)(nil),        // 11: dengbei.registry.v1.RemoveMember
-	(*Registrant)(nil),          // 12: dengbei.registry.v1.Registrant
-	(*PutRegistrant)(nil),       // 13: dengbei.registry.v1.PutRegistrant
-	(*Agreement)(nil),           // 14: dengbei.registry.v1.Agreement
-	(*MediaHolder)(nil),         // 15: dengbei.registry.v1.MediaHolder
-	(*PutArrival)(nil),          // 16: dengbei.registry.v1.PutArrival
-	(*PutAgreement)(nil),        // 17: dengbei.registry.v1.PutAgreement
-	(*Repository)(nil),          // 18: dengbei.registry.v1.Repository
-	(*SeriesID)(nil),            // 19: dengbei.registry.v1.SeriesID
-	(*Series)(nil),              // 20: dengbei.registry.v1.Series
-	(*RepositoryFile)(nil),      // 21: dengbei.registry.v1.RepositoryFile
-	(*PutRepository)(nil),       // 22: dengbei.registry.v1.PutRepository
-	(*Manifest)(nil),            // 23: dengbei.registry.v1.Manifest
-	(*RegisterSubmission)(nil),  // 24: dengbei.registry.v1.RegisterSubmission
-	(*RelocateSubmission)(nil),  // 25: dengbei.registry.v1.RelocateSubmission
-	(*NewRecord)(nil),           // 26: dengbei.registry.v1.NewRecord
-	(*PutItemRoots)(nil),        // 27: dengbei.registry.v1.PutItemRoots
-	(*Amendment)(nil),           // 28: dengbei.registry.v1.Amendment
-	(*Notice)(nil),              // 29: dengbei.registry.v1.Notice
-	(*PrepareCancellation)(nil), // 30: dengbei.registry.v1.PrepareCancellation
-	(*CancelRecord)(nil),        // 31: dengbei.registry.v1.CancelRecord
-	(*Event)(nil),               // 32: dengbei.registry.v1.Event
-	(*Verification)(nil),        // 33: dengbei.registry.v1.Verification
-	(*Record)(nil),              // 34: dengbei.registry.v1.Record
-	(*Receipt)(nil),             // 35: dengbei.registry.v1.Receipt
-	(*PutReceipt)(nil),          // 36: dengbei.registry.v1.PutReceipt
-	(*PublishCheckpoint)(nil),   // 37: dengbei.registry.v1.PublishCheckpoint
-	(*Checkpoint)(nil),          // 38: dengbei.registry.v1.Checkpoint
-	(*SignStatement)(nil),       // 39: dengbei.registry.v1.SignStatement
-	(*StatementSignature)(nil),  // 40: dengbei.registry.v1.StatementSignature
-	(*PutEscrow)(nil),           // 41: dengbei.registry.v1.PutEscrow
-	(*Escrow)(nil),              // 42: dengbei.registry.v1.Escrow
-	(*MoveCA)(nil),              // 43: dengbei.registry.v1.MoveCA
-	(*RecoverNetwork)(nil),      // 44: dengbei.registry.v1.RecoverNetwork
-	(*PutSM2Key)(nil),           // 45: dengbei.registry.v1.PutSM2Key
-	(*SM2Key)(nil),              // 46: dengbei.registry.v1.SM2Key
-	(*Timestamp)(nil),           // 47: dengbei.registry.v1.Timestamp
-	(*Network)(nil),             // 48: dengbei.registry.v1.Network
-	(*PolicyNote)(nil),          // 49: dengbei.registry.v1.PolicyNote
-	(*AuthorityKey)(nil),        // 50: dengbei.registry.v1.AuthorityKey
-	(*RotateKeys)(nil),          // 51: dengbei.registry.v1.RotateKeys
-	(*RotateLogKey)(nil),        // 52: dengbei.registry.v1.RotateLogKey
-	(*LogKeyCopy)(nil),          // 53: dengbei.registry.v1.LogKeyCopy
-	(*ConfirmLogKey)(nil),       // 54: dengbei.registry.v1.ConfirmLogKey
-	(*NoteKeys)(nil),            // 55: dengbei.registry.v1.NoteKeys
-	(*Invitation)(nil),          // 56: dengbei.registry.v1.Invitation
-	(*RewriteBackup)(nil),       // 57: dengbei.registry.v1.RewriteBackup
-	(*ReleaseRecords)(nil),      // 58: dengbei.registry.v1.ReleaseRecords
-	(*PutUnit)(nil),             // 59: dengbei.registry.v1.PutUnit
-	(*Declaration)(nil),         // 60: dengbei.registry.v1.Declaration
-	(*PrepareProtection)(nil),   // 61: dengbei.registry.v1.PrepareProtection
-	(*DecideProtection)(nil),    // 62: dengbei.registry.v1.DecideProtection
-	(*NoteSilence)(nil),         // 63: dengbei.registry.v1.NoteSilence
-	(*Appraisal)(nil),           // 64: dengbei.registry.v1.Appraisal
-	(*DecideAppraisal)(nil),     // 65: dengbei.registry.v1.DecideAppraisal
-	(*HoldRecord)(nil),          // 66: dengbei.registry.v1.HoldRecord
-	(*LiftHold)(nil),            // 67: dengbei.registry.v1.LiftHold
-	(*Deletion)(nil),            // 68: dengbei.registry.v1.Deletion
-	(*Drill)(nil),               // 69: dengbei.registry.v1.Drill
-	(*Plan)(nil),                // 70: dengbei.registry.v1.Plan
-	(*LogbookHead)(nil),         // 71: dengbei.registry.v1.LogbookHead
-	(*Use)(nil),                 // 72: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 73: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 74: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 75: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 76: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 77: dengbei.registry.v1.RotateGossipKey
-	(*ChangeBrowsers)(nil),      // 78: dengbei.registry.v1.ChangeBrowsers
-	(*Step)(nil),                // 79: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 80: dengbei.registry.v1.Doubt
-	(*TransferStep)(nil),        // 81: dengbei.registry.v1.TransferStep
-	(*ChangeDivisions)(nil),     // 82: dengbei.registry.v1.ChangeDivisions
-	(*ConsentDivisions)(nil),    // 83: dengbei.registry.v1.ConsentDivisions
-	(*BlockRecord)(nil),         // 84: dengbei.registry.v1.BlockRecord
-	(*DecidePurge)(nil),         // 85: dengbei.registry.v1.DecidePurge
-	(*ConfirmPurge)(nil),        // 86: dengbei.registry.v1.ConfirmPurge
-	(*Division)(nil),            // 87: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 88: dengbei.registry.v1.Browser
-	(*ItemRoot)(nil),            // 89: dengbei.registry.v1.ItemRoot
-	(*ItemVerdict)(nil),         // 90: dengbei.registry.v1.ItemVerdict
-	(OrderReason)(0),            // 91: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 92: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 93: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 94: dengbei.registry.v1.OrderTerms
+	(*ChangeAddress)(nil),       // 4: dengbei.registry.v1.ChangeAddress
+	(*FailureDomain)(nil),       // 5: dengbei.registry.v1.FailureDomain
+	(*InviteMember)(nil),        // 6: dengbei.registry.v1.InviteMember
+	(*EnrolMember)(nil),         // 7: dengbei.registry.v1.EnrolMember
+	(*ReportLevel)(nil),         // 8: dengbei.registry.v1.ReportLevel
+	(*ChangeVote)(nil),          // 9: dengbei.registry.v1.ChangeVote
+	(*DrainMember)(nil),         // 10: dengbei.registry.v1.DrainMember
+	(*PrepareRemoval)(nil),      // 11: dengbei.registry.v1.PrepareRemoval
+	(*RemoveMember)(nil),        // 12: dengbei.registry.v1.RemoveMember
+	(*Registrant)(nil),          // 13: dengbei.registry.v1.Registrant
+	(*PutRegistrant)(nil),       // 14: dengbei.registry.v1.PutRegistrant
+	(*Agreement)(nil),           // 15: dengbei.registry.v1.Agreement
+	(*MediaHolder)(nil),         // 16: dengbei.registry.v1.MediaHolder
+	(*PutArrival)(nil),          // 17: dengbei.registry.v1.PutArrival
+	(*PutAgreement)(nil),        // 18: dengbei.registry.v1.PutAgreement
+	(*Repository)(nil),          // 19: dengbei.registry.v1.Repository
+	(*SeriesID)(nil),            // 20: dengbei.registry.v1.SeriesID
+	(*Series)(nil),              // 21: dengbei.registry.v1.Series
+	(*RepositoryFile)(nil),      // 22: dengbei.registry.v1.RepositoryFile
+	(*PutRepository)(nil),       // 23: dengbei.registry.v1.PutRepository
+	(*Manifest)(nil),            // 24: dengbei.registry.v1.Manifest
+	(*RegisterSubmission)(nil),  // 25: dengbei.registry.v1.RegisterSubmission
+	(*RelocateSubmission)(nil),  // 26: dengbei.registry.v1.RelocateSubmission
+	(*NewRecord)(nil),           // 27: dengbei.registry.v1.NewRecord
+	(*PutItemRoots)(nil),        // 28: dengbei.registry.v1.PutItemRoots
+	(*Amendment)(nil),           // 29: dengbei.registry.v1.Amendment
+	(*Notice)(nil),              // 30: dengbei.registry.v1.Notice
+	(*PrepareCancellation)(nil), // 31: dengbei.registry.v1.PrepareCancellation
+	(*CancelRecord)(nil),        // 32: dengbei.registry.v1.CancelRecord
+	(*Event)(nil),               // 33: dengbei.registry.v1.Event
+	(*Verification)(nil),        // 34: dengbei.registry.v1.Verification
+	(*Record)(nil),              // 35: dengbei.registry.v1.Record
+	(*Receipt)(nil),             // 36: dengbei.registry.v1.Receipt
+	(*PutReceipt)(nil),          // 37: dengbei.registry.v1.PutReceipt
+	(*PublishCheckpoint)(nil),   // 38: dengbei.registry.v1.PublishCheckpoint
+	(*Checkpoint)(nil),          // 39: dengbei.registry.v1.Checkpoint
+	(*SignStatement)(nil),       // 40: dengbei.registry.v1.SignStatement
+	(*StatementSignature)(nil),  // 41: dengbei.registry.v1.StatementSignature
+	(*PutEscrow)(nil),           // 42: dengbei.registry.v1.PutEscrow
+	(*Escrow)(nil),              // 43: dengbei.registry.v1.Escrow
+	(*MoveCA)(nil),              // 44: dengbei.registry.v1.MoveCA
+	(*RecoverNetwork)(nil),      // 45: dengbei.registry.v1.RecoverNetwork
+	(*PutSM2Key)(nil),           // 46: dengbei.registry.v1.PutSM2Key
+	(*SM2Key)(nil),              // 47: dengbei.registry.v1.SM2Key
+	(*Timestamp)(nil),           // 48: dengbei.registry.v1.Timestamp
+	(*Network)(nil),             // 49: dengbei.registry.v1.Network
+	(*PolicyNote)(nil),          // 50: dengbei.registry.v1.PolicyNote
+	(*AuthorityKey)(nil),        // 51: dengbei.registry.v1.AuthorityKey
+	(*RotateKeys)(nil),          // 52: dengbei.registry.v1.RotateKeys
+	(*RotateLogKey)(nil),        // 53: dengbei.registry.v1.RotateLogKey
+	(*LogKeyCopy)(nil),          // 54: dengbei.registry.v1.LogKeyCopy
+	(*ConfirmLogKey)(nil),       // 55: dengbei.registry.v1.ConfirmLogKey
+	(*NoteKeys)(nil),            // 56: dengbei.registry.v1.NoteKeys
+	(*Invitation)(nil),          // 57: dengbei.registry.v1.Invitation
+	(*RewriteBackup)(nil),       // 58: dengbei.registry.v1.RewriteBackup
+	(*ReleaseRecords)(nil),      // 59: dengbei.registry.v1.ReleaseRecords
+	(*AuthorityChain)(nil),      // 60: dengbei.registry.v1.AuthorityChain
+	(*PutUnit)(nil),             // 61: dengbei.registry.v1.PutUnit
+	(*Declaration)(nil),         // 62: dengbei.registry.v1.Declaration
+	(*PrepareProtection)(nil),   // 63: dengbei.registry.v1.PrepareProtection
+	(*DecideProtection)(nil),    // 64: dengbei.registry.v1.DecideProtection
+	(*NoteSilence)(nil),         // 65: dengbei.registry.v1.NoteSilence
+	(*Appraisal)(nil),           // 66: dengbei.registry.v1.Appraisal
+	(*DecideAppraisal)(nil),     // 67: dengbei.registry.v1.DecideAppraisal
+	(*HoldRecord)(nil),          // 68: dengbei.registry.v1.HoldRecord
+	(*LiftHold)(nil),            // 69: dengbei.registry.v1.LiftHold
+	(*Deletion)(nil),            // 70: dengbei.registry.v1.Deletion
+	(*Drill)(nil),               // 71: dengbei.registry.v1.Drill
+	(*Plan)(nil),                // 72: dengbei.registry.v1.Plan
+	(*LogbookHead)(nil),         // 73: dengbei.registry.v1.LogbookHead
+	(*Profile)(nil),             // 74: dengbei.registry.v1.Profile
+	(*RefundRestore)(nil),       // 75: dengbei.registry.v1.RefundRestore
+	(*Use)(nil),                 // 76: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 77: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 78: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 79: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 80: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 81: dengbei.registry.v1.RotateGossipKey
+	(*ChangeBrowsers)(nil),      // 82: dengbei.registry.v1.ChangeBrowsers
+	(*Step)(nil),                // 83: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 84: dengbei.registry.v1.Doubt
+	(*TransferStep)(nil),        // 85: dengbei.registry.v1.TransferStep
+	(*AssignRecords)(nil),       // 86: dengbei.registry.v1.AssignRecords
+	(*ChangeDivisions)(nil),     // 87: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 88: dengbei.registry.v1.ConsentDivisions
+	(*ClosureStep)(nil),         // 89: dengbei.registry.v1.ClosureStep
+	(*BlockRecord)(nil),         // 90: dengbei.registry.v1.BlockRecord
+	(*DecidePurge)(nil),         // 91: dengbei.registry.v1.DecidePurge
+	(*ConfirmPurge)(nil),        // 92: dengbei.registry.v1.ConfirmPurge
+	(*Division)(nil),            // 93: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 94: dengbei.registry.v1.Browser
+	(*ItemRoot)(nil),            // 95: dengbei.registry.v1.ItemRoot
+	(*RecordAssignment)(nil),    // 96: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 97: dengbei.registry.v1.ItemVerdict
+	(OrderReason)(0),            // 98: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 99: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 100: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 101: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
-	1,  // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
-	2,  // 1: dengbei.registry.v1.Command.found_network:type_name -> dengbei.registry.v1.FoundNetwork
-	5,  // 2: dengbei.registry.v1.Command.invite_member:type_name -> dengbei.registry.v1.InviteMember
-	6,  // 3: dengbei.registry.v1.Command.enrol_member:type_name -> dengbei.registry.v1.EnrolMember
-	13, // 4: dengbei.registry.v1.Command.put_registrant:type_name -> dengbei.registry.v1.PutRegistrant
-	17, // 5: dengbei.registry.v1.Command.put_agreement:type_name -> dengbei.registry.v1.PutAgreement
-	22, // 6: dengbei.registry.v1.Command.put_repository:type_name -> dengbei.registry.v1.PutRepository
-	24, // 7: dengbei.registry.v1.Command.register_submission:type_name -> dengbei.registry.v1.RegisterSubmission
-	36, // 8: dengbei.registry.v1.Command.put_receipt:type_name -> dengbei.registry.v1.PutReceipt
-	37, // 9: dengbei.registry.v1.Command.publish_checkpoint:type_name -> dengbei.registry.v1.PublishCheckpoint
-	39, // 10: dengbei.registry.v1.Command.sign_statement:type_name -> dengbei.registry.v1.SignStatement
-	41, // 11: dengbei.registry.v1.Command.put_escrow:type_name -> dengbei.registry.v1.PutEscrow
-	25, // 12: dengbei.registry.v1.Command.relocate_submission:type_name -> dengbei.registry.v1.RelocateSubmission
-	30, // 13: dengbei.registry.v1.Command.prepare_cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	31, // 14: dengbei.registry.v1.Command.cancel_record:type_name -> dengbei.registry.v1.CancelRecord
-	32, // 15: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
-	43, // 16: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
-	7,  // 17: dengbei.registry.v1.Command.report_level:type_name -> dengbei.registry.v1.ReportLevel
-	8,  // 18: dengbei.registry.v1.Command.change_vote:type_name -> dengbei.registry.v1.ChangeVote
-	9,  // 19: dengbei.registry.v1.Command.drain_member:type_name -> dengbei.registry.v1.DrainMember
-	10, // 20: dengbei.registry.v1.Command.prepare_removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	11, // 21: dengbei.registry.v1.Command.remove_member:type_name -> dengbei.registry.v1.RemoveMember
-	45, // 22: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
-	47, // 23: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
-	59, // 24: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
-	51, // 25: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
-	52, // 26: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	54, // 27: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
-	55, // 28: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
-	33, // 29: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
-	44, // 30: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
-	60, // 31: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
-	61, // 32: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
-	62, // 33: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
-	63, // 34: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
-	64, // 35: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
-	65, // 36: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
-	66, // 37: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
-	67, // 38: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
-	57, // 39: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
-	58, // 40: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
-	68, // 41: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
-	69, // 42: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
-	70, // 43: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
-	71, // 44: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
-	72, // 45: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	73, // 46: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	74, // 47: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	75, // 48: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	76, // 49: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	77, // 50: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
-	16, // 51: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	78, // 52: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
-	79, // 53: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	80, // 54: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
-	27, // 55: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	81, // 56: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
-	82, // 57: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
-	83, // 58: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
-	84, // 59: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
-	85, // 60: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
-	86, // 61: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
-	3,  // 62: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	87, // 63: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	4,  // 64: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	10, // 65: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,  // 66: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	88, // 67: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
-	12, // 68: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	15, // 69: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	35, // 70: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	14, // 71: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	21, // 72: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	19, // 73: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
-	19, // 74: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
-	18, // 75: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	26, // 76: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	23, // 77: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	23, // 78: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	28, // 79: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	89, // 80: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	23, // 81: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	26, // 82: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	29, // 83: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	30, // 84: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	66, // 85: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	90, // 86: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	35, // 87: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	40, // 88: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,  // 89: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	53, // 90: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	5,  // 91: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	23, // 92: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	91, // 93: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	92, // 94: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	23, // 95: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	93, // 96: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	94, // 97: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	98, // [98:98] is the sub-list for method output_type
-	98, // [98:98] is the sub-list for method input_type
-	98, // [98:98] is the sub-list for extension type_name
-	98, // [98:98] is the sub-list for extension extendee
-	0,  // [0:98] is the sub-list for field type_name
+	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
+	2,   // 1: dengbei.registry.v1.Command.found_network:type_name -> dengbei.registry.v1.FoundNetwork
+	6,   // 2: dengbei.registry.v1.Command.invite_member:type_name -> dengbei.registry.v1.InviteMember
+	7,   // 3: dengbei.registry.v1.Command.enrol_member:type_name -> dengbei.registry.v1.EnrolMember
+	14,  // 4: dengbei.registry.v1.Command.put_registrant:type_name -> dengbei.registry.v1.PutRegistrant
+	18,  // 5: dengbei.registry.v1.Command.put_agreement:type_name -> dengbei.registry.v1.PutAgreement
+	23,  // 6: dengbei.registry.v1.Command.put_repository:type_name -> dengbei.registry.v1.PutRepository
+	25,  // 7: dengbei.registry.v1.Command.register_submission:type_name -> dengbei.registry.v1.RegisterSubmission
+	37,  // 8: dengbei.registry.v1.Command.put_receipt:type_name -> dengbei.registry.v1.PutReceipt
+	38,  // 9: dengbei.registry.v1.Command.publish_checkpoint:type_name -> dengbei.registry.v1.PublishCheckpoint
+	40,  // 10: dengbei.registry.v1.Command.sign_statement:type_name -> dengbei.registry.v1.SignStatement
+	42,  // 11: dengbei.registry.v1.Command.put_escrow:type_name -> dengbei.registry.v1.PutEscrow
+	26,  // 12: dengbei.registry.v1.Command.relocate_submission:type_name -> dengbei.registry.v1.RelocateSubmission
+	31,  // 13: dengbei.registry.v1.Command.prepare_cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	32,  // 14: dengbei.registry.v1.Command.cancel_record:type_name -> dengbei.registry.v1.CancelRecord
+	33,  // 15: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
+	44,  // 16: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
+	8,   // 17: dengbei.registry.v1.Command.report_level:type_name -> dengbei.registry.v1.ReportLevel
+	9,   // 18: dengbei.registry.v1.Command.change_vote:type_name -> dengbei.registry.v1.ChangeVote
+	10,  // 19: dengbei.registry.v1.Command.drain_member:type_name -> dengbei.registry.v1.DrainMember
+	11,  // 20: dengbei.registry.v1.Command.prepare_removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	12,  // 21: dengbei.registry.v1.Command.remove_member:type_name -> dengbei.registry.v1.RemoveMember
+	46,  // 22: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
+	48,  // 23: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
+	61,  // 24: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
+	52,  // 25: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
+	53,  // 26: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	55,  // 27: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
+	56,  // 28: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
+	34,  // 29: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
+	45,  // 30: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
+	62,  // 31: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
+	63,  // 32: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
+	64,  // 33: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
+	65,  // 34: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
+	66,  // 35: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
+	67,  // 36: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
+	68,  // 37: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
+	69,  // 38: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
+	58,  // 39: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
+	59,  // 40: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
+	70,  // 41: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
+	71,  // 42: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
+	72,  // 43: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
+	73,  // 44: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
+	74,  // 45: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
+	75,  // 46: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
+	4,   // 47: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
+	60,  // 48: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
+	76,  // 49: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	77,  // 50: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	78,  // 51: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	79,  // 52: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	80,  // 53: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	81,  // 54: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	17,  // 55: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
+	82,  // 56: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
+	83,  // 57: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	84,  // 58: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	28,  // 59: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
+	85,  // 60: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
+	86,  // 61: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
+	87,  // 62: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	88,  // 63: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	89,  // 64: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
+	90,  // 65: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
+	91,  // 66: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
+	92,  // 67: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
+	3,   // 68: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	93,  // 69: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	5,   // 70: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	11,  // 71: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,   // 72: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	94,  // 73: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	13,  // 74: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	16,  // 75: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	36,  // 76: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	15,  // 77: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	22,  // 78: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	20,  // 79: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
+	20,  // 80: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
+	19,  // 81: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	27,  // 82: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	24,  // 83: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 84: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	29,  // 85: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	95,  // 86: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 87: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	27,  // 88: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	30,  // 89: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	31,  // 90: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	96,  // 91: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	68,  // 92: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	97,  // 93: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	36,  // 94: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	41,  // 95: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 96: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	54,  // 97: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 98: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 99: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	98,  // 100: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	99,  // 101: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 102: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	100, // 103: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	101, // 104: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	105, // [105:105] is the sub-list for method output_type
+	105, // [105:105] is the sub-list for method input_type
+	105, // [105:105] is the sub-list for extension type_name
+	105, // [105:105] is the sub-list for extension extendee
+	0,   // [0:105] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -6983,6 +7332,7 @@ func file_registry_registrypb_command_proto_init() {
 	file_registry_registrypb_drill_proto_init()
 	file_registry_registrypb_item_proto_init()
 	file_registry_registrypb_logbook_proto_init()
+	file_registry_registrypb_profile_proto_init()
 	file_registry_registrypb_purge_proto_init()
 	file_registry_registrypb_supervision_proto_init()
 	file_registry_registrypb_transfer_proto_init()
@@ -7033,6 +7383,10 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_PutDrill)(nil),
 		(*Command_PutPlan)(nil),
 		(*Command_PutLogbookHead)(nil),
+		(*Command_PutProfile)(nil),
+		(*Command_RefundRestore)(nil),
+		(*Command_ChangeAddress)(nil),
+		(*Command_PutAuthorityChain)(nil),
 		(*Command_RequestUse)(nil),
 		(*Command_DecideUse)(nil),
 		(*Command_PutRestore)(nil),
@@ -7045,8 +7399,10 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_PutDoubt)(nil),
 		(*Command_PutItemRoots)(nil),
 		(*Command_PutTransferStep)(nil),
+		(*Command_AssignRecords)(nil),
 		(*Command_ChangeDivisions)(nil),
 		(*Command_ConsentDivisions)(nil),
+		(*Command_CloseCentre)(nil),
 		(*Command_BlockRecord)(nil),
 		(*Command_DecidePurge)(nil),
 		(*Command_ConfirmPurge)(nil),
@@ -7057,7 +7413,7 @@ func file_registry_registrypb_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_command_proto_rawDesc), len(file_registry_registrypb_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   59,
+			NumMessages:   61,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

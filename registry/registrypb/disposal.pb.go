@@ -761,6 +761,8 @@ type Deletion struct {
 	Signature          []byte                 `protobuf:"bytes,8,opt,name=signature,proto3" json:"signature,omitempty"`                                                // Ed25519 over the deletion statement
 	RegisteredAtMillis int64                  `protobuf:"varint,9,opt,name=registered_at_millis,json=registeredAtMillis,proto3" json:"registered_at_millis,omitempty"` // assigned by Apply
 	WholeCopy          bool                   `protobuf:"varint,10,opt,name=whole_copy,json=wholeCopy,proto3" json:"whole_copy,omitempty"`                             // it answers an order about a surplus copy: the holder's receipts count no more
+	Locked             bool                   `protobuf:"varint,11,opt,name=locked,proto3" json:"locked,omitempty"`                                                    // it is not done: the files are out of use, but object lock keeps their bytes. A later Deletion replaces it
+	LockedUntilMillis  int64                  `protobuf:"varint,12,opt,name=locked_until_millis,json=lockedUntilMillis,proto3" json:"locked_until_millis,omitempty"`   // 0 = no end is known, as under a legal hold
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -863,6 +865,20 @@ func (x *Deletion) GetWholeCopy() bool {
 		return x.WholeCopy
 	}
 	return false
+}
+
+func (x *Deletion) GetLocked() bool {
+	if x != nil {
+		return x.Locked
+	}
+	return false
+}
+
+func (x *Deletion) GetLockedUntilMillis() int64 {
+	if x != nil {
+		return x.LockedUntilMillis
+	}
+	return 0
 }
 
 // OrderTerms are what every deletion order (销毁令) has from level 4 on.
@@ -1228,7 +1244,7 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"\tsignature\x18\x02 \x01(\tR\tsignature\"3\n" +
 	"\rMovedSnapshot\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x0e\n" +
-	"\x02to\x18\x02 \x01(\tR\x02to\"\xe4\x02\n" +
+	"\x02to\x18\x02 \x01(\tR\x02to\"\xac\x03\n" +
 	"\bDeletion\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
@@ -1244,7 +1260,9 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"\x14registered_at_millis\x18\t \x01(\x03R\x12registeredAtMillis\x12\x1d\n" +
 	"\n" +
 	"whole_copy\x18\n" +
-	" \x01(\bR\twholeCopy\"\x91\x02\n" +
+	" \x01(\bR\twholeCopy\x12\x16\n" +
+	"\x06locked\x18\v \x01(\bR\x06locked\x12.\n" +
+	"\x13locked_until_millis\x18\f \x01(\x03R\x11lockedUntilMillis\"\x91\x02\n" +
 	"\n" +
 	"OrderTerms\x128\n" +
 	"\x06reason\x18\x01 \x01(\x0e2 .dengbei.registry.v1.OrderReasonR\x06reason\x12(\n" +

@@ -156,10 +156,11 @@ func (x *DivisionRows) GetRows() []*Division {
 // ChangeDivisions adds and replaces rows. If that moves members, it waits for their consent, and replaces the change that waited before.
 type ChangeDivisions struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Sequence      uint64                 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`  // one more than that of the table
-	Rows          []*Division            `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`           // by code; none withdraws the change that waits
-	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`               // code of the centre with the CA
-	Signature     string                 `protobuf:"bytes,4,opt,name=signature,proto3" json:"signature,omitempty"` // base64 of its authority's signature over the divisions statement
+	Sequence      uint64                 `protobuf:"varint,1,opt,name=sequence,proto3" json:"sequence,omitempty"`                      // one more than that of the table
+	Rows          []*Division            `protobuf:"bytes,2,rep,name=rows,proto3" json:"rows,omitempty"`                               // by code; none withdraws the change that waits
+	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`                                   // code of the centre with the CA
+	Signature     string                 `protobuf:"bytes,4,opt,name=signature,proto3" json:"signature,omitempty"`                     // base64 of its authority's signature over the divisions statement
+	KeepNames     bool                   `protobuf:"varint,210,opt,name=keep_names,json=keepNames,proto3" json:"keep_names,omitempty"` // raises the log to level 5, from which former names are kept
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -220,6 +221,13 @@ func (x *ChangeDivisions) GetSignature() string {
 		return x.Signature
 	}
 	return ""
+}
+
+func (x *ChangeDivisions) GetKeepNames() bool {
+	if x != nil {
+		return x.KeepNames
+	}
+	return false
 }
 
 // ConsentDivisions is a member's consent to the change that waits. The last consent puts the change into force.
@@ -291,6 +299,8 @@ type DivisionState struct {
 	Waiting       []*Division            `protobuf:"bytes,3,rep,name=waiting,proto3" json:"waiting,omitempty"`     // rows of the change that waits for consent
 	Consented     []string               `protobuf:"bytes,4,rep,name=consented,proto3" json:"consented,omitempty"` // server IDs; every accepted change empties it
 	Signature     string                 `protobuf:"bytes,5,opt,name=signature,proto3" json:"signature,omitempty"` // of the last accepted change
+	Closures      []*Closure             `protobuf:"bytes,200,rep,name=closures,proto3" json:"closures,omitempty"` // one for each centre that has offered its records; closed ones in the order of their closing
+	Former        []*FormerName          `protobuf:"bytes,210,rep,name=former,proto3" json:"former,omitempty"`     // oldest first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -360,6 +370,251 @@ func (x *DivisionState) GetSignature() string {
 	return ""
 }
 
+func (x *DivisionState) GetClosures() []*Closure {
+	if x != nil {
+		return x.Closures
+	}
+	return nil
+}
+
+func (x *DivisionState) GetFormer() []*FormerName {
+	if x != nil {
+		return x.Former
+	}
+	return nil
+}
+
+// FormerName is the full name that a division had before a change of the table.
+type FormerName struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	UntilMillis   int64                  `protobuf:"varint,3,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FormerName) Reset() {
+	*x = FormerName{}
+	mi := &file_registry_registrypb_division_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FormerName) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FormerName) ProtoMessage() {}
+
+func (x *FormerName) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_division_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FormerName.ProtoReflect.Descriptor instead.
+func (*FormerName) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_division_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *FormerName) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *FormerName) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *FormerName) GetUntilMillis() int64 {
+	if x != nil {
+		return x.UntilMillis
+	}
+	return 0
+}
+
+// ClosureStep is a step in closing the centre of a merged division: its offer, the withdrawal of that, or the successor's acceptance.
+type ClosureStep struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`                               // of the centre that closes
+	Number        uint64                 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`                          // one more than that of the last step about it
+	Successor     string                 `protobuf:"bytes,3,opt,name=successor,proto3" json:"successor,omitempty"`                     // code of the centre that takes over; empty withdraws the offer
+	By            string                 `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`                                   // code, or successor
+	Signature     string                 `protobuf:"bytes,5,opt,name=signature,proto3" json:"signature,omitempty"`                     // base64 of that authority's signature over the closure statement
+	Damaged       []string               `protobuf:"bytes,6,rep,name=damaged,proto3" json:"damaged,omitempty"`                         // offer: repositories that are known to be incomplete, and pass as they are
+	SealedKeys    []byte                 `protobuf:"bytes,7,opt,name=sealed_keys,json=sealedKeys,proto3" json:"sealed_keys,omitempty"` // acceptance: the closing centre's keys, sealed to the successor
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClosureStep) Reset() {
+	*x = ClosureStep{}
+	mi := &file_registry_registrypb_division_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClosureStep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClosureStep) ProtoMessage() {}
+
+func (x *ClosureStep) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_division_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClosureStep.ProtoReflect.Descriptor instead.
+func (*ClosureStep) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_division_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ClosureStep) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *ClosureStep) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *ClosureStep) GetSuccessor() string {
+	if x != nil {
+		return x.Successor
+	}
+	return ""
+}
+
+func (x *ClosureStep) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *ClosureStep) GetSignature() string {
+	if x != nil {
+		return x.Signature
+	}
+	return ""
+}
+
+func (x *ClosureStep) GetDamaged() []string {
+	if x != nil {
+		return x.Damaged
+	}
+	return nil
+}
+
+func (x *ClosureStep) GetSealedKeys() []byte {
+	if x != nil {
+		return x.SealedKeys
+	}
+	return nil
+}
+
+// Closure is how far the closing of a centre is.
+type Closure struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Offer          *ClosureStep           `protobuf:"bytes,1,opt,name=offer,proto3" json:"offer,omitempty"`                             // the newest, or its withdrawal
+	OfferedBy      string                 `protobuf:"bytes,2,opt,name=offered_by,json=offeredBy,proto3" json:"offered_by,omitempty"`    // server ID; the offer ends with that enrolment
+	Acceptance     *ClosureStep           `protobuf:"bytes,3,opt,name=acceptance,proto3" json:"acceptance,omitempty"`                   // absent until the centre is closed
+	AcceptedBy     string                 `protobuf:"bytes,4,opt,name=accepted_by,json=acceptedBy,proto3" json:"accepted_by,omitempty"` // server ID
+	ClosedAtMillis int64                  `protobuf:"varint,5,opt,name=closed_at_millis,json=closedAtMillis,proto3" json:"closed_at_millis,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *Closure) Reset() {
+	*x = Closure{}
+	mi := &file_registry_registrypb_division_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Closure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Closure) ProtoMessage() {}
+
+func (x *Closure) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_division_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Closure.ProtoReflect.Descriptor instead.
+func (*Closure) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_division_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Closure) GetOffer() *ClosureStep {
+	if x != nil {
+		return x.Offer
+	}
+	return nil
+}
+
+func (x *Closure) GetOfferedBy() string {
+	if x != nil {
+		return x.OfferedBy
+	}
+	return ""
+}
+
+func (x *Closure) GetAcceptance() *ClosureStep {
+	if x != nil {
+		return x.Acceptance
+	}
+	return nil
+}
+
+func (x *Closure) GetAcceptedBy() string {
+	if x != nil {
+		return x.AcceptedBy
+	}
+	return ""
+}
+
+func (x *Closure) GetClosedAtMillis() int64 {
+	if x != nil {
+		return x.ClosedAtMillis
+	}
+	return 0
+}
+
 var File_registry_registrypb_division_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_division_proto_rawDesc = "" +
@@ -373,22 +628,50 @@ const file_registry_registrypb_division_proto_rawDesc = "" +
 	"\x05until\x18\x05 \x01(\rR\x05until\x12\x1c\n" +
 	"\tsuccessor\x18\x06 \x01(\tR\tsuccessor\"A\n" +
 	"\fDivisionRows\x121\n" +
-	"\x04rows\x18\x01 \x03(\v2\x1d.dengbei.registry.v1.DivisionR\x04rows\"\x8e\x01\n" +
+	"\x04rows\x18\x01 \x03(\v2\x1d.dengbei.registry.v1.DivisionR\x04rows\"\xae\x01\n" +
 	"\x0fChangeDivisions\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x121\n" +
 	"\x04rows\x18\x02 \x03(\v2\x1d.dengbei.registry.v1.DivisionR\x04rows\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x1c\n" +
-	"\tsignature\x18\x04 \x01(\tR\tsignature\"`\n" +
+	"\tsignature\x18\x04 \x01(\tR\tsignature\x12\x1e\n" +
+	"\n" +
+	"keep_names\x18\xd2\x01 \x01(\bR\tkeepNames\"`\n" +
 	"\x10ConsentDivisions\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\tR\x04code\x12\x1c\n" +
-	"\tsignature\x18\x03 \x01(\tR\tsignature\"\xd3\x01\n" +
+	"\tsignature\x18\x03 \x01(\tR\tsignature\"\xc8\x02\n" +
 	"\rDivisionState\x12\x1a\n" +
 	"\bsequence\x18\x01 \x01(\x04R\bsequence\x121\n" +
 	"\x04rows\x18\x02 \x03(\v2\x1d.dengbei.registry.v1.DivisionR\x04rows\x127\n" +
 	"\awaiting\x18\x03 \x03(\v2\x1d.dengbei.registry.v1.DivisionR\awaiting\x12\x1c\n" +
 	"\tconsented\x18\x04 \x03(\tR\tconsented\x12\x1c\n" +
-	"\tsignature\x18\x05 \x01(\tR\tsignatureB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
+	"\tsignature\x18\x05 \x01(\tR\tsignature\x129\n" +
+	"\bclosures\x18\xc8\x01 \x03(\v2\x1c.dengbei.registry.v1.ClosureR\bclosures\x128\n" +
+	"\x06former\x18\xd2\x01 \x03(\v2\x1f.dengbei.registry.v1.FormerNameR\x06former\"W\n" +
+	"\n" +
+	"FormerName\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +
+	"\funtil_millis\x18\x03 \x01(\x03R\vuntilMillis\"\xc0\x01\n" +
+	"\vClosureStep\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
+	"\x06number\x18\x02 \x01(\x04R\x06number\x12\x1c\n" +
+	"\tsuccessor\x18\x03 \x01(\tR\tsuccessor\x12\x0e\n" +
+	"\x02by\x18\x04 \x01(\tR\x02by\x12\x1c\n" +
+	"\tsignature\x18\x05 \x01(\tR\tsignature\x12\x18\n" +
+	"\adamaged\x18\x06 \x03(\tR\adamaged\x12\x1f\n" +
+	"\vsealed_keys\x18\a \x01(\fR\n" +
+	"sealedKeys\"\xed\x01\n" +
+	"\aClosure\x126\n" +
+	"\x05offer\x18\x01 \x01(\v2 .dengbei.registry.v1.ClosureStepR\x05offer\x12\x1d\n" +
+	"\n" +
+	"offered_by\x18\x02 \x01(\tR\tofferedBy\x12@\n" +
+	"\n" +
+	"acceptance\x18\x03 \x01(\v2 .dengbei.registry.v1.ClosureStepR\n" +
+	"acceptance\x12\x1f\n" +
+	"\vaccepted_by\x18\x04 \x01(\tR\n" +
+	"acceptedBy\x12(\n" +
+	"\x10closed_at_millis\x18\x05 \x01(\x03R\x0eclosedAtMillisB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
 
 var (
 	file_registry_registrypb_division_proto_rawDescOnce sync.Once
@@ -402,24 +685,31 @@ func file_registry_registrypb_division_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_division_proto_rawDescData
 }
 
-var file_registry_registrypb_division_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_registry_registrypb_division_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_registry_registrypb_division_proto_goTypes = []any{
 	(*Division)(nil),         // 0: dengbei.registry.v1.Division
 	(*DivisionRows)(nil),     // 1: dengbei.registry.v1.DivisionRows
 	(*ChangeDivisions)(nil),  // 2: dengbei.registry.v1.ChangeDivisions
 	(*ConsentDivisions)(nil), // 3: dengbei.registry.v1.ConsentDivisions
 	(*DivisionState)(nil),    // 4: dengbei.registry.v1.DivisionState
+	(*FormerName)(nil),       // 5: dengbei.registry.v1.FormerName
+	(*ClosureStep)(nil),      // 6: dengbei.registry.v1.ClosureStep
+	(*Closure)(nil),          // 7: dengbei.registry.v1.Closure
 }
 var file_registry_registrypb_division_proto_depIdxs = []int32{
 	0, // 0: dengbei.registry.v1.DivisionRows.rows:type_name -> dengbei.registry.v1.Division
 	0, // 1: dengbei.registry.v1.ChangeDivisions.rows:type_name -> dengbei.registry.v1.Division
 	0, // 2: dengbei.registry.v1.DivisionState.rows:type_name -> dengbei.registry.v1.Division
 	0, // 3: dengbei.registry.v1.DivisionState.waiting:type_name -> dengbei.registry.v1.Division
-	4, // [4:4] is the sub-list for method output_type
-	4, // [4:4] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	7, // 4: dengbei.registry.v1.DivisionState.closures:type_name -> dengbei.registry.v1.Closure
+	5, // 5: dengbei.registry.v1.DivisionState.former:type_name -> dengbei.registry.v1.FormerName
+	6, // 6: dengbei.registry.v1.Closure.offer:type_name -> dengbei.registry.v1.ClosureStep
+	6, // 7: dengbei.registry.v1.Closure.acceptance:type_name -> dengbei.registry.v1.ClosureStep
+	8, // [8:8] is the sub-list for method output_type
+	8, // [8:8] is the sub-list for method input_type
+	8, // [8:8] is the sub-list for extension type_name
+	8, // [8:8] is the sub-list for extension extendee
+	0, // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_division_proto_init() }
@@ -433,7 +723,7 @@ func file_registry_registrypb_division_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_division_proto_rawDesc), len(file_registry_registrypb_division_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -32,6 +32,7 @@ type TransferStep struct {
 	State         string                 `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`                                       // opened, inspecting, failed, inspected, signed, transferred or withdrawn
 	Sealed        []byte                 `protobuf:"bytes,5,opt,name=sealed,proto3" json:"sealed,omitempty"`                                     // age: who takes the step and why, to the authority and its superiors
 	Unit          string                 `protobuf:"bytes,6,opt,name=unit,proto3" json:"unit,omitempty"`                                         // opened
+	WithoutUnit   bool                   `protobuf:"varint,195,opt,name=without_unit,json=withoutUnit,proto3" json:"without_unit,omitempty"`     // opened: the unit has ended, so the authority alone signs
 	Records       []uint64               `protobuf:"varint,7,rep,packed,name=records,proto3" json:"records,omitempty"`                           // opened: positions, ascending
 	Openings      []string               `protobuf:"bytes,8,rep,name=openings,proto3" json:"openings,omitempty"`                                 // inspecting, if the unit gives its opinion: OPEN, CONTROLLED or empty for each record
 	Reason        []byte                 `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`                                     // with openings: SHA-256 of the sealed seed and the unit's reason
@@ -115,6 +116,13 @@ func (x *TransferStep) GetUnit() string {
 	return ""
 }
 
+func (x *TransferStep) GetWithoutUnit() bool {
+	if x != nil {
+		return x.WithoutUnit
+	}
+	return false
+}
+
 func (x *TransferStep) GetRecords() []uint64 {
 	if x != nil {
 		return x.Records
@@ -170,7 +178,8 @@ type Transfer struct {
 	Authority     string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
 	Id            []byte                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
 	Unit          string                 `protobuf:"bytes,3,opt,name=unit,proto3" json:"unit,omitempty"`
-	Agreement     string                 `protobuf:"bytes,4,opt,name=agreement,proto3" json:"agreement,omitempty"` // number of the unit's agreement when it was opened
+	Agreement     string                 `protobuf:"bytes,4,opt,name=agreement,proto3" json:"agreement,omitempty"`                           // number of the unit's agreement when it was opened
+	WithoutUnit   bool                   `protobuf:"varint,195,opt,name=without_unit,json=withoutUnit,proto3" json:"without_unit,omitempty"` // the unit has ended: there is no agreement, opinion or signature of it
 	Records       []*TransferredRecord   `protobuf:"bytes,5,rep,name=records,proto3" json:"records,omitempty"`
 	Steps         []*TransferStep        `protobuf:"bytes,6,rep,name=steps,proto3" json:"steps,omitempty"`                    // without records and openings; the last one has the state
 	UnitKey       []byte                 `protobuf:"bytes,7,opt,name=unit_key,json=unitKey,proto3" json:"unit_key,omitempty"` // that has signed: Ed25519, or a browser's uncompressed P-256 point
@@ -235,6 +244,13 @@ func (x *Transfer) GetAgreement() string {
 		return x.Agreement
 	}
 	return ""
+}
+
+func (x *Transfer) GetWithoutUnit() bool {
+	if x != nil {
+		return x.WithoutUnit
+	}
+	return false
 }
 
 func (x *Transfer) GetRecords() []*TransferredRecord {
@@ -329,14 +345,15 @@ var File_registry_registrypb_transfer_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_transfer_proto_rawDesc = "" +
 	"\n" +
-	"\"registry/registrypb/transfer.proto\x12\x13dengbei.registry.v1\"\xe6\x02\n" +
+	"\"registry/registrypb/transfer.proto\x12\x13dengbei.registry.v1\"\x8a\x03\n" +
 	"\fTransferStep\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12\x16\n" +
 	"\x06number\x18\x03 \x01(\rR\x06number\x12\x14\n" +
 	"\x05state\x18\x04 \x01(\tR\x05state\x12\x16\n" +
 	"\x06sealed\x18\x05 \x01(\fR\x06sealed\x12\x12\n" +
-	"\x04unit\x18\x06 \x01(\tR\x04unit\x12\x18\n" +
+	"\x04unit\x18\x06 \x01(\tR\x04unit\x12\"\n" +
+	"\fwithout_unit\x18\xc3\x01 \x01(\bR\vwithoutUnit\x12\x18\n" +
 	"\arecords\x18\a \x03(\x04R\arecords\x12\x1a\n" +
 	"\bopenings\x18\b \x03(\tR\bopenings\x12\x16\n" +
 	"\x06reason\x18\t \x01(\fR\x06reason\x12\x1e\n" +
@@ -346,12 +363,13 @@ const file_registry_registrypb_transfer_proto_rawDesc = "" +
 	"inspection\x12%\n" +
 	"\x0eunit_signature\x18\v \x01(\fR\runitSignature\x12\x1c\n" +
 	"\tsignature\x18\f \x01(\tR\tsignature\x12\x1b\n" +
-	"\tat_millis\x18\r \x01(\x03R\batMillis\"\x94\x02\n" +
+	"\tat_millis\x18\r \x01(\x03R\batMillis\"\xb8\x02\n" +
 	"\bTransfer\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12\x12\n" +
 	"\x04unit\x18\x03 \x01(\tR\x04unit\x12\x1c\n" +
-	"\tagreement\x18\x04 \x01(\tR\tagreement\x12@\n" +
+	"\tagreement\x18\x04 \x01(\tR\tagreement\x12\"\n" +
+	"\fwithout_unit\x18\xc3\x01 \x01(\bR\vwithoutUnit\x12@\n" +
 	"\arecords\x18\x05 \x03(\v2&.dengbei.registry.v1.TransferredRecordR\arecords\x127\n" +
 	"\x05steps\x18\x06 \x03(\v2!.dengbei.registry.v1.TransferStepR\x05steps\x12\x19\n" +
 	"\bunit_key\x18\a \x01(\fR\aunitKey\x12\x12\n" +

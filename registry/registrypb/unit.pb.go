@@ -420,6 +420,152 @@ func (x *PutUnit) GetUnit() *Unit {
 	return nil
 }
 
+// AssignRecords gives records of an ended unit to a successor, or changes such an assignment.
+type AssignRecords struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Authority     string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
+	Id            []byte                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"` // of the event in each record's history, 16 bytes
+	Assignment    *RecordAssignment      `protobuf:"bytes,3,opt,name=assignment,proto3" json:"assignment,omitempty"`
+	From          string                 `protobuf:"bytes,4,opt,name=from,proto3" json:"from,omitempty"`               // who keeps them until now
+	Records       []uint64               `protobuf:"varint,5,rep,packed,name=records,proto3" json:"records,omitempty"` // positions, ascending
+	Sealed        []byte                 `protobuf:"bytes,6,opt,name=sealed,proto3" json:"sealed,omitempty"`           // age: who assigns and why, to the authority and its superiors
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AssignRecords) Reset() {
+	*x = AssignRecords{}
+	mi := &file_registry_registrypb_unit_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AssignRecords) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AssignRecords) ProtoMessage() {}
+
+func (x *AssignRecords) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_unit_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AssignRecords.ProtoReflect.Descriptor instead.
+func (*AssignRecords) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_unit_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *AssignRecords) GetAuthority() string {
+	if x != nil {
+		return x.Authority
+	}
+	return ""
+}
+
+func (x *AssignRecords) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *AssignRecords) GetAssignment() *RecordAssignment {
+	if x != nil {
+		return x.Assignment
+	}
+	return nil
+}
+
+func (x *AssignRecords) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *AssignRecords) GetRecords() []uint64 {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
+func (x *AssignRecords) GetSealed() []byte {
+	if x != nil {
+		return x.Sealed
+	}
+	return nil
+}
+
+// RecordAssignment says who keeps a record in the place of an ended unit.
+type RecordAssignment struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Unit          string                 `protobuf:"bytes,1,opt,name=unit,proto3" json:"unit,omitempty"`                                      // that has ended
+	To            string                 `protobuf:"bytes,2,opt,name=to,proto3" json:"to,omitempty"`                                          // a unit; after a transfer without the unit, the code of the archive
+	TradeSecrets  bool                   `protobuf:"varint,3,opt,name=trade_secrets,json=tradeSecrets,proto3" json:"trade_secrets,omitempty"` // it may also read those
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordAssignment) Reset() {
+	*x = RecordAssignment{}
+	mi := &file_registry_registrypb_unit_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordAssignment) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordAssignment) ProtoMessage() {}
+
+func (x *RecordAssignment) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_unit_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordAssignment.ProtoReflect.Descriptor instead.
+func (*RecordAssignment) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_unit_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *RecordAssignment) GetUnit() string {
+	if x != nil {
+		return x.Unit
+	}
+	return ""
+}
+
+func (x *RecordAssignment) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+func (x *RecordAssignment) GetTradeSecrets() bool {
+	if x != nil {
+		return x.TradeSecrets
+	}
+	return false
+}
+
 var File_registry_registrypb_unit_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_unit_proto_rawDesc = "" +
@@ -465,7 +611,20 @@ const file_registry_registrypb_unit_proto_rawDesc = "" +
 	"\amonthly\x18\x03 \x01(\rR\amonthly\x12\x16\n" +
 	"\x06yearly\x18\x04 \x01(\rR\x06yearly\"8\n" +
 	"\aPutUnit\x12-\n" +
-	"\x04unit\x18\x01 \x01(\v2\x19.dengbei.registry.v1.UnitR\x04unitB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
+	"\x04unit\x18\x01 \x01(\v2\x19.dengbei.registry.v1.UnitR\x04unit\"\xca\x01\n" +
+	"\rAssignRecords\x12\x1c\n" +
+	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\fR\x02id\x12E\n" +
+	"\n" +
+	"assignment\x18\x03 \x01(\v2%.dengbei.registry.v1.RecordAssignmentR\n" +
+	"assignment\x12\x12\n" +
+	"\x04from\x18\x04 \x01(\tR\x04from\x12\x18\n" +
+	"\arecords\x18\x05 \x03(\x04R\arecords\x12\x16\n" +
+	"\x06sealed\x18\x06 \x01(\fR\x06sealed\"[\n" +
+	"\x10RecordAssignment\x12\x12\n" +
+	"\x04unit\x18\x01 \x01(\tR\x04unit\x12\x0e\n" +
+	"\x02to\x18\x02 \x01(\tR\x02to\x12#\n" +
+	"\rtrade_secrets\x18\x03 \x01(\bR\ftradeSecretsB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
 
 var (
 	file_registry_registrypb_unit_proto_rawDescOnce sync.Once
@@ -479,23 +638,26 @@ func file_registry_registrypb_unit_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_unit_proto_rawDescData
 }
 
-var file_registry_registrypb_unit_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_registry_registrypb_unit_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_registry_registrypb_unit_proto_goTypes = []any{
-	(*Unit)(nil),          // 0: dengbei.registry.v1.Unit
-	(*UnitAgreement)(nil), // 1: dengbei.registry.v1.UnitAgreement
-	(*RetentionRule)(nil), // 2: dengbei.registry.v1.RetentionRule
-	(*PutUnit)(nil),       // 3: dengbei.registry.v1.PutUnit
+	(*Unit)(nil),             // 0: dengbei.registry.v1.Unit
+	(*UnitAgreement)(nil),    // 1: dengbei.registry.v1.UnitAgreement
+	(*RetentionRule)(nil),    // 2: dengbei.registry.v1.RetentionRule
+	(*PutUnit)(nil),          // 3: dengbei.registry.v1.PutUnit
+	(*AssignRecords)(nil),    // 4: dengbei.registry.v1.AssignRecords
+	(*RecordAssignment)(nil), // 5: dengbei.registry.v1.RecordAssignment
 }
 var file_registry_registrypb_unit_proto_depIdxs = []int32{
 	1, // 0: dengbei.registry.v1.Unit.agreement:type_name -> dengbei.registry.v1.UnitAgreement
 	1, // 1: dengbei.registry.v1.Unit.proposal:type_name -> dengbei.registry.v1.UnitAgreement
 	2, // 2: dengbei.registry.v1.UnitAgreement.retention:type_name -> dengbei.registry.v1.RetentionRule
 	0, // 3: dengbei.registry.v1.PutUnit.unit:type_name -> dengbei.registry.v1.Unit
-	4, // [4:4] is the sub-list for method output_type
-	4, // [4:4] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	5, // 4: dengbei.registry.v1.AssignRecords.assignment:type_name -> dengbei.registry.v1.RecordAssignment
+	5, // [5:5] is the sub-list for method output_type
+	5, // [5:5] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_unit_proto_init() }
@@ -509,7 +671,7 @@ func file_registry_registrypb_unit_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_unit_proto_rawDesc), len(file_registry_registrypb_unit_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -334,6 +334,59 @@ func (x *Restore) GetEndedAtMillis() int64 {
 	return 0
 }
 
+// RefundRestore says that a restore has failed at the centre, so that it does not count against its request.
+type RefundRestore struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Centre        string                 `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"`
+	Id            []byte                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"` // of the Restore
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RefundRestore) Reset() {
+	*x = RefundRestore{}
+	mi := &file_registry_registrypb_use_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RefundRestore) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RefundRestore) ProtoMessage() {}
+
+func (x *RefundRestore) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_use_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RefundRestore.ProtoReflect.Descriptor instead.
+func (*RefundRestore) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_use_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *RefundRestore) GetCentre() string {
+	if x != nil {
+		return x.Centre
+	}
+	return ""
+}
+
+func (x *RefundRestore) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
 var File_registry_registrypb_use_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_use_proto_rawDesc = "" +
@@ -367,7 +420,10 @@ const file_registry_registrypb_use_proto_rawDesc = "" +
 	"\aoutcome\x18\x06 \x01(\fR\aoutcome\x12\x18\n" +
 	"\arecords\x18\a \x03(\x04R\arecords\x12&\n" +
 	"\x0fbegan_at_millis\x18\b \x01(\x03R\rbeganAtMillis\x12&\n" +
-	"\x0fended_at_millis\x18\t \x01(\x03R\rendedAtMillisB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
+	"\x0fended_at_millis\x18\t \x01(\x03R\rendedAtMillis\"7\n" +
+	"\rRefundRestore\x12\x16\n" +
+	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\fR\x02idB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
 
 var (
 	file_registry_registrypb_use_proto_rawDescOnce sync.Once
@@ -381,11 +437,12 @@ func file_registry_registrypb_use_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_use_proto_rawDescData
 }
 
-var file_registry_registrypb_use_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_registry_registrypb_use_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_registry_registrypb_use_proto_goTypes = []any{
-	(*Use)(nil),       // 0: dengbei.registry.v1.Use
-	(*DecideUse)(nil), // 1: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),   // 2: dengbei.registry.v1.Restore
+	(*Use)(nil),           // 0: dengbei.registry.v1.Use
+	(*DecideUse)(nil),     // 1: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),       // 2: dengbei.registry.v1.Restore
+	(*RefundRestore)(nil), // 3: dengbei.registry.v1.RefundRestore
 }
 var file_registry_registrypb_use_proto_depIdxs = []int32{
 	1, // 0: dengbei.registry.v1.Use.decision:type_name -> dengbei.registry.v1.DecideUse
@@ -407,7 +464,7 @@ func file_registry_registrypb_use_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_use_proto_rawDesc), len(file_registry_registrypb_use_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   3,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -311,7 +311,7 @@ func checkSeal(der, signatureXML []byte, covers string, roots *smx509.CertPool) 
 		return broken(SealBroken, nameOf(cert), "its signature does not hold")
 	}
 	if !s.at.IsZero() && (s.at.Before(cert.NotBefore) || s.at.After(cert.NotAfter)) {
-		return broken(SealBroken, nameOf(cert), "its certificate was not valid at "+s.at.UTC().Format(time.RFC3339))
+		return outsideValidity(SealBroken, nameOf(cert), s.at)
 	}
 	r := vouched(SealHolds, SealUntrusted, cert, nil, roots, s.at, covers)
 	if r.Code == SealHolds {

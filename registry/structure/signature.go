@@ -177,7 +177,7 @@ func (s *signature) judge(p7 *pkcs7.PKCS7, outcome error) []Remark {
 		}
 	}
 	if cert := p7.GetOnlySigner(); !at.IsZero() && (at.Before(cert.NotBefore) || at.After(cert.NotAfter)) {
-		return []Remark{broken(SignatureBroken, s.signer, "its certificate was not valid at "+at.UTC().Format(time.RFC3339))}
+		return []Remark{outsideValidity(SignatureBroken, s.signer, at)}
 	}
 	remarks := []Remark{vouched(SignatureHolds, SignatureUntrusted, p7.GetOnlySigner(), p7.Certificates, s.roots, at, s.covers)}
 	for _, attribute := range p7.Signers[0].UnauthenticatedAttributes {
@@ -248,5 +248,13 @@ func vouchedStamp(t *timestamp.Token, roots *smx509.CertPool) Remark {
 	if _, err := t.Verify(timestamp.RootsIn(roots), t.At); err == nil {
 		r.Code = StampHolds
 	}
+	return r
+}
+
+// outsideValidity is about a signature that fits its content, and was made while its certificate was not valid.
+func outsideValidity(code Code, signer string, at time.Time) Remark {
+	when := at.UTC().Format(time.RFC3339)
+	r := broken(code, signer, "its certificate was not valid at "+when)
+	r.Params["invalid_at"] = when
 	return r
 }

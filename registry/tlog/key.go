@@ -96,6 +96,18 @@ func SM2VerifierKey(skey string) (string, error) {
 	return vkey, err
 }
 
+// VerifierKeyOf returns the verifier key for a public key that was made elsewhere: 32 bytes of Ed25519, or an uncompressed SM2 point.
+func VerifierKeyOf(name string, public []byte) (vkey string, err error) {
+	if len(public) == sm2KeySize {
+		vkey = formatSM2VKey(name, public)
+		_, _, err = parseSM2VKey(vkey)
+	} else {
+		vkey = formatVKey(name, algEd25519, public)
+		_, _, err = parseVKey(vkey, algEd25519)
+	}
+	return vkey, err
+}
+
 // AuthorityKeyName returns the name of the keys of the authority of code in log origin.
 func AuthorityKeyName(origin, code string) string { return origin + "/" + code + "/authority" }
 

@@ -2,6 +2,7 @@ package typed
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -120,6 +121,9 @@ func LevelOf(name, value string) (Level, bool) {
 	level, flag := levelKind(name)
 	if !level {
 		return UnknownLevel, false
+	}
+	if strings.Contains(name, "变更") && slices.Contains([]string{"从未定密", "未变更", "无变更", "无变化"}, Compact(value)) { // 密级变更情况
+		return Public, true
 	}
 	if yes, ok := ParseYesNo(value); flag && ok {
 		if yes {

@@ -22,8 +22,10 @@ const (
 
 // Table is a table of divisions. It never changes, and is safe for concurrent use.
 type Table struct {
-	all    []Division // by code
-	byCode map[string]Division
+	keepers map[string]string // of closed centres
+	all     []Division        // by code
+	byCode  map[string]Division
+	former  []*registrypb.FormerName // oldest first
 }
 
 func newTable(byCode map[string]Division) *Table {
@@ -192,6 +194,7 @@ func (t *Table) With(rows []*registrypb.Division) (*Table, error) {
 		return nil, fmt.Errorf("%d divisions, at most %d: %w", len(byCode), maxDivisions, registrypb.ErrMalformed)
 	}
 	next := newTable(byCode)
+	next.keepers = t.keepers
 	for _, d := range next.all {
 		if err := next.checkLinks(d); err != nil {
 			return nil, err
