@@ -221,13 +221,14 @@ func (n *network) confirmed() []replication.Receipt {
 
 // backup is an owner's chain of manifests.
 type backup struct {
+	name string
 	set  manifest.Set
 	refs []replication.ManifestRef
 	docs [][]byte
 	rng  *rand.Rand
 }
 
-func newBackup() *backup { return &backup{rng: rand.New(rand.NewPCG(1, 2))} }
+func newBackup() *backup { return &backup{name: repository, rng: rand.New(rand.NewPCG(1, 2))} }
 
 // bytes returns n random bytes.
 func (b *backup) bytes(n int) []byte {
@@ -251,7 +252,7 @@ func (b *backup) add(t testing.TB, owner *centre, files map[string]int, released
 }
 
 func (b *backup) register(t testing.TB, owner *centre, added []manifest.File, released ...string) []manifest.File {
-	d, set, err := manifest.Next(b.set, repository, "", added, released)
+	d, set, err := manifest.Next(b.set, b.name, "", added, released)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -259,7 +260,7 @@ func (b *backup) register(t testing.TB, owner *centre, added []manifest.File, re
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := owner.docs.Put(context.Background(), repository, digest.Of(text), bytes.NewReader(text)); err != nil {
+	if err := owner.docs.Put(context.Background(), b.name, digest.Of(text), bytes.NewReader(text)); err != nil {
 		t.Fatal(err)
 	}
 	b.refs = append(b.refs, replication.ManifestRef{Digest: digest.Of(text), Parent: d.Parent,
@@ -269,7 +270,7 @@ func (b *backup) register(t testing.TB, owner *centre, added []manifest.File, re
 }
 
 func (b *backup) holding() replication.Holding {
-	return replication.Holding{Repository: repository, Manifests: slices.Clone(b.refs)}
+	return replication.Holding{Repository: b.name, Manifests: slices.Clone(b.refs)}
 }
 
 // copyTo gives another centre everything that the owner has.

@@ -31,11 +31,15 @@ type ManifestRef struct {
 	Files     uint64
 	SizeBytes int64
 	Priority  int // of the records that it brings: the lower, the more urgent
+
+	// TurnMillis is its arrival plus a delay for its priority. Earlier turns go first; without any, Priority decides.
+	TurnMillis int64
 }
 
 // Holding is a repository that this centre must hold.
 type Holding struct {
 	Repository string
+	Owner      string        // repositories of one owner come over one link; empty if unknown
 	Manifests  []ManifestRef // all of them from sequence 1, in order; the newest alone will do where Receipted names it
 	Receipted  uint64        // highest sequence that this centre has a registered receipt for, 0 for none
 	Copies     int           // other holders with a receipt for the newest manifest, the owner not counted

@@ -77,7 +77,7 @@ type Replicator struct {
 
 	mu       sync.Mutex // guards all below; held for look-ups only
 	repos    map[string]*progress
-	running  map[string]bool
+	running  map[string]*attempt
 	received map[string]uint64 // confirmed sequences that Holdings does not show yet
 	damaged  map[string]bool   // files are gone, as was found since the last attempt began
 
@@ -128,7 +128,7 @@ func New(c Config) (*Replicator, error) {
 		return nil, fmt.Errorf("replicator: damaged repositories: %w", err)
 	}
 	return &Replicator{c: c, limiter: NewLimiter(c.BytesPerSecond), repos: make(map[string]*progress),
-		running: make(map[string]bool), received: make(map[string]uint64), damaged: damaged, wake: make(chan struct{}, 1)}, nil
+		running: make(map[string]*attempt), received: make(map[string]uint64), damaged: damaged, wake: make(chan struct{}, 1)}, nil
 }
 
 // Mend has files of a repository fetched again that are gone or were moved aside as damaged, although its newest manifest is
@@ -149,10 +149,15 @@ func (r *Replicator) Mend(repository string) error {
 }
 
 // Again has everything tried now that waits after a failure, because its cause is gone.
-func (r *Replicator) Again() {
+func (r *Replicator) Again() { r.again("") }
+
+// again is Again for the repositories of one owner, or of all if that is empty.
+func (r *Replicator) again(owner string) {
 	r.mu.Lock()
 	for _, p := range r.repos {
-		p.again()
+		if owner == "" || p.owner == owner {
+			p.again()
+		}
 	}
 	r.mu.Unlock()
 	r.rouse()
@@ -199,7 +204,8 @@ func (r *Replicator) Run(ctx context.Context) error {
 
 // dispatch starts work on as many repositories as may run, and returns when the next one that pauses after a failure is due. Those
 // that had a turn and are not up to date come after the others, who was served last at the end; otherwise the plan's order holds. But what
-// was passed over for longer than longestWait goes first, so that nothing waits for ever behind what is more urgent.
+// was passed over for longer than longestWait goes first, so that nothing waits for ever behind what is more urgent. The
+// repositories of one owner share a link, so the less urgent wait, or are preempted.
 func (r *Replicator) dispatch(ctx context.Context, wg *sync.WaitGroup, done chan<- struct{}) (time.Duration, error) {
 	holdings, err := r.c.Ledger.Holdings(ctx)
 	if err != nil {
@@ -210,36 +216,48 @@ func (r *Replicator) dispatch(ctx context.Context, wg *sync.WaitGroup, done chan
 	r.forget(holdings)
 	wait := r.c.RetryMax
 	now := time.Now()
-	plan := Plan(holdings, r.received, r.damaged)
-	slices.SortStableFunc(plan, func(a, b Work) int {
-		x, y := r.repos[a.Holding.Repository], r.repos[b.Holding.Repository]
-		if passed := x.passedOver(now); passed != y.passedOver(now) {
-			return map[bool]int{true: -1, false: 1}[passed]
+	plan := r.candidates(holdings, now)
+	running := slices.DeleteFunc(slices.Clone(plan), func(c *candidate) bool { return c.running == nil })
+	for _, c := range running {
+		if c.blocker(plan, now) != nil {
+			c.running.cancel(errPreempted)
 		}
-		return x.served().Compare(y.served())
-	})
-	for _, work := range plan {
-		id := work.Holding.Repository
-		p := r.repos[id]
-		p.target(work)
-		if r.running[id] {
+	}
+	for _, c := range slices.SortedStableFunc(slices.Values(plan), func(a, b *candidate) int {
+		if a.overdue != b.overdue {
+			return map[bool]int{true: -1, false: 1}[a.overdue]
+		}
+		return a.served.Compare(b.served)
+	}) {
+		if now.Before(c.due) {
+			wait = min(wait, c.due.Sub(now))
 			continue
 		}
-		if due := p.due(); now.Before(due) {
-			wait = min(wait, due.Sub(now))
+		for u := c; u != nil && c.running == nil; u = c.blocker(plan, now) {
+			c = u // runs in its place
+		}
+		if c.running != nil {
 			continue
 		}
 		if len(r.running) >= r.c.Parallel {
-			continue
+			c.preempt(running)
+			break // the end of an attempt wakes the loop
 		}
-		r.running[id] = true
+		turn, cancel := context.WithCancelCause(context.WithValue(ctx, urgencyKey{}, c.urgency)) // no deadline: the sources would act on it first
+		c.running = &attempt{cancel, c.overdue}
+		r.running[c.Holding.Repository] = c.running
 		wg.Go(func() {
-			r.work(ctx, work.Holding, p)
+			defer cancel(nil)
+			defer time.AfterFunc(r.c.Turn, func() { cancel(nil) }).Stop()
+			r.work(ctx, turn, c.Holding, c.p)
 			select { // one token is enough: the loop looks at everything when it wakes
 			case done <- struct{}{}:
 			default:
 			}
 		})
+	}
+	if len(r.running) > 1 && slices.ContainsFunc(plan, func(c *candidate) bool { return c.running != nil && !c.failed.IsZero() }) {
+		wait = min(wait, r.c.RetryMin) // it preempts others once its data comes
 	}
 	return wait, nil
 }
@@ -258,7 +276,7 @@ func (r *Replicator) forget(holdings []Holding) {
 		}
 	}
 	for id := range r.repos {
-		if !assigned[id] && !r.running[id] {
+		if !assigned[id] && r.running[id] == nil {
 			r.whole.drop(id)
 			delete(r.repos, id)
 			delete(r.received, id)
@@ -267,7 +285,7 @@ func (r *Replicator) forget(holdings []Holding) {
 }
 
 // work makes one attempt at a repository and notes how it went.
-func (r *Replicator) work(ctx context.Context, h Holding, p *progress) {
+func (r *Replicator) work(ctx, turn context.Context, h Holding, p *progress) {
 	defer func() {
 		r.mu.Lock()
 		delete(r.running, h.Repository)
@@ -277,10 +295,7 @@ func (r *Replicator) work(ctx context.Context, h Holding, p *progress) {
 	mending := r.damaged[h.Repository]
 	delete(r.damaged, h.Repository)
 	r.mu.Unlock()
-	p.start()
-	turn, cancel := context.WithCancel(ctx) // no deadline, which the sources would learn of and act on first
-	defer cancel()
-	defer time.AfterFunc(r.c.Turn, cancel).Stop()
+	waits, failed := p.start()
 	k := keeper{r: r, h: h, p: p, mending: mending}
 	err := k.run(turn)
 	if mending {
@@ -288,9 +303,13 @@ func (r *Replicator) work(ctx context.Context, h Holding, p *progress) {
 	}
 	switch {
 	case err == nil:
-		p.succeed()
+		if p.succeed(); failed { // the link is back, so no backoff may change the order
+			r.again(h.Owner)
+		}
 	case ctx.Err() != nil:
 		p.stop(ctx.Err())
+	case errors.Is(context.Cause(turn), errPreempted):
+		p.yield(waits)
 	case turn.Err() != nil:
 		p.interrupt()
 		r.c.Logger.InfoContext(ctx, "repository is not up to date yet, others get their turn", "chunk", h.Repository, "dur", r.c.Turn)

@@ -60,6 +60,8 @@ func (r *Replicator) Status() []Status {
 
 // progress is the running account behind a Status.
 type progress struct {
+	owner string
+
 	mu       sync.Mutex // guards all below; held for arithmetic only
 	s        Status
 	wire     int64 // bytes of this attempt on the wire
@@ -80,7 +82,7 @@ type progress struct {
 }
 
 func newProgress(h Holding) *progress {
-	p := &progress{s: Status{Repository: h.Repository, State: StateWaiting, Sequence: h.Receipted}, verified: make(map[string]bool)}
+	p := &progress{owner: h.Owner, s: Status{Repository: h.Repository, State: StateWaiting, Sequence: h.Receipted}, verified: make(map[string]bool)}
 	if last, ok := h.last(); ok {
 		p.s.Target = last.Sequence
 		p.newest, p.held = last.SizeBytes, last.SizeBytes
@@ -108,25 +110,11 @@ func (p *progress) snapshot() Status {
 	return s
 }
 
-// due returns when the next attempt may start.
-func (p *progress) due() time.Time {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.s.Retry
-}
-
 // again makes the next attempt due.
 func (p *progress) again() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.s.Retry, p.failures = time.Time{}, 0
-}
-
-// served returns when the last attempt ended that left something to do, or the zero time.
-func (p *progress) served() time.Time {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.turn
+	p.s.Retry, p.turn, p.failures = time.Time{}, time.Time{}, 0
 }
 
 // longestWait is for how long more urgent repositories may be given the turn before one's own.
@@ -155,12 +143,22 @@ func (p *progress) target(w Work) {
 	}
 }
 
-func (p *progress) start() {
+// start begins an attempt. It returns since when that has waited, and whether the last one failed.
+func (p *progress) start() (waits time.Time, failed bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	waits = p.waits
 	p.s.State, p.s.Retry = StateFetching, time.Time{}
 	p.s.Files, p.s.FilesDone, p.s.Bytes, p.s.BytesDone = 0, 0, 0, 0
 	p.began, p.wire, p.before, p.waits = time.Now(), 0, 0, time.Time{}
+	return waits, p.failures > 0
+}
+
+// yield ends an attempt that was preempted, which does not count as its turn.
+func (p *progress) yield(waits time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.s.State, p.ended, p.waits, p.failures = StateWaiting, time.Now(), waits, 0
 }
 
 // expect adds files that have to be fetched.
@@ -206,7 +204,7 @@ func (p *progress) interrupt() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.s.State, p.ended = StateWaiting, time.Now()
-	p.turn = p.ended
+	p.turn, p.failures = p.ended, 0
 }
 
 func (p *progress) stop(err error) {

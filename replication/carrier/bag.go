@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"dengbei/chunkstore/digest"
@@ -27,6 +28,7 @@ const (
 	listing    = "manifest-sha256.txt"
 	listingSM3 = "manifest-sm3.txt" // for whoever has to check by GB/T 32905
 	explaining = "说明.txt"
+	tagListing = "tagmanifest-sha256.txt"
 )
 
 const declaration = "BagIt-Version: 1.0\nTag-File-Character-Encoding: UTF-8\n"
@@ -52,6 +54,7 @@ type Writer struct {
 	dir             string
 	c               Carrier
 	lines, linesSM3 []string
+	tagLines        []string
 
 	// Extras go onto the carrier beside its files. Set them before Finish, which adds the carrier itself to the others.
 	Extras Extras
@@ -90,24 +93,43 @@ func (w *Writer) Add(f manifest.File, r io.Reader) error {
 	return nil
 }
 
+// Proofs is the folder with certificates: beside the payload of a carrier, and in that of a medium.
+const Proofs = "proofs/"
+
+// AddProof writes a file into the folder [Proofs].
+func (w *Writer) AddProof(name string, r io.Reader) error {
+	if !number.MatchString(name) {
+		return fmt.Errorf("%w: file name %.80q", ErrInvalid, name)
+	}
+	if err := os.MkdirAll(filepath.Join(w.dir, Proofs), 0o755); err != nil {
+		return err
+	}
+	sum := sha256.New()
+	_, err := writeSynced(filepath.Join(w.dir, Proofs, name), io.TeeReader(r, sum))
+	w.tagLines = append(w.tagLines, fmt.Sprintf("%x  %s\n", sum.Sum(nil), Proofs+name))
+	return err
+}
+
 // Finish writes what describes the carrier, which has the files of its repository from one mark to another. The bytes of every file are on
 // the medium then; the names in the directories are the caller's to sync.
 func (w *Writer) Finish(from, to Mark) (Carrier, error) {
 	slices.Sort(w.lines)
 	list := []byte(strings.Join(w.lines, ""))
 	w.c.From, w.c.To, w.c.List = from, to, digest.Of(list)
-	description, err := w.c.Encode()
-	if err != nil {
+	return w.describe(map[string][]byte{
+		listing:    list,
+		listingSM3: []byte(strings.Join(w.linesSM3, "")),
+		explaining: []byte(strings.NewReplacer("NUMBER", w.c.Number, "REPOSITORY", w.c.Repository, "CENTRE", w.c.Centre).Replace(explanation)),
+	})
+}
+
+// describe writes these tag files, and those that every carrier has.
+func (w *Writer) describe(tags map[string][]byte) (_ Carrier, err error) {
+	if tags[describing], err = w.c.Encode(); err != nil {
 		return w.c, err
 	}
-	tags := map[string][]byte{
-		"bagit.txt":    []byte(declaration),
-		"bag-info.txt": fmt.Appendf(nil, "External-Identifier: %s\nBagging-Date: %s\nPayload-Oxum: %d.%d\n", w.c.Number, w.c.Written.Format("2006-01-02"), w.c.SizeBytes, w.c.Files),
-		listing:        list,
-		listingSM3:     []byte(strings.Join(w.linesSM3, "")),
-		describing:     description,
-		explaining:     []byte(strings.NewReplacer("NUMBER", w.c.Number, "REPOSITORY", w.c.Repository, "CENTRE", w.c.Centre).Replace(explanation)),
-	}
+	tags["bagit.txt"] = []byte(declaration)
+	tags["bag-info.txt"] = fmt.Appendf(nil, "External-Identifier: %s\nBagging-Date: %s\nPayload-Oxum: %d.%d\n", w.c.Number, w.c.Written.Format("2006-01-02"), w.c.SizeBytes, w.c.Files)
 	extras := w.Extras
 	extras.Others = append(slices.Clone(extras.Others), w.c)
 	more, err := extras.files()
@@ -115,12 +137,12 @@ func (w *Writer) Finish(from, to Mark) (Carrier, error) {
 		return w.c, err
 	}
 	maps.Copy(tags, more)
-	var sums []string
+	sums := w.tagLines
 	for name, text := range tags {
 		sums = append(sums, digest.Of(text).Hex()+"  "+name+"\n")
 	}
 	slices.Sort(sums)
-	tags["tagmanifest-sha256.txt"] = []byte(strings.Join(sums, ""))
+	tags[tagListing] = []byte(strings.Join(sums, ""))
 	for name, text := range tags {
 		if _, err := writeSynced(filepath.Join(w.dir, name), bytes.NewReader(text)); err != nil {
 			return w.c, fmt.Errorf("carrier %s: %w", w.c.Number, err)
@@ -142,57 +164,6 @@ func writeSynced(name string, r io.Reader) (int64, error) {
 	forget(f)
 	return n, errors.Join(err, f.Close())
 }
-
-const explanation = `载体 NUMBER，CENTRE 登记备份中心，备份库 REPOSITORY
-========================================================
-
-本载体存有加密备份的一部分。核对载体：sha256sum -c manifest-sha256.txt
-取回档案：dengbei carrier join 把该备份库的全部载体合成一个目录（次序不限，并列出缺少的载体），dengbei carrier restore 凭证书取出一件。
-没有 dengbei 时，按本载体 README.txt 的步骤操作；口令已丢失时，见本文件末尾。
-
-Carrier NUMBER of centre CENTRE, repository REPOSITORY
-------------------------------------------------------
-
-This carrier has a part of an encrypted backup. To check it: sha256sum -c manifest-sha256.txt
-To get the records back: "dengbei carrier join" puts all carriers of the repository together, in any order, and names those that are missing;
-"dengbei carrier restore" then takes out one record by its certificate.
-Without dengbei, follow README.txt on this carrier. If the password is lost, read on.
-
-用密钥份额得到口令 / From the officers' shares to the password
---------------------------------------------------------------
-
-需要 age 和 python3（apt install age python3）。命令中的大写单词请换成实际的路径。
-You need age and python3 (apt install age python3). Replace the words in capitals with your paths.
-
- 1. 足够人数的密钥分存人在同一目录下，各用自己的密钥 KEY 打开自己的份额 SHARE：
-    Enough officers each open their SHARE with their KEY, all in one directory:
-        age -d -i KEY SHARE >>shares.txt
-
- 2. 合成份额，显示通行短语：
-    Combine the shares. This prints a passphrase:
-        echo '
-        import base64, hmac, json, math
-        n = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551
-        shares = [json.loads(line) for line in open("shares.txt")]
-        y = {s["index"]: int(s["share"], 16) for s in shares}
-        secret = sum(y[i] * math.prod(j * pow(j - i, -1, n) for j in y if j != i) for i in y) % n
-        key = hmac.digest(bytes(32), secret.to_bytes(32, "big"), "sha256")
-        derive = lambda use: hmac.digest(key, b"dengbei escrow " + use + b" v1" + bytes([1]), "sha256")
-        assert derive(b"check")[:16].hex() == shares[0]["check"], "too few shares, or shares of different splits"
-        print(base64.b32encode(derive(b"bundle")).decode().rstrip("=").lower())
-        ' | sed 's/^ *//' | python3
-
- 3. 用该短语打开载体 CARRIER 上的 escrow.age；该载体须是那次分存之后写入的。
-    口令是 "REPOSITORY" 之后引号内的文字。用完后删除 shares.txt。
-    The passphrase opens escrow.age on a CARRIER that was written after that split.
-    The password stands in quotes behind "REPOSITORY". Delete shares.txt when you are done.
-        age -d CARRIER/escrow.age
-
- 4. 如其中没有该备份库，说明它建于分存之后。把 SEALING 换成 "sealing" 之后以 AGE-SECRET-KEY 开头的文字，算出口令；如有多个，逐个尝试。
-    A repository that is not listed was made after the split. This prints its password. SEALING is the text behind "sealing" that
-    begins with AGE-SECRET-KEY; if there are several, try each.
-        echo 'import hmac; print(hmac.digest(b"SEALING", b"dengbei repository password v1 REPOSITORY", "sha256").hex())' | python3
-`
 
 // Reading is what was found on a carrier.
 type Reading struct {
@@ -223,6 +194,9 @@ func Read(ctx context.Context, dir string, read func(bytes int)) (Reading, error
 	}
 	if out.Carrier, err = Parse(b); err != nil {
 		return out, fmt.Errorf("%s: %w", filepath.Join(dir, describing), err)
+	}
+	if out.Carrier.Kind != "" {
+		return readMedium(ctx, root, out, read)
 	}
 	list, err := readSmall(root, listing, maxList)
 	if err == nil && digest.Of(list) != out.Carrier.List {
@@ -268,12 +242,36 @@ func Read(ctx context.Context, dir string, read func(bytes int)) (Reading, error
 	for name := range want {
 		out.Faults = append(out.Faults, name+": missing")
 	}
-	slices.Sort(out.Faults)
-	if more := len(out.Faults) - namedFaults; more > 1 {
-		out.Faults = append(out.Faults[:namedFaults], fmt.Sprintf("and %d more", more))
-	}
-	return out, nil
+	_ = eachListed(root, tagListing, func(name string, sum digest.Digest) error { // the repository needs no tag file
+		if strings.HasPrefix(name, Proofs) {
+			out.check(ctx, root, name, sum, read)
+		}
+		return ctx.Err()
+	})
+	return out.abridged(), ctx.Err()
 }
+
+func (r *Reading) check(ctx context.Context, root *os.Root, name string, sum digest.Digest, read func(int)) {
+	n, err := hold(ctx, root, name, sum, read)
+	if r.SizeBytes += n; err == nil {
+		return
+	}
+	if folder, inBag := strings.CutPrefix(name, "data/"+Records); inBag { // faults are registered, and must not outlive a purge with a file's name
+		folder, _, _ = strings.Cut(folder, "/")
+		name, err = "data/"+Records+folder, errors.New("a file is missing or damaged")
+	}
+	r.Faults = append(r.Faults, fmt.Sprintf("%s: %v", name, err))
+}
+
+func (r Reading) abridged() Reading {
+	slices.Sort(r.Faults)
+	if more := len(r.Faults) - namedFaults; more > 1 {
+		r.Faults = append(r.Faults[:namedFaults], fmt.Sprintf("and %d more", more))
+	}
+	return r
+}
+
+var buffers = sync.Pool{New: func() any { return new([1 << 20]byte) }}
 
 // hold reads a file of the medium and compares its digest.
 func hold(ctx context.Context, root *os.Root, name string, want digest.Digest, read func(int)) (int64, error) {
@@ -284,10 +282,11 @@ func hold(ctx context.Context, root *os.Root, name string, want digest.Digest, r
 	defer f.Close()
 	forget(f)
 	sum := sha256.New()
-	buf := make([]byte, 1<<20)
+	buf := buffers.Get().(*[1 << 20]byte)
+	defer buffers.Put(buf)
 	var total int64
 	for {
-		n, err := f.Read(buf)
+		n, err := f.Read(buf[:])
 		sum.Write(buf[:n])
 		total += int64(n)
 		read(n)

@@ -58,7 +58,8 @@ type Carrier struct {
 	Files      uint64        `json:"files"`
 	SizeBytes  int64         `json:"size_bytes"`
 	Written    time.Time     `json:"written_at"`
-	List       digest.Digest `json:"list"` // of manifest-sha256.txt
+	List       digest.Digest `json:"list"`           // of manifest-sha256.txt
+	Kind       Kind          `json:"kind,omitempty"` // set for the medium of a complete set, which has no repository and no marks
 }
 
 const format = "dengbei-carrier/v1"
@@ -72,7 +73,8 @@ var (
 // Check returns an error matching [ErrInvalid] that names the first value that cannot be.
 func (c Carrier) Check() error {
 	switch {
-	case c.Format != format:
+	case c.Format == mediumFormat && (c.Kind == Encrypted || c.Kind == Readable) && c.List.Algorithm() == digest.SHA256:
+	case c.Format != format || c.Kind != "":
 		return fmt.Errorf("%w: format %.40q, want %s", ErrInvalid, c.Format, format)
 	case c.From.Manifest == 0 || c.From.Compare(c.To) >= 0 || c.SizeBytes < 0:
 		return fmt.Errorf("%w: files from %v to %v, %d bytes", ErrInvalid, c.From, c.To, c.SizeBytes)
@@ -96,7 +98,7 @@ func (c Carrier) checkNames() error {
 	case c.Written.IsZero():
 		return fmt.Errorf("%w: no time of writing", ErrInvalid)
 	}
-	if err := manifest.CheckRepository(c.Repository); err != nil {
+	if err := manifest.CheckRepository(c.Repository); err != nil && (c.Kind == "" || c.Repository != "") {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
 	return nil

@@ -14,6 +14,11 @@ type Report struct {
 	Read    bool     `json:"read,omitempty"`   // every byte was, but for the faults
 	Faults  []string `json:"faults,omitempty"` // what reading it has shown
 	GivenUp string   `json:"given_up,omitempty"`
+
+	Remains     bool         `json:"remains,omitempty"`     // it is given up but not destroyed. Releases before 0.3 made no difference
+	Destruction *Destruction `json:"destruction,omitempty"` // with GivenUp
+	ImageRead   bool         `json:"image_read,omitempty"`  // its disc image was read back without a fault
+	Contents    *Contents    `json:"contents,omitempty"`    // in the first report on a medium or a part
 }
 
 // Entry is a carrier with what is known of it.
@@ -23,6 +28,11 @@ type Entry struct {
 	Faults  []string  // found by the last reading
 	GivenUp string    // why it is used no more
 	ReadAt  time.Time // last; zero = never, so that it does not count yet
+
+	Contents    Contents
+	ImageRead   bool
+	Gone        bool // nothing is left to destroy
+	Destruction *Destruction
 
 	readings   []reading
 	reportedAt time.Time // of the last report
@@ -62,6 +72,10 @@ func (v *Inventory) Add(at time.Time, r Report) {
 		e.backAt = at
 	}
 	e.GivenUp, e.reportedAt = r.GivenUp, at
+	e.Gone, e.Destruction, e.ImageRead = r.GivenUp != "" && !r.Remains, r.Destruction, e.ImageRead || r.ImageRead
+	if r.Contents != nil {
+		e.Contents = *r.Contents
+	}
 	if r.Read {
 		e.ReadAt, e.Faults = at, r.Faults
 		e.readings = append(e.readings, reading{at, len(r.Faults) == 0})

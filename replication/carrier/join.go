@@ -56,19 +56,15 @@ func (j *Join) Add(ctx context.Context, o *Opened, read func(bytes int)) (Added,
 		if info, err := os.Lstat(target); err == nil && info.Mode().IsRegular() && info.Size() == c.SizeBytes {
 			continue // it was held to its name before it got it
 		}
-		err := j.copy(ctx, o, c, target, read)
-		var unwritten *writeError
-		switch {
-		case errors.As(err, &unwritten) || ctx.Err() != nil:
-			return out, fmt.Errorf("join carrier %s: %w", o.Carrier.Number, errors.Join(err, ctx.Err()))
-		case err != nil:
-			out.Faults = append(out.Faults, fmt.Sprintf("%s: %v", c.place, err))
-		default:
-			out.Files++
-			out.Bytes += c.SizeBytes
+		if err := j.add(ctx, o, c, target, read, &out); err != nil {
+			return out, err
 		}
 	}
-	j.seen.Add(o.Carrier.Written, Report{Carrier: o.Carrier})
+	if o.Carrier.Kind == "" {
+		j.seen.Add(o.Carrier.Written, Report{Carrier: o.Carrier})
+	} else if err := j.addMedium(ctx, o, read, &out); err != nil {
+		return out, err
+	}
 	x := o.Extras()
 	for _, c := range x.Others {
 		j.known[c.Number] = c
@@ -77,6 +73,21 @@ func (j *Join) Add(ctx context.Context, o *Opened, read func(bytes int)) (Added,
 		j.escrow = append(j.escrow, x.Escrow)
 	}
 	return out, nil
+}
+
+func (j *Join) add(ctx context.Context, o *Opened, c Content, target string, read func(int), out *Added) error {
+	err := j.copy(ctx, o, c, target, read)
+	var unwritten *writeError
+	switch {
+	case errors.As(err, &unwritten) || ctx.Err() != nil:
+		return fmt.Errorf("join carrier %s: %w", o.Carrier.Number, errors.Join(err, ctx.Err()))
+	case err != nil:
+		out.Faults = append(out.Faults, fmt.Sprintf("%s: %v", c.place, err))
+	default:
+		out.Files++
+		out.Bytes += c.SizeBytes
+	}
+	return nil
 }
 
 // Escrow returns the escrow bundles that lay on the carriers.
@@ -124,7 +135,7 @@ func (j *Join) copy(ctx context.Context, o *Opened, c Content, target string, re
 
 // copyChecked copies the content c from in to out, and compares it with its digest.
 func copyChecked(ctx context.Context, out io.Writer, in io.Reader, c Content, read func(int)) error {
-	sum, buf := sha256.New(), make([]byte, 1<<20)
+	sum, buf := sha256.New(), make([]byte, min(1<<20, c.SizeBytes+1))
 	content := io.LimitReader(in, c.SizeBytes+1) // whatever the medium says now
 	for {
 		n, err := content.Read(buf)

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 )
 
 // Loaded is a carrier that can be read now. Its description may lie: whoever takes a file from it holds the file to its digest.
@@ -21,14 +22,19 @@ func FindLoaded(dirs ...string) []Loaded {
 		for _, below := range []string{".", "*", "*/*"} {
 			found, _ := filepath.Glob(filepath.Join(dir, below, describing)) // the pattern is right, whatever the directory
 			for _, name := range found {
-				if c, err := describedIn(filepath.Dir(name)); err == nil {
-					out = append(out, Loaded{c, filepath.Dir(name)})
+				for _, dir := range WithParts(filepath.Dir(name)) {
+					if c, err := describedIn(dir); err == nil && !slices.ContainsFunc(out, func(l Loaded) bool { return l.dir == dir }) {
+						out = append(out, Loaded{c, dir})
+					}
 				}
 			}
 		}
 	}
 	return out
 }
+
+// Dir returns where the carrier is.
+func (l Loaded) Dir() string { return l.dir }
 
 func describedIn(dir string) (c Carrier, err error) {
 	root, err := os.OpenRoot(dir)

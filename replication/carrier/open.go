@@ -40,6 +40,9 @@ func Open(dir string) (*Opened, error) {
 	if o.Carrier, err = Parse(b); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s: %w", dir, err), root.Close())
 	}
+	if o.Carrier.Kind != "" {
+		return o, nil
+	}
 	if list, err := readSmall(root, listing, maxList); err == nil && digest.Of(list) == o.Carrier.List {
 		if want, err := parseList(list); err == nil {
 			o.config = want["data/"+o.Carrier.Repository+"/config"]
@@ -61,6 +64,9 @@ type Content struct {
 // Contents lists the files that belong to the carrier's repository: documents first, then what leads to the data. faults say what of the medium
 // could not be listed.
 func (o *Opened) Contents() (files []Content, faults []string) {
+	if o.Carrier.Kind != "" { // its parts have them
+		return nil, nil
+	}
 	err := fs.WalkDir(o.root.FS(), "data", func(place string, e fs.DirEntry, err error) error {
 		if err != nil {
 			faults = append(faults, fmt.Sprintf("%s: %v", place, err))
