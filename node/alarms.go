@@ -74,6 +74,9 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 			add(alarm.Escrow, fmt.Errorf("%w; %w", what, message.New("escrow.split")))
 		}
 	}
+	if unheld, err := n.recovery.ShareAlarms(); known(err) {
+		add(alarm.Escrow, unheld...)
+	}
 	if waiting, err := n.cluster.AwaitedForLogKey(now); known(err) {
 		add(alarm.Keys, waiting...)
 	}
@@ -82,16 +85,23 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 		add(alarm.Keys, duties...)
 	}
 	add(alarm.Keys, n.cluster.EndingCredentials(now)...)
+	add(alarm.Keys, n.keys.NotInDevice()...)
+	add(alarm.Signer, n.keys.SignerFaults()...)
 	add(alarm.KeyFile, n.integrity.Faults()...)
-	if !n.webEnds.IsZero() && now.After(n.webEnds.AddDate(0, -1, 0)) { // browsers that have seen our HSTS let nobody go on after its end
-		add(alarm.Web, message.New("credential.web_ending", "date", n.webEnds.Format(time.DateOnly)))
-	}
+	add(alarm.Web, n.webCertificate.Alarms(now)...)
+	add(alarm.Collector, n.syslog.Alarms(now)...)
+	unregistered, unreachable := n.reach.Alarms()
+	add(alarm.Address, unregistered...)
+	add(alarm.Unreachable, unreachable...)
 	for id, err := range n.quarantine.Damaged() {
 		add(alarm.Stuck, message.New("submission.unreadable", "id", id.Hex()).Wrap(err))
 	}
 	add(alarm.Stuck, n.pipeline.Stuck()...)
 	add(alarm.Rollback, n.rollbacks.Alarms()...)
 	add(alarm.Lost, n.losses.Alarms()...)
+	if suspects, err := n.preservation.SuspectAlarms(); known(err) {
+		add(alarm.Version, suspects...)
+	}
 	if short, err := n.offsite.FallShort(); known(err) {
 		add(alarm.Shortfall, short...)
 	}

@@ -47,9 +47,14 @@ func Found(cfg config.Config, o FoundOptions) (*Founded, error) { return cluster
 func CheckConfig(cfg config.Config) error { return cluster.CheckConfig(cfg) }
 
 // Enrol joins the network that issued token, into an empty data directory. It may be repeated with the same token after
-// an interruption, from the same directory.
+// an interruption, from the same directory. It listens on the peer port, and leaves the token unused unless the voters reach it there.
 func Enrol(ctx context.Context, cfg config.Config, token string) (*Enrolled, error) {
-	return cluster.Enrol(ctx, cfg, token)
+	return cluster.Enrol(ctx, cfg, token, true)
+}
+
+// EnrolWithoutCallBack is [Enrol] for a data directory that is prepared elsewhere than it will run.
+func EnrolWithoutCallBack(ctx context.Context, cfg config.Config, token string) (*Enrolled, error) {
+	return cluster.Enrol(ctx, cfg, token, false)
 }
 
 // TakeCA puts the network's CA, from a copy of its directory, on the centre whose data directory cfg names, which must be a

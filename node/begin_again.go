@@ -24,11 +24,12 @@ import (
 
 // BeginOptions are what is left of a network besides a registry snapshot.
 type BeginOptions struct {
-	CA           string          // a copy of the directory with the network's CA
-	Secret       identity.Secret // of the escrow of this centre, which was a voter
-	Reason       string          // stands in the registry with each lost centre
-	Digest       string          // that the snapshot must have; empty takes any
-	Certificates [][]byte        // the newest that people could find: they prove how far the public log once went
+	CA           string           // a copy of the directory with the network's CA
+	CASecret     *identity.Secret // of the escrow of the CA, in the place of that copy
+	Secret       identity.Secret  // of the escrow of this centre, which was a voter
+	Reason       string           // stands in the registry with each lost centre
+	Digest       string           // that the snapshot must have; empty takes any
+	Certificates [][]byte         // the newest that people could find: they prove how far the public log once went
 }
 
 // BeginAgain makes the data directory of a network's only centre from a registry snapshot, after all centres were lost. The centre has a new
@@ -62,6 +63,12 @@ func BeginAgain(ctx context.Context, cfg config.Config, dir string, o BeginOptio
 	network, err := state.Network()
 	if err != nil {
 		return nil, err
+	}
+	if o.CASecret != nil {
+		o.CA = filepath.Join(importingDir(cfg), "ca")
+		if err := cluster.OpenCAInto(o.CA, state, *o.CASecret); err != nil {
+			return nil, err
+		}
 	}
 	if ca, err := identity.LoadCA(o.CA); err == nil && len(ca.Chain) > len(registry.CAs(network)) {
 		return nil, fmt.Errorf("the CA in %s came after this snapshot: take a newer snapshot, or the copy of the CA before: %w", o.CA, rpc.ErrInvalid)

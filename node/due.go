@@ -8,6 +8,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
+	"dengbei/node/internal/records"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -25,6 +26,7 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 	now := time.Now()
 	horizon := now.AddDate(0, 0, int(cmp.Or(req.GetDays(), defaultDue)))
 	items := n.ingest.DueSubmissions()
+	suspects := n.orFailure(n.preservation.DueSuspects(ctx))
 	if caller := rpc.CallerOf(ctx).Subject; caller.Has(identity.Registrant) {
 		notices, err := n.records.DueNotices(ctx)
 		items = slices.DeleteFunc(items, func(i *nodepb.DueItem) bool {
@@ -33,8 +35,10 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 		for _, i := range items {
 			call.Remind(i, message.New("due.registrant"))
 		}
-		return &nodepb.DueReply{Items: slices.Concat(n.orFailure(notices, err), n.orFailure(n.transfers.DueSteps(ctx)), items)}, ctx.Err()
+		return &nodepb.DueReply{Items: slices.Concat(n.orFailure(notices, err), n.orFailure(n.reinstate.Due(ctx)), n.orFailure(n.transfers.DueSteps(ctx)), suspects, items)}, ctx.Err()
 	}
+	items = append(items, suspects...)
+	items = append(items, n.orFailure(n.reinstate.Due(ctx))...)
 	deliveries := func(now, _ time.Time) ([]*nodepb.DueItem, error) { return n.records.DueDeliveries(ctx, now) }
 	terms := func(now, horizon time.Time) ([]*nodepb.DueItem, error) {
 		return n.transfers.DueTerms(ctx, now, horizon)
@@ -47,14 +51,21 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 		return n.preservation.DueRetention(ctx, horizon)
 	}
 	for _, more := range []func(now, horizon time.Time) ([]*nodepb.DueItem, error){
-		n.dualControl.Due, n.records.DueVerifications, n.retrieval.DueUses, n.cluster.DueAgreements, n.offsite.DueCopies, n.offsite.DuePauses, n.offsite.DueCarriers, n.recovery.DueKeys, n.cluster.DuePolicy, n.cluster.DueRemovals, n.cluster.DueMoves,
+		n.dualControl.Due, n.records.DueVerifications, n.retrieval.DueUses, n.cluster.DueAgreements, n.offsite.DueCopies, n.offsite.DuePauses, n.offsite.DueCarriers, n.recovery.DueKeys, n.cluster.DuePolicy, n.cluster.DueRemovals, n.cluster.DueMoves, n.recovery.DueClosures,
 		n.offsite.DueProtection, n.preservation.DueDisposals, n.records.DueUnits, deliveries, n.records.DueCases, terms, n.checkpoint.DueTimestamps, inspections, n.offsite.DueShipments, n.records.DueUnitAgreements,
-		n.records.DueMatters, notices, transfers, dueRecords, dueItems, n.purge.Due,
+		n.records.DueMatters, notices, transfers, dueRecords, dueItems, n.purge.Due, n.storage.DueDeletions, n.openings.Due, n.chains().Due,
 	} {
 		items = append(items, n.orFailure(more(now, horizon))...)
 	}
+	items = append(n.orFailure(n.preservation.WithoutApproved(ctx, items)), n.recovery.DueShares()...)
+	units := records.NewPriority(n.ledger) // what is not about a unit ranks like a government unit's
+	waits := func(i *nodepb.DueItem) int64 {
+		if i.GetUntilMillis() != 0 || i.GetSinceMillis() == 0 {
+			return cmp.Or(i.GetSinceMillis(), i.GetUntilMillis())
+		}
+		return units.Scope(i.GetSubject()).Turn(time.UnixMilli(i.GetSinceMillis())).UnixMilli()
+	}
 	slices.SortStableFunc(items, func(a, b *nodepb.DueItem) int {
-		waits := func(i *nodepb.DueItem) int64 { return cmp.Or(i.GetSinceMillis(), i.GetUntilMillis()) }
 		return cmp.Or(cmp.Compare(min(a.GetUntilMillis(), 1), min(b.GetUntilMillis(), 1)), cmp.Compare(waits(a), waits(b)))
 	})
 	return &nodepb.DueReply{Items: items}, ctx.Err()

@@ -9,7 +9,10 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/approval"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
+	"dengbei/registry"
+	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )
 
@@ -98,4 +101,29 @@ func TestDue(t *testing.T) {
 		t.Fatal(err)
 	}
 	want(0, "failure 330000 0; agreement third 0; ")
+}
+
+func TestDueGoesByPriority(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	registrar := c.Caller(t, "registrar", identity.Registrar)
+	for _, scope := range []string{"major-project", "gov-unit", "livelihood"} {
+		unit := &nodepb.ChangeUnitRequest{Id: "330000/" + scope, Change: registry.UnitEntered, Name: &scope, Scope: &scope}
+		if _, err := (records.RegistrantsServer{Service: c.records}).Change(registrar, unit); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.pipeline.Inspect(t.Context(), c.Hand(t, unit.GetId(), intake.Record{Title: scope}, "正文.txt", scope, time.Now())); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r, err := c.Node.networkService().Due(registrar, &nodepb.DueRequest{})
+	got := ""
+	for _, i := range r.GetItems() {
+		if i.GetKind() == "decision" {
+			got += i.GetSubject() + " "
+		}
+	}
+	if want := "330000/livelihood 330000/gov-unit 330000/major-project "; err != nil || got != want {
+		t.Errorf("decisions %q, %v; want %q", got, err, want)
+	}
 }

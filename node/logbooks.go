@@ -321,7 +321,7 @@ func (s logbooksService) Read(req *nodepb.ReadLogbookRequest, stream grpc.Server
 			return err
 		}
 		holder := id == n.serverID && slices.Contains(vouch.Holders(id, members), caller.ServerID())
-		if !holder && id != caller.ServerID() {
+		if !holder && code != caller.Code {
 			return fmt.Errorf("%s keeps no copy of the logbook of %s: %w", caller, id, rpc.ErrDenied)
 		}
 	} else if caller.Code != code {

@@ -1,20 +1,24 @@
 package node
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
+	"dengbei/node/nodepb"
 )
 
 // maxNames is how many names one call gets.
 const maxNames = 500
 
-// namesFor returns the names that a caller may know. A registrant learns that of no other unit.
+// namesFor returns the names that a caller may know. A registrant learns that of no other unit, unless it was assigned its records.
 func (n *Node) namesFor(caller identity.Subject, ids []string) map[string]string {
 	names := map[string]string{}
+	origins, _ := n.ledger.State().Origins(call.RegistrantOf(caller)) // without them IDs are shown
 	for _, id := range ids[:min(len(ids), maxNames)] {
-		if caller.Has(identity.Registrant) && strings.Contains(id, "/") && id != call.RegistrantOf(caller) {
+		if caller.Has(identity.Registrant) && strings.Contains(id, "/") && id != call.RegistrantOf(caller) && !slices.Contains(origins, id) {
 			continue
 		}
 		if name := n.nameOf(id); name != "" {
@@ -38,4 +42,36 @@ func (n *Node) nameOf(id string) string {
 		return u.GetName()
 	}
 	return n.ledger.State().Divisions().Name(id)
+}
+
+func (n *Node) officerChoices() (all []*nodepb.Named) {
+	for _, a := range n.accounts.List() {
+		if !a.Closed {
+			all = append(all, &nodepb.Named{Id: a.Name, Name: a.FullName, Role: string(a.Role)})
+		}
+	}
+	return all
+}
+
+// unitChoices returns the units of two centres at most, for an officer of those or of one above them.
+func (n *Node) unitChoices(caller identity.Subject, centres []string) (all []*nodepb.Named, _ error) {
+	state := n.ledger.State()
+	for _, centre := range slices.Compact(centres[:min(len(centres), 2)]) {
+		if !caller.Officer() || !state.Divisions().Reads(caller.Code, centre) {
+			continue
+		}
+		units, err := state.Units(state.Kept(centre))
+		if err != nil {
+			return nil, err
+		}
+		for _, u := range units {
+			all = append(all, &nodepb.Named{Id: u.GetId(), Name: u.GetName()})
+		}
+	}
+	return all, nil
+}
+
+// centreName is what the public pages call this centre.
+func (n *Node) centreName() string {
+	return cmp.Or(n.cfg.Current().AuthorityName, n.ledger.State().Divisions().FullName(n.cfg.Centre))
 }

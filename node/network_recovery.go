@@ -15,6 +15,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/reach"
 	"dengbei/node/nodepb"
 	"dengbei/node/oversight"
 	"dengbei/node/rpc"
@@ -186,6 +187,9 @@ func (r *rescue) ask(ctx context.Context, state *registry.State) error {
 		known := r.members.In(state)
 		peers := rpc.NewPeers(r.cred, r.trust, r.cfg.ProxyURL(), known.Resolve)
 		r.onClose(func() error { peers.Close(); return nil })
+		addresses := r.reachConfig()
+		addresses.Members, addresses.Peers = known, peers
+		reach.New(addresses).TryPeerAddresses(ctx) // a voter that has moved is not lost
 		r.others = reachable{peers}
 	}
 	var ids []string

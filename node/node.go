@@ -18,6 +18,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"dengbei/node/internal/sso"
+
 	"google.golang.org/grpc"
 
 	"dengbei/node/account"
@@ -32,6 +34,7 @@ import (
 	"dengbei/node/internal/conversion"
 	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/dualcontrol"
+	"dengbei/node/internal/forwarded"
 	"dengbei/node/internal/incident"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/integrity"
@@ -40,22 +43,30 @@ import (
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/offline"
 	"dengbei/node/internal/offsite"
+	"dengbei/node/internal/opening"
+	"dengbei/node/internal/papercheck"
 	"dengbei/node/internal/preservation"
 	"dengbei/node/internal/purge"
+	"dengbei/node/internal/reach"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/reinstate"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/replica"
 	"dengbei/node/internal/reserve"
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/rollback"
 	"dengbei/node/internal/search"
+	"dengbei/node/internal/settings"
 	"dengbei/node/internal/setup"
 	"dengbei/node/internal/storage"
+	"dengbei/node/internal/syslog"
 	"dengbei/node/internal/transfer"
 	"dengbei/node/internal/viewer"
 	"dengbei/node/internal/volumes"
+	"dengbei/node/internal/webcert"
 	"dengbei/node/links"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
@@ -105,6 +116,10 @@ type Node struct {
 	damaged  context.CancelCauseFunc
 	repaired *registry.DamageError // before this run
 
+	// A restart with other addresses.
+	restart chan struct{}
+	next    atomic.Pointer[config.Config]
+
 	// A full disk.
 	stopping <-chan struct{} // closed when the node is told to stop
 	toldFull sync.Once
@@ -118,6 +133,9 @@ type Node struct {
 	volumeSet  *volumes.Set
 	replicator *replication.Replicator
 	cosigner   *checkpoint.Cosigner
+
+	singleSignOn *sso.Server
+
 	catalogue  *catalogue.Catalogue
 	itemIndex  *itemindex.Index
 	lists      *itemlist.Lists
@@ -133,6 +151,7 @@ type Node struct {
 	checkpoint   *checkpoint.Service
 	lister       *itemlist.Lister
 	cluster      *cluster.Service
+	reach        *reach.Service
 	integrity    *integrity.Checker
 	volumes      *volumes.Service
 	offsite      *offsite.Service
@@ -145,9 +164,13 @@ type Node struct {
 	preservation *preservation.Service
 	purge        *purge.Service
 	transfers    *transfer.Service
+	openings     *opening.Service
+	offline      *offline.Service
 	recovery     *recovery.Service
 	setup        *setup.Service
 	rollbacks    *rollback.Service
+	settings     *settings.Server
+	reinstate    *reinstate.Service
 	comparer     *replica.Comparer
 	dualControl  *dualcontrol.Service
 
@@ -156,15 +179,17 @@ type Node struct {
 	reviews  *review.Store
 	reserve  *reserve.File // of disk space, for sign-ins and suspensions
 	inside   *rpc.Inside   // for people at the console
-	webEnds  time.Time     // of the web_certificate that is shown; zero: there is none
+	papers   *papercheck.Checker
 	holders  holders
 
-	webListener net.Listener // left by the set-up pages; nil: the node listens itself
+	webCertificate webcert.Store
+	webListener    net.Listener // left by the set-up pages; nil: the node listens itself
 
 	// What the node reports of itself.
 	logbook   *logbook.Book
 	oversight *oversight.Oversight
 	voucher   *vouch.Voucher
+	syslog    *syslog.Sender
 	rollback  *rollback.Store
 	alarms    alarm.Board
 	incidents *incident.Reporter
@@ -176,9 +201,10 @@ type Node struct {
 
 // newNode returns a node with nothing opened yet.
 func newNode(cfg config.Config, log *slog.Logger) *Node {
-	n := &Node{cfg: cfg, log: log, reserve: reserve.New(cfg.Path("reserve")), volumeSet: volumes.New(cfg)}
+	cfg = cfg.Reloadable()
+	n := &Node{cfg: cfg, log: log, reserve: reserve.New(cfg.Path("reserve")), volumeSet: volumes.New(cfg), restart: make(chan struct{})}
 	n.sound, n.damaged = context.WithCancelCause(context.Background())
-	n.dial = func(serverID string) (grpc.ClientConnInterface, error) { return n.peers.Conn(serverID) }
+	n.dial = func(serverID string) (grpc.ClientConnInterface, error) { return n.peers.Bulk(serverID) }
 	n.freeBytes = func() (int64, error) {
 		free, err := space.Free(n.cfg.Path("quarantine"))
 		if err != nil {
@@ -222,9 +248,9 @@ func (n *Node) serve(ctx context.Context, ready func(Addresses)) (err error) {
 	if err := n.firstAccounts(); err != nil {
 		return err
 	}
-	peerListener, err := net.Listen("tcp", cfg.Peer.Listen)
+	peerListener, err := forwarded.Listen(cfg, "peer", cfg.Peer.Listen)
 	if err != nil {
-		return fmt.Errorf("peer port: %w", err)
+		return err
 	}
 	n.mux = identity.NewMux(peerListener, identity.ServerTLS(n.cred, n.trust, identity.ProtoRaft, identity.ProtoGRPC), log)
 	onClose(n.mux.Close)
@@ -274,6 +300,7 @@ func (n *Node) serve(ctx context.Context, ready func(Addresses)) (err error) {
 	select {
 	case <-ctx.Done():
 	case <-n.sound.Done():
+	case <-n.restart:
 	case err = <-serveFailed:
 	}
 	log.Info("node is stopping", "centre", n.serverID)

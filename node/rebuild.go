@@ -12,6 +12,7 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/internal/job"
+	"dengbei/node/internal/programs"
 	"dengbei/node/internal/replica"
 	"dengbei/node/message"
 	"dengbei/registry"
@@ -27,7 +28,8 @@ const (
 // the ports, then leadership is handed over, then the state is closed. ready, if not nil, is called once all ports
 // listen. A node whose quorum is away starts all the same and keeps trying.
 //
-// A node that finds its state damaged stops, rebuilds it and starts again, without another call of ready.
+// A node that finds its state damaged stops, rebuilds it and starts again, without another call of ready. It also
+// starts again when its operator changes its addresses.
 func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Addresses)) error {
 	return run(ctx, cfg, nil, log, ready)
 }
@@ -35,14 +37,15 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Ad
 // run takes over web, unless that is nil, as the web port's listener.
 func run(ctx context.Context, cfg config.Config, web net.Listener, log *slog.Logger, ready func(Addresses)) error {
 	var repaired *registry.DamageError
+	var previous *config.Config // until the one after it has served
 	for rebuilds := 0; ; rebuilds++ {
-		n, began, served := newNode(cfg, log), time.Now(), false
+		n, began, served := newNode(programs.Find(ctx, cfg), log), time.Now(), false
 		n.repaired, n.webListener = repaired, web
 		err := n.serve(ctx, func(a Addresses) {
 			if ready != nil {
 				ready(a)
 			}
-			ready, served = nil, true
+			ready, served, previous = nil, true, nil
 		})
 		if web != nil {
 			_ = web.Close() // a node that has served has closed it
@@ -58,7 +61,18 @@ func run(ctx context.Context, cfg config.Config, web net.Listener, log *slog.Log
 		}
 		damage, damaged := errors.AsType[*registry.DamageError](errors.Join(context.Cause(n.sound), err))
 		if !damaged {
-			return err
+			switch next := n.next.Load(); {
+			case ctx.Err() != nil, next == nil && previous == nil:
+				return err
+			case next != nil:
+				log.Info("the node starts again with its changed configuration", "err", err)
+				previous, cfg = new(n.cfg.Current()), *next
+			default:
+				log.Error("the node cannot start with its changed configuration, and goes on with the one before", "err", err)
+				previous, cfg = nil, withConsoleChanges(*previous)
+			}
+			repaired, rebuilds = nil, -1
+			continue
 		}
 		log.Warn("the state is damaged, and is rebuilt", "err", damage)
 		if time.Since(began) > stableAfter {
@@ -70,7 +84,7 @@ func run(ctx context.Context, cfg config.Config, web net.Listener, log *slog.Log
 		if err := replica.Rebuild(cfg, damage.Applied, registry.Options{Level: cfg.Level, AwaitRoom: n.awaitRoom, Unwritable: exitUnwritable}); err != nil {
 			return fmt.Errorf("%w; it cannot be rebuilt here: %w; if the cause is not a full disk, %s", damage, err, replica.Remedy)
 		}
-		repaired = damage
+		repaired, cfg = damage, withConsoleChanges(n.cfg.Current())
 	}
 }
 

@@ -104,6 +104,15 @@ func (n *Node) export(point func(applied uint64) (consensus.Point, error), send 
 	return send(&nodepb.ExportReply{Sha256: sum.Sum(nil)})
 }
 
+// exportTo writes a snapshot into an empty directory, and returns the size of its log.
+func (n *Node) exportTo(dir string) (uint64, error) {
+	d, err := WriteSnapshot(dir, func(put func(*nodepb.ExportReply) error) error { return n.export(n.raft.Point, put) })
+	if err != nil {
+		return 0, err
+	}
+	return d.LogSize, nil
+}
+
 type writerFunc func([]byte) error
 
 func (f writerFunc) Write(b []byte) (int, error) { return len(b), f(b) }

@@ -28,7 +28,8 @@ func (n *Node) wireDualControl() {
 func (n *Node) preconditions() call.Checks {
 	all := call.Checks{}
 	for _, s := range []interface{ Preconditions() call.Checks }{
-		accountsService{n: n}, n.cluster, n.records, n.retrieval, n.conversion, n.purge, n.recovery, n.transfers, n.rollbacks,
+		accountsService{n: n}, n.cluster, n.records, n.retrieval, n.conversion, n.purge, n.recovery, n.transfers, n.rollbacks, n.reinstate, n.volumes,
+		n.administration(), n.offline, n.openings, n.chains(), n.singleSignOn,
 	} {
 		maps.Copy(all, s.Preconditions())
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"time"
 
 	"dengbei/node/access"
@@ -39,8 +40,10 @@ func (n *Node) noteReceipt(submission, registrant string) {
 
 // publishChange has the head of the audit log registered soon after a person's change: only what peers know can be missed after a rollback.
 func (n *Node) publishChange(c rpc.Call) {
-	if c.Caller.Subject.Account != "" && c.Method != nodepb.Accounts_SignIn_FullMethodName && !access.Reads(c.Method) {
+	signIn := []string{nodepb.Accounts_SignIn_FullMethodName, nodepb.SingleSignOn_Begin_FullMethodName, nodepb.SingleSignOn_Finish_FullMethodName}
+	if c.Caller.Subject.Account != "" && !slices.Contains(signIn, c.Method) && !access.Reads(c.Method) {
 		n.voucher.Soon()
+		n.reinstate.Changed(c.Method)
 	}
 }
 

@@ -34,7 +34,7 @@ type accountsService struct {
 // SignIn begins a session.
 func (s accountsService) SignIn(ctx context.Context, req *nodepb.SignInRequest) (*nodepb.NewSession, error) {
 	caller := rpc.CallerOf(ctx)
-	secret, session, err := s.n.accounts.SignIn(account.Attempt{
+	secret, session, err := s.n.singleSignOn.SignIn(req.GetTicket(), account.Attempt{
 		Account: cmp.Or(req.GetAccount(), caller.Subject.Account), Password: req.GetPassword(), NewPassword: req.GetNewPassword(),
 		Key: keyOf(caller), Code: req.GetCode(), From: identity.Address(rpc.AddressOf(ctx)),
 	}, time.Now())
@@ -71,7 +71,13 @@ func (s accountsService) Me(ctx context.Context, req *nodepb.MeRequest) (me *nod
 	me = &nodepb.MeReply{
 		Account: p.Subject.Account, Role: string(p.Subject.Roles[0]), Code: p.Subject.Code, Serial: p.Subject.Serial,
 		Limits: rpc.LimitsMessage(p.Limits), Session: p.Session, Visitor: p.Subject.Code != s.n.cfg.Centre,
-		Names: s.n.namesFor(p.Subject, req.GetNameOf()),
+		Names: s.n.namesFor(p.Subject, req.GetNameOf()), AuthorityName: s.n.cfg.Current().AuthorityName,
+	}
+	if req.GetWithOfficers() && p.Subject.Officer() && !me.GetVisitor() {
+		me.Officers = s.n.officerChoices()
+	}
+	if me.Units, err = s.n.unitChoices(p.Subject, req.GetUnitsOf()); err != nil {
+		return nil, err
 	}
 	if req.GetWithColumns() {
 		me.Columns, err = inspection.Columns(s.n.cfg.Inspection, call.RegistrantOf(p.Subject))
@@ -139,7 +145,7 @@ const unusedAfter = 90 * 24 * time.Hour
 func (s accountsService) view(a account.Account) *nodepb.Account {
 	v := &nodepb.Account{
 		Name: a.Name, Role: string(a.Role), Limits: rpc.LimitsMessage(a.Limits), Key: a.Key, State: "active", FullName: a.FullName,
-		AddedAtMillis: call.MillisOf(a.Added), SignedInAtMillis: call.MillisOf(a.SignedIn),
+		AddedAtMillis: call.MillisOf(a.Added), SignedInAtMillis: call.MillisOf(a.SignedIn), Issuer: a.External.Issuer, Subject: a.External.Subject,
 	}
 	if !a.OneTime && !a.PasswordSince.IsZero() {
 		v.PasswordUntilMillis = a.PasswordSince.Add(s.n.cfg.Accounts.PasswordAge).UnixMilli()
@@ -180,6 +186,10 @@ func (s accountsService) Preconditions() call.Checks {
 		}),
 		nodepb.Accounts_Reset_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.AccountRequest) error {
 			return cmp.Or(notOwnAccount(ctx, req.GetAccount()), s.n.accounts.CheckOpen(req.GetAccount()))
+		}),
+		nodepb.AccountRescue_Link_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.AccountRequest) error {
+			_, err := s.n.accounts.Rescuable(req.GetAccount())
+			return cmp.Or(notOwnAccount(ctx, req.GetAccount()), err)
 		}),
 		nodepb.Accounts_Close_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.AccountRequest) error {
 			return cmp.Or(notOwnAccount(ctx, req.GetAccount()), s.n.accounts.CheckClose(req.GetAccount()))
@@ -224,12 +234,10 @@ func (s accountsService) Add(ctx context.Context, req *nodepb.AddAccountRequest)
 	if err != nil {
 		return nil, err
 	}
-	reply := &nodepb.AddAccountReply{CaCertificate: s.n.cred.Load().CA.Raw}
 	if req.GetLink() {
-		secret, now := account.NewLinkSecret(), time.Now()
-		reply.Link, reply.LinkUntilMillis = "https://"+s.n.cfg.Web.Advertise+setup.LinkPath(secret), now.Add(account.LinkValid).UnixMilli()
-		return reply, s.n.accounts.AssignByLink(a, secret, now)
+		return s.n.assignByLink(a)
 	}
+	reply := &nodepb.AddAccountReply{CaCertificate: s.n.cred.Load().CA.Raw}
 	if a.Key != "" {
 		issued, err := s.n.cluster.Issue(ctx, req.GetCsr(), a.Name, a.Role)
 		if err != nil {
@@ -239,6 +247,28 @@ func (s accountsService) Add(ctx context.Context, req *nodepb.AddAccountRequest)
 	}
 	reply.CodeSeed, err = s.n.accounts.Assign(a, time.Now())
 	return reply, err
+}
+
+func (n *Node) assignByLink(a account.Assignment) (*nodepb.AddAccountReply, error) {
+	secret, now := account.NewLinkSecret(), time.Now()
+	return &nodepb.AddAccountReply{
+		CaCertificate: n.cred.Load().CA.Raw, Link: "https://" + n.cfg.Web.Advertise + setup.LinkPath(secret), LinkUntilMillis: now.Add(account.LinkValid).UnixMilli(),
+	}, n.accounts.AssignByLink(a, secret, now)
+}
+
+// rescueService restores an administrator who has lost the second factor.
+type rescueService struct {
+	nodepb.UnimplementedAccountRescueServer
+	n *Node
+}
+
+// Link implements [nodepb.AccountRescueServer].
+func (s rescueService) Link(ctx context.Context, req *nodepb.AccountRequest) (*nodepb.AddAccountReply, error) {
+	a, err := s.n.accounts.Rescuable(req.GetAccount())
+	if err := cmp.Or(call.RequireOwnCentre(ctx, s.n.cfg.Centre), notOwnAccount(ctx, req.GetAccount()), err); err != nil {
+		return nil, err
+	}
+	return s.n.assignByLink(a)
 }
 
 func notOwnAccount(ctx context.Context, name string) error {

@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 
+	"dengbei/node/internal/chain"
+
 	"google.golang.org/grpc"
 
 	"dengbei/node/internal/centres"
@@ -11,15 +13,18 @@ import (
 	"dengbei/node/internal/dossier"
 	"dengbei/node/internal/dualcontrol"
 	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/offline"
 	"dengbei/node/internal/offsite"
+	"dengbei/node/internal/opening"
 	"dengbei/node/internal/preservation"
 	"dengbei/node/internal/purge"
+	"dengbei/node/internal/reach"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/reinstate"
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/rollback"
 	"dengbei/node/internal/search"
-	"dengbei/node/internal/settings"
 	"dengbei/node/internal/setup"
 	"dengbei/node/internal/storage"
 	"dengbei/node/internal/transfer"
@@ -79,6 +84,10 @@ func (n *Node) recordsService() recordsService {
 	return recordsService{RecordsServer: records.RecordsServer{Service: n.records}, InspectionServer: preservation.InspectionServer{Service: n.preservation}}
 }
 
+func (n *Node) chains() chain.Server {
+	return chain.Server{Centre: n.cfg.Centre, Keys: n.keys, Ledger: n.ledger}
+}
+
 func (n *Node) rpcServer() (*grpc.Server, error) {
 	copies, err := replication.NewServer(replication.ServerConfig{
 		Allow: n.holdings.Allow, Open: n.storage.Lend, Document: n.holdings.OpenDocument,
@@ -98,8 +107,10 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterEnrolmentServer(s, cluster.EnrolmentServer{Service: n.cluster})
 	nodepb.RegisterNetworkServer(s, n.networkService())
 	nodepb.RegisterDivisionsServer(s, cluster.DivisionsServer{Service: n.cluster})
+	nodepb.RegisterClosuresServer(s, recovery.ClosuresServer{Service: n.recovery})
 	nodepb.RegisterSubmissionsServer(s, ingest.SubmissionsServer{Service: n.ingest})
 	nodepb.RegisterSeriesServer(s, n.ingest.SeriesServer())
+	nodepb.RegisterSuspectVersionsServer(s, preservation.SuspectsServer{Service: n.preservation})
 	nodepb.RegisterViewerServer(s, n.viewer)
 	nodepb.RegisterConversionsServer(s, conversion.Server{Service: n.conversion})
 	nodepb.RegisterRecordsServer(s, n.recordsService())
@@ -109,7 +120,9 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterItemsServer(s, retrieval.ItemsServer{Service: n.retrieval})
 	nodepb.RegisterItemOrdersServer(s, retrieval.ItemsServer{Service: n.retrieval})
 	nodepb.RegisterBackupsServer(s, n.backupsService())
-	nodepb.RegisterCarriersServer(s, offsite.CarriersServer{Service: n.offsite})
+	nodepb.RegisterCarriersServer(s, offsite.CarriersServer{Service: n.offsite, Proofs: n.offline.CarrierProofs})
+	nodepb.RegisterOfflineSetsServer(s, offline.Server{Service: n.offline})
+	nodepb.RegisterOpeningsServer(s, opening.Server{Service: n.openings})
 	nodepb.RegisterPlacementServer(s, offsite.PlacementServer{Service: n.offsite})
 	nodepb.RegisterPeeringServer(s, cluster.PeeringServer{Service: n.cluster})
 	nodepb.RegisterRegistrantsServer(s, records.RegistrantsServer{Service: n.records})
@@ -118,6 +131,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterVolumesServer(s, volumes.Server{Service: n.volumes})
 	nodepb.RegisterDisposalsServer(s, preservation.DisposalsServer{Service: n.preservation})
 	nodepb.RegisterPurgesServer(s, purge.Server{Service: n.purge})
+	nodepb.RegisterSuccessionsServer(s, records.SuccessionsServer{Service: n.records})
 	nodepb.RegisterCustodyServer(s, transfer.Server{Service: n.transfers})
 	nodepb.RegisterDrillsServer(s, recovery.DrillsServer{Service: n.recovery})
 	nodepb.RegisterRecoveryServer(s, recovery.RecoveryServer{Service: n.recovery})
@@ -126,7 +140,15 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterSetupServer(s, setup.Server{Service: n.setup})
 	nodepb.RegisterReviewsServer(s, dualcontrol.Server{Service: n.dualControl})
 	nodepb.RegisterOperationServer(s, operationService{n: n})
-	nodepb.RegisterSettingsServer(s, &settings.Server{Config: n.cfg, Keys: n.keys.Deciding, Notify: n.useNotifications})
+	nodepb.RegisterSettingsServer(s, n.settings)
+	nodepb.RegisterEndpointsServer(s, n.endpoints())
+	nodepb.RegisterAdministrationServer(s, n.administration())
+	nodepb.RegisterSharesServer(s, recovery.SharesServer{Service: n.recovery})
+	nodepb.RegisterAuthorityChainsServer(s, n.chains())
+	nodepb.RegisterSingleSignOnServer(s, n.singleSignOn)
+	nodepb.RegisterAccountRescueServer(s, rescueService{n: n})
+	nodepb.RegisterReachabilityServer(s, reach.Server{Service: n.reach})
+	nodepb.RegisterReinstatementServer(s, reinstate.Server{Service: n.reinstate})
 	nodepb.RegisterRollbacksServer(s, rollback.Server{Service: n.rollbacks})
 	nodepb.RegisterReplicasServer(s, n.comparer)
 	nodepb.RegisterOrdersServer(s, storage.OrdersServer{Service: n.storage})
@@ -137,6 +159,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	})
 	nodepb.RegisterDossiersServer(s, &dossier.Server{
 		Centre: n.cfg.Centre, ServerID: n.serverID, Keys: n.keys, Accounts: n.accounts, Logbook: n.logbook, Ledger: n.ledger, Offsite: n.offsite,
-		Records: n.records, Recovery: n.recovery,
+		Records: n.records, Recovery: n.recovery, Repositories: n.repos, Preservation: n.preservation, Transfers: n.transfers, Offline: n.offline,
+		Openings: n.openings,
 	})
 }

@@ -65,6 +65,9 @@ func (s networkService) Status(ctx context.Context, _ *nodepb.StatusRequest) (*n
 	reply := &nodepb.StatusReply{Network: n.network.GetNetwork(), ServerId: n.serverID, Code: n.cfg.Centre, Leader: n.raft.Leader(), Quorum: n.cluster.HasQuorum()}
 	code := rpc.CallerOf(ctx).Subject.Code
 	whole := code == n.cfg.Centre || state.Divisions().Supervises(code, n.cfg.Centre)
+	if successor := state.Closure(n.cfg.Centre).GetOffer().GetSuccessor(); successor != "" && successor == code {
+		whole = true // it checks that no submission waits here
+	}
 	err := replicaStatus(state, reply, whole)
 	if err != nil {
 		return nil, err

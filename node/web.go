@@ -1,11 +1,11 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
@@ -17,6 +17,7 @@ import (
 	"dengbei/node/console"
 	"dengbei/node/gateway"
 	"dengbei/node/identity"
+	"dengbei/node/internal/forwarded"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 )
@@ -24,6 +25,10 @@ import (
 // webHandler serves what anybody may see: whether the node is well, and the public log (C2SP tlog-tiles). A leaf says
 // nothing about content. Whoever has a certificate can have it verified. Console, JSON API and restic's REST protocol go by the table of rights.
 func (n *Node) webHandler() http.Handler {
+	// These copy the request, so they go below the multiplexer: the audit log reads its pattern from the original.
+	pages := func(h http.Handler) http.Handler {
+		return console.WithFontDirs(console.WithCentreName(h, n.centreName), n.renderer.FontDirs())
+	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", n.serveHealth)
 	mux.HandleFunc("GET /metrics", n.serveMetrics)
@@ -36,13 +41,13 @@ func (n *Node) webHandler() http.Handler {
 	}
 	mux.HandleFunc("GET /verify", n.serveVerifyPage)
 	mux.HandleFunc("POST /verify", n.serveVerification)
-	mux.Handle("/console/", http.StripPrefix("/console", console.Door(n.dialInside, "/console/")))
+	mux.Handle("/console/", http.StripPrefix("/console", pages(console.Door(n.dialInside, "/console/"))))
 	mux.Handle("/setup/", n.setup.Pages())
 	mux.Handle(gateway.Prefix, gateway.New(n.dialInside))
-	mux.Handle(console.UnitPrefix, console.ForUnits(n.dialWithoutCredential))
+	mux.Handle(console.UnitPrefix, pages(console.ForUnits(n.dialWithoutCredential)))
 	mux.Handle("/restic/{repository}/", &resticDoor{n: n})
 	mux.Handle("GET /{$}", http.RedirectHandler("/console/", http.StatusSeeOther))
-	return guarded(console.WithFontDirs(mux, n.renderer.FontDirs()))
+	return guarded(mux)
 }
 
 // guarded gives every answer the headers that keep a browser from being turned against its user. Pages widen the policy by what they need.
@@ -77,7 +82,7 @@ func (n *Node) dialInside(r *http.Request, secret string) (*rpc.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := n.inside.Dial(caller, r.RemoteAddr, secret, func() { admitted(r) })
+	c, err := n.inside.DialFrom(caller, forwarded.AddrOf(r), secret, func() { admitted(r) })
 	if err == nil {
 		c.Subject = caller.Subject
 	}
@@ -86,7 +91,7 @@ func (n *Node) dialInside(r *http.Request, secret string) (*rpc.Client, error) {
 
 // dialWithoutCredential ignores a credential in the browser's store, which may be an officer's.
 func (n *Node) dialWithoutCredential(r *http.Request, secret string) (*rpc.Client, error) {
-	return n.inside.Dial(identity.Peer{}, r.RemoteAddr, secret, func() { admitted(r) })
+	return n.inside.DialFrom(identity.Peer{}, forwarded.AddrOf(r), secret, func() { admitted(r) })
 }
 
 func (n *Node) serveHealth(w http.ResponseWriter, r *http.Request) {
@@ -189,19 +194,17 @@ func admitted(r *http.Request) {
 
 func (n *Node) webServer() (*http.Server, net.Listener, error) {
 	conf := identity.WebTLS(n.cred, n.trust)
-	if n.cfg.WebCertificate != "" {
-		own, err := identity.LoadWebCertificate(n.cfg.WebCertificate, n.cfg.WebKey)
-		if err != nil {
-			return nil, nil, fmt.Errorf("web_certificate: %w", err)
-		}
-		n.webEnds = own.Leaf.NotAfter
-		conf.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &own, nil }
+	if err := n.webCertificate.Use(n.cfg.WebCertificate, n.cfg.WebKey); err != nil {
+		return nil, nil, err
+	}
+	conf.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+		return cmp.Or(n.webCertificate.Current(), &n.cred.Load().Cert), nil
 	}
 	l := n.webListener
 	if l == nil {
 		var err error
-		if l, err = net.Listen("tcp", n.cfg.Web.Listen); err != nil {
-			return nil, nil, fmt.Errorf("web port: %w", err)
+		if l, err = forwarded.Listen(n.cfg, "web", n.cfg.Web.Listen); err != nil {
+			return nil, nil, err
 		}
 	}
 	var protocols http.Protocols
@@ -210,9 +213,9 @@ func (n *Node) webServer() (*http.Server, net.Listener, error) {
 	return &http.Server{
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			seat := c.(*tls.Conn).NetConn().(*identity.Seat)
-			return context.WithValue(ctx, admittedKey{}, func() { seat.Move(known) })
+			return context.WithValue(forwarded.WithAddr(ctx, c.RemoteAddr()), admittedKey{}, func() { seat.Move(known) })
 		},
-		Handler:           n.oversight.Web(n.webHandler()),
+		Handler:           forwarded.Proxies(n.cfg.Proxies()).Handler(n.oversight.Web(n.webHandler())),
 		ReadHeaderTimeout: 10 * time.Second,
 		ReadTimeout:       30 * time.Second,
 		WriteTimeout:      30 * time.Second,

@@ -13,6 +13,8 @@ import (
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/restserver"
 	"dengbei/node/access"
+	"dengbei/node/identity"
+	"dengbei/node/internal/forwarded"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -36,7 +38,7 @@ func (d *resticDoor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var view http.Handler
 	caller, err := webCaller(r)
 	if err == nil {
-		call := rpc.Call{Method: access.REST(r.Method), Caller: caller, Address: r.RemoteAddr, Request: path}
+		call := rpc.Call{Method: access.REST(r.Method), Caller: caller, Address: r.RemoteAddr, Via: identity.Via(forwarded.AddrOf(r)), Request: path}
 		err = d.n.guard().Do(r.Context(), call, secret, func(ctx context.Context) (err error) {
 			if r.Method != http.MethodGet && r.Method != http.MethodHead && !strings.HasPrefix(path, id+"/locks/") { // so that the logbook says so
 				return fmt.Errorf("a node's repositories are read-only: %w", rpc.ErrDenied)

@@ -2,10 +2,9 @@ package node
 
 import (
 	"cmp"
-	_ "embed"
+
 	"errors"
 	"fmt"
-	"html/template"
 	"io"
 	"net/http"
 	"net/netip"
@@ -16,6 +15,7 @@ import (
 	"dengbei/node/console"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/papercheck"
 	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -23,13 +23,9 @@ import (
 	"dengbei/registry/tlog"
 )
 
-//go:embed verify.html
-var verifyHTML string
-
-var verifyPage = template.Must(template.New("verify").Parse(verifyHTML))
-
 // holders bounds what people without a credential may ask: every answer stays in the registry of all centres for ever.
 type holders struct {
+	attempts    *call.Limiter // from one place, also of those that write nothing
 	address     *call.Limiter // from one place
 	certificate *call.Limiter // about one certificate, whose record's history it fills
 	all         *call.Limiter
@@ -37,25 +33,34 @@ type holders struct {
 
 func newHolders() holders {
 	return holders{
+		attempts:    call.NewLimiter(60, 1./6),
 		address:     call.NewLimiter(20, 1./60),
 		certificate: call.NewLimiter(5, 1./3600),
 		all:         call.NewLimiter(100, 1./10),
 	}
 }
 
-// serveVerifyPage gives a browser what it needs to send a certificate.
+// serveVerifyPage gives a browser what it needs to check a paper.
 func (n *Node) serveVerifyPage(w http.ResponseWriter, r *http.Request) {
-	t, err := certificate.LoadTexts(languageOf(r))
-	if err == nil {
-		secure(w)
-		err = verifyPage.Execute(w, struct {
-			Lang, Centre string
-			T            func(string) string
-		}{t.Lang(), n.cfg.Centre, func(key string) string { return t.Text(key) }})
+	var p papercheck.Page
+	if !n.cfg.Current().AutomaticVerification {
+		p.Problem = textsOf(r).Text("web.officer")
 	}
-	if err != nil {
+	n.showCheck(w, r, http.StatusOK, p)
+}
+
+func (n *Node) showCheck(w http.ResponseWriter, r *http.Request, status int, p papercheck.Page) {
+	p.Texts, p.Centre, p.Number = textsOf(r), n.centreName(), r.PostForm.Get("number")
+	secure(w)
+	w.WriteHeader(status)
+	if err := p.Render(w); err != nil {
 		n.log.Debug("verification page", "err", err)
 	}
+}
+
+func textsOf(r *http.Request) *certificate.Texts {
+	t, _ := certificate.LoadTexts(languageOf(r)) // it is one that there is
+	return t
 }
 
 // secure keeps a page from asking anybody else for anything, and from being framed.
@@ -76,11 +81,24 @@ func languageOf(r *http.Request) string {
 // serveVerification answers whoever shows a certificate whether it is genuine and its record still counts, with a signed report: the file,
 // or its page if a form sent the certificate. With a file's digest he learns whether the record has it, and nothing else:
 // no other record can be asked for, and what is wrong about a
-// certificate is not said.
+// certificate is not said. A form that asks for a page, or has no certificate, is answered by [papercheck.Checker] instead.
 func (n *Node) serveVerification(w http.ResponseWriter, r *http.Request) {
-	r.Body = http.MaxBytesReader(w, r.Body, records.MaxCertificate+4<<10) // and a form around it
-	form := strings.HasPrefix(r.Header.Get("Content-Type"), "multipart/form-data")
-	raw, err := n.verifyForHolder(r, form)
+	r.Body = http.MaxBytesReader(w, r.Body, maxPaperBytes)
+	form := isForm(r)
+	q, err := n.questionOf(r)
+	if err != nil {
+		n.refuseHolder(w, r, err)
+		return
+	}
+	if _, ofItem := certificate.ItemOf(q.Proof); form && (ofItem || len(q.Proof) == 0 || r.PostForm.Get("answer") == "page") {
+		if answer, err := n.papers.Check(r.Context(), q, textsOf(r)); err != nil {
+			n.refuseHolder(w, r, err)
+		} else {
+			n.showCheck(w, r, http.StatusOK, papercheck.Page{Answer: answer})
+		}
+		return
+	}
+	raw, err := n.verifyForHolder(r, q)
 	if err == nil && form {
 		err = n.serveReportPage(w, r, raw)
 	} else if err == nil {
@@ -103,10 +121,11 @@ func (n *Node) serveReportPage(w http.ResponseWriter, r *http.Request, raw []byt
 		return err
 	}
 	secure(w)
-	return certificate.RenderReportHTML(w, report, certificate.Page{Lang: languageOf(r), Authority: n.ledger.State().Divisions().FullName(report.Authority)})
+	return certificate.RenderReportHTML(w, report, certificate.Page{Lang: languageOf(r),
+		Authority: n.centreName()})
 }
 
-// refuseHolder says in every language there is why there is no report, and what to do.
+// refuseHolder says why there is no answer, and what to do: on the page, or to a program in every language.
 func (n *Node) refuseHolder(w http.ResponseWriter, r *http.Request, err error) {
 	status, authority, address := http.StatusInternalServerError, "", ""
 	text := func(t *certificate.Texts) string { return t.Text("web.failed") }
@@ -114,25 +133,33 @@ func (n *Node) refuseHolder(w http.ResponseWriter, r *http.Request, err error) {
 	switch {
 	case errors.As(err, &elsewhere):
 		status, authority = http.StatusMisdirectedRequest, elsewhere.Authority
-		if m, err := n.ledger.State().Member(authority); err == nil && m.GetWebAddress() != "" {
-			address = "https://" + m.GetWebAddress() + "/verify"
-		}
+		address = n.records.PublicPage(authority)
 		text = func(t *certificate.Texts) string {
-			return t.Text("web.elsewhere", "authority", authority, "address", address)
+			return t.Text("web.elsewhere", "authority", strings.TrimSpace(authority+" "+n.nameOf(authority)), "address", address)
 		}
 	case errors.Is(err, rpc.ErrTooOften):
 		w.Header().Set("Retry-After", "3600")
 		status, text = http.StatusTooManyRequests, func(t *certificate.Texts) string { return t.Text("web.too_often") }
 	case errors.Is(err, rpc.ErrDenied):
 		status, text = http.StatusForbidden, func(t *certificate.Texts) string { return t.Text("web.officer") }
-	case errors.Is(err, errFileNotAsked):
+	case errors.Is(err, papercheck.ErrNoMatch):
+		status, text = http.StatusNotFound, func(t *certificate.Texts) string { return t.Text("web.no_match") }
+	case errors.Is(err, papercheck.ErrTrust):
+		status, text = http.StatusBadRequest, func(t *certificate.Texts) string { return t.Text("web.no_trust") }
+	case errors.Is(err, papercheck.ErrNumber):
+		status, text = http.StatusBadRequest, func(t *certificate.Texts) string { return t.Text("web.no_number") }
+	case errors.Is(err, papercheck.ErrFileNotAsked):
 		status, text = http.StatusBadRequest, func(t *certificate.Texts) string { return t.Text("web.no_digest") }
 	case errors.Is(err, rpc.ErrInvalid):
 		status, text = http.StatusBadRequest, func(t *certificate.Texts) string { return t.Text("web.no_certificate") }
-	case errors.Is(err, rpc.ErrNoLeader), errors.Is(err, rpc.ErrOutcomeUnknown), r.Context().Err() != nil:
+	case errors.Is(err, rpc.ErrNoLeader), errors.Is(err, rpc.ErrNotPublished), errors.Is(err, rpc.ErrOutcomeUnknown), r.Context().Err() != nil:
 		status, text = http.StatusServiceUnavailable, func(t *certificate.Texts) string { return t.Text("web.later") }
 	default:
 		n.log.Error("verify for the holder of a certificate", "err", err)
+	}
+	if isForm(r) {
+		n.showCheck(w, r, status, papercheck.Page{Problem: text(textsOf(r))})
+		return
 	}
 	var all []string
 	for _, lang := range certificate.Languages() {
@@ -143,34 +170,60 @@ func (n *Node) refuseHolder(w http.ResponseWriter, r *http.Request, err error) {
 	http.Error(w, strings.Join(all, "\n"), status)
 }
 
-func (n *Node) verifyForHolder(r *http.Request, form bool) ([]byte, error) {
-	if !n.cfg.AutomaticVerification {
-		return nil, rpc.ErrDenied
+// maxPaperBytes has room for a PDF with the longest list of items.
+const maxPaperBytes = 4 << 20
+
+func isForm(r *http.Request) bool {
+	return strings.HasPrefix(r.Header.Get("Content-Type"), "multipart/form-data")
+}
+
+// questionOf reads a request, if it may be made.
+func (n *Node) questionOf(r *http.Request) (q papercheck.Question, err error) {
+	if !n.cfg.Current().AutomaticVerification {
+		return q, rpc.ErrDenied
 	}
-	now, from := time.Now(), networkOf(r.RemoteAddr)
+	if err := n.holders.attempts.Ask(networkOf(r.RemoteAddr), time.Now()); err != nil {
+		return q, err
+	}
+	body := r.Body
+	if isForm(r) {
+		if body, _, err = r.FormFile("certificate"); errors.Is(err, http.ErrMissingFile) {
+			body, err = http.NoBody, nil
+		}
+	}
+	if err == nil {
+		defer body.Close()
+		q.Proof, err = io.ReadAll(body)
+	}
+	if err != nil {
+		return q, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
+	}
+	q.Proof, q.Number, q.Code = certificate.FromPaper(q.Proof), r.PostForm.Get("number"), r.PostForm.Get("code")
+	if text := strings.TrimSpace(r.FormValue("files")); text != "" {
+		if q.File, err = digest.Parse(text); err != nil {
+			return q, papercheck.ErrFileNotAsked
+		}
+	}
+	q.Trust, err = papercheck.TrustOf(r)
+	return q, err
+}
+
+func (n *Node) verifyForHolder(r *http.Request, q papercheck.Question) ([]byte, error) {
+	now, from, raw := time.Now(), networkOf(r.RemoteAddr), q.Proof
 	if err := n.holders.address.Ask(from, now); err != nil {
 		return nil, err
 	}
-	body := io.Reader(r.Body)
-	if form {
-		file, _, err := r.FormFile("certificate")
-		if err != nil {
-			return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
+	c, err := certificate.Parse(raw)
+	if err != nil || len(raw) > records.MaxCertificate {
+		return nil, errors.Join(rpc.ErrInvalid, err)
+	}
+	// The answer confirms a guess at the content, so it is for one file, and for whoever was given the digest of the record's list of files.
+	var files []string
+	if !q.File.IsZero() {
+		if _, disclosed := c.Value(tlog.FieldManifestSHA256); !disclosed {
+			return nil, papercheck.ErrFileNotAsked
 		}
-		defer file.Close()
-		body = file
-	}
-	raw, err := io.ReadAll(body)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
-	}
-	c, err := certificate.Parse(certificate.FromPaper(raw))
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
-	}
-	files, err := askedFiles(r, c)
-	if err != nil {
-		return nil, err
+		files = []string{q.File.String()}
 	}
 	if err := n.holders.all.Ask("", now); err != nil {
 		return nil, err
@@ -183,23 +236,6 @@ func (n *Node) verifyForHolder(r *http.Request, form bool) ([]byte, error) {
 		ID: ledger.NewDatedID(now), By: "the holder of a certificate, from " + from, Holder: true, Question: &nodepb.Question{Files: files}, Certificate: raw,
 	}, "")
 	return v.GetReport(), err
-}
-
-// errFileNotAsked is returned for a file that the holder of a certificate cannot ask for.
-var errFileNotAsked = errors.New("one digest, with a certificate that discloses its list of files")
-
-// askedFiles returns the digest that has come with a certificate, if any. The answer confirms a guess at the content, so it is for one file, and
-// for whoever was given the digest of the record's list of files.
-func askedFiles(r *http.Request, c *certificate.Certificate) ([]string, error) {
-	text := strings.TrimSpace(r.FormValue("files"))
-	if text == "" {
-		return nil, nil
-	}
-	d, err := digest.Parse(text)
-	if _, disclosed := c.Value(tlog.FieldManifestSHA256); err != nil || !disclosed {
-		return nil, errFileNotAsked
-	}
-	return []string{d.String()}, nil
 }
 
 // networkOf is an address as far as it tells one asker from another: of IPv6 everybody has many.

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"dengbei/node/internal/sso"
+
 	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/internal/call"
@@ -19,9 +21,13 @@ import (
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/objectstore"
+	"dengbei/node/internal/offline"
 	"dengbei/node/internal/offsite"
+	"dengbei/node/internal/opening"
+	"dengbei/node/internal/papercheck"
 	"dengbei/node/internal/preservation"
 	"dengbei/node/internal/purge"
+	"dengbei/node/internal/reach"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
 	"dengbei/node/internal/render"
@@ -31,6 +37,7 @@ import (
 	"dengbei/node/internal/search"
 	"dengbei/node/internal/setup"
 	"dengbei/node/internal/storage"
+	"dengbei/node/internal/syslog"
 	"dengbei/node/internal/transfer"
 	"dengbei/node/internal/viewer"
 	"dengbei/node/internal/volumes"
@@ -141,6 +148,7 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 		Credential: n.cred, Trust: n.trust, Accounts: n.accounts, Members: n.members, Mux: n.mux, Peers: n.peers, Gossip: n.gossip,
 		Raft: n.raft, Ledger: n.ledger, Cosigner: n.cosigner,
 	})
+	n.reach, n.syslog = reach.New(n.reachConfig()), syslog.New(n.cfg, n.logbook)
 	n.integrity = integrity.New(integrity.Config{
 		Node: n.cfg, Incidents: n.incidents, ServerID: n.serverID, Network: n.network, Keys: n.keys, CA: n.ca, Accounts: n.accounts,
 		Log: n.log, Raft: n.raft, Ledger: n.ledger, Repositories: n.repos,
@@ -162,6 +170,7 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 		Node: n.cfg, Log: n.log, Keys: n.keys, Ledger: n.ledger, Outbox: n.outbox, Losses: n.losses, Repositories: n.repos,
 		Holdings: n.holdings, Catalogue: n.catalogue, Asks: n.asks, Offsite: n.offsite, Records: n.records, Lists: n.lists, Peers: n.peers,
 	})
+	n.papers = papercheck.New(papercheck.Config{Node: n.cfg, Keys: n.keys, Ledger: n.ledger, Repositories: n.repos, Lists: n.lists, Records: n.records})
 	n.search = search.New(n.searchConfig())
 	n.ingest = ingest.New(ingest.Config{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, ServerID: n.serverID, Keys: n.keys, Ledger: n.ledger, Losses: n.losses,
@@ -170,7 +179,7 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 	})
 	n.viewer = viewer.New(viewer.Config{
 		Node: n.cfg, Quarantine: n.quarantine, Repositories: n.repos, Renderer: n.renderer, Records: n.records, Retrieval: n.retrieval,
-		Ingest: n.ingest, Audit: n.oversight.Note,
+		Ingest: n.ingest, Lists: n.lists, Audit: n.oversight.Note,
 	})
 	n.conversion, err = conversion.Open(conversion.Config{
 		Node: n.cfg, Log: n.log, Ledger: n.ledger, Repositories: n.repos, Catalogue: n.catalogue, Lists: n.lists, Records: n.records,
@@ -195,18 +204,35 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 		Repositories: n.repos, Storage: n.storage, Catalogue: n.catalogue, Index: n.itemIndex, Lists: n.lists, Files: n.files,
 		Quarantine: n.quarantine, Reviews: n.reviews, Alarms: &n.alarms, Logbook: n.logbook, Records: n.records, Preservation: n.preservation,
 	})
+	if err := n.wireReinstatement(); err != nil {
+		return err
+	}
 	n.recovery = recovery.New(recovery.Config{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, Network: n.network, Keys: n.keys, Accounts: n.accounts, Ledger: n.ledger,
 		Outbox: n.outbox, Losses: n.losses, Documents: n.docs, Repositories: n.repos, Holdings: n.holdings, Catalogue: n.catalogue,
 		Pipeline: n.pipeline, Cluster: n.cluster, Integrity: n.integrity, Offsite: n.offsite, Records: n.records, Preservation: n.preservation,
+		Reinstate: n.reinstate.Restore,
 	})
+	if err := n.recovery.LoadShares(); err != nil {
+		return err
+	}
 	n.transfers = transfer.New(transfer.Config{
 		Node: n.cfg, Keys: n.keys, Ledger: n.ledger, Outbox: n.outbox, Losses: n.losses, Repositories: n.repos, Catalogue: n.catalogue,
 		Lists: n.lists, Records: n.records, Retrieval: n.retrieval, Preservation: n.preservation,
 	})
+	n.singleSignOn = sso.New(n.cfg, n.accounts, n.log)
+	n.openings = opening.New(opening.Config{
+		Node: n.cfg, Log: n.log, Keys: n.keys, Ledger: n.ledger, Outbox: n.outbox, Repositories: n.repos, Lists: n.lists, Records: n.records,
+		Transfers: n.transfers, Text: n.itemIndex.TextOf,
+	})
+	n.offline = offline.New(offline.Config{
+		Node: n.cfg, Log: n.log, Keys: n.keys, Ledger: n.ledger, Losses: n.losses, Repositories: n.repos, Lists: n.lists, Offsite: n.offsite,
+		Retrieval: n.retrieval, Recovery: n.recovery, Audit: n.oversight.Note, Export: n.exportTo,
+	})
 	n.setup, err = setup.Open(setup.Config{
 		Node: n.cfg, Log: n.log, Network: n.network, Credential: n.cred, Accounts: n.accounts, Ledger: n.ledger, Repositories: n.repos,
 		Cluster: n.cluster, Offsite: n.offsite, Records: n.records, Recovery: n.recovery, Audit: n.oversight.Note,
+		Rename:   n.administration().Rename,
 		Notifies: func() bool { return len(n.notifier.Load().Outcomes()) > 0 },
 	})
 	n.wireDualControl()

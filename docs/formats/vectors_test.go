@@ -1,4 +1,3 @@
-// Package formats holds the pages on dengbei's formats, and a test that computes their examples again.
 package formats
 
 import (

@@ -96,6 +96,8 @@ func TestReviewed(t *testing.T) {
 		{"Uses/Restore", &nodepb.RestoreRequest{Restore: "a"}, false},
 		{"Uses/Restore", &nodepb.GetItemsRequest{Use: "a"}, true},
 		{"Network/AddRegistrant", nil, true},
+		{"Volumes/Add", &nodepb.AddVolumeRequest{Name: "s3"}, false},
+		{"Volumes/Add", &nodepb.AddVolumeRequest{Name: "s3", ObjectLockDays: 30}, true},
 	} {
 		if got := Of(Full(tt.method)).Reviewed(tt.request); got != tt.want {
 			t.Errorf("%s: Reviewed(%T %[2]v) = %t; want %t", tt.method, tt.request, got, tt.want)

@@ -43,6 +43,8 @@ type Account struct {
 	FullName  string `json:"full_name,omitempty"`  // of the person
 	FromSetup bool   `json:"from_setup,omitempty"` // [Store.AssignFirst] has made it
 
+	External External `json:"external,omitzero"`
+
 	Added         time.Time `json:"added"`
 	SignedIn      time.Time `json:"signed_in,omitzero"`      // last time
 	PasswordSince time.Time `json:"password_since,omitzero"` // zero: it has none
@@ -55,11 +57,12 @@ type Account struct {
 // entry is an account as it is stored.
 type entry struct {
 	Account
-	Passwords []string `json:"passwords,omitempty"` // hashes, the newest first
-	Seed      string   `json:"seed,omitempty"`      // of one-time codes, base32
-	Step      int64    `json:"step,omitempty"`      // of the last code that was taken
-	Failures  int      `json:"failures,omitempty"`
-	Link      link     `json:"link,omitzero"`
+	Passwords []string  `json:"passwords,omitempty"` // hashes, the newest first
+	Seed      string    `json:"seed,omitempty"`      // of one-time codes, base32
+	Step      int64     `json:"step,omitempty"`      // of the last code that was taken
+	Failures  int       `json:"failures,omitempty"`
+	Link      link      `json:"link,omitzero"`
+	LinkUses  []LinkUse `json:"link_uses,omitempty"`
 }
 
 const format = "dengbei/accounts/v1"
@@ -249,6 +252,7 @@ func (c *content) assign(a Assignment, seed string, now time.Time) error {
 	}
 	if there && (e.Role != a.Role || e.OneTime) {
 		e.reset(NewOneTimePassword(), now) // which nobody is told
+		e.External = External{}
 	}
 	e.Role, e.Key, e.Seed, e.Link, e.FullName = a.Role, a.Key, seed, link{}, cmp.Or(a.FullName, e.FullName)
 	c.Accounts[a.Name] = e

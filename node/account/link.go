@@ -3,10 +3,14 @@ package account
 import (
 	"crypto/rand"
 	"fmt"
+	"net/netip"
 	"strings"
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"dengbei/node/identity"
+	"dengbei/node/message"
 )
 
 // LinkValid is how long an enrolment link works.
@@ -76,4 +80,44 @@ func (s *Store) OpenLink(secret string, now time.Time) (Enrolment, error) {
 		}
 	}
 	return Enrolment{}, fmt.Errorf("enrolment link: %w", ErrUnknown)
+}
+
+// LinkUse is the sign-in that has ended an enrolment link.
+type LinkUse struct {
+	Hash string     `json:"hash"` // of the link's secret
+	At   time.Time  `json:"at"`
+	From netip.Addr `json:"from"`
+}
+
+// LinkUses returns those of an account, oldest first. A new link does not end them.
+func (s *Store) LinkUses(name string) []LinkUse {
+	e, _ := s.entry(name)
+	return e.LinkUses
+}
+
+// UseOfLink says when a link was used, if it was.
+func (s *Store) UseOfLink(secret string) (LinkUse, bool) {
+	hash := hashOf(secret)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range s.content.Accounts {
+		for _, use := range e.LinkUses {
+			if equal(use.Hash, hash) {
+				return use, true
+			}
+		}
+	}
+	return LinkUse{}, false
+}
+
+// Rescuable returns the assignment that gives the only operator or security administrator a new second factor. For any other account the
+// error matches [ErrRule].
+func (s *Store) Rescuable(name string) (Assignment, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := s.content.Accounts[name]
+	if e.Closed || e.Role != identity.Operator && e.Role != identity.Security || !s.content.only(e) {
+		return Assignment{}, message.New("account.not_rescuable").Wrap(ErrRule)
+	}
+	return Assignment{Name: name, Role: e.Role, Replace: true}, nil
 }

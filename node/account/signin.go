@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,6 +23,7 @@ type Attempt struct {
 	Key         string // of the credential that the connection has proven, as in [Account]; empty: none
 	Code        string // one-time code
 	From        netip.Addr
+	External    External // that the caller has verified; it stands in for Password, and NewPassword does not count
 }
 
 // SignIn begins a session and returns it with its secret. Errors match [ErrSignIn], [ErrLocked], [ErrThrottled], and, once both factors were
@@ -33,23 +35,30 @@ func (s *Store) SignIn(a Attempt, now time.Time) (secret string, _ Session, err 
 	if err != nil {
 		return "", Session{}, err
 	}
+	external := a.External != External{}
+	if external {
+		a.NewPassword = ""
+	}
 	passwords := e.Passwords
 	if a.NewPassword != "" {
 		if passwords, err = s.choose(e, a.Password, a.NewPassword); err != nil {
 			return "", Session{}, err
 		}
-	} else if e.OneTime || now.Sub(e.PasswordSince) >= s.policy.PasswordAge {
+	} else if e.OneTime || !external && now.Sub(e.PasswordSince) >= s.policy.PasswordAge {
 		return "", Session{}, ErrNewPassword
 	}
 	x := Session{Account: e.Name, Key: e.Key, From: a.From, Began: now, Seen: now, Until: now.Add(s.policy.Session)}
 	err = s.change(func(c *content) error {
 		is := c.Accounts[e.Name]
-		if !is.open(now) || is.password() != e.password() || is.Key != e.Key || is.Seed != e.Seed || is.Key == "" && step <= is.Step {
+		if !is.open(now) || is.password() != e.password() || is.Key != e.Key || is.External != e.External || is.Seed != e.Seed || is.Key == "" && step <= is.Step {
 			return ErrSignIn // it changed while the password was hashed
 		}
 		if a.NewPassword != "" {
 			is.Passwords, is.PasswordSince, is.OneTime = passwords, now, false
 			maps.DeleteFunc(c.Sessions, func(_ string, x Session) bool { return x.Account == e.Name && x.Token == nil })
+		}
+		if is.Link.Hash != "" {
+			is.LinkUses = append(slices.Clip(is.LinkUses), LinkUse{is.Link.Hash, now, a.From})
 		}
 		is.SignedIn, is.Failures, is.Step, is.Link = now, 0, step, link{}
 		c.Accounts[e.Name] = is
@@ -112,7 +121,10 @@ func (s *Store) prove(a Attempt, now time.Time) (e entry, step int64, err error)
 	if e.Key != "" && !holder {
 		hash = "" // without its credential nobody gets to try a password
 	}
-	first := s.hasher.matches(a.Password, hash)
+	first := hash != "" && a.External == e.External
+	if a.External == (External{}) {
+		first = s.hasher.matches(a.Password, hash)
+	}
 	step, coded := e.stepOf(a.Code, now)
 	switch second := holder || coded; {
 	case !e.open(now) || !first && !second:

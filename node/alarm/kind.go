@@ -44,6 +44,11 @@ const (
 	Strangers   Kind = "strangers"
 	Rollback    Kind = "rollback"
 	Conversion  Kind = "conversion"
+	Version     Kind = "version"
+	Address     Kind = "address"
+	Unreachable Kind = "unreachable"
+	Collector   Kind = "collector"
+	Signer      Kind = "signer"
 )
 
 // Severity says how soon somebody has to act.
@@ -88,6 +93,11 @@ var kinds = map[Kind]struct {
 	Space: {Critical, Node}, Healed: {Warning, Node}, Clock: {Warning, Node}, Build: {Critical, Node}, Failure: {Warning, Node}, Undelivered: {Warning, Node},
 	KeyFile:     {Critical, Node},
 	Conversion:  {Warning, Records},
+	Version:     {Warning, Records},
+	Address:     {Warning, Network},
+	Unreachable: {Warning, Network},
+	Collector:   {Warning, Security},
+	Signer:      {Critical, Node},
 	Volume:      {Critical, Records},
 	Rollback:    {Critical, Node},
 	Interrupted: {Notice, Node},                                                                     // nothing that was acknowledged is lost by it

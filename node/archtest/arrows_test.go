@@ -48,9 +48,9 @@ func arrows() map[string][]string {
 		"registry/registrypb":     {"registry/life"},
 		"registry/tlog":           {"chunkstore/digest"},
 		"registry/item":           {"registry/tlog"},
-		"registry/certificate":    {"registry/item", "registry/restored", "registry/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
-		"registry/appraisal":      {"registry/item", "registry/typed", "registry/internal/table", "registry/locale"}, // what people write down, whatever a registry is
-		"registry/annual":         {"registry/typed"},                                                                // a form that people fill in, whatever a registry is
+		"registry/certificate":    {"registry/typed", "registry/item", "registry/restored", "registry/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
+		"registry/appraisal":      {"registry/page", "registry/item", "registry/typed", "registry/internal/table", "registry/locale"}, // what people write down, whatever a registry is
+		"registry/annual":         {"registry/typed"},                                                                                 // a form that people fill in, whatever a registry is
 		"registry/intake":         {"registry/typed", "registry/internal/durable", "chunkstore/digest", "registry/life"},
 		"registry/delivery":       {"registry/typed", "registry/internal/table", "registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer", "registry/internal/unpack", "registry/internal/email"},
 		"registry/plainxml":       {},
@@ -63,7 +63,7 @@ func arrows() map[string][]string {
 		"registry/plan":           {"registry", "registry/page", "registry/registrypb"},
 		"registry/divisionlist":   {"registry", "registry/internal/table", "registry/registrypb", "registry/typed"},
 		"registry/certificatepdf": {"registry/certificate"},
-		"registry/form":           {"registry/locale", "chunkstore/digest", "registry/fournature"},                   // prints what an inspection has found
+		"registry/form":           {"registry/page", "registry/locale", "chunkstore/digest", "registry/fournature"},  // prints what an inspection has found
 		"registry/reading":        {"registry/typed", "registry/delivery", "registry/fournature", "registry/intake"}, // brings the two together
 		"registry/catalogue":      {"chunkstore/digest", "registry", "registry/internal/pagesum", "registry/registrypb", "registry/tlog"},
 
@@ -102,9 +102,9 @@ func arrows() map[string][]string {
 		"node/links":     {"node/config", "node/durable", "replication"}, // paces what flows for it
 		"node/archtest":  {},
 		"node/vouch":     {"node/logbook"},
-		"node/oversight": {"node/identity", "node/internal/declaration", "node/logbook", "node/nodepb", "node/rpc"}, // it sees every call
-		"node/nodepb":    {"registry/registrypb"},                                                                   // the API shows the durable messages as they are
-		"node/access":    {"node/identity", "node/internal/declaration", "node/nodepb"},                             // some requests need a second person, and others of the same method do not
+		"node/oversight": {"node/internal/forwarded", "node/identity", "node/internal/declaration", "node/logbook", "node/nodepb", "node/rpc"}, // it sees every call
+		"node/nodepb":    {"registry/registrypb"},                                                                                              // the API shows the durable messages as they are
+		"node/access":    {"node/identity", "node/internal/declaration", "node/nodepb"},                                                        // some requests need a second person, and others of the same method do not
 		"node/gateway":   {"node/access", "node/identity", "node/nodepb", "node/rpc"},
 		"node/account":   {"node/durable", "node/identity"},
 		"node/review":    {"node/durable", "node/identity"},
@@ -123,11 +123,11 @@ func arrows() map[string][]string {
 		"node/space":    {},
 		"node/version":  {},
 		"node/message":  {"registry/life", "registry/locale"},
-		"node/sheet":    {"registry/typed", "node/nodepb", "node/rpc", "registry", "registry/delivery"},
+		"node/sheet":    {"node/logbook", "registry/typed", "node/nodepb", "node/rpc", "registry", "registry/delivery"},
 		"node/coverage": {"node/nodepb"},
 		"node/handover": {
 			"chunkstore/digest", "node/nodepb", "registry", "registry/certificate", "registry/form", "registry/fournature", "registry/transfer",
-			"registry/appraisal",
+			"registry/appraisal", "registry/page", "registry/item", "node/rpc", "node/internal/beijing",
 		},
 		"node/recipient": {"registry/restored", "chunkstore/digest", "node/durable", "node/nodepb", "registry", "registry/intake", "registry/item"},
 		"node/console": { // a client like the command line: it shows what these have
@@ -136,7 +136,7 @@ func arrows() map[string][]string {
 			"node/console/internal/routine", "node/internal/browserkey", "node/internal/declaration",
 		},
 		"node/console/internal/routine": {
-			"node/rpc", "node/access", "node/handover", "node/identity", "node/nodepb", "node/recipient", "node/sheet", "registry", "registry/...", "replication/carrier",
+			"node/config", "node/rpc", "node/access", "node/handover", "node/identity", "node/nodepb", "node/recipient", "node/sheet", "registry", "registry/...", "replication/carrier",
 		},
 		"node/rpc": {
 			"node/access", "node/identity", "node/logbook", "node/nodepb", "chunkstore", "chunkstore/digest", "registry", "registry/...", "replication",
@@ -156,6 +156,7 @@ func arrows() map[string][]string {
 		// The office's side: no node, no network.
 		"cmd/dengbei/packing": {"registry/typed", "registry/locale", "chunkstore/digest", "node/durable", "registry/delivery", "registry/form", "registry/fournature", "registry/intake", "registry/reading", "registry/transfer"},
 		"cmd/dengbei/clerk":   {"registry/locale", "cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/form"},
+		"cmd/dengbei-signer":  {"registry/typed"},
 		"cmd/dengbei-pack":    {"cmd/dengbei/clerk", "cmd/dengbei/term"},
 
 		// The packages of the main program: each imports only those listed before it.
@@ -163,7 +164,8 @@ func arrows() map[string][]string {
 			"cmd/dengbei/term", "node/access", "node/account", "node/config", "node/durable", "node/identity", "node/nodepb", "node/recipient",
 			"node/review", "node/rpc", "registry", "registry/certificate", "registry/tlog",
 		},
-		"cmd/dengbei/internal/clitest": {"cmd/dengbei/internal/cli", "node/identity"},
+		"cmd/dengbei/internal/simulation": {},
+		"cmd/dengbei/internal/clitest":    {"cmd/dengbei/internal/cli", "node/identity"},
 		"cmd/dengbei/internal/upload": {
 			"chunkstore/digest", "cmd/dengbei/packing", "cmd/dengbei/term", "node/identity", "node/nodepb", "node/rpc", "registry",
 			"registry/delivery", "registry/intake",
@@ -192,6 +194,7 @@ func arrows() map[string][]string {
 			"registry/...", "chunkstore/...",
 		},
 		"cmd/dengbei/internal/admin": {
+			"registry/certificate",
 			"cmd/dengbei/internal/backup", "cmd/dengbei/internal/cli", "cmd/dengbei/loopback", "cmd/dengbei/term", "node", "node/access",
 			"node/account", "node/alarm", "node/config", "node/console", "node/doctor", "node/gateway", "node/identity", "node/logbook",
 			"node/nodepb", "node/rpc", "node/sheet", "registry", "registry/divisionlist", "registry/registrypb",
@@ -210,7 +213,7 @@ func arrows() map[string][]string {
 		"cmd/dengbei-verify": {"chunkstore/digest", "registry/certificate", "registry/item", "registry/timestamp", "registry/tlog"},
 
 		// Outside the product: they start it, measure it or check its files, and nothing imports them.
-		"deploy/...": {"deploy/bench/process", "deploy/bench/report", "deploy/e2e/network", "node", "node/...", "chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/..."},
+		"deploy/...": {"deploy/bench/process", "deploy/bench/report", "deploy/e2e/network", "deploy/internal/netns", "node", "node/...", "chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/..."},
 		"docs/...":   {},
 	}
 	maps.Copy(table, nodeArrows())

@@ -13,11 +13,12 @@ import (
 // sees the node itself.
 func nodeLayers() []string {
 	return []string{
-		"declaration", "incident", "job", "datadir", "call", "inspection", "render", "reserve", "keyring", "approval", "ledger",
-		"volumes", "objectstore",
+		"declaration", "incident", "job", "datadir", "call", "inspection", "render", "reserve", "signer", "keyring", "approval", "ledger",
+		"programs", "forwarded", "webcert", "syslog", "reach", "chain", "sso",
+		"suspect", "volumes", "objectstore",
 		"storage", "payload", "checkpoint", "itemlist", "cluster", "integrity", "offsite", "browserkey", "records", "itemindex", "search",
-		"retrieval", "series", "ingest", "viewer", "conversion", "preservation", "recovery", "transfer",
-		"setup", "rollback", "replica", "purge", "dualcontrol", "settings", "centres", "dossier",
+		"papercheck", "retrieval", "series", "ingest", "viewer", "conversion", "preservation", "recovery", "transfer", "opening", "offline",
+		"setup", "rollback", "replica", "purge", "dualcontrol", "settings", "reinstate", "centres", "dossier",
 		"fixture", "fixture/storagetest", "fixture/servicetest", // last, for only tests use them
 	}
 }
@@ -29,6 +30,7 @@ func nodeArrows() map[string][]string {
 		"node/account", "node/alarm", "node/assignment", "node/clamd", "node/config", "node/consensus", "node/coverage", "node/dispatch",
 		"node/durable", "node/escrow", "node/gossip", "node/identity", "node/links", "node/nodepb", "node/rpc", "node/space", "node/use",
 		"node/witness", "node/access", "node/logbook", "node/oversight", "node/vouch", "node/review",
+		"node/handover", "node/sheet", "docs/formats", // some papers are printed by the node
 	}
 	table := map[string][]string{}
 	for _, layer := range nodeLayers() {

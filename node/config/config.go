@@ -15,14 +15,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
 // ErrInvalid is returned for a configuration that cannot work; the text names the key.
 var ErrInvalid = errors.New("invalid configuration")
 
-// Config is everything a node reads at start. Nothing of it is agreed on with other centres except what enrolment
-// hands over (addresses, place, failure domain).
+// Config is everything a node reads at start. Other centres learn only its addresses, place and failure domain.
 type Config struct {
 	// DataDir holds everything the node owns: keys, Raft log, state, repositories, quarantine. It is created with
 	// mode 0700. Relative paths are relative to the configuration file's directory. Required.
@@ -49,13 +49,23 @@ type Config struct {
 	Web Endpoint `yaml:"web"`
 
 	// WebCertificate and web_key are PEM files of a certificate that browsers know, with the name by which they reach the web port. Without
-	// them it shows the node's own credential, of which browsers warn. They are read when the node starts.
+	// them it shows the node's own credential, of which browsers warn. They are read again every hour.
 	WebCertificate string `yaml:"web_certificate" is:"path"`
 	WebKey         string `yaml:"web_key" is:"path"` // of web_certificate; mode 0600
 
 	// Proxy, if set, is the host:port of an HTTP CONNECT proxy through which this node dials its peers. TLS runs end
 	// to end through it. For centres behind a gateway.
 	Proxy string `yaml:"proxy" is:"private"`
+
+	// PeerAddresses are tried for centres that do not answer at their registered address, as when most voters have moved at once.
+	PeerAddresses []PeerAddress `yaml:"peer_addresses"`
+
+	// TrustedProxies are the IP addresses or networks of gateways that report their clients' addresses. Each has to set X-Forwarded-For, or
+	// use proxy_protocol. Default: none.
+	TrustedProxies []string `yaml:"trusted_proxies"`
+
+	// ProxyProtocol lists the ports, web and peer, on which trusted proxies pass TLS through behind a PROXY header. Default: none.
+	ProxyProtocol []string `yaml:"proxy_protocol"`
 
 	// Longitude and latitude are the place of the centre's store in degrees (WGS 84). Distances between copies are
 	// computed from them, so wrong values make a wrong promise.
@@ -109,6 +119,14 @@ type Config struct {
 	// proven stays the same. Empty (default): 登记证书.
 	CertificateTitle string `yaml:"certificate_title"`
 
+	// PublicURL is where the public reaches this centre's web port, such as https://dengbei.example.gov.cn. The QR codes of certificates lead
+	// to /verify below it. Empty (default): web.advertise.
+	PublicURL string `yaml:"public_url"`
+
+	// UnitsViewOwn lets a unit look at the pages of its own records without an access request, until they are transferred to the archive.
+	// Downloads still need one. Default false.
+	UnitsViewOwn bool `yaml:"units_view_own"`
+
 	// CancellationValid is how long a prepared cancellation, the removal of a centre, or a review waits for another officer's decision, at most 90
 	// days. Default 168h.
 	CancellationValid time.Duration `yaml:"cancellation_valid"`
@@ -136,6 +154,9 @@ type Config struct {
 	// read whenever statistics are shown. Empty (default): coverage is counted, and not judged.
 	CoverageTargets string `yaml:"coverage_targets" is:"path"`
 
+	// Coverage lists further targets. The console enters its own here, so that they return with a recovery.
+	Coverage []Target `yaml:"coverage"`
+
 	// AutomaticVerification lets this node sign verification reports in the authority's name where they tell the asker nothing about other
 	// records than his own: to registrants about what they have handed in, and over the web port to whoever shows a certificate about
 	// that. Default true. If false every question waits for an officer, and the web port answers none.
@@ -144,6 +165,12 @@ type Config struct {
 	// AuthoritySM2 has the authority sign with SM2 (GB/T 32918) beside Ed25519: decisions, certificates, cancellations, verification reports. The key is made
 	// with the next start. It stays in use until the centre changes its keys, whatever is said here later: certificates name it.
 	AuthoritySM2 bool `yaml:"authority_sm2"`
+
+	// Signer keeps the authority's keys in a device. By default they are files.
+	Signer Signer `yaml:"signer"`
+
+	// OIDC lets officers sign in through the institution's OpenID Connect provider instead of with their password.
+	OIDC OIDC `yaml:"oidc"`
 
 	// TimeStamps says which authorities outside the network confirm when its records were there. Only a voter has the log stamped, and one
 	// of them is enough for the whole network.
@@ -218,7 +245,8 @@ type Config struct {
 	Traces Traces `yaml:"traces"`
 
 	file, text string
-	lines      map[string]int // of the file, by key
+	lines      map[string]int          // of the file, by key
+	reloaded   *atomic.Pointer[Config] // see [Config.Reloadable]
 }
 
 // Witness is somebody who countersigns a log by C2SP tlog-witness.
@@ -283,11 +311,21 @@ type Inspection struct {
 	SignatureRoots string `yaml:"signature_roots" is:"path"`
 }
 
+// Target is a coverage that the authority has to reach.
+type Target struct {
+	Name    string  `yaml:"name"`    // such as 进馆单位登记备份
+	Area    string  `yaml:"area"`    // a division code
+	By      string  `yaml:"by"`      // a day, such as 2027-12-31
+	Percent float64 `yaml:"percent"` // above 0, and at most 100
+	Units   uint64  `yaml:"units"`   // of how many units; 0: of those in scope
+}
+
 // UnitScheme is how one unit describes what it hands in.
 type UnitScheme struct {
 	Registrant     string `yaml:"registrant"`                // such as 330102/minzheng
 	MetadataScheme string `yaml:"metadata_scheme" is:"path"` // a YAML file; empty: the centre's
 	Columns        string `yaml:"columns" is:"path"`         // a file that says for the console what columns of its catalogues stand for
+	CodeRule       string `yaml:"code_rule"`                 // the parts of its archival codes, such as 全宗号-门类·年度-保管期限-件号; empty: as the metadata scheme says
 }
 
 // For returns how what a registrant hands in is inspected.
@@ -306,8 +344,8 @@ func (i Inspection) validate() error {
 	}
 	for n, u := range i.Units {
 		twice := slices.ContainsFunc(i.Units[:n], func(o UnitScheme) bool { return o.Registrant == u.Registrant })
-		if twice || !strings.Contains(u.Registrant, "/") || u.MetadataScheme == "" && u.Columns == "" {
-			return invalid(fmt.Sprint("units.", n, ".registrant"), "registrant %q: want each once, as CODE/NAME, with metadata_scheme or columns",
+		if twice || !strings.Contains(u.Registrant, "/") || u.MetadataScheme == "" && u.Columns == "" && u.CodeRule == "" {
+			return invalid(fmt.Sprint("units.", n, ".registrant"), "registrant %q: want each once, as CODE/NAME, with metadata_scheme, columns or code_rule",
 				u.Registrant)
 		}
 	}
@@ -320,6 +358,9 @@ type Carriers struct {
 	// Loaded are directories below which carriers appear when somebody loads them, such as /media. A restore takes from there what this centre's
 	// repositories lack, before it asks other centres. None by default. Relative paths are relative to the configuration file's directory.
 	Loaded []string `yaml:"loaded" is:"path"`
+
+	// Folders are the directories in and below which the node writes and reads the media of complete sets. Empty: /media and /mnt.
+	Folders []string `yaml:"folders" is:"path"`
 
 	OpticalEvery  time.Duration `yaml:"optical_every"`  // for optical discs, at most four years
 	MagneticEvery time.Duration `yaml:"magnetic_every"` // for all others, at most two years
@@ -376,12 +417,16 @@ type Logbook struct {
 
 	// AlarmReads is how many records and submissions one is shown within an hour. Default 10000; 0 = never an alarm.
 	AlarmReads int `yaml:"alarm_reads"`
+
+	// Syslog sends every entry to the institution's collector too.
+	Syslog Syslog `yaml:"syslog"`
 }
 
 // Endpoint is where a port listens and how others reach it.
 type Endpoint struct {
 	Listen string `yaml:"listen"` // host:port on this machine
-	// Advertise is the host:port others dial. Default: Listen. Required when Listen has no host that others can reach.
+	// Advertise is the host:port others dial. Default: Listen. Required when Listen has no host that others can reach. After a
+	// change, the next start tells the network.
 	Advertise string `yaml:"advertise"`
 }
 
@@ -562,7 +607,8 @@ func (c *Config) Validate() error {
 	}
 	return cmp.Or(below("carriers", c.Carriers.validate()), below("accounts", c.Accounts.validate()), below("preservation", c.Preservation.validate()),
 		below("time_stamps", c.TimeStamps.validate()), below("notifications", c.Notifications.validate()), below("traces", c.Traces.validate()),
-		below("inspection", c.Inspection.validate()), below("viewer", c.Viewer.validate()), below("conversion", c.Conversion.validate()))
+		below("inspection", c.Inspection.validate()), below("viewer", c.Viewer.validate()), below("conversion", c.Conversion.validate()),
+		c.validateNetwork(), c.validatePublicURL())
 }
 
 // Traces says where OpenTelemetry spans go.

@@ -8,13 +8,13 @@ type Conversion struct {
 	// of doc, docx, wps, rtf, odt, xls, xlsx, et, ods, ppt, pptx, dps, odp and pdf.
 	Formats []string `yaml:"formats"`
 
-	// LibreOffice is the program that converts Office and WPS files. Default: soffice, wherever PATH has it.
+	// LibreOffice is the program that converts Office and WPS files, or off. Default: soffice, in PATH or /opt.
 	LibreOffice string `yaml:"libreoffice"`
 
-	// Ghostscript is the program that converts PDF files. Default: gs, wherever PATH has it.
+	// Ghostscript is the program that converts PDF files, or off. Default: gs, wherever PATH has it.
 	Ghostscript string `yaml:"ghostscript"`
 
-	// VeraPDF is the program that validates each result as PDF/A. Default: verapdf if PATH has it; without it, results are recorded as not validated.
+	// VeraPDF is the program that validates each result as PDF/A, or off. Default: verapdf if PATH has it; without it, results are recorded as not validated.
 	VeraPDF string `yaml:"verapdf"`
 
 	// Timeout is how long a converter may take for one file. Default 10m, at least 1s.

@@ -17,12 +17,12 @@ type Viewer struct {
 	// FontDir is searched for Chinese fonts beside /usr/share/fonts. Default /usr/local/share/fonts.
 	FontDir string `yaml:"font_dir" is:"path"`
 
-	// Tesseract is the program that reads the text of scans, such as /usr/bin/tesseract. It needs the language chi_sim. Empty (default): scans
-	// have no text.
+	// Tesseract is the program that reads the text of scans. Without this key, tesseract is used if it is installed with the language chi_sim.
+	// With off or "", scans have no text.
 	Tesseract string `yaml:"tesseract"`
 
-	// LibreOffice is the program that turns Word and PowerPoint files into pages, such as /usr/bin/soffice. It runs as the node's user, so keep
-	// it up to date. Empty (default): they are displayed as text.
+	// LibreOffice is the program that turns Word and PowerPoint files into pages. Without this key, it is used if it is installed. With off
+	// or "", they are displayed as text.
 	LibreOffice string `yaml:"libreoffice"`
 }
 

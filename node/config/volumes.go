@@ -96,7 +96,7 @@ func (v Volume) validate() error {
 	return nil
 }
 
-// NeedsRestart is [Config.Changed], except where the file differs only in its volumes, and a running node has taken them up as inUse.
+// NeedsRestart is [Config.Changed], except where the file differs only in reloaded keys, and in volumes that a running node has taken up as inUse.
 func (c Config) NeedsRestart(inUse []Volume) bool {
 	if !c.Changed() {
 		return false
@@ -104,11 +104,12 @@ func (c Config) NeedsRestart(inUse []Volume) bool {
 	was, wasErr := fromText(c.file, c.text)
 	now, err := Load(c.file)
 	if errors.Join(err, wasErr) != nil || len(now.Volumes) != len(inUse) ||
-		slices.ContainsFunc(now.Volumes, func(v Volume) bool { return !slices.Contains(inUse, v) }) || slices.Equal(now.Volumes, was.Volumes) {
+		slices.ContainsFunc(now.Volumes, func(v Volume) bool { return !slices.Contains(inUse, v) }) ||
+		slices.Equal(now.Volumes, was.Volumes) && c.lastReload() == nil {
 		return true
 	}
 	was.Volumes, was.text, was.lines = now.Volumes, now.text, now.lines
-	return !reflect.DeepEqual(was, now)
+	return !reflect.DeepEqual(was.withKeysOf(c.lastReload()), now)
 }
 
 func (c Config) validateVolumes() error {

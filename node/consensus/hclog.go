@@ -6,6 +6,9 @@ import (
 	"io"
 	"log"
 	"log/slog"
+	"slices"
+	"sync"
+	"time"
 
 	"github.com/hashicorp/go-hclog"
 )
@@ -15,9 +18,31 @@ type hcLog struct {
 	slog *slog.Logger
 	name string
 	args []any
+	seen *repeats
 }
 
-func newHCLog(l *slog.Logger) hclog.Logger { return &hcLog{slog: l, name: "raft"} }
+// repeatEvery is how often the same warning about the same peer is logged. Raft repeats it with each attempt.
+const repeatEvery = 10 * time.Minute
+
+type repeats struct {
+	mu    sync.Mutex
+	since time.Time
+	lines map[[2]string]bool
+}
+
+func (r *repeats) again(msg, peer string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if time.Since(r.since) > repeatEvery {
+		r.since, r.lines = time.Now(), map[[2]string]bool{}
+	}
+	line := [2]string{msg, peer}
+	seen := r.lines[line]
+	r.lines[line] = true
+	return seen
+}
+
+func newHCLog(l *slog.Logger) hclog.Logger { return &hcLog{slog: l, name: "raft", seen: &repeats{}} }
 
 func slogLevel(l hclog.Level) slog.Level {
 	switch l {
@@ -37,8 +62,13 @@ func slogLevel(l hclog.Level) slog.Level {
 // Log implements [hclog.Logger]. Keys are Raft's own; the group keeps them apart from ours.
 func (h *hcLog) Log(level hclog.Level, msg string, args ...any) {
 	l := slogLevel(level)
-	if l == slog.LevelError && aboutPeer(args) {
+	if peer := peerOf(args); l >= slog.LevelWarn && peer != "" {
 		l = slog.LevelWarn // a peer that is away comes back without anybody's help, and is reported until then
+		if h.seen.again(msg, peer) {
+			l = slog.LevelDebug
+		}
+	} else if l > slog.LevelDebug && slices.Contains(lostElection, msg) && h.seen.again(msg, "") {
+		l = slog.LevelDebug
 	}
 	if !h.slog.Enabled(context.Background(), l) {
 		return
@@ -52,14 +82,17 @@ func (h *hcLog) Log(level hclog.Level, msg string, args ...any) {
 	h.slog.Log(context.Background(), l, msg, slog.Group(h.name, all...))
 }
 
-// aboutPeer reports whether a message is about a call to one other member.
-func aboutPeer(args []any) bool {
+// lostElection is what a voter that reaches nobody logs every few seconds.
+var lostElection = []string{"Election timeout reached, restarting election", "entering candidate state", "pre-vote campaign failed, waiting for election timeout"}
+
+// peerOf returns the other member that a message is about, or "".
+func peerOf(args []any) string {
 	for i := 0; i+1 < len(args); i += 2 {
-		if args[i] == "peer" || args[i] == "target" {
-			return true
+		if args[i] == "peer" || args[i] == "target" || args[i] == "server-id" {
+			return fmt.Sprint(args[i+1])
 		}
 	}
-	return false
+	return ""
 }
 
 func (h *hcLog) Trace(msg string, args ...any) { h.Log(hclog.Trace, msg, args...) }
@@ -81,17 +114,17 @@ func (h *hcLog) IsError() bool { return h.enabled(hclog.Error) }
 func (h *hcLog) ImpliedArgs() []any { return h.args }
 
 func (h *hcLog) With(args ...any) hclog.Logger {
-	return &hcLog{slog: h.slog, name: h.name, args: append(append([]any{}, h.args...), args...)}
+	return &hcLog{slog: h.slog, seen: h.seen, name: h.name, args: append(append([]any{}, h.args...), args...)}
 }
 
 func (h *hcLog) Name() string { return h.name }
 
 func (h *hcLog) Named(name string) hclog.Logger {
-	return &hcLog{slog: h.slog, name: h.name + "." + name, args: h.args}
+	return &hcLog{slog: h.slog, seen: h.seen, name: h.name + "." + name, args: h.args}
 }
 
 func (h *hcLog) ResetNamed(name string) hclog.Logger {
-	return &hcLog{slog: h.slog, name: name, args: h.args}
+	return &hcLog{slog: h.slog, seen: h.seen, name: name, args: h.args}
 }
 
 // SetLevel does nothing: the level is slog's.

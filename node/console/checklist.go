@@ -18,14 +18,15 @@ type checklistStep struct {
 
 // Open reports whether a step is not done.
 func (l checklist) Open() bool {
-	return slices.ContainsFunc(l.Steps, func(s checklistStep) bool { return !s.Done })
+	return l.ShareDue || slices.ContainsFunc(l.Steps, func(s checklistStep) bool { return !s.Done })
 }
 
 func (c *console) checklist(g *gathering) checklist {
 	reply := want(g, "Setup/Checklist", c.Setup.Checklist, nil)
 	type target struct{ page, method string }
 	targets := map[string]target{
-		"officers": {"people", "Accounts/List"}, "escrow": {"escrow", "Backups/Split"}, "unit": {"units/add", "Registrants/Change"},
+		"officers": {"people", "Accounts/List"}, "escrow": {"escrow", "Backups/Split"}, "ca": {"escrow", "Shares/Split"},
+		"unit":   {"units/add", "Registrants/Change"},
 		"copies": {"agreements/propose", "Network/PutAgreement"}, "notifications": {"recipients", "Settings/ChangeNotifications"},
 	}
 	l := checklist{ShareDue: reply.GetShare() == "ready" || reply.GetShare() == "wanted"}

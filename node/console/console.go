@@ -2,7 +2,7 @@
 // are, and how the network is.
 //
 // Pages are made on the server of what the node's own services answer to the person who looks: nobody sees or does here what its account does not
-// allow elsewhere. They ask for nothing from anywhere, and exist in 中文 and English. Each names the command that says the same. JavaScript is
+// allow elsewhere. They ask for nothing from anywhere, and exist in 中文 and English. The operator's name the command that says the same. JavaScript is
 // needed only for what must not leave the browser: a unit's key, and files that are merely hashed.
 package console
 
@@ -83,7 +83,7 @@ func routes(mux *http.ServeMux, handler func(page func(*console, *visit) error) 
 			if !c.door || !rpc.Refused(err) {
 				return err
 			}
-			c.render(v, http.StatusForbidden, "sign-in", signInPage{Account: c.Subject.Account, Credential: c.Subject.Account != ""})
+			c.askSignIn(v, signInPage{Next: returnPath(v.r)})
 			return nil
 		}))
 	}

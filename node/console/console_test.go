@@ -37,8 +37,9 @@ func TestCatalogueIsComplete(t *testing.T) {
 		"role": "registrant", "own": "supervision correction parts", "weekday": "1 2 3 4 5 6 7", "phase": "state keys files verify done failed",
 		"outcome": "begun done failed refused", "class": "standard important critical", "lack": "copies places remote medium certificates",
 		"drill": "copies keys back failed not_run", "use": "open approved refused withdrawn expired used-up", "imported": "entered known new refused",
-		"share": "none preparing ready collected wanted presented", "checklist": "officers recovery sheet escrow unit record copies notifications",
-		"service": "web start stop configuration credential repair alarm review equip head receipt rollback view conversion classified",
+		"share": "none preparing ready collected wanted presented", "checklist": "officers recovery sheet escrow ca unit record copies notifications",
+		"service": "web start stop configuration credential repair alarm review equip address head receipt rollback view conversion classified",
+		"suspect": "empty collapsed reload-failed",
 		"target":  "reached open missed", "volume.state": "new ready draining drained unreachable",
 		"problem": "unsupported damaged encrypted limit no-page", "note": "text-only truncated font-missing incomplete",
 	} {
@@ -91,6 +92,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 	for _, kind := range dueKinds(t) {
 		asked["due."+kind] = true
 	}
+	asked["due.offline_copies"], asked["due.chain"] = true, true
 	for lang, l := range catalogue() {
 		for _, key := range slices.Sorted(maps.Keys(asked)) {
 			if !l.has(key) {

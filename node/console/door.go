@@ -2,6 +2,7 @@ package console
 
 import (
 	"net/http"
+	"regexp"
 	"strings"
 
 	"dengbei/node/identity"
@@ -36,6 +37,8 @@ func Door(dial func(r *http.Request, secret string) (*rpc.Client, error), prefix
 	mux := http.NewServeMux()
 	mux.Handle("POST /sign-in", handler((*console).signIn))
 	mux.Handle("GET /sign-in", handler(func(c *console, v *visit) error { c.to(v); return nil })) // in the other language
+	mux.Handle("GET /sign-in/provider", handler((*console).toProvider))
+	mux.Handle("GET /sign-in/return", handler((*console).fromProvider))
 	mux.Handle("POST /sign-out", handler((*console).signOut))
 	mux.Handle("GET /enrol/{secret}", handler((*console).enrol))
 	mux.Handle("POST /enrol/{secret}", handler((*console).enrol))
@@ -47,6 +50,23 @@ type signInPage struct {
 	Credential bool   // the browser has shown one
 	Change     bool   // a new password is asked for
 	Problem    string // key of a text
+	Next       string // the page that was asked for, below the prefix
+
+	Provider bool   // the institution's sign-in is offered
+	Ticket   string // from it: only the second factor is asked for
+	Unlinked string // a subject of it that has no account
+}
+
+// ownPage matches an address that cannot lead out of the console.
+var ownPage = regexp.MustCompile(`^\w[\w/-]*(\?[!-~]*)?$`)
+
+// returnPath is where the person goes on after signing in: the page that was asked for, or the one with the form that was sent.
+func returnPath(r *http.Request) string {
+	if r.Method == http.MethodGet {
+		return strings.TrimPrefix(r.URL.RequestURI(), "/")
+	}
+	_, page, _ := strings.Cut(r.Referer(), "/console/")
+	return page
 }
 
 func setSession(v *visit, secret string, maxAge int) {
@@ -58,16 +78,22 @@ func (c *console) signIn(v *visit) error {
 	form := v.r.PostForm
 	req := &nodepb.SignInRequest{
 		Account: strings.TrimSpace(form.Get("account")), Password: form.Get("password"), Code: strings.TrimSpace(form.Get("code")), NewPassword: form.Get("new"),
+		Ticket: form.Get("ticket"),
 	}
 	if !identity.ValidAccount(req.GetAccount()) {
 		req.Account = "" // it may be a password in the wrong field, and would stand in the logbook
 	}
-	p := signInPage{Account: req.GetAccount(), Credential: c.Subject.Account != "", Change: req.GetNewPassword() != "", Problem: "signin.differ"}
+	p := signInPage{Account: req.GetAccount(), Ticket: req.GetTicket(), Change: req.GetNewPassword() != "", Problem: "signin.differ"}
+	p.Next = form.Get("next")
 	if req.GetNewPassword() == form.Get("again") {
 		session, err := c.Accounts.SignIn(v.ctx, req)
 		if err == nil {
 			setSession(v, session.GetSecret(), 0)
-			c.to(v)
+			if !ownPage.MatchString(p.Next) {
+				p.Next = ""
+			}
+			v.sending()
+			http.Redirect(v.w, v.r, c.prefix+p.Next, http.StatusSeeOther)
 			return nil
 		}
 		p.Problem = map[string]string{
@@ -78,7 +104,13 @@ func (c *console) signIn(v *visit) error {
 		}
 		p.Change = p.Change || rpc.Reason(err) == "NEW_PASSWORD"
 	}
-	c.render(v, http.StatusForbidden, "sign-in", p)
+	if p.Change { // a new password needs the old one
+		p.Ticket = ""
+	}
+	if p.Ticket != "" && p.Problem == "signin.wrong" {
+		p.Problem = "signin.wrong_code"
+	}
+	c.askSignIn(v, p)
 	return nil
 }
 

@@ -2,6 +2,7 @@ package console
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"dengbei/node/internal/beijing"
@@ -60,5 +61,11 @@ func (c *console) drill(v *visit) error {
 	if v.value("file") != "" {
 		return v.give("drill-"+r.ID+".txt", d.GetReport())
 	}
-	return drill.Render(v.paper(), d.GetReport(), r, c.divisions(v).FullName(r.Centre), v.l.lang)
+	if strings.Contains(r.By, "@") {
+		r.By = jobConsole{c, v}.Name(r.By)
+	}
+	for i, x := range r.Trials {
+		r.Trials[i].Repository = c.name(v, x.Repository)
+	}
+	return drill.Render(v.paper(), d.GetReport(), r, c.divisions(v).FullNameAt(r.Centre, r.Ended.UnixMilli()), v.l.lang)
 }

@@ -23,9 +23,9 @@ type enrolPage struct {
 // enrol serves an officer's enrolment link. Sending its form is the account's first sign-in, which ends the link.
 func (c *console) enrol(v *visit) error {
 	secret := v.part("secret")
-	link, err := c.Setup.OpenLink(v.ctx, &nodepb.OpenLinkRequest{Secret: secret})
-	if rpc.Reason(err) == "UNKNOWN_ACCOUNT" {
-		c.render(v, http.StatusNotFound, "enrol-invalid", nil)
+	link, err := c.Setup.OpenLink(v.ctx, &nodepb.OpenLinkRequest{Secret: secret, AlsoUsed: true})
+	if rpc.Reason(err) == "UNKNOWN_ACCOUNT" || link.GetUsed() != nil {
+		c.render(v, http.StatusNotFound, "enrol-invalid", link.GetUsed())
 		return nil
 	}
 	if err != nil {

@@ -27,7 +27,7 @@ func guideName(path string, role identity.Role) string {
 	switch first {
 	case "recovery", "share":
 		return "recovery"
-	case "agreements", "copies", "divisions", "escrow", "keys", "members", "network", "people", "recipients", "settings":
+	case "addresses", "agreements", "copies", "divisions", "escrow", "keys", "members", "network", "people", "recipients", "settings", "volumes":
 		return "operator"
 	}
 	if role == identity.Operator || role == identity.Security || role == identity.Auditor {

@@ -22,9 +22,11 @@ import (
 	"dengbei/node/gateway"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/sheet"
 	"dengbei/registry/annual"
 	"dengbei/registry/certificate"
 	"dengbei/registry/delivery"
+	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 )
 
@@ -36,6 +38,10 @@ const (
 )
 
 func (c *console) handIn(v *visit) error {
+	if v.value("file") != "" { // the headings are those of DA/T 46 in either language
+		columns := []any{"档号", "题名", "责任者", "文号", "日期", "年度", "保管期限", "页数", "文件名"}
+		return v.giveTable("目录", sheet.Table{Header: columns, Rows: func(func([]any) error) error { return nil }})
+	}
 	api := gateway.Prefix
 	if !c.door {
 		api = c.prefix + api[1:]
@@ -163,7 +169,7 @@ func (c *console) read(v *visit, f folder, parts map[string]part) (d described, 
 	}
 	for _, fault := range found.Faults {
 		if fault.Fail {
-			d.Faults = append(d.Faults, certificate.Printable(strings.TrimSpace(fault.Path+" "+fault.Text(v.l.lang))))
+			d.Faults = append(d.Faults, certificate.Printable(strings.TrimSpace(fournature.Finding{Path: fault.Path}.Place(v.l.lang)+" "+fournature.PlainText(fault.Text(v.l.lang)))))
 		}
 	}
 	if found.Failed() {

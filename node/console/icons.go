@@ -58,6 +58,9 @@ var iconPaths = map[string]string{
 	"keys":          "M3 16a4.5 4.5 0 1 0 9 0a4.5 4.5 0 1 0-9 0 M11 13l9-9 M17 7l3 3 M14 10l2 2",
 	"audit":         sheetShape + "M9 12h7 M9 15h7 M9 18h4",
 	"people":        "M8 7a4 4 0 1 0 8 0a4 4 0 1 0-8 0 M4 21c0-4 3-7 8-7s8 3 8 7",
+	"addresses":     "M12 21l-6-8a7 7 0 1 1 12 0z M12 7v4",
+	"volumes":       "M3 5h18v6H3z M3 13h18v6H3z M7 8h.1 M7 16h.1",
+	"openings":      "M12 6v14 M12 6C9 4 6 4 3 5v14c3-1 6-1 9 1 3-2 6-2 9-1V5c-3-1-6-1-9 1",
 	"recipients":    "M4 18l2-3v-5a6 6 0 0 1 12 0v5l2 3z M10 21h4",
 	"settings":      "M3 6h18 M3 12h18 M3 18h18 M8 4v4 M16 10v4 M10 16v4",
 }

@@ -11,6 +11,7 @@ import (
 	"dengbei/node/internal/beijing"
 	"dengbei/node/nodepb"
 	"dengbei/node/recipient"
+	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
 	"dengbei/registry/tlog"
 )
@@ -64,9 +65,8 @@ func (c *console) itemProof(v *visit) error {
 	if err != nil {
 		return err
 	}
-	return certificate.RenderItemHTML(v.paper(), proved, certificate.Page{
-		Lang: v.l.lang, Authority: c.divisions(v).FullName(proved.Record.Authority), ConversionDiffers: r.GetConversionDiffers(),
-	})
+	area := c.divisions(v).FullNameAt(proved.Record.Authority, proved.Record.RegisteredAt.UnixMilli())
+	return certificate.RenderItemHTML(v.paper(), proved, rpc.ItemPage(r, area, v.l.lang))
 }
 
 func (c *console) getItems(v *visit) error {

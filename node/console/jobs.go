@@ -13,6 +13,7 @@ import (
 	"mime"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -144,6 +145,12 @@ func (j jobConsole) Name(id string) string {
 		return name
 	}
 	return j.c.name(j.v, id)
+}
+
+// Explain implements [routine.Console].
+func (j jobConsole) Explain(err error) string {
+	_, key := classify(err)
+	return cmp.Or(strings.Join(j.c.detail(j.v, messageOf(err), "").Lines, " "), j.Text(key))
 }
 
 // Size implements [routine.Console].

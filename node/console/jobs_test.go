@@ -26,12 +26,19 @@ func jobKeys(t *testing.T) (keys []string) {
 	}
 	for family, codes := range map[string]string{
 		"custody": "distributed central-at-registration central-at-term", "opinion": "OPEN CONTROLLED registered none", "export_layout": "dat93 bag",
-		"transfer_state": "opened inspecting failed inspected signed transferred withdrawn", "transfer_result": "PASS MANUAL WARN PENDING FAIL none",
+		"transfer_state": "opened uninspected inspecting failed inspected signed transferred withdrawn", "transfer_result": "PASS MANUAL WARN PENDING FAIL none",
 		"transfer_step": "opened inspecting failed inspected signed transferred withdrawn",
-		"direction":     "both out in media", "application": "none open approved refused", "accept": "PASS MANUAL WARN", "medium": "optical tape drive",
+		"direction":     "both out in media", "application": "none open approved refused", "accept": "PASS MANUAL WARN", "medium": "optical tape drive bd25 bd50 bd100 ltfs",
+		"catalogue_field": "code title author document_number date year fonds retention", "opening_decision": "opened closed", "opening_state": "due early opened closed",
+		"opening_warning": "early controlled no_opinion restricted personal_catalogue personal_text text_unread closed_before",
+		"offline_run":     "writing reading done full damaged stopped failed", "omission": "blocked trade_secret not_ready lost too_large",
+		"set_kind": "encrypted readable trade_secrets", "verifier": "dengbei-verify dengbei-verify.exe",
 		"change":      "entered corrected renamed ended applied approved refused proposed agreed withdrawn",
 		"conversion":  "counting running stopping stopped done",
 		"unconverted": "not_installed disk_full cannot_start time memory pdfa validator comments unreadable unsupported damaged encrypted limit font converter pages text formula glyph overflow cut_off changed added appearance inspection withdrawn",
+		"closures":    "open offered closed fetching checked",
+		"connection":  "untested connected unresolved refused no_answer wrong_peer",
+		"proposal":    "setting mail recipient volume officer",
 		"severity":    "notice warning critical", "quiet": "22-7 18-8", "tls": "starttls implicit none", "verdict": "destroy 10 30 permanent",
 		"disposal": "prepared approved stopped done", "purge": "blocked approved ordered done unblocked", "purge.link": "files conversion amendment series submission",
 	} {

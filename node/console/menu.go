@@ -23,10 +23,10 @@ func groups() []group {
 	return []group{
 		{"", []string{"due", "reviews", "alarms"}},
 		{"group.registration", []string{"hand-in", "inspection", "decision", "submissions", "records", "series", "policy", "transfers", "conversions", "disposals"}},
-		{"group.use", []string{"items", "uses", "restore", "verifications"}},
+		{"group.use", []string{"items", "uses", "restore", "verifications", "openings"}},
 		{"group.supervision", []string{"unit", "units", "reports", "supervision", "assessments", "centres", "dossier", "statistics", "calendar"}},
-		{"group.backup", []string{"copies", "agreements", "media", "drills", "escrow", "recovery"}},
-		{"group.network", []string{"network", "members", "divisions", "keys"}},
+		{"group.backup", []string{"copies", "agreements", "volumes", "media", "drills", "escrow", "recovery"}},
+		{"group.network", []string{"network", "members", "addresses", "divisions", "keys"}},
 		{"group.system", []string{"audit", "people", "recipients", "settings"}},
 	}
 }

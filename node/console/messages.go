@@ -8,9 +8,12 @@ import (
 
 	"google.golang.org/grpc/status"
 
+	"dengbei/node/config"
+	"dengbei/node/identity"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
+	"dengbei/registry/intake"
 )
 
 // detail is a message of the node for the reader of a page.
@@ -36,15 +39,44 @@ func (c *console) detail(v *visit, m *message.Message, reason string) *detail {
 	if m == nil || m.Text == "" {
 		return nil
 	}
-	if v.l.lang != certificate.DefaultLanguage {
-		return &detail{Lines: []string{m.Text}}
+	d := &detail{Lines: []string{m.Text}}
+	if v.l.lang == certificate.DefaultLanguage {
+		translated, complete := c.translator(v).Detail(m)
+		translated = submissionID.ReplaceAllStringFunc(translated, func(s string) string { return "移交件 " + intake.ReceiptNumber(strings.Trim(s, "移交件 `")) })
+		if d.Lines = lines(rpc.Explain(reason) + "\n" + strings.ReplaceAll(translated, "\n", " ")); !complete {
+			d.Original = m.Text
+		}
 	}
-	translated, complete := c.translator(v).Detail(m)
-	d := &detail{Lines: lines(rpc.Explain(reason) + "\n" + strings.ReplaceAll(translated, "\n", " "))}
-	if !complete {
-		d.Original = m.Text
+	for i, line := range d.Lines {
+		if plain := c.plain(line); plain != line {
+			d.Lines[i], d.Original = plain, m.Text
+		}
 	}
 	return d
+}
+
+// technician reports whether the person is shown commands, keys of the configuration and long IDs.
+func (c *console) technician() bool { return c.is(identity.Operator) }
+
+var (
+	clause       = regexp.MustCompile(`.*?(?:[；，。]|[;,.:] |$)`)
+	command      = regexp.MustCompile(`dengbei( [a-z]|-verify)|(^|\W)--[a-z]`)
+	submissionID = regexp.MustCompile("移交件 `[0-9a-f]{12,}`")
+	snakeCase    = regexp.MustCompile(`[a-z.]+_[a-z_.]*[a-z]`)
+)
+
+func isTechnical(text string) bool {
+	isKey := func(word string) bool { return config.Explain(word, certificate.DefaultLanguage) != "" }
+	return command.MatchString(text) || slices.ContainsFunc(snakeCase.FindAllString(text, -1), isKey)
+}
+
+// plain drops the clauses of a text that name a command, a flag or a key of the configuration, unless the reader is a technician.
+func (c *console) plain(text string) string {
+	if c.technician() || !isTechnical(text) {
+		return text
+	}
+	kept := slices.DeleteFunc(clause.FindAllString(text, -1), isTechnical)
+	return strings.TrimRight(strings.Join(kept, ""), "；，;,: ")
 }
 
 // note returns the note of an event, in which the node's words and a person's are mixed.
@@ -113,23 +145,6 @@ func (l *language) action(action string) string {
 func approver(reason string) string {
 	if account, ok := strings.CutPrefix(reason, "APPROVED_BY "); ok {
 		return account
-	}
-	return ""
-}
-
-// format names a file format by its name in PRONOM. Only common ones have a name in Chinese.
-func (l *language) format(name string) string {
-	if l.lang != certificate.DefaultLanguage {
-		return certificate.Printable(name)
-	}
-	for _, f := range [][2]string{
-		{"Plain Text", "format.text"}, {"Microsoft Excel", "format.excel"}, {"Microsoft Word", "format.word"}, {"Acrobat PDF/A", "format.pdfa"},
-		{"Acrobat PDF", "format.acrobat"}, {"Tagged Image", "format.tiff"}, {"JPEG File", "format.jpeg"}, {"Portable Network", "format.png"},
-		{"ZIP Format", "format.zip"}, {"Extensible Markup", "format.xml"}, {"Comma Separated", "format.csv"},
-	} {
-		if strings.HasPrefix(name, f[0]) {
-			return l.text(f[1])
-		}
 	}
 	return ""
 }

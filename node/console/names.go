@@ -2,10 +2,14 @@ package console
 
 import (
 	"cmp"
+	"context"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/registry/certificate"
 )
@@ -49,6 +53,7 @@ var (
 	centreID     = regexp.MustCompile(`^\d{6}(-\d+)?$`)
 	unitID       = regexp.MustCompile(`^\d{6}/[\w.-]+$`)
 	accountID    = regexp.MustCompile(`^([\w.-]+)@(\d{6})(-\d+)?$`)
+	recordNumber = regexp.MustCompile(`^\d{6}-\d{4}-\d{6,}-\w$`)
 	repositoryID = regexp.MustCompile(`^(\d{6})-([\w.-]+)-(\d+)(?:-s([0-9a-f]{8})[0-9a-f]{8})?$`)
 )
 
@@ -57,7 +62,7 @@ func (c *console) name(v *visit, id string) string {
 	if m := accountID.FindStringSubmatch(id); m != nil {
 		return c.person(v, m[1], m[2])
 	}
-	if m := repositoryID.FindStringSubmatch(id); m != nil {
+	if m := repositoryID.FindStringSubmatch(id); m != nil && !recordNumber.MatchString(id) && !centreID.MatchString(m[2]) {
 		name := v.l.text("name.repository", cmp.Or(c.divisions(v).Name(m[1]), m[1]), v.l.word("class", m[2]), m[3])
 		if m[4] != "" {
 			return v.l.text("name.series_repository", name, m[4])
@@ -102,4 +107,40 @@ func (c *console) centres(v *visit, codes []string) string {
 		all[i] = c.name(v, code)
 	}
 	return strings.Join(all, " / ")
+}
+
+// subject returns the name or number of what an entry of the audit log is about, if it has one.
+func (c *console) subject(v *visit, object string) string {
+	id, _, _ := strings.Cut(object, " ")
+	if name := c.name(v, id); name != id || recordNumber.MatchString(id) {
+		return name
+	}
+	if !identity.ValidAccount(id) || hexID.MatchString(id) {
+		return ""
+	}
+	return certificate.Printable(c.lookUp(v, id+"@"+c.me.GetCode()))
+}
+
+// authority returns the name in which a centre issues a report.
+func (c *console) authority(v *visit, code string, at time.Time) string {
+	if code == c.me.GetCode() && !c.me.GetVisitor() && c.me.GetAuthorityName() != "" {
+		return c.me.GetAuthorityName()
+	}
+	return c.divisions(v).FullNameAt(code, at.UnixMilli())
+}
+
+type siteNameKey struct{}
+
+// WithCentreName has the sign-in page say whose it is.
+func WithCentreName(pages http.Handler, name func() string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		pages.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), siteNameKey{}, name)))
+	})
+}
+
+func siteName(r *http.Request) string {
+	if name, ok := r.Context().Value(siteNameKey{}).(func() string); ok {
+		return name()
+	}
+	return ""
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"dengbei/node/alarm"
+	"dengbei/node/console/internal/routine"
 	"dengbei/node/nodepb"
 )
 
@@ -61,8 +62,13 @@ func (c *console) testNotifications(v *visit) error {
 }
 
 func (c *console) settings(v *visit) error {
-	r, err := c.Operation.Settings(v.ctx, &nodepb.SettingsRequest{})
-	return c.show(v, "settings", r, err)
+	g := c.gather(v)
+	all, names := need(g, c.Operation.Settings, nil), want(g, "Administration/Show", c.Administration.Show, nil).GetNames()
+	everyday := want(c.gather(v), "Settings/Show", c.Settings.Show, nil) // a file that cannot be read hides nothing else
+	return c.show(v, "settings", struct {
+		*nodepb.SettingsReply
+		Facts []routine.Fact
+	}{all, routine.SettingsFacts(jobConsole{c, v}, names, everyday.GetValues())}, g.err)
 }
 
 type recoveryPage struct {

@@ -71,6 +71,8 @@ func wholeness(s *nodepb.StatusReply, h *nodepb.HealthReply, alarms []*nodepb.Al
 		return verdict{"look", "network.alarms", len(s.GetAlarms())}
 	case ill > 0:
 		return verdict{"look", "network.ill", ill}
+	case len(h.GetMembers()) == 1:
+		return verdict{"look", "network.alone", 0}
 	case h.GetFailureTolerance() == 0:
 		return verdict{"look", "network.no_spare", 0}
 	}

@@ -19,6 +19,8 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
+	"dengbei/registry/fournature"
+	"dengbei/registry/intake"
 	"dengbei/registry/supervision"
 )
 
@@ -57,8 +59,8 @@ func (r *renderer) functions() template.FuncMap {
 		"name":    func(id string) string { return r.c.name(r.v, id) },
 		"person":  func(account string) string { return r.c.person(r.v, account, r.c.me.GetCode()) },
 		"centres": func(codes []string) string { return r.c.centres(r.v, codes) },
-		"format":  func(name string) string { return r.v.l.format(name) },
-		"note":    func(text string) string { return r.c.note(r.v, text) },
+		"format":  func(name string) string { return certificate.Printable(fournature.FormatName(name, r.v.l.lang)) },
+		"note":    func(text string) string { return r.c.plain(r.c.note(r.v, text)) },
 		"detail": func(m *message.Message, reason ...string) *detail {
 			return r.c.detail(r.v, m, strings.Join(reason, ""))
 		},
@@ -68,20 +70,28 @@ func (r *renderer) functions() template.FuncMap {
 		"action":  func(action string) string { return r.v.l.action(action) },
 		"explain": func(key string) string { return config.Explain(key, r.v.l.lang) },
 
-		"centre": func(id string) string { return centreName(r.c.divisions(r.v), id) },
-		"u":      func(parts ...string) string { return r.c.path(parts...) },
-		"q":      func(name string) string { return r.v.value(name) },
-		"form":   func() url.Values { return r.v.r.Form },
-		"menu":   func() []group { return r.c.menu() },
-		"may":    func(method string) bool { return r.c.may(method) },
-		"me":     func() *nodepb.MeReply { return r.c.me },
-		"jobs":   func(id string, paths ...string) []routine.Link { return r.c.jobLinks(r.v, id, paths) },
-		"work":   func() []string { return r.c.work() },
-		"guide":  func() string { return guideName(r.v.r.URL.Path, identity.Role(r.c.me.GetRole())) },
-		"icon":   icon,
-		"notice": func() string { return jobNotice(r.v) },
-		"within": func(address string) string { return r.c.prefix + address },
-		"inline": inline, "headings": openTable,
+		"centre":     func(id string) string { return centreName(r.c.divisions(r.v), id) },
+		"u":          func(parts ...string) string { return r.c.path(parts...) },
+		"q":          func(name string) string { return r.v.value(name) },
+		"form":       func() url.Values { return r.v.r.Form },
+		"menu":       func() []group { return r.c.menu() },
+		"may":        func(method string) bool { return r.c.may(method) },
+		"me":         func() *nodepb.MeReply { return r.c.me },
+		"jobs":       func(id string, paths ...string) []routine.Link { return r.c.jobLinks(r.v, id, paths) },
+		"work":       func() []string { return r.c.work() },
+		"guide":      func() string { return guideName(r.v.r.URL.Path, identity.Role(r.c.me.GetRole())) },
+		"icon":       icon,
+		"technician": func() bool { return r.c.technician() },
+		"plain":      func(text string) string { return r.c.plain(text) },
+		"subject":    func(id string) string { return r.c.subject(r.v, id) },
+		"units":      func(chosen string) []routine.Choice { return r.c.unitChoices(r.v, chosen) },
+		"areas":      func(chosen string) []routine.Choice { return r.c.areaChoices(r.v, chosen, true) },
+		"below":      func(chosen string) []routine.Choice { return r.c.areaChoices(r.v, chosen, false) },
+		"site":       func() string { return siteName(r.v.r) },
+		"receipt":    intake.ReceiptNumber,
+		"notice":     func() string { return jobNotice(r.v) },
+		"within":     func(address string) string { return r.c.prefix + address },
+		"inline":     inline, "headings": openTable,
 		"leaves": func() bool { return r.c.door && r.c.me.GetSession() != "" },
 	}
 }

@@ -20,6 +20,15 @@ type statisticsPage struct {
 	Area     string
 	Coverage []coverage.Standing // the targets, and then each division as it is today
 	Charts   []chart
+	Holdings *nodepb.BrowseItemsReply // of the area's own centre, by fonds; nil if it does not answer the person
+}
+
+// Items is the sum of the holdings.
+func (p statisticsPage) Items() (n uint64) {
+	for _, g := range p.Holdings.GetGroups() {
+		n += g.GetItems()
+	}
+	return n
 }
 
 func (c *console) statistics(v *visit) error {
@@ -53,6 +62,9 @@ func (c *console) statistics(v *visit) error {
 	}
 	switch {
 	case v.value("file") == "":
+		if divisions.Reads(c.me.GetCode(), area.Code) {
+			p.Holdings = want(c.gather(v), "ItemSearch/Browse", c.ItemSearch.Browse, &nodepb.BrowseItemsRequest{Centre: area.Code, Limit: 1000})
+		}
 		p.Charts = []chart{byYear(r.GetTallies()), today}
 		return c.show(v, "statistics", p, nil)
 	case v.value("of") != "coverage":

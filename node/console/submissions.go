@@ -1,6 +1,8 @@
 package console
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -9,10 +11,12 @@ import (
 	"google.golang.org/grpc/status"
 
 	"dengbei/node/handover"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/form"
 	"dengbei/registry/fournature"
+	"dengbei/registry/intake"
 )
 
 // shownRows is how many lines of a list stand on a page.
@@ -25,8 +29,14 @@ type queue struct {
 }
 
 func (c *console) submissions(v *visit) error {
+	prefix, ok := intake.ReceiptPrefix(v.value("receipt"))
+	if v.value("receipt") == "" {
+		prefix = ""
+	} else if !ok {
+		return invalid("%w", message.New("input.receipt_number"))
+	}
 	r, err := c.Submissions.List(v.ctx, &nodepb.ListSubmissionsRequest{State: v.value("state"), Registrant: v.value("registrant"), After: v.value("after"),
-		Limit: shownRows, NewestFirst: true})
+		IdPrefix: prefix, Limit: shownRows, NewestFirst: true})
 	return c.show(v, "submissions", struct {
 		queue
 		States []string
@@ -60,14 +70,19 @@ type submissionPage struct {
 	List   *fileList
 }
 
-// Unsettled are the items of the inspection that did not pass, and those that nobody has looked at.
+// Unsettled are the items of the inspection that did not pass, and then those that nobody has looked at.
 func (p submissionPage) Unsettled() []fournature.ItemResult {
 	if p.Report == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(p.Report.Items), func(i fournature.ItemResult) bool {
+	items := slices.DeleteFunc(slices.Clone(p.Report.Items), func(i fournature.ItemResult) bool {
 		return i.Settled() == fournature.Pass || i.Settled() == fournature.Skip
 	})
+	rank := func(i fournature.ItemResult) int {
+		return slices.Index([]bool{i.Blocking && i.Settled() != fournature.Warn, !i.Routine(), true}, true)
+	}
+	slices.SortStableFunc(items, func(a, b fournature.ItemResult) int { return rank(a) - rank(b) })
+	return items
 }
 
 // CatalogueNotes say how the catalogues of the submission were read.
@@ -146,19 +161,34 @@ func (c *console) report(v *visit) error {
 	if r == nil {
 		return status.Error(codes.NotFound, "there is no inspection report of this submission")
 	}
-	return r.RenderHTML(v.paper(), v.l.lang)
+	s, err := c.Submissions.Show(v.ctx, &nodepb.ShowSubmissionRequest{Id: v.part("id"), ForPrinting: true})
+	if err != nil {
+		return err
+	}
+	about := fournature.About{Name: jobConsole{c, v}.Name}
+	about.Facts = [][2]string{
+		{v.l.text("column.title"), s.GetTitle()}, {v.l.text("column.registrant"), about.Name(s.GetRegistrant())},
+		{v.l.text("submission.receiver"), cmp.Or(s.GetArchiveName(), c.divisions(v).FullNameAt(s.GetCentre(), s.GetReceivedAtMillis()))},
+	}
+	if contents := rpc.ContentsOf(s.GetContents()); contents != nil {
+		for _, row := range v.l.shared.ContentsRows(contents) {
+			about.Facts = append(about.Facts, [2]string{row.Name, row.Value})
+		}
+	}
+	about.Facts = append(about.Facts, [2]string{v.l.text("column.files"), fmt.Sprint(s.GetFiles())})
+	return r.RenderAbout(v.paper(), v.l.lang, about)
 }
 
 // forms shows those of the hand-over, to be printed, signed and stamped by both parties.
 func (c *console) forms(v *visit) error {
 	g := c.gather(v)
-	s := need(g, c.Submissions.Show, &nodepb.ShowSubmissionRequest{Id: v.part("id"), Packages: true})
+	s := need(g, c.Submissions.Show, &nodepb.ShowSubmissionRequest{Id: v.part("id"), Packages: true, ForPrinting: true})
 	var unit *nodepb.UnitEntry
 	if c.may("Registrants/Show") { // else its ID stands for its name
 		unit = need(g, c.Registrants.Show, &nodepb.ShowUnitRequest{Id: s.GetRegistrant()})
 	}
 	var report *fournature.Report
-	if g.err == nil && s.GetInspection() != "" {
+	if g.err == nil && s.GetInspection() != "" && len(s.GetHandover().GetPackages()) == 0 {
 		report, g.err = c.inspection(v, s.GetId())
 	}
 	if g.err != nil {
@@ -185,6 +215,7 @@ func (c *console) decide(v *visit) error {
 			reasons = append(reasons, lines(item+": "+v.value(name))...)
 		}
 	}
-	_, err := c.Submissions.Decide(v.ctx, &nodepb.DecideRequest{Id: v.part("id"), Verdict: v.value("verdict"), Reasons: append(reasons, lines(v.value("reasons"))...)})
+	_, err := c.Submissions.Decide(v.ctx, &nodepb.DecideRequest{Id: v.part("id"), Verdict: v.value("verdict"), Reasons: append(reasons, lines(v.value("reasons"))...),
+		Acknowledgement: v.value("acknowledgement"), RequireAcknowledgement: true})
 	return c.then(v, err, "submissions", v.part("id"))
 }

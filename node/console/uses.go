@@ -11,6 +11,7 @@ import (
 	"dengbei/node/internal/beijing"
 	"dengbei/node/nodepb"
 	"dengbei/node/recipient"
+	"dengbei/node/rpc"
 	"dengbei/node/use"
 )
 
@@ -99,7 +100,7 @@ func (c *console) sendRestore(v *visit, req *nodepb.RestoreRequest) error {
 	var id string
 	var ended bool
 	to := recipient.NewTar(v, layout, "")
-	stream, err := c.Uses.Restore(v.ctx, req)
+	stream, err := c.Uses.Restore(rpc.CheckingSM3(v.ctx), req)
 	err = each(stream, err, func(m *nodepb.RestoreReply) error {
 		if ended = m.GetEnd() != nil; m.GetStart() != nil {
 			id = m.GetStart().GetRestore()

@@ -47,9 +47,9 @@ func (c *console) verification(v *visit) error {
 		return err
 	}
 	if v.value("print") != "" {
-		return certificate.RenderReportHTML(v.paper(), r, certificate.Page{Lang: v.l.lang, Authority: c.divisions(v).FullName(r.Authority)})
+		return certificate.RenderReportHTML(v.paper(), r, certificate.Page{Lang: v.l.lang, Authority: c.authority(v, r.Authority, r.IssuedAt)})
 	}
-	p.Words, p.Mood = new(r.Words(v.l.shared, c.divisions(v).FullName(r.Authority))), mood(r.Answer() == certificate.Yes)
+	p.Words, p.Mood = new(r.Words(v.l.shared, c.authority(v, r.Authority, r.IssuedAt))), mood(r.Answer() == certificate.Yes)
 	return c.show(v, "verification", p, nil)
 }
 

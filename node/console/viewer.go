@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"encoding/base64"
+	"fmt"
 	"html/template"
 	"math"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"dengbei/node/console/internal/routine"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -79,7 +81,7 @@ func (c *console) submissionFiles(v *visit, s *nodepb.Submission) *fileList {
 }
 
 func (c *console) recordFiles(v *visit, rec *nodepb.Record) *fileList {
-	if v.live != nil || rec.GetRecord().GetAuthority() != c.me.GetCode() || rec.GetState() == "destroyed" || rec.GetRecord().GetBlockedAtMillis() != 0 {
+	if v.live != nil || !routine.KeptAt(rec, c.me.GetCode()) || rec.GetState() == "destroyed" || rec.GetRecord().GetBlockedAtMillis() != 0 {
 		return nil
 	}
 	number, offset := rec.GetRecord().GetNumber(), v.count("offset")
@@ -96,11 +98,25 @@ func (c *console) recordFiles(v *visit, rec *nodepb.Record) *fileList {
 // viewerPage is one page of a file.
 type viewerPage struct {
 	*nodepb.FilePageReply
-	Path    string
-	Back    string           // the address of the file list
-	Number  string           // of the record; empty for a submission
-	Refusal *message.Message // the node's words, if the person may not see the file now
-	Review  *markReview
+	Path                   string
+	Back                   string           // the address of the file list
+	Number                 string           // of the record; empty for a submission
+	Refusal                *message.Message // the node's words, if the person may not see the file now
+	Review                 *markReview
+	Title                  string // of its item
+	PreviousFile, NextFile string // queries; empty at an end of the list
+}
+
+// neighbours takes the list around the file. The page is of use without it.
+func (p *viewerPage) neighbours(v *visit, around *nodepb.FileListReply) {
+	link := &p.PreviousFile
+	for _, f := range around.GetFiles() {
+		if f.GetPath() == p.Path && (p.Number != "" || f.GetRecord() == v.count("record")) {
+			p.Title, link = f.GetTitle(), &p.NextFile
+		} else {
+			*link = "?" + url.Values{"path": {f.GetPath()}, "record": {fmt.Sprint(f.GetRecord())}, "use": {v.value("use")}, "wide": {v.value("wide")}}.Encode()
+		}
+	}
 }
 
 // Image is the page itself. It is part of the HTML, so that one view is one call and one entry in the audit log.
@@ -127,6 +143,10 @@ func (c *console) viewSubmission(v *visit) (err error) {
 		c.render(v, http.StatusConflict, "viewer", p)
 		return nil
 	}
+	if err == nil {
+		around, _ := c.Viewer.SubmissionFiles(v.ctx, &nodepb.SubmissionFilesRequest{Id: v.part("id"), Record: v.count("record"), Around: p.Path})
+		p.neighbours(v, around)
+	}
 	review, unread := c.markReview(v)
 	if p.Review = review; review != nil && err != nil { // the answer is needed even so
 		p.FilePageReply, err = &nodepb.FilePageReply{Problem: "unsupported", Detail: status.Convert(err).Message()}, nil
@@ -143,6 +163,10 @@ func (c *console) viewRecord(v *visit) (err error) {
 		p.Refusal = messageOf(err)
 		c.render(v, http.StatusForbidden, "viewer", p)
 		return nil
+	}
+	if err == nil {
+		around, _ := c.Viewer.RecordFiles(v.ctx, &nodepb.RecordFilesRequest{Number: p.Number, Around: p.Path})
+		p.neighbours(v, around)
 	}
 	return c.show(v, "viewer", p, err)
 }

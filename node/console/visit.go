@@ -18,6 +18,7 @@ import (
 
 	"dengbei/node/internal/beijing"
 	"dengbei/node/message"
+	"dengbei/node/nodepb"
 	"dengbei/node/sheet"
 	"dengbei/registry"
 )
@@ -32,6 +33,7 @@ type visit struct {
 	names names
 	live  *live // nil unless pages are sent as events
 
+	units     *nodepb.MeReply         // nil until a page asks for them
 	divisions *registry.DivisionTable // nil until a page asks for it
 }
 

@@ -77,18 +77,26 @@ func parse(text []byte) (all []*nodepb.Target, _ error) {
 		return nil, errors.New("names no targets")
 	}
 	for i, t := range file.Targets {
-		if t.Name == "" || t.Area == "" || t.By == "" || t.Percent <= 0 || t.Percent > 100 {
-			return nil, fmt.Errorf("target %d: want name, area, by, and a percent from 0 to 100", i+1)
-		}
-		by, _, _ := strings.Cut(t.By, "T") // a day without quotes is an instant to YAML
-		day, err := time.ParseInLocation(time.DateOnly, by, beijing.Zone)
+		target, err := NewTarget(t.Name, t.Area.String(), t.By, t.Percent, t.Units)
 		if err != nil {
-			return nil, fmt.Errorf("target %q: by %q: want a day as 2026-01-31", t.Name, by)
+			return nil, fmt.Errorf("target %d: %w", i+1, err)
 		}
-		end := day.AddDate(0, 0, 1).UnixMilli()
-		all = append(all, &nodepb.Target{Name: t.Name, Area: t.Area.String(), By: by, UntilMillis: end, Percent: t.Percent, Units: t.Units})
+		all = append(all, target)
 	}
 	return all, nil
+}
+
+// NewTarget checks the parts of a target.
+func NewTarget(name, area, by string, percent float64, units uint64) (*nodepb.Target, error) {
+	if name == "" || area == "" || by == "" || !(percent > 0 && percent <= 100) {
+		return nil, errors.New("want name, area, by, and a percent from 0 to 100")
+	}
+	by, _, _ = strings.Cut(by, "T") // a day without quotes is an instant to YAML
+	day, err := time.ParseInLocation(time.DateOnly, by, beijing.Zone)
+	if err != nil {
+		return nil, fmt.Errorf("%q: by %q: want a day as 2026-01-31", name, by)
+	}
+	return &nodepb.Target{Name: name, Area: area, By: by, UntilMillis: day.AddDate(0, 0, 1).UnixMilli(), Percent: percent, Units: units}, nil
 }
 
 // Standing is what was reached of a target.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"slices"
 
 	"dengbei/chunkstore/digest"
 )
@@ -70,7 +71,27 @@ const held = 8 << 20
 
 // Send gives records out to a recipient that has everything up to a place.
 func Send(ctx context.Context, records iter.Seq2[*Record, error], behind Place, to Recipient) (Tally, error) {
-	s := sender{ctx: ctx, to: to, behind: behind}
+	return Options{}.Send(ctx, records, behind, to)
+}
+
+// Options tune [Options.Send].
+type Options struct {
+	// Ahead is how many files of a record are read and compared while an earlier one is sent. Above 0, calls of [File.Read] are concurrent.
+	Ahead int
+	// SkipSM3 leaves the SM3 to the recipient, for files that have a certified SHA-256.
+	SkipSM3 bool
+}
+
+// Send is [Send] with options.
+func (o Options) Send(ctx context.Context, records iter.Seq2[*Record, error], behind Place, to Recipient) (Tally, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	s := sender{Options: o, ctx: ctx, to: to, behind: behind}
+	defer func() {
+		cancel()
+		for _, c := range s.queue {
+			<-c.done
+		}
+	}()
 	for r, err := range records {
 		if err == nil {
 			err = ctx.Err()
@@ -89,11 +110,47 @@ func Send(ctx context.Context, records iter.Seq2[*Record, error], behind Place, 
 }
 
 type sender struct {
+	Options
 	ctx    context.Context //nolint:containedctx // it lives for one call
 	to     Recipient
 	behind Place // zero once it was passed
 	tally  Tally
-	buf    []byte
+	queue  []*comparison // oldest first
+	spare  []byte
+}
+
+// comparison is a file that is compared before its turn to be sent.
+type comparison struct {
+	*File
+	offset  int64
+	done    chan struct{} // closed when the rest is set
+	content []byte        // of a small file
+	err     error
+}
+
+// enqueue begins to compare a file.
+func (s *sender) enqueue(f *File) {
+	c := &comparison{File: f, offset: s.behind.Offset, done: make(chan struct{}), content: s.spare[:0], err: f.Err}
+	s.behind, s.spare, s.queue = Place{}, nil, append(s.queue, c)
+	go func() {
+		defer close(c.done)
+		if c.err == nil {
+			c.err = s.compare(c)
+		}
+	}()
+}
+
+// drain sends files until the queue has at most keep.
+func (s *sender) drain(number string, keep int) error {
+	for len(s.queue) > max(keep, 0) {
+		c := s.queue[0]
+		<-c.done
+		s.queue, s.spare = slices.Delete(s.queue, 0, 1), c.content
+		if err := s.file(number, c); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (s *sender) record(r *Record) error {
@@ -109,6 +166,9 @@ func (s *sender) record(r *Record) error {
 			return cerr
 		}
 		if err != nil {
+			if err := s.drain(r.Number, 0); err != nil {
+				return err
+			}
 			s.behind = Place{}
 			return s.missing(r.Number, "", err)
 		}
@@ -118,14 +178,15 @@ func (s *sender) record(r *Record) error {
 			}
 			continue
 		}
-		if err := s.file(r.Number, f); err != nil {
+		s.enqueue(f)
+		if err := s.drain(r.Number, s.Ahead); err != nil {
 			return err
 		}
 	}
 	if s.behind.Number != "" {
 		return fmt.Errorf("%s of record %s: %w", s.behind.Path, r.Number, ErrPlace)
 	}
-	return nil
+	return s.drain(r.Number, 0)
 }
 
 func (s *sender) missing(number, path string, why error) error {
@@ -136,16 +197,14 @@ func (s *sender) missing(number, path string, why error) error {
 	return s.to.Missing(number, path, why)
 }
 
-func (s *sender) file(number string, f *File) error {
-	offset := s.behind.Offset
-	s.behind = Place{}
+func (s *sender) file(number string, c *comparison) error {
+	f, offset, err := c.File, c.offset, c.err
 	if f.Err != nil {
 		return s.missing(number, f.Path, f.Err)
 	}
 	if offset > f.SizeBytes {
 		return fmt.Errorf("%d bytes of %s, which has %d: %w", offset, f.Path, f.SizeBytes, ErrPlace)
 	}
-	err := s.compare(f)
 	if s.ctx.Err() != nil {
 		return s.ctx.Err()
 	}
@@ -160,7 +219,7 @@ func (s *sender) file(number string, f *File) error {
 		if offset == f.SizeBytes {
 			return nil
 		}
-		return s.to.Data(s.buf[offset:])
+		return s.to.Data(c.content[offset:])
 	}
 	var refused error
 	err = f.Read(s.ctx, offset, func(b []byte) error {
@@ -174,15 +233,20 @@ func (s *sender) file(number string, f *File) error {
 }
 
 // compare reads a file and holds it to what was certified. A small one is in the buffer then.
-func (s *sender) compare(f *File) error {
-	s.buf = s.buf[:0]
+func (s *sender) compare(f *comparison) error {
 	pair, size := digest.NewPair(), int64(0)
+	if s.SkipSM3 && !f.SHA256.IsZero() {
+		pair.SkipSM3()
+	}
+	if f.SizeBytes <= held {
+		f.content = slices.Grow(f.content, int(max(f.SizeBytes, 0)))
+	}
 	err := f.Read(s.ctx, 0, func(b []byte) error {
 		if size += int64(len(b)); size > f.SizeBytes {
 			return io.ErrShortBuffer
 		}
 		if f.SizeBytes <= held {
-			s.buf = append(s.buf, b...)
+			f.content = append(f.content, b...)
 		}
 		_, err := pair.Write(b)
 		return err
@@ -195,7 +259,7 @@ func (s *sender) compare(f *File) error {
 	}
 	sha, sm := pair.Sums()
 	for _, x := range [][2]digest.Digest{{f.SHA256, sha}, {f.SM3, sm}} {
-		if want, got := x[0], x[1]; !want.IsZero() && got != want {
+		if want, got := x[0], x[1]; !want.IsZero() && !got.IsZero() && got != want {
 			return fmt.Errorf("is %s, certified is %s: %w", got, want, digest.ErrMismatch)
 		}
 	}

@@ -164,3 +164,16 @@ func TestSendGoesOnAfterABreak(t *testing.T) {
 		t.Errorf("Send = %v; want ErrBroken", err)
 	}
 }
+
+func TestOptions(t *testing.T) {
+	wrongSM3, onlySM3 := file("b", "bb", "bb"), file("c", "cc", "xx")
+	wrongSM3.SM3, onlySM3.SHA256 = digest.OfSM3(nil), digest.Digest{}
+	for o, b := range map[Options]string{{Ahead: 2}: " missing (differs)", {Ahead: 9, SkipSM3: true}: "@0:bb"} {
+		var got notes
+		r := record("1", errGone, file("a", "aa", "aa"), wrongSM3, onlySM3, file("d", "dd", "xx"), file("e", "ee", "ee"))
+		_, err := o.Send(t.Context(), all(r), Place{Offset: 1}, &got)
+		if want := " 1/a@1:a 1/b" + b + " 1/c missing (differs) 1/d missing (differs) 1/e@0:ee 1/ missing"; err != nil || got.String() != want {
+			t.Errorf("%+v: %q, %v; want %q", o, got.String(), err, want)
+		}
+	}
+}

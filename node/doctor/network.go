@@ -23,7 +23,11 @@ const patience = 5 * time.Second // with a node
 
 // ask has do call the node at t with this node's credential.
 func ask(ctx context.Context, cfg config.Config, t rpc.Target, do func(context.Context, *rpc.Client) error) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	return askWithin(ctx, patience, cfg, t, do)
+}
+
+func askWithin(ctx context.Context, limit time.Duration, cfg config.Config, t rpc.Target, do func(context.Context, *rpc.Client) error) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	t.CredentialDir, t.Name = cfg.Path("credentials"), "node"
 	c, err := rpc.Dial(ctx, t)
@@ -59,14 +63,12 @@ func (e *examination) node(ctx context.Context) {
 		e.stopped(err)
 		return
 	}
-	for _, ep := range []config.Endpoint{e.cfg.Peer, e.cfg.Gossip, e.cfg.Web} {
-		conn, err := (&net.Dialer{Timeout: patience}).DialContext(ctx, "tcp", ep.Advertise)
-		if err != nil {
-			e.find("ports", Look, "check advertise and the firewall; behind NAT have another centre run the doctor", "%v", err)
-			continue
+	for _, p := range e.ports(ctx) {
+		for _, m := range members.GetMembers() {
+			if m.GetServerId() == p.GetOutgoing().GetServerId() {
+				m.Member.PeerAddress = p.GetOutgoing().GetAddress() // it may not be registered yet
+			}
 		}
-		conn.Close()
-		e.find("ports", Good, "", "%s takes connections", ep.Advertise)
 	}
 	e.volumes(volumes.GetVolumes(), time.Now())
 	e.clock(e.peers(ctx, members.GetMembers()))

@@ -97,6 +97,23 @@ func (c *Ceremony) Accounts() []string {
 	return slices.Sorted(maps.Keys(c.shares))
 }
 
+// Presented is a share without its value.
+type Presented struct {
+	Account, Code, Split string
+	Index, Threshold     int
+}
+
+// List returns what was presented, by account.
+func (c *Ceremony) List() (all []Presented) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, account := range slices.Sorted(maps.Keys(c.shares)) {
+		s := c.shares[account]
+		all = append(all, Presented{account, s.Code, s.SplitID(), s.Index, s.Threshold})
+	}
+	return all
+}
+
 // End forgets all shares.
 func (c *Ceremony) End() {
 	c.mu.Lock()

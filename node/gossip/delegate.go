@@ -91,8 +91,9 @@ type lineWriter struct {
 	lines int
 }
 
-// linesPerMinute is how many are written above the level debug: anybody can cause one with a packet.
-const linesPerMinute = 30
+// linesPerHour is how many are written above the level debug: anybody can cause one with a packet, and a blocked port
+// causes one with each probe.
+const linesPerHour = 10
 
 func (w *lineWriter) Write(p []byte) (int, error) {
 	level, line := slog.LevelInfo, bytes.TrimSpace(p)
@@ -111,11 +112,11 @@ func (w *lineWriter) Write(p []byte) (int, error) {
 			break
 		}
 	}
-	if time.Since(w.since) > time.Minute {
+	if time.Since(w.since) > time.Hour {
 		w.since, w.lines = time.Now(), 0
 	}
 	if level > slog.LevelDebug {
-		if w.lines++; w.lines > linesPerMinute {
+		if w.lines++; w.lines > linesPerHour {
 			level = slog.LevelDebug
 		}
 	}

@@ -5,12 +5,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"log/slog"
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -108,7 +111,8 @@ func (c Config) withDefaults() (Config, error) {
 // Gossip is a running member. It is safe for concurrent use.
 type Gossip struct {
 	cfg     Config
-	list    *memberlist.Memberlist
+	list    atomic.Pointer[memberlist.Memberlist] // nil until the advertised name resolves
+	logger  *log.Logger
 	ring    *memberlist.Keyring
 	events  *events
 	ctx     context.Context // ends with Close
@@ -118,15 +122,22 @@ type Gossip struct {
 	err     error
 }
 
-// Start listens and begins to join the known members; it does not wait for any.
+// Start listens and begins to join the known members; it does not wait for any. If its own name does not resolve, it
+// listens later.
 func Start(cfg Config) (*Gossip, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		return nil, err
 	}
-	g := &Gossip{cfg: cfg, events: newEvents()}
+	g := &Gossip{cfg: cfg, events: newEvents(), logger: newLogger(cfg.Logger)}
+	if g.ring, err = memberlist.NewKeyring(nil, cfg.Key); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrConfig, err)
+	}
 	g.ctx, g.cancel = context.WithCancel(context.Background())
-	if err := g.open(); err != nil {
+	err = g.open()
+	if _, unresolved := errors.AsType[*net.DNSError](err); unresolved {
+		cfg.Logger.Warn("gossip waits for this node's name to resolve", "err", err)
+	} else if err != nil {
 		g.cancel()
 		return nil, fmt.Errorf("start gossip on %s: %w", cfg.Bind, err)
 	}
@@ -143,7 +154,7 @@ func (g *Gossip) open() error {
 	mc.GossipToTheDeadTime, mc.DeadNodeReclaimTime = t.ToTheDead, t.Reclaim
 	mc.RequireNodeNames = true
 	mc.EnableCompression = false // of messages of some hundred bytes, for which a compressor takes 64 KB each time
-	mc.LogOutput, mc.Logger = nil, newLogger(g.cfg.Logger)
+	mc.LogOutput, mc.Logger = nil, g.logger
 	mc.Delegate, mc.Events = delegate{g.cfg}, g.events
 
 	bind, port, err := splitPort(g.cfg.Bind)
@@ -161,9 +172,6 @@ func (g *Gossip) open() error {
 		}
 	} else {
 		mc.AdvertisePort = port
-	}
-	if g.ring, err = memberlist.NewKeyring(nil, g.cfg.Key); err != nil {
-		return fmt.Errorf("%w: %w", ErrConfig, err)
 	}
 	mc.Keyring = g.ring
 
@@ -184,9 +192,11 @@ func (g *Gossip) open() error {
 		transport = g.cfg.transport(nt)
 	}
 	mc.Transport = bound(transport)
-	if g.list, err = memberlist.Create(mc); err != nil {
+	list, err := memberlist.Create(mc)
+	if err != nil {
 		return errors.Join(err, mc.Transport.Shutdown())
 	}
+	g.list.Store(list)
 	return nil
 }
 
@@ -228,7 +238,25 @@ func resolve(ctx context.Context, address string, limit time.Duration) ([]string
 }
 
 // Address returns the host:port that others are told.
-func (g *Gossip) Address() string { return g.list.LocalNode().Address() }
+func (g *Gossip) Address() string {
+	if list := g.list.Load(); list != nil {
+		return list.LocalNode().Address()
+	}
+	return g.cfg.Advertise
+}
+
+// Answers reports whether a member answers a ping now. [Gossip.Alive] has a dead one for up to some minutes.
+func (g *Gossip) Answers(serverID string) bool {
+	list := g.list.Load()
+	return list != nil && slices.ContainsFunc(g.Alive(), func(p Peer) bool {
+		address, err := netip.ParseAddrPort(p.Address)
+		if p.ServerID != serverID || err != nil {
+			return false
+		}
+		_, err = list.Ping(serverID, net.UDPAddrFromAddrPort(address))
+		return err == nil
+	})
+}
 
 // Alive returns the other members that are alive as far as this one knows, by server ID.
 func (g *Gossip) Alive() []Peer {
@@ -243,7 +271,11 @@ func (g *Gossip) Changes() <-chan struct{} { return g.events.changed }
 
 // Refresh tells the others this node's Meta anew.
 func (g *Gossip) Refresh() error {
-	if err := g.list.UpdateNode(g.cfg.Timing.TCP); err != nil {
+	list := g.list.Load()
+	if list == nil {
+		return nil
+	}
+	if err := list.UpdateNode(g.cfg.Timing.TCP); err != nil {
 		return fmt.Errorf("refresh gossip meta: %w", err)
 	}
 	return nil
@@ -288,10 +320,14 @@ func (g *Gossip) Close() error {
 	g.closing.Do(func() {
 		g.cancel()
 		g.wg.Wait()
-		if err := g.list.Leave(g.cfg.Timing.TCP); err != nil {
+		list := g.list.Load()
+		if list == nil {
+			return
+		}
+		if err := list.Leave(g.cfg.Timing.TCP); err != nil {
 			g.err = fmt.Errorf("close gossip: %w: %w", ErrLeave, err)
 		}
-		g.err = errors.Join(g.err, g.list.Shutdown())
+		g.err = errors.Join(g.err, list.Shutdown())
 	})
 	return g.err
 }
@@ -301,7 +337,9 @@ func (g *Gossip) Abort() error {
 	g.closing.Do(func() {
 		g.cancel()
 		g.wg.Wait()
-		g.err = g.list.Shutdown()
+		if list := g.list.Load(); list != nil {
+			g.err = list.Shutdown()
+		}
 	})
 	return g.err
 }

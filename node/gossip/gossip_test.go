@@ -216,10 +216,10 @@ func TestWrongKeyOrNetworkIsNotHeard(t *testing.T) {
 	until(t, "the two see each other", func() bool { return a.names() == "330100-2" && b.names() == "330000-1" })
 	for range 3 { // whatever the strangers do by themselves, they also try aloud
 		for _, m := range []*member{x, y} {
-			if n, err := m.list.Join([]string{"330000-1/" + a.Address()}); err == nil || n != 0 {
+			if n, err := m.list.Load().Join([]string{"330000-1/" + a.Address()}); err == nil || n != 0 {
 				t.Errorf("Join of %s = %d, %v; want a refusal", m.cfg.Name, n, err)
 			}
-			if n, err := a.list.Join([]string{m.cfg.Name + "/" + m.Address()}); err == nil || n != 0 {
+			if n, err := a.list.Load().Join([]string{m.cfg.Name + "/" + m.Address()}); err == nil || n != 0 {
 				t.Errorf("Join to %s = %d, %v; want a refusal", m.cfg.Name, n, err)
 			}
 		}
@@ -325,7 +325,19 @@ func TestStrangersFillNoLog(t *testing.T) {
 	for range 1000 {
 		log.Print("[ERR] memberlist: Decrypt packet failed")
 	}
-	if got := strings.Count(written.String(), "\n"); got != linesPerMinute {
-		t.Errorf("%d lines; want %d", got, linesPerMinute)
+	if got := strings.Count(written.String(), "\n"); got != linesPerHour {
+		t.Errorf("%d lines; want %d", got, linesPerHour)
+	}
+}
+
+func TestStartsThoughItsNameDoesNotResolve(t *testing.T) {
+	cfg := new(table).config("330000-1")
+	cfg.Advertise = "no..name:7401" // for which no name server is asked
+	g, err := Start(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(g.Refresh(), g.Rotate(t.Context(), cfg.Key), g.Close()); err != nil || g.Address() != cfg.Advertise || g.Answers("330100-2") {
+		t.Errorf("at %s: %v", g.Address(), err)
 	}
 }

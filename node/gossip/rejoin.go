@@ -13,7 +13,9 @@ func (g *Gossip) rejoin() {
 	t := time.NewTicker(g.cfg.Timing.Rejoin)
 	defer t.Stop()
 	for {
-		g.joinMissing()
+		if g.list.Load() != nil || g.open() == nil {
+			g.joinMissing()
+		}
 		select {
 		case <-t.C:
 		case <-g.ctx.Done():
@@ -61,7 +63,7 @@ func (g *Gossip) join(p Peer) {
 		if g.ctx.Err() != nil {
 			return
 		}
-		_, err := g.list.Join([]string{name + "/" + a})
+		_, err := g.list.Load().Join([]string{name + "/" + a})
 		if err == nil {
 			return
 		}

@@ -1,42 +1,66 @@
 package handover
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/appraisal"
+	"dengbei/registry/page"
 )
 
 // DisposalPapers puts together what the papers of an appraisal say.
 func DisposalPapers(divisions *registry.DivisionTable, d *nodepb.Disposal) (*appraisal.Papers, error) {
-	report, err := appraisal.Parse([]byte(d.GetReport()))
+	report, err := reportOf(d)
 	if err != nil {
 		return nil, fmt.Errorf("appraisal %s: %w", d.GetId(), err)
 	}
-	at := func(millis int64) time.Time {
-		if millis == 0 {
-			return time.Time{}
-		}
-		return time.UnixMilli(millis)
+	authority, later := CentreAt(divisions, d.GetAuthority(), d.GetPreparedAtMillis())
+	if d.GetStoppedAtMillis() != 0 {
+		later = append(later, page.Event{At: at(d.GetStoppedAtMillis()), Kind: "stopped", Subject: d.GetStoppedBy()})
 	}
-	p := &appraisal.Papers{ID: d.GetId(), Authority: strings.TrimSpace(d.GetAuthority() + " " + divisions.FullName(d.GetAuthority())), Report: report,
+	p := &appraisal.Papers{ID: d.GetId(), Authority: authority, Report: report, Later: append(later, Later(d.GetLater())...),
 		PreparedBy: d.GetPreparedBy(), PreparedAt: at(d.GetPreparedAtMillis()), ApprovedBy: d.GetApprovedBy(), ApprovedAt: at(d.GetApprovedAtMillis())}
 	for _, r := range slices.Concat(d.GetRecords(), d.GetItems()) {
+		destroyed := r.GetDestroyedAtMillis()
+		if !slices.ContainsFunc(d.GetReleases(), func(x *nodepb.DisposalRelease) bool { return x.GetReleasedAtMillis() == destroyed }) {
+			destroyed = 0 // by another order, which these papers do not certify
+		}
 		p.Records = append(p.Records, appraisal.Record{Number: r.GetNumber(), Title: r.GetTitle(), Unit: r.GetRegistrant(), Files: r.GetFiles(),
-			Bytes: r.GetSizeBytes(), DestroyedAt: at(r.GetDestroyedAtMillis()), Code: r.GetCode(), SharedFiles: uint64(r.GetSharedFiles())})
+			Bytes: r.GetSizeBytes(), DestroyedAt: at(destroyed), Code: r.GetCode(), SharedFiles: uint64(r.GetSharedFiles())})
 	}
 	for _, r := range d.GetReleases() {
 		x := appraisal.Release{Repository: r.GetRepository(), Order: r.GetOrder(), At: at(r.GetReleasedAtMillis()), By: r.GetReleasedBy(),
-			Witnesses: r.GetWitnesses(), Carriers: r.GetCarriers()}
+			Witnesses: r.GetWitnesses(), Carriers: r.GetCarriers(), Compared: r.GetCompared(), Sharing: r.GetSharing(), Unsearched: r.GetUnsearchedRepositories()}
 		for _, c := range r.GetCopies() {
 			x.Copies = append(x.Copies, appraisal.Copy{Centre: c.GetCentre(), DeletedAt: at(c.GetDeletedAtMillis()), Files: c.GetFiles(),
 				Bytes: c.GetSizeBytes()})
 		}
+		for _, c := range r.GetDestroyedCarriers() {
+			x.DestroyedCarriers = append(x.DestroyedCarriers, appraisal.DestroyedCarrier{Number: c.GetNumber(), Method: c.GetMethod(), By: c.GetBy(),
+				Witnesses: c.GetWitnesses(), At: at(c.GetAtMillis()), Lost: c.GetLost()})
+		}
 		p.Releases = append(p.Releases, x)
 	}
 	return p, nil
+}
+
+// reportOf returns the report of an appraisal; after a purge has removed it, its group and the registered verdicts.
+func reportOf(d *nodepb.Disposal) (*appraisal.Report, error) {
+	if d.GetGroup() == "" {
+		return appraisal.Parse([]byte(d.GetReport()))
+	}
+	report := &appraisal.Report{}
+	for _, r := range slices.Concat(d.GetRecords(), d.GetItems()) {
+		v := appraisal.Verdict{Number: r.GetNumber()}
+		if until := r.GetKeepUntilMillis(); until == registry.KeptForEver {
+			v.KeepUntil = appraisal.Permanent
+		} else if until != 0 {
+			v.KeepUntil = registry.Year(until - 1)
+		}
+		report.Records = append(report.Records, v)
+	}
+	return report, json.Unmarshal([]byte(d.GetGroup()), &report.Group)
 }

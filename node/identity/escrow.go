@@ -306,3 +306,11 @@ func ParseShare(text []byte) (Share, error) {
 	copy(s.Check[:], check)
 	return s, s.validate()
 }
+
+// SplitID names the split that a secret belongs to. It is no secret.
+func (s Secret) SplitID() string { return splitID(s.check()) }
+
+// SplitID is that of the secret which the share is a part of.
+func (s Share) SplitID() string { return splitID(s.Check[:]) }
+
+func splitID(check []byte) string { return fmt.Sprintf("%.16x", sha256.Sum256(check)) }

@@ -56,6 +56,7 @@ type Entry struct {
 	After      string   `json:"after,omitempty"`      //
 	Begun      uint64   `json:"begun,omitempty"`      // number of the entry with which this began
 	Times      uint64   `json:"times,omitempty"`      // how often it happened, if this stands for several; 0 = once
+	Via        string   `json:"via,omitempty"`        // IP address of the trusted proxy that has reported Address
 }
 
 const (

@@ -41,7 +41,7 @@ func TestLanguagesAgree(t *testing.T) {
 // sources returns the Go files that write messages, by path.
 func sources(t *testing.T) map[string]string {
 	all := map[string]string{}
-	for _, tree := range []string{"cmd", "node", "registry/transfer.go"} {
+	for _, tree := range []string{"cmd", "node", "registry/closure.go", "registry/transfer.go"} {
 		err := filepath.WalkDir(filepath.Join("..", "..", tree), func(path string, _ fs.DirEntry, err error) error {
 			if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || strings.HasSuffix(path, ".pb.go") {
 				return err

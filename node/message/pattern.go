@@ -17,7 +17,7 @@ func shape(name string) string {
 	switch name {
 	case "n", "want", "places", "every", "year", "seconds", "records", "files", "bytes", "missing":
 		return `[0-9.]+`
-	case "centre", "holder", "owner":
+	case "centre", "holder", "owner", "peer":
 		return centreShape
 	case "centres":
 		return `[0-9 or]+?`
@@ -25,7 +25,7 @@ func shape(name string) string {
 		return `[a-z, ]+?`
 	case "id":
 		return `[0-9a-f]{8,}`
-	case "record", "item", "date", "carrier", "set", "state", "version", "repository", "person", "class", "result", "act":
+	case "address", "record", "item", "date", "carrier", "set", "state", "version", "repository", "person", "class", "result", "act":
 		return `[^\s;]+?`
 	case "text", "volume", "location", "rule", "carriers", "scheme", "size", "file", "argument":
 		return `.+?`

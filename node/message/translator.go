@@ -97,9 +97,9 @@ func (t Translator) value(name, value string) string {
 			value = value[:12]
 		}
 		return "`" + value + "`"
-	case "path", "command", "credential", "rollback":
+	case "address", "path", "command", "credential", "rollback":
 		return "`" + value + "`"
-	case "centre", "holder", "owner":
+	case "centre", "holder", "owner", "peer":
 		return t.Word("centre", value)
 	case "centres":
 		return each("centre", " or ")

@@ -34,6 +34,8 @@ type Account struct {
 	SignedInAtMillis    int64                  `protobuf:"varint,7,opt,name=signed_in_at_millis,json=signedInAtMillis,proto3" json:"signed_in_at_millis,omitempty"`        // last time; 0 = never
 	PasswordUntilMillis int64                  `protobuf:"varint,8,opt,name=password_until_millis,json=passwordUntilMillis,proto3" json:"password_until_millis,omitempty"` // 0 = it has none of its own
 	FullName            string                 `protobuf:"bytes,9,opt,name=full_name,json=fullName,proto3" json:"full_name,omitempty"`                                     // of the person; may be empty
+	Issuer              string                 `protobuf:"bytes,10,opt,name=issuer,proto3" json:"issuer,omitempty"`                                                        // of its outside identity; may be empty
+	Subject             string                 `protobuf:"bytes,11,opt,name=subject,proto3" json:"subject,omitempty"`
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -127,6 +129,20 @@ func (x *Account) GetPasswordUntilMillis() int64 {
 func (x *Account) GetFullName() string {
 	if x != nil {
 		return x.FullName
+	}
+	return ""
+}
+
+func (x *Account) GetIssuer() string {
+	if x != nil {
+		return x.Issuer
+	}
+	return ""
+}
+
+func (x *Account) GetSubject() string {
+	if x != nil {
+		return x.Subject
 	}
 	return ""
 }
@@ -315,6 +331,7 @@ type SignInRequest struct {
 	Password      string                 `protobuf:"bytes,2,opt,name=password,proto3" json:"password,omitempty"`
 	Code          string                 `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`                                  // RFC 6238: SHA-1, 30 seconds, 6 digits
 	NewPassword   string                 `protobuf:"bytes,4,opt,name=new_password,json=newPassword,proto3" json:"new_password,omitempty"` // required after the reason NEW_PASSWORD
+	Ticket        string                 `protobuf:"bytes,5,opt,name=ticket,proto3" json:"ticket,omitempty"`                              // from SingleSignOn.Finish, in place of the password
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -373,6 +390,13 @@ func (x *SignInRequest) GetCode() string {
 func (x *SignInRequest) GetNewPassword() string {
 	if x != nil {
 		return x.NewPassword
+	}
+	return ""
+}
+
+func (x *SignInRequest) GetTicket() string {
+	if x != nil {
+		return x.Ticket
 	}
 	return ""
 }
@@ -441,6 +465,8 @@ type MeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	WithColumns   bool                   `protobuf:"varint,1,opt,name=with_columns,json=withColumns,proto3" json:"with_columns,omitempty"`
 	NameOf        []string               `protobuf:"bytes,2,rep,name=name_of,json=nameOf,proto3" json:"name_of,omitempty"` // at most 500 of: a centre's code, a unit's ID, "<account>@<code>"
+	WithOfficers  bool                   `protobuf:"varint,3,opt,name=with_officers,json=withOfficers,proto3" json:"with_officers,omitempty"`
+	UnitsOf       []string               `protobuf:"bytes,4,rep,name=units_of,json=unitsOf,proto3" json:"units_of,omitempty"` // codes of at most two centres
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -489,6 +515,20 @@ func (x *MeRequest) GetNameOf() []string {
 	return nil
 }
 
+func (x *MeRequest) GetWithOfficers() bool {
+	if x != nil {
+		return x.WithOfficers
+	}
+	return false
+}
+
+func (x *MeRequest) GetUnitsOf() []string {
+	if x != nil {
+		return x.UnitsOf
+	}
+	return nil
+}
+
 type MeReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Account       string                 `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
@@ -500,6 +540,9 @@ type MeReply struct {
 	Visitor       bool                   `protobuf:"varint,7,opt,name=visitor,proto3" json:"visitor,omitempty"`                                                                          // of another centre than the one that answers
 	Columns       map[string]string      `protobuf:"bytes,8,rep,name=columns,proto3" json:"columns,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // if asked for: what headings of a unit's catalogues stand for, as its centre has saved it
 	Names         map[string]string      `protobuf:"bytes,9,rep,name=names,proto3" json:"names,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`     // for name_of, as far as they are known and the caller may know them
+	Officers      []*Named               `protobuf:"bytes,10,rep,name=officers,proto3" json:"officers,omitempty"`                                                                        // if asked for by one of them: the open accounts
+	Units         []*Named               `protobuf:"bytes,11,rep,name=units,proto3" json:"units,omitempty"`                                                                              // for units_of; none for a registrant
+	AuthorityName string                 `protobuf:"bytes,12,opt,name=authority_name,json=authorityName,proto3" json:"authority_name,omitempty"`                                         // of the centre that answers
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -597,6 +640,88 @@ func (x *MeReply) GetNames() map[string]string {
 	return nil
 }
 
+func (x *MeReply) GetOfficers() []*Named {
+	if x != nil {
+		return x.Officers
+	}
+	return nil
+}
+
+func (x *MeReply) GetUnits() []*Named {
+	if x != nil {
+		return x.Units
+	}
+	return nil
+}
+
+func (x *MeReply) GetAuthorityName() string {
+	if x != nil {
+		return x.AuthorityName
+	}
+	return ""
+}
+
+// Named is an entry of a list to choose from.
+type Named struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Role          string                 `protobuf:"bytes,3,opt,name=role,proto3" json:"role,omitempty"` // of an officer
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Named) Reset() {
+	*x = Named{}
+	mi := &file_node_nodepb_account_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Named) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Named) ProtoMessage() {}
+
+func (x *Named) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_account_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Named.ProtoReflect.Descriptor instead.
+func (*Named) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Named) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Named) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Named) GetRole() string {
+	if x != nil {
+		return x.Role
+	}
+	return ""
+}
+
 type SessionsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -605,7 +730,7 @@ type SessionsRequest struct {
 
 func (x *SessionsRequest) Reset() {
 	*x = SessionsRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[7]
+	mi := &file_node_nodepb_account_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -617,7 +742,7 @@ func (x *SessionsRequest) String() string {
 func (*SessionsRequest) ProtoMessage() {}
 
 func (x *SessionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[7]
+	mi := &file_node_nodepb_account_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -630,7 +755,7 @@ func (x *SessionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionsRequest.ProtoReflect.Descriptor instead.
 func (*SessionsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{8}
 }
 
 type SessionsReply struct {
@@ -642,7 +767,7 @@ type SessionsReply struct {
 
 func (x *SessionsReply) Reset() {
 	*x = SessionsReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[8]
+	mi := &file_node_nodepb_account_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -654,7 +779,7 @@ func (x *SessionsReply) String() string {
 func (*SessionsReply) ProtoMessage() {}
 
 func (x *SessionsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[8]
+	mi := &file_node_nodepb_account_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -667,7 +792,7 @@ func (x *SessionsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionsReply.ProtoReflect.Descriptor instead.
 func (*SessionsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *SessionsReply) GetSessions() []*Session {
@@ -686,7 +811,7 @@ type RevokeRequest struct {
 
 func (x *RevokeRequest) Reset() {
 	*x = RevokeRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[9]
+	mi := &file_node_nodepb_account_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -698,7 +823,7 @@ func (x *RevokeRequest) String() string {
 func (*RevokeRequest) ProtoMessage() {}
 
 func (x *RevokeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[9]
+	mi := &file_node_nodepb_account_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -711,7 +836,7 @@ func (x *RevokeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeRequest.ProtoReflect.Descriptor instead.
 func (*RevokeRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RevokeRequest) GetId() string {
@@ -729,7 +854,7 @@ type RevokeReply struct {
 
 func (x *RevokeReply) Reset() {
 	*x = RevokeReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[10]
+	mi := &file_node_nodepb_account_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -741,7 +866,7 @@ func (x *RevokeReply) String() string {
 func (*RevokeReply) ProtoMessage() {}
 
 func (x *RevokeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[10]
+	mi := &file_node_nodepb_account_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -754,7 +879,7 @@ func (x *RevokeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeReply.ProtoReflect.Descriptor instead.
 func (*RevokeReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{11}
 }
 
 type AddTokenRequest struct {
@@ -769,7 +894,7 @@ type AddTokenRequest struct {
 
 func (x *AddTokenRequest) Reset() {
 	*x = AddTokenRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[11]
+	mi := &file_node_nodepb_account_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -781,7 +906,7 @@ func (x *AddTokenRequest) String() string {
 func (*AddTokenRequest) ProtoMessage() {}
 
 func (x *AddTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[11]
+	mi := &file_node_nodepb_account_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -794,7 +919,7 @@ func (x *AddTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTokenRequest.ProtoReflect.Descriptor instead.
 func (*AddTokenRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AddTokenRequest) GetName() string {
@@ -833,7 +958,7 @@ type ListAccountsRequest struct {
 
 func (x *ListAccountsRequest) Reset() {
 	*x = ListAccountsRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[12]
+	mi := &file_node_nodepb_account_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -845,7 +970,7 @@ func (x *ListAccountsRequest) String() string {
 func (*ListAccountsRequest) ProtoMessage() {}
 
 func (x *ListAccountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[12]
+	mi := &file_node_nodepb_account_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -858,7 +983,7 @@ func (x *ListAccountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAccountsRequest.ProtoReflect.Descriptor instead.
 func (*ListAccountsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{13}
 }
 
 type ListAccountsReply struct {
@@ -870,7 +995,7 @@ type ListAccountsReply struct {
 
 func (x *ListAccountsReply) Reset() {
 	*x = ListAccountsReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[13]
+	mi := &file_node_nodepb_account_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -882,7 +1007,7 @@ func (x *ListAccountsReply) String() string {
 func (*ListAccountsReply) ProtoMessage() {}
 
 func (x *ListAccountsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[13]
+	mi := &file_node_nodepb_account_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -895,7 +1020,7 @@ func (x *ListAccountsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAccountsReply.ProtoReflect.Descriptor instead.
 func (*ListAccountsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListAccountsReply) GetAccounts() []*Account {
@@ -919,7 +1044,7 @@ type AddAccountRequest struct {
 
 func (x *AddAccountRequest) Reset() {
 	*x = AddAccountRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[14]
+	mi := &file_node_nodepb_account_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -931,7 +1056,7 @@ func (x *AddAccountRequest) String() string {
 func (*AddAccountRequest) ProtoMessage() {}
 
 func (x *AddAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[14]
+	mi := &file_node_nodepb_account_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -944,7 +1069,7 @@ func (x *AddAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddAccountRequest.ProtoReflect.Descriptor instead.
 func (*AddAccountRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{14}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *AddAccountRequest) GetAccount() string {
@@ -1002,7 +1127,7 @@ type AddAccountReply struct {
 
 func (x *AddAccountReply) Reset() {
 	*x = AddAccountReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[15]
+	mi := &file_node_nodepb_account_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1014,7 +1139,7 @@ func (x *AddAccountReply) String() string {
 func (*AddAccountReply) ProtoMessage() {}
 
 func (x *AddAccountReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[15]
+	mi := &file_node_nodepb_account_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1027,7 +1152,7 @@ func (x *AddAccountReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddAccountReply.ProtoReflect.Descriptor instead.
 func (*AddAccountReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *AddAccountReply) GetCertificate() []byte {
@@ -1074,7 +1199,7 @@ type AccountRequest struct {
 
 func (x *AccountRequest) Reset() {
 	*x = AccountRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[16]
+	mi := &file_node_nodepb_account_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1086,7 +1211,7 @@ func (x *AccountRequest) String() string {
 func (*AccountRequest) ProtoMessage() {}
 
 func (x *AccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[16]
+	mi := &file_node_nodepb_account_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1099,7 +1224,7 @@ func (x *AccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountRequest.ProtoReflect.Descriptor instead.
 func (*AccountRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{16}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *AccountRequest) GetAccount() string {
@@ -1118,7 +1243,7 @@ type ResetReply struct {
 
 func (x *ResetReply) Reset() {
 	*x = ResetReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[17]
+	mi := &file_node_nodepb_account_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1130,7 +1255,7 @@ func (x *ResetReply) String() string {
 func (*ResetReply) ProtoMessage() {}
 
 func (x *ResetReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[17]
+	mi := &file_node_nodepb_account_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1143,7 +1268,7 @@ func (x *ResetReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetReply.ProtoReflect.Descriptor instead.
 func (*ResetReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{17}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ResetReply) GetOneTimePassword() string {
@@ -1163,7 +1288,7 @@ type LimitRequest struct {
 
 func (x *LimitRequest) Reset() {
 	*x = LimitRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[18]
+	mi := &file_node_nodepb_account_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1175,7 +1300,7 @@ func (x *LimitRequest) String() string {
 func (*LimitRequest) ProtoMessage() {}
 
 func (x *LimitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[18]
+	mi := &file_node_nodepb_account_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1188,7 +1313,7 @@ func (x *LimitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitRequest.ProtoReflect.Descriptor instead.
 func (*LimitRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{18}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *LimitRequest) GetAccount() string {
@@ -1219,7 +1344,7 @@ type VisitorRequest struct {
 
 func (x *VisitorRequest) Reset() {
 	*x = VisitorRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[19]
+	mi := &file_node_nodepb_account_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1231,7 +1356,7 @@ func (x *VisitorRequest) String() string {
 func (*VisitorRequest) ProtoMessage() {}
 
 func (x *VisitorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[19]
+	mi := &file_node_nodepb_account_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1244,7 +1369,7 @@ func (x *VisitorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VisitorRequest.ProtoReflect.Descriptor instead.
 func (*VisitorRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{19}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *VisitorRequest) GetAccount() string {
@@ -1299,7 +1424,7 @@ type VisitorReply struct {
 
 func (x *VisitorReply) Reset() {
 	*x = VisitorReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[20]
+	mi := &file_node_nodepb_account_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1311,7 +1436,7 @@ func (x *VisitorReply) String() string {
 func (*VisitorReply) ProtoMessage() {}
 
 func (x *VisitorReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[20]
+	mi := &file_node_nodepb_account_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1324,7 +1449,7 @@ func (x *VisitorReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VisitorReply.ProtoReflect.Descriptor instead.
 func (*VisitorReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{20}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *VisitorReply) GetLimits() *Limits {
@@ -1368,7 +1493,7 @@ type Review struct {
 
 func (x *Review) Reset() {
 	*x = Review{}
-	mi := &file_node_nodepb_account_proto_msgTypes[21]
+	mi := &file_node_nodepb_account_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1380,7 +1505,7 @@ func (x *Review) String() string {
 func (*Review) ProtoMessage() {}
 
 func (x *Review) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[21]
+	mi := &file_node_nodepb_account_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1393,7 +1518,7 @@ func (x *Review) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Review.ProtoReflect.Descriptor instead.
 func (*Review) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{21}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Review) GetId() string {
@@ -1540,7 +1665,7 @@ type ListReviewsRequest struct {
 
 func (x *ListReviewsRequest) Reset() {
 	*x = ListReviewsRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[22]
+	mi := &file_node_nodepb_account_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1552,7 +1677,7 @@ func (x *ListReviewsRequest) String() string {
 func (*ListReviewsRequest) ProtoMessage() {}
 
 func (x *ListReviewsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[22]
+	mi := &file_node_nodepb_account_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1565,7 +1690,7 @@ func (x *ListReviewsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReviewsRequest.ProtoReflect.Descriptor instead.
 func (*ListReviewsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{22}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListReviewsRequest) GetAll() bool {
@@ -1599,7 +1724,7 @@ type ListReviewsReply struct {
 
 func (x *ListReviewsReply) Reset() {
 	*x = ListReviewsReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[23]
+	mi := &file_node_nodepb_account_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1611,7 +1736,7 @@ func (x *ListReviewsReply) String() string {
 func (*ListReviewsReply) ProtoMessage() {}
 
 func (x *ListReviewsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[23]
+	mi := &file_node_nodepb_account_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1624,7 +1749,7 @@ func (x *ListReviewsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReviewsReply.ProtoReflect.Descriptor instead.
 func (*ListReviewsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{23}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ListReviewsReply) GetReviews() []*Review {
@@ -1652,7 +1777,7 @@ type DecideReviewRequest struct {
 
 func (x *DecideReviewRequest) Reset() {
 	*x = DecideReviewRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[24]
+	mi := &file_node_nodepb_account_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1664,7 +1789,7 @@ func (x *DecideReviewRequest) String() string {
 func (*DecideReviewRequest) ProtoMessage() {}
 
 func (x *DecideReviewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[24]
+	mi := &file_node_nodepb_account_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1677,7 +1802,7 @@ func (x *DecideReviewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideReviewRequest.ProtoReflect.Descriptor instead.
 func (*DecideReviewRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{24}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *DecideReviewRequest) GetId() string {
@@ -1705,7 +1830,7 @@ var File_node_nodepb_account_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_account_proto_rawDesc = "" +
 	"\n" +
-	"\x19node/nodepb/account.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x16node/nodepb/rule.proto\"\xb2\x02\n" +
+	"\x19node/nodepb/account.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x16node/nodepb/rule.proto\"\xe4\x02\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12/\n" +
@@ -1715,7 +1840,10 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x0fadded_at_millis\x18\x06 \x01(\x03R\raddedAtMillis\x12-\n" +
 	"\x13signed_in_at_millis\x18\a \x01(\x03R\x10signedInAtMillis\x122\n" +
 	"\x15password_until_millis\x18\b \x01(\x03R\x13passwordUntilMillis\x12\x1b\n" +
-	"\tfull_name\x18\t \x01(\tR\bfullName\"o\n" +
+	"\tfull_name\x18\t \x01(\tR\bfullName\x12\x16\n" +
+	"\x06issuer\x18\n" +
+	" \x01(\tR\x06issuer\x12\x18\n" +
+	"\asubject\x18\v \x01(\tR\asubject\"o\n" +
 	"\x06Limits\x12\x18\n" +
 	"\acentres\x18\x01 \x03(\tR\acentres\x12\x14\n" +
 	"\x05units\x18\x02 \x03(\tR\x05units\x12\x14\n" +
@@ -1731,20 +1859,23 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\funtil_millis\x18\x06 \x01(\x03R\vuntilMillis\x12\x14\n" +
 	"\x05token\x18\a \x01(\tR\x05token\x12\x18\n" +
 	"\amethods\x18\b \x03(\tR\amethods\x12\x1a\n" +
-	"\bnetworks\x18\t \x03(\tR\bnetworks\"\x8b\x01\n" +
+	"\bnetworks\x18\t \x03(\tR\bnetworks\"\xa8\x01\n" +
 	"\rSignInRequest\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x1f\n" +
 	"\bpassword\x18\x02 \x01(\tB\x03\x80\x01\x01R\bpassword\x12\x17\n" +
 	"\x04code\x18\x03 \x01(\tB\x03\x80\x01\x01R\x04code\x12&\n" +
-	"\fnew_password\x18\x04 \x01(\tB\x03\x80\x01\x01R\vnewPassword\"\x84\x01\n" +
+	"\fnew_password\x18\x04 \x01(\tB\x03\x80\x01\x01R\vnewPassword\x12\x1b\n" +
+	"\x06ticket\x18\x05 \x01(\tB\x03\x80\x01\x01R\x06ticket\"\x84\x01\n" +
 	"\n" +
 	"NewSession\x12\x1b\n" +
 	"\x06secret\x18\x01 \x01(\tB\x03\x80\x01\x01R\x06secret\x122\n" +
 	"\asession\x18\x02 \x01(\v2\x18.dengbei.node.v1.SessionR\asession\x12%\n" +
-	"\x0eca_certificate\x18\x03 \x01(\fR\rcaCertificate\"G\n" +
+	"\x0eca_certificate\x18\x03 \x01(\fR\rcaCertificate\"\x87\x01\n" +
 	"\tMeRequest\x12!\n" +
 	"\fwith_columns\x18\x01 \x01(\bR\vwithColumns\x12\x17\n" +
-	"\aname_of\x18\x02 \x03(\tR\x06nameOf\"\xba\x03\n" +
+	"\aname_of\x18\x02 \x03(\tR\x06nameOf\x12#\n" +
+	"\rwith_officers\x18\x03 \x01(\bR\fwithOfficers\x12\x19\n" +
+	"\bunits_of\x18\x04 \x03(\tR\aunitsOf\"\xc3\x04\n" +
 	"\aMeReply\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
@@ -1754,14 +1885,22 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\asession\x18\x06 \x01(\tR\asession\x12\x18\n" +
 	"\avisitor\x18\a \x01(\bR\avisitor\x12?\n" +
 	"\acolumns\x18\b \x03(\v2%.dengbei.node.v1.MeReply.ColumnsEntryR\acolumns\x129\n" +
-	"\x05names\x18\t \x03(\v2#.dengbei.node.v1.MeReply.NamesEntryR\x05names\x1a:\n" +
+	"\x05names\x18\t \x03(\v2#.dengbei.node.v1.MeReply.NamesEntryR\x05names\x122\n" +
+	"\bofficers\x18\n" +
+	" \x03(\v2\x16.dengbei.node.v1.NamedR\bofficers\x12,\n" +
+	"\x05units\x18\v \x03(\v2\x16.dengbei.node.v1.NamedR\x05units\x12%\n" +
+	"\x0eauthority_name\x18\f \x01(\tR\rauthorityName\x1a:\n" +
 	"\fColumnsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +
 	"\n" +
 	"NamesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x11\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"?\n" +
+	"\x05Named\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
+	"\x04role\x18\x03 \x01(\tR\x04role\"\x11\n" +
 	"\x0fSessionsRequest\"E\n" +
 	"\rSessionsReply\x124\n" +
 	"\bsessions\x18\x01 \x03(\v2\x18.dengbei.node.v1.SessionR\bsessions\"\x1f\n" +
@@ -1877,7 +2016,11 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x01\x03\x18\x03\"\aaccount(\x062\x0e\n" +
 	"\x01\x04\x10\x00\x1a\aaccount\x12]\n" +
 	"\aVisitor\x12\x1f.dengbei.node.v1.VisitorRequest\x1a\x1d.dengbei.node.v1.VisitorReply\"\x12\u0083\x1c\x0e\n" +
-	"\x01\v\x18\x01\"\aaccount2\xce\x01\n" +
+	"\x01\v\x18\x01\"\aaccount2\x82\x01\n" +
+	"\rAccountRescue\x12q\n" +
+	"\x04Link\x12\x1f.dengbei.node.v1.AccountRequest\x1a .dengbei.node.v1.AddAccountReply\"&\u0083\x1c\"\n" +
+	"\x02\x03\x04\x18\x03\"\aaccount(\x062\x0f\n" +
+	"\x02\x06\a\x10\x01\x1a\aaccount2\xce\x01\n" +
 	"\aReviews\x12c\n" +
 	"\x04List\x12#.dengbei.node.v1.ListReviewsRequest\x1a!.dengbei.node.v1.ListReviewsReply\"\x13\u0083\x1c\f\n" +
 	"\x05\x06\a\x03\x04\x05\x12\x01\x02\x18\x02\x90\x02\x01\x12^\n" +
@@ -1896,7 +2039,7 @@ func file_node_nodepb_account_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_account_proto_rawDescData
 }
 
-var file_node_nodepb_account_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_node_nodepb_account_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_node_nodepb_account_proto_goTypes = []any{
 	(*Account)(nil),             // 0: dengbei.node.v1.Account
 	(*Limits)(nil),              // 1: dengbei.node.v1.Limits
@@ -1905,75 +2048,80 @@ var file_node_nodepb_account_proto_goTypes = []any{
 	(*NewSession)(nil),          // 4: dengbei.node.v1.NewSession
 	(*MeRequest)(nil),           // 5: dengbei.node.v1.MeRequest
 	(*MeReply)(nil),             // 6: dengbei.node.v1.MeReply
-	(*SessionsRequest)(nil),     // 7: dengbei.node.v1.SessionsRequest
-	(*SessionsReply)(nil),       // 8: dengbei.node.v1.SessionsReply
-	(*RevokeRequest)(nil),       // 9: dengbei.node.v1.RevokeRequest
-	(*RevokeReply)(nil),         // 10: dengbei.node.v1.RevokeReply
-	(*AddTokenRequest)(nil),     // 11: dengbei.node.v1.AddTokenRequest
-	(*ListAccountsRequest)(nil), // 12: dengbei.node.v1.ListAccountsRequest
-	(*ListAccountsReply)(nil),   // 13: dengbei.node.v1.ListAccountsReply
-	(*AddAccountRequest)(nil),   // 14: dengbei.node.v1.AddAccountRequest
-	(*AddAccountReply)(nil),     // 15: dengbei.node.v1.AddAccountReply
-	(*AccountRequest)(nil),      // 16: dengbei.node.v1.AccountRequest
-	(*ResetReply)(nil),          // 17: dengbei.node.v1.ResetReply
-	(*LimitRequest)(nil),        // 18: dengbei.node.v1.LimitRequest
-	(*VisitorRequest)(nil),      // 19: dengbei.node.v1.VisitorRequest
-	(*VisitorReply)(nil),        // 20: dengbei.node.v1.VisitorReply
-	(*Review)(nil),              // 21: dengbei.node.v1.Review
-	(*ListReviewsRequest)(nil),  // 22: dengbei.node.v1.ListReviewsRequest
-	(*ListReviewsReply)(nil),    // 23: dengbei.node.v1.ListReviewsReply
-	(*DecideReviewRequest)(nil), // 24: dengbei.node.v1.DecideReviewRequest
-	nil,                         // 25: dengbei.node.v1.MeReply.ColumnsEntry
-	nil,                         // 26: dengbei.node.v1.MeReply.NamesEntry
-	(*MessagePart)(nil),         // 27: dengbei.node.v1.MessagePart
+	(*Named)(nil),               // 7: dengbei.node.v1.Named
+	(*SessionsRequest)(nil),     // 8: dengbei.node.v1.SessionsRequest
+	(*SessionsReply)(nil),       // 9: dengbei.node.v1.SessionsReply
+	(*RevokeRequest)(nil),       // 10: dengbei.node.v1.RevokeRequest
+	(*RevokeReply)(nil),         // 11: dengbei.node.v1.RevokeReply
+	(*AddTokenRequest)(nil),     // 12: dengbei.node.v1.AddTokenRequest
+	(*ListAccountsRequest)(nil), // 13: dengbei.node.v1.ListAccountsRequest
+	(*ListAccountsReply)(nil),   // 14: dengbei.node.v1.ListAccountsReply
+	(*AddAccountRequest)(nil),   // 15: dengbei.node.v1.AddAccountRequest
+	(*AddAccountReply)(nil),     // 16: dengbei.node.v1.AddAccountReply
+	(*AccountRequest)(nil),      // 17: dengbei.node.v1.AccountRequest
+	(*ResetReply)(nil),          // 18: dengbei.node.v1.ResetReply
+	(*LimitRequest)(nil),        // 19: dengbei.node.v1.LimitRequest
+	(*VisitorRequest)(nil),      // 20: dengbei.node.v1.VisitorRequest
+	(*VisitorReply)(nil),        // 21: dengbei.node.v1.VisitorReply
+	(*Review)(nil),              // 22: dengbei.node.v1.Review
+	(*ListReviewsRequest)(nil),  // 23: dengbei.node.v1.ListReviewsRequest
+	(*ListReviewsReply)(nil),    // 24: dengbei.node.v1.ListReviewsReply
+	(*DecideReviewRequest)(nil), // 25: dengbei.node.v1.DecideReviewRequest
+	nil,                         // 26: dengbei.node.v1.MeReply.ColumnsEntry
+	nil,                         // 27: dengbei.node.v1.MeReply.NamesEntry
+	(*MessagePart)(nil),         // 28: dengbei.node.v1.MessagePart
 }
 var file_node_nodepb_account_proto_depIdxs = []int32{
 	1,  // 0: dengbei.node.v1.Account.limits:type_name -> dengbei.node.v1.Limits
 	2,  // 1: dengbei.node.v1.NewSession.session:type_name -> dengbei.node.v1.Session
 	1,  // 2: dengbei.node.v1.MeReply.limits:type_name -> dengbei.node.v1.Limits
-	25, // 3: dengbei.node.v1.MeReply.columns:type_name -> dengbei.node.v1.MeReply.ColumnsEntry
-	26, // 4: dengbei.node.v1.MeReply.names:type_name -> dengbei.node.v1.MeReply.NamesEntry
-	2,  // 5: dengbei.node.v1.SessionsReply.sessions:type_name -> dengbei.node.v1.Session
-	0,  // 6: dengbei.node.v1.ListAccountsReply.accounts:type_name -> dengbei.node.v1.Account
-	1,  // 7: dengbei.node.v1.LimitRequest.limits:type_name -> dengbei.node.v1.Limits
-	1,  // 8: dengbei.node.v1.VisitorReply.limits:type_name -> dengbei.node.v1.Limits
-	27, // 9: dengbei.node.v1.Review.failure_parts:type_name -> dengbei.node.v1.MessagePart
-	21, // 10: dengbei.node.v1.ListReviewsReply.reviews:type_name -> dengbei.node.v1.Review
-	3,  // 11: dengbei.node.v1.Accounts.SignIn:input_type -> dengbei.node.v1.SignInRequest
-	5,  // 12: dengbei.node.v1.Accounts.Me:input_type -> dengbei.node.v1.MeRequest
-	7,  // 13: dengbei.node.v1.Accounts.Sessions:input_type -> dengbei.node.v1.SessionsRequest
-	9,  // 14: dengbei.node.v1.Accounts.Revoke:input_type -> dengbei.node.v1.RevokeRequest
-	11, // 15: dengbei.node.v1.Accounts.AddToken:input_type -> dengbei.node.v1.AddTokenRequest
-	12, // 16: dengbei.node.v1.Accounts.List:input_type -> dengbei.node.v1.ListAccountsRequest
-	14, // 17: dengbei.node.v1.Accounts.Add:input_type -> dengbei.node.v1.AddAccountRequest
-	16, // 18: dengbei.node.v1.Accounts.Reset:input_type -> dengbei.node.v1.AccountRequest
-	18, // 19: dengbei.node.v1.Accounts.Limit:input_type -> dengbei.node.v1.LimitRequest
-	16, // 20: dengbei.node.v1.Accounts.Suspend:input_type -> dengbei.node.v1.AccountRequest
-	16, // 21: dengbei.node.v1.Accounts.Unlock:input_type -> dengbei.node.v1.AccountRequest
-	16, // 22: dengbei.node.v1.Accounts.Close:input_type -> dengbei.node.v1.AccountRequest
-	19, // 23: dengbei.node.v1.Accounts.Visitor:input_type -> dengbei.node.v1.VisitorRequest
-	22, // 24: dengbei.node.v1.Reviews.List:input_type -> dengbei.node.v1.ListReviewsRequest
-	24, // 25: dengbei.node.v1.Reviews.Decide:input_type -> dengbei.node.v1.DecideReviewRequest
-	4,  // 26: dengbei.node.v1.Accounts.SignIn:output_type -> dengbei.node.v1.NewSession
-	6,  // 27: dengbei.node.v1.Accounts.Me:output_type -> dengbei.node.v1.MeReply
-	8,  // 28: dengbei.node.v1.Accounts.Sessions:output_type -> dengbei.node.v1.SessionsReply
-	10, // 29: dengbei.node.v1.Accounts.Revoke:output_type -> dengbei.node.v1.RevokeReply
-	4,  // 30: dengbei.node.v1.Accounts.AddToken:output_type -> dengbei.node.v1.NewSession
-	13, // 31: dengbei.node.v1.Accounts.List:output_type -> dengbei.node.v1.ListAccountsReply
-	15, // 32: dengbei.node.v1.Accounts.Add:output_type -> dengbei.node.v1.AddAccountReply
-	17, // 33: dengbei.node.v1.Accounts.Reset:output_type -> dengbei.node.v1.ResetReply
-	0,  // 34: dengbei.node.v1.Accounts.Limit:output_type -> dengbei.node.v1.Account
-	0,  // 35: dengbei.node.v1.Accounts.Suspend:output_type -> dengbei.node.v1.Account
-	0,  // 36: dengbei.node.v1.Accounts.Unlock:output_type -> dengbei.node.v1.Account
-	0,  // 37: dengbei.node.v1.Accounts.Close:output_type -> dengbei.node.v1.Account
-	20, // 38: dengbei.node.v1.Accounts.Visitor:output_type -> dengbei.node.v1.VisitorReply
-	23, // 39: dengbei.node.v1.Reviews.List:output_type -> dengbei.node.v1.ListReviewsReply
-	21, // 40: dengbei.node.v1.Reviews.Decide:output_type -> dengbei.node.v1.Review
-	26, // [26:41] is the sub-list for method output_type
-	11, // [11:26] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	26, // 3: dengbei.node.v1.MeReply.columns:type_name -> dengbei.node.v1.MeReply.ColumnsEntry
+	27, // 4: dengbei.node.v1.MeReply.names:type_name -> dengbei.node.v1.MeReply.NamesEntry
+	7,  // 5: dengbei.node.v1.MeReply.officers:type_name -> dengbei.node.v1.Named
+	7,  // 6: dengbei.node.v1.MeReply.units:type_name -> dengbei.node.v1.Named
+	2,  // 7: dengbei.node.v1.SessionsReply.sessions:type_name -> dengbei.node.v1.Session
+	0,  // 8: dengbei.node.v1.ListAccountsReply.accounts:type_name -> dengbei.node.v1.Account
+	1,  // 9: dengbei.node.v1.LimitRequest.limits:type_name -> dengbei.node.v1.Limits
+	1,  // 10: dengbei.node.v1.VisitorReply.limits:type_name -> dengbei.node.v1.Limits
+	28, // 11: dengbei.node.v1.Review.failure_parts:type_name -> dengbei.node.v1.MessagePart
+	22, // 12: dengbei.node.v1.ListReviewsReply.reviews:type_name -> dengbei.node.v1.Review
+	3,  // 13: dengbei.node.v1.Accounts.SignIn:input_type -> dengbei.node.v1.SignInRequest
+	5,  // 14: dengbei.node.v1.Accounts.Me:input_type -> dengbei.node.v1.MeRequest
+	8,  // 15: dengbei.node.v1.Accounts.Sessions:input_type -> dengbei.node.v1.SessionsRequest
+	10, // 16: dengbei.node.v1.Accounts.Revoke:input_type -> dengbei.node.v1.RevokeRequest
+	12, // 17: dengbei.node.v1.Accounts.AddToken:input_type -> dengbei.node.v1.AddTokenRequest
+	13, // 18: dengbei.node.v1.Accounts.List:input_type -> dengbei.node.v1.ListAccountsRequest
+	15, // 19: dengbei.node.v1.Accounts.Add:input_type -> dengbei.node.v1.AddAccountRequest
+	17, // 20: dengbei.node.v1.Accounts.Reset:input_type -> dengbei.node.v1.AccountRequest
+	19, // 21: dengbei.node.v1.Accounts.Limit:input_type -> dengbei.node.v1.LimitRequest
+	17, // 22: dengbei.node.v1.Accounts.Suspend:input_type -> dengbei.node.v1.AccountRequest
+	17, // 23: dengbei.node.v1.Accounts.Unlock:input_type -> dengbei.node.v1.AccountRequest
+	17, // 24: dengbei.node.v1.Accounts.Close:input_type -> dengbei.node.v1.AccountRequest
+	20, // 25: dengbei.node.v1.Accounts.Visitor:input_type -> dengbei.node.v1.VisitorRequest
+	17, // 26: dengbei.node.v1.AccountRescue.Link:input_type -> dengbei.node.v1.AccountRequest
+	23, // 27: dengbei.node.v1.Reviews.List:input_type -> dengbei.node.v1.ListReviewsRequest
+	25, // 28: dengbei.node.v1.Reviews.Decide:input_type -> dengbei.node.v1.DecideReviewRequest
+	4,  // 29: dengbei.node.v1.Accounts.SignIn:output_type -> dengbei.node.v1.NewSession
+	6,  // 30: dengbei.node.v1.Accounts.Me:output_type -> dengbei.node.v1.MeReply
+	9,  // 31: dengbei.node.v1.Accounts.Sessions:output_type -> dengbei.node.v1.SessionsReply
+	11, // 32: dengbei.node.v1.Accounts.Revoke:output_type -> dengbei.node.v1.RevokeReply
+	4,  // 33: dengbei.node.v1.Accounts.AddToken:output_type -> dengbei.node.v1.NewSession
+	14, // 34: dengbei.node.v1.Accounts.List:output_type -> dengbei.node.v1.ListAccountsReply
+	16, // 35: dengbei.node.v1.Accounts.Add:output_type -> dengbei.node.v1.AddAccountReply
+	18, // 36: dengbei.node.v1.Accounts.Reset:output_type -> dengbei.node.v1.ResetReply
+	0,  // 37: dengbei.node.v1.Accounts.Limit:output_type -> dengbei.node.v1.Account
+	0,  // 38: dengbei.node.v1.Accounts.Suspend:output_type -> dengbei.node.v1.Account
+	0,  // 39: dengbei.node.v1.Accounts.Unlock:output_type -> dengbei.node.v1.Account
+	0,  // 40: dengbei.node.v1.Accounts.Close:output_type -> dengbei.node.v1.Account
+	21, // 41: dengbei.node.v1.Accounts.Visitor:output_type -> dengbei.node.v1.VisitorReply
+	16, // 42: dengbei.node.v1.AccountRescue.Link:output_type -> dengbei.node.v1.AddAccountReply
+	24, // 43: dengbei.node.v1.Reviews.List:output_type -> dengbei.node.v1.ListReviewsReply
+	22, // 44: dengbei.node.v1.Reviews.Decide:output_type -> dengbei.node.v1.Review
+	29, // [29:45] is the sub-list for method output_type
+	13, // [13:29] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_account_proto_init() }
@@ -1989,9 +2137,9 @@ func file_node_nodepb_account_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_account_proto_rawDesc), len(file_node_nodepb_account_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   27,
+			NumMessages:   28,
 			NumExtensions: 0,
-			NumServices:   2,
+			NumServices:   3,
 		},
 		GoTypes:           file_node_nodepb_account_proto_goTypes,
 		DependencyIndexes: file_node_nodepb_account_proto_depIdxs,

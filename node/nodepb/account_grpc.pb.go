@@ -597,6 +597,114 @@ var Accounts_ServiceDesc = grpc.ServiceDesc{
 }
 
 const (
+	AccountRescue_Link_FullMethodName = "/dengbei.node.v1.AccountRescue/Link"
+)
+
+// AccountRescueClient is the client API for AccountRescue service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// AccountRescue helps the two administrators, who approve each other's changes of accounts.
+type AccountRescueClient interface {
+	// Link gives the only operator or security administrator a new enrolment link, for a lost phone. The password stays.
+	Link(ctx context.Context, in *AccountRequest, opts ...grpc.CallOption) (*AddAccountReply, error)
+}
+
+type accountRescueClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewAccountRescueClient(cc grpc.ClientConnInterface) AccountRescueClient {
+	return &accountRescueClient{cc}
+}
+
+func (c *accountRescueClient) Link(ctx context.Context, in *AccountRequest, opts ...grpc.CallOption) (*AddAccountReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AddAccountReply)
+	err := c.cc.Invoke(ctx, AccountRescue_Link_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// AccountRescueServer is the server API for AccountRescue service.
+// All implementations must embed UnimplementedAccountRescueServer
+// for forward compatibility.
+//
+// AccountRescue helps the two administrators, who approve each other's changes of accounts.
+type AccountRescueServer interface {
+	// Link gives the only operator or security administrator a new enrolment link, for a lost phone. The password stays.
+	Link(context.Context, *AccountRequest) (*AddAccountReply, error)
+	mustEmbedUnimplementedAccountRescueServer()
+}
+
+// UnimplementedAccountRescueServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedAccountRescueServer struct{}
+
+func (UnimplementedAccountRescueServer) Link(context.Context, *AccountRequest) (*AddAccountReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Link not implemented")
+}
+func (UnimplementedAccountRescueServer) mustEmbedUnimplementedAccountRescueServer() {}
+func (UnimplementedAccountRescueServer) testEmbeddedByValue()                       {}
+
+// UnsafeAccountRescueServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to AccountRescueServer will
+// result in compilation errors.
+type UnsafeAccountRescueServer interface {
+	mustEmbedUnimplementedAccountRescueServer()
+}
+
+func RegisterAccountRescueServer(s grpc.ServiceRegistrar, srv AccountRescueServer) {
+	// If the following call panics, it indicates UnimplementedAccountRescueServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&AccountRescue_ServiceDesc, srv)
+}
+
+func _AccountRescue_Link_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(AccountRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccountRescueServer).Link(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccountRescue_Link_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccountRescueServer).Link(ctx, req.(*AccountRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// AccountRescue_ServiceDesc is the grpc.ServiceDesc for AccountRescue service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var AccountRescue_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "dengbei.node.v1.AccountRescue",
+	HandlerType: (*AccountRescueServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Link",
+			Handler:    _AccountRescue_Link_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "node/nodepb/account.proto",
+}
+
+const (
 	Reviews_List_FullMethodName   = "/dengbei.node.v1.Reviews/List"
 	Reviews_Decide_FullMethodName = "/dengbei.node.v1.Reviews/Decide"
 )

@@ -417,13 +417,15 @@ func (x *OpenTransferRequest) GetNumbers() []string {
 }
 
 type OpeningOpinionRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Opening       string                 `protobuf:"bytes,2,opt,name=opening,proto3" json:"opening,omitempty"`       // OPEN or CONTROLLED, for all records but those below; empty = as they were registered
-	Controlled    []string               `protobuf:"bytes,3,rep,name=controlled,proto3" json:"controlled,omitempty"` // numbers of records that are CONTROLLED
-	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`         // required if any is CONTROLLED
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Id               string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Opening          string                 `protobuf:"bytes,2,opt,name=opening,proto3" json:"opening,omitempty"`                     // OPEN or CONTROLLED, for all records but those below; empty = as they were registered
+	Controlled       []string               `protobuf:"bytes,3,rep,name=controlled,proto3" json:"controlled,omitempty"`               // numbers of records that are CONTROLLED
+	Reason           string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`                       // required if any is CONTROLLED
+	Disclosure       string                 `protobuf:"bytes,230,opt,name=disclosure,proto3" json:"disclosure,omitempty"`             // 政府信息公开情况 of the items whose catalogue does not say it
+	Reclassification string                 `protobuf:"bytes,231,opt,name=reclassification,proto3" json:"reclassification,omitempty"` // 密级变更情况, likewise
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *OpeningOpinionRequest) Reset() {
@@ -480,6 +482,20 @@ func (x *OpeningOpinionRequest) GetControlled() []string {
 func (x *OpeningOpinionRequest) GetReason() string {
 	if x != nil {
 		return x.Reason
+	}
+	return ""
+}
+
+func (x *OpeningOpinionRequest) GetDisclosure() string {
+	if x != nil {
+		return x.Disclosure
+	}
+	return ""
+}
+
+func (x *OpeningOpinionRequest) GetReclassification() string {
+	if x != nil {
+		return x.Reclassification
 	}
 	return ""
 }
@@ -710,19 +726,22 @@ func (x *WithdrawTransferRequest) GetReason() string {
 }
 
 type CustodyTransfer struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	State         string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"` // opened, inspecting, failed, inspected, signed, transferred or withdrawn
-	Unit          string                 `protobuf:"bytes,3,opt,name=unit,proto3" json:"unit,omitempty"`
-	UnitName      string                 `protobuf:"bytes,4,opt,name=unit_name,json=unitName,proto3" json:"unit_name,omitempty"`
-	Count         uint32                 `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`          // of records
-	Steps         []*CustodyStep         `protobuf:"bytes,6,rep,name=steps,proto3" json:"steps,omitempty"`           // oldest first
-	Records       []*TransferRecord      `protobuf:"bytes,7,rep,name=records,proto3" json:"records,omitempty"`       // not in lists
-	Reason        string                 `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`         // of the opening opinion; not in lists
-	Registered    *registrypb.Transfer   `protobuf:"bytes,9,opt,name=registered,proto3" json:"registered,omitempty"` // what the statement is made from, without sealed values; not in lists
-	Statement     string                 `protobuf:"bytes,10,opt,name=statement,proto3" json:"statement,omitempty"`  // SHA-256 of what both sides sign, in hex; empty unless the inspection has passed
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Id               string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	State            string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"` // opened, inspecting, failed, inspected, signed, transferred or withdrawn
+	Unit             string                 `protobuf:"bytes,3,opt,name=unit,proto3" json:"unit,omitempty"`
+	UnitName         string                 `protobuf:"bytes,4,opt,name=unit_name,json=unitName,proto3" json:"unit_name,omitempty"`
+	WithoutUnit      bool                   `protobuf:"varint,195,opt,name=without_unit,json=withoutUnit,proto3" json:"without_unit,omitempty"` // the unit has ended: two officers accept after the inspection
+	Count            uint32                 `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`                                  // of records
+	Steps            []*CustodyStep         `protobuf:"bytes,6,rep,name=steps,proto3" json:"steps,omitempty"`                                   // oldest first
+	Records          []*TransferRecord      `protobuf:"bytes,7,rep,name=records,proto3" json:"records,omitempty"`                               // not in lists
+	Reason           string                 `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`                                 // of the opening opinion; not in lists
+	Registered       *registrypb.Transfer   `protobuf:"bytes,9,opt,name=registered,proto3" json:"registered,omitempty"`                         // what the statement is made from, without sealed values; not in lists
+	Statement        string                 `protobuf:"bytes,10,opt,name=statement,proto3" json:"statement,omitempty"`                          // SHA-256 of what both sides sign, in hex; empty unless the inspection has passed
+	Disclosure       string                 `protobuf:"bytes,230,opt,name=disclosure,proto3" json:"disclosure,omitempty"`                       // 政府信息公开情况 of the items whose catalogue does not say it
+	Reclassification string                 `protobuf:"bytes,231,opt,name=reclassification,proto3" json:"reclassification,omitempty"`           // 密级变更情况, likewise
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *CustodyTransfer) Reset() {
@@ -783,6 +802,13 @@ func (x *CustodyTransfer) GetUnitName() string {
 	return ""
 }
 
+func (x *CustodyTransfer) GetWithoutUnit() bool {
+	if x != nil {
+		return x.WithoutUnit
+	}
+	return false
+}
+
 func (x *CustodyTransfer) GetCount() uint32 {
 	if x != nil {
 		return x.Count
@@ -821,6 +847,20 @@ func (x *CustodyTransfer) GetRegistered() *registrypb.Transfer {
 func (x *CustodyTransfer) GetStatement() string {
 	if x != nil {
 		return x.Statement
+	}
+	return ""
+}
+
+func (x *CustodyTransfer) GetDisclosure() string {
+	if x != nil {
+		return x.Disclosure
+	}
+	return ""
+}
+
+func (x *CustodyTransfer) GetReclassification() string {
+	if x != nil {
+		return x.Reclassification
 	}
 	return ""
 }
@@ -1329,14 +1369,18 @@ const file_node_nodepb_custody_proto_rawDesc = "" +
 	"\x04page\x18\x01 \x01(\fR\x04page\"C\n" +
 	"\x13OpenTransferRequest\x12\x12\n" +
 	"\x04unit\x18\x01 \x01(\tR\x04unit\x12\x18\n" +
-	"\anumbers\x18\x02 \x03(\tR\anumbers\"y\n" +
+	"\anumbers\x18\x02 \x03(\tR\anumbers\"\xc7\x01\n" +
 	"\x15OpeningOpinionRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aopening\x18\x02 \x01(\tR\aopening\x12\x1e\n" +
 	"\n" +
 	"controlled\x18\x03 \x03(\tR\n" +
 	"controlled\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"B\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1f\n" +
+	"\n" +
+	"disclosure\x18\xe6\x01 \x01(\tR\n" +
+	"disclosure\x12+\n" +
+	"\x10reclassification\x18\xe7\x01 \x01(\tR\x10reclassification\"B\n" +
 	"\x16InspectTransferRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aconfirm\x18\x02 \x01(\tR\aconfirm\"C\n" +
@@ -1350,12 +1394,13 @@ const file_node_nodepb_custody_proto_rawDesc = "" +
 	"\tstatement\x18\x04 \x01(\tR\tstatement\"A\n" +
 	"\x17WithdrawTransferRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xe2\x02\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"\xd4\x03\n" +
 	"\x0fCustodyTransfer\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x12\n" +
 	"\x04unit\x18\x03 \x01(\tR\x04unit\x12\x1b\n" +
-	"\tunit_name\x18\x04 \x01(\tR\bunitName\x12\x14\n" +
+	"\tunit_name\x18\x04 \x01(\tR\bunitName\x12\"\n" +
+	"\fwithout_unit\x18\xc3\x01 \x01(\bR\vwithoutUnit\x12\x14\n" +
 	"\x05count\x18\x05 \x01(\rR\x05count\x122\n" +
 	"\x05steps\x18\x06 \x03(\v2\x1c.dengbei.node.v1.CustodyStepR\x05steps\x129\n" +
 	"\arecords\x18\a \x03(\v2\x1f.dengbei.node.v1.TransferRecordR\arecords\x12\x16\n" +
@@ -1364,7 +1409,11 @@ const file_node_nodepb_custody_proto_rawDesc = "" +
 	"registered\x18\t \x01(\v2\x1d.dengbei.registry.v1.TransferR\n" +
 	"registered\x12\x1c\n" +
 	"\tstatement\x18\n" +
-	" \x01(\tR\tstatement\"d\n" +
+	" \x01(\tR\tstatement\x12\x1f\n" +
+	"\n" +
+	"disclosure\x18\xe6\x01 \x01(\tR\n" +
+	"disclosure\x12+\n" +
+	"\x10reclassification\x18\xe7\x01 \x01(\tR\x10reclassification\"d\n" +
 	"\vCustodyStep\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x12\n" +

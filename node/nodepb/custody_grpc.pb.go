@@ -47,7 +47,7 @@ type CustodyClient interface {
 	Show(ctx context.Context, in *ShowTransferRequest, opts ...grpc.CallOption) (*CustodyTransfer, error)
 	// Form renders the transfer form and the inspection form as far as they are filled in.
 	Form(ctx context.Context, in *TransferFormRequest, opts ...grpc.CallOption) (*TransferFormReply, error)
-	// Open begins a transfer. The unit's agreement must name central custody.
+	// Open begins a transfer. The unit's agreement must name central custody, unless it has ended and no successor is left.
 	Open(ctx context.Context, in *OpenTransferRequest, opts ...grpc.CallOption) (*CustodyTransfer, error)
 	// Opinion takes the unit's opening opinion. The inspection of the stored bytes then begins in the background.
 	Opinion(ctx context.Context, in *OpeningOpinionRequest, opts ...grpc.CallOption) (*CustodyTransfer, error)
@@ -203,7 +203,7 @@ type CustodyServer interface {
 	Show(context.Context, *ShowTransferRequest) (*CustodyTransfer, error)
 	// Form renders the transfer form and the inspection form as far as they are filled in.
 	Form(context.Context, *TransferFormRequest) (*TransferFormReply, error)
-	// Open begins a transfer. The unit's agreement must name central custody.
+	// Open begins a transfer. The unit's agreement must name central custody, unless it has ended and no successor is left.
 	Open(context.Context, *OpenTransferRequest) (*CustodyTransfer, error)
 	// Opinion takes the unit's opening opinion. The inspection of the stored bytes then begins in the background.
 	Opinion(context.Context, *OpeningOpinionRequest) (*CustodyTransfer, error)

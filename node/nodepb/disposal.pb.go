@@ -764,6 +764,8 @@ type Disposal struct {
 	Items              []*DisposedRecord      `protobuf:"bytes,75,rep,name=items,proto3" json:"items,omitempty"`                                          // with the ID of an item as the number
 	DestroyItems       uint32                 `protobuf:"varint,76,opt,name=destroy_items,json=destroyItems,proto3" json:"destroy_items,omitempty"`       // how many items are to be destroyed
 	DestroyedItems     uint32                 `protobuf:"varint,77,opt,name=destroyed_items,json=destroyedItems,proto3" json:"destroyed_items,omitempty"` // how many are
+	Later              []*LaterEvent          `protobuf:"bytes,210,rep,name=later,proto3" json:"later,omitempty"`                                         // what else has happened to its records since it was prepared
+	Group              string                 `protobuf:"bytes,211,opt,name=group,proto3" json:"group,omitempty"`                                         // in JSON, if a purge has removed the report
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -938,6 +940,20 @@ func (x *Disposal) GetDestroyedItems() uint32 {
 	return 0
 }
 
+func (x *Disposal) GetLater() []*LaterEvent {
+	if x != nil {
+		return x.Later
+	}
+	return nil
+}
+
+func (x *Disposal) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
+}
+
 type DisposedRecord struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	Number            string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
@@ -1056,17 +1072,21 @@ func (x *DisposedRecord) GetSharedFiles() uint32 {
 
 // DisposalRelease is one registered order.
 type DisposalRelease struct {
-	state            protoimpl.MessageState `protogen:"open.v1"`
-	Repository       string                 `protobuf:"bytes,1,opt,name=repository,proto3" json:"repository,omitempty"`
-	Order            uint64                 `protobuf:"varint,2,opt,name=order,proto3" json:"order,omitempty"` // number of the manifest that released the files
-	ReleasedAtMillis int64                  `protobuf:"varint,3,opt,name=released_at_millis,json=releasedAtMillis,proto3" json:"released_at_millis,omitempty"`
-	ReleasedBy       string                 `protobuf:"bytes,4,opt,name=released_by,json=releasedBy,proto3" json:"released_by,omitempty"`
-	Witnesses        []string               `protobuf:"bytes,5,rep,name=witnesses,proto3" json:"witnesses,omitempty"`
-	Copies           []*DisposalCopy        `protobuf:"bytes,6,rep,name=copies,proto3" json:"copies,omitempty"`     // of the repository, with its owner's
-	Carriers         []string               `protobuf:"bytes,7,rep,name=carriers,proto3" json:"carriers,omitempty"` // that have some of it, and that only people can destroy
-	Records          uint32                 `protobuf:"varint,8,opt,name=records,proto3" json:"records,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	state                  protoimpl.MessageState `protogen:"open.v1"`
+	Repository             string                 `protobuf:"bytes,1,opt,name=repository,proto3" json:"repository,omitempty"`
+	Order                  uint64                 `protobuf:"varint,2,opt,name=order,proto3" json:"order,omitempty"` // number of the manifest that released the files
+	ReleasedAtMillis       int64                  `protobuf:"varint,3,opt,name=released_at_millis,json=releasedAtMillis,proto3" json:"released_at_millis,omitempty"`
+	ReleasedBy             string                 `protobuf:"bytes,4,opt,name=released_by,json=releasedBy,proto3" json:"released_by,omitempty"`
+	Witnesses              []string               `protobuf:"bytes,5,rep,name=witnesses,proto3" json:"witnesses,omitempty"`
+	Copies                 []*DisposalCopy        `protobuf:"bytes,6,rep,name=copies,proto3" json:"copies,omitempty"`     // of the repository, with its owner's
+	Carriers               []string               `protobuf:"bytes,7,rep,name=carriers,proto3" json:"carriers,omitempty"` // that have some of it, and that only people can destroy
+	Records                uint32                 `protobuf:"varint,8,opt,name=records,proto3" json:"records,omitempty"`
+	Sharing                []string               `protobuf:"bytes,210,rep,name=sharing,proto3" json:"sharing,omitempty"`                                                             // numbers of the records that kept one of the destroyed files at that time
+	UnsearchedRepositories []string               `protobuf:"bytes,211,rep,name=unsearched_repositories,json=unsearchedRepositories,proto3" json:"unsearched_repositories,omitempty"` // that could not be searched in full for those files
+	Compared               bool                   `protobuf:"varint,212,opt,name=compared,proto3" json:"compared,omitempty"`                                                          // false for an order of a release that did not look for them
+	DestroyedCarriers      []*CarrierDestruction  `protobuf:"bytes,230,rep,name=destroyed_carriers,json=destroyedCarriers,proto3" json:"destroyed_carriers,omitempty"`
+	unknownFields          protoimpl.UnknownFields
+	sizeCache              protoimpl.SizeCache
 }
 
 func (x *DisposalRelease) Reset() {
@@ -1155,16 +1175,46 @@ func (x *DisposalRelease) GetRecords() uint32 {
 	return 0
 }
 
+func (x *DisposalRelease) GetSharing() []string {
+	if x != nil {
+		return x.Sharing
+	}
+	return nil
+}
+
+func (x *DisposalRelease) GetUnsearchedRepositories() []string {
+	if x != nil {
+		return x.UnsearchedRepositories
+	}
+	return nil
+}
+
+func (x *DisposalRelease) GetCompared() bool {
+	if x != nil {
+		return x.Compared
+	}
+	return false
+}
+
+func (x *DisposalRelease) GetDestroyedCarriers() []*CarrierDestruction {
+	if x != nil {
+		return x.DestroyedCarriers
+	}
+	return nil
+}
+
 // DisposalCopy is a copy that had the content.
 type DisposalCopy struct {
-	state           protoimpl.MessageState `protogen:"open.v1"`
-	Centre          string                 `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"`                                             // server ID
-	DeletedAtMillis int64                  `protobuf:"varint,2,opt,name=deleted_at_millis,json=deletedAtMillis,proto3" json:"deleted_at_millis,omitempty"` // 0 = it has not said so
-	Files           uint64                 `protobuf:"varint,3,opt,name=files,proto3" json:"files,omitempty"`
-	SizeBytes       uint64                 `protobuf:"varint,4,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
-	Away            bool                   `protobuf:"varint,5,opt,name=away,proto3" json:"away,omitempty"` // it is no member now, or has no agreement for this repository: only people can see to it
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Centre            string                 `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"`                                             // server ID
+	DeletedAtMillis   int64                  `protobuf:"varint,2,opt,name=deleted_at_millis,json=deletedAtMillis,proto3" json:"deleted_at_millis,omitempty"` // 0 = it has not said so
+	Files             uint64                 `protobuf:"varint,3,opt,name=files,proto3" json:"files,omitempty"`
+	SizeBytes         uint64                 `protobuf:"varint,4,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
+	Away              bool                   `protobuf:"varint,5,opt,name=away,proto3" json:"away,omitempty"`                                                      // it is no member now, or has no agreement for this repository: only people can see to it
+	Locked            bool                   `protobuf:"varint,6,opt,name=locked,proto3" json:"locked,omitempty"`                                                  // object lock keeps it from deleting
+	LockedUntilMillis int64                  `protobuf:"varint,7,opt,name=locked_until_millis,json=lockedUntilMillis,proto3" json:"locked_until_millis,omitempty"` // 0 = no end is known
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *DisposalCopy) Reset() {
@@ -1230,6 +1280,20 @@ func (x *DisposalCopy) GetAway() bool {
 		return x.Away
 	}
 	return false
+}
+
+func (x *DisposalCopy) GetLocked() bool {
+	if x != nil {
+		return x.Locked
+	}
+	return false
+}
+
+func (x *DisposalCopy) GetLockedUntilMillis() int64 {
+	if x != nil {
+		return x.LockedUntilMillis
+	}
+	return 0
 }
 
 type HoldRecordRequest struct {
@@ -1432,7 +1496,7 @@ var File_node_nodepb_disposal_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\n" +
-	"\x1anode/nodepb/disposal.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"\xdd\x01\n" +
+	"\x1anode/nodepb/disposal.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x19node/nodepb/offline.proto\x1a\x16node/nodepb/rule.proto\"\xdd\x01\n" +
 	"\x11DueRecordsRequest\x12\x1e\n" +
 	"\n" +
 	"registrant\x18\x01 \x01(\tR\n" +
@@ -1492,7 +1556,7 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"F\n" +
 	"\x16ReleaseDisposalRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1c\n" +
-	"\twitnesses\x18\x02 \x03(\tR\twitnesses\"\xf5\x05\n" +
+	"\twitnesses\x18\x02 \x03(\tR\twitnesses\"\xc0\x06\n" +
 	"\bDisposal\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x16\n" +
@@ -1518,7 +1582,9 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\tauthority\x18\x11 \x01(\tR\tauthority\x125\n" +
 	"\x05items\x18K \x03(\v2\x1f.dengbei.node.v1.DisposedRecordR\x05items\x12#\n" +
 	"\rdestroy_items\x18L \x01(\rR\fdestroyItems\x12'\n" +
-	"\x0fdestroyed_items\x18M \x01(\rR\x0edestroyedItems\"\xba\x02\n" +
+	"\x0fdestroyed_items\x18M \x01(\rR\x0edestroyedItems\x122\n" +
+	"\x05later\x18\xd2\x01 \x03(\v2\x1b.dengbei.node.v1.LaterEventR\x05later\x12\x15\n" +
+	"\x05group\x18\xd3\x01 \x01(\tR\x05group\"\xba\x02\n" +
 	"\x0eDisposedRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x1e\n" +
@@ -1532,7 +1598,7 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\b \x01(\x04R\tsizeBytes\x12\x12\n" +
 	"\x04code\x18K \x01(\tR\x04code\x12!\n" +
-	"\fshared_files\x18L \x01(\rR\vsharedFiles\"\xa1\x02\n" +
+	"\fshared_files\x18L \x01(\rR\vsharedFiles\"\xe8\x03\n" +
 	"\x0fDisposalRelease\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
@@ -1544,14 +1610,20 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\twitnesses\x18\x05 \x03(\tR\twitnesses\x125\n" +
 	"\x06copies\x18\x06 \x03(\v2\x1d.dengbei.node.v1.DisposalCopyR\x06copies\x12\x1a\n" +
 	"\bcarriers\x18\a \x03(\tR\bcarriers\x12\x18\n" +
-	"\arecords\x18\b \x01(\rR\arecords\"\x9b\x01\n" +
+	"\arecords\x18\b \x01(\rR\arecords\x12\x19\n" +
+	"\asharing\x18\xd2\x01 \x03(\tR\asharing\x128\n" +
+	"\x17unsearched_repositories\x18\xd3\x01 \x03(\tR\x16unsearchedRepositories\x12\x1b\n" +
+	"\bcompared\x18\xd4\x01 \x01(\bR\bcompared\x12S\n" +
+	"\x12destroyed_carriers\x18\xe6\x01 \x03(\v2#.dengbei.node.v1.CarrierDestructionR\x11destroyedCarriers\"\xe3\x01\n" +
 	"\fDisposalCopy\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12*\n" +
 	"\x11deleted_at_millis\x18\x02 \x01(\x03R\x0fdeletedAtMillis\x12\x14\n" +
 	"\x05files\x18\x03 \x01(\x04R\x05files\x12\x1d\n" +
 	"\n" +
 	"size_bytes\x18\x04 \x01(\x04R\tsizeBytes\x12\x12\n" +
-	"\x04away\x18\x05 \x01(\bR\x04away\"C\n" +
+	"\x04away\x18\x05 \x01(\bR\x04away\x12\x16\n" +
+	"\x06locked\x18\x06 \x01(\bR\x06locked\x12.\n" +
+	"\x13locked_until_millis\x18\a \x01(\x03R\x11lockedUntilMillis\"C\n" +
 	"\x11HoldRecordRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"X\n" +
@@ -1624,6 +1696,8 @@ var file_node_nodepb_disposal_proto_goTypes = []any{
 	(*HoldRecordRequest)(nil),      // 15: dengbei.node.v1.HoldRecordRequest
 	(*RecordHolds)(nil),            // 16: dengbei.node.v1.RecordHolds
 	(*RecordHold)(nil),             // 17: dengbei.node.v1.RecordHold
+	(*LaterEvent)(nil),             // 18: dengbei.node.v1.LaterEvent
+	(*CarrierDestruction)(nil),     // 19: dengbei.node.v1.CarrierDestruction
 }
 var file_node_nodepb_disposal_proto_depIdxs = []int32{
 	2,  // 0: dengbei.node.v1.DueRecordsReply.records:type_name -> dengbei.node.v1.DueRecord
@@ -1635,31 +1709,33 @@ var file_node_nodepb_disposal_proto_depIdxs = []int32{
 	12, // 6: dengbei.node.v1.Disposal.records:type_name -> dengbei.node.v1.DisposedRecord
 	13, // 7: dengbei.node.v1.Disposal.releases:type_name -> dengbei.node.v1.DisposalRelease
 	12, // 8: dengbei.node.v1.Disposal.items:type_name -> dengbei.node.v1.DisposedRecord
-	14, // 9: dengbei.node.v1.DisposalRelease.copies:type_name -> dengbei.node.v1.DisposalCopy
-	17, // 10: dengbei.node.v1.RecordHolds.holds:type_name -> dengbei.node.v1.RecordHold
-	0,  // 11: dengbei.node.v1.Disposals.Due:input_type -> dengbei.node.v1.DueRecordsRequest
-	5,  // 12: dengbei.node.v1.Disposals.Appraise:input_type -> dengbei.node.v1.AppraiseRequest
-	6,  // 13: dengbei.node.v1.Disposals.List:input_type -> dengbei.node.v1.ListDisposalsRequest
-	8,  // 14: dengbei.node.v1.Disposals.Show:input_type -> dengbei.node.v1.ShowDisposalRequest
-	9,  // 15: dengbei.node.v1.Disposals.Approve:input_type -> dengbei.node.v1.DecideDisposalRequest
-	9,  // 16: dengbei.node.v1.Disposals.Stop:input_type -> dengbei.node.v1.DecideDisposalRequest
-	10, // 17: dengbei.node.v1.Disposals.Release:input_type -> dengbei.node.v1.ReleaseDisposalRequest
-	15, // 18: dengbei.node.v1.Disposals.Hold:input_type -> dengbei.node.v1.HoldRecordRequest
-	15, // 19: dengbei.node.v1.Disposals.Lift:input_type -> dengbei.node.v1.HoldRecordRequest
-	1,  // 20: dengbei.node.v1.Disposals.Due:output_type -> dengbei.node.v1.DueRecordsReply
-	11, // 21: dengbei.node.v1.Disposals.Appraise:output_type -> dengbei.node.v1.Disposal
-	7,  // 22: dengbei.node.v1.Disposals.List:output_type -> dengbei.node.v1.ListDisposalsReply
-	11, // 23: dengbei.node.v1.Disposals.Show:output_type -> dengbei.node.v1.Disposal
-	11, // 24: dengbei.node.v1.Disposals.Approve:output_type -> dengbei.node.v1.Disposal
-	11, // 25: dengbei.node.v1.Disposals.Stop:output_type -> dengbei.node.v1.Disposal
-	11, // 26: dengbei.node.v1.Disposals.Release:output_type -> dengbei.node.v1.Disposal
-	16, // 27: dengbei.node.v1.Disposals.Hold:output_type -> dengbei.node.v1.RecordHolds
-	16, // 28: dengbei.node.v1.Disposals.Lift:output_type -> dengbei.node.v1.RecordHolds
-	20, // [20:29] is the sub-list for method output_type
-	11, // [11:20] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	18, // 9: dengbei.node.v1.Disposal.later:type_name -> dengbei.node.v1.LaterEvent
+	14, // 10: dengbei.node.v1.DisposalRelease.copies:type_name -> dengbei.node.v1.DisposalCopy
+	19, // 11: dengbei.node.v1.DisposalRelease.destroyed_carriers:type_name -> dengbei.node.v1.CarrierDestruction
+	17, // 12: dengbei.node.v1.RecordHolds.holds:type_name -> dengbei.node.v1.RecordHold
+	0,  // 13: dengbei.node.v1.Disposals.Due:input_type -> dengbei.node.v1.DueRecordsRequest
+	5,  // 14: dengbei.node.v1.Disposals.Appraise:input_type -> dengbei.node.v1.AppraiseRequest
+	6,  // 15: dengbei.node.v1.Disposals.List:input_type -> dengbei.node.v1.ListDisposalsRequest
+	8,  // 16: dengbei.node.v1.Disposals.Show:input_type -> dengbei.node.v1.ShowDisposalRequest
+	9,  // 17: dengbei.node.v1.Disposals.Approve:input_type -> dengbei.node.v1.DecideDisposalRequest
+	9,  // 18: dengbei.node.v1.Disposals.Stop:input_type -> dengbei.node.v1.DecideDisposalRequest
+	10, // 19: dengbei.node.v1.Disposals.Release:input_type -> dengbei.node.v1.ReleaseDisposalRequest
+	15, // 20: dengbei.node.v1.Disposals.Hold:input_type -> dengbei.node.v1.HoldRecordRequest
+	15, // 21: dengbei.node.v1.Disposals.Lift:input_type -> dengbei.node.v1.HoldRecordRequest
+	1,  // 22: dengbei.node.v1.Disposals.Due:output_type -> dengbei.node.v1.DueRecordsReply
+	11, // 23: dengbei.node.v1.Disposals.Appraise:output_type -> dengbei.node.v1.Disposal
+	7,  // 24: dengbei.node.v1.Disposals.List:output_type -> dengbei.node.v1.ListDisposalsReply
+	11, // 25: dengbei.node.v1.Disposals.Show:output_type -> dengbei.node.v1.Disposal
+	11, // 26: dengbei.node.v1.Disposals.Approve:output_type -> dengbei.node.v1.Disposal
+	11, // 27: dengbei.node.v1.Disposals.Stop:output_type -> dengbei.node.v1.Disposal
+	11, // 28: dengbei.node.v1.Disposals.Release:output_type -> dengbei.node.v1.Disposal
+	16, // 29: dengbei.node.v1.Disposals.Hold:output_type -> dengbei.node.v1.RecordHolds
+	16, // 30: dengbei.node.v1.Disposals.Lift:output_type -> dengbei.node.v1.RecordHolds
+	22, // [22:31] is the sub-list for method output_type
+	13, // [13:22] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_disposal_proto_init() }
@@ -1667,6 +1743,8 @@ func file_node_nodepb_disposal_proto_init() {
 	if File_node_nodepb_disposal_proto != nil {
 		return
 	}
+	file_node_nodepb_message_proto_init()
+	file_node_nodepb_offline_proto_init()
 	file_node_nodepb_rule_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -77,11 +77,13 @@ func (x *ListDivisionsRequest) GetRegisteredOnly() bool {
 }
 
 type ListDivisionsReply struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Divisions     []*registrypb.Division `protobuf:"bytes,1,rep,name=divisions,proto3" json:"divisions,omitempty"` // by code
-	Sequence      uint64                 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`  // how many changes the table has had
-	Waiting       []*registrypb.Division `protobuf:"bytes,3,rep,name=waiting,proto3" json:"waiting,omitempty"`     // rows of the change that waits
-	Moves         []*DivisionMove        `protobuf:"bytes,4,rep,name=moves,proto3" json:"moves,omitempty"`         // the members that it moves
+	state         protoimpl.MessageState   `protogen:"open.v1"`
+	Divisions     []*registrypb.Division   `protobuf:"bytes,1,rep,name=divisions,proto3" json:"divisions,omitempty"`                                                                       // by code
+	Sequence      uint64                   `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`                                                                        // how many changes the table has had
+	Waiting       []*registrypb.Division   `protobuf:"bytes,3,rep,name=waiting,proto3" json:"waiting,omitempty"`                                                                           // rows of the change that waits
+	Moves         []*DivisionMove          `protobuf:"bytes,4,rep,name=moves,proto3" json:"moves,omitempty"`                                                                               // the members that it moves
+	Former        []*registrypb.FormerName `protobuf:"bytes,210,rep,name=former,proto3" json:"former,omitempty"`                                                                           // oldest first
+	Closed        map[string]string        `protobuf:"bytes,200,rep,name=closed,proto3" json:"closed,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // for the code of each closed centre, that of the centre that has its records
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -140,6 +142,20 @@ func (x *ListDivisionsReply) GetWaiting() []*registrypb.Division {
 func (x *ListDivisionsReply) GetMoves() []*DivisionMove {
 	if x != nil {
 		return x.Moves
+	}
+	return nil
+}
+
+func (x *ListDivisionsReply) GetFormer() []*registrypb.FormerName {
+	if x != nil {
+		return x.Former
+	}
+	return nil
+}
+
+func (x *ListDivisionsReply) GetClosed() map[string]string {
+	if x != nil {
+		return x.Closed
 	}
 	return nil
 }
@@ -536,12 +552,17 @@ const file_node_nodepb_division_proto_rawDesc = "" +
 	"\x1anode/nodepb/division.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\x1a\"registry/registrypb/division.proto\"S\n" +
 	"\x14ListDivisionsRequest\x12\x12\n" +
 	"\x04area\x18\x01 \x01(\tR\x04area\x12'\n" +
-	"\x0fregistered_only\x18\x02 \x01(\bR\x0eregisteredOnly\"\xdb\x01\n" +
+	"\x0fregistered_only\x18\x02 \x01(\bR\x0eregisteredOnly\"\x9a\x03\n" +
 	"\x12ListDivisionsReply\x12;\n" +
 	"\tdivisions\x18\x01 \x03(\v2\x1d.dengbei.registry.v1.DivisionR\tdivisions\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x127\n" +
 	"\awaiting\x18\x03 \x03(\v2\x1d.dengbei.registry.v1.DivisionR\awaiting\x123\n" +
-	"\x05moves\x18\x04 \x03(\v2\x1d.dengbei.node.v1.DivisionMoveR\x05moves\"d\n" +
+	"\x05moves\x18\x04 \x03(\v2\x1d.dengbei.node.v1.DivisionMoveR\x05moves\x128\n" +
+	"\x06former\x18\xd2\x01 \x03(\v2\x1f.dengbei.registry.v1.FormerNameR\x06former\x12H\n" +
+	"\x06closed\x18\xc8\x01 \x03(\v2/.dengbei.node.v1.ListDivisionsReply.ClosedEntryR\x06closed\x1a9\n" +
+	"\vClosedEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"d\n" +
 	"\fDivisionMove\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
@@ -594,7 +615,7 @@ func file_node_nodepb_division_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_division_proto_rawDescData
 }
 
-var file_node_nodepb_division_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_node_nodepb_division_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_node_nodepb_division_proto_goTypes = []any{
 	(*ListDivisionsRequest)(nil),    // 0: dengbei.node.v1.ListDivisionsRequest
 	(*ListDivisionsReply)(nil),      // 1: dengbei.node.v1.ListDivisionsReply
@@ -604,32 +625,36 @@ var file_node_nodepb_division_proto_goTypes = []any{
 	(*ImportDivisionsRequest)(nil),  // 5: dengbei.node.v1.ImportDivisionsRequest
 	(*ConsentDivisionsRequest)(nil), // 6: dengbei.node.v1.ConsentDivisionsRequest
 	(*DivisionChangeReply)(nil),     // 7: dengbei.node.v1.DivisionChangeReply
-	(*registrypb.Division)(nil),     // 8: dengbei.registry.v1.Division
+	nil,                             // 8: dengbei.node.v1.ListDivisionsReply.ClosedEntry
+	(*registrypb.Division)(nil),     // 9: dengbei.registry.v1.Division
+	(*registrypb.FormerName)(nil),   // 10: dengbei.registry.v1.FormerName
 }
 var file_node_nodepb_division_proto_depIdxs = []int32{
-	8,  // 0: dengbei.node.v1.ListDivisionsReply.divisions:type_name -> dengbei.registry.v1.Division
-	8,  // 1: dengbei.node.v1.ListDivisionsReply.waiting:type_name -> dengbei.registry.v1.Division
+	9,  // 0: dengbei.node.v1.ListDivisionsReply.divisions:type_name -> dengbei.registry.v1.Division
+	9,  // 1: dengbei.node.v1.ListDivisionsReply.waiting:type_name -> dengbei.registry.v1.Division
 	2,  // 2: dengbei.node.v1.ListDivisionsReply.moves:type_name -> dengbei.node.v1.DivisionMove
-	8,  // 3: dengbei.node.v1.PreviewDivisionsRequest.rows:type_name -> dengbei.registry.v1.Division
-	8,  // 4: dengbei.node.v1.PreviewDivisionsReply.added:type_name -> dengbei.registry.v1.Division
-	8,  // 5: dengbei.node.v1.PreviewDivisionsReply.changed:type_name -> dengbei.registry.v1.Division
-	2,  // 6: dengbei.node.v1.PreviewDivisionsReply.moves:type_name -> dengbei.node.v1.DivisionMove
-	5,  // 7: dengbei.node.v1.PreviewDivisionsReply.request:type_name -> dengbei.node.v1.ImportDivisionsRequest
-	8,  // 8: dengbei.node.v1.ImportDivisionsRequest.rows:type_name -> dengbei.registry.v1.Division
-	2,  // 9: dengbei.node.v1.DivisionChangeReply.moves:type_name -> dengbei.node.v1.DivisionMove
-	0,  // 10: dengbei.node.v1.Divisions.List:input_type -> dengbei.node.v1.ListDivisionsRequest
-	3,  // 11: dengbei.node.v1.Divisions.Preview:input_type -> dengbei.node.v1.PreviewDivisionsRequest
-	5,  // 12: dengbei.node.v1.Divisions.Import:input_type -> dengbei.node.v1.ImportDivisionsRequest
-	6,  // 13: dengbei.node.v1.Divisions.Consent:input_type -> dengbei.node.v1.ConsentDivisionsRequest
-	1,  // 14: dengbei.node.v1.Divisions.List:output_type -> dengbei.node.v1.ListDivisionsReply
-	4,  // 15: dengbei.node.v1.Divisions.Preview:output_type -> dengbei.node.v1.PreviewDivisionsReply
-	7,  // 16: dengbei.node.v1.Divisions.Import:output_type -> dengbei.node.v1.DivisionChangeReply
-	7,  // 17: dengbei.node.v1.Divisions.Consent:output_type -> dengbei.node.v1.DivisionChangeReply
-	14, // [14:18] is the sub-list for method output_type
-	10, // [10:14] is the sub-list for method input_type
-	10, // [10:10] is the sub-list for extension type_name
-	10, // [10:10] is the sub-list for extension extendee
-	0,  // [0:10] is the sub-list for field type_name
+	10, // 3: dengbei.node.v1.ListDivisionsReply.former:type_name -> dengbei.registry.v1.FormerName
+	8,  // 4: dengbei.node.v1.ListDivisionsReply.closed:type_name -> dengbei.node.v1.ListDivisionsReply.ClosedEntry
+	9,  // 5: dengbei.node.v1.PreviewDivisionsRequest.rows:type_name -> dengbei.registry.v1.Division
+	9,  // 6: dengbei.node.v1.PreviewDivisionsReply.added:type_name -> dengbei.registry.v1.Division
+	9,  // 7: dengbei.node.v1.PreviewDivisionsReply.changed:type_name -> dengbei.registry.v1.Division
+	2,  // 8: dengbei.node.v1.PreviewDivisionsReply.moves:type_name -> dengbei.node.v1.DivisionMove
+	5,  // 9: dengbei.node.v1.PreviewDivisionsReply.request:type_name -> dengbei.node.v1.ImportDivisionsRequest
+	9,  // 10: dengbei.node.v1.ImportDivisionsRequest.rows:type_name -> dengbei.registry.v1.Division
+	2,  // 11: dengbei.node.v1.DivisionChangeReply.moves:type_name -> dengbei.node.v1.DivisionMove
+	0,  // 12: dengbei.node.v1.Divisions.List:input_type -> dengbei.node.v1.ListDivisionsRequest
+	3,  // 13: dengbei.node.v1.Divisions.Preview:input_type -> dengbei.node.v1.PreviewDivisionsRequest
+	5,  // 14: dengbei.node.v1.Divisions.Import:input_type -> dengbei.node.v1.ImportDivisionsRequest
+	6,  // 15: dengbei.node.v1.Divisions.Consent:input_type -> dengbei.node.v1.ConsentDivisionsRequest
+	1,  // 16: dengbei.node.v1.Divisions.List:output_type -> dengbei.node.v1.ListDivisionsReply
+	4,  // 17: dengbei.node.v1.Divisions.Preview:output_type -> dengbei.node.v1.PreviewDivisionsReply
+	7,  // 18: dengbei.node.v1.Divisions.Import:output_type -> dengbei.node.v1.DivisionChangeReply
+	7,  // 19: dengbei.node.v1.Divisions.Consent:output_type -> dengbei.node.v1.DivisionChangeReply
+	16, // [16:20] is the sub-list for method output_type
+	12, // [12:16] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_division_proto_init() }
@@ -644,7 +669,7 @@ func file_node_nodepb_division_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_division_proto_rawDesc), len(file_node_nodepb_division_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

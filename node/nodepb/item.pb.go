@@ -506,6 +506,9 @@ type ItemProofReply struct {
 	Policy            []byte                 `protobuf:"bytes,2,opt,name=policy,proto3" json:"policy,omitempty"`                                        // the policy file of its checkpoint, for printing: a verifier brings a trusted one
 	State             string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`                                          // of the record: a proof does not show that it was cancelled or superseded
 	NamesContainer    bool                   `protobuf:"varint,4,opt,name=names_container,json=namesContainer,proto3" json:"names_container,omitempty"` // the proof shows the name of the item's ZIP or TAR file, which may name other people
+	Check             *PaperCheck            `protobuf:"bytes,5,opt,name=check,proto3" json:"check,omitempty"`
+	AuthorityName     string                 `protobuf:"bytes,6,opt,name=authority_name,json=authorityName,proto3" json:"authority_name,omitempty"` // as in CertificateReply
+	UnitName          string                 `protobuf:"bytes,7,opt,name=unit_name,json=unitName,proto3" json:"unit_name,omitempty"`                // at the registration
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -573,6 +576,27 @@ func (x *ItemProofReply) GetNamesContainer() bool {
 		return x.NamesContainer
 	}
 	return false
+}
+
+func (x *ItemProofReply) GetCheck() *PaperCheck {
+	if x != nil {
+		return x.Check
+	}
+	return nil
+}
+
+func (x *ItemProofReply) GetAuthorityName() string {
+	if x != nil {
+		return x.AuthorityName
+	}
+	return ""
+}
+
+func (x *ItemProofReply) GetUnitName() string {
+	if x != nil {
+		return x.UnitName
+	}
+	return ""
 }
 
 type ItemOrderRequest struct {
@@ -961,7 +985,7 @@ var File_node_nodepb_item_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_item_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"\xa0\x06\n" +
+	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xa0\x06\n" +
 	"\x04Item\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06record\x18\x02 \x01(\tR\x06record\x12\x12\n" +
@@ -1008,13 +1032,16 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\"!\n" +
 	"\x0fShowItemRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\xac\x01\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"\xa3\x02\n" +
 	"\x0eItemProofReply\x12-\n" +
 	"\x12conversion_differs\x18C \x01(\bR\x11conversionDiffers\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x16\n" +
 	"\x06policy\x18\x02 \x01(\fR\x06policy\x12\x14\n" +
 	"\x05state\x18\x03 \x01(\tR\x05state\x12'\n" +
-	"\x0fnames_container\x18\x04 \x01(\bR\x0enamesContainer\"*\n" +
+	"\x0fnames_container\x18\x04 \x01(\bR\x0enamesContainer\x121\n" +
+	"\x05check\x18\x05 \x01(\v2\x1b.dengbei.node.v1.PaperCheckR\x05check\x12%\n" +
+	"\x0eauthority_name\x18\x06 \x01(\tR\rauthorityName\x12\x1b\n" +
+	"\tunit_name\x18\a \x01(\tR\bunitName\"*\n" +
 	"\x10ItemOrderRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\"<\n" +
 	"\x0eItemOrderReply\x12\x14\n" +
@@ -1082,28 +1109,30 @@ var file_node_nodepb_item_proto_goTypes = []any{
 	(*GetItemsReply)(nil),    // 9: dengbei.node.v1.GetItemsReply
 	(*ItemsStart)(nil),       // 10: dengbei.node.v1.ItemsStart
 	(*ItemStart)(nil),        // 11: dengbei.node.v1.ItemStart
+	(*PaperCheck)(nil),       // 12: dengbei.node.v1.PaperCheck
 }
 var file_node_nodepb_item_proto_depIdxs = []int32{
 	2,  // 0: dengbei.node.v1.Item.files:type_name -> dengbei.node.v1.ItemFile
 	3,  // 1: dengbei.node.v1.Item.metadata:type_name -> dengbei.node.v1.ItemElement
 	1,  // 2: dengbei.node.v1.Item.conversions:type_name -> dengbei.node.v1.ItemConversion
-	10, // 3: dengbei.node.v1.GetItemsReply.start:type_name -> dengbei.node.v1.ItemsStart
-	11, // 4: dengbei.node.v1.GetItemsReply.item:type_name -> dengbei.node.v1.ItemStart
-	2,  // 5: dengbei.node.v1.GetItemsReply.file:type_name -> dengbei.node.v1.ItemFile
-	0,  // 6: dengbei.node.v1.ItemStart.item:type_name -> dengbei.node.v1.Item
-	4,  // 7: dengbei.node.v1.Items.Show:input_type -> dengbei.node.v1.ShowItemRequest
-	4,  // 8: dengbei.node.v1.Items.Proof:input_type -> dengbei.node.v1.ShowItemRequest
-	8,  // 9: dengbei.node.v1.Items.Get:input_type -> dengbei.node.v1.GetItemsRequest
-	6,  // 10: dengbei.node.v1.ItemOrders.Order:input_type -> dengbei.node.v1.ItemOrderRequest
-	0,  // 11: dengbei.node.v1.Items.Show:output_type -> dengbei.node.v1.Item
-	5,  // 12: dengbei.node.v1.Items.Proof:output_type -> dengbei.node.v1.ItemProofReply
-	9,  // 13: dengbei.node.v1.Items.Get:output_type -> dengbei.node.v1.GetItemsReply
-	7,  // 14: dengbei.node.v1.ItemOrders.Order:output_type -> dengbei.node.v1.ItemOrderReply
-	11, // [11:15] is the sub-list for method output_type
-	7,  // [7:11] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	12, // 3: dengbei.node.v1.ItemProofReply.check:type_name -> dengbei.node.v1.PaperCheck
+	10, // 4: dengbei.node.v1.GetItemsReply.start:type_name -> dengbei.node.v1.ItemsStart
+	11, // 5: dengbei.node.v1.GetItemsReply.item:type_name -> dengbei.node.v1.ItemStart
+	2,  // 6: dengbei.node.v1.GetItemsReply.file:type_name -> dengbei.node.v1.ItemFile
+	0,  // 7: dengbei.node.v1.ItemStart.item:type_name -> dengbei.node.v1.Item
+	4,  // 8: dengbei.node.v1.Items.Show:input_type -> dengbei.node.v1.ShowItemRequest
+	4,  // 9: dengbei.node.v1.Items.Proof:input_type -> dengbei.node.v1.ShowItemRequest
+	8,  // 10: dengbei.node.v1.Items.Get:input_type -> dengbei.node.v1.GetItemsRequest
+	6,  // 11: dengbei.node.v1.ItemOrders.Order:input_type -> dengbei.node.v1.ItemOrderRequest
+	0,  // 12: dengbei.node.v1.Items.Show:output_type -> dengbei.node.v1.Item
+	5,  // 13: dengbei.node.v1.Items.Proof:output_type -> dengbei.node.v1.ItemProofReply
+	9,  // 14: dengbei.node.v1.Items.Get:output_type -> dengbei.node.v1.GetItemsReply
+	7,  // 15: dengbei.node.v1.ItemOrders.Order:output_type -> dengbei.node.v1.ItemOrderReply
+	12, // [12:16] is the sub-list for method output_type
+	8,  // [8:12] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_item_proto_init() }
@@ -1111,6 +1140,7 @@ func file_node_nodepb_item_proto_init() {
 	if File_node_nodepb_item_proto != nil {
 		return
 	}
+	file_node_nodepb_paper_proto_init()
 	file_node_nodepb_rule_proto_init()
 	file_node_nodepb_item_proto_msgTypes[9].OneofWrappers = []any{
 		(*GetItemsReply_Start)(nil),

@@ -84,6 +84,75 @@ func (x *MessagePart) GetText() string {
 	return ""
 }
 
+// LaterEvent is something that happened after a paper was signed, and is printed beside it.
+type LaterEvent struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	AtMillis      int64                  `protobuf:"varint,1,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"` // 0 = not recorded
+	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`                          // such as amended, cancelled, destroyed, items_destroyed, blocked or purged
+	Subject       string                 `protobuf:"bytes,3,opt,name=subject,proto3" json:"subject,omitempty"`                    // such as a registration number
+	Detail        string                 `protobuf:"bytes,4,opt,name=detail,proto3" json:"detail,omitempty"`                      // such as the number of the amendment
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LaterEvent) Reset() {
+	*x = LaterEvent{}
+	mi := &file_node_nodepb_message_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LaterEvent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LaterEvent) ProtoMessage() {}
+
+func (x *LaterEvent) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_message_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LaterEvent.ProtoReflect.Descriptor instead.
+func (*LaterEvent) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_message_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *LaterEvent) GetAtMillis() int64 {
+	if x != nil {
+		return x.AtMillis
+	}
+	return 0
+}
+
+func (x *LaterEvent) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *LaterEvent) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *LaterEvent) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
 var File_node_nodepb_message_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_message_proto_rawDesc = "" +
@@ -95,7 +164,13 @@ const file_node_nodepb_message_proto_rawDesc = "" +
 	"\x04text\x18\x03 \x01(\tR\x04text\x1a9\n" +
 	"\vParamsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"o\n" +
+	"\n" +
+	"LaterEvent\x12\x1b\n" +
+	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x18\n" +
+	"\asubject\x18\x03 \x01(\tR\asubject\x12\x16\n" +
+	"\x06detail\x18\x04 \x01(\tR\x06detailB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_message_proto_rawDescOnce sync.Once
@@ -109,13 +184,14 @@ func file_node_nodepb_message_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_message_proto_rawDescData
 }
 
-var file_node_nodepb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_node_nodepb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_node_nodepb_message_proto_goTypes = []any{
 	(*MessagePart)(nil), // 0: dengbei.node.v1.MessagePart
-	nil,                 // 1: dengbei.node.v1.MessagePart.ParamsEntry
+	(*LaterEvent)(nil),  // 1: dengbei.node.v1.LaterEvent
+	nil,                 // 2: dengbei.node.v1.MessagePart.ParamsEntry
 }
 var file_node_nodepb_message_proto_depIdxs = []int32{
-	1, // 0: dengbei.node.v1.MessagePart.params:type_name -> dengbei.node.v1.MessagePart.ParamsEntry
+	2, // 0: dengbei.node.v1.MessagePart.params:type_name -> dengbei.node.v1.MessagePart.ParamsEntry
 	1, // [1:1] is the sub-list for method output_type
 	1, // [1:1] is the sub-list for method input_type
 	1, // [1:1] is the sub-list for extension type_name
@@ -134,7 +210,7 @@ func file_node_nodepb_message_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_message_proto_rawDesc), len(file_node_nodepb_message_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   3,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1332,7 +1332,7 @@ func (x *DueReply) GetItems() []*DueItem {
 
 type DueItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// review, decision, correction, parts, appraisal, disposal, keys, protection, pause, quota, use, verification, agreement, copies, carrier, policy, removal, division, application, report, credential, delivery, case, transfer, custody, retention, inspection, time-stamp, supervision, failure, purge
+	// review, decision, correction, parts, appraisal, disposal, deletion, keys, protection, pause, quota, use, verification, agreement, copies, carrier, policy, removal, division, application, report, credential, delivery, case, transfer, custody, succession, retention, inspection, time-stamp, supervision, failure, purge, proposal, receipt, version, closure, share, opening
 	Kind          string         `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Subject       string         `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`                             // a registrant, an agreement, a repository, a policy, a centre or a year
 	Count         uint32         `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`                                // of what the text is about
@@ -3864,9 +3864,18 @@ type Submission struct {
 	Outstanding      *Outstanding           `protobuf:"bytes,60,opt,name=outstanding,proto3" json:"outstanding,omitempty"` // of an announced one
 	Scope            string                 `protobuf:"bytes,80,opt,name=scope,proto3" json:"scope,omitempty"`             // of the unit; the most urgent are worked at first
 	Batch            string                 `protobuf:"bytes,90,opt,name=batch,proto3" json:"batch,omitempty"`
-	Packages         []*SubmittedPackage    `protobuf:"bytes,100,rep,name=packages,proto3" json:"packages,omitempty"` // by record, if asked for
-	Note             string                 `protobuf:"bytes,101,opt,name=note,proto3" json:"note,omitempty"`         // to the officer; with the packages
-	Series           string                 `protobuf:"bytes,110,opt,name=series,proto3" json:"series,omitempty"`     // name of the series that it is a version of
+	Packages         []*SubmittedPackage    `protobuf:"bytes,100,rep,name=packages,proto3" json:"packages,omitempty"`                                // by record, if asked for
+	Note             string                 `protobuf:"bytes,101,opt,name=note,proto3" json:"note,omitempty"`                                        // to the officer; with the packages
+	Series           string                 `protobuf:"bytes,110,opt,name=series,proto3" json:"series,omitempty"`                                    // name of the series that it is a version of
+	Handover         *RegisteredHandover    `protobuf:"bytes,210,opt,name=handover,proto3" json:"handover,omitempty"`                                // of a registered one; with the packages
+	ReceiptNumber    string                 `protobuf:"bytes,230,opt,name=receipt_number,json=receiptNumber,proto3" json:"receipt_number,omitempty"` // twelve digits that stand for the beginning of the ID
+	Contents         *Contents              `protobuf:"bytes,231,opt,name=contents,proto3" json:"contents,omitempty"`                                // if asked for, and they can be read
+	ArchiveName      string                 `protobuf:"bytes,232,opt,name=archive_name,json=archiveName,proto3" json:"archive_name,omitempty"`       // at the receipt; empty if the centre has none
+	DeciderName      string                 `protobuf:"bytes,233,opt,name=decider_name,json=deciderName,proto3" json:"decider_name,omitempty"`       // at the decision
+	OpenChecks       []string               `protobuf:"bytes,234,rep,name=open_checks,json=openChecks,proto3" json:"open_checks,omitempty"`          // that nobody had settled when it was accepted
+	Acknowledgement  string                 `protobuf:"bytes,235,opt,name=acknowledgement,proto3" json:"acknowledgement,omitempty"`                  // why the officer accepted it all the same
+	Unsettled        []*UnsettledCheck      `protobuf:"bytes,236,rep,name=unsettled,proto3" json:"unsettled,omitempty"`                              // of an inspected one, if asked for
+	Replaces         bool                   `protobuf:"varint,237,opt,name=replaces,proto3" json:"replaces,omitempty"`                               // with unsettled: it amends a registered record
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -4090,6 +4099,69 @@ func (x *Submission) GetSeries() string {
 	return ""
 }
 
+func (x *Submission) GetHandover() *RegisteredHandover {
+	if x != nil {
+		return x.Handover
+	}
+	return nil
+}
+
+func (x *Submission) GetReceiptNumber() string {
+	if x != nil {
+		return x.ReceiptNumber
+	}
+	return ""
+}
+
+func (x *Submission) GetContents() *Contents {
+	if x != nil {
+		return x.Contents
+	}
+	return nil
+}
+
+func (x *Submission) GetArchiveName() string {
+	if x != nil {
+		return x.ArchiveName
+	}
+	return ""
+}
+
+func (x *Submission) GetDeciderName() string {
+	if x != nil {
+		return x.DeciderName
+	}
+	return ""
+}
+
+func (x *Submission) GetOpenChecks() []string {
+	if x != nil {
+		return x.OpenChecks
+	}
+	return nil
+}
+
+func (x *Submission) GetAcknowledgement() string {
+	if x != nil {
+		return x.Acknowledgement
+	}
+	return ""
+}
+
+func (x *Submission) GetUnsettled() []*UnsettledCheck {
+	if x != nil {
+		return x.Unsettled
+	}
+	return nil
+}
+
+func (x *Submission) GetReplaces() bool {
+	if x != nil {
+		return x.Replaces
+	}
+	return false
+}
+
 // Outstanding is what an announced submission lacks.
 type Outstanding struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4159,6 +4231,67 @@ func (x *Outstanding) GetFirst() []*LackingFile {
 	return nil
 }
 
+// RegisteredHandover is what the registry and the stored records add to the forms of a submission.
+type RegisteredHandover struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Later         []*LaterEvent          `protobuf:"bytes,1,rep,name=later,proto3" json:"later,omitempty"`
+	Packages      []*SubmittedPackage    `protobuf:"bytes,2,rep,name=packages,proto3" json:"packages,omitempty"`                                                                       // if the submission has none; without digests if the record cannot be read
+	Checks        map[string]string      `protobuf:"bytes,3,rep,name=checks,proto3" json:"checks,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with these packages: results of the inspection by item
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RegisteredHandover) Reset() {
+	*x = RegisteredHandover{}
+	mi := &file_node_nodepb_node_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RegisteredHandover) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RegisteredHandover) ProtoMessage() {}
+
+func (x *RegisteredHandover) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_node_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RegisteredHandover.ProtoReflect.Descriptor instead.
+func (*RegisteredHandover) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *RegisteredHandover) GetLater() []*LaterEvent {
+	if x != nil {
+		return x.Later
+	}
+	return nil
+}
+
+func (x *RegisteredHandover) GetPackages() []*SubmittedPackage {
+	if x != nil {
+		return x.Packages
+	}
+	return nil
+}
+
+func (x *RegisteredHandover) GetChecks() map[string]string {
+	if x != nil {
+		return x.Checks
+	}
+	return nil
+}
+
 // SubmittedPackage is what the registrant has declared of the package of one record.
 type SubmittedPackage struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4168,16 +4301,17 @@ type SubmittedPackage struct {
 	Sha256        string                 `protobuf:"bytes,4,opt,name=sha256,proto3" json:"sha256,omitempty"` // this and the next stand for the whole package: see intake.PackageDigests
 	Sm3           string                 `protobuf:"bytes,5,opt,name=sm3,proto3" json:"sm3,omitempty"`
 	Metadata      []*MetadataElement     `protobuf:"bytes,6,rep,name=metadata,proto3" json:"metadata,omitempty"`
-	Opening       string                 `protobuf:"bytes,7,opt,name=opening,proto3" json:"opening,omitempty"` // OPEN, CONTROLLED or empty
-	Secrecy       string                 `protobuf:"bytes,8,opt,name=secrecy,proto3" json:"secrecy,omitempty"` // GK or XZ
-	Amends        string                 `protobuf:"bytes,9,opt,name=amends,proto3" json:"amends,omitempty"`   // number of the record whose place it takes
+	Opening       string                 `protobuf:"bytes,7,opt,name=opening,proto3" json:"opening,omitempty"`    // OPEN, CONTROLLED or empty
+	Secrecy       string                 `protobuf:"bytes,8,opt,name=secrecy,proto3" json:"secrecy,omitempty"`    // GK or XZ
+	Amends        string                 `protobuf:"bytes,9,opt,name=amends,proto3" json:"amends,omitempty"`      // number of the record whose place it takes
+	Contents      *Contents              `protobuf:"bytes,10,opt,name=contents,proto3" json:"contents,omitempty"` // only in the sealed copy; without rows
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SubmittedPackage) Reset() {
 	*x = SubmittedPackage{}
-	mi := &file_node_nodepb_node_proto_msgTypes[61]
+	mi := &file_node_nodepb_node_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4189,7 +4323,7 @@ func (x *SubmittedPackage) String() string {
 func (*SubmittedPackage) ProtoMessage() {}
 
 func (x *SubmittedPackage) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[61]
+	mi := &file_node_nodepb_node_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4202,7 +4336,7 @@ func (x *SubmittedPackage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmittedPackage.ProtoReflect.Descriptor instead.
 func (*SubmittedPackage) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{61}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *SubmittedPackage) GetTitle() string {
@@ -4268,6 +4402,13 @@ func (x *SubmittedPackage) GetAmends() string {
 	return ""
 }
 
+func (x *SubmittedPackage) GetContents() *Contents {
+	if x != nil {
+		return x.Contents
+	}
+	return nil
+}
+
 type MetadataElement struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -4278,7 +4419,7 @@ type MetadataElement struct {
 
 func (x *MetadataElement) Reset() {
 	*x = MetadataElement{}
-	mi := &file_node_nodepb_node_proto_msgTypes[62]
+	mi := &file_node_nodepb_node_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4290,7 +4431,7 @@ func (x *MetadataElement) String() string {
 func (*MetadataElement) ProtoMessage() {}
 
 func (x *MetadataElement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[62]
+	mi := &file_node_nodepb_node_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4303,7 +4444,7 @@ func (x *MetadataElement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetadataElement.ProtoReflect.Descriptor instead.
 func (*MetadataElement) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{62}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *MetadataElement) GetName() string {
@@ -4328,16 +4469,17 @@ type ListSubmissionsRequest struct {
 	// continues a list, which is oldest first, or in the order of the work if the state is one in which submissions wait for some:
 	// next_after of the page before; empty = from the first
 	After         string `protobuf:"bytes,4,opt,name=after,proto3" json:"after,omitempty"`
-	IdPrefix      string `protobuf:"bytes,5,opt,name=id_prefix,json=idPrefix,proto3" json:"id_prefix,omitempty"`           // only submissions whose ID begins with these hex digits
+	IdPrefix      string `protobuf:"bytes,5,opt,name=id_prefix,json=idPrefix,proto3" json:"id_prefix,omitempty"`           // only submissions whose ID begins with these hex digits, or that have this receipt number
 	Batch         string `protobuf:"bytes,90,opt,name=batch,proto3" json:"batch,omitempty"`                                // only those of this batch
 	NewestFirst   bool   `protobuf:"varint,6,opt,name=newest_first,json=newestFirst,proto3" json:"newest_first,omitempty"` // in the place of oldest first
+	WithChecks    bool   `protobuf:"varint,7,opt,name=with_checks,json=withChecks,proto3" json:"with_checks,omitempty"`    // fill in unsettled
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListSubmissionsRequest) Reset() {
 	*x = ListSubmissionsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[63]
+	mi := &file_node_nodepb_node_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4349,7 +4491,7 @@ func (x *ListSubmissionsRequest) String() string {
 func (*ListSubmissionsRequest) ProtoMessage() {}
 
 func (x *ListSubmissionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[63]
+	mi := &file_node_nodepb_node_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4362,7 +4504,7 @@ func (x *ListSubmissionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubmissionsRequest.ProtoReflect.Descriptor instead.
 func (*ListSubmissionsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{63}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ListSubmissionsRequest) GetState() string {
@@ -4414,6 +4556,13 @@ func (x *ListSubmissionsRequest) GetNewestFirst() bool {
 	return false
 }
 
+func (x *ListSubmissionsRequest) GetWithChecks() bool {
+	if x != nil {
+		return x.WithChecks
+	}
+	return false
+}
+
 type ListSubmissionsReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Submissions   []*Submission          `protobuf:"bytes,1,rep,name=submissions,proto3" json:"submissions,omitempty"`              // without paths
@@ -4424,7 +4573,7 @@ type ListSubmissionsReply struct {
 
 func (x *ListSubmissionsReply) Reset() {
 	*x = ListSubmissionsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[64]
+	mi := &file_node_nodepb_node_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4436,7 +4585,7 @@ func (x *ListSubmissionsReply) String() string {
 func (*ListSubmissionsReply) ProtoMessage() {}
 
 func (x *ListSubmissionsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[64]
+	mi := &file_node_nodepb_node_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4449,7 +4598,7 @@ func (x *ListSubmissionsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSubmissionsReply.ProtoReflect.Descriptor instead.
 func (*ListSubmissionsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{64}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ListSubmissionsReply) GetSubmissions() []*Submission {
@@ -4469,14 +4618,15 @@ func (x *ListSubmissionsReply) GetNextAfter() string {
 type ShowSubmissionRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Packages      bool                   `protobuf:"varint,2,opt,name=packages,proto3" json:"packages,omitempty"` // tell what was declared of the packages
+	Packages      bool                   `protobuf:"varint,2,opt,name=packages,proto3" json:"packages,omitempty"`                          // tell what was declared of the packages
+	ForPrinting   bool                   `protobuf:"varint,3,opt,name=for_printing,json=forPrinting,proto3" json:"for_printing,omitempty"` // with contents and archive_name
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ShowSubmissionRequest) Reset() {
 	*x = ShowSubmissionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[65]
+	mi := &file_node_nodepb_node_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4488,7 +4638,7 @@ func (x *ShowSubmissionRequest) String() string {
 func (*ShowSubmissionRequest) ProtoMessage() {}
 
 func (x *ShowSubmissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[65]
+	mi := &file_node_nodepb_node_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4501,7 +4651,7 @@ func (x *ShowSubmissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowSubmissionRequest.ProtoReflect.Descriptor instead.
 func (*ShowSubmissionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{65}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ShowSubmissionRequest) GetId() string {
@@ -4518,6 +4668,13 @@ func (x *ShowSubmissionRequest) GetPackages() bool {
 	return false
 }
 
+func (x *ShowSubmissionRequest) GetForPrinting() bool {
+	if x != nil {
+		return x.ForPrinting
+	}
+	return false
+}
+
 type ReportReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Report        []byte                 `protobuf:"bytes,1,opt,name=report,proto3" json:"report,omitempty"` // a piece of the JSON
@@ -4527,7 +4684,7 @@ type ReportReply struct {
 
 func (x *ReportReply) Reset() {
 	*x = ReportReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[66]
+	mi := &file_node_nodepb_node_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4539,7 +4696,7 @@ func (x *ReportReply) String() string {
 func (*ReportReply) ProtoMessage() {}
 
 func (x *ReportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[66]
+	mi := &file_node_nodepb_node_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4552,7 +4709,7 @@ func (x *ReportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportReply.ProtoReflect.Descriptor instead.
 func (*ReportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{66}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ReportReply) GetReport() []byte {
@@ -4573,7 +4730,7 @@ type WatchSubmissionRequest struct {
 
 func (x *WatchSubmissionRequest) Reset() {
 	*x = WatchSubmissionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[67]
+	mi := &file_node_nodepb_node_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4585,7 +4742,7 @@ func (x *WatchSubmissionRequest) String() string {
 func (*WatchSubmissionRequest) ProtoMessage() {}
 
 func (x *WatchSubmissionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[67]
+	mi := &file_node_nodepb_node_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4598,7 +4755,7 @@ func (x *WatchSubmissionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchSubmissionRequest.ProtoReflect.Descriptor instead.
 func (*WatchSubmissionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{67}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *WatchSubmissionRequest) GetId() string {
@@ -4622,18 +4779,81 @@ func (x *WatchSubmissionRequest) GetOffsiteCopies() uint32 {
 	return 0
 }
 
-type DecideRequest struct {
+// UnsettledCheck is an item of an inspection that is open, warns or has failed.
+type UnsettledCheck struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Verdict       string                 `protobuf:"bytes,2,opt,name=verdict,proto3" json:"verdict,omitempty"` // accept, return, refuse
-	Reasons       []string               `protobuf:"bytes,3,rep,name=reasons,proto3" json:"reasons,omitempty"` // required for return and refuse
+	Item          string                 `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`
+	Result        string                 `protobuf:"bytes,2,opt,name=result,proto3" json:"result,omitempty"`    // MANUAL, WARN or FAIL
+	Routine       bool                   `protobuf:"varint,3,opt,name=routine,proto3" json:"routine,omitempty"` // it is open, and nothing was found: it may be settled in a batch
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
+func (x *UnsettledCheck) Reset() {
+	*x = UnsettledCheck{}
+	mi := &file_node_nodepb_node_proto_msgTypes[69]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnsettledCheck) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnsettledCheck) ProtoMessage() {}
+
+func (x *UnsettledCheck) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_node_proto_msgTypes[69]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnsettledCheck.ProtoReflect.Descriptor instead.
+func (*UnsettledCheck) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{69}
+}
+
+func (x *UnsettledCheck) GetItem() string {
+	if x != nil {
+		return x.Item
+	}
+	return ""
+}
+
+func (x *UnsettledCheck) GetResult() string {
+	if x != nil {
+		return x.Result
+	}
+	return ""
+}
+
+func (x *UnsettledCheck) GetRoutine() bool {
+	if x != nil {
+		return x.Routine
+	}
+	return false
+}
+
+type DecideRequest struct {
+	state                  protoimpl.MessageState `protogen:"open.v1"`
+	Id                     string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Verdict                string                 `protobuf:"bytes,2,opt,name=verdict,proto3" json:"verdict,omitempty"`                                                              // accept, return, refuse
+	Reasons                []string               `protobuf:"bytes,3,rep,name=reasons,proto3" json:"reasons,omitempty"`                                                              // required for return and refuse
+	Acknowledgement        string                 `protobuf:"bytes,4,opt,name=acknowledgement,proto3" json:"acknowledgement,omitempty"`                                              // why it is accepted with open checks; at most 100 characters
+	RequireAcknowledgement bool                   `protobuf:"varint,5,opt,name=require_acknowledgement,json=requireAcknowledgement,proto3" json:"require_acknowledgement,omitempty"` // refuse to accept with open checks and without one
+	unknownFields          protoimpl.UnknownFields
+	sizeCache              protoimpl.SizeCache
+}
+
 func (x *DecideRequest) Reset() {
 	*x = DecideRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[68]
+	mi := &file_node_nodepb_node_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4645,7 +4865,7 @@ func (x *DecideRequest) String() string {
 func (*DecideRequest) ProtoMessage() {}
 
 func (x *DecideRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[68]
+	mi := &file_node_nodepb_node_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4658,7 +4878,7 @@ func (x *DecideRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideRequest.ProtoReflect.Descriptor instead.
 func (*DecideRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{68}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *DecideRequest) GetId() string {
@@ -4682,19 +4902,34 @@ func (x *DecideRequest) GetReasons() []string {
 	return nil
 }
 
+func (x *DecideRequest) GetAcknowledgement() string {
+	if x != nil {
+		return x.Acknowledgement
+	}
+	return ""
+}
+
+func (x *DecideRequest) GetRequireAcknowledgement() bool {
+	if x != nil {
+		return x.RequireAcknowledgement
+	}
+	return false
+}
+
 type ConfirmRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Item          string                 `protobuf:"bytes,2,opt,name=item,proto3" json:"item,omitempty"`     // ID of the item, such as 4-2
-	Result        string                 `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"` // pass, fail
-	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"` // required
+	Item          string                 `protobuf:"bytes,2,opt,name=item,proto3" json:"item,omitempty"`                                   // ID of the item, such as 4-2
+	Result        string                 `protobuf:"bytes,3,opt,name=result,proto3" json:"result,omitempty"`                               // pass, fail
+	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`                               // required
+	OnlyRoutine   bool                   `protobuf:"varint,5,opt,name=only_routine,json=onlyRoutine,proto3" json:"only_routine,omitempty"` // refuse unless it is open without a finding, as in a batch
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ConfirmRequest) Reset() {
 	*x = ConfirmRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[69]
+	mi := &file_node_nodepb_node_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4706,7 +4941,7 @@ func (x *ConfirmRequest) String() string {
 func (*ConfirmRequest) ProtoMessage() {}
 
 func (x *ConfirmRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[69]
+	mi := &file_node_nodepb_node_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4719,7 +4954,7 @@ func (x *ConfirmRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{69}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ConfirmRequest) GetId() string {
@@ -4750,6 +4985,13 @@ func (x *ConfirmRequest) GetReason() string {
 	return ""
 }
 
+func (x *ConfirmRequest) GetOnlyRoutine() bool {
+	if x != nil {
+		return x.OnlyRoutine
+	}
+	return false
+}
+
 type ListRecordsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Authority     string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
@@ -4773,7 +5015,7 @@ type ListRecordsRequest struct {
 
 func (x *ListRecordsRequest) Reset() {
 	*x = ListRecordsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[70]
+	mi := &file_node_nodepb_node_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4785,7 +5027,7 @@ func (x *ListRecordsRequest) String() string {
 func (*ListRecordsRequest) ProtoMessage() {}
 
 func (x *ListRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[70]
+	mi := &file_node_nodepb_node_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4798,7 +5040,7 @@ func (x *ListRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecordsRequest.ProtoReflect.Descriptor instead.
 func (*ListRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{70}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ListRecordsRequest) GetAuthority() string {
@@ -4917,7 +5159,7 @@ type ListRecordsReply struct {
 
 func (x *ListRecordsReply) Reset() {
 	*x = ListRecordsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[71]
+	mi := &file_node_nodepb_node_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4929,7 +5171,7 @@ func (x *ListRecordsReply) String() string {
 func (*ListRecordsReply) ProtoMessage() {}
 
 func (x *ListRecordsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[71]
+	mi := &file_node_nodepb_node_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4942,7 +5184,7 @@ func (x *ListRecordsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRecordsReply.ProtoReflect.Descriptor instead.
 func (*ListRecordsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{71}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *ListRecordsReply) GetRecords() []*Record {
@@ -4974,7 +5216,7 @@ type FormatsRequest struct {
 
 func (x *FormatsRequest) Reset() {
 	*x = FormatsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[72]
+	mi := &file_node_nodepb_node_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4986,7 +5228,7 @@ func (x *FormatsRequest) String() string {
 func (*FormatsRequest) ProtoMessage() {}
 
 func (x *FormatsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[72]
+	mi := &file_node_nodepb_node_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4999,7 +5241,7 @@ func (x *FormatsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormatsRequest.ProtoReflect.Descriptor instead.
 func (*FormatsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{72}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{74}
 }
 
 type FormatsReply struct {
@@ -5012,7 +5254,7 @@ type FormatsReply struct {
 
 func (x *FormatsReply) Reset() {
 	*x = FormatsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[73]
+	mi := &file_node_nodepb_node_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5024,7 +5266,7 @@ func (x *FormatsReply) String() string {
 func (*FormatsReply) ProtoMessage() {}
 
 func (x *FormatsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[73]
+	mi := &file_node_nodepb_node_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5037,7 +5279,7 @@ func (x *FormatsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormatsReply.ProtoReflect.Descriptor instead.
 func (*FormatsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{73}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *FormatsReply) GetFormats() []*StoredFormat {
@@ -5067,7 +5309,7 @@ type StoredFormat struct {
 
 func (x *StoredFormat) Reset() {
 	*x = StoredFormat{}
-	mi := &file_node_nodepb_node_proto_msgTypes[74]
+	mi := &file_node_nodepb_node_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5079,7 +5321,7 @@ func (x *StoredFormat) String() string {
 func (*StoredFormat) ProtoMessage() {}
 
 func (x *StoredFormat) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[74]
+	mi := &file_node_nodepb_node_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5092,7 +5334,7 @@ func (x *StoredFormat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StoredFormat.ProtoReflect.Descriptor instead.
 func (*StoredFormat) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{74}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *StoredFormat) GetId() string {
@@ -5134,15 +5376,16 @@ type ShowRecordRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"` // or a submission ID with ordinal 0
 	Level         ReadLevel              `protobuf:"varint,2,opt,name=level,proto3,enum=dengbei.node.v1.ReadLevel" json:"level,omitempty"`
-	Events        uint32                 `protobuf:"varint,24,opt,name=events,proto3" json:"events,omitempty"` // Show: the newest events too, at most so many
-	Settle        string                 `protobuf:"bytes,25,opt,name=settle,proto3" json:"settle,omitempty"`  // Inspect: the officer's reason for settling new findings on unchanged bytes; empty: none is settled
+	Events        uint32                 `protobuf:"varint,24,opt,name=events,proto3" json:"events,omitempty"`                              // Show: the newest events too, at most so many
+	Settle        string                 `protobuf:"bytes,25,opt,name=settle,proto3" json:"settle,omitempty"`                               // Inspect: the officer's reason for settling new findings on unchanged bytes; empty: none is settled
+	ForPrinting   bool                   `protobuf:"varint,26,opt,name=for_printing,json=forPrinting,proto3" json:"for_printing,omitempty"` // Certificate: with contents and check
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ShowRecordRequest) Reset() {
 	*x = ShowRecordRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[75]
+	mi := &file_node_nodepb_node_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5154,7 +5397,7 @@ func (x *ShowRecordRequest) String() string {
 func (*ShowRecordRequest) ProtoMessage() {}
 
 func (x *ShowRecordRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[75]
+	mi := &file_node_nodepb_node_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5167,7 +5410,7 @@ func (x *ShowRecordRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowRecordRequest.ProtoReflect.Descriptor instead.
 func (*ShowRecordRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{75}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ShowRecordRequest) GetNumber() string {
@@ -5198,6 +5441,13 @@ func (x *ShowRecordRequest) GetSettle() string {
 	return ""
 }
 
+func (x *ShowRecordRequest) GetForPrinting() bool {
+	if x != nil {
+		return x.ForPrinting
+	}
+	return false
+}
+
 type Record struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	Record            *registrypb.Record     `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`
@@ -5214,6 +5464,7 @@ type Record struct {
 	Undisclosed       bool                   `protobuf:"varint,28,opt,name=undisclosed,proto3" json:"undisclosed,omitempty"`                                      // files and size_bytes are left out: they are not for the caller, or this node cannot know them
 	Converts          string                 `protobuf:"bytes,70,opt,name=converts,proto3" json:"converts,omitempty"`                                             // number of the record whose content this one has in other formats, if this node may know it; Show only
 	ConversionDiffers bool                   `protobuf:"varint,72,opt,name=conversion_differs,json=conversionDiffers,proto3" json:"conversion_differs,omitempty"` // it is a conversion, and a later comparison found that it differs from its original
+	Suspect           string                 `protobuf:"bytes,190,opt,name=suspect,proto3" json:"suspect,omitempty"`                                              // why this version does not count for the retention rule: empty, collapsed or reload-failed; at its own centre
 	Conversions       []string               `protobuf:"bytes,71,rep,name=conversions,proto3" json:"conversions,omitempty"`                                       // numbers of those that have its content so, oldest first, at most 100; Show only, and at its own centre
 	CarrierSets       []string               `protobuf:"bytes,40,rep,name=carrier_sets,json=carrierSets,proto3" json:"carrier_sets,omitempty"`                    // sets of carriers that have it, all of them read back; Show only, and at its own centre
 	unknownFields     protoimpl.UnknownFields
@@ -5222,7 +5473,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_node_nodepb_node_proto_msgTypes[76]
+	mi := &file_node_nodepb_node_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5234,7 +5485,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[76]
+	mi := &file_node_nodepb_node_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5247,7 +5498,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{76}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *Record) GetRecord() *registrypb.Record {
@@ -5348,6 +5599,13 @@ func (x *Record) GetConversionDiffers() bool {
 	return false
 }
 
+func (x *Record) GetSuspect() string {
+	if x != nil {
+		return x.Suspect
+	}
+	return ""
+}
+
 func (x *Record) GetConversions() []string {
 	if x != nil {
 		return x.Conversions
@@ -5377,7 +5635,7 @@ type RecordEvent struct {
 
 func (x *RecordEvent) Reset() {
 	*x = RecordEvent{}
-	mi := &file_node_nodepb_node_proto_msgTypes[77]
+	mi := &file_node_nodepb_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5389,7 +5647,7 @@ func (x *RecordEvent) String() string {
 func (*RecordEvent) ProtoMessage() {}
 
 func (x *RecordEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[77]
+	mi := &file_node_nodepb_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5402,7 +5660,7 @@ func (x *RecordEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordEvent.ProtoReflect.Descriptor instead.
 func (*RecordEvent) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{77}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *RecordEvent) GetKind() string {
@@ -5461,7 +5719,7 @@ type Cancellation struct {
 
 func (x *Cancellation) Reset() {
 	*x = Cancellation{}
-	mi := &file_node_nodepb_node_proto_msgTypes[78]
+	mi := &file_node_nodepb_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5473,7 +5731,7 @@ func (x *Cancellation) String() string {
 func (*Cancellation) ProtoMessage() {}
 
 func (x *Cancellation) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[78]
+	mi := &file_node_nodepb_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5486,7 +5744,7 @@ func (x *Cancellation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancellation.ProtoReflect.Descriptor instead.
 func (*Cancellation) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{78}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Cancellation) GetReason() string {
@@ -5534,7 +5792,7 @@ type PrepareCancellationRequest struct {
 
 func (x *PrepareCancellationRequest) Reset() {
 	*x = PrepareCancellationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[79]
+	mi := &file_node_nodepb_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5546,7 +5804,7 @@ func (x *PrepareCancellationRequest) String() string {
 func (*PrepareCancellationRequest) ProtoMessage() {}
 
 func (x *PrepareCancellationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[79]
+	mi := &file_node_nodepb_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5559,7 +5817,7 @@ func (x *PrepareCancellationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareCancellationRequest.ProtoReflect.Descriptor instead.
 func (*PrepareCancellationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{79}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PrepareCancellationRequest) GetNumber() string {
@@ -5586,7 +5844,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[80]
+	mi := &file_node_nodepb_node_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5598,7 +5856,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[80]
+	mi := &file_node_nodepb_node_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5611,7 +5869,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{80}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *CancelRequest) GetNumber() string {
@@ -5638,7 +5896,7 @@ type CaseRequest struct {
 
 func (x *CaseRequest) Reset() {
 	*x = CaseRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[81]
+	mi := &file_node_nodepb_node_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5650,7 +5908,7 @@ func (x *CaseRequest) String() string {
 func (*CaseRequest) ProtoMessage() {}
 
 func (x *CaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[81]
+	mi := &file_node_nodepb_node_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5663,7 +5921,7 @@ func (x *CaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaseRequest.ProtoReflect.Descriptor instead.
 func (*CaseRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{81}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *CaseRequest) GetId() string {
@@ -5689,7 +5947,7 @@ type CaseReply struct {
 
 func (x *CaseReply) Reset() {
 	*x = CaseReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[82]
+	mi := &file_node_nodepb_node_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5701,7 +5959,7 @@ func (x *CaseReply) String() string {
 func (*CaseReply) ProtoMessage() {}
 
 func (x *CaseReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[82]
+	mi := &file_node_nodepb_node_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5714,7 +5972,7 @@ func (x *CaseReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaseReply.ProtoReflect.Descriptor instead.
 func (*CaseReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{82}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *CaseReply) GetCases() []*JointCase {
@@ -5733,7 +5991,7 @@ type JointCase struct {
 
 func (x *JointCase) Reset() {
 	*x = JointCase{}
-	mi := &file_node_nodepb_node_proto_msgTypes[83]
+	mi := &file_node_nodepb_node_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5745,7 +6003,7 @@ func (x *JointCase) String() string {
 func (*JointCase) ProtoMessage() {}
 
 func (x *JointCase) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[83]
+	mi := &file_node_nodepb_node_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5758,7 +6016,7 @@ func (x *JointCase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JointCase.ProtoReflect.Descriptor instead.
 func (*JointCase) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{83}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *JointCase) GetAgencies() []*Agency {
@@ -5780,7 +6038,7 @@ type Agency struct {
 
 func (x *Agency) Reset() {
 	*x = Agency{}
-	mi := &file_node_nodepb_node_proto_msgTypes[84]
+	mi := &file_node_nodepb_node_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5792,7 +6050,7 @@ func (x *Agency) String() string {
 func (*Agency) ProtoMessage() {}
 
 func (x *Agency) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[84]
+	mi := &file_node_nodepb_node_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5805,7 +6063,7 @@ func (x *Agency) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agency.ProtoReflect.Descriptor instead.
 func (*Agency) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{84}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Agency) GetRegistrant() string {
@@ -5847,7 +6105,7 @@ type CasePart struct {
 
 func (x *CasePart) Reset() {
 	*x = CasePart{}
-	mi := &file_node_nodepb_node_proto_msgTypes[85]
+	mi := &file_node_nodepb_node_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5859,7 +6117,7 @@ func (x *CasePart) String() string {
 func (*CasePart) ProtoMessage() {}
 
 func (x *CasePart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[85]
+	mi := &file_node_nodepb_node_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5872,7 +6130,7 @@ func (x *CasePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CasePart.ProtoReflect.Descriptor instead.
 func (*CasePart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{85}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *CasePart) GetNumber() string {
@@ -5910,7 +6168,7 @@ type RecordStatus struct {
 
 func (x *RecordStatus) Reset() {
 	*x = RecordStatus{}
-	mi := &file_node_nodepb_node_proto_msgTypes[86]
+	mi := &file_node_nodepb_node_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5922,7 +6180,7 @@ func (x *RecordStatus) String() string {
 func (*RecordStatus) ProtoMessage() {}
 
 func (x *RecordStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[86]
+	mi := &file_node_nodepb_node_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5935,7 +6193,7 @@ func (x *RecordStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordStatus.ProtoReflect.Descriptor instead.
 func (*RecordStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{86}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RecordStatus) GetNumber() string {
@@ -5992,7 +6250,7 @@ type Version struct {
 
 func (x *Version) Reset() {
 	*x = Version{}
-	mi := &file_node_nodepb_node_proto_msgTypes[87]
+	mi := &file_node_nodepb_node_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6004,7 +6262,7 @@ func (x *Version) String() string {
 func (*Version) ProtoMessage() {}
 
 func (x *Version) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[87]
+	mi := &file_node_nodepb_node_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6017,7 +6275,7 @@ func (x *Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Version.ProtoReflect.Descriptor instead.
 func (*Version) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{87}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Version) GetNumber() string {
@@ -6054,7 +6312,7 @@ type Copy struct {
 
 func (x *Copy) Reset() {
 	*x = Copy{}
-	mi := &file_node_nodepb_node_proto_msgTypes[88]
+	mi := &file_node_nodepb_node_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6066,7 +6324,7 @@ func (x *Copy) String() string {
 func (*Copy) ProtoMessage() {}
 
 func (x *Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[88]
+	mi := &file_node_nodepb_node_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6079,7 +6337,7 @@ func (x *Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copy.ProtoReflect.Descriptor instead.
 func (*Copy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{88}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Copy) GetCentre() string {
@@ -6125,13 +6383,17 @@ type CertificateReply struct {
 	Title             string                 `protobuf:"bytes,3,opt,name=title,proto3" json:"title,omitempty"`                                                   // heading that its authority prints in Chinese; empty = the usual one
 	AuthorityName     string                 `protobuf:"bytes,4,opt,name=authority_name,json=authorityName,proto3" json:"authority_name,omitempty"`              // as on its seal; empty if this node does not know it
 	ConversionDiffers bool                   `protobuf:"varint,5,opt,name=conversion_differs,json=conversionDiffers,proto3" json:"conversion_differs,omitempty"` // as in Record
+	Contents          *Contents              `protobuf:"bytes,6,opt,name=contents,proto3" json:"contents,omitempty"`                                             // if asked for, and the caller may see the hidden fields; so the next
+	Check             *PaperCheck            `protobuf:"bytes,7,opt,name=check,proto3" json:"check,omitempty"`
+	AuthorityNameNow  string                 `protobuf:"bytes,8,opt,name=authority_name_now,json=authorityNameNow,proto3" json:"authority_name_now,omitempty"` // if it has changed since the registration
+	Chain             []byte                 `protobuf:"bytes,9,opt,name=chain,proto3" json:"chain,omitempty"`                                                 // PEM: an outside CA's certificates for the key that signed; may be empty
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
 
 func (x *CertificateReply) Reset() {
 	*x = CertificateReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[89]
+	mi := &file_node_nodepb_node_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6143,7 +6405,7 @@ func (x *CertificateReply) String() string {
 func (*CertificateReply) ProtoMessage() {}
 
 func (x *CertificateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[89]
+	mi := &file_node_nodepb_node_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6156,7 +6418,7 @@ func (x *CertificateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateReply.ProtoReflect.Descriptor instead.
 func (*CertificateReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{89}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *CertificateReply) GetCertificate() []byte {
@@ -6201,6 +6463,34 @@ func (x *CertificateReply) GetConversionDiffers() bool {
 	return false
 }
 
+func (x *CertificateReply) GetContents() *Contents {
+	if x != nil {
+		return x.Contents
+	}
+	return nil
+}
+
+func (x *CertificateReply) GetCheck() *PaperCheck {
+	if x != nil {
+		return x.Check
+	}
+	return nil
+}
+
+func (x *CertificateReply) GetAuthorityNameNow() string {
+	if x != nil {
+		return x.AuthorityNameNow
+	}
+	return ""
+}
+
+func (x *CertificateReply) GetChain() []byte {
+	if x != nil {
+		return x.Chain
+	}
+	return nil
+}
+
 type FindRecordsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Digest        string                 `protobuf:"bytes,1,opt,name=digest,proto3" json:"digest,omitempty"` // of the file: "sha256:" or "sm3:" and 64 hex digits
@@ -6211,7 +6501,7 @@ type FindRecordsRequest struct {
 
 func (x *FindRecordsRequest) Reset() {
 	*x = FindRecordsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[90]
+	mi := &file_node_nodepb_node_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6223,7 +6513,7 @@ func (x *FindRecordsRequest) String() string {
 func (*FindRecordsRequest) ProtoMessage() {}
 
 func (x *FindRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[90]
+	mi := &file_node_nodepb_node_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6236,7 +6526,7 @@ func (x *FindRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRecordsRequest.ProtoReflect.Descriptor instead.
 func (*FindRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{90}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *FindRecordsRequest) GetDigest() string {
@@ -6264,7 +6554,7 @@ type FindRecordsReply struct {
 
 func (x *FindRecordsReply) Reset() {
 	*x = FindRecordsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[91]
+	mi := &file_node_nodepb_node_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6276,7 +6566,7 @@ func (x *FindRecordsReply) String() string {
 func (*FindRecordsReply) ProtoMessage() {}
 
 func (x *FindRecordsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[91]
+	mi := &file_node_nodepb_node_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6289,7 +6579,7 @@ func (x *FindRecordsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRecordsReply.ProtoReflect.Descriptor instead.
 func (*FindRecordsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{91}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *FindRecordsReply) GetFound() []*FoundRecord {
@@ -6328,7 +6618,7 @@ type FoundRecord struct {
 
 func (x *FoundRecord) Reset() {
 	*x = FoundRecord{}
-	mi := &file_node_nodepb_node_proto_msgTypes[92]
+	mi := &file_node_nodepb_node_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6340,7 +6630,7 @@ func (x *FoundRecord) String() string {
 func (*FoundRecord) ProtoMessage() {}
 
 func (x *FoundRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[92]
+	mi := &file_node_nodepb_node_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6353,7 +6643,7 @@ func (x *FoundRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundRecord.ProtoReflect.Descriptor instead.
 func (*FoundRecord) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{92}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *FoundRecord) GetRecord() *Record {
@@ -6416,7 +6706,7 @@ type SearchedCentre struct {
 
 func (x *SearchedCentre) Reset() {
 	*x = SearchedCentre{}
-	mi := &file_node_nodepb_node_proto_msgTypes[93]
+	mi := &file_node_nodepb_node_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6428,7 +6718,7 @@ func (x *SearchedCentre) String() string {
 func (*SearchedCentre) ProtoMessage() {}
 
 func (x *SearchedCentre) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[93]
+	mi := &file_node_nodepb_node_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6441,7 +6731,7 @@ func (x *SearchedCentre) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchedCentre.ProtoReflect.Descriptor instead.
 func (*SearchedCentre) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{93}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *SearchedCentre) GetCentre() string {
@@ -6478,7 +6768,7 @@ type StatisticsRequest struct {
 
 func (x *StatisticsRequest) Reset() {
 	*x = StatisticsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[94]
+	mi := &file_node_nodepb_node_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6490,7 +6780,7 @@ func (x *StatisticsRequest) String() string {
 func (*StatisticsRequest) ProtoMessage() {}
 
 func (x *StatisticsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[94]
+	mi := &file_node_nodepb_node_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6503,7 +6793,7 @@ func (x *StatisticsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatisticsRequest.ProtoReflect.Descriptor instead.
 func (*StatisticsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{94}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *StatisticsRequest) GetArea() string {
@@ -6551,7 +6841,7 @@ type CoverageQuestion struct {
 
 func (x *CoverageQuestion) Reset() {
 	*x = CoverageQuestion{}
-	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	mi := &file_node_nodepb_node_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6563,7 +6853,7 @@ func (x *CoverageQuestion) String() string {
 func (*CoverageQuestion) ProtoMessage() {}
 
 func (x *CoverageQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	mi := &file_node_nodepb_node_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6576,7 +6866,7 @@ func (x *CoverageQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoverageQuestion.ProtoReflect.Descriptor instead.
 func (*CoverageQuestion) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{95}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *CoverageQuestion) GetArea() string {
@@ -6606,7 +6896,7 @@ type StatisticsReply struct {
 
 func (x *StatisticsReply) Reset() {
 	*x = StatisticsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[96]
+	mi := &file_node_nodepb_node_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6618,7 +6908,7 @@ func (x *StatisticsReply) String() string {
 func (*StatisticsReply) ProtoMessage() {}
 
 func (x *StatisticsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[96]
+	mi := &file_node_nodepb_node_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6631,7 +6921,7 @@ func (x *StatisticsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatisticsReply.ProtoReflect.Descriptor instead.
 func (*StatisticsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{96}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *StatisticsReply) GetTallies() []*Tally {
@@ -6686,7 +6976,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_node_nodepb_node_proto_msgTypes[97]
+	mi := &file_node_nodepb_node_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6698,7 +6988,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[97]
+	mi := &file_node_nodepb_node_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6711,7 +7001,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{97}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Tally) GetCode() string {
@@ -6788,7 +7078,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_node_nodepb_node_proto_msgTypes[98]
+	mi := &file_node_nodepb_node_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6800,7 +7090,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[98]
+	mi := &file_node_nodepb_node_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6813,7 +7103,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{98}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Coverage) GetUnits() uint64 {
@@ -6853,7 +7143,7 @@ type Target struct {
 
 func (x *Target) Reset() {
 	*x = Target{}
-	mi := &file_node_nodepb_node_proto_msgTypes[99]
+	mi := &file_node_nodepb_node_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6865,7 +7155,7 @@ func (x *Target) String() string {
 func (*Target) ProtoMessage() {}
 
 func (x *Target) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[99]
+	mi := &file_node_nodepb_node_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6878,7 +7168,7 @@ func (x *Target) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Target.ProtoReflect.Descriptor instead.
 func (*Target) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{99}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Target) GetName() string {
@@ -6946,7 +7236,7 @@ type Question struct {
 
 func (x *Question) Reset() {
 	*x = Question{}
-	mi := &file_node_nodepb_node_proto_msgTypes[100]
+	mi := &file_node_nodepb_node_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6958,7 +7248,7 @@ func (x *Question) String() string {
 func (*Question) ProtoMessage() {}
 
 func (x *Question) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[100]
+	mi := &file_node_nodepb_node_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6971,7 +7261,7 @@ func (x *Question) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Question.ProtoReflect.Descriptor instead.
 func (*Question) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{100}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Question) GetAsker() string {
@@ -7033,7 +7323,7 @@ type AskRequest struct {
 
 func (x *AskRequest) Reset() {
 	*x = AskRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[101]
+	mi := &file_node_nodepb_node_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7045,7 +7335,7 @@ func (x *AskRequest) String() string {
 func (*AskRequest) ProtoMessage() {}
 
 func (x *AskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[101]
+	mi := &file_node_nodepb_node_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7058,7 +7348,7 @@ func (x *AskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskRequest.ProtoReflect.Descriptor instead.
 func (*AskRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{101}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *AskRequest) GetQuestion() *Question {
@@ -7092,7 +7382,7 @@ type Verification struct {
 
 func (x *Verification) Reset() {
 	*x = Verification{}
-	mi := &file_node_nodepb_node_proto_msgTypes[102]
+	mi := &file_node_nodepb_node_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7104,7 +7394,7 @@ func (x *Verification) String() string {
 func (*Verification) ProtoMessage() {}
 
 func (x *Verification) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[102]
+	mi := &file_node_nodepb_node_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7117,7 +7407,7 @@ func (x *Verification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verification.ProtoReflect.Descriptor instead.
 func (*Verification) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{102}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Verification) GetId() string {
@@ -7196,7 +7486,7 @@ type ListVerificationsRequest struct {
 
 func (x *ListVerificationsRequest) Reset() {
 	*x = ListVerificationsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[103]
+	mi := &file_node_nodepb_node_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7208,7 +7498,7 @@ func (x *ListVerificationsRequest) String() string {
 func (*ListVerificationsRequest) ProtoMessage() {}
 
 func (x *ListVerificationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[103]
+	mi := &file_node_nodepb_node_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7221,7 +7511,7 @@ func (x *ListVerificationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVerificationsRequest.ProtoReflect.Descriptor instead.
 func (*ListVerificationsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{103}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ListVerificationsRequest) GetWaiting() bool {
@@ -7269,7 +7559,7 @@ type ListVerificationsReply struct {
 
 func (x *ListVerificationsReply) Reset() {
 	*x = ListVerificationsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[104]
+	mi := &file_node_nodepb_node_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7281,7 +7571,7 @@ func (x *ListVerificationsReply) String() string {
 func (*ListVerificationsReply) ProtoMessage() {}
 
 func (x *ListVerificationsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[104]
+	mi := &file_node_nodepb_node_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7294,7 +7584,7 @@ func (x *ListVerificationsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVerificationsReply.ProtoReflect.Descriptor instead.
 func (*ListVerificationsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{104}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ListVerificationsReply) GetVerifications() []*Verification {
@@ -7320,7 +7610,7 @@ type ShowVerificationRequest struct {
 
 func (x *ShowVerificationRequest) Reset() {
 	*x = ShowVerificationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[105]
+	mi := &file_node_nodepb_node_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7332,7 +7622,7 @@ func (x *ShowVerificationRequest) String() string {
 func (*ShowVerificationRequest) ProtoMessage() {}
 
 func (x *ShowVerificationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[105]
+	mi := &file_node_nodepb_node_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7345,7 +7635,7 @@ func (x *ShowVerificationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowVerificationRequest.ProtoReflect.Descriptor instead.
 func (*ShowVerificationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{105}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ShowVerificationRequest) GetId() string {
@@ -7365,7 +7655,7 @@ type DecideVerificationRequest struct {
 
 func (x *DecideVerificationRequest) Reset() {
 	*x = DecideVerificationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[106]
+	mi := &file_node_nodepb_node_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7377,7 +7667,7 @@ func (x *DecideVerificationRequest) String() string {
 func (*DecideVerificationRequest) ProtoMessage() {}
 
 func (x *DecideVerificationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[106]
+	mi := &file_node_nodepb_node_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7390,7 +7680,7 @@ func (x *DecideVerificationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideVerificationRequest.ProtoReflect.Descriptor instead.
 func (*DecideVerificationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{106}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *DecideVerificationRequest) GetId() string {
@@ -7416,7 +7706,7 @@ type ListBackupsRequest struct {
 
 func (x *ListBackupsRequest) Reset() {
 	*x = ListBackupsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[107]
+	mi := &file_node_nodepb_node_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7428,7 +7718,7 @@ func (x *ListBackupsRequest) String() string {
 func (*ListBackupsRequest) ProtoMessage() {}
 
 func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[107]
+	mi := &file_node_nodepb_node_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7441,7 +7731,7 @@ func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackupsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{107}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ListBackupsRequest) GetRegistered() bool {
@@ -7460,7 +7750,7 @@ type ListBackupsReply struct {
 
 func (x *ListBackupsReply) Reset() {
 	*x = ListBackupsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[108]
+	mi := &file_node_nodepb_node_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7472,7 +7762,7 @@ func (x *ListBackupsReply) String() string {
 func (*ListBackupsReply) ProtoMessage() {}
 
 func (x *ListBackupsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[108]
+	mi := &file_node_nodepb_node_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7485,7 +7775,7 @@ func (x *ListBackupsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsReply.ProtoReflect.Descriptor instead.
 func (*ListBackupsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{108}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ListBackupsReply) GetRepositories() []*Repository {
@@ -7503,7 +7793,7 @@ type ListHoldersRequest struct {
 
 func (x *ListHoldersRequest) Reset() {
 	*x = ListHoldersRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[109]
+	mi := &file_node_nodepb_node_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7515,7 +7805,7 @@ func (x *ListHoldersRequest) String() string {
 func (*ListHoldersRequest) ProtoMessage() {}
 
 func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[109]
+	mi := &file_node_nodepb_node_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7528,7 +7818,7 @@ func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersRequest.ProtoReflect.Descriptor instead.
 func (*ListHoldersRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{109}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{111}
 }
 
 type ListHoldersReply struct {
@@ -7540,7 +7830,7 @@ type ListHoldersReply struct {
 
 func (x *ListHoldersReply) Reset() {
 	*x = ListHoldersReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[110]
+	mi := &file_node_nodepb_node_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7552,7 +7842,7 @@ func (x *ListHoldersReply) String() string {
 func (*ListHoldersReply) ProtoMessage() {}
 
 func (x *ListHoldersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[110]
+	mi := &file_node_nodepb_node_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7565,7 +7855,7 @@ func (x *ListHoldersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersReply.ProtoReflect.Descriptor instead.
 func (*ListHoldersReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{110}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ListHoldersReply) GetHolders() []*Holder {
@@ -7594,7 +7884,7 @@ type Holder struct {
 
 func (x *Holder) Reset() {
 	*x = Holder{}
-	mi := &file_node_nodepb_node_proto_msgTypes[111]
+	mi := &file_node_nodepb_node_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7606,7 +7896,7 @@ func (x *Holder) String() string {
 func (*Holder) ProtoMessage() {}
 
 func (x *Holder) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[111]
+	mi := &file_node_nodepb_node_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7619,7 +7909,7 @@ func (x *Holder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holder.ProtoReflect.Descriptor instead.
 func (*Holder) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{111}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Holder) GetRepository() string {
@@ -7714,7 +8004,7 @@ type Repository struct {
 
 func (x *Repository) Reset() {
 	*x = Repository{}
-	mi := &file_node_nodepb_node_proto_msgTypes[112]
+	mi := &file_node_nodepb_node_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7726,7 +8016,7 @@ func (x *Repository) String() string {
 func (*Repository) ProtoMessage() {}
 
 func (x *Repository) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[112]
+	mi := &file_node_nodepb_node_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7739,7 +8029,7 @@ func (x *Repository) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repository.ProtoReflect.Descriptor instead.
 func (*Repository) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{112}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Repository) GetId() string {
@@ -7850,7 +8140,7 @@ type Healed struct {
 
 func (x *Healed) Reset() {
 	*x = Healed{}
-	mi := &file_node_nodepb_node_proto_msgTypes[113]
+	mi := &file_node_nodepb_node_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7862,7 +8152,7 @@ func (x *Healed) String() string {
 func (*Healed) ProtoMessage() {}
 
 func (x *Healed) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[113]
+	mi := &file_node_nodepb_node_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7875,7 +8165,7 @@ func (x *Healed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Healed.ProtoReflect.Descriptor instead.
 func (*Healed) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{113}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Healed) GetFile() string {
@@ -7902,7 +8192,7 @@ type SplitRequest struct {
 
 func (x *SplitRequest) Reset() {
 	*x = SplitRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[114]
+	mi := &file_node_nodepb_node_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7914,7 +8204,7 @@ func (x *SplitRequest) String() string {
 func (*SplitRequest) ProtoMessage() {}
 
 func (x *SplitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[114]
+	mi := &file_node_nodepb_node_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7927,7 +8217,7 @@ func (x *SplitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitRequest.ProtoReflect.Descriptor instead.
 func (*SplitRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{114}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *SplitRequest) GetThreshold() uint32 {
@@ -7954,7 +8244,7 @@ type SplitReply struct {
 
 func (x *SplitReply) Reset() {
 	*x = SplitReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[115]
+	mi := &file_node_nodepb_node_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7966,7 +8256,7 @@ func (x *SplitReply) String() string {
 func (*SplitReply) ProtoMessage() {}
 
 func (x *SplitReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[115]
+	mi := &file_node_nodepb_node_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7979,7 +8269,7 @@ func (x *SplitReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitReply.ProtoReflect.Descriptor instead.
 func (*SplitReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{115}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *SplitReply) GetSplit() string {
@@ -8005,7 +8295,7 @@ type EscrowRequest struct {
 
 func (x *EscrowRequest) Reset() {
 	*x = EscrowRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[116]
+	mi := &file_node_nodepb_node_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8017,7 +8307,7 @@ func (x *EscrowRequest) String() string {
 func (*EscrowRequest) ProtoMessage() {}
 
 func (x *EscrowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[116]
+	mi := &file_node_nodepb_node_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8030,7 +8320,7 @@ func (x *EscrowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowRequest.ProtoReflect.Descriptor instead.
 func (*EscrowRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{116}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *EscrowRequest) GetSplit() string {
@@ -8050,7 +8340,7 @@ type EscrowReply struct {
 
 func (x *EscrowReply) Reset() {
 	*x = EscrowReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[117]
+	mi := &file_node_nodepb_node_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8062,7 +8352,7 @@ func (x *EscrowReply) String() string {
 func (*EscrowReply) ProtoMessage() {}
 
 func (x *EscrowReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[117]
+	mi := &file_node_nodepb_node_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8075,7 +8365,7 @@ func (x *EscrowReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowReply.ProtoReflect.Descriptor instead.
 func (*EscrowReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{117}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *EscrowReply) GetNetwork() string {
@@ -8101,7 +8391,7 @@ type PresentRequest struct {
 
 func (x *PresentRequest) Reset() {
 	*x = PresentRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[118]
+	mi := &file_node_nodepb_node_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8113,7 +8403,7 @@ func (x *PresentRequest) String() string {
 func (*PresentRequest) ProtoMessage() {}
 
 func (x *PresentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[118]
+	mi := &file_node_nodepb_node_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8126,7 +8416,7 @@ func (x *PresentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentRequest.ProtoReflect.Descriptor instead.
 func (*PresentRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{118}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *PresentRequest) GetShare() []byte {
@@ -8138,14 +8428,15 @@ func (x *PresentRequest) GetShare() []byte {
 
 type PresentReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Accounts      []string               `protobuf:"bytes,1,rep,name=accounts,proto3" json:"accounts,omitempty"` // that have presented shares of the same split
+	Accounts      []string               `protobuf:"bytes,1,rep,name=accounts,proto3" json:"accounts,omitempty"`  // that have presented shares of the same split
+	Outdated      bool                   `protobuf:"varint,2,opt,name=outdated,proto3" json:"outdated,omitempty"` // the keys were split again since this share was made
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *PresentReply) Reset() {
 	*x = PresentReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[119]
+	mi := &file_node_nodepb_node_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8157,7 +8448,7 @@ func (x *PresentReply) String() string {
 func (*PresentReply) ProtoMessage() {}
 
 func (x *PresentReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[119]
+	mi := &file_node_nodepb_node_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8170,7 +8461,7 @@ func (x *PresentReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentReply.ProtoReflect.Descriptor instead.
 func (*PresentReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{119}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *PresentReply) GetAccounts() []string {
@@ -8178,6 +8469,13 @@ func (x *PresentReply) GetAccounts() []string {
 		return x.Accounts
 	}
 	return nil
+}
+
+func (x *PresentReply) GetOutdated() bool {
+	if x != nil {
+		return x.Outdated
+	}
+	return false
 }
 
 type RecoverRequest struct {
@@ -8190,7 +8488,7 @@ type RecoverRequest struct {
 
 func (x *RecoverRequest) Reset() {
 	*x = RecoverRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[120]
+	mi := &file_node_nodepb_node_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8202,7 +8500,7 @@ func (x *RecoverRequest) String() string {
 func (*RecoverRequest) ProtoMessage() {}
 
 func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[120]
+	mi := &file_node_nodepb_node_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8215,7 +8513,7 @@ func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverRequest.ProtoReflect.Descriptor instead.
 func (*RecoverRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{120}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *RecoverRequest) GetWithout() []string {
@@ -8244,7 +8542,7 @@ type RecoverReply struct {
 
 func (x *RecoverReply) Reset() {
 	*x = RecoverReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[121]
+	mi := &file_node_nodepb_node_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8256,7 +8554,7 @@ func (x *RecoverReply) String() string {
 func (*RecoverReply) ProtoMessage() {}
 
 func (x *RecoverReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[121]
+	mi := &file_node_nodepb_node_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8269,7 +8567,7 @@ func (x *RecoverReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverReply.ProtoReflect.Descriptor instead.
 func (*RecoverReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{121}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RecoverReply) GetPhase() string {
@@ -8323,7 +8621,7 @@ type RecoveryReport struct {
 
 func (x *RecoveryReport) Reset() {
 	*x = RecoveryReport{}
-	mi := &file_node_nodepb_node_proto_msgTypes[122]
+	mi := &file_node_nodepb_node_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8335,7 +8633,7 @@ func (x *RecoveryReport) String() string {
 func (*RecoveryReport) ProtoMessage() {}
 
 func (x *RecoveryReport) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[122]
+	mi := &file_node_nodepb_node_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8348,7 +8646,7 @@ func (x *RecoveryReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoveryReport.ProtoReflect.Descriptor instead.
 func (*RecoveryReport) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{122}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RecoveryReport) GetFiles() uint64 {
@@ -8467,7 +8765,7 @@ type RecoverySource struct {
 
 func (x *RecoverySource) Reset() {
 	*x = RecoverySource{}
-	mi := &file_node_nodepb_node_proto_msgTypes[123]
+	mi := &file_node_nodepb_node_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8479,7 +8777,7 @@ func (x *RecoverySource) String() string {
 func (*RecoverySource) ProtoMessage() {}
 
 func (x *RecoverySource) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[123]
+	mi := &file_node_nodepb_node_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8492,7 +8790,7 @@ func (x *RecoverySource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverySource.ProtoReflect.Descriptor instead.
 func (*RecoverySource) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{123}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RecoverySource) GetServerId() string {
@@ -8525,7 +8823,7 @@ type CheckRequest struct {
 
 func (x *CheckRequest) Reset() {
 	*x = CheckRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[124]
+	mi := &file_node_nodepb_node_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8537,7 +8835,7 @@ func (x *CheckRequest) String() string {
 func (*CheckRequest) ProtoMessage() {}
 
 func (x *CheckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[124]
+	mi := &file_node_nodepb_node_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8550,7 +8848,7 @@ func (x *CheckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRequest.ProtoReflect.Descriptor instead.
 func (*CheckRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{124}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *CheckRequest) GetReadData() bool {
@@ -8572,7 +8870,7 @@ type CheckReply struct {
 
 func (x *CheckReply) Reset() {
 	*x = CheckReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[125]
+	mi := &file_node_nodepb_node_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8584,7 +8882,7 @@ func (x *CheckReply) String() string {
 func (*CheckReply) ProtoMessage() {}
 
 func (x *CheckReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[125]
+	mi := &file_node_nodepb_node_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8597,7 +8895,7 @@ func (x *CheckReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckReply.ProtoReflect.Descriptor instead.
 func (*CheckReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{125}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *CheckReply) GetRepository() string {
@@ -8636,7 +8934,7 @@ type ListCarriersRequest struct {
 
 func (x *ListCarriersRequest) Reset() {
 	*x = ListCarriersRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[126]
+	mi := &file_node_nodepb_node_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8648,7 +8946,7 @@ func (x *ListCarriersRequest) String() string {
 func (*ListCarriersRequest) ProtoMessage() {}
 
 func (x *ListCarriersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[126]
+	mi := &file_node_nodepb_node_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8661,7 +8959,7 @@ func (x *ListCarriersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCarriersRequest.ProtoReflect.Descriptor instead.
 func (*ListCarriersRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{126}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{128}
 }
 
 type ListCarriersReply struct {
@@ -8669,13 +8967,14 @@ type ListCarriersReply struct {
 	Carriers      []*Carrier             `protobuf:"bytes,1,rep,name=carriers,proto3" json:"carriers,omitempty"` // oldest first
 	Unwritten     []*Unwritten           `protobuf:"bytes,2,rep,name=unwritten,proto3" json:"unwritten,omitempty"`
 	Samplings     []*Sampling            `protobuf:"bytes,3,rep,name=samplings,proto3" json:"samplings,omitempty"` // that are due
+	Media         []*Carrier             `protobuf:"bytes,230,rep,name=media,proto3" json:"media,omitempty"`       // of complete sets; their parts are among the carriers
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListCarriersReply) Reset() {
 	*x = ListCarriersReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[127]
+	mi := &file_node_nodepb_node_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8687,7 +8986,7 @@ func (x *ListCarriersReply) String() string {
 func (*ListCarriersReply) ProtoMessage() {}
 
 func (x *ListCarriersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[127]
+	mi := &file_node_nodepb_node_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8700,7 +8999,7 @@ func (x *ListCarriersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCarriersReply.ProtoReflect.Descriptor instead.
 func (*ListCarriersReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{127}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *ListCarriersReply) GetCarriers() []*Carrier {
@@ -8724,6 +9023,13 @@ func (x *ListCarriersReply) GetSamplings() []*Sampling {
 	return nil
 }
 
+func (x *ListCarriersReply) GetMedia() []*Carrier {
+	if x != nil {
+		return x.Media
+	}
+	return nil
+}
+
 // Carrier is what is known of one.
 type Carrier struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8732,13 +9038,22 @@ type Carrier struct {
 	ReadAtMillis  int64                  `protobuf:"varint,3,opt,name=read_at_millis,json=readAtMillis,proto3" json:"read_at_millis,omitempty"` // last; 0 = never read back, so that it does not count
 	Faults        []string               `protobuf:"bytes,4,rep,name=faults,proto3" json:"faults,omitempty"`                                    // found then
 	GivenUp       string                 `protobuf:"bytes,5,opt,name=given_up,json=givenUp,proto3" json:"given_up,omitempty"`                   // why it is used no more
+	PartOf        string                 `protobuf:"bytes,230,opt,name=part_of,json=partOf,proto3" json:"part_of,omitempty"`                    // number of the medium that it is on
+	Outdated      bool                   `protobuf:"varint,231,opt,name=outdated,proto3" json:"outdated,omitempty"`                             // it has content that an order has destroyed, and must be destroyed too
+	Destruction   *CarrierDestruction    `protobuf:"bytes,232,opt,name=destruction,proto3" json:"destruction,omitempty"`
+	ImageRead     bool                   `protobuf:"varint,233,opt,name=image_read,json=imageRead,proto3" json:"image_read,omitempty"` // its disc image was read back
+	Image         string                 `protobuf:"bytes,234,opt,name=image,proto3" json:"image,omitempty"`                           // file of that image, while it is there
+	Records       uint64                 `protobuf:"varint,235,opt,name=records,proto3" json:"records,omitempty"`                      // of a medium: whose proofs or bags it has
+	System        bool                   `protobuf:"varint,236,opt,name=system,proto3" json:"system,omitempty"`                        // of a medium: it has the configuration and the registry
+	TradeSecrets  bool                   `protobuf:"varint,237,opt,name=trade_secrets,json=tradeSecrets,proto3" json:"trade_secrets,omitempty"`
+	SizeBytes     uint64                 `protobuf:"varint,238,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"` // with its parts
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Carrier) Reset() {
 	*x = Carrier{}
-	mi := &file_node_nodepb_node_proto_msgTypes[128]
+	mi := &file_node_nodepb_node_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8750,7 +9065,7 @@ func (x *Carrier) String() string {
 func (*Carrier) ProtoMessage() {}
 
 func (x *Carrier) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[128]
+	mi := &file_node_nodepb_node_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8763,7 +9078,7 @@ func (x *Carrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Carrier.ProtoReflect.Descriptor instead.
 func (*Carrier) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{128}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Carrier) GetDescription() []byte {
@@ -8801,6 +9116,69 @@ func (x *Carrier) GetGivenUp() string {
 	return ""
 }
 
+func (x *Carrier) GetPartOf() string {
+	if x != nil {
+		return x.PartOf
+	}
+	return ""
+}
+
+func (x *Carrier) GetOutdated() bool {
+	if x != nil {
+		return x.Outdated
+	}
+	return false
+}
+
+func (x *Carrier) GetDestruction() *CarrierDestruction {
+	if x != nil {
+		return x.Destruction
+	}
+	return nil
+}
+
+func (x *Carrier) GetImageRead() bool {
+	if x != nil {
+		return x.ImageRead
+	}
+	return false
+}
+
+func (x *Carrier) GetImage() string {
+	if x != nil {
+		return x.Image
+	}
+	return ""
+}
+
+func (x *Carrier) GetRecords() uint64 {
+	if x != nil {
+		return x.Records
+	}
+	return 0
+}
+
+func (x *Carrier) GetSystem() bool {
+	if x != nil {
+		return x.System
+	}
+	return false
+}
+
+func (x *Carrier) GetTradeSecrets() bool {
+	if x != nil {
+		return x.TradeSecrets
+	}
+	return false
+}
+
+func (x *Carrier) GetSizeBytes() uint64 {
+	if x != nil {
+		return x.SizeBytes
+	}
+	return 0
+}
+
 // Unwritten is what no carrier of a set has yet.
 type Unwritten struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -8813,7 +9191,7 @@ type Unwritten struct {
 
 func (x *Unwritten) Reset() {
 	*x = Unwritten{}
-	mi := &file_node_nodepb_node_proto_msgTypes[129]
+	mi := &file_node_nodepb_node_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8825,7 +9203,7 @@ func (x *Unwritten) String() string {
 func (*Unwritten) ProtoMessage() {}
 
 func (x *Unwritten) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[129]
+	mi := &file_node_nodepb_node_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8838,7 +9216,7 @@ func (x *Unwritten) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unwritten.ProtoReflect.Descriptor instead.
 func (*Unwritten) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{129}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Unwritten) GetRepository() string {
@@ -8877,7 +9255,7 @@ type Sampling struct {
 
 func (x *Sampling) Reset() {
 	*x = Sampling{}
-	mi := &file_node_nodepb_node_proto_msgTypes[130]
+	mi := &file_node_nodepb_node_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8889,7 +9267,7 @@ func (x *Sampling) String() string {
 func (*Sampling) ProtoMessage() {}
 
 func (x *Sampling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[130]
+	mi := &file_node_nodepb_node_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8902,7 +9280,7 @@ func (x *Sampling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sampling.ProtoReflect.Descriptor instead.
 func (*Sampling) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{130}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Sampling) GetMedium() string {
@@ -8950,16 +9328,17 @@ func (x *Sampling) GetFailed() string {
 type LoadRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Set           string                 `protobuf:"bytes,1,opt,name=set,proto3" json:"set,omitempty"`
-	Repository    string                 `protobuf:"bytes,2,opt,name=repository,proto3" json:"repository,omitempty"`                 // empty = the first with something to write
-	SizeBytes     uint64                 `protobuf:"varint,3,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"` // that the carrier takes
-	Number        string                 `protobuf:"bytes,4,opt,name=number,proto3" json:"number,omitempty"`                         // of the carrier, which no other may have
+	Repository    string                 `protobuf:"bytes,2,opt,name=repository,proto3" json:"repository,omitempty"`                      // empty = the first with something to write
+	SizeBytes     uint64                 `protobuf:"varint,3,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`      // that the carrier takes
+	Number        string                 `protobuf:"bytes,4,opt,name=number,proto3" json:"number,omitempty"`                              // of the carrier, which no other may have
+	WithProofs    bool                   `protobuf:"varint,230,opt,name=with_proofs,json=withProofs,proto3" json:"with_proofs,omitempty"` // also send the policy and the certificates
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LoadRequest) Reset() {
 	*x = LoadRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[131]
+	mi := &file_node_nodepb_node_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8971,7 +9350,7 @@ func (x *LoadRequest) String() string {
 func (*LoadRequest) ProtoMessage() {}
 
 func (x *LoadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[131]
+	mi := &file_node_nodepb_node_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8984,7 +9363,7 @@ func (x *LoadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadRequest.ProtoReflect.Descriptor instead.
 func (*LoadRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{131}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *LoadRequest) GetSet() string {
@@ -9015,6 +9394,13 @@ func (x *LoadRequest) GetNumber() string {
 	return ""
 }
 
+func (x *LoadRequest) GetWithProofs() bool {
+	if x != nil {
+		return x.WithProofs
+	}
+	return false
+}
+
 type LoadReply struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Part:
@@ -9030,7 +9416,7 @@ type LoadReply struct {
 
 func (x *LoadReply) Reset() {
 	*x = LoadReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[132]
+	mi := &file_node_nodepb_node_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9042,7 +9428,7 @@ func (x *LoadReply) String() string {
 func (*LoadReply) ProtoMessage() {}
 
 func (x *LoadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[132]
+	mi := &file_node_nodepb_node_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9055,7 +9441,7 @@ func (x *LoadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadReply.ProtoReflect.Descriptor instead.
 func (*LoadReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{132}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *LoadReply) GetPart() isLoadReply_Part {
@@ -9140,7 +9526,7 @@ type LoadStart struct {
 
 func (x *LoadStart) Reset() {
 	*x = LoadStart{}
-	mi := &file_node_nodepb_node_proto_msgTypes[133]
+	mi := &file_node_nodepb_node_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9152,7 +9538,7 @@ func (x *LoadStart) String() string {
 func (*LoadStart) ProtoMessage() {}
 
 func (x *LoadStart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[133]
+	mi := &file_node_nodepb_node_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9165,7 +9551,7 @@ func (x *LoadStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadStart.ProtoReflect.Descriptor instead.
 func (*LoadStart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{133}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *LoadStart) GetRepository() string {
@@ -9194,13 +9580,14 @@ type LoadedFile struct {
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // as in a backup manifest
 	SizeBytes     uint64                 `protobuf:"varint,2,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
 	Sha256        []byte                 `protobuf:"bytes,3,opt,name=sha256,proto3" json:"sha256,omitempty"`
+	Proof         bool                   `protobuf:"varint,230,opt,name=proof,proto3" json:"proof,omitempty"` // it goes into the folder "proofs"
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *LoadedFile) Reset() {
 	*x = LoadedFile{}
-	mi := &file_node_nodepb_node_proto_msgTypes[134]
+	mi := &file_node_nodepb_node_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9212,7 +9599,7 @@ func (x *LoadedFile) String() string {
 func (*LoadedFile) ProtoMessage() {}
 
 func (x *LoadedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[134]
+	mi := &file_node_nodepb_node_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9225,7 +9612,7 @@ func (x *LoadedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadedFile.ProtoReflect.Descriptor instead.
 func (*LoadedFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{134}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *LoadedFile) GetName() string {
@@ -9249,6 +9636,13 @@ func (x *LoadedFile) GetSha256() []byte {
 	return nil
 }
 
+func (x *LoadedFile) GetProof() bool {
+	if x != nil {
+		return x.Proof
+	}
+	return false
+}
+
 type LoadEnd struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	From          *Mark                  `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
@@ -9260,7 +9654,7 @@ type LoadEnd struct {
 
 func (x *LoadEnd) Reset() {
 	*x = LoadEnd{}
-	mi := &file_node_nodepb_node_proto_msgTypes[135]
+	mi := &file_node_nodepb_node_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9272,7 +9666,7 @@ func (x *LoadEnd) String() string {
 func (*LoadEnd) ProtoMessage() {}
 
 func (x *LoadEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[135]
+	mi := &file_node_nodepb_node_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9285,7 +9679,7 @@ func (x *LoadEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadEnd.ProtoReflect.Descriptor instead.
 func (*LoadEnd) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{135}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *LoadEnd) GetFrom() *Mark {
@@ -9320,7 +9714,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_node_nodepb_node_proto_msgTypes[136]
+	mi := &file_node_nodepb_node_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9332,7 +9726,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[136]
+	mi := &file_node_nodepb_node_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9345,7 +9739,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{136}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Mark) GetManifest() uint64 {
@@ -9376,7 +9770,7 @@ type ReportCarrierRequest struct {
 
 func (x *ReportCarrierRequest) Reset() {
 	*x = ReportCarrierRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[137]
+	mi := &file_node_nodepb_node_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9388,7 +9782,7 @@ func (x *ReportCarrierRequest) String() string {
 func (*ReportCarrierRequest) ProtoMessage() {}
 
 func (x *ReportCarrierRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[137]
+	mi := &file_node_nodepb_node_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9401,7 +9795,7 @@ func (x *ReportCarrierRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportCarrierRequest.ProtoReflect.Descriptor instead.
 func (*ReportCarrierRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{137}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *ReportCarrierRequest) GetDescription() []byte {
@@ -9455,7 +9849,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[138]
+	mi := &file_node_nodepb_node_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9467,7 +9861,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[138]
+	mi := &file_node_nodepb_node_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9480,7 +9874,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{138}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *ProposeRequest) GetCommands() [][]byte {
@@ -9501,7 +9895,7 @@ type ProposeReply struct {
 
 func (x *ProposeReply) Reset() {
 	*x = ProposeReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[139]
+	mi := &file_node_nodepb_node_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9513,7 +9907,7 @@ func (x *ProposeReply) String() string {
 func (*ProposeReply) ProtoMessage() {}
 
 func (x *ProposeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[139]
+	mi := &file_node_nodepb_node_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9526,7 +9920,7 @@ func (x *ProposeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeReply.ProtoReflect.Descriptor instead.
 func (*ProposeReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{139}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *ProposeReply) GetOutcomes() []*Outcome {
@@ -9565,7 +9959,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_node_nodepb_node_proto_msgTypes[140]
+	mi := &file_node_nodepb_node_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9577,7 +9971,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[140]
+	mi := &file_node_nodepb_node_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9590,7 +9984,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{140}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Outcome) GetReason() string {
@@ -9645,7 +10039,7 @@ type Registered struct {
 
 func (x *Registered) Reset() {
 	*x = Registered{}
-	mi := &file_node_nodepb_node_proto_msgTypes[141]
+	mi := &file_node_nodepb_node_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9657,7 +10051,7 @@ func (x *Registered) String() string {
 func (*Registered) ProtoMessage() {}
 
 func (x *Registered) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[141]
+	mi := &file_node_nodepb_node_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9670,7 +10064,7 @@ func (x *Registered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Registered.ProtoReflect.Descriptor instead.
 func (*Registered) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{141}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Registered) GetSeq() uint64 {
@@ -9695,7 +10089,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[142]
+	mi := &file_node_nodepb_node_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9707,7 +10101,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[142]
+	mi := &file_node_nodepb_node_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9720,7 +10114,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{142}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{144}
 }
 
 type ReadIndexReply struct {
@@ -9733,7 +10127,7 @@ type ReadIndexReply struct {
 
 func (x *ReadIndexReply) Reset() {
 	*x = ReadIndexReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[143]
+	mi := &file_node_nodepb_node_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9745,7 +10139,7 @@ func (x *ReadIndexReply) String() string {
 func (*ReadIndexReply) ProtoMessage() {}
 
 func (x *ReadIndexReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[143]
+	mi := &file_node_nodepb_node_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9758,7 +10152,7 @@ func (x *ReadIndexReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexReply.ProtoReflect.Descriptor instead.
 func (*ReadIndexReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{143}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ReadIndexReply) GetIndex() uint64 {
@@ -9788,7 +10182,7 @@ type CosignRequest struct {
 
 func (x *CosignRequest) Reset() {
 	*x = CosignRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[144]
+	mi := &file_node_nodepb_node_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9800,7 +10194,7 @@ func (x *CosignRequest) String() string {
 func (*CosignRequest) ProtoMessage() {}
 
 func (x *CosignRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[144]
+	mi := &file_node_nodepb_node_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9813,7 +10207,7 @@ func (x *CosignRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignRequest.ProtoReflect.Descriptor instead.
 func (*CosignRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{144}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *CosignRequest) GetSize() uint64 {
@@ -9860,7 +10254,7 @@ type CosignReply struct {
 
 func (x *CosignReply) Reset() {
 	*x = CosignReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[145]
+	mi := &file_node_nodepb_node_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9872,7 +10266,7 @@ func (x *CosignReply) String() string {
 func (*CosignReply) ProtoMessage() {}
 
 func (x *CosignReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[145]
+	mi := &file_node_nodepb_node_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9885,7 +10279,7 @@ func (x *CosignReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignReply.ProtoReflect.Descriptor instead.
 func (*CosignReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{145}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *CosignReply) GetLine() string {
@@ -9903,7 +10297,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[146]
+	mi := &file_node_nodepb_node_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9915,7 +10309,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[146]
+	mi := &file_node_nodepb_node_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9928,7 +10322,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{146}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{148}
 }
 
 type HealthReply struct {
@@ -9943,7 +10337,7 @@ type HealthReply struct {
 
 func (x *HealthReply) Reset() {
 	*x = HealthReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[147]
+	mi := &file_node_nodepb_node_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9955,7 +10349,7 @@ func (x *HealthReply) String() string {
 func (*HealthReply) ProtoMessage() {}
 
 func (x *HealthReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[147]
+	mi := &file_node_nodepb_node_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9968,7 +10362,7 @@ func (x *HealthReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthReply.ProtoReflect.Descriptor instead.
 func (*HealthReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{147}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *HealthReply) GetLeader() string {
@@ -10015,7 +10409,7 @@ type MemberHealth struct {
 
 func (x *MemberHealth) Reset() {
 	*x = MemberHealth{}
-	mi := &file_node_nodepb_node_proto_msgTypes[148]
+	mi := &file_node_nodepb_node_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10027,7 +10421,7 @@ func (x *MemberHealth) String() string {
 func (*MemberHealth) ProtoMessage() {}
 
 func (x *MemberHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[148]
+	mi := &file_node_nodepb_node_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10040,7 +10434,7 @@ func (x *MemberHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberHealth.ProtoReflect.Descriptor instead.
 func (*MemberHealth) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{148}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *MemberHealth) GetServerId() string {
@@ -10108,7 +10502,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[149]
+	mi := &file_node_nodepb_node_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10120,7 +10514,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[149]
+	mi := &file_node_nodepb_node_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10133,7 +10527,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{149}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *TransferLeadershipRequest) GetCode() string {
@@ -10152,7 +10546,7 @@ type TransferLeadershipReply struct {
 
 func (x *TransferLeadershipReply) Reset() {
 	*x = TransferLeadershipReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[150]
+	mi := &file_node_nodepb_node_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10164,7 +10558,7 @@ func (x *TransferLeadershipReply) String() string {
 func (*TransferLeadershipReply) ProtoMessage() {}
 
 func (x *TransferLeadershipReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[150]
+	mi := &file_node_nodepb_node_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10177,7 +10571,7 @@ func (x *TransferLeadershipReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipReply.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{150}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *TransferLeadershipReply) GetLeader() string {
@@ -10197,7 +10591,7 @@ type ChangeVoteRequest struct {
 
 func (x *ChangeVoteRequest) Reset() {
 	*x = ChangeVoteRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[151]
+	mi := &file_node_nodepb_node_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10209,7 +10603,7 @@ func (x *ChangeVoteRequest) String() string {
 func (*ChangeVoteRequest) ProtoMessage() {}
 
 func (x *ChangeVoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[151]
+	mi := &file_node_nodepb_node_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10222,7 +10616,7 @@ func (x *ChangeVoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeVoteRequest.ProtoReflect.Descriptor instead.
 func (*ChangeVoteRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{151}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *ChangeVoteRequest) GetCode() string {
@@ -10250,7 +10644,7 @@ type PrepareRemovalRequest struct {
 
 func (x *PrepareRemovalRequest) Reset() {
 	*x = PrepareRemovalRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[152]
+	mi := &file_node_nodepb_node_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10262,7 +10656,7 @@ func (x *PrepareRemovalRequest) String() string {
 func (*PrepareRemovalRequest) ProtoMessage() {}
 
 func (x *PrepareRemovalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[152]
+	mi := &file_node_nodepb_node_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10275,7 +10669,7 @@ func (x *PrepareRemovalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRemovalRequest.ProtoReflect.Descriptor instead.
 func (*PrepareRemovalRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{152}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *PrepareRemovalRequest) GetCode() string {
@@ -10310,7 +10704,7 @@ type PrepareRemovalReply struct {
 
 func (x *PrepareRemovalReply) Reset() {
 	*x = PrepareRemovalReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[153]
+	mi := &file_node_nodepb_node_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10322,7 +10716,7 @@ func (x *PrepareRemovalReply) String() string {
 func (*PrepareRemovalReply) ProtoMessage() {}
 
 func (x *PrepareRemovalReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[153]
+	mi := &file_node_nodepb_node_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10335,7 +10729,7 @@ func (x *PrepareRemovalReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRemovalReply.ProtoReflect.Descriptor instead.
 func (*PrepareRemovalReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{153}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *PrepareRemovalReply) GetMember() *MemberStatus {
@@ -10370,7 +10764,7 @@ type HeldCopy struct {
 
 func (x *HeldCopy) Reset() {
 	*x = HeldCopy{}
-	mi := &file_node_nodepb_node_proto_msgTypes[154]
+	mi := &file_node_nodepb_node_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10382,7 +10776,7 @@ func (x *HeldCopy) String() string {
 func (*HeldCopy) ProtoMessage() {}
 
 func (x *HeldCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[154]
+	mi := &file_node_nodepb_node_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10395,7 +10789,7 @@ func (x *HeldCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldCopy.ProtoReflect.Descriptor instead.
 func (*HeldCopy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{154}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *HeldCopy) GetRepository() string {
@@ -10429,7 +10823,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[155]
+	mi := &file_node_nodepb_node_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10441,7 +10835,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[155]
+	mi := &file_node_nodepb_node_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10454,7 +10848,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{155}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *RemoveRequest) GetCode() string {
@@ -10481,7 +10875,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[156]
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10493,7 +10887,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[156]
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10506,7 +10900,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{156}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *DrainRequest) GetCode() string {
@@ -10534,7 +10928,7 @@ type DrainReply struct {
 
 func (x *DrainReply) Reset() {
 	*x = DrainReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[157]
+	mi := &file_node_nodepb_node_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10546,7 +10940,7 @@ func (x *DrainReply) String() string {
 func (*DrainReply) ProtoMessage() {}
 
 func (x *DrainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[157]
+	mi := &file_node_nodepb_node_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10559,7 +10953,7 @@ func (x *DrainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainReply.ProtoReflect.Descriptor instead.
 func (*DrainReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{157}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *DrainReply) GetSinceMillis() int64 {
@@ -10591,7 +10985,7 @@ type PositionRequest struct {
 
 func (x *PositionRequest) Reset() {
 	*x = PositionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	mi := &file_node_nodepb_node_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10603,7 +10997,7 @@ func (x *PositionRequest) String() string {
 func (*PositionRequest) ProtoMessage() {}
 
 func (x *PositionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	mi := &file_node_nodepb_node_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10616,7 +11010,7 @@ func (x *PositionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionRequest.ProtoReflect.Descriptor instead.
 func (*PositionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{158}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{160}
 }
 
 type PositionReply struct {
@@ -10640,7 +11034,7 @@ type PositionReply struct {
 
 func (x *PositionReply) Reset() {
 	*x = PositionReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[159]
+	mi := &file_node_nodepb_node_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10652,7 +11046,7 @@ func (x *PositionReply) String() string {
 func (*PositionReply) ProtoMessage() {}
 
 func (x *PositionReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[159]
+	mi := &file_node_nodepb_node_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10665,7 +11059,7 @@ func (x *PositionReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionReply.ProtoReflect.Descriptor instead.
 func (*PositionReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{159}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *PositionReply) GetNowMillis() int64 {
@@ -10769,7 +11163,7 @@ type EntriesRequest struct {
 
 func (x *EntriesRequest) Reset() {
 	*x = EntriesRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[160]
+	mi := &file_node_nodepb_node_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10781,7 +11175,7 @@ func (x *EntriesRequest) String() string {
 func (*EntriesRequest) ProtoMessage() {}
 
 func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[160]
+	mi := &file_node_nodepb_node_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10794,7 +11188,7 @@ func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesRequest.ProtoReflect.Descriptor instead.
 func (*EntriesRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{160}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *EntriesRequest) GetAfterIndex() uint64 {
@@ -10820,7 +11214,7 @@ type EntriesReply struct {
 
 func (x *EntriesReply) Reset() {
 	*x = EntriesReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[161]
+	mi := &file_node_nodepb_node_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10832,7 +11226,7 @@ func (x *EntriesReply) String() string {
 func (*EntriesReply) ProtoMessage() {}
 
 func (x *EntriesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[161]
+	mi := &file_node_nodepb_node_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10845,7 +11239,7 @@ func (x *EntriesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesReply.ProtoReflect.Descriptor instead.
 func (*EntriesReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{161}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *EntriesReply) GetEntries() []*LogEntry {
@@ -10867,7 +11261,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_node_nodepb_node_proto_msgTypes[162]
+	mi := &file_node_nodepb_node_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10879,7 +11273,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[162]
+	mi := &file_node_nodepb_node_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10892,7 +11286,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{162}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -10931,7 +11325,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[163]
+	mi := &file_node_nodepb_node_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10943,7 +11337,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[163]
+	mi := &file_node_nodepb_node_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10956,7 +11350,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{163}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{165}
 }
 
 type ExportReply struct {
@@ -10972,7 +11366,7 @@ type ExportReply struct {
 
 func (x *ExportReply) Reset() {
 	*x = ExportReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[164]
+	mi := &file_node_nodepb_node_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10984,7 +11378,7 @@ func (x *ExportReply) String() string {
 func (*ExportReply) ProtoMessage() {}
 
 func (x *ExportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[164]
+	mi := &file_node_nodepb_node_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10997,7 +11391,7 @@ func (x *ExportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportReply.ProtoReflect.Descriptor instead.
 func (*ExportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{164}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *ExportReply) GetDescription() []byte {
@@ -11039,7 +11433,7 @@ var File_node_nodepb_node_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/node.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x16node/nodepb/rule.proto\x1a!registry/registrypb/command.proto\"9\n" +
+	"\x16node/nodepb/node.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x19node/nodepb/offline.proto\x1a\x16node/nodepb/rule.proto\x1a!registry/registrypb/command.proto\"9\n" +
 	"\vShipRequest\x12\x16\n" +
 	"\x06holder\x18\x01 \x01(\tR\x06holder\x12\x12\n" +
 	"\x04seal\x18\x02 \x01(\tR\x04seal\"\x82\x01\n" +
@@ -11358,7 +11752,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x06 \x01(\x04R\tsizeBytes\x12,\n" +
 	"\x12received_at_millis\x18\a \x01(\x03R\x10receivedAtMillis\x12\x1c\n" +
-	"\tsignature\x18\b \x01(\fR\tsignature\"\xe1\x06\n" +
+	"\tsignature\x18\b \x01(\fR\tsignature\"\xf5\t\n" +
 	"\n" +
 	"Submission\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
@@ -11397,13 +11791,30 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x05batch\x18Z \x01(\tR\x05batch\x12=\n" +
 	"\bpackages\x18d \x03(\v2!.dengbei.node.v1.SubmittedPackageR\bpackages\x12\x12\n" +
 	"\x04note\x18e \x01(\tR\x04note\x12\x16\n" +
-	"\x06series\x18n \x01(\tR\x06series\"\x99\x01\n" +
+	"\x06series\x18n \x01(\tR\x06series\x12@\n" +
+	"\bhandover\x18\xd2\x01 \x01(\v2#.dengbei.node.v1.RegisteredHandoverR\bhandover\x12&\n" +
+	"\x0ereceipt_number\x18\xe6\x01 \x01(\tR\rreceiptNumber\x126\n" +
+	"\bcontents\x18\xe7\x01 \x01(\v2\x19.dengbei.node.v1.ContentsR\bcontents\x12\"\n" +
+	"\farchive_name\x18\xe8\x01 \x01(\tR\varchiveName\x12\"\n" +
+	"\fdecider_name\x18\xe9\x01 \x01(\tR\vdeciderName\x12 \n" +
+	"\vopen_checks\x18\xea\x01 \x03(\tR\n" +
+	"openChecks\x12)\n" +
+	"\x0facknowledgement\x18\xeb\x01 \x01(\tR\x0facknowledgement\x12>\n" +
+	"\tunsettled\x18\xec\x01 \x03(\v2\x1f.dengbei.node.v1.UnsettledCheckR\tunsettled\x12\x1b\n" +
+	"\breplaces\x18\xed\x01 \x01(\bR\breplaces\"\x99\x01\n" +
 	"\vOutstanding\x12\x14\n" +
 	"\x05files\x18\x01 \x01(\x04R\x05files\x12\x1d\n" +
 	"\n" +
 	"size_bytes\x18\x02 \x01(\x04R\tsizeBytes\x12!\n" +
 	"\funtil_millis\x18\x03 \x01(\x03R\vuntilMillis\x122\n" +
-	"\x05first\x18\x04 \x03(\v2\x1c.dengbei.node.v1.LackingFileR\x05first\"\x91\x02\n" +
+	"\x05first\x18\x04 \x03(\v2\x1c.dengbei.node.v1.LackingFileR\x05first\"\x8a\x02\n" +
+	"\x12RegisteredHandover\x121\n" +
+	"\x05later\x18\x01 \x03(\v2\x1b.dengbei.node.v1.LaterEventR\x05later\x12=\n" +
+	"\bpackages\x18\x02 \x03(\v2!.dengbei.node.v1.SubmittedPackageR\bpackages\x12G\n" +
+	"\x06checks\x18\x03 \x03(\v2/.dengbei.node.v1.RegisteredHandover.ChecksEntryR\x06checks\x1a9\n" +
+	"\vChecksEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc8\x02\n" +
 	"\x10SubmittedPackage\x12\x14\n" +
 	"\x05title\x18\x01 \x01(\tR\x05title\x12\x14\n" +
 	"\x05files\x18\x02 \x01(\x04R\x05files\x12\x1d\n" +
@@ -11414,10 +11825,12 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\bmetadata\x18\x06 \x03(\v2 .dengbei.node.v1.MetadataElementR\bmetadata\x12\x18\n" +
 	"\aopening\x18\a \x01(\tR\aopening\x12\x18\n" +
 	"\asecrecy\x18\b \x01(\tR\asecrecy\x12\x16\n" +
-	"\x06amends\x18\t \x01(\tR\x06amends\";\n" +
+	"\x06amends\x18\t \x01(\tR\x06amends\x125\n" +
+	"\bcontents\x18\n" +
+	" \x01(\v2\x19.dengbei.node.v1.ContentsR\bcontents\";\n" +
 	"\x0fMetadataElement\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xd0\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xf1\x01\n" +
 	"\x16ListSubmissionsRequest\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x1e\n" +
 	"\n" +
@@ -11427,29 +11840,39 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x05after\x18\x04 \x01(\tR\x05after\x12\x1b\n" +
 	"\tid_prefix\x18\x05 \x01(\tR\bidPrefix\x12\x14\n" +
 	"\x05batch\x18Z \x01(\tR\x05batch\x12!\n" +
-	"\fnewest_first\x18\x06 \x01(\bR\vnewestFirst\"t\n" +
+	"\fnewest_first\x18\x06 \x01(\bR\vnewestFirst\x12\x1f\n" +
+	"\vwith_checks\x18\a \x01(\bR\n" +
+	"withChecks\"t\n" +
 	"\x14ListSubmissionsReply\x12=\n" +
 	"\vsubmissions\x18\x01 \x03(\v2\x1b.dengbei.node.v1.SubmissionR\vsubmissions\x12\x1d\n" +
 	"\n" +
-	"next_after\x18\x02 \x01(\tR\tnextAfter\"C\n" +
+	"next_after\x18\x02 \x01(\tR\tnextAfter\"f\n" +
 	"\x15ShowSubmissionRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
-	"\bpackages\x18\x02 \x01(\bR\bpackages\"%\n" +
+	"\bpackages\x18\x02 \x01(\bR\bpackages\x12!\n" +
+	"\ffor_printing\x18\x03 \x01(\bR\vforPrinting\"%\n" +
 	"\vReportReply\x12\x16\n" +
 	"\x06report\x18\x01 \x01(\fR\x06report\"e\n" +
 	"\x16WatchSubmissionRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05until\x18\x02 \x01(\tR\x05until\x12%\n" +
-	"\x0eoffsite_copies\x18\x03 \x01(\rR\roffsiteCopies\"S\n" +
+	"\x0eoffsite_copies\x18\x03 \x01(\rR\roffsiteCopies\"V\n" +
+	"\x0eUnsettledCheck\x12\x12\n" +
+	"\x04item\x18\x01 \x01(\tR\x04item\x12\x16\n" +
+	"\x06result\x18\x02 \x01(\tR\x06result\x12\x18\n" +
+	"\aroutine\x18\x03 \x01(\bR\aroutine\"\xb6\x01\n" +
 	"\rDecideRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\averdict\x18\x02 \x01(\tR\averdict\x12\x18\n" +
-	"\areasons\x18\x03 \x03(\tR\areasons\"d\n" +
+	"\areasons\x18\x03 \x03(\tR\areasons\x12(\n" +
+	"\x0facknowledgement\x18\x04 \x01(\tR\x0facknowledgement\x127\n" +
+	"\x17require_acknowledgement\x18\x05 \x01(\bR\x16requireAcknowledgement\"\x87\x01\n" +
 	"\x0eConfirmRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04item\x18\x02 \x01(\tR\x04item\x12\x16\n" +
 	"\x06result\x18\x03 \x01(\tR\x06result\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"\xb2\x03\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12!\n" +
+	"\fonly_routine\x18\x05 \x01(\bR\vonlyRoutine\"\xb2\x03\n" +
 	"\x12ListRecordsRequest\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x1e\n" +
 	"\n" +
@@ -11484,12 +11907,13 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
 	"\arecords\x18\x03 \x01(\x04R\arecords\x12\x1b\n" +
 	"\tlong_term\x18\x04 \x01(\bR\blongTerm\x12\x1c\n" +
-	"\tconverted\x18\x05 \x01(\x04R\tconverted\"\x8d\x01\n" +
+	"\tconverted\x18\x05 \x01(\x04R\tconverted\"\xb0\x01\n" +
 	"\x11ShowRecordRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x120\n" +
 	"\x05level\x18\x02 \x01(\x0e2\x1a.dengbei.node.v1.ReadLevelR\x05level\x12\x16\n" +
 	"\x06events\x18\x18 \x01(\rR\x06events\x12\x16\n" +
-	"\x06settle\x18\x19 \x01(\tR\x06settle\"\xf1\x04\n" +
+	"\x06settle\x18\x19 \x01(\tR\x06settle\x12!\n" +
+	"\ffor_printing\x18\x1a \x01(\bR\vforPrinting\"\x8c\x05\n" +
 	"\x06Record\x123\n" +
 	"\x06record\x18\x01 \x01(\v2\x1b.dengbei.registry.v1.RecordR\x06record\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x14\n" +
@@ -11505,7 +11929,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x06events\x18\x1b \x03(\v2\x1c.dengbei.node.v1.RecordEventR\x06events\x12 \n" +
 	"\vundisclosed\x18\x1c \x01(\bR\vundisclosed\x12\x1a\n" +
 	"\bconverts\x18F \x01(\tR\bconverts\x12-\n" +
-	"\x12conversion_differs\x18H \x01(\bR\x11conversionDiffers\x12 \n" +
+	"\x12conversion_differs\x18H \x01(\bR\x11conversionDiffers\x12\x19\n" +
+	"\asuspect\x18\xbe\x01 \x01(\tR\asuspect\x12 \n" +
 	"\vconversions\x18G \x03(\tR\vconversions\x12!\n" +
 	"\fcarrier_sets\x18( \x03(\tR\vcarrierSets\"\x9a\x01\n" +
 	"\vRecordEvent\x12\x12\n" +
@@ -11565,14 +11990,18 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\tserver_id\x18\x02 \x01(\tR\bserverId\x12\x14\n" +
 	"\x05owner\x18\x03 \x01(\bR\x05owner\x12,\n" +
 	"\x12verified_at_millis\x18\x04 \x01(\x03R\x10verifiedAtMillis\x12:\n" +
-	"\x06domain\x18\x05 \x01(\v2\".dengbei.registry.v1.FailureDomainR\x06domain\"\xef\x01\n" +
+	"\x06domain\x18\x05 \x01(\v2\".dengbei.registry.v1.FailureDomainR\x06domain\"\x9d\x03\n" +
 	"\x10CertificateReply\x12 \n" +
 	"\vcertificate\x18\x01 \x01(\fR\vcertificate\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x125\n" +
 	"\x06status\x18\x18 \x01(\v2\x1d.dengbei.node.v1.RecordStatusR\x06status\x12\x14\n" +
 	"\x05title\x18\x03 \x01(\tR\x05title\x12%\n" +
 	"\x0eauthority_name\x18\x04 \x01(\tR\rauthorityName\x12-\n" +
-	"\x12conversion_differs\x18\x05 \x01(\bR\x11conversionDiffers\"@\n" +
+	"\x12conversion_differs\x18\x05 \x01(\bR\x11conversionDiffers\x125\n" +
+	"\bcontents\x18\x06 \x01(\v2\x19.dengbei.node.v1.ContentsR\bcontents\x121\n" +
+	"\x05check\x18\a \x01(\v2\x1b.dengbei.node.v1.PaperCheckR\x05check\x12,\n" +
+	"\x12authority_name_now\x18\b \x01(\tR\x10authorityNameNow\x12\x14\n" +
+	"\x05chain\x18\t \x01(\fR\x05chain\"@\n" +
 	"\x12FindRecordsRequest\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\tR\x06digest\x12\x12\n" +
 	"\x04here\x18\x02 \x01(\bR\x04here\"\x97\x01\n" +
@@ -11726,9 +12155,10 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\tR\x04code\"+\n" +
 	"\x0ePresentRequest\x12\x19\n" +
-	"\x05share\x18\x01 \x01(\fB\x03\x80\x01\x01R\x05share\"*\n" +
+	"\x05share\x18\x01 \x01(\fB\x03\x80\x01\x01R\x05share\"F\n" +
 	"\fPresentReply\x12\x1a\n" +
-	"\baccounts\x18\x01 \x03(\tR\baccounts\"S\n" +
+	"\baccounts\x18\x01 \x03(\tR\baccounts\x12\x1a\n" +
+	"\boutdated\x18\x02 \x01(\bR\boutdated\"S\n" +
 	"\x0eRecoverRequest\x12\x18\n" +
 	"\awithout\x18\x02 \x03(\tR\awithout\x12!\n" +
 	"\fwithout_keys\x18\x03 \x01(\bR\vwithoutKeysJ\x04\b\x01\x10\x02\"\x87\x01\n" +
@@ -11774,17 +12204,29 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\afinding\x18\x02 \x01(\tR\afinding\x12\x12\n" +
 	"\x04done\x18\x03 \x01(\x04R\x04done\x12\x14\n" +
 	"\x05total\x18\x04 \x01(\x04R\x05total\"\x15\n" +
-	"\x13ListCarriersRequest\"\xbc\x01\n" +
+	"\x13ListCarriersRequest\"\xed\x01\n" +
 	"\x11ListCarriersReply\x124\n" +
 	"\bcarriers\x18\x01 \x03(\v2\x18.dengbei.node.v1.CarrierR\bcarriers\x128\n" +
 	"\tunwritten\x18\x02 \x03(\v2\x1a.dengbei.node.v1.UnwrittenR\tunwritten\x127\n" +
-	"\tsamplings\x18\x03 \x03(\v2\x19.dengbei.node.v1.SamplingR\tsamplings\"\x9a\x01\n" +
+	"\tsamplings\x18\x03 \x03(\v2\x19.dengbei.node.v1.SamplingR\tsamplings\x12/\n" +
+	"\x05media\x18\xe6\x01 \x03(\v2\x18.dengbei.node.v1.CarrierR\x05media\"\xca\x03\n" +
 	"\aCarrier\x12 \n" +
 	"\vdescription\x18\x01 \x01(\fR\vdescription\x12\x14\n" +
 	"\x05place\x18\x02 \x01(\tR\x05place\x12$\n" +
 	"\x0eread_at_millis\x18\x03 \x01(\x03R\freadAtMillis\x12\x16\n" +
 	"\x06faults\x18\x04 \x03(\tR\x06faults\x12\x19\n" +
-	"\bgiven_up\x18\x05 \x01(\tR\agivenUp\"\\\n" +
+	"\bgiven_up\x18\x05 \x01(\tR\agivenUp\x12\x18\n" +
+	"\apart_of\x18\xe6\x01 \x01(\tR\x06partOf\x12\x1b\n" +
+	"\boutdated\x18\xe7\x01 \x01(\bR\boutdated\x12F\n" +
+	"\vdestruction\x18\xe8\x01 \x01(\v2#.dengbei.node.v1.CarrierDestructionR\vdestruction\x12\x1e\n" +
+	"\n" +
+	"image_read\x18\xe9\x01 \x01(\bR\timageRead\x12\x15\n" +
+	"\x05image\x18\xea\x01 \x01(\tR\x05image\x12\x19\n" +
+	"\arecords\x18\xeb\x01 \x01(\x04R\arecords\x12\x17\n" +
+	"\x06system\x18\xec\x01 \x01(\bR\x06system\x12$\n" +
+	"\rtrade_secrets\x18\xed\x01 \x01(\bR\ftradeSecrets\x12\x1e\n" +
+	"\n" +
+	"size_bytes\x18\xee\x01 \x01(\x04R\tsizeBytes\"\\\n" +
 	"\tUnwritten\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
@@ -11798,7 +12240,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\rdue_at_millis\x18\x03 \x01(\x03R\vdueAtMillis\x12\x0e\n" +
 	"\x02of\x18\x04 \x01(\rR\x02of\x12\x1a\n" +
 	"\bcarriers\x18\x05 \x03(\tR\bcarriers\x12\x16\n" +
-	"\x06failed\x18\x06 \x01(\tR\x06failed\"v\n" +
+	"\x06failed\x18\x06 \x01(\tR\x06failed\"\x98\x01\n" +
 	"\vLoadRequest\x12\x10\n" +
 	"\x03set\x18\x01 \x01(\tR\x03set\x12\x1e\n" +
 	"\n" +
@@ -11806,7 +12248,9 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"repository\x12\x1d\n" +
 	"\n" +
 	"size_bytes\x18\x03 \x01(\x04R\tsizeBytes\x12\x16\n" +
-	"\x06number\x18\x04 \x01(\tR\x06number\"\xbe\x01\n" +
+	"\x06number\x18\x04 \x01(\tR\x06number\x12 \n" +
+	"\vwith_proofs\x18\xe6\x01 \x01(\bR\n" +
+	"withProofs\"\xbe\x01\n" +
 	"\tLoadReply\x122\n" +
 	"\x05start\x18\x01 \x01(\v2\x1a.dengbei.node.v1.LoadStartH\x00R\x05start\x121\n" +
 	"\x04file\x18\x02 \x01(\v2\x1b.dengbei.node.v1.LoadedFileH\x00R\x04file\x12\x14\n" +
@@ -11819,13 +12263,14 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"repository\x12\x16\n" +
 	"\x06centre\x18\x02 \x01(\tR\x06centre\x12\x1d\n" +
 	"\n" +
-	"size_bytes\x18\x03 \x01(\x04R\tsizeBytes\"W\n" +
+	"size_bytes\x18\x03 \x01(\x04R\tsizeBytes\"n\n" +
 	"\n" +
 	"LoadedFile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
 	"\n" +
 	"size_bytes\x18\x02 \x01(\x04R\tsizeBytes\x12\x16\n" +
-	"\x06sha256\x18\x03 \x01(\fR\x06sha256\"z\n" +
+	"\x06sha256\x18\x03 \x01(\fR\x06sha256\x12\x15\n" +
+	"\x05proof\x18\xe6\x01 \x01(\bR\x05proof\"z\n" +
 	"\aLoadEnd\x12)\n" +
 	"\x04from\x18\x01 \x01(\v2\x15.dengbei.node.v1.MarkR\x04from\x12%\n" +
 	"\x02to\x18\x02 \x01(\v2\x15.dengbei.node.v1.MarkR\x02to\x12\x1d\n" +
@@ -12158,7 +12603,7 @@ func file_node_nodepb_node_proto_rawDescGZIP() []byte {
 }
 
 var file_node_nodepb_node_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 168)
+var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 171)
 var file_node_nodepb_node_proto_goTypes = []any{
 	(ReadLevel)(0),                     // 0: dengbei.node.v1.ReadLevel
 	(*ShipRequest)(nil),                // 1: dengbei.node.v1.ShipRequest
@@ -12222,140 +12667,147 @@ var file_node_nodepb_node_proto_goTypes = []any{
 	(*Receipt)(nil),                    // 59: dengbei.node.v1.Receipt
 	(*Submission)(nil),                 // 60: dengbei.node.v1.Submission
 	(*Outstanding)(nil),                // 61: dengbei.node.v1.Outstanding
-	(*SubmittedPackage)(nil),           // 62: dengbei.node.v1.SubmittedPackage
-	(*MetadataElement)(nil),            // 63: dengbei.node.v1.MetadataElement
-	(*ListSubmissionsRequest)(nil),     // 64: dengbei.node.v1.ListSubmissionsRequest
-	(*ListSubmissionsReply)(nil),       // 65: dengbei.node.v1.ListSubmissionsReply
-	(*ShowSubmissionRequest)(nil),      // 66: dengbei.node.v1.ShowSubmissionRequest
-	(*ReportReply)(nil),                // 67: dengbei.node.v1.ReportReply
-	(*WatchSubmissionRequest)(nil),     // 68: dengbei.node.v1.WatchSubmissionRequest
-	(*DecideRequest)(nil),              // 69: dengbei.node.v1.DecideRequest
-	(*ConfirmRequest)(nil),             // 70: dengbei.node.v1.ConfirmRequest
-	(*ListRecordsRequest)(nil),         // 71: dengbei.node.v1.ListRecordsRequest
-	(*ListRecordsReply)(nil),           // 72: dengbei.node.v1.ListRecordsReply
-	(*FormatsRequest)(nil),             // 73: dengbei.node.v1.FormatsRequest
-	(*FormatsReply)(nil),               // 74: dengbei.node.v1.FormatsReply
-	(*StoredFormat)(nil),               // 75: dengbei.node.v1.StoredFormat
-	(*ShowRecordRequest)(nil),          // 76: dengbei.node.v1.ShowRecordRequest
-	(*Record)(nil),                     // 77: dengbei.node.v1.Record
-	(*RecordEvent)(nil),                // 78: dengbei.node.v1.RecordEvent
-	(*Cancellation)(nil),               // 79: dengbei.node.v1.Cancellation
-	(*PrepareCancellationRequest)(nil), // 80: dengbei.node.v1.PrepareCancellationRequest
-	(*CancelRequest)(nil),              // 81: dengbei.node.v1.CancelRequest
-	(*CaseRequest)(nil),                // 82: dengbei.node.v1.CaseRequest
-	(*CaseReply)(nil),                  // 83: dengbei.node.v1.CaseReply
-	(*JointCase)(nil),                  // 84: dengbei.node.v1.JointCase
-	(*Agency)(nil),                     // 85: dengbei.node.v1.Agency
-	(*CasePart)(nil),                   // 86: dengbei.node.v1.CasePart
-	(*RecordStatus)(nil),               // 87: dengbei.node.v1.RecordStatus
-	(*Version)(nil),                    // 88: dengbei.node.v1.Version
-	(*Copy)(nil),                       // 89: dengbei.node.v1.Copy
-	(*CertificateReply)(nil),           // 90: dengbei.node.v1.CertificateReply
-	(*FindRecordsRequest)(nil),         // 91: dengbei.node.v1.FindRecordsRequest
-	(*FindRecordsReply)(nil),           // 92: dengbei.node.v1.FindRecordsReply
-	(*FoundRecord)(nil),                // 93: dengbei.node.v1.FoundRecord
-	(*SearchedCentre)(nil),             // 94: dengbei.node.v1.SearchedCentre
-	(*StatisticsRequest)(nil),          // 95: dengbei.node.v1.StatisticsRequest
-	(*CoverageQuestion)(nil),           // 96: dengbei.node.v1.CoverageQuestion
-	(*StatisticsReply)(nil),            // 97: dengbei.node.v1.StatisticsReply
-	(*Tally)(nil),                      // 98: dengbei.node.v1.Tally
-	(*Coverage)(nil),                   // 99: dengbei.node.v1.Coverage
-	(*Target)(nil),                     // 100: dengbei.node.v1.Target
-	(*Question)(nil),                   // 101: dengbei.node.v1.Question
-	(*AskRequest)(nil),                 // 102: dengbei.node.v1.AskRequest
-	(*Verification)(nil),               // 103: dengbei.node.v1.Verification
-	(*ListVerificationsRequest)(nil),   // 104: dengbei.node.v1.ListVerificationsRequest
-	(*ListVerificationsReply)(nil),     // 105: dengbei.node.v1.ListVerificationsReply
-	(*ShowVerificationRequest)(nil),    // 106: dengbei.node.v1.ShowVerificationRequest
-	(*DecideVerificationRequest)(nil),  // 107: dengbei.node.v1.DecideVerificationRequest
-	(*ListBackupsRequest)(nil),         // 108: dengbei.node.v1.ListBackupsRequest
-	(*ListBackupsReply)(nil),           // 109: dengbei.node.v1.ListBackupsReply
-	(*ListHoldersRequest)(nil),         // 110: dengbei.node.v1.ListHoldersRequest
-	(*ListHoldersReply)(nil),           // 111: dengbei.node.v1.ListHoldersReply
-	(*Holder)(nil),                     // 112: dengbei.node.v1.Holder
-	(*Repository)(nil),                 // 113: dengbei.node.v1.Repository
-	(*Healed)(nil),                     // 114: dengbei.node.v1.Healed
-	(*SplitRequest)(nil),               // 115: dengbei.node.v1.SplitRequest
-	(*SplitReply)(nil),                 // 116: dengbei.node.v1.SplitReply
-	(*EscrowRequest)(nil),              // 117: dengbei.node.v1.EscrowRequest
-	(*EscrowReply)(nil),                // 118: dengbei.node.v1.EscrowReply
-	(*PresentRequest)(nil),             // 119: dengbei.node.v1.PresentRequest
-	(*PresentReply)(nil),               // 120: dengbei.node.v1.PresentReply
-	(*RecoverRequest)(nil),             // 121: dengbei.node.v1.RecoverRequest
-	(*RecoverReply)(nil),               // 122: dengbei.node.v1.RecoverReply
-	(*RecoveryReport)(nil),             // 123: dengbei.node.v1.RecoveryReport
-	(*RecoverySource)(nil),             // 124: dengbei.node.v1.RecoverySource
-	(*CheckRequest)(nil),               // 125: dengbei.node.v1.CheckRequest
-	(*CheckReply)(nil),                 // 126: dengbei.node.v1.CheckReply
-	(*ListCarriersRequest)(nil),        // 127: dengbei.node.v1.ListCarriersRequest
-	(*ListCarriersReply)(nil),          // 128: dengbei.node.v1.ListCarriersReply
-	(*Carrier)(nil),                    // 129: dengbei.node.v1.Carrier
-	(*Unwritten)(nil),                  // 130: dengbei.node.v1.Unwritten
-	(*Sampling)(nil),                   // 131: dengbei.node.v1.Sampling
-	(*LoadRequest)(nil),                // 132: dengbei.node.v1.LoadRequest
-	(*LoadReply)(nil),                  // 133: dengbei.node.v1.LoadReply
-	(*LoadStart)(nil),                  // 134: dengbei.node.v1.LoadStart
-	(*LoadedFile)(nil),                 // 135: dengbei.node.v1.LoadedFile
-	(*LoadEnd)(nil),                    // 136: dengbei.node.v1.LoadEnd
-	(*Mark)(nil),                       // 137: dengbei.node.v1.Mark
-	(*ReportCarrierRequest)(nil),       // 138: dengbei.node.v1.ReportCarrierRequest
-	(*ProposeRequest)(nil),             // 139: dengbei.node.v1.ProposeRequest
-	(*ProposeReply)(nil),               // 140: dengbei.node.v1.ProposeReply
-	(*Outcome)(nil),                    // 141: dengbei.node.v1.Outcome
-	(*Registered)(nil),                 // 142: dengbei.node.v1.Registered
-	(*ReadIndexRequest)(nil),           // 143: dengbei.node.v1.ReadIndexRequest
-	(*ReadIndexReply)(nil),             // 144: dengbei.node.v1.ReadIndexReply
-	(*CosignRequest)(nil),              // 145: dengbei.node.v1.CosignRequest
-	(*CosignReply)(nil),                // 146: dengbei.node.v1.CosignReply
-	(*HealthRequest)(nil),              // 147: dengbei.node.v1.HealthRequest
-	(*HealthReply)(nil),                // 148: dengbei.node.v1.HealthReply
-	(*MemberHealth)(nil),               // 149: dengbei.node.v1.MemberHealth
-	(*TransferLeadershipRequest)(nil),  // 150: dengbei.node.v1.TransferLeadershipRequest
-	(*TransferLeadershipReply)(nil),    // 151: dengbei.node.v1.TransferLeadershipReply
-	(*ChangeVoteRequest)(nil),          // 152: dengbei.node.v1.ChangeVoteRequest
-	(*PrepareRemovalRequest)(nil),      // 153: dengbei.node.v1.PrepareRemovalRequest
-	(*PrepareRemovalReply)(nil),        // 154: dengbei.node.v1.PrepareRemovalReply
-	(*HeldCopy)(nil),                   // 155: dengbei.node.v1.HeldCopy
-	(*RemoveRequest)(nil),              // 156: dengbei.node.v1.RemoveRequest
-	(*DrainRequest)(nil),               // 157: dengbei.node.v1.DrainRequest
-	(*DrainReply)(nil),                 // 158: dengbei.node.v1.DrainReply
-	(*PositionRequest)(nil),            // 159: dengbei.node.v1.PositionRequest
-	(*PositionReply)(nil),              // 160: dengbei.node.v1.PositionReply
-	(*EntriesRequest)(nil),             // 161: dengbei.node.v1.EntriesRequest
-	(*EntriesReply)(nil),               // 162: dengbei.node.v1.EntriesReply
-	(*LogEntry)(nil),                   // 163: dengbei.node.v1.LogEntry
-	(*ExportRequest)(nil),              // 164: dengbei.node.v1.ExportRequest
-	(*ExportReply)(nil),                // 165: dengbei.node.v1.ExportReply
-	nil,                                // 166: dengbei.node.v1.ShipReply.ListsEntry
-	nil,                                // 167: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	nil,                                // 168: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	(*registrypb.Member)(nil),          // 169: dengbei.registry.v1.Member
-	(*MessagePart)(nil),                // 170: dengbei.node.v1.MessagePart
-	(*registrypb.Agreement)(nil),       // 171: dengbei.registry.v1.Agreement
-	(*registrypb.Record)(nil),          // 172: dengbei.registry.v1.Record
-	(*registrypb.FailureDomain)(nil),   // 173: dengbei.registry.v1.FailureDomain
-	(*registrypb.PutArrival)(nil),      // 174: dengbei.registry.v1.PutArrival
-	(*registrypb.Receipt)(nil),         // 175: dengbei.registry.v1.Receipt
+	(*RegisteredHandover)(nil),         // 62: dengbei.node.v1.RegisteredHandover
+	(*SubmittedPackage)(nil),           // 63: dengbei.node.v1.SubmittedPackage
+	(*MetadataElement)(nil),            // 64: dengbei.node.v1.MetadataElement
+	(*ListSubmissionsRequest)(nil),     // 65: dengbei.node.v1.ListSubmissionsRequest
+	(*ListSubmissionsReply)(nil),       // 66: dengbei.node.v1.ListSubmissionsReply
+	(*ShowSubmissionRequest)(nil),      // 67: dengbei.node.v1.ShowSubmissionRequest
+	(*ReportReply)(nil),                // 68: dengbei.node.v1.ReportReply
+	(*WatchSubmissionRequest)(nil),     // 69: dengbei.node.v1.WatchSubmissionRequest
+	(*UnsettledCheck)(nil),             // 70: dengbei.node.v1.UnsettledCheck
+	(*DecideRequest)(nil),              // 71: dengbei.node.v1.DecideRequest
+	(*ConfirmRequest)(nil),             // 72: dengbei.node.v1.ConfirmRequest
+	(*ListRecordsRequest)(nil),         // 73: dengbei.node.v1.ListRecordsRequest
+	(*ListRecordsReply)(nil),           // 74: dengbei.node.v1.ListRecordsReply
+	(*FormatsRequest)(nil),             // 75: dengbei.node.v1.FormatsRequest
+	(*FormatsReply)(nil),               // 76: dengbei.node.v1.FormatsReply
+	(*StoredFormat)(nil),               // 77: dengbei.node.v1.StoredFormat
+	(*ShowRecordRequest)(nil),          // 78: dengbei.node.v1.ShowRecordRequest
+	(*Record)(nil),                     // 79: dengbei.node.v1.Record
+	(*RecordEvent)(nil),                // 80: dengbei.node.v1.RecordEvent
+	(*Cancellation)(nil),               // 81: dengbei.node.v1.Cancellation
+	(*PrepareCancellationRequest)(nil), // 82: dengbei.node.v1.PrepareCancellationRequest
+	(*CancelRequest)(nil),              // 83: dengbei.node.v1.CancelRequest
+	(*CaseRequest)(nil),                // 84: dengbei.node.v1.CaseRequest
+	(*CaseReply)(nil),                  // 85: dengbei.node.v1.CaseReply
+	(*JointCase)(nil),                  // 86: dengbei.node.v1.JointCase
+	(*Agency)(nil),                     // 87: dengbei.node.v1.Agency
+	(*CasePart)(nil),                   // 88: dengbei.node.v1.CasePart
+	(*RecordStatus)(nil),               // 89: dengbei.node.v1.RecordStatus
+	(*Version)(nil),                    // 90: dengbei.node.v1.Version
+	(*Copy)(nil),                       // 91: dengbei.node.v1.Copy
+	(*CertificateReply)(nil),           // 92: dengbei.node.v1.CertificateReply
+	(*FindRecordsRequest)(nil),         // 93: dengbei.node.v1.FindRecordsRequest
+	(*FindRecordsReply)(nil),           // 94: dengbei.node.v1.FindRecordsReply
+	(*FoundRecord)(nil),                // 95: dengbei.node.v1.FoundRecord
+	(*SearchedCentre)(nil),             // 96: dengbei.node.v1.SearchedCentre
+	(*StatisticsRequest)(nil),          // 97: dengbei.node.v1.StatisticsRequest
+	(*CoverageQuestion)(nil),           // 98: dengbei.node.v1.CoverageQuestion
+	(*StatisticsReply)(nil),            // 99: dengbei.node.v1.StatisticsReply
+	(*Tally)(nil),                      // 100: dengbei.node.v1.Tally
+	(*Coverage)(nil),                   // 101: dengbei.node.v1.Coverage
+	(*Target)(nil),                     // 102: dengbei.node.v1.Target
+	(*Question)(nil),                   // 103: dengbei.node.v1.Question
+	(*AskRequest)(nil),                 // 104: dengbei.node.v1.AskRequest
+	(*Verification)(nil),               // 105: dengbei.node.v1.Verification
+	(*ListVerificationsRequest)(nil),   // 106: dengbei.node.v1.ListVerificationsRequest
+	(*ListVerificationsReply)(nil),     // 107: dengbei.node.v1.ListVerificationsReply
+	(*ShowVerificationRequest)(nil),    // 108: dengbei.node.v1.ShowVerificationRequest
+	(*DecideVerificationRequest)(nil),  // 109: dengbei.node.v1.DecideVerificationRequest
+	(*ListBackupsRequest)(nil),         // 110: dengbei.node.v1.ListBackupsRequest
+	(*ListBackupsReply)(nil),           // 111: dengbei.node.v1.ListBackupsReply
+	(*ListHoldersRequest)(nil),         // 112: dengbei.node.v1.ListHoldersRequest
+	(*ListHoldersReply)(nil),           // 113: dengbei.node.v1.ListHoldersReply
+	(*Holder)(nil),                     // 114: dengbei.node.v1.Holder
+	(*Repository)(nil),                 // 115: dengbei.node.v1.Repository
+	(*Healed)(nil),                     // 116: dengbei.node.v1.Healed
+	(*SplitRequest)(nil),               // 117: dengbei.node.v1.SplitRequest
+	(*SplitReply)(nil),                 // 118: dengbei.node.v1.SplitReply
+	(*EscrowRequest)(nil),              // 119: dengbei.node.v1.EscrowRequest
+	(*EscrowReply)(nil),                // 120: dengbei.node.v1.EscrowReply
+	(*PresentRequest)(nil),             // 121: dengbei.node.v1.PresentRequest
+	(*PresentReply)(nil),               // 122: dengbei.node.v1.PresentReply
+	(*RecoverRequest)(nil),             // 123: dengbei.node.v1.RecoverRequest
+	(*RecoverReply)(nil),               // 124: dengbei.node.v1.RecoverReply
+	(*RecoveryReport)(nil),             // 125: dengbei.node.v1.RecoveryReport
+	(*RecoverySource)(nil),             // 126: dengbei.node.v1.RecoverySource
+	(*CheckRequest)(nil),               // 127: dengbei.node.v1.CheckRequest
+	(*CheckReply)(nil),                 // 128: dengbei.node.v1.CheckReply
+	(*ListCarriersRequest)(nil),        // 129: dengbei.node.v1.ListCarriersRequest
+	(*ListCarriersReply)(nil),          // 130: dengbei.node.v1.ListCarriersReply
+	(*Carrier)(nil),                    // 131: dengbei.node.v1.Carrier
+	(*Unwritten)(nil),                  // 132: dengbei.node.v1.Unwritten
+	(*Sampling)(nil),                   // 133: dengbei.node.v1.Sampling
+	(*LoadRequest)(nil),                // 134: dengbei.node.v1.LoadRequest
+	(*LoadReply)(nil),                  // 135: dengbei.node.v1.LoadReply
+	(*LoadStart)(nil),                  // 136: dengbei.node.v1.LoadStart
+	(*LoadedFile)(nil),                 // 137: dengbei.node.v1.LoadedFile
+	(*LoadEnd)(nil),                    // 138: dengbei.node.v1.LoadEnd
+	(*Mark)(nil),                       // 139: dengbei.node.v1.Mark
+	(*ReportCarrierRequest)(nil),       // 140: dengbei.node.v1.ReportCarrierRequest
+	(*ProposeRequest)(nil),             // 141: dengbei.node.v1.ProposeRequest
+	(*ProposeReply)(nil),               // 142: dengbei.node.v1.ProposeReply
+	(*Outcome)(nil),                    // 143: dengbei.node.v1.Outcome
+	(*Registered)(nil),                 // 144: dengbei.node.v1.Registered
+	(*ReadIndexRequest)(nil),           // 145: dengbei.node.v1.ReadIndexRequest
+	(*ReadIndexReply)(nil),             // 146: dengbei.node.v1.ReadIndexReply
+	(*CosignRequest)(nil),              // 147: dengbei.node.v1.CosignRequest
+	(*CosignReply)(nil),                // 148: dengbei.node.v1.CosignReply
+	(*HealthRequest)(nil),              // 149: dengbei.node.v1.HealthRequest
+	(*HealthReply)(nil),                // 150: dengbei.node.v1.HealthReply
+	(*MemberHealth)(nil),               // 151: dengbei.node.v1.MemberHealth
+	(*TransferLeadershipRequest)(nil),  // 152: dengbei.node.v1.TransferLeadershipRequest
+	(*TransferLeadershipReply)(nil),    // 153: dengbei.node.v1.TransferLeadershipReply
+	(*ChangeVoteRequest)(nil),          // 154: dengbei.node.v1.ChangeVoteRequest
+	(*PrepareRemovalRequest)(nil),      // 155: dengbei.node.v1.PrepareRemovalRequest
+	(*PrepareRemovalReply)(nil),        // 156: dengbei.node.v1.PrepareRemovalReply
+	(*HeldCopy)(nil),                   // 157: dengbei.node.v1.HeldCopy
+	(*RemoveRequest)(nil),              // 158: dengbei.node.v1.RemoveRequest
+	(*DrainRequest)(nil),               // 159: dengbei.node.v1.DrainRequest
+	(*DrainReply)(nil),                 // 160: dengbei.node.v1.DrainReply
+	(*PositionRequest)(nil),            // 161: dengbei.node.v1.PositionRequest
+	(*PositionReply)(nil),              // 162: dengbei.node.v1.PositionReply
+	(*EntriesRequest)(nil),             // 163: dengbei.node.v1.EntriesRequest
+	(*EntriesReply)(nil),               // 164: dengbei.node.v1.EntriesReply
+	(*LogEntry)(nil),                   // 165: dengbei.node.v1.LogEntry
+	(*ExportRequest)(nil),              // 166: dengbei.node.v1.ExportRequest
+	(*ExportReply)(nil),                // 167: dengbei.node.v1.ExportReply
+	nil,                                // 168: dengbei.node.v1.ShipReply.ListsEntry
+	nil,                                // 169: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	nil,                                // 170: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	nil,                                // 171: dengbei.node.v1.RegisteredHandover.ChecksEntry
+	(*registrypb.Member)(nil),          // 172: dengbei.registry.v1.Member
+	(*MessagePart)(nil),                // 173: dengbei.node.v1.MessagePart
+	(*registrypb.Agreement)(nil),       // 174: dengbei.registry.v1.Agreement
+	(*Contents)(nil),                   // 175: dengbei.node.v1.Contents
+	(*LaterEvent)(nil),                 // 176: dengbei.node.v1.LaterEvent
+	(*registrypb.Record)(nil),          // 177: dengbei.registry.v1.Record
+	(*registrypb.FailureDomain)(nil),   // 178: dengbei.registry.v1.FailureDomain
+	(*PaperCheck)(nil),                 // 179: dengbei.node.v1.PaperCheck
+	(*CarrierDestruction)(nil),         // 180: dengbei.node.v1.CarrierDestruction
+	(*registrypb.PutArrival)(nil),      // 181: dengbei.registry.v1.PutArrival
+	(*registrypb.Receipt)(nil),         // 182: dengbei.registry.v1.Receipt
 }
 var file_node_nodepb_node_proto_depIdxs = []int32{
-	166, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
-	169, // 1: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
-	167, // 2: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	169, // 3: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
-	168, // 4: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	169, // 5: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
+	168, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
+	172, // 1: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
+	169, // 2: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	172, // 3: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
+	170, // 4: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	172, // 5: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
 	0,   // 6: dengbei.node.v1.MembersRequest.level:type_name -> dengbei.node.v1.ReadLevel
 	13,  // 7: dengbei.node.v1.MembersReply.members:type_name -> dengbei.node.v1.MemberStatus
-	169, // 8: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
+	172, // 8: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
 	21,  // 9: dengbei.node.v1.StatusReply.holdings:type_name -> dengbei.node.v1.HoldingStatus
 	17,  // 10: dengbei.node.v1.StatusReply.queues:type_name -> dengbei.node.v1.QueueStatus
 	16,  // 11: dengbei.node.v1.StatusReply.jobs:type_name -> dengbei.node.v1.JobStatus
 	20,  // 12: dengbei.node.v1.DueReply.items:type_name -> dengbei.node.v1.DueItem
-	170, // 13: dengbei.node.v1.DueItem.parts:type_name -> dengbei.node.v1.MessagePart
-	171, // 14: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
-	171, // 15: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
+	173, // 13: dengbei.node.v1.DueItem.parts:type_name -> dengbei.node.v1.MessagePart
+	174, // 14: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
+	174, // 15: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
 	0,   // 16: dengbei.node.v1.AgreementsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	171, // 17: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
+	174, // 17: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
 	50,  // 18: dengbei.node.v1.SubmitRequest.announcement:type_name -> dengbei.node.v1.Announcement
 	51,  // 19: dengbei.node.v1.SubmitRequest.file:type_name -> dengbei.node.v1.FileData
 	48,  // 20: dengbei.node.v1.SubmitRequest.continuation:type_name -> dengbei.node.v1.Continuation
@@ -12368,200 +12820,211 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	53,  // 27: dengbei.node.v1.SubmitReply.chunking:type_name -> dengbei.node.v1.Chunking
 	55,  // 28: dengbei.node.v1.SubmitReply.chunks_wanted:type_name -> dengbei.node.v1.ChunksWanted
 	57,  // 29: dengbei.node.v1.Lacking.files:type_name -> dengbei.node.v1.LackingFile
-	170, // 30: dengbei.node.v1.Submission.last_error_parts:type_name -> dengbei.node.v1.MessagePart
+	173, // 30: dengbei.node.v1.Submission.last_error_parts:type_name -> dengbei.node.v1.MessagePart
 	61,  // 31: dengbei.node.v1.Submission.outstanding:type_name -> dengbei.node.v1.Outstanding
-	62,  // 32: dengbei.node.v1.Submission.packages:type_name -> dengbei.node.v1.SubmittedPackage
-	57,  // 33: dengbei.node.v1.Outstanding.first:type_name -> dengbei.node.v1.LackingFile
-	63,  // 34: dengbei.node.v1.SubmittedPackage.metadata:type_name -> dengbei.node.v1.MetadataElement
-	60,  // 35: dengbei.node.v1.ListSubmissionsReply.submissions:type_name -> dengbei.node.v1.Submission
-	0,   // 36: dengbei.node.v1.ListRecordsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	77,  // 37: dengbei.node.v1.ListRecordsReply.records:type_name -> dengbei.node.v1.Record
-	75,  // 38: dengbei.node.v1.FormatsReply.formats:type_name -> dengbei.node.v1.StoredFormat
-	0,   // 39: dengbei.node.v1.ShowRecordRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	172, // 40: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
-	89,  // 41: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
-	88,  // 42: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
-	79,  // 43: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
-	78,  // 44: dengbei.node.v1.Record.events:type_name -> dengbei.node.v1.RecordEvent
-	0,   // 45: dengbei.node.v1.CaseRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	84,  // 46: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
-	85,  // 47: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
-	86,  // 48: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
-	173, // 49: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
-	87,  // 50: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
-	93,  // 51: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
-	94,  // 52: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
-	77,  // 53: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
-	96,  // 54: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
-	0,   // 55: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	98,  // 56: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
-	99,  // 57: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
-	100, // 58: dengbei.node.v1.StatisticsReply.targets:type_name -> dengbei.node.v1.Target
-	99,  // 59: dengbei.node.v1.Target.coverage:type_name -> dengbei.node.v1.Coverage
-	101, // 60: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
-	101, // 61: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
-	103, // 62: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
-	113, // 63: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
-	112, // 64: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
-	78,  // 65: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
-	123, // 66: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
-	124, // 67: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
-	114, // 68: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
-	129, // 69: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
-	130, // 70: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
-	131, // 71: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
-	134, // 72: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
-	135, // 73: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
-	136, // 74: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
-	137, // 75: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
-	137, // 76: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
-	141, // 77: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
-	142, // 78: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
-	149, // 79: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
-	13,  // 80: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
-	155, // 81: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
-	163, // 82: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
-	7,   // 83: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
-	9,   // 84: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
-	11,  // 85: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
-	14,  // 86: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
-	18,  // 87: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
-	22,  // 88: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
-	24,  // 89: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
-	26,  // 90: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
-	28,  // 91: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
-	35,  // 92: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
-	37,  // 93: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
-	39,  // 94: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
-	147, // 95: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
-	150, // 96: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
-	152, // 97: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
-	153, // 98: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
-	156, // 99: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
-	157, // 100: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
-	41,  // 101: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
-	43,  // 102: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
-	45,  // 103: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
-	30,  // 104: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
-	31,  // 105: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
-	30,  // 106: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
-	33,  // 107: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
-	164, // 108: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
-	47,  // 109: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
-	47,  // 110: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
-	64,  // 111: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
-	66,  // 112: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	68,  // 113: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
-	69,  // 114: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
-	70,  // 115: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
-	66,  // 116: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	71,  // 117: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
-	76,  // 118: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
-	76,  // 119: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
-	91,  // 120: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
-	95,  // 121: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
-	76,  // 122: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
-	80,  // 123: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
-	81,  // 124: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
-	76,  // 125: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
-	73,  // 126: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
-	82,  // 127: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
-	102, // 128: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
-	104, // 129: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
-	106, // 130: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
-	107, // 131: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
-	108, // 132: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
-	110, // 133: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
-	115, // 134: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
-	117, // 135: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
-	119, // 136: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
-	121, // 137: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
-	125, // 138: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
-	127, // 139: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
-	132, // 140: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
-	138, // 141: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
-	1,   // 142: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
-	174, // 143: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
-	139, // 144: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
-	143, // 145: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
-	145, // 146: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
-	5,   // 147: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
-	3,   // 148: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
-	159, // 149: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
-	161, // 150: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
-	8,   // 151: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
-	10,  // 152: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
-	12,  // 153: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
-	15,  // 154: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
-	19,  // 155: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
-	23,  // 156: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
-	25,  // 157: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
-	27,  // 158: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
-	29,  // 159: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
-	36,  // 160: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
-	38,  // 161: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
-	40,  // 162: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
-	148, // 163: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
-	151, // 164: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
-	13,  // 165: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
-	154, // 166: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
-	13,  // 167: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
-	158, // 168: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
-	42,  // 169: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
-	44,  // 170: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
-	46,  // 171: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
-	32,  // 172: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
-	32,  // 173: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
-	32,  // 174: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
-	34,  // 175: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
-	165, // 176: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
-	52,  // 177: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
-	52,  // 178: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
-	65,  // 179: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
-	60,  // 180: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
-	60,  // 181: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
-	60,  // 182: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
-	60,  // 183: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
-	67,  // 184: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
-	72,  // 185: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
-	77,  // 186: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
-	90,  // 187: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
-	92,  // 188: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
-	97,  // 189: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
-	87,  // 190: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
-	77,  // 191: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
-	77,  // 192: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
-	67,  // 193: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
-	74,  // 194: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
-	83,  // 195: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
-	103, // 196: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
-	105, // 197: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
-	103, // 198: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
-	103, // 199: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
-	109, // 200: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
-	111, // 201: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
-	116, // 202: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
-	118, // 203: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
-	120, // 204: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
-	122, // 205: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
-	126, // 206: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
-	128, // 207: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
-	133, // 208: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
-	129, // 209: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
-	2,   // 210: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
-	175, // 211: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
-	140, // 212: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
-	144, // 213: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
-	146, // 214: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
-	6,   // 215: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
-	4,   // 216: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
-	160, // 217: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
-	162, // 218: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
-	151, // [151:219] is the sub-list for method output_type
-	83,  // [83:151] is the sub-list for method input_type
-	83,  // [83:83] is the sub-list for extension type_name
-	83,  // [83:83] is the sub-list for extension extendee
-	0,   // [0:83] is the sub-list for field type_name
+	63,  // 32: dengbei.node.v1.Submission.packages:type_name -> dengbei.node.v1.SubmittedPackage
+	62,  // 33: dengbei.node.v1.Submission.handover:type_name -> dengbei.node.v1.RegisteredHandover
+	175, // 34: dengbei.node.v1.Submission.contents:type_name -> dengbei.node.v1.Contents
+	70,  // 35: dengbei.node.v1.Submission.unsettled:type_name -> dengbei.node.v1.UnsettledCheck
+	57,  // 36: dengbei.node.v1.Outstanding.first:type_name -> dengbei.node.v1.LackingFile
+	176, // 37: dengbei.node.v1.RegisteredHandover.later:type_name -> dengbei.node.v1.LaterEvent
+	63,  // 38: dengbei.node.v1.RegisteredHandover.packages:type_name -> dengbei.node.v1.SubmittedPackage
+	171, // 39: dengbei.node.v1.RegisteredHandover.checks:type_name -> dengbei.node.v1.RegisteredHandover.ChecksEntry
+	64,  // 40: dengbei.node.v1.SubmittedPackage.metadata:type_name -> dengbei.node.v1.MetadataElement
+	175, // 41: dengbei.node.v1.SubmittedPackage.contents:type_name -> dengbei.node.v1.Contents
+	60,  // 42: dengbei.node.v1.ListSubmissionsReply.submissions:type_name -> dengbei.node.v1.Submission
+	0,   // 43: dengbei.node.v1.ListRecordsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	79,  // 44: dengbei.node.v1.ListRecordsReply.records:type_name -> dengbei.node.v1.Record
+	77,  // 45: dengbei.node.v1.FormatsReply.formats:type_name -> dengbei.node.v1.StoredFormat
+	0,   // 46: dengbei.node.v1.ShowRecordRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	177, // 47: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
+	91,  // 48: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
+	90,  // 49: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
+	81,  // 50: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
+	80,  // 51: dengbei.node.v1.Record.events:type_name -> dengbei.node.v1.RecordEvent
+	0,   // 52: dengbei.node.v1.CaseRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	86,  // 53: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
+	87,  // 54: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
+	88,  // 55: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
+	178, // 56: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
+	89,  // 57: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
+	175, // 58: dengbei.node.v1.CertificateReply.contents:type_name -> dengbei.node.v1.Contents
+	179, // 59: dengbei.node.v1.CertificateReply.check:type_name -> dengbei.node.v1.PaperCheck
+	95,  // 60: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
+	96,  // 61: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
+	79,  // 62: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
+	98,  // 63: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
+	0,   // 64: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	100, // 65: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
+	101, // 66: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
+	102, // 67: dengbei.node.v1.StatisticsReply.targets:type_name -> dengbei.node.v1.Target
+	101, // 68: dengbei.node.v1.Target.coverage:type_name -> dengbei.node.v1.Coverage
+	103, // 69: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
+	103, // 70: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
+	105, // 71: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
+	115, // 72: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
+	114, // 73: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
+	80,  // 74: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
+	125, // 75: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
+	126, // 76: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
+	116, // 77: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
+	131, // 78: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
+	132, // 79: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
+	133, // 80: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
+	131, // 81: dengbei.node.v1.ListCarriersReply.media:type_name -> dengbei.node.v1.Carrier
+	180, // 82: dengbei.node.v1.Carrier.destruction:type_name -> dengbei.node.v1.CarrierDestruction
+	136, // 83: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
+	137, // 84: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
+	138, // 85: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
+	139, // 86: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
+	139, // 87: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
+	143, // 88: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
+	144, // 89: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
+	151, // 90: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
+	13,  // 91: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
+	157, // 92: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
+	165, // 93: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
+	7,   // 94: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
+	9,   // 95: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
+	11,  // 96: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
+	14,  // 97: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
+	18,  // 98: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
+	22,  // 99: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
+	24,  // 100: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
+	26,  // 101: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
+	28,  // 102: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
+	35,  // 103: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
+	37,  // 104: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
+	39,  // 105: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
+	149, // 106: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
+	152, // 107: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
+	154, // 108: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
+	155, // 109: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
+	158, // 110: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
+	159, // 111: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
+	41,  // 112: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
+	43,  // 113: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
+	45,  // 114: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
+	30,  // 115: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
+	31,  // 116: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
+	30,  // 117: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
+	33,  // 118: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
+	166, // 119: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
+	47,  // 120: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
+	47,  // 121: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
+	65,  // 122: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
+	67,  // 123: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	69,  // 124: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
+	71,  // 125: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
+	72,  // 126: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
+	67,  // 127: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	73,  // 128: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
+	78,  // 129: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
+	78,  // 130: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
+	93,  // 131: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
+	97,  // 132: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
+	78,  // 133: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
+	82,  // 134: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
+	83,  // 135: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
+	78,  // 136: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
+	75,  // 137: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
+	84,  // 138: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
+	104, // 139: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
+	106, // 140: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
+	108, // 141: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
+	109, // 142: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
+	110, // 143: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
+	112, // 144: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
+	117, // 145: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
+	119, // 146: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
+	121, // 147: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
+	123, // 148: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
+	127, // 149: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
+	129, // 150: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
+	134, // 151: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
+	140, // 152: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
+	1,   // 153: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
+	181, // 154: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
+	141, // 155: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
+	145, // 156: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
+	147, // 157: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
+	5,   // 158: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
+	3,   // 159: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
+	161, // 160: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
+	163, // 161: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
+	8,   // 162: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
+	10,  // 163: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
+	12,  // 164: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
+	15,  // 165: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
+	19,  // 166: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
+	23,  // 167: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
+	25,  // 168: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
+	27,  // 169: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
+	29,  // 170: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
+	36,  // 171: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
+	38,  // 172: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
+	40,  // 173: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
+	150, // 174: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
+	153, // 175: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
+	13,  // 176: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
+	156, // 177: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
+	13,  // 178: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
+	160, // 179: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
+	42,  // 180: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
+	44,  // 181: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
+	46,  // 182: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
+	32,  // 183: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
+	32,  // 184: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
+	32,  // 185: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
+	34,  // 186: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
+	167, // 187: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
+	52,  // 188: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
+	52,  // 189: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
+	66,  // 190: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
+	60,  // 191: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
+	60,  // 192: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
+	60,  // 193: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
+	60,  // 194: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
+	68,  // 195: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
+	74,  // 196: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
+	79,  // 197: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
+	92,  // 198: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
+	94,  // 199: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
+	99,  // 200: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
+	89,  // 201: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
+	79,  // 202: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
+	79,  // 203: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
+	68,  // 204: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
+	76,  // 205: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
+	85,  // 206: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
+	105, // 207: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
+	107, // 208: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
+	105, // 209: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
+	105, // 210: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
+	111, // 211: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
+	113, // 212: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
+	118, // 213: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
+	120, // 214: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
+	122, // 215: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
+	124, // 216: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
+	128, // 217: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
+	130, // 218: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
+	135, // 219: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
+	131, // 220: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
+	2,   // 221: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
+	182, // 222: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
+	142, // 223: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
+	146, // 224: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
+	148, // 225: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
+	6,   // 226: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
+	4,   // 227: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
+	162, // 228: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
+	164, // 229: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
+	162, // [162:230] is the sub-list for method output_type
+	94,  // [94:162] is the sub-list for method input_type
+	94,  // [94:94] is the sub-list for extension type_name
+	94,  // [94:94] is the sub-list for extension extendee
+	0,   // [0:94] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_node_proto_init() }
@@ -12570,6 +13033,8 @@ func file_node_nodepb_node_proto_init() {
 		return
 	}
 	file_node_nodepb_message_proto_init()
+	file_node_nodepb_paper_proto_init()
+	file_node_nodepb_offline_proto_init()
 	file_node_nodepb_rule_proto_init()
 	file_node_nodepb_node_proto_msgTypes[46].OneofWrappers = []any{
 		(*SubmitRequest_Announcement)(nil),
@@ -12578,7 +13043,7 @@ func file_node_nodepb_node_proto_init() {
 		(*SubmitRequest_ChunkList)(nil),
 		(*SubmitRequest_Chunk)(nil),
 	}
-	file_node_nodepb_node_proto_msgTypes[132].OneofWrappers = []any{
+	file_node_nodepb_node_proto_msgTypes[134].OneofWrappers = []any{
 		(*LoadReply_Start)(nil),
 		(*LoadReply_File)(nil),
 		(*LoadReply_Data)(nil),
@@ -12590,7 +13055,7 @@ func file_node_nodepb_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_node_proto_rawDesc), len(file_node_nodepb_node_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   168,
+			NumMessages:   171,
 			NumExtensions: 0,
 			NumServices:   8,
 		},

@@ -180,30 +180,32 @@ func (x *ShowPurgeRequest) GetLang() string {
 }
 
 type RecordPurge struct {
-	state               protoimpl.MessageState `protogen:"open.v1"`
-	Number              string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
-	Id                  string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`       // 64 hex digits
-	State               string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"` // blocked, approved, ordered, done or unblocked
-	Reason              string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
-	BlockedBy           string                 `protobuf:"bytes,5,opt,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"`
-	BlockedAtMillis     int64                  `protobuf:"varint,6,opt,name=blocked_at_millis,json=blockedAtMillis,proto3" json:"blocked_at_millis,omitempty"`
-	ApprovedBy          string                 `protobuf:"bytes,7,opt,name=approved_by,json=approvedBy,proto3" json:"approved_by,omitempty"`
-	ApprovedAtMillis    int64                  `protobuf:"varint,8,opt,name=approved_at_millis,json=approvedAtMillis,proto3" json:"approved_at_millis,omitempty"`
-	UnblockedBy         string                 `protobuf:"bytes,9,opt,name=unblocked_by,json=unblockedBy,proto3" json:"unblocked_by,omitempty"`
-	UnblockedAtMillis   int64                  `protobuf:"varint,10,opt,name=unblocked_at_millis,json=unblockedAtMillis,proto3" json:"unblocked_at_millis,omitempty"`
-	PurgedAtMillis      int64                  `protobuf:"varint,11,opt,name=purged_at_millis,json=purgedAtMillis,proto3" json:"purged_at_millis,omitempty"` // of the order that names the record
-	Countersigner       string                 `protobuf:"bytes,12,opt,name=countersigner,proto3" json:"countersigner,omitempty"`                            // code of a centre; empty = the network has no other that could
-	WaitsFor            string                 `protobuf:"bytes,13,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`                      // why an approved purge is not ordered yet, in English
-	Centres             []*PurgeCentre         `protobuf:"bytes,14,rep,name=centres,proto3" json:"centres,omitempty"`
-	Sharing             []*SharingRecord       `protobuf:"bytes,15,rep,name=sharing,proto3" json:"sharing,omitempty"`                                                     // other records of this centre that may have the same content
-	Uncompared          uint32                 `protobuf:"varint,16,opt,name=uncompared,proto3" json:"uncompared,omitempty"`                                              // records whose files could not be compared, or that did not fit into the list
-	ContentUnread       bool                   `protobuf:"varint,17,opt,name=content_unread,json=contentUnread,proto3" json:"content_unread,omitempty"`                   // the record's own files could not be read, so none was compared
-	Carriers            []string               `protobuf:"bytes,18,rep,name=carriers,proto3" json:"carriers,omitempty"`                                                   // numbers of the media that have some of it
-	MediaHolders        []string               `protobuf:"bytes,19,rep,name=media_holders,json=mediaHolders,proto3" json:"media_holders,omitempty"`                       // archives without a node to which its repository is shipped
-	RestoredAtMillis    []int64                `protobuf:"varint,20,rep,packed,name=restored_at_millis,json=restoredAtMillis,proto3" json:"restored_at_millis,omitempty"` // when it was given out
-	DamagedRepositories []string               `protobuf:"bytes,21,rep,name=damaged_repositories,json=damagedRepositories,proto3" json:"damaged_repositories,omitempty"`  // that may hold an earlier copy or its item list, and could not be rewritten
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	state                  protoimpl.MessageState `protogen:"open.v1"`
+	Number                 string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
+	Id                     string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`       // 64 hex digits
+	State                  string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"` // blocked, approved, ordered, done or unblocked
+	Reason                 string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	BlockedBy              string                 `protobuf:"bytes,5,opt,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"`
+	BlockedAtMillis        int64                  `protobuf:"varint,6,opt,name=blocked_at_millis,json=blockedAtMillis,proto3" json:"blocked_at_millis,omitempty"`
+	ApprovedBy             string                 `protobuf:"bytes,7,opt,name=approved_by,json=approvedBy,proto3" json:"approved_by,omitempty"`
+	ApprovedAtMillis       int64                  `protobuf:"varint,8,opt,name=approved_at_millis,json=approvedAtMillis,proto3" json:"approved_at_millis,omitempty"`
+	UnblockedBy            string                 `protobuf:"bytes,9,opt,name=unblocked_by,json=unblockedBy,proto3" json:"unblocked_by,omitempty"`
+	UnblockedAtMillis      int64                  `protobuf:"varint,10,opt,name=unblocked_at_millis,json=unblockedAtMillis,proto3" json:"unblocked_at_millis,omitempty"`
+	PurgedAtMillis         int64                  `protobuf:"varint,11,opt,name=purged_at_millis,json=purgedAtMillis,proto3" json:"purged_at_millis,omitempty"` // of the order that names the record
+	Countersigner          string                 `protobuf:"bytes,12,opt,name=countersigner,proto3" json:"countersigner,omitempty"`                            // code of a centre; empty = the network has no other that could
+	WaitsFor               string                 `protobuf:"bytes,13,opt,name=waits_for,json=waitsFor,proto3" json:"waits_for,omitempty"`                      // why an approved purge is not ordered yet, in English
+	Centres                []*PurgeCentre         `protobuf:"bytes,14,rep,name=centres,proto3" json:"centres,omitempty"`
+	Sharing                []*SharingRecord       `protobuf:"bytes,15,rep,name=sharing,proto3" json:"sharing,omitempty"`                                                              // other records of this centre that may have the same content
+	Uncompared             uint32                 `protobuf:"varint,16,opt,name=uncompared,proto3" json:"uncompared,omitempty"`                                                       // records whose files could not be compared, or that did not fit into the list
+	ContentUnread          bool                   `protobuf:"varint,17,opt,name=content_unread,json=contentUnread,proto3" json:"content_unread,omitempty"`                            // the record's own files could not be read, so none was compared
+	Carriers               []string               `protobuf:"bytes,18,rep,name=carriers,proto3" json:"carriers,omitempty"`                                                            // numbers of the media that have some of it
+	MediaHolders           []string               `protobuf:"bytes,19,rep,name=media_holders,json=mediaHolders,proto3" json:"media_holders,omitempty"`                                // archives without a node to which its repository is shipped
+	RestoredAtMillis       []int64                `protobuf:"varint,20,rep,packed,name=restored_at_millis,json=restoredAtMillis,proto3" json:"restored_at_millis,omitempty"`          // when it was given out
+	DamagedRepositories    []string               `protobuf:"bytes,21,rep,name=damaged_repositories,json=damagedRepositories,proto3" json:"damaged_repositories,omitempty"`           // that may hold an earlier copy or its item list, and could not be rewritten
+	UnsearchedRepositories []string               `protobuf:"bytes,210,rep,name=unsearched_repositories,json=unsearchedRepositories,proto3" json:"unsearched_repositories,omitempty"` // with records whose files could not be compared
+	DestroyedCarriers      []*CarrierDestruction  `protobuf:"bytes,230,rep,name=destroyed_carriers,json=destroyedCarriers,proto3" json:"destroyed_carriers,omitempty"`
+	unknownFields          protoimpl.UnknownFields
+	sizeCache              protoimpl.SizeCache
 }
 
 func (x *RecordPurge) Reset() {
@@ -383,17 +385,33 @@ func (x *RecordPurge) GetDamagedRepositories() []string {
 	return nil
 }
 
+func (x *RecordPurge) GetUnsearchedRepositories() []string {
+	if x != nil {
+		return x.UnsearchedRepositories
+	}
+	return nil
+}
+
+func (x *RecordPurge) GetDestroyedCarriers() []*CarrierDestruction {
+	if x != nil {
+		return x.DestroyedCarriers
+	}
+	return nil
+}
+
 // PurgeCentre is a centre that had the record's registry entry, and perhaps its files.
 type PurgeCentre struct {
-	state            protoimpl.MessageState `protogen:"open.v1"`
-	Centre           string                 `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"`                                          // server ID
-	ErasedAtMillis   int64                  `protobuf:"varint,2,opt,name=erased_at_millis,json=erasedAtMillis,proto3" json:"erased_at_millis,omitempty"` // from its registry, catalogue and index; 0 = it has not said so
-	HadFiles         bool                   `protobuf:"varint,3,opt,name=had_files,json=hadFiles,proto3" json:"had_files,omitempty"`
-	DeletedAtMillis  int64                  `protobuf:"varint,4,opt,name=deleted_at_millis,json=deletedAtMillis,proto3" json:"deleted_at_millis,omitempty"`           // its files; 0 = it has not said so
-	Away             bool                   `protobuf:"varint,5,opt,name=away,proto3" json:"away,omitempty"`                                                          // it obeys no order now: people have to destroy what it has
-	ExportedAtMillis []int64                `protobuf:"varint,6,rep,packed,name=exported_at_millis,json=exportedAtMillis,proto3" json:"exported_at_millis,omitempty"` // registry snapshots, which people have to destroy
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Centre            string                 `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"`                                          // server ID
+	ErasedAtMillis    int64                  `protobuf:"varint,2,opt,name=erased_at_millis,json=erasedAtMillis,proto3" json:"erased_at_millis,omitempty"` // from its registry, catalogue and index; 0 = it has not said so
+	HadFiles          bool                   `protobuf:"varint,3,opt,name=had_files,json=hadFiles,proto3" json:"had_files,omitempty"`
+	DeletedAtMillis   int64                  `protobuf:"varint,4,opt,name=deleted_at_millis,json=deletedAtMillis,proto3" json:"deleted_at_millis,omitempty"`           // its files; 0 = it has not said so
+	Away              bool                   `protobuf:"varint,5,opt,name=away,proto3" json:"away,omitempty"`                                                          // it obeys no order now: people have to destroy what it has
+	ExportedAtMillis  []int64                `protobuf:"varint,6,rep,packed,name=exported_at_millis,json=exportedAtMillis,proto3" json:"exported_at_millis,omitempty"` // registry snapshots, which people have to destroy
+	Locked            bool                   `protobuf:"varint,7,opt,name=locked,proto3" json:"locked,omitempty"`                                                      // object lock keeps it from deleting its files
+	LockedUntilMillis int64                  `protobuf:"varint,8,opt,name=locked_until_millis,json=lockedUntilMillis,proto3" json:"locked_until_millis,omitempty"`     // 0 = no end is known
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *PurgeCentre) Reset() {
@@ -466,6 +484,20 @@ func (x *PurgeCentre) GetExportedAtMillis() []int64 {
 		return x.ExportedAtMillis
 	}
 	return nil
+}
+
+func (x *PurgeCentre) GetLocked() bool {
+	if x != nil {
+		return x.Locked
+	}
+	return false
+}
+
+func (x *PurgeCentre) GetLockedUntilMillis() int64 {
+	if x != nil {
+		return x.LockedUntilMillis
+	}
+	return 0
 }
 
 type SharingRecord struct {
@@ -576,7 +608,7 @@ var File_node_nodepb_purge_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\n" +
-	"\x17node/nodepb/purge.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"D\n" +
+	"\x17node/nodepb/purge.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/offline.proto\x1a\x16node/nodepb/rule.proto\"D\n" +
 	"\x12BlockRecordRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"=\n" +
@@ -585,7 +617,7 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\tR\x02id\">\n" +
 	"\x10ShowPurgeRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
-	"\x04lang\x18\x02 \x01(\tR\x04lang\"\x98\x06\n" +
+	"\x04lang\x18\x02 \x01(\tR\x04lang\"\xa7\a\n" +
 	"\vRecordPurge\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
@@ -612,14 +644,18 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\bcarriers\x18\x12 \x03(\tR\bcarriers\x12#\n" +
 	"\rmedia_holders\x18\x13 \x03(\tR\fmediaHolders\x12,\n" +
 	"\x12restored_at_millis\x18\x14 \x03(\x03R\x10restoredAtMillis\x121\n" +
-	"\x14damaged_repositories\x18\x15 \x03(\tR\x13damagedRepositories\"\xda\x01\n" +
+	"\x14damaged_repositories\x18\x15 \x03(\tR\x13damagedRepositories\x128\n" +
+	"\x17unsearched_repositories\x18\xd2\x01 \x03(\tR\x16unsearchedRepositories\x12S\n" +
+	"\x12destroyed_carriers\x18\xe6\x01 \x03(\v2#.dengbei.node.v1.CarrierDestructionR\x11destroyedCarriers\"\xa2\x02\n" +
 	"\vPurgeCentre\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12(\n" +
 	"\x10erased_at_millis\x18\x02 \x01(\x03R\x0eerasedAtMillis\x12\x1b\n" +
 	"\thad_files\x18\x03 \x01(\bR\bhadFiles\x12*\n" +
 	"\x11deleted_at_millis\x18\x04 \x01(\x03R\x0fdeletedAtMillis\x12\x12\n" +
 	"\x04away\x18\x05 \x01(\bR\x04away\x12,\n" +
-	"\x12exported_at_millis\x18\x06 \x03(\x03R\x10exportedAtMillis\"C\n" +
+	"\x12exported_at_millis\x18\x06 \x03(\x03R\x10exportedAtMillis\x12\x16\n" +
+	"\x06locked\x18\a \x01(\bR\x06locked\x12.\n" +
+	"\x13locked_until_millis\x18\b \x01(\x03R\x11lockedUntilMillis\"C\n" +
 	"\rSharingRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1a\n" +
 	"\brelation\x18\x02 \x01(\tR\brelation\"U\n" +
@@ -660,26 +696,28 @@ var file_node_nodepb_purge_proto_goTypes = []any{
 	(*PurgeCentre)(nil),         // 4: dengbei.node.v1.PurgeCentre
 	(*SharingRecord)(nil),       // 5: dengbei.node.v1.SharingRecord
 	(*PurgeReport)(nil),         // 6: dengbei.node.v1.PurgeReport
+	(*CarrierDestruction)(nil),  // 7: dengbei.node.v1.CarrierDestruction
 }
 var file_node_nodepb_purge_proto_depIdxs = []int32{
 	4, // 0: dengbei.node.v1.RecordPurge.centres:type_name -> dengbei.node.v1.PurgeCentre
 	5, // 1: dengbei.node.v1.RecordPurge.sharing:type_name -> dengbei.node.v1.SharingRecord
-	3, // 2: dengbei.node.v1.PurgeReport.purge:type_name -> dengbei.node.v1.RecordPurge
-	0, // 3: dengbei.node.v1.Purges.Block:input_type -> dengbei.node.v1.BlockRecordRequest
-	1, // 4: dengbei.node.v1.Purges.Approve:input_type -> dengbei.node.v1.ApprovePurgeRequest
-	0, // 5: dengbei.node.v1.Purges.Unblock:input_type -> dengbei.node.v1.BlockRecordRequest
-	2, // 6: dengbei.node.v1.Purges.Show:input_type -> dengbei.node.v1.ShowPurgeRequest
-	2, // 7: dengbei.node.v1.Purges.Report:input_type -> dengbei.node.v1.ShowPurgeRequest
-	3, // 8: dengbei.node.v1.Purges.Block:output_type -> dengbei.node.v1.RecordPurge
-	3, // 9: dengbei.node.v1.Purges.Approve:output_type -> dengbei.node.v1.RecordPurge
-	3, // 10: dengbei.node.v1.Purges.Unblock:output_type -> dengbei.node.v1.RecordPurge
-	3, // 11: dengbei.node.v1.Purges.Show:output_type -> dengbei.node.v1.RecordPurge
-	6, // 12: dengbei.node.v1.Purges.Report:output_type -> dengbei.node.v1.PurgeReport
-	8, // [8:13] is the sub-list for method output_type
-	3, // [3:8] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	7, // 2: dengbei.node.v1.RecordPurge.destroyed_carriers:type_name -> dengbei.node.v1.CarrierDestruction
+	3, // 3: dengbei.node.v1.PurgeReport.purge:type_name -> dengbei.node.v1.RecordPurge
+	0, // 4: dengbei.node.v1.Purges.Block:input_type -> dengbei.node.v1.BlockRecordRequest
+	1, // 5: dengbei.node.v1.Purges.Approve:input_type -> dengbei.node.v1.ApprovePurgeRequest
+	0, // 6: dengbei.node.v1.Purges.Unblock:input_type -> dengbei.node.v1.BlockRecordRequest
+	2, // 7: dengbei.node.v1.Purges.Show:input_type -> dengbei.node.v1.ShowPurgeRequest
+	2, // 8: dengbei.node.v1.Purges.Report:input_type -> dengbei.node.v1.ShowPurgeRequest
+	3, // 9: dengbei.node.v1.Purges.Block:output_type -> dengbei.node.v1.RecordPurge
+	3, // 10: dengbei.node.v1.Purges.Approve:output_type -> dengbei.node.v1.RecordPurge
+	3, // 11: dengbei.node.v1.Purges.Unblock:output_type -> dengbei.node.v1.RecordPurge
+	3, // 12: dengbei.node.v1.Purges.Show:output_type -> dengbei.node.v1.RecordPurge
+	6, // 13: dengbei.node.v1.Purges.Report:output_type -> dengbei.node.v1.PurgeReport
+	9, // [9:14] is the sub-list for method output_type
+	4, // [4:9] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_purge_proto_init() }
@@ -687,6 +725,7 @@ func file_node_nodepb_purge_proto_init() {
 	if File_node_nodepb_purge_proto != nil {
 		return
 	}
+	file_node_nodepb_offline_proto_init()
 	file_node_nodepb_rule_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -23,6 +23,58 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type MarkVersionRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"` // of the record
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *MarkVersionRequest) Reset() {
+	*x = MarkVersionRequest{}
+	mi := &file_node_nodepb_series_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *MarkVersionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*MarkVersionRequest) ProtoMessage() {}
+
+func (x *MarkVersionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_series_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use MarkVersionRequest.ProtoReflect.Descriptor instead.
+func (*MarkVersionRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_series_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *MarkVersionRequest) GetNumber() string {
+	if x != nil {
+		return x.Number
+	}
+	return ""
+}
+
+func (x *MarkVersionRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 type LatestVersionRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -32,7 +84,7 @@ type LatestVersionRequest struct {
 
 func (x *LatestVersionRequest) Reset() {
 	*x = LatestVersionRequest{}
-	mi := &file_node_nodepb_series_proto_msgTypes[0]
+	mi := &file_node_nodepb_series_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -44,7 +96,7 @@ func (x *LatestVersionRequest) String() string {
 func (*LatestVersionRequest) ProtoMessage() {}
 
 func (x *LatestVersionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_series_proto_msgTypes[0]
+	mi := &file_node_nodepb_series_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -57,7 +109,7 @@ func (x *LatestVersionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LatestVersionRequest.ProtoReflect.Descriptor instead.
 func (*LatestVersionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_series_proto_rawDescGZIP(), []int{0}
+	return file_node_nodepb_series_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *LatestVersionRequest) GetName() string {
@@ -77,7 +129,7 @@ type LatestVersionReply struct {
 
 func (x *LatestVersionReply) Reset() {
 	*x = LatestVersionReply{}
-	mi := &file_node_nodepb_series_proto_msgTypes[1]
+	mi := &file_node_nodepb_series_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -89,7 +141,7 @@ func (x *LatestVersionReply) String() string {
 func (*LatestVersionReply) ProtoMessage() {}
 
 func (x *LatestVersionReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_series_proto_msgTypes[1]
+	mi := &file_node_nodepb_series_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -102,7 +154,7 @@ func (x *LatestVersionReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LatestVersionReply.ProtoReflect.Descriptor instead.
 func (*LatestVersionReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_series_proto_rawDescGZIP(), []int{1}
+	return file_node_nodepb_series_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *LatestVersionReply) GetSubmission() string {
@@ -130,7 +182,7 @@ type ListSeriesRequest struct {
 
 func (x *ListSeriesRequest) Reset() {
 	*x = ListSeriesRequest{}
-	mi := &file_node_nodepb_series_proto_msgTypes[2]
+	mi := &file_node_nodepb_series_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -142,7 +194,7 @@ func (x *ListSeriesRequest) String() string {
 func (*ListSeriesRequest) ProtoMessage() {}
 
 func (x *ListSeriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_series_proto_msgTypes[2]
+	mi := &file_node_nodepb_series_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -155,7 +207,7 @@ func (x *ListSeriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSeriesRequest.ProtoReflect.Descriptor instead.
 func (*ListSeriesRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_series_proto_rawDescGZIP(), []int{2}
+	return file_node_nodepb_series_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ListSeriesRequest) GetRegistrant() string {
@@ -189,7 +241,7 @@ type ListSeriesReply struct {
 
 func (x *ListSeriesReply) Reset() {
 	*x = ListSeriesReply{}
-	mi := &file_node_nodepb_series_proto_msgTypes[3]
+	mi := &file_node_nodepb_series_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -201,7 +253,7 @@ func (x *ListSeriesReply) String() string {
 func (*ListSeriesReply) ProtoMessage() {}
 
 func (x *ListSeriesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_series_proto_msgTypes[3]
+	mi := &file_node_nodepb_series_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -214,7 +266,7 @@ func (x *ListSeriesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListSeriesReply.ProtoReflect.Descriptor instead.
 func (*ListSeriesReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_series_proto_rawDescGZIP(), []int{3}
+	return file_node_nodepb_series_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ListSeriesReply) GetNewest() []*Record {
@@ -243,7 +295,7 @@ type ListVersionsRequest struct {
 
 func (x *ListVersionsRequest) Reset() {
 	*x = ListVersionsRequest{}
-	mi := &file_node_nodepb_series_proto_msgTypes[4]
+	mi := &file_node_nodepb_series_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -255,7 +307,7 @@ func (x *ListVersionsRequest) String() string {
 func (*ListVersionsRequest) ProtoMessage() {}
 
 func (x *ListVersionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_series_proto_msgTypes[4]
+	mi := &file_node_nodepb_series_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -268,7 +320,7 @@ func (x *ListVersionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVersionsRequest.ProtoReflect.Descriptor instead.
 func (*ListVersionsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_series_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_series_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ListVersionsRequest) GetRegistrant() string {
@@ -309,7 +361,7 @@ type ListVersionsReply struct {
 
 func (x *ListVersionsReply) Reset() {
 	*x = ListVersionsReply{}
-	mi := &file_node_nodepb_series_proto_msgTypes[5]
+	mi := &file_node_nodepb_series_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -321,7 +373,7 @@ func (x *ListVersionsReply) String() string {
 func (*ListVersionsReply) ProtoMessage() {}
 
 func (x *ListVersionsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_series_proto_msgTypes[5]
+	mi := &file_node_nodepb_series_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -334,7 +386,7 @@ func (x *ListVersionsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVersionsReply.ProtoReflect.Descriptor instead.
 func (*ListVersionsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_series_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_series_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListVersionsReply) GetVersions() []*Record {
@@ -355,7 +407,10 @@ var File_node_nodepb_series_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_series_proto_rawDesc = "" +
 	"\n" +
-	"\x18node/nodepb/series.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/node.proto\x1a\x16node/nodepb/rule.proto\"*\n" +
+	"\x18node/nodepb/series.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/node.proto\x1a\x16node/nodepb/rule.proto\"D\n" +
+	"\x12MarkVersionRequest\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\tR\x06number\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"*\n" +
 	"\x14LatestVersionRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"N\n" +
 	"\x12LatestVersionReply\x12\x1e\n" +
@@ -398,7 +453,14 @@ const file_node_nodepb_series_proto_rawDesc = "" +
 	"\bVersions\x12$.dengbei.node.v1.ListVersionsRequest\x1a\".dengbei.node.v1.ListVersionsReply\"\x1f\u0083\x1c\x18\n" +
 	"\x04\x06\a\t\n" +
 	"\x12\x02\x02\x03\x18\x02\"\n" +
-	"registrant\x90\x02\x01B\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"registrant\x90\x02\x012\xd5\x01\n" +
+	"\x0fSuspectVersions\x12^\n" +
+	"\aConfirm\x12#.dengbei.node.v1.MarkVersionRequest\x1a\x17.dengbei.node.v1.Record\"\x15\u0083\x1c\x11\n" +
+	"\x02\x06\a\x12\x01\x04\x18\x03\"\x06number\x12b\n" +
+	"\n" +
+	"FailReload\x12#.dengbei.node.v1.MarkVersionRequest\x1a\x17.dengbei.node.v1.Record\"\x16\u0083\x1c\x12\n" +
+	"\x03\x06\a\n" +
+	"\x12\x01\x04\x18\x03\"\x06numberB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_series_proto_rawDescOnce sync.Once
@@ -412,31 +474,36 @@ func file_node_nodepb_series_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_series_proto_rawDescData
 }
 
-var file_node_nodepb_series_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_node_nodepb_series_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_node_nodepb_series_proto_goTypes = []any{
-	(*LatestVersionRequest)(nil), // 0: dengbei.node.v1.LatestVersionRequest
-	(*LatestVersionReply)(nil),   // 1: dengbei.node.v1.LatestVersionReply
-	(*ListSeriesRequest)(nil),    // 2: dengbei.node.v1.ListSeriesRequest
-	(*ListSeriesReply)(nil),      // 3: dengbei.node.v1.ListSeriesReply
-	(*ListVersionsRequest)(nil),  // 4: dengbei.node.v1.ListVersionsRequest
-	(*ListVersionsReply)(nil),    // 5: dengbei.node.v1.ListVersionsReply
-	(*Record)(nil),               // 6: dengbei.node.v1.Record
-	(*SubmitRequest)(nil),        // 7: dengbei.node.v1.SubmitRequest
-	(*SubmitReply)(nil),          // 8: dengbei.node.v1.SubmitReply
+	(*MarkVersionRequest)(nil),   // 0: dengbei.node.v1.MarkVersionRequest
+	(*LatestVersionRequest)(nil), // 1: dengbei.node.v1.LatestVersionRequest
+	(*LatestVersionReply)(nil),   // 2: dengbei.node.v1.LatestVersionReply
+	(*ListSeriesRequest)(nil),    // 3: dengbei.node.v1.ListSeriesRequest
+	(*ListSeriesReply)(nil),      // 4: dengbei.node.v1.ListSeriesReply
+	(*ListVersionsRequest)(nil),  // 5: dengbei.node.v1.ListVersionsRequest
+	(*ListVersionsReply)(nil),    // 6: dengbei.node.v1.ListVersionsReply
+	(*Record)(nil),               // 7: dengbei.node.v1.Record
+	(*SubmitRequest)(nil),        // 8: dengbei.node.v1.SubmitRequest
+	(*SubmitReply)(nil),          // 9: dengbei.node.v1.SubmitReply
 }
 var file_node_nodepb_series_proto_depIdxs = []int32{
-	6, // 0: dengbei.node.v1.ListSeriesReply.newest:type_name -> dengbei.node.v1.Record
-	6, // 1: dengbei.node.v1.ListVersionsReply.versions:type_name -> dengbei.node.v1.Record
-	0, // 2: dengbei.node.v1.Series.Latest:input_type -> dengbei.node.v1.LatestVersionRequest
-	7, // 3: dengbei.node.v1.Series.Submit:input_type -> dengbei.node.v1.SubmitRequest
-	2, // 4: dengbei.node.v1.Series.List:input_type -> dengbei.node.v1.ListSeriesRequest
-	4, // 5: dengbei.node.v1.Series.Versions:input_type -> dengbei.node.v1.ListVersionsRequest
-	1, // 6: dengbei.node.v1.Series.Latest:output_type -> dengbei.node.v1.LatestVersionReply
-	8, // 7: dengbei.node.v1.Series.Submit:output_type -> dengbei.node.v1.SubmitReply
-	3, // 8: dengbei.node.v1.Series.List:output_type -> dengbei.node.v1.ListSeriesReply
-	5, // 9: dengbei.node.v1.Series.Versions:output_type -> dengbei.node.v1.ListVersionsReply
-	6, // [6:10] is the sub-list for method output_type
-	2, // [2:6] is the sub-list for method input_type
+	7, // 0: dengbei.node.v1.ListSeriesReply.newest:type_name -> dengbei.node.v1.Record
+	7, // 1: dengbei.node.v1.ListVersionsReply.versions:type_name -> dengbei.node.v1.Record
+	1, // 2: dengbei.node.v1.Series.Latest:input_type -> dengbei.node.v1.LatestVersionRequest
+	8, // 3: dengbei.node.v1.Series.Submit:input_type -> dengbei.node.v1.SubmitRequest
+	3, // 4: dengbei.node.v1.Series.List:input_type -> dengbei.node.v1.ListSeriesRequest
+	5, // 5: dengbei.node.v1.Series.Versions:input_type -> dengbei.node.v1.ListVersionsRequest
+	0, // 6: dengbei.node.v1.SuspectVersions.Confirm:input_type -> dengbei.node.v1.MarkVersionRequest
+	0, // 7: dengbei.node.v1.SuspectVersions.FailReload:input_type -> dengbei.node.v1.MarkVersionRequest
+	2, // 8: dengbei.node.v1.Series.Latest:output_type -> dengbei.node.v1.LatestVersionReply
+	9, // 9: dengbei.node.v1.Series.Submit:output_type -> dengbei.node.v1.SubmitReply
+	4, // 10: dengbei.node.v1.Series.List:output_type -> dengbei.node.v1.ListSeriesReply
+	6, // 11: dengbei.node.v1.Series.Versions:output_type -> dengbei.node.v1.ListVersionsReply
+	7, // 12: dengbei.node.v1.SuspectVersions.Confirm:output_type -> dengbei.node.v1.Record
+	7, // 13: dengbei.node.v1.SuspectVersions.FailReload:output_type -> dengbei.node.v1.Record
+	8, // [8:14] is the sub-list for method output_type
+	2, // [2:8] is the sub-list for method input_type
 	2, // [2:2] is the sub-list for extension type_name
 	2, // [2:2] is the sub-list for extension extendee
 	0, // [0:2] is the sub-list for field type_name
@@ -455,9 +522,9 @@ func file_node_nodepb_series_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_series_proto_rawDesc), len(file_node_nodepb_series_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   7,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_node_nodepb_series_proto_goTypes,
 		DependencyIndexes: file_node_nodepb_series_proto_depIdxs,

@@ -246,3 +246,151 @@ var Series_ServiceDesc = grpc.ServiceDesc{
 	},
 	Metadata: "node/nodepb/series.proto",
 }
+
+const (
+	SuspectVersions_Confirm_FullMethodName    = "/dengbei.node.v1.SuspectVersions/Confirm"
+	SuspectVersions_FailReload_FullMethodName = "/dengbei.node.v1.SuspectVersions/FailReload"
+)
+
+// SuspectVersionsClient is the client API for SuspectVersions service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// SuspectVersions decides which versions of a series count for its retention rule.
+type SuspectVersionsClient interface {
+	// Confirm makes a suspect version count. Later versions are compared with its size.
+	Confirm(ctx context.Context, in *MarkVersionRequest, opts ...grpc.CallOption) (*Record, error)
+	// FailReload reports that a version has failed its reload check, which makes it suspect.
+	FailReload(ctx context.Context, in *MarkVersionRequest, opts ...grpc.CallOption) (*Record, error)
+}
+
+type suspectVersionsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewSuspectVersionsClient(cc grpc.ClientConnInterface) SuspectVersionsClient {
+	return &suspectVersionsClient{cc}
+}
+
+func (c *suspectVersionsClient) Confirm(ctx context.Context, in *MarkVersionRequest, opts ...grpc.CallOption) (*Record, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Record)
+	err := c.cc.Invoke(ctx, SuspectVersions_Confirm_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *suspectVersionsClient) FailReload(ctx context.Context, in *MarkVersionRequest, opts ...grpc.CallOption) (*Record, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Record)
+	err := c.cc.Invoke(ctx, SuspectVersions_FailReload_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// SuspectVersionsServer is the server API for SuspectVersions service.
+// All implementations must embed UnimplementedSuspectVersionsServer
+// for forward compatibility.
+//
+// SuspectVersions decides which versions of a series count for its retention rule.
+type SuspectVersionsServer interface {
+	// Confirm makes a suspect version count. Later versions are compared with its size.
+	Confirm(context.Context, *MarkVersionRequest) (*Record, error)
+	// FailReload reports that a version has failed its reload check, which makes it suspect.
+	FailReload(context.Context, *MarkVersionRequest) (*Record, error)
+	mustEmbedUnimplementedSuspectVersionsServer()
+}
+
+// UnimplementedSuspectVersionsServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedSuspectVersionsServer struct{}
+
+func (UnimplementedSuspectVersionsServer) Confirm(context.Context, *MarkVersionRequest) (*Record, error) {
+	return nil, status.Error(codes.Unimplemented, "method Confirm not implemented")
+}
+func (UnimplementedSuspectVersionsServer) FailReload(context.Context, *MarkVersionRequest) (*Record, error) {
+	return nil, status.Error(codes.Unimplemented, "method FailReload not implemented")
+}
+func (UnimplementedSuspectVersionsServer) mustEmbedUnimplementedSuspectVersionsServer() {}
+func (UnimplementedSuspectVersionsServer) testEmbeddedByValue()                         {}
+
+// UnsafeSuspectVersionsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to SuspectVersionsServer will
+// result in compilation errors.
+type UnsafeSuspectVersionsServer interface {
+	mustEmbedUnimplementedSuspectVersionsServer()
+}
+
+func RegisterSuspectVersionsServer(s grpc.ServiceRegistrar, srv SuspectVersionsServer) {
+	// If the following call panics, it indicates UnimplementedSuspectVersionsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&SuspectVersions_ServiceDesc, srv)
+}
+
+func _SuspectVersions_Confirm_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(MarkVersionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SuspectVersionsServer).Confirm(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: SuspectVersions_Confirm_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SuspectVersionsServer).Confirm(ctx, req.(*MarkVersionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _SuspectVersions_FailReload_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(MarkVersionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SuspectVersionsServer).FailReload(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: SuspectVersions_FailReload_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SuspectVersionsServer).FailReload(ctx, req.(*MarkVersionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// SuspectVersions_ServiceDesc is the grpc.ServiceDesc for SuspectVersions service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var SuspectVersions_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "dengbei.node.v1.SuspectVersions",
+	HandlerType: (*SuspectVersionsServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Confirm",
+			Handler:    _SuspectVersions_Confirm_Handler,
+		},
+		{
+			MethodName: "FailReload",
+			Handler:    _SuspectVersions_FailReload_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "node/nodepb/series.proto",
+}

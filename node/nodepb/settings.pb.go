@@ -23,6 +23,298 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type AdministeredSettings struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Names         *InstitutionNames      `protobuf:"bytes,1,opt,name=names,proto3" json:"names,omitempty"`
+	Targets       []*CoverageTarget      `protobuf:"bytes,2,rep,name=targets,proto3" json:"targets,omitempty"` // without those of the file that coverage_targets names
+	CodeRules     []*CodeRule            `protobuf:"bytes,3,rep,name=code_rules,json=codeRules,proto3" json:"code_rules,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AdministeredSettings) Reset() {
+	*x = AdministeredSettings{}
+	mi := &file_node_nodepb_settings_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AdministeredSettings) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AdministeredSettings) ProtoMessage() {}
+
+func (x *AdministeredSettings) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_settings_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AdministeredSettings.ProtoReflect.Descriptor instead.
+func (*AdministeredSettings) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *AdministeredSettings) GetNames() *InstitutionNames {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *AdministeredSettings) GetTargets() []*CoverageTarget {
+	if x != nil {
+		return x.Targets
+	}
+	return nil
+}
+
+func (x *AdministeredSettings) GetCodeRules() []*CodeRule {
+	if x != nil {
+		return x.CodeRules
+	}
+	return nil
+}
+
+type InstitutionNames struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Authority     string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
+	Archive       string                 `protobuf:"bytes,2,opt,name=archive,proto3" json:"archive,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *InstitutionNames) Reset() {
+	*x = InstitutionNames{}
+	mi := &file_node_nodepb_settings_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *InstitutionNames) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*InstitutionNames) ProtoMessage() {}
+
+func (x *InstitutionNames) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_settings_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use InstitutionNames.ProtoReflect.Descriptor instead.
+func (*InstitutionNames) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *InstitutionNames) GetAuthority() string {
+	if x != nil {
+		return x.Authority
+	}
+	return ""
+}
+
+func (x *InstitutionNames) GetArchive() string {
+	if x != nil {
+		return x.Archive
+	}
+	return ""
+}
+
+type CoverageTarget struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Area          string                 `protobuf:"bytes,2,opt,name=area,proto3" json:"area,omitempty"`
+	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"` // the day, as 2027-12-31
+	Percent       float64                `protobuf:"fixed64,4,opt,name=percent,proto3" json:"percent,omitempty"`
+	Units         uint64                 `protobuf:"varint,5,opt,name=units,proto3" json:"units,omitempty"` // of how many; 0 = of those in scope
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CoverageTarget) Reset() {
+	*x = CoverageTarget{}
+	mi := &file_node_nodepb_settings_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CoverageTarget) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CoverageTarget) ProtoMessage() {}
+
+func (x *CoverageTarget) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_settings_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CoverageTarget.ProtoReflect.Descriptor instead.
+func (*CoverageTarget) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *CoverageTarget) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CoverageTarget) GetArea() string {
+	if x != nil {
+		return x.Area
+	}
+	return ""
+}
+
+func (x *CoverageTarget) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *CoverageTarget) GetPercent() float64 {
+	if x != nil {
+		return x.Percent
+	}
+	return 0
+}
+
+func (x *CoverageTarget) GetUnits() uint64 {
+	if x != nil {
+		return x.Units
+	}
+	return 0
+}
+
+type CodeRule struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Unit          string                 `protobuf:"bytes,1,opt,name=unit,proto3" json:"unit,omitempty"`
+	Rule          string                 `protobuf:"bytes,2,opt,name=rule,proto3" json:"rule,omitempty"` // such as 全宗号-门类·年度-保管期限-件号
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CodeRule) Reset() {
+	*x = CodeRule{}
+	mi := &file_node_nodepb_settings_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CodeRule) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CodeRule) ProtoMessage() {}
+
+func (x *CodeRule) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_settings_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CodeRule.ProtoReflect.Descriptor instead.
+func (*CodeRule) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *CodeRule) GetUnit() string {
+	if x != nil {
+		return x.Unit
+	}
+	return ""
+}
+
+func (x *CodeRule) GetRule() string {
+	if x != nil {
+		return x.Rule
+	}
+	return ""
+}
+
+type NewVolume struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Path          string                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NewVolume) Reset() {
+	*x = NewVolume{}
+	mi := &file_node_nodepb_settings_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NewVolume) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NewVolume) ProtoMessage() {}
+
+func (x *NewVolume) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_settings_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NewVolume.ProtoReflect.Descriptor instead.
+func (*NewVolume) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *NewVolume) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *NewVolume) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
 type ShowSettingsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -31,7 +323,7 @@ type ShowSettingsRequest struct {
 
 func (x *ShowSettingsRequest) Reset() {
 	*x = ShowSettingsRequest{}
-	mi := &file_node_nodepb_settings_proto_msgTypes[0]
+	mi := &file_node_nodepb_settings_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -43,7 +335,7 @@ func (x *ShowSettingsRequest) String() string {
 func (*ShowSettingsRequest) ProtoMessage() {}
 
 func (x *ShowSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_settings_proto_msgTypes[0]
+	mi := &file_node_nodepb_settings_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -56,7 +348,7 @@ func (x *ShowSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowSettingsRequest.ProtoReflect.Descriptor instead.
 func (*ShowSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{0}
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{5}
 }
 
 // EditableSettings is what the file says now, without secrets.
@@ -73,7 +365,7 @@ type EditableSettings struct {
 
 func (x *EditableSettings) Reset() {
 	*x = EditableSettings{}
-	mi := &file_node_nodepb_settings_proto_msgTypes[1]
+	mi := &file_node_nodepb_settings_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -85,7 +377,7 @@ func (x *EditableSettings) String() string {
 func (*EditableSettings) ProtoMessage() {}
 
 func (x *EditableSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_settings_proto_msgTypes[1]
+	mi := &file_node_nodepb_settings_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -98,7 +390,7 @@ func (x *EditableSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EditableSettings.ProtoReflect.Descriptor instead.
 func (*EditableSettings) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{1}
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *EditableSettings) GetRevision() string {
@@ -137,26 +429,29 @@ func (x *EditableSettings) GetMailServer() *MailServer {
 }
 
 type EverydaySettings struct {
-	state              protoimpl.MessageState `protogen:"open.v1"`
-	CertificateTitle   string                 `protobuf:"bytes,1,opt,name=certificate_title,json=certificateTitle,proto3" json:"certificate_title,omitempty"`
-	Site               string                 `protobuf:"bytes,2,opt,name=site,proto3" json:"site,omitempty"` // this and the next three are the failure domain
-	Power              string                 `protobuf:"bytes,3,opt,name=power,proto3" json:"power,omitempty"`
-	Array              string                 `protobuf:"bytes,4,opt,name=array,proto3" json:"array,omitempty"`
-	Administrator      string                 `protobuf:"bytes,5,opt,name=administrator,proto3" json:"administrator,omitempty"`
-	HazardZone         string                 `protobuf:"bytes,6,opt,name=hazard_zone,json=hazardZone,proto3" json:"hazard_zone,omitempty"`
-	Longitude          float64                `protobuf:"fixed64,7,opt,name=longitude,proto3" json:"longitude,omitempty"`
-	Latitude           float64                `protobuf:"fixed64,8,opt,name=latitude,proto3" json:"latitude,omitempty"`
-	PullBytesPerSecond int64                  `protobuf:"varint,9,opt,name=pull_bytes_per_second,json=pullBytesPerSecond,proto3" json:"pull_bytes_per_second,omitempty"` // 0 = no limit
-	ScrubEverySeconds  int64                  `protobuf:"varint,10,opt,name=scrub_every_seconds,json=scrubEverySeconds,proto3" json:"scrub_every_seconds,omitempty"`     // 0 = never; so the next two
-	AuditEverySeconds  int64                  `protobuf:"varint,11,opt,name=audit_every_seconds,json=auditEverySeconds,proto3" json:"audit_every_seconds,omitempty"`
-	DrillEverySeconds  int64                  `protobuf:"varint,12,opt,name=drill_every_seconds,json=drillEverySeconds,proto3" json:"drill_every_seconds,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	state                 protoimpl.MessageState `protogen:"open.v1"`
+	CertificateTitle      string                 `protobuf:"bytes,1,opt,name=certificate_title,json=certificateTitle,proto3" json:"certificate_title,omitempty"`
+	Site                  string                 `protobuf:"bytes,2,opt,name=site,proto3" json:"site,omitempty"` // this and the next three are the failure domain
+	Power                 string                 `protobuf:"bytes,3,opt,name=power,proto3" json:"power,omitempty"`
+	Array                 string                 `protobuf:"bytes,4,opt,name=array,proto3" json:"array,omitempty"`
+	Administrator         string                 `protobuf:"bytes,5,opt,name=administrator,proto3" json:"administrator,omitempty"`
+	HazardZone            string                 `protobuf:"bytes,6,opt,name=hazard_zone,json=hazardZone,proto3" json:"hazard_zone,omitempty"`
+	Longitude             float64                `protobuf:"fixed64,7,opt,name=longitude,proto3" json:"longitude,omitempty"`
+	Latitude              float64                `protobuf:"fixed64,8,opt,name=latitude,proto3" json:"latitude,omitempty"`
+	PullBytesPerSecond    int64                  `protobuf:"varint,9,opt,name=pull_bytes_per_second,json=pullBytesPerSecond,proto3" json:"pull_bytes_per_second,omitempty"` // 0 = no limit
+	ScrubEverySeconds     int64                  `protobuf:"varint,10,opt,name=scrub_every_seconds,json=scrubEverySeconds,proto3" json:"scrub_every_seconds,omitempty"`     // 0 = never; so the next two
+	AuditEverySeconds     int64                  `protobuf:"varint,11,opt,name=audit_every_seconds,json=auditEverySeconds,proto3" json:"audit_every_seconds,omitempty"`
+	DrillEverySeconds     int64                  `protobuf:"varint,12,opt,name=drill_every_seconds,json=drillEverySeconds,proto3" json:"drill_every_seconds,omitempty"`
+	PublicUrl             *string                `protobuf:"bytes,13,opt,name=public_url,json=publicUrl,proto3,oneof" json:"public_url,omitempty"` // this and the next two stay as they are unless given
+	AutomaticVerification *bool                  `protobuf:"varint,14,opt,name=automatic_verification,json=automaticVerification,proto3,oneof" json:"automatic_verification,omitempty"`
+	UnitsViewOwn          *bool                  `protobuf:"varint,15,opt,name=units_view_own,json=unitsViewOwn,proto3,oneof" json:"units_view_own,omitempty"`
+	unknownFields         protoimpl.UnknownFields
+	sizeCache             protoimpl.SizeCache
 }
 
 func (x *EverydaySettings) Reset() {
 	*x = EverydaySettings{}
-	mi := &file_node_nodepb_settings_proto_msgTypes[2]
+	mi := &file_node_nodepb_settings_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -168,7 +463,7 @@ func (x *EverydaySettings) String() string {
 func (*EverydaySettings) ProtoMessage() {}
 
 func (x *EverydaySettings) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_settings_proto_msgTypes[2]
+	mi := &file_node_nodepb_settings_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -181,7 +476,7 @@ func (x *EverydaySettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EverydaySettings.ProtoReflect.Descriptor instead.
 func (*EverydaySettings) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{2}
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *EverydaySettings) GetCertificateTitle() string {
@@ -268,17 +563,39 @@ func (x *EverydaySettings) GetDrillEverySeconds() int64 {
 	return 0
 }
 
+func (x *EverydaySettings) GetPublicUrl() string {
+	if x != nil && x.PublicUrl != nil {
+		return *x.PublicUrl
+	}
+	return ""
+}
+
+func (x *EverydaySettings) GetAutomaticVerification() bool {
+	if x != nil && x.AutomaticVerification != nil {
+		return *x.AutomaticVerification
+	}
+	return false
+}
+
+func (x *EverydaySettings) GetUnitsViewOwn() bool {
+	if x != nil && x.UnitsViewOwn != nil {
+		return *x.UnitsViewOwn
+	}
+	return false
+}
+
 type ChangeSettingsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Revision      string                 `protobuf:"bytes,1,opt,name=revision,proto3" json:"revision,omitempty"`
-	Values        *EverydaySettings      `protobuf:"bytes,2,opt,name=values,proto3" json:"values,omitempty"` // all of them
+	Values        *EverydaySettings      `protobuf:"bytes,2,opt,name=values,proto3" json:"values,omitempty"`    // all of them
+	Restart       bool                   `protobuf:"varint,3,opt,name=restart,proto3" json:"restart,omitempty"` // if a change needs it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ChangeSettingsRequest) Reset() {
 	*x = ChangeSettingsRequest{}
-	mi := &file_node_nodepb_settings_proto_msgTypes[3]
+	mi := &file_node_nodepb_settings_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -290,7 +607,7 @@ func (x *ChangeSettingsRequest) String() string {
 func (*ChangeSettingsRequest) ProtoMessage() {}
 
 func (x *ChangeSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_settings_proto_msgTypes[3]
+	mi := &file_node_nodepb_settings_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -303,7 +620,7 @@ func (x *ChangeSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeSettingsRequest.ProtoReflect.Descriptor instead.
 func (*ChangeSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{3}
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ChangeSettingsRequest) GetRevision() string {
@@ -318,6 +635,13 @@ func (x *ChangeSettingsRequest) GetValues() *EverydaySettings {
 		return x.Values
 	}
 	return nil
+}
+
+func (x *ChangeSettingsRequest) GetRestart() bool {
+	if x != nil {
+		return x.Restart
+	}
+	return false
 }
 
 // AlarmRecipient is a rule of the notifications.
@@ -337,7 +661,7 @@ type AlarmRecipient struct {
 
 func (x *AlarmRecipient) Reset() {
 	*x = AlarmRecipient{}
-	mi := &file_node_nodepb_settings_proto_msgTypes[4]
+	mi := &file_node_nodepb_settings_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -349,7 +673,7 @@ func (x *AlarmRecipient) String() string {
 func (*AlarmRecipient) ProtoMessage() {}
 
 func (x *AlarmRecipient) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_settings_proto_msgTypes[4]
+	mi := &file_node_nodepb_settings_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -362,7 +686,7 @@ func (x *AlarmRecipient) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmRecipient.ProtoReflect.Descriptor instead.
 func (*AlarmRecipient) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *AlarmRecipient) GetName() string {
@@ -434,7 +758,7 @@ type MailServer struct {
 
 func (x *MailServer) Reset() {
 	*x = MailServer{}
-	mi := &file_node_nodepb_settings_proto_msgTypes[5]
+	mi := &file_node_nodepb_settings_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -446,7 +770,7 @@ func (x *MailServer) String() string {
 func (*MailServer) ProtoMessage() {}
 
 func (x *MailServer) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_settings_proto_msgTypes[5]
+	mi := &file_node_nodepb_settings_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -459,7 +783,7 @@ func (x *MailServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailServer.ProtoReflect.Descriptor instead.
 func (*MailServer) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *MailServer) GetServer() string {
@@ -512,7 +836,7 @@ type ChangeNotificationsRequest struct {
 
 func (x *ChangeNotificationsRequest) Reset() {
 	*x = ChangeNotificationsRequest{}
-	mi := &file_node_nodepb_settings_proto_msgTypes[6]
+	mi := &file_node_nodepb_settings_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -524,7 +848,7 @@ func (x *ChangeNotificationsRequest) String() string {
 func (*ChangeNotificationsRequest) ProtoMessage() {}
 
 func (x *ChangeNotificationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_settings_proto_msgTypes[6]
+	mi := &file_node_nodepb_settings_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -537,7 +861,7 @@ func (x *ChangeNotificationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeNotificationsRequest.ProtoReflect.Descriptor instead.
 func (*ChangeNotificationsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ChangeNotificationsRequest) GetRevision() string {
@@ -611,7 +935,7 @@ type AutoApprovalRequest struct {
 
 func (x *AutoApprovalRequest) Reset() {
 	*x = AutoApprovalRequest{}
-	mi := &file_node_nodepb_settings_proto_msgTypes[7]
+	mi := &file_node_nodepb_settings_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -623,7 +947,7 @@ func (x *AutoApprovalRequest) String() string {
 func (*AutoApprovalRequest) ProtoMessage() {}
 
 func (x *AutoApprovalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_settings_proto_msgTypes[7]
+	mi := &file_node_nodepb_settings_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -636,7 +960,7 @@ func (x *AutoApprovalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AutoApprovalRequest.ProtoReflect.Descriptor instead.
 func (*AutoApprovalRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{12}
 }
 
 type AutoApprovalPolicy struct {
@@ -652,7 +976,7 @@ type AutoApprovalPolicy struct {
 
 func (x *AutoApprovalPolicy) Reset() {
 	*x = AutoApprovalPolicy{}
-	mi := &file_node_nodepb_settings_proto_msgTypes[8]
+	mi := &file_node_nodepb_settings_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -664,7 +988,7 @@ func (x *AutoApprovalPolicy) String() string {
 func (*AutoApprovalPolicy) ProtoMessage() {}
 
 func (x *AutoApprovalPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_settings_proto_msgTypes[8]
+	mi := &file_node_nodepb_settings_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -677,7 +1001,7 @@ func (x *AutoApprovalPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AutoApprovalPolicy.ProtoReflect.Descriptor instead.
 func (*AutoApprovalPolicy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AutoApprovalPolicy) GetName() string {
@@ -719,7 +1043,27 @@ var File_node_nodepb_settings_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_settings_proto_rawDesc = "" +
 	"\n" +
-	"\x1anode/nodepb/settings.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"\x15\n" +
+	"\x1anode/nodepb/settings.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"\xc4\x01\n" +
+	"\x14AdministeredSettings\x127\n" +
+	"\x05names\x18\x01 \x01(\v2!.dengbei.node.v1.InstitutionNamesR\x05names\x129\n" +
+	"\atargets\x18\x02 \x03(\v2\x1f.dengbei.node.v1.CoverageTargetR\atargets\x128\n" +
+	"\n" +
+	"code_rules\x18\x03 \x03(\v2\x19.dengbei.node.v1.CodeRuleR\tcodeRules\"J\n" +
+	"\x10InstitutionNames\x12\x1c\n" +
+	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x18\n" +
+	"\aarchive\x18\x02 \x01(\tR\aarchive\"x\n" +
+	"\x0eCoverageTarget\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04area\x18\x02 \x01(\tR\x04area\x12\x0e\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\x12\x18\n" +
+	"\apercent\x18\x04 \x01(\x01R\apercent\x12\x14\n" +
+	"\x05units\x18\x05 \x01(\x04R\x05units\"2\n" +
+	"\bCodeRule\x12\x12\n" +
+	"\x04unit\x18\x01 \x01(\tR\x04unit\x12\x12\n" +
+	"\x04rule\x18\x02 \x01(\tR\x04rule\"3\n" +
+	"\tNewVolume\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04path\x18\x02 \x01(\tR\x04path\"\x15\n" +
 	"\x13ShowSettingsRequest\"\x84\x02\n" +
 	"\x10EditableSettings\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\tR\brevision\x12\x1a\n" +
@@ -729,7 +1073,7 @@ const file_node_nodepb_settings_proto_rawDesc = "" +
 	"recipients\x18\x04 \x03(\v2\x1f.dengbei.node.v1.AlarmRecipientR\n" +
 	"recipients\x12<\n" +
 	"\vmail_server\x18\x05 \x01(\v2\x1b.dengbei.node.v1.MailServerR\n" +
-	"mailServer\"\xc3\x03\n" +
+	"mailServer\"\x8b\x05\n" +
 	"\x10EverydaySettings\x12+\n" +
 	"\x11certificate_title\x18\x01 \x01(\tR\x10certificateTitle\x12\x12\n" +
 	"\x04site\x18\x02 \x01(\tR\x04site\x12\x14\n" +
@@ -744,10 +1088,18 @@ const file_node_nodepb_settings_proto_rawDesc = "" +
 	"\x13scrub_every_seconds\x18\n" +
 	" \x01(\x03R\x11scrubEverySeconds\x12.\n" +
 	"\x13audit_every_seconds\x18\v \x01(\x03R\x11auditEverySeconds\x12.\n" +
-	"\x13drill_every_seconds\x18\f \x01(\x03R\x11drillEverySeconds\"n\n" +
+	"\x13drill_every_seconds\x18\f \x01(\x03R\x11drillEverySeconds\x12\"\n" +
+	"\n" +
+	"public_url\x18\r \x01(\tH\x00R\tpublicUrl\x88\x01\x01\x12:\n" +
+	"\x16automatic_verification\x18\x0e \x01(\bH\x01R\x15automaticVerification\x88\x01\x01\x12)\n" +
+	"\x0eunits_view_own\x18\x0f \x01(\bH\x02R\funitsViewOwn\x88\x01\x01B\r\n" +
+	"\v_public_urlB\x19\n" +
+	"\x17_automatic_verificationB\x11\n" +
+	"\x0f_units_view_own\"\x88\x01\n" +
 	"\x15ChangeSettingsRequest\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\tR\brevision\x129\n" +
-	"\x06values\x18\x02 \x01(\v2!.dengbei.node.v1.EverydaySettingsR\x06values\"\xe5\x01\n" +
+	"\x06values\x18\x02 \x01(\v2!.dengbei.node.v1.EverydaySettingsR\x06values\x12\x18\n" +
+	"\arestart\x18\x03 \x01(\bR\arestart\"\xe5\x01\n" +
 	"\x0eAlarmRecipient\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04mail\x18\x02 \x03(\tR\x04mail\x12\x18\n" +
@@ -789,7 +1141,21 @@ const file_node_nodepb_settings_proto_rawDesc = "" +
 	"\x13ChangeNotifications\x12+.dengbei.node.v1.ChangeNotificationsRequest\x1a!.dengbei.node.v1.EditableSettings\"\x14\u0083\x1c\x10\n" +
 	"\x01\x03\x12\x01\x04\x18\x03\"\x06remove\x12k\n" +
 	"\fAutoApproval\x12$.dengbei.node.v1.AutoApprovalRequest\x1a#.dengbei.node.v1.AutoApprovalPolicy\"\x10\u0083\x1c\t\n" +
-	"\x05\x06\a\t\x04\x05\x18\x01\x90\x02\x01B\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\x05\x06\a\t\x04\x05\x18\x01\x90\x02\x012\x99\x04\n" +
+	"\x0eAdministration\x12f\n" +
+	"\x04Show\x12$.dengbei.node.v1.ShowSettingsRequest\x1a%.dengbei.node.v1.AdministeredSettings\"\x11\u0083\x1c\n" +
+	"\n" +
+	"\x06\x03\x04\x05\x06\a\t\x18\x01\x90\x02\x01\x12i\n" +
+	"\vChangeNames\x12!.dengbei.node.v1.InstitutionNames\x1a%.dengbei.node.v1.AdministeredSettings\"\x10\u0083\x1c\f\n" +
+	"\x01\x03\x18\x032\x05\n" +
+	"\x01\x06\x10\x00\x12d\n" +
+	"\tPutTarget\x12\x1f.dengbei.node.v1.CoverageTarget\x1a%.dengbei.node.v1.AdministeredSettings\"\x0f\u0083\x1c\v\n" +
+	"\x01\x06\x18\x03\"\x04area\x12`\n" +
+	"\vPutCodeRule\x12\x19.dengbei.node.v1.CodeRule\x1a%.dengbei.node.v1.AdministeredSettings\"\x0f\u0083\x1c\v\n" +
+	"\x01\x06\x18\x03\"\x04unit\x12l\n" +
+	"\tAddVolume\x12\x1a.dengbei.node.v1.NewVolume\x1a%.dengbei.node.v1.AdministeredSettings\"\x1c\u0083\x1c\x18\n" +
+	"\x01\x03\x18\x03\"\x04name2\v\n" +
+	"\x01\x04\x10\x00\x1a\x04nameB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_settings_proto_rawDescOnce sync.Once
@@ -803,38 +1169,56 @@ func file_node_nodepb_settings_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_settings_proto_rawDescData
 }
 
-var file_node_nodepb_settings_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_node_nodepb_settings_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_node_nodepb_settings_proto_goTypes = []any{
-	(*ShowSettingsRequest)(nil),        // 0: dengbei.node.v1.ShowSettingsRequest
-	(*EditableSettings)(nil),           // 1: dengbei.node.v1.EditableSettings
-	(*EverydaySettings)(nil),           // 2: dengbei.node.v1.EverydaySettings
-	(*ChangeSettingsRequest)(nil),      // 3: dengbei.node.v1.ChangeSettingsRequest
-	(*AlarmRecipient)(nil),             // 4: dengbei.node.v1.AlarmRecipient
-	(*MailServer)(nil),                 // 5: dengbei.node.v1.MailServer
-	(*ChangeNotificationsRequest)(nil), // 6: dengbei.node.v1.ChangeNotificationsRequest
-	(*AutoApprovalRequest)(nil),        // 7: dengbei.node.v1.AutoApprovalRequest
-	(*AutoApprovalPolicy)(nil),         // 8: dengbei.node.v1.AutoApprovalPolicy
+	(*AdministeredSettings)(nil),       // 0: dengbei.node.v1.AdministeredSettings
+	(*InstitutionNames)(nil),           // 1: dengbei.node.v1.InstitutionNames
+	(*CoverageTarget)(nil),             // 2: dengbei.node.v1.CoverageTarget
+	(*CodeRule)(nil),                   // 3: dengbei.node.v1.CodeRule
+	(*NewVolume)(nil),                  // 4: dengbei.node.v1.NewVolume
+	(*ShowSettingsRequest)(nil),        // 5: dengbei.node.v1.ShowSettingsRequest
+	(*EditableSettings)(nil),           // 6: dengbei.node.v1.EditableSettings
+	(*EverydaySettings)(nil),           // 7: dengbei.node.v1.EverydaySettings
+	(*ChangeSettingsRequest)(nil),      // 8: dengbei.node.v1.ChangeSettingsRequest
+	(*AlarmRecipient)(nil),             // 9: dengbei.node.v1.AlarmRecipient
+	(*MailServer)(nil),                 // 10: dengbei.node.v1.MailServer
+	(*ChangeNotificationsRequest)(nil), // 11: dengbei.node.v1.ChangeNotificationsRequest
+	(*AutoApprovalRequest)(nil),        // 12: dengbei.node.v1.AutoApprovalRequest
+	(*AutoApprovalPolicy)(nil),         // 13: dengbei.node.v1.AutoApprovalPolicy
 }
 var file_node_nodepb_settings_proto_depIdxs = []int32{
-	2,  // 0: dengbei.node.v1.EditableSettings.values:type_name -> dengbei.node.v1.EverydaySettings
-	4,  // 1: dengbei.node.v1.EditableSettings.recipients:type_name -> dengbei.node.v1.AlarmRecipient
-	5,  // 2: dengbei.node.v1.EditableSettings.mail_server:type_name -> dengbei.node.v1.MailServer
-	2,  // 3: dengbei.node.v1.ChangeSettingsRequest.values:type_name -> dengbei.node.v1.EverydaySettings
-	4,  // 4: dengbei.node.v1.ChangeNotificationsRequest.add:type_name -> dengbei.node.v1.AlarmRecipient
-	5,  // 5: dengbei.node.v1.ChangeNotificationsRequest.mail_server:type_name -> dengbei.node.v1.MailServer
-	0,  // 6: dengbei.node.v1.Settings.Show:input_type -> dengbei.node.v1.ShowSettingsRequest
-	3,  // 7: dengbei.node.v1.Settings.Change:input_type -> dengbei.node.v1.ChangeSettingsRequest
-	6,  // 8: dengbei.node.v1.Settings.ChangeNotifications:input_type -> dengbei.node.v1.ChangeNotificationsRequest
-	7,  // 9: dengbei.node.v1.Settings.AutoApproval:input_type -> dengbei.node.v1.AutoApprovalRequest
-	1,  // 10: dengbei.node.v1.Settings.Show:output_type -> dengbei.node.v1.EditableSettings
-	1,  // 11: dengbei.node.v1.Settings.Change:output_type -> dengbei.node.v1.EditableSettings
-	1,  // 12: dengbei.node.v1.Settings.ChangeNotifications:output_type -> dengbei.node.v1.EditableSettings
-	8,  // 13: dengbei.node.v1.Settings.AutoApproval:output_type -> dengbei.node.v1.AutoApprovalPolicy
-	10, // [10:14] is the sub-list for method output_type
-	6,  // [6:10] is the sub-list for method input_type
-	6,  // [6:6] is the sub-list for extension type_name
-	6,  // [6:6] is the sub-list for extension extendee
-	0,  // [0:6] is the sub-list for field type_name
+	1,  // 0: dengbei.node.v1.AdministeredSettings.names:type_name -> dengbei.node.v1.InstitutionNames
+	2,  // 1: dengbei.node.v1.AdministeredSettings.targets:type_name -> dengbei.node.v1.CoverageTarget
+	3,  // 2: dengbei.node.v1.AdministeredSettings.code_rules:type_name -> dengbei.node.v1.CodeRule
+	7,  // 3: dengbei.node.v1.EditableSettings.values:type_name -> dengbei.node.v1.EverydaySettings
+	9,  // 4: dengbei.node.v1.EditableSettings.recipients:type_name -> dengbei.node.v1.AlarmRecipient
+	10, // 5: dengbei.node.v1.EditableSettings.mail_server:type_name -> dengbei.node.v1.MailServer
+	7,  // 6: dengbei.node.v1.ChangeSettingsRequest.values:type_name -> dengbei.node.v1.EverydaySettings
+	9,  // 7: dengbei.node.v1.ChangeNotificationsRequest.add:type_name -> dengbei.node.v1.AlarmRecipient
+	10, // 8: dengbei.node.v1.ChangeNotificationsRequest.mail_server:type_name -> dengbei.node.v1.MailServer
+	5,  // 9: dengbei.node.v1.Settings.Show:input_type -> dengbei.node.v1.ShowSettingsRequest
+	8,  // 10: dengbei.node.v1.Settings.Change:input_type -> dengbei.node.v1.ChangeSettingsRequest
+	11, // 11: dengbei.node.v1.Settings.ChangeNotifications:input_type -> dengbei.node.v1.ChangeNotificationsRequest
+	12, // 12: dengbei.node.v1.Settings.AutoApproval:input_type -> dengbei.node.v1.AutoApprovalRequest
+	5,  // 13: dengbei.node.v1.Administration.Show:input_type -> dengbei.node.v1.ShowSettingsRequest
+	1,  // 14: dengbei.node.v1.Administration.ChangeNames:input_type -> dengbei.node.v1.InstitutionNames
+	2,  // 15: dengbei.node.v1.Administration.PutTarget:input_type -> dengbei.node.v1.CoverageTarget
+	3,  // 16: dengbei.node.v1.Administration.PutCodeRule:input_type -> dengbei.node.v1.CodeRule
+	4,  // 17: dengbei.node.v1.Administration.AddVolume:input_type -> dengbei.node.v1.NewVolume
+	6,  // 18: dengbei.node.v1.Settings.Show:output_type -> dengbei.node.v1.EditableSettings
+	6,  // 19: dengbei.node.v1.Settings.Change:output_type -> dengbei.node.v1.EditableSettings
+	6,  // 20: dengbei.node.v1.Settings.ChangeNotifications:output_type -> dengbei.node.v1.EditableSettings
+	13, // 21: dengbei.node.v1.Settings.AutoApproval:output_type -> dengbei.node.v1.AutoApprovalPolicy
+	0,  // 22: dengbei.node.v1.Administration.Show:output_type -> dengbei.node.v1.AdministeredSettings
+	0,  // 23: dengbei.node.v1.Administration.ChangeNames:output_type -> dengbei.node.v1.AdministeredSettings
+	0,  // 24: dengbei.node.v1.Administration.PutTarget:output_type -> dengbei.node.v1.AdministeredSettings
+	0,  // 25: dengbei.node.v1.Administration.PutCodeRule:output_type -> dengbei.node.v1.AdministeredSettings
+	0,  // 26: dengbei.node.v1.Administration.AddVolume:output_type -> dengbei.node.v1.AdministeredSettings
+	18, // [18:27] is the sub-list for method output_type
+	9,  // [9:18] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_settings_proto_init() }
@@ -843,7 +1227,8 @@ func file_node_nodepb_settings_proto_init() {
 		return
 	}
 	file_node_nodepb_rule_proto_init()
-	file_node_nodepb_settings_proto_msgTypes[6].OneofWrappers = []any{
+	file_node_nodepb_settings_proto_msgTypes[7].OneofWrappers = []any{}
+	file_node_nodepb_settings_proto_msgTypes[11].OneofWrappers = []any{
 		(*ChangeNotificationsRequest_Add)(nil),
 		(*ChangeNotificationsRequest_Remove)(nil),
 		(*ChangeNotificationsRequest_MailServer)(nil),
@@ -854,9 +1239,9 @@ func file_node_nodepb_settings_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_settings_proto_rawDesc), len(file_node_nodepb_settings_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   14,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_node_nodepb_settings_proto_goTypes,
 		DependencyIndexes: file_node_nodepb_settings_proto_depIdxs,

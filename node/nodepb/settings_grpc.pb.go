@@ -34,7 +34,7 @@ const (
 // Settings reads and changes the everyday part of the configuration file. Every change names the revision that its author has seen.
 type SettingsClient interface {
 	Show(ctx context.Context, in *ShowSettingsRequest, opts ...grpc.CallOption) (*EditableSettings, error)
-	// Change takes effect when the node starts next.
+	// Change takes effect at once for papers, verification and viewing, and otherwise when the node starts next.
 	Change(ctx context.Context, in *ChangeSettingsRequest, opts ...grpc.CallOption) (*EditableSettings, error)
 	// ChangeNotifications takes effect at once.
 	ChangeNotifications(ctx context.Context, in *ChangeNotificationsRequest, opts ...grpc.CallOption) (*EditableSettings, error)
@@ -97,7 +97,7 @@ func (c *settingsClient) AutoApproval(ctx context.Context, in *AutoApprovalReque
 // Settings reads and changes the everyday part of the configuration file. Every change names the revision that its author has seen.
 type SettingsServer interface {
 	Show(context.Context, *ShowSettingsRequest) (*EditableSettings, error)
-	// Change takes effect when the node starts next.
+	// Change takes effect at once for papers, verification and viewing, and otherwise when the node starts next.
 	Change(context.Context, *ChangeSettingsRequest) (*EditableSettings, error)
 	// ChangeNotifications takes effect at once.
 	ChangeNotifications(context.Context, *ChangeNotificationsRequest) (*EditableSettings, error)
@@ -240,6 +240,272 @@ var Settings_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "AutoApproval",
 			Handler:    _Settings_AutoApproval_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "node/nodepb/settings.proto",
+}
+
+const (
+	Administration_Show_FullMethodName        = "/dengbei.node.v1.Administration/Show"
+	Administration_ChangeNames_FullMethodName = "/dengbei.node.v1.Administration/ChangeNames"
+	Administration_PutTarget_FullMethodName   = "/dengbei.node.v1.Administration/PutTarget"
+	Administration_PutCodeRule_FullMethodName = "/dengbei.node.v1.Administration/PutCodeRule"
+	Administration_AddVolume_FullMethodName   = "/dengbei.node.v1.Administration/AddVolume"
+)
+
+// AdministrationClient is the client API for Administration service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Administration changes further parts of the configuration file. Each change takes effect at once.
+type AdministrationClient interface {
+	Show(ctx context.Context, in *ShowSettingsRequest, opts ...grpc.CallOption) (*AdministeredSettings, error)
+	// ChangeNames corrects the names that papers are issued in.
+	ChangeNames(ctx context.Context, in *InstitutionNames, opts ...grpc.CallOption) (*AdministeredSettings, error)
+	// PutTarget adds a coverage target, or replaces the one of the same name. A percent of 0 removes it.
+	PutTarget(ctx context.Context, in *CoverageTarget, opts ...grpc.CallOption) (*AdministeredSettings, error)
+	// PutCodeRule sets a unit's rule for archival codes. An empty rule removes it.
+	PutCodeRule(ctx context.Context, in *CodeRule, opts ...grpc.CallOption) (*AdministeredSettings, error)
+	// AddVolume enters an empty directory as a volume, and puts it into use.
+	AddVolume(ctx context.Context, in *NewVolume, opts ...grpc.CallOption) (*AdministeredSettings, error)
+}
+
+type administrationClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewAdministrationClient(cc grpc.ClientConnInterface) AdministrationClient {
+	return &administrationClient{cc}
+}
+
+func (c *administrationClient) Show(ctx context.Context, in *ShowSettingsRequest, opts ...grpc.CallOption) (*AdministeredSettings, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AdministeredSettings)
+	err := c.cc.Invoke(ctx, Administration_Show_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *administrationClient) ChangeNames(ctx context.Context, in *InstitutionNames, opts ...grpc.CallOption) (*AdministeredSettings, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AdministeredSettings)
+	err := c.cc.Invoke(ctx, Administration_ChangeNames_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *administrationClient) PutTarget(ctx context.Context, in *CoverageTarget, opts ...grpc.CallOption) (*AdministeredSettings, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AdministeredSettings)
+	err := c.cc.Invoke(ctx, Administration_PutTarget_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *administrationClient) PutCodeRule(ctx context.Context, in *CodeRule, opts ...grpc.CallOption) (*AdministeredSettings, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AdministeredSettings)
+	err := c.cc.Invoke(ctx, Administration_PutCodeRule_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *administrationClient) AddVolume(ctx context.Context, in *NewVolume, opts ...grpc.CallOption) (*AdministeredSettings, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(AdministeredSettings)
+	err := c.cc.Invoke(ctx, Administration_AddVolume_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// AdministrationServer is the server API for Administration service.
+// All implementations must embed UnimplementedAdministrationServer
+// for forward compatibility.
+//
+// Administration changes further parts of the configuration file. Each change takes effect at once.
+type AdministrationServer interface {
+	Show(context.Context, *ShowSettingsRequest) (*AdministeredSettings, error)
+	// ChangeNames corrects the names that papers are issued in.
+	ChangeNames(context.Context, *InstitutionNames) (*AdministeredSettings, error)
+	// PutTarget adds a coverage target, or replaces the one of the same name. A percent of 0 removes it.
+	PutTarget(context.Context, *CoverageTarget) (*AdministeredSettings, error)
+	// PutCodeRule sets a unit's rule for archival codes. An empty rule removes it.
+	PutCodeRule(context.Context, *CodeRule) (*AdministeredSettings, error)
+	// AddVolume enters an empty directory as a volume, and puts it into use.
+	AddVolume(context.Context, *NewVolume) (*AdministeredSettings, error)
+	mustEmbedUnimplementedAdministrationServer()
+}
+
+// UnimplementedAdministrationServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedAdministrationServer struct{}
+
+func (UnimplementedAdministrationServer) Show(context.Context, *ShowSettingsRequest) (*AdministeredSettings, error) {
+	return nil, status.Error(codes.Unimplemented, "method Show not implemented")
+}
+func (UnimplementedAdministrationServer) ChangeNames(context.Context, *InstitutionNames) (*AdministeredSettings, error) {
+	return nil, status.Error(codes.Unimplemented, "method ChangeNames not implemented")
+}
+func (UnimplementedAdministrationServer) PutTarget(context.Context, *CoverageTarget) (*AdministeredSettings, error) {
+	return nil, status.Error(codes.Unimplemented, "method PutTarget not implemented")
+}
+func (UnimplementedAdministrationServer) PutCodeRule(context.Context, *CodeRule) (*AdministeredSettings, error) {
+	return nil, status.Error(codes.Unimplemented, "method PutCodeRule not implemented")
+}
+func (UnimplementedAdministrationServer) AddVolume(context.Context, *NewVolume) (*AdministeredSettings, error) {
+	return nil, status.Error(codes.Unimplemented, "method AddVolume not implemented")
+}
+func (UnimplementedAdministrationServer) mustEmbedUnimplementedAdministrationServer() {}
+func (UnimplementedAdministrationServer) testEmbeddedByValue()                        {}
+
+// UnsafeAdministrationServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to AdministrationServer will
+// result in compilation errors.
+type UnsafeAdministrationServer interface {
+	mustEmbedUnimplementedAdministrationServer()
+}
+
+func RegisterAdministrationServer(s grpc.ServiceRegistrar, srv AdministrationServer) {
+	// If the following call panics, it indicates UnimplementedAdministrationServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Administration_ServiceDesc, srv)
+}
+
+func _Administration_Show_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ShowSettingsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdministrationServer).Show(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Administration_Show_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdministrationServer).Show(ctx, req.(*ShowSettingsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Administration_ChangeNames_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(InstitutionNames)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdministrationServer).ChangeNames(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Administration_ChangeNames_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdministrationServer).ChangeNames(ctx, req.(*InstitutionNames))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Administration_PutTarget_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CoverageTarget)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdministrationServer).PutTarget(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Administration_PutTarget_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdministrationServer).PutTarget(ctx, req.(*CoverageTarget))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Administration_PutCodeRule_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CodeRule)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdministrationServer).PutCodeRule(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Administration_PutCodeRule_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdministrationServer).PutCodeRule(ctx, req.(*CodeRule))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Administration_AddVolume_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(NewVolume)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AdministrationServer).AddVolume(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Administration_AddVolume_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AdministrationServer).AddVolume(ctx, req.(*NewVolume))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Administration_ServiceDesc is the grpc.ServiceDesc for Administration service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Administration_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "dengbei.node.v1.Administration",
+	HandlerType: (*AdministrationServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Show",
+			Handler:    _Administration_Show_Handler,
+		},
+		{
+			MethodName: "ChangeNames",
+			Handler:    _Administration_ChangeNames_Handler,
+		},
+		{
+			MethodName: "PutTarget",
+			Handler:    _Administration_PutTarget_Handler,
+		},
+		{
+			MethodName: "PutCodeRule",
+			Handler:    _Administration_PutCodeRule_Handler,
+		},
+		{
+			MethodName: "AddVolume",
+			Handler:    _Administration_AddVolume_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

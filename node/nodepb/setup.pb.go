@@ -25,7 +25,8 @@ const (
 
 type OpenLinkRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Secret        string                 `protobuf:"bytes,1,opt,name=secret,proto3" json:"secret,omitempty"` // the last part of the link
+	Secret        string                 `protobuf:"bytes,1,opt,name=secret,proto3" json:"secret,omitempty"`                      // the last part of the link
+	AlsoUsed      bool                   `protobuf:"varint,2,opt,name=also_used,json=alsoUsed,proto3" json:"also_used,omitempty"` // for a link that was used, answer with used alone instead of an error
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -67,6 +68,13 @@ func (x *OpenLinkRequest) GetSecret() string {
 	return ""
 }
 
+func (x *OpenLinkRequest) GetAlsoUsed() bool {
+	if x != nil {
+		return x.AlsoUsed
+	}
+	return false
+}
+
 type OpenLinkReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Account       string                 `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
@@ -75,6 +83,7 @@ type OpenLinkReply struct {
 	Code          string                 `protobuf:"bytes,4,opt,name=code,proto3" json:"code,omitempty"`                                         // of the centre
 	CodeSeed      string                 `protobuf:"bytes,5,opt,name=code_seed,json=codeSeed,proto3" json:"code_seed,omitempty"`                 // base32
 	NeedsPassword bool                   `protobuf:"varint,6,opt,name=needs_password,json=needsPassword,proto3" json:"needs_password,omitempty"` // the first sign-in takes the account's password; else it takes the link's secret in its place
+	Used          *Occurrence            `protobuf:"bytes,7,opt,name=used,proto3" json:"used,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -151,6 +160,13 @@ func (x *OpenLinkReply) GetNeedsPassword() bool {
 	return false
 }
 
+func (x *OpenLinkReply) GetUsed() *Occurrence {
+	if x != nil {
+		return x.Used
+	}
+	return nil
+}
+
 type ChecklistRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -191,9 +207,10 @@ type ChecklistReply struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Steps []*ChecklistStep       `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
 	// Of the caller's escrow share: none, preparing, ready or collected; while a lost centre is recovered, wanted or presented.
-	Share         string `protobuf:"bytes,2,opt,name=share,proto3" json:"share,omitempty"`
-	Threshold     uint32 `protobuf:"varint,3,opt,name=threshold,proto3" json:"threshold,omitempty"` // shares that give the keys back
-	Shares        uint32 `protobuf:"varint,4,opt,name=shares,proto3" json:"shares,omitempty"`
+	Share         string        `protobuf:"bytes,2,opt,name=share,proto3" json:"share,omitempty"`
+	Threshold     uint32        `protobuf:"varint,3,opt,name=threshold,proto3" json:"threshold,omitempty"` // shares that give the keys back
+	Shares        uint32        `protobuf:"varint,4,opt,name=shares,proto3" json:"shares,omitempty"`
+	LinkUses      []*Occurrence `protobuf:"bytes,5,rep,name=link_uses,json=linkUses,proto3" json:"link_uses,omitempty"` // of the caller's enrolment links
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -256,9 +273,16 @@ func (x *ChecklistReply) GetShares() uint32 {
 	return 0
 }
 
+func (x *ChecklistReply) GetLinkUses() []*Occurrence {
+	if x != nil {
+		return x.LinkUses
+	}
+	return nil
+}
+
 type ChecklistStep struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"` // officers, recovery, sheet, escrow, unit, record, copies or notifications
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"` // officers, recovery, sheet, escrow, ca, unit, record, copies or notifications
 	Done          bool                   `protobuf:"varint,2,opt,name=done,proto3" json:"done,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -310,6 +334,7 @@ func (x *ChecklistStep) GetDone() bool {
 
 type CollectShareRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ca            bool                   `protobuf:"varint,1,opt,name=ca,proto3" json:"ca,omitempty"` // the share of the network's CA
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -342,6 +367,13 @@ func (x *CollectShareRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use CollectShareRequest.ProtoReflect.Descriptor instead.
 func (*CollectShareRequest) Descriptor() ([]byte, []int) {
 	return file_node_nodepb_setup_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *CollectShareRequest) GetCa() bool {
+	if x != nil {
+		return x.Ca
+	}
+	return false
 }
 
 type CollectShareReply struct {
@@ -400,26 +432,30 @@ var File_node_nodepb_setup_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_setup_proto_rawDesc = "" +
 	"\n" +
-	"\x17node/nodepb/setup.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\".\n" +
+	"\x17node/nodepb/setup.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\x1a\x18node/nodepb/shares.proto\"K\n" +
 	"\x0fOpenLinkRequest\x12\x1b\n" +
-	"\x06secret\x18\x01 \x01(\tB\x03\x80\x01\x01R\x06secret\"\xb7\x01\n" +
+	"\x06secret\x18\x01 \x01(\tB\x03\x80\x01\x01R\x06secret\x12\x1b\n" +
+	"\talso_used\x18\x02 \x01(\bR\balsoUsed\"\xe8\x01\n" +
 	"\rOpenLinkReply\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1b\n" +
 	"\tfull_name\x18\x03 \x01(\tR\bfullName\x12\x12\n" +
 	"\x04code\x18\x04 \x01(\tR\x04code\x12 \n" +
 	"\tcode_seed\x18\x05 \x01(\tB\x03\x80\x01\x01R\bcodeSeed\x12%\n" +
-	"\x0eneeds_password\x18\x06 \x01(\bR\rneedsPassword\"\x12\n" +
-	"\x10ChecklistRequest\"\x92\x01\n" +
+	"\x0eneeds_password\x18\x06 \x01(\bR\rneedsPassword\x12/\n" +
+	"\x04used\x18\a \x01(\v2\x1b.dengbei.node.v1.OccurrenceR\x04used\"\x12\n" +
+	"\x10ChecklistRequest\"\xcc\x01\n" +
 	"\x0eChecklistReply\x124\n" +
 	"\x05steps\x18\x01 \x03(\v2\x1e.dengbei.node.v1.ChecklistStepR\x05steps\x12\x14\n" +
 	"\x05share\x18\x02 \x01(\tR\x05share\x12\x1c\n" +
 	"\tthreshold\x18\x03 \x01(\rR\tthreshold\x12\x16\n" +
-	"\x06shares\x18\x04 \x01(\rR\x06shares\"7\n" +
+	"\x06shares\x18\x04 \x01(\rR\x06shares\x128\n" +
+	"\tlink_uses\x18\x05 \x03(\v2\x1b.dengbei.node.v1.OccurrenceR\blinkUses\"7\n" +
 	"\rChecklistStep\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
-	"\x04done\x18\x02 \x01(\bR\x04done\"\x15\n" +
-	"\x13CollectShareRequest\"K\n" +
+	"\x04done\x18\x02 \x01(\bR\x04done\"%\n" +
+	"\x13CollectShareRequest\x12\x0e\n" +
+	"\x02ca\x18\x01 \x01(\bR\x02ca\"K\n" +
 	"\x11CollectShareReply\x12\x19\n" +
 	"\x05share\x18\x01 \x01(\fB\x03\x80\x01\x01R\x05share\x12\x1b\n" +
 	"\tfile_name\x18\x02 \x01(\tR\bfileName2\xae\x02\n" +
@@ -452,20 +488,23 @@ var file_node_nodepb_setup_proto_goTypes = []any{
 	(*ChecklistStep)(nil),       // 4: dengbei.node.v1.ChecklistStep
 	(*CollectShareRequest)(nil), // 5: dengbei.node.v1.CollectShareRequest
 	(*CollectShareReply)(nil),   // 6: dengbei.node.v1.CollectShareReply
+	(*Occurrence)(nil),          // 7: dengbei.node.v1.Occurrence
 }
 var file_node_nodepb_setup_proto_depIdxs = []int32{
-	4, // 0: dengbei.node.v1.ChecklistReply.steps:type_name -> dengbei.node.v1.ChecklistStep
-	0, // 1: dengbei.node.v1.Setup.OpenLink:input_type -> dengbei.node.v1.OpenLinkRequest
-	2, // 2: dengbei.node.v1.Setup.Checklist:input_type -> dengbei.node.v1.ChecklistRequest
-	5, // 3: dengbei.node.v1.Setup.CollectShare:input_type -> dengbei.node.v1.CollectShareRequest
-	1, // 4: dengbei.node.v1.Setup.OpenLink:output_type -> dengbei.node.v1.OpenLinkReply
-	3, // 5: dengbei.node.v1.Setup.Checklist:output_type -> dengbei.node.v1.ChecklistReply
-	6, // 6: dengbei.node.v1.Setup.CollectShare:output_type -> dengbei.node.v1.CollectShareReply
-	4, // [4:7] is the sub-list for method output_type
-	1, // [1:4] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	7, // 0: dengbei.node.v1.OpenLinkReply.used:type_name -> dengbei.node.v1.Occurrence
+	4, // 1: dengbei.node.v1.ChecklistReply.steps:type_name -> dengbei.node.v1.ChecklistStep
+	7, // 2: dengbei.node.v1.ChecklistReply.link_uses:type_name -> dengbei.node.v1.Occurrence
+	0, // 3: dengbei.node.v1.Setup.OpenLink:input_type -> dengbei.node.v1.OpenLinkRequest
+	2, // 4: dengbei.node.v1.Setup.Checklist:input_type -> dengbei.node.v1.ChecklistRequest
+	5, // 5: dengbei.node.v1.Setup.CollectShare:input_type -> dengbei.node.v1.CollectShareRequest
+	1, // 6: dengbei.node.v1.Setup.OpenLink:output_type -> dengbei.node.v1.OpenLinkReply
+	3, // 7: dengbei.node.v1.Setup.Checklist:output_type -> dengbei.node.v1.ChecklistReply
+	6, // 8: dengbei.node.v1.Setup.CollectShare:output_type -> dengbei.node.v1.CollectShareReply
+	6, // [6:9] is the sub-list for method output_type
+	3, // [3:6] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_setup_proto_init() }
@@ -474,6 +513,7 @@ func file_node_nodepb_setup_proto_init() {
 		return
 	}
 	file_node_nodepb_rule_proto_init()
+	file_node_nodepb_shares_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

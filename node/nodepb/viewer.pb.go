@@ -30,6 +30,8 @@ type SubmissionFilesRequest struct {
 	WithFindings  bool                   `protobuf:"varint,3,opt,name=with_findings,json=withFindings,proto3" json:"with_findings,omitempty"` // only files that have some
 	Offset        uint32                 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`                                 // among those that match
 	Limit         uint32                 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`                                   // default 100, at most 1000
+	Around        string                 `protobuf:"bytes,6,opt,name=around,proto3" json:"around,omitempty"`                                  // a path: list only that file and its neighbours
+	Record        uint32                 `protobuf:"varint,7,opt,name=record,proto3" json:"record,omitempty"`                                 // of that file
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -99,6 +101,20 @@ func (x *SubmissionFilesRequest) GetLimit() uint32 {
 	return 0
 }
 
+func (x *SubmissionFilesRequest) GetAround() string {
+	if x != nil {
+		return x.Around
+	}
+	return ""
+}
+
+func (x *SubmissionFilesRequest) GetRecord() uint32 {
+	if x != nil {
+		return x.Record
+	}
+	return 0
+}
+
 type RecordFilesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
@@ -106,6 +122,7 @@ type RecordFilesRequest struct {
 	WithFindings  bool                   `protobuf:"varint,3,opt,name=with_findings,json=withFindings,proto3" json:"with_findings,omitempty"` // only files that have some
 	Offset        uint32                 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`                                 // among those that match
 	Limit         uint32                 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`                                   // default 100, at most 1000
+	Around        string                 `protobuf:"bytes,6,opt,name=around,proto3" json:"around,omitempty"`                                  // a path: list only that file and its neighbours
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -173,6 +190,13 @@ func (x *RecordFilesRequest) GetLimit() uint32 {
 		return x.Limit
 	}
 	return 0
+}
+
+func (x *RecordFilesRequest) GetAround() string {
+	if x != nil {
+		return x.Around
+	}
+	return ""
 }
 
 type FileListReply struct {
@@ -245,6 +269,7 @@ type ListedFile struct {
 	MoreFindings  uint32                 `protobuf:"varint,6,opt,name=more_findings,json=moreFindings,proto3" json:"more_findings,omitempty"`
 	Reference     string                 `protobuf:"bytes,7,opt,name=reference,proto3" json:"reference,omitempty"`   // how the audit log names the file
 	Destroyed     bool                   `protobuf:"varint,75,opt,name=destroyed,proto3" json:"destroyed,omitempty"` // by order, with its item
+	Title         string                 `protobuf:"bytes,8,opt,name=title,proto3" json:"title,omitempty"`           // of its item, if a catalogue gives one
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -333,6 +358,13 @@ func (x *ListedFile) GetDestroyed() bool {
 		return x.Destroyed
 	}
 	return false
+}
+
+func (x *ListedFile) GetTitle() string {
+	if x != nil {
+		return x.Title
+	}
+	return ""
 }
 
 type FileFinding struct {
@@ -651,24 +683,27 @@ var File_node_nodepb_viewer_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\n" +
-	"\x18node/nodepb/viewer.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"\x8f\x01\n" +
+	"\x18node/nodepb/viewer.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"\xbf\x01\n" +
 	"\x16SubmissionFilesRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12#\n" +
 	"\rwith_findings\x18\x03 \x01(\bR\fwithFindings\x12\x16\n" +
 	"\x06offset\x18\x04 \x01(\rR\x06offset\x12\x14\n" +
-	"\x05limit\x18\x05 \x01(\rR\x05limit\"\x93\x01\n" +
+	"\x05limit\x18\x05 \x01(\rR\x05limit\x12\x16\n" +
+	"\x06around\x18\x06 \x01(\tR\x06around\x12\x16\n" +
+	"\x06record\x18\a \x01(\rR\x06record\"\xab\x01\n" +
 	"\x12RecordFilesRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12#\n" +
 	"\rwith_findings\x18\x03 \x01(\bR\fwithFindings\x12\x16\n" +
 	"\x06offset\x18\x04 \x01(\rR\x06offset\x12\x14\n" +
-	"\x05limit\x18\x05 \x01(\rR\x05limit\"y\n" +
+	"\x05limit\x18\x05 \x01(\rR\x05limit\x12\x16\n" +
+	"\x06around\x18\x06 \x01(\tR\x06around\"y\n" +
 	"\rFileListReply\x121\n" +
 	"\x05files\x18\x01 \x03(\v2\x1b.dengbei.node.v1.ListedFileR\x05files\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\rR\x05total\x12\x1f\n" +
 	"\vnext_offset\x18\x03 \x01(\rR\n" +
-	"nextOffset\"\x8a\x02\n" +
+	"nextOffset\"\xa0\x02\n" +
 	"\n" +
 	"ListedFile\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\rR\x06record\x12\x12\n" +
@@ -679,7 +714,8 @@ const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\bfindings\x18\x05 \x03(\v2\x1c.dengbei.node.v1.FileFindingR\bfindings\x12#\n" +
 	"\rmore_findings\x18\x06 \x01(\rR\fmoreFindings\x12\x1c\n" +
 	"\treference\x18\a \x01(\tR\treference\x12\x1c\n" +
-	"\tdestroyed\x18K \x01(\bR\tdestroyed\"\x8b\x01\n" +
+	"\tdestroyed\x18K \x01(\bR\tdestroyed\x12\x14\n" +
+	"\x05title\x18\b \x01(\tR\x05title\"\x8b\x01\n" +
 	"\vFileFinding\x12\x12\n" +
 	"\x04item\x18\x01 \x01(\tR\x04item\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\tR\x04code\x12\x16\n" +

@@ -60,10 +60,11 @@ func (*ListVolumesRequest) Descriptor() ([]byte, []int) {
 }
 
 type AddVolumeRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Name           string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	ObjectLockDays uint32                 `protobuf:"varint,2,opt,name=object_lock_days,json=objectLockDays,proto3" json:"object_lock_days,omitempty"` // the default retention of its bucket, which the officers accept
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *AddVolumeRequest) Reset() {
@@ -101,6 +102,13 @@ func (x *AddVolumeRequest) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *AddVolumeRequest) GetObjectLockDays() uint32 {
+	if x != nil {
+		return x.ObjectLockDays
+	}
+	return 0
 }
 
 type DrainVolumeRequest struct {
@@ -312,17 +320,18 @@ func (x *VolumesReply) GetRepositories() []*StoredRepository {
 }
 
 type Volume struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	Location      string                 `protobuf:"bytes,2,opt,name=location,proto3" json:"location,omitempty"`                     // a directory, or a bucket as restic names it
-	State         string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`                           // new, ready, draining, drained or unreachable
-	Problem       string                 `protobuf:"bytes,4,opt,name=problem,proto3" json:"problem,omitempty"`                       // why it is unreachable, in English
-	FreeBytes     uint64                 `protobuf:"varint,5,opt,name=free_bytes,json=freeBytes,proto3" json:"free_bytes,omitempty"` // this and the next as last seen, if it is unreachable
-	UsedBytes     uint64                 `protobuf:"varint,6,opt,name=used_bytes,json=usedBytes,proto3" json:"used_bytes,omitempty"`
-	FullAtMillis  int64                  `protobuf:"varint,7,opt,name=full_at_millis,json=fullAtMillis,proto3" json:"full_at_millis,omitempty"` // at the growth of the last 30 days; 0 = it does not grow, or was watched for less than a day
-	Repositories  uint32                 `protobuf:"varint,8,opt,name=repositories,proto3" json:"repositories,omitempty"`                       // parts left by moves included
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Name           string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Location       string                 `protobuf:"bytes,2,opt,name=location,proto3" json:"location,omitempty"`                     // a directory, or a bucket as restic names it
+	State          string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`                           // new, ready, draining, drained or unreachable
+	Problem        string                 `protobuf:"bytes,4,opt,name=problem,proto3" json:"problem,omitempty"`                       // why it is unreachable, in English
+	FreeBytes      uint64                 `protobuf:"varint,5,opt,name=free_bytes,json=freeBytes,proto3" json:"free_bytes,omitempty"` // this and the next as last seen, if it is unreachable
+	UsedBytes      uint64                 `protobuf:"varint,6,opt,name=used_bytes,json=usedBytes,proto3" json:"used_bytes,omitempty"`
+	FullAtMillis   int64                  `protobuf:"varint,7,opt,name=full_at_millis,json=fullAtMillis,proto3" json:"full_at_millis,omitempty"`       // at the growth of the last 30 days; 0 = it does not grow, or was watched for less than a day
+	Repositories   uint32                 `protobuf:"varint,8,opt,name=repositories,proto3" json:"repositories,omitempty"`                             // parts left by moves included
+	ObjectLockDays uint32                 `protobuf:"varint,9,opt,name=object_lock_days,json=objectLockDays,proto3" json:"object_lock_days,omitempty"` // the default retention of its bucket, as seen within the last hour
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Volume) Reset() {
@@ -407,6 +416,13 @@ func (x *Volume) GetFullAtMillis() int64 {
 func (x *Volume) GetRepositories() uint32 {
 	if x != nil {
 		return x.Repositories
+	}
+	return 0
+}
+
+func (x *Volume) GetObjectLockDays() uint32 {
+	if x != nil {
+		return x.ObjectLockDays
 	}
 	return 0
 }
@@ -500,9 +516,10 @@ var File_node_nodepb_volume_proto protoreflect.FileDescriptor
 const file_node_nodepb_volume_proto_rawDesc = "" +
 	"\n" +
 	"\x18node/nodepb/volume.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"\x14\n" +
-	"\x12ListVolumesRequest\"&\n" +
+	"\x12ListVolumesRequest\"P\n" +
 	"\x10AddVolumeRequest\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"<\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12(\n" +
+	"\x10object_lock_days\x18\x02 \x01(\rR\x0eobjectLockDays\"<\n" +
 	"\x12DrainVolumeRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04undo\x18\x02 \x01(\bR\x04undo\"O\n" +
@@ -517,7 +534,7 @@ const file_node_nodepb_volume_proto_rawDesc = "" +
 	"acceptLoss\"\x88\x01\n" +
 	"\fVolumesReply\x121\n" +
 	"\avolumes\x18\x01 \x03(\v2\x17.dengbei.node.v1.VolumeR\avolumes\x12E\n" +
-	"\frepositories\x18\x02 \x03(\v2!.dengbei.node.v1.StoredRepositoryR\frepositories\"\xf0\x01\n" +
+	"\frepositories\x18\x02 \x03(\v2!.dengbei.node.v1.StoredRepositoryR\frepositories\"\x9a\x02\n" +
 	"\x06Volume\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\blocation\x18\x02 \x01(\tR\blocation\x12\x14\n" +
@@ -528,19 +545,21 @@ const file_node_nodepb_volume_proto_rawDesc = "" +
 	"\n" +
 	"used_bytes\x18\x06 \x01(\x04R\tusedBytes\x12$\n" +
 	"\x0efull_at_millis\x18\a \x01(\x03R\ffullAtMillis\x12\"\n" +
-	"\frepositories\x18\b \x01(\rR\frepositories\"\xa3\x01\n" +
+	"\frepositories\x18\b \x01(\rR\frepositories\x12(\n" +
+	"\x10object_lock_days\x18\t \x01(\rR\x0eobjectLockDays\"\xa3\x01\n" +
 	"\x10StoredRepository\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04held\x18\x02 \x01(\bR\x04held\x12\x16\n" +
 	"\x06volume\x18\x03 \x01(\tR\x06volume\x12\x1b\n" +
 	"\tmoving_to\x18\x04 \x01(\tR\bmovingTo\x12\x1c\n" +
 	"\trefilling\x18\x05 \x01(\bR\trefilling\x12\x18\n" +
-	"\afailure\x18\x06 \x01(\tR\afailure2\xe9\x03\n" +
+	"\afailure\x18\x06 \x01(\tR\afailure2\xad\x04\n" +
 	"\aVolumes\x12`\n" +
 	"\x04List\x12#.dengbei.node.v1.ListVolumesRequest\x1a\x1d.dengbei.node.v1.VolumesReply\"\x14\u0083\x1c\r\n" +
-	"\x06\x06\a\t\x03\x04\v\x12\x01\x02\x18\x01\x90\x02\x01\x12X\n" +
-	"\x03Add\x12!.dengbei.node.v1.AddVolumeRequest\x1a\x1d.dengbei.node.v1.VolumesReply\"\x0f\u0083\x1c\v\n" +
-	"\x01\x03\x18\x03\"\x04name\x12\\\n" +
+	"\x06\x06\a\t\x03\x04\v\x12\x01\x02\x18\x01\x90\x02\x01\x12\x9b\x01\n" +
+	"\x03Add\x12!.dengbei.node.v1.AddVolumeRequest\x1a\x1d.dengbei.node.v1.VolumesReply\"R\u0083\x1cN\n" +
+	"\x01\x03\x18\x03\"\x04name2A\n" +
+	"\x01\x04\x10\x00\x1a\x04name\"\x10object_lock_days2\"if it is a bucket with object lock\x12\\\n" +
 	"\x05Drain\x12#.dengbei.node.v1.DrainVolumeRequest\x1a\x1d.dengbei.node.v1.VolumesReply\"\x0f\u0083\x1c\v\n" +
 	"\x01\x03\x18\x03\"\x04name\x12d\n" +
 	"\x04Move\x12&.dengbei.node.v1.MoveRepositoryRequest\x1a\x1d.dengbei.node.v1.VolumesReply\"\x15\u0083\x1c\x11\n" +

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/forwarded"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -40,6 +41,7 @@ const (
 	ActionAlarm         = "alarm"
 	ActionReview        = "review"           // an approval was used
 	ActionEquip         = "equip"            // both factors of an account were put into the data directory
+	ActionAddress       = "address"          // a centre has another address
 	ActionRecovery      = "network recovery" // somebody has answered for it with his password
 )
 
@@ -194,7 +196,7 @@ func (o *Oversight) Call(c rpc.Call, refused error) (rpc.End, error) {
 }
 
 func entryOf(c rpc.Call, r rule) logbook.Entry {
-	e := logbook.Entry{Action: strings.TrimPrefix(c.Method, "/"), Address: c.Address, Object: objectOf(c.Request, r.object)}
+	e := logbook.Entry{Action: strings.TrimPrefix(c.Method, "/"), Address: c.Address, Via: c.Via, Object: objectOf(c.Request, r.object)}
 	if c.Caller.Verified {
 		e.Actor, e.Credential, e.Session = c.Caller.Subject.String(), c.Caller.Serial, c.Caller.Session
 		for _, role := range c.Caller.Subject.Roles {
@@ -292,7 +294,7 @@ func (o *Oversight) Credential(from net.Addr, err error) {
 	if errors.Is(err, identity.ErrNotAllowed) {
 		reason = "NOT_ALLOWED"
 	}
-	o.refused(logbook.Entry{Action: ActionCredential, Outcome: logbook.Refused, Reason: reason, Address: from.String()})
+	o.refused(logbook.Entry{Action: ActionCredential, Outcome: logbook.Refused, Reason: reason, Address: from.String(), Via: identity.Via(from)})
 }
 
 // Web oversees the web port: questions are noted one by one, pages and the public log are counted.
@@ -300,7 +302,7 @@ func (o *Oversight) Web(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		answer := &answer{ResponseWriter: w, code: http.StatusOK}
 		next.ServeHTTP(answer, r) // which sets the pattern
-		e := logbook.Entry{Action: strings.TrimSpace("web " + r.Pattern), Outcome: logbook.Done, Address: r.RemoteAddr}
+		e := logbook.Entry{Action: strings.TrimSpace("web " + r.Pattern), Outcome: logbook.Done, Address: r.RemoteAddr, Via: identity.Via(forwarded.AddrOf(r))}
 		if answer.code >= http.StatusBadRequest {
 			e.Outcome, e.Reason = logbook.Failed, fmt.Sprint("HTTP_", answer.code)
 		}
@@ -308,7 +310,7 @@ func (o *Oversight) Web(next http.Handler) http.Handler {
 			_ = o.add(e, refusalsAlone) // what it asked for is in the registry, and the answer may be gone already
 			return
 		}
-		e.Address = ""
+		e.Address, e.Via = "", ""
 		o.routine.take(e, 0) // by page only
 	})
 }

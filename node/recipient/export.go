@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 
+	"google.golang.org/grpc"
+
 	"dengbei/node/nodepb"
 )
 
@@ -39,4 +41,22 @@ func ReceiveExport(stream nodepb.Custody_ExportClient, begin func() (io.Writer, 
 			return nil, err
 		}
 	}
+}
+
+// ReceiveFile copies a streamed file to the writer that begin returns once the node has sent something.
+func ReceiveFile(stream grpc.ServerStreamingClient[nodepb.FilePiece], begin func() (io.Writer, error)) error {
+	piece, err := stream.Recv()
+	if err != nil {
+		return err
+	}
+	w, err := begin()
+	for err == nil {
+		if _, err = w.Write(piece.GetData()); err == nil {
+			piece, err = stream.Recv()
+		}
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
 }

@@ -241,6 +241,7 @@ type folder struct {
 	root    *os.Root
 	journal *os.File
 	names   namer
+	early   *earlyCheck
 	tags    map[string]digest.Digest // SHA-256 of the files that describe the others
 	f       *os.File                 // under way
 	refused error                    // why the rest of the file under way is thrown away
@@ -249,6 +250,11 @@ type folder struct {
 func (d *folder) begin(_ string, it *Item) (err error) {
 	if d.f != nil || d.refused != nil { // the line broke, and it goes on
 		return nil
+	}
+	if it.SizeBytes > maxEarlyBytes { // a large file can only be resumed if the journal has all before it
+		if err := d.early.flush(); err != nil {
+			return err
+		}
 	}
 	flag := os.O_WRONLY | os.O_CREATE | os.O_TRUNC
 	if it.Offset > 0 {
@@ -294,7 +300,10 @@ func (d *folder) commit(name string, it *Item) (string, error) {
 		return "", refused
 	}
 	err := d.f.Chmod(it.Mode&0o755 | 0o600) // never writable for others, always for the owner
-	if err == nil || durable.IsUnsupported(err) {
+	if durable.IsUnsupported(err) {
+		err = nil
+	}
+	if err == nil && !d.early.takes(it.Path, it.SizeBytes) {
 		err = d.f.Sync()
 	}
 	if err = errors.Join(err, d.end()); err != nil {
@@ -312,7 +321,12 @@ func (d *folder) commit(name string, it *Item) (string, error) {
 	return actual, err
 }
 
-func (d *folder) note(e entry) error { return d.line(e) }
+func (d *folder) note(e entry) error {
+	if d.early != nil {
+		return d.early.add(e)
+	}
+	return d.line(e)
+}
 
 func (d *folder) line(x any) error {
 	b, err := json.Marshal(x)
@@ -325,6 +339,9 @@ func (d *folder) line(x any) error {
 
 // finish writes the list of files, unless they are a record's own bag, and has all names on disk.
 func (d *folder) finish(tags []intake.TagFile) error {
+	if err := d.early.flush(); err != nil {
+		return err
+	}
 	for _, t := range tags {
 		if err := d.tag(t.Name, bytes.NewReader(t.Content)); err != nil {
 			return err
@@ -398,7 +415,7 @@ func (d *folder) entries(each func(entry) error) error {
 }
 
 func (d *folder) close() error {
-	err := d.end()
+	err := errors.Join(d.early.flush(), d.end())
 	if d.journal != nil {
 		err = errors.Join(err, d.journal.Close())
 		d.journal = nil

@@ -10,6 +10,9 @@ import (
 // dropCache makes the next read of a synced file go to the medium.
 func dropCache(f *os.File) { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) }
 
+// readAhead has the medium begin to read a file.
+func readAhead(f *os.File) { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_WILLNEED) }
+
 // isMountPoint reports whether dir is the top of another file system than its parent.
 func isMountPoint(dir string) bool {
 	var own, parent unix.Stat_t

@@ -9,3 +9,5 @@ func dropCache(*os.File) {}
 func isMountPoint(string) bool { return false }
 
 var systemMediumErrors, systemSizeErrors []error
+
+func readAhead(*os.File) {}

@@ -27,3 +27,5 @@ var (
 		windows.ERROR_UNEXP_NET_ERR, windows.ERROR_SEM_TIMEOUT}
 	systemSizeErrors = []error{windows.ERROR_FILE_TOO_LARGE, windows.ERROR_FILE_SYSTEM_LIMITATION}
 )
+
+func readAhead(*os.File) {}

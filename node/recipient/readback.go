@@ -17,14 +17,11 @@ var ErrReadBack = errors.New("the target does not give back what was written")
 
 // ReadBack reads every file again, after [Recipient.Finish], and compares it with the SHA-256 that it had when it arrived; for a payload
 // file that is the certified one. read is told of the bytes. Files that differ are removed, so that the next run fetches them again.
+// Of files that [Folder.ReadBackEarly] had read in this run, it reports that result.
 func (f *Folder) ReadBack(ctx context.Context, read func(n int)) error {
 	var first error
 	bad, files := 0, uint64(0)
-	check := func(name string, want digest.Digest) error {
-		file, err := f.dir.root.Open(name)
-		if err == nil {
-			err = errors.Join(ReadBackFile(ctx, file, want, read), file.Close())
-		}
+	count := func(name string, err error) error {
 		if err == nil || ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -33,6 +30,13 @@ func (f *Folder) ReadBack(ctx context.Context, read func(n int)) error {
 		}
 		_ = durable.RemoveIn(f.dir.root, name) // one that stays fails again
 		return nil
+	}
+	check := func(name string, want digest.Digest) error {
+		file, err := f.dir.root.Open(name)
+		if err == nil {
+			err = errors.Join(ReadBackFile(ctx, file, want, read), file.Close())
+		}
+		return count(name, err)
 	}
 	err := f.dir.entries(func(e entry) error {
 		if e.Gap != nil {
@@ -44,6 +48,10 @@ func (f *Folder) ReadBack(ctx context.Context, read func(n int)) error {
 		}
 		if strings.HasPrefix(e.Path, payload) {
 			files++
+		}
+		if f.early.takes(e.Path, e.SizeBytes) && files > f.early.adopted {
+			read(int(e.SizeBytes))
+			return count(actual, f.early.result(actual, e.SizeBytes))
 		}
 		return check(actual, e.SHA256)
 	})

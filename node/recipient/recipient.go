@@ -84,6 +84,7 @@ type Recipient struct {
 	layout Layout
 	alone  string // number of the only record, whose bag is not in a folder of its own
 	to     place
+	early  *earlyCheck // nil unless files are read back while later ones arrive
 
 	last  entry // what was noted last
 	at    *Item // begun
@@ -179,6 +180,9 @@ func (r *Recipient) Next(it Item) error {
 	if err := r.to.begin(name, &it); err != nil {
 		return err
 	}
+	if r.early.takes(it.Path, it.SizeBytes) {
+		r.pair.SkipSM3()
+	}
 	r.at = &it
 	return r.whole()
 }
@@ -206,6 +210,9 @@ func (r *Recipient) whole() error {
 		return nil
 	}
 	sha, sm := r.pair.Sums()
+	if r.early.takes(it.Path, it.SizeBytes) {
+		sm = it.SM3 // the read-back compares it
+	}
 	r.at, r.have, r.pair = nil, 0, digest.NewPair()
 	if !it.SHA256.IsZero() && (sha != it.SHA256 || sm != it.SM3) {
 		return errors.Join(fmt.Errorf("%s of record %s: %w", it.Path, it.Number, ErrAgain), r.to.drop())
@@ -222,6 +229,7 @@ func (r *Recipient) whole() error {
 		return err
 	}
 	e := entry{Number: it.Number, Path: it.Path, SizeBytes: it.SizeBytes, SHA256: sha, SM3: sm}
+	e.actual = actual
 	if actual != name {
 		e.As = actual
 	}
@@ -340,6 +348,8 @@ type entry struct {
 	SHA256    digest.Digest `json:"sha256"`
 	SM3       digest.Digest `json:"sm3"`
 	Gap       *Gap          `json:"gap,omitempty"` // it is missing
+
+	actual string // where it lies below the target; set for files of this run
 }
 
 // inBag writes a path as manifests of bags have it.

@@ -89,7 +89,7 @@ func (r Review) at(now time.Time) Review {
 const (
 	approvedFor  = 24 * time.Hour
 	maxOpen      = 128       // of one account: a province invites a hundred centres
-	maxTextBytes = 16 << 10  // nobody reviews more
+	maxTextBytes = 48 << 10  // a batch of a hundred titles
 	maxCallBytes = 256 << 10 // encoded; a list of all the country's divisions takes half
 )
 

@@ -20,6 +20,7 @@ type Call struct {
 	Address string // of the caller, host:port
 	Request any    // the first message, or the name of what it is about; nil if none came before the call was refused or ended
 	New     bool   // the caller says that it is no repeat of an earlier call, see [AsNew]
+	Via     string // IP address of the trusted proxy that has reported Address, if any
 }
 
 // End is told how a call ended, with its reply if it has a single one, and returns the error that the caller gets.
@@ -36,7 +37,7 @@ type Arrival struct {
 
 // begin has a call overseen and reviewed. refused is why it is not to be handled.
 func (g guard) begin(ctx context.Context, method string, req any, refused error) (End, error) {
-	c := Call{Method: method, Caller: CallerOf(ctx), Address: AddressOf(ctx), Request: req, New: isNew(ctx)}
+	c := Call{Method: method, Caller: CallerOf(ctx), Address: AddressOf(ctx), Via: ViaOf(ctx), Request: req, New: isNew(ctx)}
 	end, err := End(func(_ any, err error) error { return err }), refused
 	if g.cfg.Oversee != nil {
 		end, err = g.cfg.Oversee(c, refused)

@@ -1,8 +1,10 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry/certificate"
 	"dengbei/registry/tlog"
@@ -11,7 +13,7 @@ import (
 // PrintableCertificate fetches and verifies the certificate of a record, and says how its authority prints it in a language.
 func (c *Client) PrintableCertificate(ctx context.Context, number, lang string) (*certificate.Verified, certificate.Page, error) {
 	page := certificate.Page{Lang: lang}
-	r, err := c.Records.Certificate(ctx, &nodepb.ShowRecordRequest{Number: number})
+	r, err := c.Records.Certificate(ctx, &nodepb.ShowRecordRequest{Number: number, ForPrinting: true})
 	if err != nil {
 		return nil, page, err
 	}
@@ -28,7 +30,7 @@ func (c *Client) PrintableCertificate(ctx context.Context, number, lang string) 
 		return nil, page, err
 	}
 	divisions, _ := c.DivisionTable(ctx) // only for names
-	page.Authority, page.Area = r.GetAuthorityName(), divisions.FullName(held.Authority)
+	page.Authority, page.Area = r.GetAuthorityName(), divisions.FullNameAt(held.Authority, held.RegisteredAt.UnixMilli())
 	if lang == certificate.DefaultLanguage {
 		page.Title = r.GetTitle()
 	}
@@ -38,6 +40,40 @@ func (c *Client) PrintableCertificate(ctx context.Context, number, lang string) 
 	if r.GetStatus().GetEndedAtMillis() != 0 {
 		page.Ended = r.GetStatus().GetState()
 	}
-	page.ConversionDiffers = r.GetConversionDiffers()
+	page.ConversionDiffers, page.Chain = r.GetConversionDiffers(), string(r.GetChain())
+	page.AuthorityNow, page.Contents, page.Check = r.GetAuthorityNameNow(), ContentsOf(r.GetContents()), checkOf(r.GetCheck())
 	return held, page, nil
+}
+
+// ItemPage says how the proof of an item is printed. area stands in if its authority has no name.
+func ItemPage(r *nodepb.ItemProofReply, area, lang string) certificate.Page {
+	return certificate.Page{
+		Lang: lang, Authority: cmp.Or(r.GetAuthorityName(), area), Unit: r.GetUnitName(), Check: checkOf(r.GetCheck()), ConversionDiffers: r.GetConversionDiffers(),
+	}
+}
+
+func checkOf(c *nodepb.PaperCheck) certificate.Check {
+	return certificate.Check{URL: c.GetUrl(), Code: c.GetCode()}
+}
+
+// InstallChain registers a CA's certificates for the authority, with the names that the second officer reads.
+func (c *Client) InstallChain(ctx context.Context, files ...[]byte) (*nodepb.ChainsReply, error) {
+	var all certificate.X509
+	for _, file := range files {
+		some, err := certificate.ParseX509(file)
+		if err != nil { // it may be a private key, so it is not sent
+			return nil, message.New("chain.unreadable").Wrap(ErrInvalid)
+		}
+		all = append(all, some...)
+	}
+	present, err := c.AuthorityChains.Show(ctx, &nodepb.ShowChainsRequest{})
+	if err != nil {
+		return nil, err
+	}
+	req := &nodepb.InstallChainRequest{Certificates: all.PEM()}
+	if own := all.For(present.GetSm2Vkey()); len(own) > 0 {
+		about := own.Describe()
+		req.Name, req.Issuer = about.Name, about.Issuer
+	}
+	return c.AuthorityChains.Install(ctx, req)
 }

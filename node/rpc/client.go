@@ -58,6 +58,7 @@ type Client struct {
 	Backups       nodepb.BackupsClient
 	Carriers      nodepb.CarriersClient
 	Divisions     nodepb.DivisionsClient
+	Closures      nodepb.ClosuresClient
 	Placement     nodepb.PlacementClient
 	Peering       nodepb.PeeringClient
 	Registrants   nodepb.RegistrantsClient
@@ -74,14 +75,28 @@ type Client struct {
 	Operation     nodepb.OperationClient
 	Settings      nodepb.SettingsClient
 	Supervision   nodepb.SupervisionClient
+	Successions   nodepb.SuccessionsClient
 	Custody       nodepb.CustodyClient
 	Centres       nodepb.CentresClient
 	Dossiers      nodepb.DossiersClient
 	Purges        nodepb.PurgesClient
 	Rollbacks     nodepb.RollbacksClient
-	ItemSearch    nodepb.ItemSearchClient
-	Series        nodepb.SeriesClient
-	CAEscrow      nodepb.CAEscrowClient
+	Suspects      nodepb.SuspectVersionsClient
+	Reinstatement nodepb.ReinstatementClient
+	Reachability  nodepb.ReachabilityClient
+	Endpoints     nodepb.EndpointsClient
+	AccountRescue nodepb.AccountRescueClient
+	SingleSignOn  nodepb.SingleSignOnClient
+
+	AuthorityChains nodepb.AuthorityChainsClient
+
+	Administration nodepb.AdministrationClient
+	Shares         nodepb.SharesClient
+	OfflineSets    nodepb.OfflineSetsClient
+	Openings       nodepb.OpeningsClient
+	ItemSearch     nodepb.ItemSearchClient
+	Series         nodepb.SeriesClient
+	CAEscrow       nodepb.CAEscrowClient
 
 	// Subject is who the caller is, by its credential; without one, only its network and code are known.
 	Subject identity.Subject
@@ -155,6 +170,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Backups:       nodepb.NewBackupsClient(conn),
 		Carriers:      nodepb.NewCarriersClient(conn),
 		Divisions:     nodepb.NewDivisionsClient(conn),
+		Closures:      nodepb.NewClosuresClient(conn),
 		Placement:     nodepb.NewPlacementClient(conn),
 		Drills:        nodepb.NewDrillsClient(conn),
 		Recovery:      nodepb.NewRecoveryClient(conn),
@@ -171,15 +187,29 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Operation:     nodepb.NewOperationClient(conn),
 		Settings:      nodepb.NewSettingsClient(conn),
 		Supervision:   nodepb.NewSupervisionClient(conn),
+		Successions:   nodepb.NewSuccessionsClient(conn),
 		Custody:       nodepb.NewCustodyClient(conn),
 		Centres:       nodepb.NewCentresClient(conn),
 		Dossiers:      nodepb.NewDossiersClient(conn),
 		Purges:        nodepb.NewPurgesClient(conn),
+		Suspects:      nodepb.NewSuspectVersionsClient(conn),
 		Rollbacks:     nodepb.NewRollbacksClient(conn),
-		ItemSearch:    nodepb.NewItemSearchClient(conn),
-		Series:        nodepb.NewSeriesClient(conn),
-		CAEscrow:      nodepb.NewCAEscrowClient(conn),
-		conn:          conn,
+		Reinstatement: nodepb.NewReinstatementClient(conn),
+		Reachability:  nodepb.NewReachabilityClient(conn),
+		Endpoints:     nodepb.NewEndpointsClient(conn),
+		AccountRescue: nodepb.NewAccountRescueClient(conn),
+		SingleSignOn:  nodepb.NewSingleSignOnClient(conn),
+
+		AuthorityChains: nodepb.NewAuthorityChainsClient(conn),
+
+		Administration: nodepb.NewAdministrationClient(conn),
+		Shares:         nodepb.NewSharesClient(conn),
+		OfflineSets:    nodepb.NewOfflineSetsClient(conn),
+		Openings:       nodepb.NewOpeningsClient(conn),
+		ItemSearch:     nodepb.NewItemSearchClient(conn),
+		Series:         nodepb.NewSeriesClient(conn),
+		CAEscrow:       nodepb.NewCAEscrowClient(conn),
+		conn:           conn,
 	}, nil
 }
 

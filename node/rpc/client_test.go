@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
 
@@ -231,5 +232,15 @@ func TestDialledConnectionsAreCheckedAgain(t *testing.T) {
 		if _, err := client.Status(t.Context(), &nodepb.StatusRequest{}); (err == nil) != step.answers {
 			t.Errorf("%+v: %v", step, err)
 		}
+	}
+}
+
+func TestBulkHasItsOwnConnection(t *testing.T) {
+	peers := NewPeers(nil, nil, "", func(string) (string, error) { return "127.0.0.1:1", nil }) // it dials only for a call
+	defer peers.Close()
+	calls, _ := peers.Conn("330100-1")
+	files, err := peers.Bulk("330100-1")
+	if peers.Forget("330100-1"); err != nil || calls == files || files.GetState() != connectivity.Shutdown {
+		t.Errorf("want a second connection that ends with the first: %v", err)
 	}
 }

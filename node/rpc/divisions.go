@@ -26,5 +26,5 @@ func (c *Client) DivisionTable(ctx context.Context) (*supervision.DivisionTable,
 	if err != nil {
 		return builtin, fmt.Errorf("table of divisions: %w", err)
 	}
-	return table, nil
+	return table.WithFormer(r.GetFormer()).WithClosed(r.GetClosed()), nil
 }

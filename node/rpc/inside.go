@@ -28,7 +28,7 @@ func NewInside() *Inside { return &Inside{conns: make(chan net.Conn), closed: ma
 type insideConn struct {
 	net.Conn
 	caller   identity.Peer
-	from     insideAddr
+	from     net.Addr
 	admitted func()
 }
 
@@ -39,12 +39,17 @@ func (c insideConn) RemoteAddr() net.Addr { return c.from }
 // his session, if any. The server judges these as on the peer port, and calls admitted, unless it is nil, if they count. The
 // caller of Dial closes the client.
 func (i *Inside) Dial(caller identity.Peer, from, secret string, admitted func()) (*Client, error) {
+	return i.DialFrom(caller, insideAddr(from), secret, admitted)
+}
+
+// DialFrom is [Inside.Dial] for an address that may be an [identity.Proxied].
+func (i *Inside) DialFrom(caller identity.Peer, from net.Addr, secret string, admitted func()) (*Client, error) {
 	secret = url.PathEscape(secret) // leaves a real one as it is, and makes of any other what gRPC carries
 	return newClient("inside", secret, grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
 			near, far := net.Pipe()
 			select {
-			case i.conns <- insideConn{far, caller, insideAddr(from), admitted}:
+			case i.conns <- insideConn{far, caller, from, admitted}:
 				return near, nil
 			case <-i.closed:
 				return nil, net.ErrClosed

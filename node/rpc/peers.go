@@ -21,7 +21,7 @@ import (
 	"dengbei/node/nodepb"
 )
 
-// Peers keeps one connection to each centre this node talks to, by server ID. It is safe for concurrent use.
+// Peers keeps the connections to each centre this node talks to, by server ID. It is safe for concurrent use.
 type Peers struct {
 	cred    *identity.Current
 	trust   *identity.Trust
@@ -30,9 +30,14 @@ type Peers struct {
 	options []grpc.DialOption
 
 	mu    sync.Mutex // guards conns and closed; never held while dialling
-	conns map[string]peerConn
+	conns map[peerKey]peerConn
 	dead  bool
 	old   map[*grpc.ClientConn]time.Time // since when a credential at one of their ends is replaced
+}
+
+type peerKey struct {
+	serverID string
+	bulk     bool
 }
 
 type peerConn struct {
@@ -44,12 +49,21 @@ type peerConn struct {
 // NewPeers returns an empty pool. resolve gives the enrolled address of an active member.
 func NewPeers(cred *identity.Current, trust *identity.Trust, proxy string, resolve func(string) (string, error), options ...grpc.DialOption) *Peers {
 	return &Peers{cred: cred, trust: trust, proxy: proxy, resolve: resolve, options: options,
-		conns: map[string]peerConn{}, old: map[*grpc.ClientConn]time.Time{}}
+		conns: map[peerKey]peerConn{}, old: map[*grpc.ClientConn]time.Time{}}
 }
 
 // Conn returns the connection to the centre enrolled as serverID; the one who answers must show that very ID. A member
 // that moved is dialled at its new address.
 func (p *Peers) Conn(serverID string) (*grpc.ClientConn, error) {
+	return p.conn(serverID, false)
+}
+
+// Bulk is [Peers.Conn] for the files of repositories. On a slow line they fill a connection's buffers, and a proposal would wait seconds
+// behind them.
+func (p *Peers) Bulk(serverID string) (*grpc.ClientConn, error) { return p.conn(serverID, true) }
+
+func (p *Peers) conn(serverID string, bulk bool) (*grpc.ClientConn, error) {
+	key := peerKey{serverID, bulk}
 	address, err := p.resolve(serverID)
 	if err != nil {
 		return nil, fmt.Errorf("reach centre %s: %w", serverID, err)
@@ -59,19 +73,19 @@ func (p *Peers) Conn(serverID string) (*grpc.ClientConn, error) {
 	if p.dead {
 		return nil, fmt.Errorf("reach centre %s: %w", serverID, net.ErrClosed)
 	}
-	if c, ok := p.conns[serverID]; ok {
+	if c, ok := p.conns[key]; ok {
 		if c.address == address {
 			return c.conn, nil
 		}
 		c.conn.Close()
-		delete(p.conns, serverID)
+		delete(p.conns, key)
 	}
 	shown := new(atomic.Pointer[tls.ConnectionState])
 	conn, err := p.dial(address, serverID, shown.Store)
 	if err != nil {
 		return nil, err
 	}
-	p.conns[serverID] = peerConn{address, conn, shown}
+	p.conns[key] = peerConn{address, conn, shown}
 	return conn, nil
 }
 
@@ -136,9 +150,11 @@ func (p *Peers) Network(serverID string) (nodepb.NetworkClient, error) {
 func (p *Peers) Forget(serverID string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if c, ok := p.conns[serverID]; ok {
-		c.conn.Close()
-		delete(p.conns, serverID)
+	for key, c := range p.conns {
+		if key.serverID == serverID {
+			c.conn.Close()
+			delete(p.conns, key)
+		}
 	}
 }
 
@@ -159,7 +175,7 @@ func (p *Peers) DropUntrusted(grace time.Duration) {
 	p.mu.Lock()
 	suspects := maps.Clone(p.conns)
 	p.mu.Unlock()
-	maps.DeleteFunc(suspects, func(_ string, c peerConn) bool {
+	maps.DeleteFunc(suspects, func(_ peerKey, c peerConn) bool {
 		cs := c.shown.Load()
 		if cs == nil {
 			return true

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
+	"net/netip"
 	"reflect"
 	"time"
 
@@ -155,7 +157,12 @@ func (g guard) call(ctx context.Context, method string, req any, next grpc.Unary
 
 // Do has a request of another protocol checked and overseen like a call of the server. secret is that of a session or API token, if one was shown.
 func (cfg ServerConfig) Do(ctx context.Context, c Call, secret string, handle func(context.Context) error) error {
-	ctx = peer.NewContext(ctx, &peer.Peer{Addr: insideAddr(c.Address), AuthInfo: callerInfo{peer: c.Caller}})
+	var from net.Addr = insideAddr(c.Address)
+	if proxy, err := netip.ParseAddr(c.Via); err == nil {
+		client, _ := netip.ParseAddrPort(c.Address)
+		from = identity.Proxied{Client: client, Proxy: proxy}
+	}
+	ctx = peer.NewContext(ctx, &peer.Peer{Addr: from, AuthInfo: callerInfo{peer: c.Caller}})
 	ctx = metadata.NewIncomingContext(ctx, metadata.Pairs(authorization, secret))
 	_, err := guard{cfg: cfg}.call(ctx, c.Method, c.Request, func(ctx context.Context, _ any) (any, error) { return nil, handle(ctx) })
 	return err

@@ -39,6 +39,8 @@ var (
 	ErrAway = errors.New("another centre does not answer")
 	// ErrVolume is returned when a volume of this centre is not mounted or does not answer; the text says which.
 	ErrVolume = errors.New("a storage volume is unreachable")
+	// ErrSigner is returned when the device with the authority's key does not sign; the text says why.
+	ErrSigner = errors.New("the signing device is unavailable")
 	// ErrInvalid is returned for a request that cannot be meant.
 	ErrInvalid = errors.New("invalid request")
 	// ErrDiverged is returned when two centres' logs disagree: one of them is wrong, and nothing may be signed for it.
@@ -76,6 +78,7 @@ func statusTable() []row {
 		{ErrRecovering, codes.FailedPrecondition, "RECOVERING"},
 		{ErrAway, codes.Unavailable, "CENTRE_AWAY"},
 		{ErrVolume, codes.Unavailable, "VOLUME_UNREACHABLE"},
+		{ErrSigner, codes.Unavailable, "SIGNER_UNAVAILABLE"},
 		{ErrInvalid, codes.InvalidArgument, "INVALID"},
 		{ErrDiverged, codes.DataLoss, "DIVERGED"},
 		{ErrState, codes.FailedPrecondition, "STATE"},

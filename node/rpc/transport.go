@@ -100,3 +100,11 @@ func AddressOf(ctx context.Context) string {
 	}
 	return ""
 }
+
+// ViaOf returns the trusted proxy through which the call of ctx comes, or "".
+func ViaOf(ctx context.Context) string {
+	if p, ok := peer.FromContext(ctx); ok {
+		return identity.Via(p.Addr)
+	}
+	return ""
+}

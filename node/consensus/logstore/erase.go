@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -53,6 +54,8 @@ type boltFile struct {
 
 	mu    sync.RWMutex // guards store; shared during an operation
 	store bolt
+
+	readBytes atomic.Int64 // since the mapped pages were last released
 }
 
 // rewrite puts a copy without free pages in the place of the file.
@@ -82,7 +85,7 @@ func compactBolt(path string, wait time.Duration) (err error) {
 		return err
 	}
 	defer from.Close()
-	to, err := bbolt.Open(next, 0o600, &bbolt.Options{NoFreelistSync: true})
+	to, err := bbolt.Open(next, 0o600, nil)
 	if err != nil {
 		return err
 	}
@@ -108,6 +111,7 @@ func (f *boltFile) LastIndex() (uint64, error) {
 }
 
 func (f *boltFile) GetLog(index uint64, into *raft.Log) error {
+	defer func() { f.noteRead(len(into.Data)) }()
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	return f.store.GetLog(index, into)

@@ -82,8 +82,8 @@ func openBolt(dir string, wait time.Duration) (b *raftboltdb.BoltStore, err erro
 	path := filepath.Join(dir, BoltFile)
 	if err = checkPages(path, wait); err == nil {
 		err = withoutPanic(func() (err error) {
-			// The free list is rebuilt at opening instead of being written with every commit.
-			b, err = raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: wait, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType}})
+			// The free list is stored: rebuilding it would make every page resident at opening.
+			b, err = raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: wait}})
 			return err
 		})
 	}

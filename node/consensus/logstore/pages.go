@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"runtime/debug"
 	"slices"
@@ -27,8 +28,8 @@ func withoutPanic(f func() error) (err error) {
 	return f()
 }
 
-// checkPages checks the page tree of a bbolt file. Opening it for writing does that too, but in a goroutine of bbolt's that crashes
-// the process at a damaged page.
+// checkPages checks the page tree and the free list of a bbolt file without mapping their pages. bbolt crashes the process at a damaged
+// page, and would overwrite entries if the free list named theirs.
 func checkPages(path string, wait time.Duration) error {
 	f, err := os.Open(path)
 	if errors.Is(err, os.ErrNotExist) {
@@ -57,7 +58,10 @@ func checkPages(path string, wait time.Duration) error {
 			}
 			size := int64(db.Info().PageSize)
 			t := pageTree{file: f, pageBytes: size, seen: make([]bool, tx.Size()/size)}
-			return t.check(uint64(tx.Cursor().Bucket().Root()), nil, nil, true)
+			if err := t.check(uint64(tx.Cursor().Bucket().Root()), nil, nil, true); err != nil {
+				return err
+			}
+			return t.checkFreeList(uint64(tx.ID()))
 		})
 	})
 }
@@ -67,6 +71,8 @@ func checkPages(path string, wait time.Duration) error {
 //	page:           id (8) · flags (2) · elements (2) · further pages (4) · elements · keys and values
 //	branch element: offset of the key from the element (4) · its bytes (4) · child page (8)
 //	leaf element:   flags (4) · offset of the key (4) · its bytes (4) · bytes of the value (4)
+//	meta page: header · 32 bytes · the free list's page (8), all ones if none is stored · pages (8) · transaction (8)
+//	free list: header · page numbers (8 each); if the header counts 0xFFFF, the first is their count
 //
 // The value of a bucket is its root page (8) and a counter (8). If the root is 0, the bucket's only page follows.
 const (
@@ -74,6 +80,9 @@ const (
 	branchPage, leafPage          = 1, 2
 	bucketHeaderBytes             = 16
 	bucketElement                 = 1
+	freeListPage                  = 0x10
+	metaPages                     = 2
+	metaFreeList, metaTransaction = 48, 64
 )
 
 type pageTree struct {
@@ -128,6 +137,42 @@ func (t *pageTree) checkPage(page []byte, id uint64, from, below []byte, top boo
 		if err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// checkFreeList checks that the free list of a transaction names no page that is in use, or twice. It comes after the tree.
+func (t *pageTree) checkFreeList(transaction uint64) error {
+	order, meta := binary.NativeEndian, make([]byte, metaTransaction+8)
+	for i := range uint64(metaPages) { // they are written in turn, but a copy has the newer one first
+		if _, err := t.file.ReadAt(meta, int64((transaction+i)%metaPages)*t.pageBytes); err != nil {
+			return err
+		}
+		if order.Uint64(meta[metaTransaction:]) == transaction {
+			break
+		}
+	}
+	id := order.Uint64(meta[metaFreeList:])
+	if id == math.MaxUint64 {
+		return nil
+	}
+	page, err := t.read(id)
+	if err != nil {
+		return err
+	}
+	if order.Uint64(page) != id || order.Uint16(page[8:]) != freeListPage {
+		return fmt.Errorf("page %d has a wrong header: %w", id, ErrDamaged)
+	}
+	count, list := uint64(order.Uint16(page[10:])), page[pageHeaderBytes:]
+	if count == math.MaxUint16 {
+		count, list = order.Uint64(list), list[8:]
+	}
+	for i := range count {
+		free := order.Uint64(list[8*i:])
+		if free < metaPages || free >= uint64(len(t.seen)) || t.seen[free] {
+			return fmt.Errorf("the free list names page %d, which is not free: %w", free, ErrDamaged)
+		}
+		t.seen[free] = true
 	}
 	return nil
 }

@@ -72,3 +72,18 @@ for (const field of all("[data-statement]")) {
 }
 
 document.querySelector("nav [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });
+
+// Going back to the answer to a form asks for its page anew. The browser would offer to send the form again, or show an error.
+history.replaceState(history.state, "", location.href);
+
+// A paper's QR code has the number and the verification code in its fragment, which reaches no log.
+function checkPaper() {
+  const form = document.getElementById("check"), [number, code] = location.hash.slice(1).split("/");
+  if (!form || !code) return;
+  history.replaceState(null, "", location.pathname + location.search);
+  form.elements.number.value = number;
+  form.elements.code.value = code;
+  form.submit();
+}
+addEventListener("hashchange", checkPaper);
+checkPaper();

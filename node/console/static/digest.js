@@ -81,6 +81,7 @@ export async function signer(input) {
   try {
     const pem = await input.files[0].slice(0, 4096).text();
     const der = Uint8Array.from(atob(pem.replace(/-----[^-]*-----/g, "")), (c) => c.charCodeAt(0));
+    if (!der.slice(0, 16).join().includes("6,3,43,101,112")) throw new Error("no Ed25519 key"); // Firefox imports others too
     const key = await crypto.subtle.importKey("pkcs8", der, "Ed25519", false, ["sign"]);
     return async (text) => btoa(String.fromCharCode(...new Uint8Array(await crypto.subtle.sign("Ed25519", key, new TextEncoder().encode(text)))));
   } catch (e) {

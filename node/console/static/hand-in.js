@@ -121,7 +121,7 @@ async function retry(request) {
 // describe sends the list, and what the node has to read to understand the folder. If it wants many files, it gets all of their kind.
 async function describe(name, files, kind) {
   const listed = files.map((f) => ({ path: f.path, size: f.blob.size, ...f.sums }));
-  const list = JSON.stringify({ ...Object.fromEntries(new FormData(form)), name, form: kind, files: listed });
+  const list = JSON.stringify({ ...Object.fromEntries(new FormData(form)), name, form: kind || (form.elements.plain.checked ? "folder" : ""), files: listed });
   const parts = new Map(), listBytes = new Blob([list]).size;
   for (let round = 0; round < 100; round++) {
     const body = new FormData();

@@ -64,7 +64,7 @@ func Put(cfg config.Config, by *keyring.SigningKeys, a Policy) error {
 	if err != nil {
 		return err
 	}
-	if a.Signature, err = tlog.SignStatement(by.Authority, text); err != nil {
+	if a.Signature, err = by.Authority.Sign(text); err != nil {
 		return fmt.Errorf("auto-approval policy: %w", err)
 	}
 	b, err := json.MarshalIndent(a, "", "  ")

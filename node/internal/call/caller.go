@@ -25,5 +25,5 @@ func RegistrantOf(s identity.Subject) string { return s.Code + "/" + s.Account }
 
 // MayKnow reports whether a caller is an officer who may know what the node of a centre can open of an authority's records.
 func MayKnow(divisions *registry.DivisionTable, caller identity.Subject, centre, authority string) bool {
-	return !caller.Has(identity.Registrant) && (caller.Code == centre || caller.Code == authority || divisions.Supervises(caller.Code, authority))
+	return !caller.Has(identity.Registrant) && (caller.Code == centre || divisions.Reads(caller.Code, authority))
 }

@@ -3,6 +3,8 @@ package call
 import (
 	"fmt"
 	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"dengbei/chunkstore/digest"
@@ -48,4 +50,17 @@ func ParseID(s string) (digest.Digest, error) {
 		return d, fmt.Errorf("submission ID %q: %w: %w", s, rpc.ErrInvalid, err)
 	}
 	return d, nil
+}
+
+// Witnesses returns the names of the two people who see a destruction.
+func Witnesses(names []string) (clean []string, _ error) {
+	for _, w := range names {
+		if w = strings.TrimSpace(w); w != "" && len(w) <= 200 && !strings.ContainsAny(w, "\r\n") && !slices.Contains(clean, w) {
+			clean = append(clean, w)
+		}
+	}
+	if len(clean) != 2 || len(names) != 2 {
+		return nil, fmt.Errorf("witnesses (监销人) %q: name two people who see it done: %w", names, rpc.ErrInvalid)
+	}
+	return clean, nil
 }

@@ -71,8 +71,7 @@ func (s *Service) fromCA(err error) error {
 	if answered(err) || errors.Is(err, context.Canceled) {
 		return err
 	}
-	return fmt.Errorf("the network's CA is at centre %s, and only it issues credentials and keys (%v); try again when that centre runs, or if its "+
-		"machine is lost, take a copy of the CA to another voter with `dengbei network take-ca`: %w", s.CAHolder(), err, rpc.ErrAway)
+	return fmt.Errorf("%w (%v): %w", message.New("ca.away", "centre", s.CAHolder()), err, rpc.ErrAway)
 }
 
 // SurplusCA advises to remove a CA that this machine has while another centre is its holder. One that was just brought here is not surplus:
@@ -150,13 +149,7 @@ func (s *Service) TakeCAJob() job.Job {
 		return job.Job{}
 	}
 	run := func(ctx context.Context) error {
-		err := s.announceCA(ctx, brought.ModTime())
-		if err == nil {
-			err = s.ledger.Await(ctx, nodepb.ReadLevel_LEADER) // this replica may be behind
-		}
-		if err == nil {
-			err = os.Remove(TakingPath(s.cfg))
-		}
+		err := s.becomeHolder(ctx, brought.ModTime())
 		switch {
 		case err == nil:
 			s.log.Info("the network's CA is here", "centre", s.serverID)
@@ -170,6 +163,16 @@ func (s *Service) TakeCAJob() job.Job {
 		Name: "take-ca", Once: true, Retry: job.Backoff{First: 200 * time.Millisecond, Max: 10 * time.Second},
 		Failure: job.Warn("the network does not know yet that its CA is here"), Run: job.Plain(run),
 	}
+}
+
+func (s *Service) becomeHolder(ctx context.Context, brought time.Time) error {
+	if err := s.announceCA(ctx, brought); err != nil {
+		return err
+	}
+	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LEADER); err != nil { // this replica may be behind
+		return err
+	}
+	return os.Remove(TakingPath(s.cfg))
 }
 
 // announceCA registers that the CA was brought here. If it has gone to another centre since, it stays there.

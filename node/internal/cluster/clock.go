@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -22,8 +23,9 @@ const (
 	// MaxAhead is how far the time of an entry may be ahead of a voter's clock. It is larger, for both clocks may be wrong a little.
 	MaxAhead = time.Hour
 
-	clockEvery  = 30 * time.Second
-	clockAnswer = 2 * time.Second // how long the others have to tell the time
+	clockEvery         = 30 * time.Second
+	followerClockEvery = 10 * time.Minute
+	clockAnswer        = 2 * time.Second // how long the others have to tell the time
 )
 
 // clock keeps a leader whose clock is wrong from proposing. Registry time never runs back, so a single entry from the future
@@ -55,6 +57,31 @@ func (c *clock) job() job.Job {
 		}
 		return nil
 	})}
+}
+
+// followerJob compares the clock of a node that does not lead: it dates receipts, events and the audit log.
+func (c *clock) followerJob() job.Job {
+	return job.Job{
+		Name: "own-clock", Every: followerClockEvery, Version: clockSetting(), When: func() bool { return !c.leads() },
+		Run: job.Plain(func(ctx context.Context) error {
+			others := c.others(ctx)
+			if len(others) > 1 && JudgeClock(others) != nil { // one other alone may be the wrong one
+				slices.Sort(others)
+				by := others[len(others)/2].Abs().Round(time.Minute)
+				c.alarm(message.New("node.clock_differs"), message.New("node.clock_offset", "minutes", fmt.Sprint(int64(by.Minutes()))))
+			}
+			return nil
+		}),
+	}
+}
+
+// clockSetting returns a function whose result changes when the wall clock is set.
+func clockSetting() func() uint64 {
+	start := time.Now()
+	return func() uint64 {
+		now := time.Now()
+		return uint64((now.Round(0).Sub(start) - now.Sub(start)) / ClockTolerance)
+	}
 }
 
 // Fit returns nil if this leader's clock is right, as far as the other voters can tell. When leadership is new, or the clock was set, it

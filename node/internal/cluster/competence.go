@@ -2,16 +2,16 @@ package cluster
 
 import (
 	"fmt"
-	"strings"
 
 	"dengbei/node/identity"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
 // competent refuses commands that a centre may not propose: each speaks for itself only, members are the business of the
 // node that has the CA, whose server ID CAHolder returns, and checkpoints that of the leader.
-func competent(caller identity.Subject, caHolder func() string, c *registrypb.Command) error {
+func competent(divisions *registry.DivisionTable, caller identity.Subject, caHolder func() string, c *registrypb.Command) error {
 	var code string
 	switch k := c.GetKind().(type) {
 	case *registrypb.Command_RegisterSubmission:
@@ -59,15 +59,19 @@ func competent(caller identity.Subject, caHolder func() string, c *registrypb.Co
 	case *registrypb.Command_ConfirmPurge:
 		code = k.ConfirmPurge.GetCode()
 	case *registrypb.Command_PutDoubt:
-		code, _, _ = strings.Cut(k.PutDoubt.GetRepository(), "-")
+		code = divisions.CentreOf(registry.FirstOwner(k.PutDoubt.GetRepository()))
 	case *registrypb.Command_PutItemRoots:
 		code = k.PutItemRoots.GetAuthority()
+	case *registrypb.Command_CloseCentre:
+		code = k.CloseCentre.GetBy()
 	case *registrypb.Command_ConsentDivisions:
 		code = k.ConsentDivisions.GetCode()
 	case *registrypb.Command_PutDrill:
 		code = k.PutDrill.GetCentre()
 	case *registrypb.Command_PutStep:
 		code = k.PutStep.GetCentre()
+	case *registrypb.Command_AssignRecords:
+		code = k.AssignRecords.GetAuthority()
 	case *registrypb.Command_PutTransferStep:
 		code = k.PutTransferStep.GetAuthority()
 	case *registrypb.Command_PutPlan:
@@ -101,6 +105,14 @@ func competent(caller identity.Subject, caHolder func() string, c *registrypb.Co
 		code = k.ReportLevel.GetCode()
 	case *registrypb.Command_DrainMember:
 		code = k.DrainMember.GetCode()
+	case *registrypb.Command_PutAuthorityChain:
+		code = k.PutAuthorityChain.GetAuthority()
+	case *registrypb.Command_PutProfile:
+		code = k.PutProfile.GetCode()
+	case *registrypb.Command_ChangeAddress:
+		code = k.ChangeAddress.GetCode()
+	case *registrypb.Command_RefundRestore:
+		code = k.RefundRestore.GetCentre()
 	case *registrypb.Command_PutLogbookHead:
 		code = k.PutLogbookHead.GetCode()
 	case *registrypb.Command_PutSm2Key:

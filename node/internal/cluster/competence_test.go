@@ -7,6 +7,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
@@ -130,7 +131,7 @@ func TestCompetentLetsACentreSpeakForItselfOnly(t *testing.T) {
 		{"a command without a kind", county, &registrypb.Command{}, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			err := competent(tt.who, func() string { return "330000-1" }, tt.give)
+			err := competent(registry.BuiltinDivisions(), tt.who, func() string { return "330000-1" }, tt.give)
 			if (err == nil) != tt.want || err != nil && !errors.Is(err, rpc.ErrDenied) {
 				t.Errorf("competent = %v; want allowed %v", err, tt.want)
 			}

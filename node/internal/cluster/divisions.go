@@ -34,7 +34,13 @@ type DivisionsServer struct {
 func (s DivisionsServer) List(_ context.Context, req *nodepb.ListDivisionsRequest) (*nodepb.ListDivisionsReply, error) {
 	state := s.ledger.State()
 	table, stored := state.Divisions(), state.DivisionState()
-	reply := &nodepb.ListDivisionsReply{Sequence: stored.GetSequence(), Divisions: stored.GetRows(), Waiting: stored.GetWaiting()}
+	reply := &nodepb.ListDivisionsReply{Sequence: stored.GetSequence(), Divisions: stored.GetRows(), Waiting: stored.GetWaiting(), Former: stored.GetFormer()}
+	reply.Closed = map[string]string{}
+	for _, c := range stored.GetClosures() {
+		if code := c.GetAcceptance().GetCode(); code != "" {
+			reply.Closed[code] = table.CentreOf(code)
+		}
+	}
 	if !req.GetRegisteredOnly() {
 		reply.Divisions = nil
 		for _, d := range table.All() {
@@ -170,9 +176,11 @@ func (s DivisionsServer) Import(ctx context.Context, req *nodepb.ImportDivisions
 }
 
 func (s *Service) divisionsCommand(rows []*registrypb.Division) (_ *registrypb.Command, err error) {
-	c := &registrypb.ChangeDivisions{Sequence: s.ledger.State().DivisionState().GetSequence() + 1, Rows: rows}
+	c := &registrypb.ChangeDivisions{Sequence: s.ledger.State().DivisionState().GetSequence() + 1, Rows: rows, KeepNames: true}
 	c.By, c.Signature, err = s.keys.SignStatement(func(origin string) []byte { return registry.DivisionsStatement(origin, c) })
-	return &registrypb.Command{Kind: &registrypb.Command_ChangeDivisions{ChangeDivisions: c}}, err
+	command := &registrypb.Command{Kind: &registrypb.Command_ChangeDivisions{ChangeDivisions: c}}
+	c.KeepNames = s.ledger.State().AdmitLevel(command) == nil // a member with an older build does not hold up the change
+	return command, err
 }
 
 // changeDivisions is called with s.orders held.

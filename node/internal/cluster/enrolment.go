@@ -20,6 +20,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/reach"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -90,7 +91,7 @@ func Found(cfg config.Config, o FoundOptions) (*Founded, error) {
 	}
 	founding, err := proto.MarshalOptions{Deterministic: true}.Marshal(&registrypb.FoundNetwork{
 		Name: o.Name, Origin: o.Origin, CaCertificate: ca.Cert.Raw, LogVkey: logVKey, Quorum: o.Quorum, Founder: member, Divisions: divisions,
-		CountersignDisposal: BuildLevel(cfg) == registry.BuildLevel,
+		CountersignDisposal: BuildLevel(cfg) >= countersignLevel,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("found network %s: %w", o.Name, err)
@@ -188,6 +189,9 @@ func CredentialKey(cfg config.Config, name string) (crypto.Signer, error) {
 	return identity.LoadOrCreateKey(datadir.CredentialsDir(cfg), name)
 }
 
+// countersignLevel is the level from which a new network needs its disposals countersigned.
+const countersignLevel = 4
+
 // BuildLevel is how new this node's build is.
 func BuildLevel(cfg config.Config) uint32 { return cmp.Or(cfg.Level, registry.BuildLevel) }
 
@@ -231,8 +235,8 @@ type Enrolled struct {
 }
 
 // Enrol joins the network that issued token, into an empty data directory. It may be repeated with the same token after
-// an interruption, from the same directory.
-func Enrol(ctx context.Context, cfg config.Config, token string) (*Enrolled, error) {
+// an interruption, from the same directory. With callBack it first tests the connections in both directions.
+func Enrol(ctx context.Context, cfg config.Config, token string, callBack bool) (*Enrolled, error) {
 	t, err := identity.ParseToken(token)
 	if err != nil {
 		return nil, err
@@ -245,7 +249,7 @@ func Enrol(ctx context.Context, cfg config.Config, token string) (*Enrolled, err
 	}
 	var lastErr error
 	for _, address := range t.Addresses {
-		e, err := enrolAt(ctx, cfg, t, address)
+		e, err := enrolAt(ctx, cfg, t, address, callBack)
 		if err == nil {
 			return e, nil
 		}
@@ -258,7 +262,12 @@ func Enrol(ctx context.Context, cfg config.Config, token string) (*Enrolled, err
 	return nil, lastErr
 }
 
-func enrolAt(ctx context.Context, cfg config.Config, t identity.Token, address string) (*Enrolled, error) {
+func enrolAt(ctx context.Context, cfg config.Config, t identity.Token, address string, callBack bool) (*Enrolled, error) {
+	if callBack {
+		if err := reach.CheckInvitee(ctx, cfg, t, address); err != nil {
+			return nil, err
+		}
+	}
 	var ca *x509.Certificate
 	conf := identity.EnrolTLS(t, func(c *x509.Certificate) { ca = c }, identity.ProtoGRPC)
 	node, err := rpc.DialEnrolment(address, cfg.ProxyURL(), conf)

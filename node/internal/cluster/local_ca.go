@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
@@ -19,7 +20,7 @@ import (
 type LocalCA struct {
 	dir     string
 	state   func() *registry.State
-	present bool
+	present atomic.Bool
 
 	mu sync.Mutex // guards ca, held while its successor takes its place
 	ca *identity.CA
@@ -31,11 +32,20 @@ func OpenLocalCA(cfg config.Config, state func() *registry.State) (*LocalCA, err
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	return &LocalCA{dir: cfg.Path("ca"), state: state, present: ca != nil, ca: ca}, nil
+	l := &LocalCA{dir: cfg.Path("ca"), state: state}
+	l.set(ca)
+	return l, nil
 }
 
-// Present reports whether this machine had a CA when the node started. The network may know another holder.
-func (l *LocalCA) Present() bool { return l.present }
+func (l *LocalCA) set(ca *identity.CA) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ca = ca
+	l.present.Store(ca != nil)
+}
+
+// Present reports whether this machine had a CA when the node started, or has recovered one since. The network may know another holder.
+func (l *LocalCA) Present() bool { return l.present.Load() }
 
 // Current returns the CA that lies on this machine, nil if none does. Once the registry names its successor, that takes its place.
 func (l *LocalCA) Current() (*identity.CA, error) {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"dengbei/node/consensus"
-	"dengbei/node/gossip"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/job"
@@ -31,11 +30,13 @@ type Membership struct {
 	at    *registry.State
 	since uint64                 // at's roster when known was begun
 	known map[callerKey]struct{} // callers that were found to be current
+
+	provisional map[string]provisional // by server ID
 }
 
 // NewMembership returns the members as state has them; initial are those that enrolment named.
 func NewMembership(initial []*registrypb.Member, state func() *registry.State) *Membership {
-	return &Membership{initial: initial, state: state}
+	return &Membership{initial: initial, state: state, provisional: map[string]provisional{}}
 }
 
 // In returns the membership as another state has it.
@@ -68,18 +69,6 @@ func (m *Membership) Member(serverID string) (*registrypb.Member, error) {
 		}
 	}
 	return nil, err
-}
-
-// Resolve returns the peer address of an active member.
-func (m *Membership) Resolve(serverID string) (string, error) {
-	x, err := m.Member(serverID)
-	if err != nil {
-		return "", err
-	}
-	if !registry.Active(x) {
-		return "", fmt.Errorf("%s was revoked: %w", serverID, registry.ErrNotMember)
-	}
-	return x.GetPeerAddress(), nil
 }
 
 // Current reports whether a credential is the one that the registry knows: a centre's of its active member, an officer's of
@@ -215,21 +204,6 @@ func (m *Membership) newestSerial() (uint64, error) {
 		newest = max(newest, x.GetSerial())
 	}
 	return newest, nil
-}
-
-// Gossip lists the members for the rejoin loop.
-func (m *Membership) Gossip() []gossip.Peer {
-	members, err := m.state().Members()
-	if err != nil || len(members) == 0 {
-		members = m.initial
-	}
-	var out []gossip.Peer
-	for _, x := range members {
-		if x.GetGossipAddress() != "" {
-			out = append(out, gossip.Peer{ServerID: registry.MemberID(x), Address: x.GetGossipAddress()})
-		}
-	}
-	return out
 }
 
 // revocationsJob closes the connections of members as they are revoked or demoted, and forgets them as callees.

@@ -180,7 +180,7 @@ func (s NetworkServer) PrepareRemoval(ctx context.Context, req *nodepb.PrepareRe
 	if err != nil || strings.TrimSpace(req.GetReason()) == "" {
 		return reply, err
 	}
-	if err := s.removable(ctx, m); err != nil {
+	if err := s.Removable(ctx, m); err != nil {
 		return nil, err
 	}
 	c := &registrypb.PrepareRemoval{
@@ -218,9 +218,9 @@ func (s *Service) stakes(m *registrypb.Member) (*nodepb.PrepareRemovalReply, err
 	return reply, nil
 }
 
-// removable refuses to remove a centre that has received what is not registered: nobody else has it. One that does not answer is asked in
+// Removable refuses to remove a centre that has received what is not registered: nobody else has it. One that does not answer is asked in
 // vain; its receipts are with its registrants.
-func (s *Service) removable(ctx context.Context, m *registrypb.Member) error {
+func (s *Service) Removable(ctx context.Context, m *registrypb.Member) error {
 	if m.GetVoter() {
 		if err := s.VotersHold(ctx, m); err != nil {
 			return err
@@ -250,7 +250,7 @@ func (s NetworkServer) Remove(ctx context.Context, req *nodepb.RemoveRequest) (*
 		return nil, err
 	}
 	defer done()
-	if err := s.removable(ctx, m); err != nil {
+	if err := s.Removable(ctx, m); err != nil {
 		return nil, err
 	}
 	c := &registrypb.RemoveMember{Code: m.GetCode(), Serial: m.GetSerial(), Id: req.GetId(), Officer: call.AccountOf(rpc.CallerOf(ctx).Subject), By: s.cfg.Centre}

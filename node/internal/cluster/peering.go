@@ -40,8 +40,11 @@ func (s PeeringServer) Propose(ctx context.Context, req *nodepb.ProposeRequest) 
 		if err := proto.Unmarshal(b, commands[i]); err != nil {
 			return nil, fmt.Errorf("command %d: %w: %w", i, registry.ErrMalformed, err)
 		}
-		if err := competent(caller, s.CAHolder, commands[i]); err != nil {
+		if err := competent(s.ledger.State().Divisions(), caller, s.CAHolder, commands[i]); err != nil {
 			return nil, fmt.Errorf("command %d: %w", i, err)
+		}
+		if err := s.members.checkAnswers(commands[i].GetChangeAddress()); err != nil {
+			return nil, err
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, ledger.ProposeTimeout)

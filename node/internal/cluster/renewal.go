@@ -38,13 +38,14 @@ func (s *Service) CredentialNames() []string {
 	return names
 }
 
-// RenewDue renews the credentials of whose life two thirds are over at a time, and those of a former CA.
+// RenewDue renews the credentials of whose life two thirds are over at a time, those of a former CA, and those that are not valid yet
+// because a wrong clock dated them.
 func (s *Service) RenewDue(ctx context.Context, at time.Time) error {
 	var failed []error
 	for _, name := range s.CredentialNames() {
 		cred, err := identity.Load(datadir.CredentialsDir(s.cfg), name)
 		switch {
-		case err == nil && at.Before(cred.RenewAt()) && cred.Under(s.trust.CA()):
+		case err == nil && at.Before(cred.RenewAt()) && !at.Before(cred.Leaf.NotBefore) && cred.Under(s.trust.CA()):
 		case name == NodeCredential:
 			err = s.renewOwn(ctx)
 		case err == nil || errors.Is(err, fs.ErrNotExist):
@@ -73,6 +74,10 @@ func (s *Service) certifyKey(name string, ask func(csr []byte) (issued, error)) 
 	reply, err := ask(csr)
 	if err != nil {
 		return nil, err
+	}
+	// With it the node could not even ask for another.
+	if leaf, err := x509.ParseCertificate(reply.GetCertificate()); err == nil && time.Now().Before(leaf.NotBefore) {
+		return nil, message.New("credential.future", "date", leaf.NotBefore.Format(time.DateOnly), "centre", s.CAHolder())
 	}
 	fresh, err := saveCredential(s.cfg, name, reply.GetCertificate(), reply.GetCaCertificate(), s.trust.CA())
 	if err == nil {

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"time"
@@ -229,6 +230,11 @@ func (s *Service) confirmLogKey(ctx context.Context, next string) error {
 		return err
 	}
 	if _, err := s.keys.FindLogKey(s.ledger.State(), s.serverID, next); err != nil {
+		// The key was drawn after the others had been sealed for this voter's enrolment or promotion. It draws one itself.
+		if errors.Is(err, fs.ErrNotExist) && !s.redrawn.Load() {
+			_, err = s.rotateLogKey(ctx)
+			s.redrawn.Store(err == nil)
+		}
 		return err
 	}
 	c := &registrypb.ConfirmLogKey{Code: m.GetCode(), Serial: m.GetSerial(), Vkey: next}
@@ -301,7 +307,7 @@ func (s *Service) AwaitedForLogKey(at time.Time) ([]error, error) {
 func (s *Service) registerSM2(ctx context.Context) error {
 	state := s.ledger.State()
 	now, err := s.keys.Signing()
-	if err != nil || now.SM2 == "" {
+	if err != nil || now.SM2 == nil {
 		return err
 	}
 	key, err := state.AuthorityKey(now.VKey)
@@ -312,7 +318,7 @@ func (s *Service) registerSM2(ctx context.Context) error {
 		return err
 	}
 	c := &registrypb.PutSM2Key{Authority: s.cfg.Centre, Vkey: now.VKey}
-	if c.Sm2Vkey, err = tlog.SM2VerifierKey(now.SM2); err != nil {
+	if c.Sm2Vkey, err = now.SM2.VKey(); err != nil {
 		return err
 	}
 	if c.Signature, err = now.SignBoth(tlog.SM2KeyStatement(s.network.GetOrigin(), now.VKey, c.GetSm2Vkey())); err != nil {

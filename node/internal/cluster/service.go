@@ -69,6 +69,7 @@ type Service struct {
 	rotateMu sync.Mutex    // held while this centre gets new keys
 	renewing sync.Mutex    // held while this node's credential changes
 	halfway  atomic.Uint64 // counts changes of it that have failed
+	redrawn  atomic.Bool   // this run has replaced a next key of the log that it lacked
 }
 
 // New returns the service. Nothing runs before its jobs are started.
@@ -87,7 +88,7 @@ func (s *Service) Jobs() []job.Job {
 	r := &reconciler{ledger: s.ledger, raft: s.raft, peers: s.peers, divergence: &s.divergence, log: s.log}
 	return []job.Job{
 		s.FoundingJob(s.raft.Bootstrap), s.ConsultJob(), s.TakeCAJob(), s.levelJob(),
-		r.job(), s.clock.job(), s.divergenceJob(), s.revocationsJob(), s.voteJob(),
+		r.job(), s.clock.job(), s.clock.followerJob(), s.divergenceJob(), s.revocationsJob(), s.voteJob(),
 		s.keysJob(), s.credentialsJob(), s.untrustedJob(), s.gossipKeyJob(),
 	}
 }

@@ -26,9 +26,10 @@ var keyRetry = job.Backoff{First: time.Second, Max: 5 * time.Minute}
 
 // credentialsJob keeps this centre's credentials from ending, and under the network's CA.
 func (s *Service) credentialsJob() job.Job {
+	set := clockSetting()
 	changes := func() uint64 {
 		network, _ := s.ledger.State().Network() // none has no former CA
-		return uint64(len(network.GetFormerCaCertificates())) + s.halfway.Load()
+		return uint64(len(network.GetFormerCaCertificates())) + s.halfway.Load() + set()<<32
 	}
 	return job.Job{
 		Name: "renew-credentials", Every: 12 * time.Hour, Version: changes, Retry: keyRetry, Failure: job.Warn("a credential is not renewed yet"),
@@ -81,6 +82,11 @@ func (s NetworkServer) RotateCA(ctx context.Context, req *nodepb.RotateCARequest
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
+	return s.Rotate(ctx, req.GetFingerprint())
+}
+
+// Rotate is [NetworkServer.RotateCA]. successor is a fingerprint, or empty.
+func (s *Service) Rotate(ctx context.Context, successor string) (*nodepb.RotateReply, error) {
 	if _, err := s.heldCA(ctx); err != nil {
 		return nil, err
 	}
@@ -93,7 +99,7 @@ func (s NetworkServer) RotateCA(ctx context.Context, req *nodepb.RotateCARequest
 	if err != nil {
 		return nil, err
 	}
-	if req.GetFingerprint() == "" { // one that was made earlier may have been stolen with the CA
+	if successor == "" { // one that was made earlier may have been stolen with the CA
 		if err := identity.DropNextCA(s.cfg.Path("ca")); err != nil {
 			return nil, err
 		}
@@ -103,10 +109,10 @@ func (s NetworkServer) RotateCA(ctx context.Context, req *nodepb.RotateCARequest
 		return nil, err
 	}
 	reply := &nodepb.RotateReply{Fingerprint: fmt.Sprintf("%x", next.Fingerprint())}
-	if req.GetFingerprint() == "" {
+	if successor == "" {
 		return reply, nil
 	}
-	if req.GetFingerprint() != reply.GetFingerprint() {
+	if successor != reply.GetFingerprint() {
 		return nil, fmt.Errorf("the successor is %s, copy that: %w", reply.GetFingerprint(), rpc.ErrInvalid)
 	}
 	c := &registrypb.RotateCA{Certificate: next.Cert.Raw}

@@ -3,8 +3,16 @@ package conversion
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/records"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
 
 	"dengbei/node/nodepb"
 )
@@ -20,8 +28,9 @@ type census struct {
 
 // tally is the items at risk of one record.
 type tally struct {
-	at          time.Time // when it was counted; zero: never
-	applied     uint64    // the registry's index then
+	at          time.Time     // when it was counted; zero: never
+	applied     uint64        // the registry's index then
+	basis       digest.Digest // see basisOf
 	unreadable  bool
 	all         count
 	convertible uint64
@@ -91,15 +100,36 @@ func (s *Service) risk(ctx context.Context) (*nodepb.FormatRisk, error) {
 		if err != nil {
 			return nil, err
 		}
+		basis, err := s.basisOf(ctx, rec)
+		if err != nil {
+			return nil, err
+		}
+		if t := known[seq]; t.basis == basis && !t.unreadable {
+			t.at, t.applied = time.Now(), applied
+			continue
+		}
 		candidates, err := s.candidates(ctx, rec)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 		t := tallyOf(candidates)
-		t.at, t.applied, t.unreadable = time.Now(), applied, err != nil
+		t.at, t.applied, t.basis, t.unreadable = time.Now(), applied, basis, err != nil
 		known[seq] = t
 	}
 	return sum(known), nil
+}
+
+// basisOf hashes what a record's tally depends on beside its files, so that other changes of the registry do not have them read again.
+func (s *Service) basisOf(ctx context.Context, rec *registrypb.Record) (digest.Digest, error) {
+	state := s.c.Ledger.State()
+	basis, errEncode := proto.MarshalOptions{Deterministic: true}.Marshal(rec)
+	conversions, err := s.c.Records.ConversionsOf(ctx, rec)
+	for _, row := range conversions {
+		converted, errRecord := state.RecordBySeq(row.Seq)
+		differs, errEvent := records.ConversionDiffers(state, row.Seq)
+		basis, err = fmt.Appendln(basis, row.Seq, differs, registry.StateOf(converted), converted.GetEnded() != nil), cmp.Or(err, errRecord, errEvent)
+	}
+	return digest.Of(basis), cmp.Or(err, errEncode)
 }
 
 func sum(records map[uint64]*tally) *nodepb.FormatRisk {

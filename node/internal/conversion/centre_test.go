@@ -29,7 +29,7 @@ func newTestCentre(t testing.TB, change ...func(*config.Config)) *testCentre {
 	fixture.CloseWith(t)(renderer.Close)
 	c.viewer = viewer.New(viewer.Config{
 		Node: c.Config, Quarantine: c.Quarantine, Repositories: c.Repos, Renderer: renderer, Records: c.Records, Retrieval: c.Retrieval,
-		Ingest: c.Ingest, Audit: audit,
+		Ingest: c.Ingest, Lists: c.Lists, Audit: audit,
 	})
 	c.reopen = func() {
 		var err error

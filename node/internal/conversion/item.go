@@ -14,6 +14,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/payload"
+	"dengbei/node/internal/programs"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/storage"
@@ -201,7 +202,7 @@ func openVerified(from *itemlist.Payload, f item.File) (*payload.File, error) {
 // validate returns what a note says about a result's conformance to PDF/A. A validator that the configuration names must be there.
 func (s *Service) validate(ctx context.Context, result string) (string, error) {
 	if !s.converter.Installed(render.VeraPDF) {
-		if s.c.Node.Conversion.VeraPDF != "" {
+		if named := s.c.Node.Conversion.VeraPDF; named != "" && named != programs.Off {
 			return "", &failure{Reason: reasonNotInstalled, Detail: render.VeraPDF.Package()}
 		}
 		return "PDF/A 未经验证（not validated）", nil

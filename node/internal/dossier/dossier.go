@@ -14,9 +14,14 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/offline"
 	"dengbei/node/internal/offsite"
+	"dengbei/node/internal/opening"
+	"dengbei/node/internal/preservation"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/storage"
+	"dengbei/node/internal/transfer"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -43,6 +48,11 @@ type Server struct {
 	Offsite          *offsite.Service
 	Records          *records.Service
 	Recovery         *recovery.Service
+	Offline          *offline.Service
+	Repositories     *storage.Repositories
+	Preservation     *preservation.Service
+	Transfers        *transfer.Service
+	Openings         *opening.Service
 }
 
 // report is a dossier in the making, and what its template shows.
@@ -55,6 +65,9 @@ type report struct {
 	Rows             []*nodepb.DossierRow
 
 	records      int             // registered in the period
+	inspected    int             // of those, with the digest of an inspection report
+	published    int             // catalogues that the audit log has in the period
+	unpublished  bool            // a decision came after the last of them
 	repositories map[string]bool // of the records registered before its end
 }
 
@@ -73,6 +86,7 @@ func (s *Server) Write(ctx context.Context, req *nodepb.WriteDossierRequest) (*n
 	err = ledger.EachRecord(ctx, s.Ledger.State(), s.Centre, time.Time{}, r.Until, func(rec *registrypb.Record) {
 		if r.repositories[rec.GetRepository()] = true; r.within(rec.GetRegisteredAtMillis()) {
 			r.records++
+			r.inspected += min(len(rec.GetContent().GetReport()), 1)
 		}
 	})
 	if err != nil {

@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"dengbei/node/identity"
@@ -32,11 +34,22 @@ type measure func(context.Context) (measurement, error)
 // requirements are described in docs/formats/dossier.md.
 func (r *report) requirements() []requirement {
 	onSite := func(context.Context) (measurement, error) { return r.unmeasured("on_site"), nil }
-	return []requirement{
-		{"registration", r.registration}, {"offsite", r.offsite}, {"class", r.class},
+	return append([]requirement{
+		{"registration", r.registration}, {"offsite", r.offsite}, {"class", r.atSigning(r.class)},
 		{"fixity", r.checks(life.FixityOK, life.FixityFailed)}, {"audits", r.checks(life.Audited, life.AuditFailed)},
-		{"drill", r.drills(drill.Copies)}, {"escrow", r.escrow}, {"shares", r.drills(drill.Keys)}, {"plan", r.plan},
-		{"duties", r.duties}, {"log", r.log}, {"notices", r.notices}, {"site", onSite}, {"people", onSite},
+		{"drill", r.drills(drill.Copies)}, {"escrow", r.atSigning(r.escrow)}, {"shares", r.drills(drill.Keys)}, {"plan", r.atSigning(r.plan)},
+		{"duties", r.atSigning(r.duties)}, {"log", r.log}, {"notices", r.notices}, {"site", onSite}, {"people", onSite},
+	}, r.articles()...)
+}
+
+// atSigning is for what can be measured only as it is now, which says nothing of a period that has ended.
+func (r *report) atSigning(now measure) measure {
+	return func(ctx context.Context) (measurement, error) {
+		m, err := now(ctx)
+		if r.Until.Before(r.Now) {
+			m = measurement{drill.NotMeasured, r.T("after_period", "evidence", m.evidence)}
+		}
+		return m, err
 	}
 }
 
@@ -181,20 +194,61 @@ func (r *report) duties(context.Context) (measurement, error) {
 	return judge(min(operator, security, auditor) > 0, r.T("duties.is", "operator", operator, "security", security, "auditor", auditor)), nil
 }
 
+// logCount is what was found in the audit logs of a period.
+type logCount struct {
+	entries                          uint64
+	heads, findings, within, refused int
+	missing                          []string // server IDs of earlier enrolments whose logs are not here in full
+}
+
+// log reads the audit log of every enrolment of the period. A recovery brings those of earlier ones back from their holders.
 func (r *report) log(ctx context.Context) (measurement, error) {
-	heads, err := r.logHeads()
+	members, err := r.s.Ledger.State().AllMembers()
 	if err != nil {
 		return measurement{}, err
 	}
-	book := r.s.Logbook
-	end := book.End().Entries // after the heads were read, so it has all that they name
-	if err := book.Sync(end); err != nil {
-		return measurement{}, err
+	var n logCount
+	for _, m := range members {
+		if m.GetCode() == r.s.Centre && m.GetEnrolledAtMillis() < r.Until.UnixMilli() && (registry.Active(m) || m.GetRevokedAtMillis() >= r.From.UnixMilli()) {
+			if err := r.readLog(ctx, registry.MemberID(m), &n); err != nil {
+				return measurement{}, err
+			}
+		}
 	}
-	verifier := logbook.NewVerifier(r.s.ServerID, heads...)
-	var within, refused int
+	m := judge(n.findings == 0, r.T("log.is", "entries", n.entries, "heads", n.heads, "findings", n.findings, "within", n.within, "refused", n.refused))
+	if len(n.missing) > 0 {
+		m.evidence += r.T("log.missing", "logs", strings.Join(n.missing, ", "))
+	}
+	if m.verdict == drill.Met && (n.within == 0 || len(n.missing) > 0) {
+		m.verdict = drill.NotMeasured
+	}
+	return m, nil
+}
+
+func (r *report) readLog(ctx context.Context, serverID string, n *logCount) error {
+	heads, err := r.logHeads(serverID)
+	if err != nil {
+		return err
+	}
+	book := r.s.Logbook
+	dir, end := book.Dir(), book.End().Entries // after the heads were read, so it has all that they name
+	if err := book.Sync(end); err != nil {
+		return err
+	}
+	if serverID != r.s.ServerID {
+		dir = filepath.Join(filepath.Dir(dir), serverID)
+		last, err := logbook.Last(dir)
+		if end = last.Entries; err != nil || len(heads) == 0 || end < heads[len(heads)-1].Entries {
+			n.missing = append(n.missing, serverID)
+		}
+		if end == 0 {
+			return nil
+		}
+		heads = slices.DeleteFunc(heads, func(h logbook.Head) bool { return h.Entries > end })
+	}
+	verifier := logbook.NewVerifier(serverID, heads...)
 	var rest []byte // a piece may end inside a line
-	err = logbook.Read(book.Dir(), 0, end, func(piece []byte) error {
+	err = logbook.Read(dir, 0, end, func(piece []byte) error {
 		for line := range bytes.Lines(append(rest, piece...)) {
 			line, whole := bytes.CutSuffix(line, []byte("\n"))
 			if rest = nil; !whole {
@@ -202,9 +256,10 @@ func (r *report) log(ctx context.Context) (measurement, error) {
 				break
 			}
 			if e, err := logbook.Parse(line); err == nil && r.within(e.Time().UnixMilli()) { // the verifier reports what is no entry
-				if within++; e.Outcome == logbook.Refused {
-					refused++
+				if n.within++; e.Outcome == logbook.Refused {
+					n.refused++
 				}
+				r.noteOpening(e)
 			}
 			if err := verifier.Line(line); err != nil {
 				return err
@@ -213,20 +268,23 @@ func (r *report) log(ctx context.Context) (measurement, error) {
 		return ctx.Err()
 	})
 	if err != nil {
-		return measurement{}, err
+		return err
 	}
 	entries, findings, err := verifier.End()
-	return judge(len(findings) == 0 && entries == end, r.T("log.is", "entries", entries, "heads", len(heads), "findings", len(findings),
-		"within", within, "refused", refused)), err
+	n.entries, n.heads, n.findings = n.entries+entries, n.heads+len(heads), n.findings+len(findings)
+	if entries != end && len(findings) == 0 {
+		n.findings++
+	}
+	return err
 }
 
-func (r *report) logHeads() (heads []logbook.Head, _ error) {
+func (r *report) logHeads(serverID string) (heads []logbook.Head, _ error) {
 	state := r.s.Ledger.State()
-	all, err := state.PublishedLogbookHeads(r.s.ServerID)
+	all, err := state.PublishedLogbookHeads(serverID)
 	if err != nil {
 		return nil, err
 	}
-	newest, err := state.LogbookHead(r.s.ServerID)
+	newest, err := state.LogbookHead(serverID)
 	if err != nil && !errors.Is(err, registry.ErrNotFound) {
 		return nil, err
 	}

@@ -94,7 +94,7 @@ func TestSecretsAndStreamsAreCollected(t *testing.T) {
 		true: "Accounts/Add Accounts/Reset Browsers/Invite Network/Invite Backups/Split CAEscrow/Split Backups/Recover Uses/Restore Items/Get Custody/Export",
 		false: `Conversions/Start Custody/Accept Accounts/Close Accounts/Limit Network/PutAgreement Network/AutoApprove Network/AddRegistrant
 			Network/RotateKeys Network/RotateLogKey Network/RotateCredential Network/RotateGossipKey Network/RotateCA Network/ChangeVote
-			Registrants/Change Registrants/Propose Rollbacks/Release Purges/Unblock Divisions/Import Divisions/Consent`,
+			Registrants/Change Registrants/Propose Rollbacks/Release Reinstatement/Decide Purges/Unblock Divisions/Import Divisions/Consent Closures/Offer Closures/Accept`,
 	} {
 		for method := range strings.FieldsSeq(methods) {
 			if request, ok := requests[method]; !ok || Collected(access.Full(method), request.Interface()) != want {

@@ -64,7 +64,7 @@ func (s *Service) run(r review.Review, c rpc.Call) (proto.Message, error) {
 // auditUse writes the entry that names both officers of an action.
 func (s *Service) auditUse(r review.Review, c rpc.Call) error {
 	return s.cfg.Audit(logbook.Entry{
-		Action: oversight.ActionReview, Outcome: logbook.Done, Actor: c.Caller.Subject.String(), Session: c.Caller.Session, Address: c.Address,
+		Action: oversight.ActionReview, Outcome: logbook.Done, Actor: c.Caller.Subject.String(), Session: c.Caller.Session, Address: c.Address, Via: c.Via,
 		Object: r.ID, Reason: "APPROVED_BY " + r.DecidedBy + "@" + s.cfg.ServerID, After: s.cfg.Digest(oversight.Review, r.ID),
 	})
 }

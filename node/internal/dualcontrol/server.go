@@ -122,6 +122,6 @@ func (s *Service) approve(ctx context.Context, r review.Review, reason string) (
 	if r, err = s.cfg.Store.Start(r.ID, by, reason, time.Now()); err != nil {
 		return r, err
 	}
-	reply, err := s.run(r, rpc.Call{Method: method, Caller: preparer, Address: rpc.AddressOf(ctx)})
+	reply, err := s.run(r, rpc.Call{Method: method, Caller: preparer, Address: rpc.AddressOf(ctx), Via: rpc.ViaOf(ctx)})
 	return s.finish(r, reply, err, true), nil
 }

@@ -3,12 +3,14 @@ package ingest
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
+	"dengbei/node/message"
 	"dengbei/node/rpc"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
@@ -20,6 +22,10 @@ var confirmations = map[string]fournature.Result{"pass": fournature.Pass, "fail"
 
 // Confirm takes an officer's word for an item that waits for a person. It becomes part of the report, and so of what the certificate names.
 func (d *Pipeline) Confirm(id digest.Digest, item, result string, officer identity.Subject, reason string) error {
+	return d.confirm(id, item, result, officer, reason, false)
+}
+
+func (d *Pipeline) confirm(id digest.Digest, item, result string, officer identity.Subject, reason string, onlyRoutine bool) error {
 	verdict, ok := confirmations[result]
 	if !ok {
 		return fmt.Errorf("result %q: want pass or fail: %w", result, rpc.ErrInvalid)
@@ -43,6 +49,9 @@ func (d *Pipeline) Confirm(id digest.Digest, item, result string, officer identi
 	report, err := fournature.ParseReport(old)
 	if err != nil {
 		return err
+	}
+	if onlyRoutine && !slices.ContainsFunc(report.Items, func(i fournature.ItemResult) bool { return i.ID == item && i.Routine() }) {
+		return message.New("decision.not_routine").Wrap(rpc.ErrState)
 	}
 	word := fournature.Confirmation{Result: verdict, Officer: officer.String(), Role: rolesOf(officer), Reason: reason, At: time.Now().UTC()}
 	if err := report.Confirm(item, word); err != nil {

@@ -17,9 +17,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/config"
-	"dengbei/node/identity"
 	"dengbei/node/internal/approval"
-	"dengbei/node/internal/call"
 	"dengbei/node/internal/incident"
 	"dengbei/node/internal/inspection"
 	"dengbei/node/internal/keyring"
@@ -208,11 +206,14 @@ func (d *Pipeline) Changed() <-chan struct{} {
 
 // SetState durably changes the state of a submission, and wakes whoever waits for it.
 func (d *Pipeline) SetState(id digest.Digest, change func(*intake.State) error) error {
+	var before intake.Phase
+	var after *intake.State
 	err := d.quarantine.SetState(id, func(s *intake.State) error {
-		s.ChangedAt = time.Now().UTC()
+		before, after, s.ChangedAt = s.Phase, s, time.Now().UTC()
 		return change(s)
 	})
 	if err == nil {
+		d.noteTurnedDown(before, *after)
 		d.noteError(id, nil)
 		d.mu.Lock()
 		delete(d.left, id)
@@ -256,7 +257,7 @@ func (d *Pipeline) setBack(id digest.Digest, err error) {
 	d.mu.Lock()
 	s := d.retryOf(id)
 	s.note(err)
-	if s.wait = min(max(2*s.wait, standBack), longestStandBack); storage.IsFull(err) || errors.Is(err, rpc.ErrVolume) {
+	if s.wait = min(max(2*s.wait, standBack), longestStandBack); storage.IsFull(err) || errors.Is(err, rpc.ErrVolume) || errors.Is(err, rpc.ErrSigner) {
 		s.wait = standBack
 	}
 	s.until = time.Now().Add(s.wait)
@@ -511,7 +512,7 @@ func (d *Pipeline) inspect(ctx context.Context, id digest.Digest) error {
 
 // report inspects a submission.
 func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Submission, scans []fournature.HeldScan) (*fournature.Report, error) {
-	scheme, options, err := inspection.Of(d.cfg.Inspection.For(sub.Registrant))
+	scheme, options, err := inspection.OfUnit(d.cfg.Current().Inspection, sub.Registrant)
 	if err != nil {
 		return nil, err
 	}
@@ -590,51 +591,6 @@ func (d *Pipeline) DecideByPolicy(id digest.Digest, sub *intake.Submission, stat
 
 // verdicts are the decisions that an officer can take.
 var verdicts = map[string]life.Event{"accept": life.Accept, "return": life.Return, "refuse": life.Refuse}
-
-// Decide takes an officer's decision about an inspected submission.
-func (d *Pipeline) Decide(id digest.Digest, verdict string, officer identity.Subject, reasons []string) error {
-	event, ok := verdicts[verdict]
-	if !ok {
-		return fmt.Errorf("verdict %q: want accept, return or refuse: %w", verdict, rpc.ErrInvalid)
-	}
-	if event == life.Accept {
-		if err := d.awaitRecheck(id); err != nil {
-			return err
-		}
-	}
-	d.confirming.Lock() // the report stays as it is
-	defer d.confirming.Unlock()
-	before, _ := d.quarantine.Load(id) // an error comes again
-	marked := before.Inspection == string(fournature.Pending) && d.secret(id)
-	incomplete, secret := false, event != life.Accept && d.secret(id)
-	err := d.SetState(id, func(s *intake.State) error {
-		if secret && s.Phase == intake.Refused { // the mark has decided already
-			return nil
-		}
-		incomplete = s.Phase == intake.Announced
-		if s.Phase != intake.Inspected && !incomplete { // what is on its way otherwise, the pipeline itself turns back
-			return message.New("decision.not_inspected", "phase", string(s.Phase)).Wrap(rpc.ErrState)
-		}
-		if event == life.Accept && marked {
-			return message.New("decision.marked").Wrap(rpc.ErrState)
-		}
-		next, err := life.Next(s.Phase, event, life.Holds{
-			life.Sound: sound(s.Inspection), life.Reasoned: len(reasons) > 0, life.Disinterested: call.RegistrantOf(officer) != s.Registrant,
-		})
-		if err != nil {
-			return fmt.Errorf("%w: %w", rpc.ErrState, err)
-		}
-		s.Phase, s.DecidedBy, s.Reasons, s.OfficerOnly = next, officer.String(), nil, event != life.Accept
-		for _, r := range reasons {
-			s.Reasons = append(s.Reasons, intake.Reason{Record: -1, Text: r})
-		}
-		return nil
-	})
-	if err == nil && (incomplete || secret) {
-		err = d.quarantine.Free(id) // half a delivery is of no use to anybody, and a secret must not lie here
-	}
-	return err
-}
 
 // secret reports whether a submission has a report by which it may be classified.
 func (d *Pipeline) secret(id digest.Digest) bool {

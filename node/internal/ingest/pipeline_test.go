@@ -132,7 +132,7 @@ func TestFittingAgreesWithTheCommand(t *testing.T) {
 		}
 		sub.Records = append(sub.Records, r)
 	}
-	fit, err := fitting(sub, "某单位", recipients, nil)
+	fit, err := fitting(sub, "某单位", "", recipients, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -176,7 +176,7 @@ func TestFittingAgreesWithTheCommand(t *testing.T) {
 		t.Errorf("%d records make a command of %d bytes; want a little below %d", fit, got, registry.MaxCommandBytes)
 	}
 	long := make([]byte, 40<<10)
-	if fit, err := fitting(sub, "某单位", recipients, long); err != nil || !registry.CaseFits(long, fit) || registry.CaseFits(long, fit+1) {
+	if fit, err := fitting(sub, "某单位", "", recipients, long); err != nil || !registry.CaseFits(long, fit) || registry.CaseFits(long, fit+1) {
 		t.Errorf("fitting with a long case = %d, %v; want as many records as may have a copy of it", fit, err)
 	}
 }

@@ -162,6 +162,9 @@ func (d *Pipeline) apart(id digest.Digest) (alone, anew bool) {
 func (d *Pipeline) registerBatch(ctx context.Context, class string, all []Accepted) error {
 	// The manifest continues the newest registered one, so this replica must know it.
 	err := d.repos.CatchUp(ctx)
+	if err == nil {
+		err = d.keys.ProbeSigner() // else each attempt would write bags and reports in vain
+	}
 	if err == nil && all[0].Sub.Series != "" {
 		return d.registerVersion(ctx, class, all[0])
 	}
@@ -295,7 +298,7 @@ func (d *Pipeline) Fault(ctx context.Context, id digest.Digest, cause error) {
 	if errors.Is(cause, errReport) && d.reinspect(id) == nil {
 		return
 	}
-	if storage.IsFull(cause) || errors.Is(cause, rpc.ErrVolume) || !d.returnDamaged(ctx, id, cause) {
+	if storage.IsFull(cause) || errors.Is(cause, rpc.ErrVolume) || errors.Is(cause, rpc.ErrSigner) || !d.returnDamaged(ctx, id, cause) {
 		d.setBack(id, cause)
 	}
 }

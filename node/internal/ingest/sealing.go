@@ -28,6 +28,7 @@ import (
 	"dengbei/node/message"
 	"dengbei/registry"
 	"dengbei/registry/intake"
+	"dengbei/registry/item"
 	"dengbei/registry/reading"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
@@ -155,6 +156,7 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 		tlog.FieldReport.String():         a.State.Report.Hex(),
 		tlog.FieldMetadata.String():       description.Hex(),
 		keyring.HiddenBatch:               a.Sub.Batch,
+		records.SealedIssuer:              d.cfg.Current().AuthorityName,
 	}}
 	terms := rec.Terms()
 	if rec.Form != "" {
@@ -163,6 +165,18 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 		}
 	}
 	hidden.SealTerms(rec, terms)
+	contents := &item.Contents{}
+	if d.survey(ctx, a.ID, a.Sub, ordinal, contents.Add) != nil { // papers then wait for the item list
+		contents = nil
+	}
+	if err := a.sealPackage(rec, contents, hidden); err != nil {
+		return nil, bag, err
+	}
+	if ordinal == 0 {
+		if err := a.sealHistory(d.decisionOf(a), hidden); err != nil {
+			return nil, bag, err
+		}
+	}
 	if rec.Report != 0 {
 		form, err := d.form(a.ID, rec.Report)
 		if err != nil {
@@ -234,17 +248,17 @@ func hiddenPayload(rec *intake.Record) string {
 	return fmt.Sprintf("%d.%d", size, len(rec.Files))
 }
 
-// commandReserve is room in a registration for all but its records: the manifest, names, a signature.
+// commandReserve is room in a registration for all but its records: the manifest, names, a signature, its history.
 const commandReserve = 4 << 10
 
 // fitting returns how many of a submission's first records fit into one registration, which is one command, beside its sealed case. Lengths
 // are all that counts, so digests and signatures are made up.
-func fitting(sub *intake.Submission, registrantName string, recipients []age.Recipient, sealedCase []byte) (int, error) {
+func fitting(sub *intake.Submission, registrantName, issuer string, recipients []age.Recipient, sealedCase []byte) (int, error) {
 	header, err := identity.Seal(nil, recipients...)
 	if err != nil {
 		return 0, err
 	}
-	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{}}
+	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{records.SealedIssuer: issuer}}
 	sum := strings.Repeat("0", 2*sha256.Size)
 	for _, id := range keyring.HiddenFields() {
 		hidden.Fields[id.String()] = sum

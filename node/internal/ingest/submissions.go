@@ -332,7 +332,7 @@ func (s *Service) Admit(ctx context.Context, sub *intake.Submission, signature [
 	if err != nil {
 		return id, err
 	}
-	fit, err := fitting(sub, name, recipients, sealedCase)
+	fit, err := fitting(sub, name, s.cfg.Current().AuthorityName, recipients, sealedCase)
 	if err != nil {
 		return id, err
 	}
@@ -589,7 +589,8 @@ func (s SubmissionsServer) Decide(ctx context.Context, req *nodepb.DecideRequest
 	if _, err := s.shown(ctx, id); err != nil {
 		return nil, err
 	}
-	if err := s.pipeline.Decide(id, req.GetVerdict(), caller, req.GetReasons()); err != nil {
+	terms := Terms{s.records.OfficerName(ctx), req.GetAcknowledgement(), req.GetRequireAcknowledgement()}
+	if err := s.pipeline.DecideOn(terms, id, req.GetVerdict(), caller, req.GetReasons()); err != nil {
 		return nil, err
 	}
 	return s.view(id)
@@ -608,7 +609,7 @@ func (s SubmissionsServer) Confirm(ctx context.Context, req *nodepb.ConfirmReque
 	if _, err := s.shown(ctx, id); err != nil {
 		return nil, err
 	}
-	if err := s.pipeline.Confirm(id, req.GetItem(), req.GetResult(), caller, req.GetReason()); err != nil {
+	if err := s.pipeline.confirm(id, req.GetItem(), req.GetResult(), caller, req.GetReason(), req.GetOnlyRoutine()); err != nil {
 		return nil, err
 	}
 	return s.view(id)

@@ -26,6 +26,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/intake"
+	"dengbei/registry/registrypb"
 )
 
 // view describes a submission from the quarantine, or from the registry if this node has it no longer.
@@ -45,7 +46,7 @@ func (s *Service) view(id digest.Digest) (*nodepb.Submission, error) {
 		Id: id.Hex(), Registrant: st.Registrant, Centre: s.cfg.Centre, State: records.PhaseName(st.Phase), Records: uint64(st.Records),
 		Files: uint64(st.Files), SizeBytes: uint64(st.SizeBytes), ReceivedAtMillis: st.ReceivedAt.UnixMilli(),
 		Inspection: st.Inspection, DecidedBy: st.DecidedBy, Numbers: st.Numbers, Batch: st.Batch, Series: st.Series,
-		LastError: trouble.Text, LastErrorParts: rpc.PartsOf(trouble),
+		LastError: trouble.Text, LastErrorParts: rpc.PartsOf(trouble), ReceiptNumber: intake.ReceiptNumber(id.Hex()),
 	}
 	if !st.Corrects.IsZero() {
 		v.Corrects = st.Corrects.Hex()
@@ -82,7 +83,7 @@ func (t *titles) of(id digest.Digest, read func() string) string {
 	t.mu.Lock()
 	title, ok := t.byID[id]
 	t.mu.Unlock()
-	if ok {
+	if ok && title != "" {
 		return title
 	}
 	title = read()
@@ -127,6 +128,8 @@ func (s *Service) promises(v *nodepb.Submission, id digest.Digest) error {
 	for i, rec := range records {
 		if registry.Blocked(rec) && i == 0 {
 			v.Title = ""
+		} else if v.GetTitle() == "" && i == 0 { // a recovery brings no description back
+			v.Title, _, _ = checkpoint.TitleOf(s.keys, rec)
 		}
 		copies, err := state.OffsiteCopies(rec)
 		if err != nil {
@@ -151,7 +154,7 @@ func (s *Service) RegisteredView(id digest.Digest) (*nodepb.Submission, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := &nodepb.Submission{Id: id.Hex(), State: records.PhaseName(intake.Registered), Records: uint64(len(registered))}
+	v := &nodepb.Submission{Id: id.Hex(), State: records.PhaseName(intake.Registered), Records: uint64(len(registered)), ReceiptNumber: intake.ReceiptNumber(id.Hex())}
 	for _, rec := range registered {
 		v.Registrant, v.Centre, v.ReceivedAtMillis = rec.GetRegistrant(), rec.GetAuthority(), rec.GetReceivedAtMillis()
 		v.Repository, v.Snapshot, v.Series = rec.GetRepository(), rec.GetSnapshot(), rec.GetSeries()
@@ -171,7 +174,7 @@ func (s *Service) RegisteredView(id digest.Digest) (*nodepb.Submission, error) {
 
 // mayRead keeps officers to their centre and those below it, and a registrant to its own submissions.
 func mayRead(divisions *registry.DivisionTable, caller identity.Subject, v *nodepb.Submission) error {
-	if caller.Code != v.GetCentre() && !divisions.Supervises(caller.Code, v.GetCentre()) {
+	if !divisions.Reads(caller.Code, v.GetCentre()) {
 		return fmt.Errorf("%s has no right to what centre %s received: %w", caller, v.GetCentre(), rpc.ErrDenied)
 	}
 	if caller.Has(identity.Registrant) && v.GetRegistrant() != call.RegistrantOf(caller) {
@@ -180,13 +183,36 @@ func mayRead(divisions *registry.DivisionTable, caller identity.Subject, v *node
 	return nil
 }
 
+// hasEnded reports whether a unit may have ended at some time, so that others may keep its records.
+func (s *Service) hasEnded(unit string) bool {
+	versions, err := s.ledger.State().UnitVersions(unit)
+	return err != nil || slices.ContainsFunc(versions, func(u *registrypb.Unit) bool { return u.GetUntilMillis() != 0 })
+}
+
+// keeperOf returns who keeps all records of a submission. One that was divided is no unit's: its report is about all of them.
+func (s *Service) keeperOf(id digest.Digest, registrant string) string {
+	if !s.hasEnded(registrant) {
+		return registrant
+	}
+	all, err := records.RecordsOf(s.ledger.State(), s.cfg.Centre, id)
+	if errors.Is(err, registry.ErrNotFound) {
+		return registrant
+	}
+	if err != nil || slices.ContainsFunc(all, func(r *registrypb.Record) bool { return registry.CurrentUnit(r) != registry.CurrentUnit(all[0]) }) {
+		return ""
+	}
+	return registry.CurrentUnit(all[0])
+}
+
 // shown returns a submission that the caller may know of.
 func (s *Service) shown(ctx context.Context, id digest.Digest) (*nodepb.Submission, error) {
+	var keeper string
 	v, err := s.view(id)
 	if err == nil {
-		err = mayRead(s.ledger.State().Divisions(), rpc.CallerOf(ctx).Subject, v)
+		keeper = s.keeperOf(id, v.GetRegistrant())
+		err = mayRead(s.ledger.State().Divisions(), rpc.CallerOf(ctx).Subject, &nodepb.Submission{Id: v.GetId(), Centre: v.GetCentre(), Registrant: keeper})
 	}
-	if err == nil && !s.records.SubmissionWithin(ctx, id, v.GetRegistrant()) {
+	if err == nil && !s.records.SubmissionWithin(ctx, id, keeper) {
 		err = fmt.Errorf("submission %s is outside the limits of this account: %w", id.Hex(), rpc.ErrDenied)
 	}
 	if err != nil {
@@ -205,6 +231,9 @@ func (s SubmissionsServer) List(ctx context.Context, req *nodepb.ListSubmissions
 		return nil, fmt.Errorf("at most %d submissions in one answer, ask for the next page: %w", call.MaxPageSize, rpc.ErrInvalid)
 	}
 	filter := intake.Filter{Registrant: req.GetRegistrant(), IDPrefix: req.GetIdPrefix(), Batch: req.GetBatch()}
+	if prefix, ok := intake.ReceiptPrefix(filter.IDPrefix); ok && strings.Contains(filter.IDPrefix, "-") {
+		filter.IDPrefix = prefix
+	}
 	if caller.Has(identity.Registrant) {
 		filter.Registrant = call.RegistrantOf(caller)
 	}
@@ -225,14 +254,15 @@ func (s SubmissionsServer) List(ctx context.Context, req *nodepb.ListSubmissions
 		all = slices.DeleteFunc(s.quarantine.List(filter), func(x intake.Summary) bool { return place(&x).Compare(after) <= 0 })
 		slices.SortFunc(all, func(a, b intake.Summary) int { return place(&a).Compare(place(&b)) })
 	} else {
-		if filter.NewestFirst = req.GetNewestFirst(); rpc.CallerOf(ctx).Limits.None() {
+		if filter.NewestFirst = req.GetNewestFirst(); rpc.CallerOf(ctx).Limits.None() && !s.hasEnded(filter.Registrant) {
 			filter.Limit = limit + 1
 		}
 		all = s.quarantine.List(filter)
 	}
 	reply := &nodepb.ListSubmissionsReply{}
 	for i, room := 0, call.MaxPageBytes; i < len(all); i++ {
-		if !s.records.SubmissionWithin(ctx, all[i].ID, all[i].Registrant) {
+		keeper := s.keeperOf(all[i].ID, all[i].Registrant)
+		if caller.Has(identity.Registrant) && keeper != filter.Registrant || !s.records.SubmissionWithin(ctx, all[i].ID, keeper) {
 			continue
 		}
 		v, err := s.view(all[i].ID)
@@ -240,6 +270,13 @@ func (s SubmissionsServer) List(ctx context.Context, req *nodepb.ListSubmissions
 			return nil, err
 		}
 		v.Paths, v.Scope = nil, string(units.Scope(all[i].Registrant))
+		if req.GetWithChecks() && all[i].Phase == intake.Inspected {
+			v.Unsettled = s.pipeline.unsettled(all[i].ID)
+			_ = s.quarantine.Recall(ctx, all[i].ID, func(sub *intake.Submission) error { // one that cannot be read is not registered either
+				v.Replaces = slices.ContainsFunc(sub.Records, func(r intake.Record) bool { return r.Amends != "" })
+				return nil
+			})
+		}
 		reply.Submissions = append(reply.Submissions, v)
 		if room -= proto.Size(v); i+1 < len(all) && (room <= 0 || len(reply.GetSubmissions()) == limit) {
 			reply.NextAfter = formatPlace(place(&all[i]))
@@ -285,10 +322,16 @@ func (s SubmissionsServer) Show(ctx context.Context, req *nodepb.ShowSubmissionR
 		}
 		v.Outstanding.First, _ = lackingFiles(gaps)
 	}
+	if s.addDecision(v, id); req.GetForPrinting() {
+		v.Contents, v.ArchiveName = rpc.ContentsMessage(s.contentsOf(ctx, id, v)), s.records.ArchiveAt(v.GetCentre(), v.GetReceivedAtMillis())
+	}
 	if !req.GetPackages() {
 		return v, nil
 	}
 	v.Packages, v.Note, err = s.packages(ctx, id)
+	if err == nil && len(v.GetNumbers()) > 0 {
+		err = s.addHandover(ctx, v, id)
+	}
 	return v, err
 }
 
@@ -317,14 +360,20 @@ func (s *Service) packages(ctx context.Context, id digest.Digest) (out []*nodepb
 		return nil
 	})
 	if storage.IsNotExist(err) {
-		return nil, "", nil
+		return nil, s.sealedNote(id), nil
 	}
 	return out, note, err
 }
 
 // NotBlocked returns an error matching [registry.ErrBlocked] if a record of a submission is blocked or purged.
 func (s *Service) NotBlocked(id digest.Digest) error {
-	return s.ledger.State().SubmissionBlocked(s.cfg.Centre, id.Bytes())
+	state := s.ledger.State()
+	for _, authority := range state.Kept(s.cfg.Centre) {
+		if err := state.SubmissionBlocked(authority, id.Bytes()); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ReportPiece is how much of an inspection report one message carries.

@@ -56,6 +56,23 @@ func Of(c config.Inspection) (scheme fournature.Scheme, options fournature.Optio
 	return scheme, options, nil
 }
 
+// OfUnit is [Of] for what a registrant submits.
+func OfUnit(c config.Inspection, registrant string) (fournature.Scheme, fournature.Options, error) {
+	scheme, options, err := Of(c.For(registrant))
+	for _, u := range c.Units {
+		if u.Registrant != registrant || u.CodeRule == "" {
+			continue
+		}
+		if err == nil && options.Metadata == nil {
+			options.Metadata, err = fournature.DefaultMetadataScheme()
+		}
+		if err == nil {
+			options.Metadata, err = options.Metadata.WithCodeRule(u.CodeRule)
+		}
+	}
+	return scheme, options, err
+}
+
 // Columns reads what the columns of a unit's catalogues stand for; nil if nothing is saved for it.
 func Columns(c config.Inspection, registrant string) (map[string]string, error) {
 	for _, u := range c.Units {
@@ -80,7 +97,7 @@ func Check(c config.Inspection) error {
 	_, _, err := Of(c)
 	for _, u := range c.Units {
 		if err == nil {
-			_, _, err = Of(c.For(u.Registrant))
+			_, _, err = OfUnit(c, u.Registrant)
 		}
 		if err == nil {
 			_, err = Columns(c, u.Registrant)

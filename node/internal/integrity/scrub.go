@@ -35,7 +35,7 @@ func (k *Checker) ScrubJob() job.Job {
 
 func (k *Checker) scrubIfDue(ctx context.Context) error {
 	var p scrubProgress
-	if err := datadir.LoadProgress(k.c.Node, k.c.Log, "scrubbed", scrubName, &p); err != nil || time.Now().Before(p.Next) {
+	if err := datadir.LoadProgress(k.c.Node, k.c.Log, "scrubbed", scrubName, &p); err != nil || !job.Due(p.Next, time.Now(), k.c.Node.ScrubEvery) {
 		return err
 	}
 	if !p.Next.IsZero() { // as for a repository, the first round comes after one period

@@ -44,6 +44,8 @@ func (l *memoryLog) Records(seq uint64, limit int) ([]*registrypb.Record, error)
 
 func (l *memoryLog) Sync() error { return nil }
 
+func (l *memoryLog) Assigned(uint64, int) ([]*registrypb.Record, uint64, error) { return nil, 0, nil }
+
 func (l *memoryLog) ItemRoots(seq uint64, limit int) ([]*registrypb.ItemRoot, error) {
 	return from(l.roots, seq, limit, (*registrypb.ItemRoot).GetSeq)
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
@@ -19,6 +20,8 @@ type Log interface {
 	ItemRoots(seq uint64, limit int) ([]*registrypb.ItemRoot, error)
 	// Ended returns records in the order of the notices that ended them.
 	Ended(seq uint64, limit int) ([]*registrypb.Record, error)
+	// Assigned is [registry.Reader.Assigned].
+	Assigned(after uint64, limit int) ([]*registrypb.Record, uint64, error)
 	// Sync makes what was read durable, so that the index is not ahead of the log after a crash.
 	Sync() error
 }
@@ -31,17 +34,24 @@ const logBatch = 512
 
 // span is the part of the log between the watermark and next.
 type span struct {
+	centres    []string // whose records are indexed, this one first
 	from, next uint64
 	last       bool // next was the log's size
 	records    []*registrypb.Record
 	roots      []*registrypb.ItemRoot
 	ended      []*registrypb.Record
+	assigned   []*registrypb.Record
+	place      uint64 // of the last assignment
 }
 
 func endedAt(r *registrypb.Record) uint64 { return r.GetEnded().GetSeq() }
 
 // readSpan returns the next part of the log that the index has not seen.
-func readSpan(tx *sql.Tx, log Log) (s span, err error) {
+func (x *Index) readSpan(tx *sql.Tx) (s span, err error) {
+	log := x.opts.Log()
+	if s.centres = []string{x.opts.Centre}; x.opts.TakenOver != nil {
+		s.centres = append(s.centres, x.opts.TakenOver()...)
+	}
 	var recordSeq, rootSeq uint64
 	var recordMark, rootMark []byte
 	err = tx.QueryRow("SELECT watermark, ifnull(record_seq, 0), record_mark, ifnull(root_seq, 0), root_mark FROM progress").
@@ -52,10 +62,10 @@ func readSpan(tx *sql.Tx, log Log) (s span, err error) {
 	size := log.Size()
 	record, errRecord := log.Records(recordSeq, 1)
 	root, errRoot := log.ItemRoots(rootSeq, 1)
-	if err := errors.Join(errRecord, errRoot); err != nil {
+	if err := errors.Join(errRecord, errRoot, s.readAssigned(tx, log)); err != nil {
 		return s, err
 	}
-	if s.from > size || recordMark != nil && (len(record) == 0 || !bytes.Equal(markOf(record[0]), recordMark)) ||
+	if s.from > size || recordMark != nil && (len(record) == 0 || !bytes.Equal(s.markOf(record[0]), recordMark)) ||
 		rootMark != nil && (len(root) == 0 || !bytes.Equal(root[0].GetRoot(), rootMark)) {
 		return s, errOtherLog
 	}
@@ -89,16 +99,16 @@ func before[T any](next uint64, list []T, seq func(T) uint64) []T {
 	return list
 }
 
-func markOf(r *registrypb.Record) []byte {
-	return fmt.Appendf(nil, "%d %s %x", r.GetSeq(), r.GetNumber(), r.GetSubmission())
+func (s span) markOf(r *registrypb.Record) []byte {
+	return fmt.Appendf(nil, "%d %s %x%s", r.GetSeq(), r.GetNumber(), r.GetSubmission(), strings.Join(s.centres[1:], ""))
 }
 
 // Follow notes the records, item roots and notices that are new in the log. It reads no item list: see [Index.Waiting].
 // It begins again if the log is not the one that filled the index.
 func (x *Index) Follow(ctx context.Context) error {
 	for emptied := false; ; {
-		s, err := view(ctx, x, func(tx *sql.Tx) (span, error) { return readSpan(tx, x.opts.Log()) })
-		if err == nil && s.next > s.from {
+		s, err := view(ctx, x, x.readSpan)
+		if err == nil && (s.next > s.from || len(s.assigned) > 0) {
 			if err = x.opts.Log().Sync(); err == nil {
 				err = x.update(ctx, func(w *writer) error { return x.note(w, s) })
 			}
@@ -108,7 +118,7 @@ func (x *Index) Follow(ctx context.Context) error {
 			emptied = true
 		case err != nil:
 			return fmt.Errorf("follow the log: %w", err)
-		case s.last:
+		case s.last && len(s.assigned) == 0:
 			return nil
 		}
 	}
@@ -123,21 +133,29 @@ func (x *Index) note(w *writer, s span) error {
 		return errEmptied
 	}
 	for _, r := range s.records {
-		if r.GetAuthority() == x.opts.Centre {
+		if slices.Contains(s.centres, r.GetAuthority()) {
 			w.exec("INSERT OR IGNORE INTO unit VALUES (?)", r.GetRegistrant())
 			w.exec("INSERT INTO record VALUES (?, ?, ?, NULL, 0)", r.GetSeq(), r.GetNumber(), r.GetRegistrant())
 			w.exec("INSERT INTO waiting VALUES (?, ?, ?, NULL)", r.GetSeq(), r.GetRegistrant(), r.GetRegisteredAtMillis())
 		}
 	}
+	for _, r := range slices.Concat(s.assigned, s.records) {
+		if slices.Contains(s.centres, r.GetAuthority()) && len(r.GetAssignments()) > 0 {
+			if err := w.assign(r); err != nil {
+				return err
+			}
+		}
+	}
+	w.exec("INSERT OR IGNORE INTO assigned_place VALUES (?)", s.place)
 	for _, root := range s.roots { // those of other centres match no row
 		if err := w.discard(root.GetRecord()); err != nil {
 			return err
 		}
 		w.exec("UPDATE record SET root = ? WHERE seq = ?", root.GetSeq(), root.GetRecord())
-		w.exec("INSERT OR REPLACE INTO waiting SELECT seq, unit, 0, 0 FROM record WHERE seq = ? AND NOT destroyed", root.GetRecord())
+		w.exec("INSERT OR REPLACE INTO waiting SELECT seq, "+keeperOf+", 0, 0 FROM record r WHERE seq = ? AND NOT destroyed", root.GetRecord())
 	}
 	for _, r := range s.ended {
-		if r.GetAuthority() != x.opts.Centre {
+		if !slices.Contains(s.centres, r.GetAuthority()) {
 			continue
 		}
 		if err := w.end(r); err != nil {
@@ -145,7 +163,7 @@ func (x *Index) note(w *writer, s span) error {
 		}
 	}
 	if n := len(s.records); n > 0 {
-		w.exec("UPDATE progress SET record_seq = ?, record_mark = ?", s.records[n-1].GetSeq(), markOf(s.records[n-1]))
+		w.exec("UPDATE progress SET record_seq = ?, record_mark = ?", s.records[n-1].GetSeq(), s.markOf(s.records[n-1]))
 	}
 	if n := len(s.roots); n > 0 {
 		w.exec("UPDATE progress SET root_seq = ?, root_mark = ?", s.roots[n-1].GetSeq(), s.roots[n-1].GetRoot())
@@ -156,13 +174,29 @@ func (x *Index) note(w *writer, s span) error {
 
 func (w *writer) end(r *registrypb.Record) (err error) {
 	if r.GetEnded().GetKind() == uint32(tlog.LeafDestruction) {
-		err = w.discard(r.GetSeq())
-		w.exec("UPDATE record SET destroyed = 1 WHERE seq = ?", r.GetSeq())
-		w.exec("DELETE FROM waiting WHERE seq = ?", r.GetSeq())
+		err = w.destroy(r.GetSeq())
 	} else {
 		_, err = w.uncount(r.GetSeq())
 	}
 	w.exec("INSERT OR IGNORE INTO ended VALUES (?)", r.GetSeq())
+	return err
+}
+
+// Destroy is for a record that was superseded or cancelled before its destruction, of which the log has no second notice.
+func (x *Index) Destroy(ctx context.Context, seq uint64) error {
+	return x.update(ctx, func(w *writer) error {
+		var known bool
+		if err := w.tx.QueryRow("SELECT EXISTS (SELECT 1 FROM record WHERE seq = ? AND destroyed != 1)", seq).Scan(&known); err != nil || !known {
+			return err
+		}
+		return w.destroy(seq)
+	})
+}
+
+func (w *writer) destroy(seq uint64) error {
+	err := w.discard(seq)
+	w.exec("UPDATE record SET destroyed = 1 WHERE seq = ?", seq)
+	w.exec("DELETE FROM waiting WHERE seq = ?", seq)
 	return err
 }
 

@@ -30,6 +30,9 @@ import (
 
 // Options are the settings of an [Index].
 type Options struct {
+	// TakenOver returns the closed centres whose records are indexed too. When they change, the index is filled anew. It may be nil.
+	TakenOver func() []string
+
 	Centre string     // whose records are indexed
 	Log    func() Log // the registry's state as it is now
 
@@ -158,7 +161,10 @@ func (x *Index) resume() error {
 		return fmt.Errorf("item index of format %q, want %q", format, x.format())
 	}
 	x.file.CheckCommits(x.commits)
-	if err := x.file.Damage(); err != nil || format == x.format() {
+	if err := x.file.Damage(); err != nil {
+		return err
+	}
+	if _, err := x.write.Exec(assignmentSchema); err != nil || format == x.format() {
 		return err
 	}
 	return x.commit(x.upgrade)
@@ -177,7 +183,7 @@ func (x *Index) create(damage error) error {
 		x.commits = 0
 		err = x.connect(file, func() error {
 			return x.commit(func(tx *sql.Tx) error {
-				_, err := tx.Exec(schema+schema2+"INSERT INTO progress (format, commits, watermark) VALUES (?, 0, 0)", x.format())
+				_, err := tx.Exec(schema+schema2+assignmentSchema+"INSERT INTO progress (format, commits, watermark) VALUES (?, 0, 0)", x.format())
 				return err
 			})
 		})

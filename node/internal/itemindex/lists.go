@@ -45,8 +45,8 @@ func (x *Index) Postpone(ctx context.Context, record uint64, until time.Time) er
 func (x *Index) Add(ctx context.Context, list List, read func(add func(item.ID, *item.Item) error) error) error {
 	return x.update(ctx, func(w *writer) error {
 		var e entry
-		err := w.tx.QueryRow(`SELECT r.unit, r.seq NOT IN ended FROM waiting w CROSS JOIN record r USING (seq)
-			WHERE w.seq = ? AND root = ? AND w.seq NOT IN purging`, list.Record, list.Root).Scan(&e.unit, &e.counted)
+		err := w.tx.QueryRow(`SELECT r.unit, w.unit, r.seq NOT IN ended FROM waiting w CROSS JOIN record r USING (seq)
+			WHERE w.seq = ? AND root = ? AND w.seq NOT IN purging`, list.Record, list.Root).Scan(&e.unit, &e.keeper, &e.counted)
 		if errors.Is(err, sql.ErrNoRows) {
 			return nil
 		}

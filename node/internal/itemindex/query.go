@@ -104,9 +104,9 @@ func (x *Index) expression(ctx context.Context, tx *sql.Tx, v visible, q Query, 
 	if len(words) == 0 && strings.TrimSpace(q.Words) != "" { // punctuation alone
 		all = append(all, nothing)
 	}
-	units := v.units
+	units := slices.Concat(v.units, v.origins)
 	if q.Unit != "" {
-		units = slices.DeleteFunc(slices.Clone(units), func(unit string) bool { return unit != q.Unit })
+		units = slices.DeleteFunc(units, func(unit string) bool { return unit != q.Unit })
 	}
 	labels, names := make([]string, len(units)), make([]string, len(units))
 	for i, unit := range units {

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"dengbei/registry"
 )
 
 // Scope is what a caller may see. Hits, counts, groups and highlights depend on nothing outside it.
 type Scope struct {
-	Unit       func(unit string) bool // nil: every unit
+	Unit       func(unit string) bool // asked of each record's keeper; nil: every unit
 	PublicOnly bool                   // no restricted items, and no trade secrets
 	Text       TextAccess
 }
@@ -29,15 +31,17 @@ const (
 // visible is a scope with its units looked up.
 type visible struct {
 	Scope
-	units []string
+	units, origins []string
 }
 
 func visibleTo(ctx context.Context, tx *sql.Tx, scope Scope) (visible, error) {
 	units, err := column[string](ctx, tx, "SELECT id FROM unit")
-	if scope.Unit != nil {
-		units = slices.DeleteFunc(units, func(unit string) bool { return !scope.Unit(unit) })
+	v := visible{Scope: scope, units: units}
+	if err == nil && scope.Unit != nil {
+		v.units = slices.DeleteFunc(units, func(unit string) bool { return !scope.Unit(unit) })
+		err = v.readOrigins(ctx, tx)
 	}
-	return visible{scope, units}, err
+	return v, err
 }
 
 func (v visible) secrecy() secrecy {
@@ -116,18 +120,18 @@ func (x *Index) status(ctx context.Context, tx *sql.Tx, v visible) (s Status, er
 	if err != nil {
 		return s, err
 	}
-	unseen, err := readSpan(tx, x.opts.Log())
-	s.Behind = !unseen.last
+	unseen, err := x.readSpan(tx)
+	s.Behind = !unseen.last || len(unseen.assigned) > 0
 	mine := func(authority, unit string) bool {
-		return authority == x.opts.Centre && (v.Unit == nil || v.Unit(unit))
+		return slices.Contains(unseen.centres, authority) && (v.Unit == nil || v.Unit(unit))
 	}
 	for _, r := range unseen.records {
-		if mine(r.GetAuthority(), r.GetRegistrant()) {
+		if mine(r.GetAuthority(), registry.CurrentUnit(r)) {
 			s.Unindexed, s.Due = min(s.Unindexed+1, MaxCount), s.Due+1
 		}
 	}
 	for _, r := range unseen.ended {
-		s.Behind = s.Behind || mine(r.GetAuthority(), r.GetRegistrant())
+		s.Behind = s.Behind || mine(r.GetAuthority(), registry.CurrentUnit(r))
 	}
 	return s, err
 }

@@ -46,7 +46,7 @@ func (x *Index) Search(ctx context.Context, scope Scope, q Query) (Result, error
 		if err != nil {
 			return out, err
 		}
-		m := match{metadata: upTo(expression, v.secrecy()), last: math.MaxInt64}
+		m := match{visible: v, metadata: upTo(expression, v.secrecy()), last: math.MaxInt64}
 		if len(words) > 0 && v.Text != NoText {
 			m.text = upTo(expression, v.textSecrecy())
 		}
@@ -67,6 +67,7 @@ func (x *Index) Search(ctx context.Context, scope Scope, q Query) (Result, error
 
 // match is a search in the terms of the tables.
 type match struct {
+	visible        visible
 	metadata, text string // FTS5 expressions; text may be empty
 	first, last    key
 	ended          bool // cancelled and superseded records too
@@ -100,15 +101,15 @@ func (m match) keys(ctx context.Context, tx *sql.Tx, limit int) ([]key, error) {
 	if !m.ended {
 		shown += " AND " + seq + " NOT IN ended"
 	}
-	query := "SELECT rowid FROM %s(?) WHERE rowid BETWEEN ? AND ? AND " + shown + " ORDER BY rowid LIMIT ?"
-	keys, err := column[key](ctx, tx, fmt.Sprintf(query, "metadata_terms"), m.metadata, m.first, m.last, limit)
+	query := "SELECT rowid FROM %s(?) WHERE rowid BETWEEN ? AND ? AND " + shown + " AND %s ORDER BY rowid LIMIT ?"
+	keys, err := column[key](ctx, tx, fmt.Sprintf(query, "metadata_terms", m.visible.kept("metadata_terms")), m.metadata, m.first, m.last, m.visible.unitsJSON(), limit)
 	if err != nil || m.text == "" {
 		return keys, err
 	}
 	if len(keys) == limit {
 		m.last = keys[limit-1]
 	}
-	more, err := column[key](ctx, tx, fmt.Sprintf(query, "text_terms"), m.text, m.first, m.last, limit)
+	more, err := column[key](ctx, tx, fmt.Sprintf(query, "text_terms", m.visible.kept("text_terms")), m.text, m.first, m.last, m.visible.unitsJSON(), limit)
 	keys = append(keys, more...)
 	slices.Sort(keys)
 	keys = slices.Compact(keys)
@@ -135,7 +136,7 @@ func (x *Index) hits(tx *sql.Tx, v visible, keys []key, wanted []word) ([]Hit, e
 			continue
 		}
 		text := ""
-		if e.hasText && secrecyOf(&e.item) <= v.textSecrecy() {
+		if e.hasText && secrecyOf(&e.item) <= v.textSecrecy() && (e.secrets || !e.item.TradeSecret) {
 			if text, err = textOf(tx, k); err != nil {
 				return nil, err
 			}

@@ -53,7 +53,7 @@ func (w *writer) count(e *entry, sign int) {
 	if !e.counted {
 		return
 	}
-	k := tallyKey{unit: e.unit, secrecy: secrecyOf(&e.item)}
+	k := tallyKey{unit: e.keeper, secrecy: secrecyOf(&e.item)}
 	add := func(depth int) {
 		k.depth = depth
 		t := w.tallies[k]
@@ -79,7 +79,9 @@ func (w *writer) count(e *entry, sign int) {
 }
 
 // uncount takes a record's items out of the tallies, and returns how many it has in the index.
-func (w *writer) uncount(seq uint64) (items int, err error) {
+func (w *writer) uncount(seq uint64) (items int, err error) { return w.countRecord(seq, -1) }
+
+func (w *writer) countRecord(seq uint64, sign int) (items int, err error) {
 	rows, err := w.tx.Query(selectEntry+"i.id BETWEEN ? AND ?", keyOf(seq, 0), keyOf(seq, maxOrdinal))
 	if err != nil {
 		return 0, err
@@ -90,7 +92,7 @@ func (w *writer) uncount(seq uint64) (items int, err error) {
 		if err := rows.Scan(e.fields()...); err != nil {
 			return 0, err
 		}
-		w.count(&e, -1)
+		w.count(&e, sign)
 	}
 	return items, rows.Err()
 }

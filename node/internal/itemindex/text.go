@@ -144,3 +144,11 @@ func indexedLength(text string) int {
 }
 
 func blank(r rune) bool { return r <= ' ' || r == 0x7f || r == '\u3000' }
+
+// TextOf returns the text that was extracted from an item's files; nothing if there is none, or none yet.
+func (x *Index) TextOf(ctx context.Context, seq uint64, ordinal int) (string, error) {
+	return view(ctx, x, func(tx *sql.Tx) (text string, err error) {
+		err = tx.QueryRow("SELECT coalesce((SELECT content FROM text WHERE id = ?), '')", keyOf(seq, ordinal)).Scan(&text)
+		return text, err
+	})
+}

@@ -36,7 +36,7 @@ func (x *Index) Withhold(ctx context.Context, seq uint64, blocked bool) error {
 			return err
 		}
 		w.exec("UPDATE record SET destroyed = ? WHERE seq = ?", kept, seq)
-		w.exec("INSERT OR REPLACE INTO waiting SELECT seq, unit, 0, iif(root IS NULL, NULL, 0) FROM record WHERE seq = ?", seq)
+		w.exec("INSERT OR REPLACE INTO waiting SELECT seq, "+keeperOf+", 0, iif(root IS NULL, NULL, 0) FROM record r WHERE seq = ?", seq)
 		return nil
 	})
 }

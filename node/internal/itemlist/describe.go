@@ -18,7 +18,23 @@ import (
 
 // describe gives put the items of a record: those that its delivery describes, or else one for each file. shown is what the proof of
 // an item in a container shows, and nil for others.
-func describe(ctx context.Context, rec *intake.Record, tree delivery.Tree, put func(it, shown *item.Item) error) (err error) {
+func describe(ctx context.Context, rec *intake.Record, tree delivery.Tree, put func(it, shown *item.Item) error) error {
+	return describeWith(ctx, rec, tree, hashed, put)
+}
+
+// Survey gives visit the items that a record will have, without reading the members of a container for their digests. Items that name no
+// fonds get that of their unit.
+func Survey(ctx context.Context, rec *intake.Record, fonds string, open func(path string) (io.ReadCloser, error), visit func(*item.Item)) error {
+	listed := func(_ context.Context, inner delivery.Tree) ([]intake.File, error) { return inner.Files, nil }
+	return describeWith(ctx, rec, delivery.Tree{Files: rec.Files, Open: open}, listed, func(it, _ *item.Item) error {
+		it.Fonds = cmp.Or(it.Fonds, fonds)
+		visit(it)
+		return nil
+	})
+}
+
+func describeWith(ctx context.Context, rec *intake.Record, tree delivery.Tree, members func(context.Context, delivery.Tree) ([]intake.File, error),
+	put func(it, shown *item.Item) error) (err error) {
 	tree.Files = slices.SortedFunc(slices.Values(tree.Files), func(a, b intake.File) int { return strings.Compare(a.Path, b.Path) })
 	inner, end, err := delivery.Inside(ctx, tree, cmp.Or(rec.Form, delivery.FormFolder))
 	if err != nil {
@@ -28,7 +44,7 @@ func describe(ctx context.Context, rec *intake.Record, tree delivery.Tree, put f
 	d := &describer{record: rec, all: defaults(rec), files: tree.Files, put: put}
 	if len(inner.Files) > 0 {
 		d.container, d.names = tree.Files[0].Path, namesOf(tree.Files[0].Path, inner.Files)
-		if d.files, err = hashed(ctx, inner); err != nil {
+		if d.files, err = members(ctx, inner); err != nil {
 			return fmt.Errorf("%s: %w", d.container, err)
 		}
 	}

@@ -6,6 +6,7 @@ package itemlist
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -108,10 +109,25 @@ func (l *Lists) Prove(e *Entry) ([]byte, *tlog.Policy, error) {
 	return checkpoint.ItemProofOf(l.ledger.State(), e.Record, e.root, item.Proved(e.line), e.tree.Prove(e.ID.Ordinal))
 }
 
+// EachProof gives visit the proof of every item of a record, in order.
+func (l *Lists) EachProof(ctx context.Context, rec *registrypb.Record, visit func(item.ID, []byte) error) error {
+	root, tree, err := l.read(ctx, rec, func(int, []byte) error { return nil })
+	if err != nil {
+		return err
+	}
+	return l.EachLine(ctx, rec, func(id item.ID, _ *item.Item, line []byte) error {
+		proof, _, err := l.Prove(&Entry{ID: id, Record: rec, line: line, root: root, tree: tree})
+		if err != nil {
+			return err
+		}
+		return cmp.Or(ctx.Err(), visit(id, proof))
+	})
+}
+
 // read reads the registered list of a record. One that is lost is made again, if the record is not lost with it.
 func (l *Lists) read(ctx context.Context, rec *registrypb.Record, visit func(ordinal int, line []byte) error) (*registrypb.ItemRoot, *item.Tree, error) {
 	root, tree, err := l.readRegistered(ctx, rec, visit)
-	if errors.Is(err, errListLost) {
+	if errors.Is(err, errListLost) && rec.GetAuthority() == l.cfg.Centre { // a successor cannot sign another
 		l.queue.remake(rec.GetSeq())
 	}
 	return root, tree, err
@@ -121,7 +137,7 @@ func (l *Lists) read(ctx context.Context, rec *registrypb.Record, visit func(ord
 var errListLost = errors.New("its item list is lost, and is made again from the record")
 
 func (l *Lists) readRegistered(ctx context.Context, rec *registrypb.Record, visit func(ordinal int, line []byte) error) (*registrypb.ItemRoot, *item.Tree, error) {
-	if rec.GetAuthority() != l.cfg.Centre {
+	if !l.ledger.State().Keeps(l.cfg.Centre, rec) {
 		return nil, nil, fmt.Errorf("the items of record %s are at centre %s: %w", rec.GetNumber(), rec.GetAuthority(), rpc.ErrElsewhere)
 	}
 	if err := storage.NotDestroyed(rec); err != nil {

@@ -36,6 +36,7 @@ type Scheduler struct {
 	log       *slog.Logger
 	incidents *incident.Reporter
 	replaced  error
+	steps     *clockSteps
 
 	mu     sync.Mutex // guards status, held for an instant
 	status map[string]Status
@@ -44,12 +45,16 @@ type Scheduler struct {
 // NewScheduler returns a scheduler that reports failures to log and incidents. replaced is the error of a run that read a registry state
 // which a snapshot has replaced.
 func NewScheduler(log *slog.Logger, incidents *incident.Reporter, replaced error) *Scheduler {
-	return &Scheduler{log: log, incidents: incidents, replaced: replaced, status: map[string]Status{}}
+	return &Scheduler{log: log, incidents: incidents, replaced: replaced, steps: newClockSteps(), status: map[string]Status{}}
 }
 
 // Run runs each job in its own goroutine and returns when all have ended, at the latest soon after ctx has.
 func (s *Scheduler) Run(ctx context.Context, jobs ...Job) {
-	var running sync.WaitGroup
+	var watching, running sync.WaitGroup
+	ctx, stop := context.WithCancel(ctx)
+	defer watching.Wait()
+	defer stop()
+	watching.Go(func() { s.steps.watch(ctx) })
 	for _, j := range jobs {
 		if j.Run == nil {
 			continue
@@ -81,8 +86,11 @@ func (s *Scheduler) loop(ctx context.Context, j Job) {
 		defer j.Stop()
 	}
 	var backoff time.Duration
-	for Sleep(ctx, j.Delay); ctx.Err() == nil; {
-		w := j.watch()
+	if j.Delay > 0 {
+		watcher{steps: s.steps}.await(ctx, j.Delay)
+	}
+	for ctx.Err() == nil {
+		w := j.watch(s.steps)
 		if j.When != nil && !j.When() {
 			s.update(j.Name, func(st *Status) { st.Skipped = true })
 			w.await(ctx, j.Every)
@@ -123,9 +131,11 @@ func (s *Scheduler) runOnce(ctx context.Context, j Job) (time.Duration, error) {
 		switch {
 		case cutOff:
 		case err == nil:
-			st.LastSuccess = time.Now()
+			st.LastSuccess = s.steps.now()
+			st.LastFailure = notAfter(st.LastFailure, st.LastSuccess)
 		default:
-			st.LastFailure, st.LastError = time.Now(), err
+			st.LastFailure, st.LastError = s.steps.now(), err
+			st.LastSuccess = notAfter(st.LastSuccess, st.LastFailure)
 			st.Failures++
 		}
 	})
@@ -140,16 +150,25 @@ func (s *Scheduler) runOnce(ctx context.Context, j Job) (time.Duration, error) {
 	return next, err
 }
 
+// notAfter keeps an earlier result before the latest one, though the clock was set back between them.
+func notAfter(earlier, latest time.Time) time.Time {
+	if earlier.After(latest) {
+		return latest.Add(-time.Millisecond)
+	}
+	return earlier
+}
+
 // watcher holds what a job saw before a run.
 type watcher struct {
 	changed <-chan struct{}
 	settle  time.Duration
 	version func() uint64
 	seen    uint64
+	steps   *clockSteps
 }
 
-func (j Job) watch() watcher {
-	w := watcher{settle: j.Settle, version: j.Version}
+func (j Job) watch(steps *clockSteps) watcher {
+	w := watcher{steps: steps, settle: j.Settle, version: j.Version}
 	if j.Changed != nil {
 		w.changed = j.Changed()
 	}
@@ -175,10 +194,14 @@ func (w watcher) await(ctx context.Context, limit time.Duration) (newVersion boo
 		defer t.Stop()
 		poll = t.C
 	}
-	for {
+	for dueAt := w.steps.now().Add(limit); ; {
 		select {
 		case <-ctx.Done():
 			return false
+		case <-w.steps.stepped():
+			if limit > 0 && Due(dueAt, w.steps.now(), limit) {
+				return false
+			}
 		case <-due:
 			return w.version != nil && w.version() != w.seen
 		case <-w.changed:

@@ -17,7 +17,6 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/tlog"
 )
 
 // Remedies for a key that is wrong or missing on disk.
@@ -77,7 +76,7 @@ func (k *Keys) Check(state *registry.State, m *registrypb.Member) (f datadir.Fin
 		check(filepath.Join(s.dir, receiptKeyFile), s.checkReceipt(m) == nil, signingRemedy)
 		check(filepath.Join(s.dir, cosignerKeyFile), s.Cosigner.VKey() == m.GetCosignerVkey(), signingRemedy)
 		if authority.SM2 != "" {
-			vkey, err := tlog.SM2VerifierKey(s.SM2)
+			vkey, err := s.SM2.VKey()
 			check(filepath.Join(s.dir, sm2KeyFile), err == nil && vkey == authority.SM2, message.New("key.restore_or_rotate"))
 		}
 	}

@@ -216,9 +216,9 @@ func Readers(state *registry.State, codes ...string) ([]age.Recipient, error) {
 	return out, nil
 }
 
-// SealedTo reports whether centre code reads the hidden values of an authority: it is that centre, or above it.
+// SealedTo reports whether centre code reads the hidden values of an authority: it has that centre's records, or is above the one that has.
 func SealedTo(divisions *registry.DivisionTable, code, authority string) bool {
-	return code == authority || divisions.Supervises(code, authority)
+	return divisions.Reads(code, authority)
 }
 
 // SealedPerson is the name of a natural person among what is sealed with a unit's entry.

@@ -2,7 +2,6 @@ package keyring
 
 import (
 	"crypto/ed25519"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,6 +10,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
+
+	"dengbei/node/internal/signer"
 
 	"dengbei/node/config"
 	"dengbei/node/durable"
@@ -27,6 +29,8 @@ type Keys struct {
 	dir          string
 	origin, code string
 	sm2          bool // new signing keys get an SM2 key
+	signer       config.Signer
+	signerFault  atomic.Pointer[error]
 
 	// registered returns this centre as the registry knows it. That tells which of the signing keys are the present ones; nil, or nil for an
 	// answer, stands for the first.
@@ -44,9 +48,9 @@ type SigningKeys struct {
 
 	Receipt   ed25519.PrivateKey // signs acknowledgements and off-site receipts
 	Cosigner  *tlog.Cosigner     // signs checkpoints
-	Authority string             // note key of the authority: decisions, statements and notices
+	Authority *AuthorityKey      // signs decisions, statements and notices
 	VKey      string             // public half of Authority
-	SM2       string             // SM2 key that signs beside Authority; empty: there is none
+	SM2       *AuthorityKey      // signs beside Authority; nil: there is none
 
 	cosigner ed25519.PrivateKey // of Cosigner
 }
@@ -58,11 +62,14 @@ var errOldKeys = fmt.Errorf("the keys that the registry knows for this centre ar
 // Load reads the centre's keys and makes those that are missing. registered returns the centre as the registry knows it;
 // it is nil before there is a registry.
 func Load(cfg config.Config, origin string, registered func() *registrypb.Member) (*Keys, error) {
-	k := &Keys{registered: registered, dir: cfg.Path("keys"), origin: origin, code: cfg.Centre, sm2: cfg.AuthoritySM2, loaded: map[string][]byte{}}
+	k := &Keys{registered: registered, dir: cfg.Path("keys"), origin: origin, code: cfg.Centre, sm2: cfg.AuthoritySM2, signer: cfg.Signer,
+		loaded: map[string][]byte{}}
 	if err := os.MkdirAll(k.dir, 0o700); err != nil {
 		return nil, fmt.Errorf("keys: %w", err)
 	}
-	if err := k.loadSigning(); err != nil {
+	if err := k.loadSigning(); errors.Is(err, rpc.ErrSigner) {
+		return nil, err
+	} else if err != nil {
 		return nil, fmt.Errorf("%w; if the file is damaged, %s", err, signingRemedy)
 	}
 	own, err := identity.LoadOrCreateSealingKey(filepath.Join(k.dir, sealingKeyFile))
@@ -109,10 +116,16 @@ func (k *Keys) loadSigning() error {
 	}
 	for _, dir := range dirs {
 		s, err := k.loadOrCreateSigning(dir)
+		if _, absent := os.Stat(filepath.Join(dir, authorityKeyFile)); errors.Is(err, rpc.ErrSigner) && absent != nil && len(dirs) > 1 {
+			continue // a rotation failed at the device, and the next one goes on here
+		}
 		if err != nil {
 			return err
 		}
 		k.signing = append(k.signing, s)
+	}
+	if len(k.signing) == 0 {
+		return errOldKeys
 	}
 	return nil
 }
@@ -129,17 +142,16 @@ func (k *Keys) loadOrCreateSigning(dir string) (*SigningKeys, error) {
 	if s.Cosigner, err = tlog.NewCosigner(tlog.CosignerName(k.origin, k.code, s.cosigner.Public().(ed25519.PublicKey)), s.cosigner); err != nil {
 		return nil, fmt.Errorf("cosigner key: %w", err)
 	}
-	name := tlog.AuthorityKeyName(k.origin, k.code)
 	second := filepath.Join(dir, sm2KeyFile)
 	if _, err := os.Stat(second); k.sm2 || !errors.Is(err, fs.ErrNotExist) {
-		if s.SM2, err = loadOrCreateNoteKey(second, name, tlog.GenerateSM2Key); err != nil {
+		if s.SM2, err = k.loadOrCreateAuthority(s, sm2KeyFile, signer.SM2); err != nil {
 			return nil, fmt.Errorf("SM2 key of the authority: %w", err)
 		}
 	}
-	if s.Authority, err = loadOrCreateNoteKey(filepath.Join(dir, authorityKeyFile), name, tlog.GenerateAuthorityKey); err != nil {
+	if s.Authority, err = k.loadOrCreateAuthority(s, authorityKeyFile, signer.Ed25519); err != nil {
 		return nil, fmt.Errorf("authority key: %w", err)
 	}
-	if s.VKey, err = tlog.VerifierKey(s.Authority); err != nil {
+	if s.VKey, err = s.Authority.VKey(); err != nil {
 		return nil, fmt.Errorf("authority key: read %s: %w", filepath.Join(dir, authorityKeyFile), err)
 	}
 	return s, k.remember(filepath.Join(dir, receiptKeyFile), filepath.Join(dir, cosignerKeyFile), second, filepath.Join(dir, authorityKeyFile))
@@ -233,6 +245,9 @@ func (k *Keys) Deciding() ([]string, error) {
 
 // Forget removes replaced signing keys for good: what nobody has, nobody can steal.
 func (k *Keys) Forget(old *SigningKeys) error {
+	if err := old.eachDeviceKey((*signer.Key).Destroy); err != nil && k.signer.Socket != "" {
+		return fmt.Errorf("replaced keys: %w", err)
+	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, name := range []string{cosignerKeyFile, receiptKeyFile, sm2KeyFile, authorityKeyFile} { // the last one says that there are any
@@ -264,11 +279,7 @@ func (k *Keys) Cosigner(vkey string) *tlog.Cosigner {
 
 // Sign signs a statement with the cosigner, authority and receipt key.
 func (s *SigningKeys) Sign(statement []byte) ([][]byte, error) {
-	text, err := tlog.SignStatement(s.Authority, statement)
-	if err != nil {
-		return nil, err
-	}
-	authority, err := base64.StdEncoding.DecodeString(text)
+	authority, err := s.Authority.SignRaw(statement)
 	return [][]byte{ed25519.Sign(s.cosigner, statement), authority, ed25519.Sign(s.Receipt, statement)}, err
 }
 

@@ -1,12 +1,13 @@
 package keyring
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"dengbei/registry"
+	"dengbei/registry/supervision"
 	"dengbei/registry/tlog"
 )
 
@@ -19,20 +20,20 @@ func (s *SigningKeys) SignFor(state *registry.State, position uint64, statement 
 	if key.Both(position) {
 		return s.SignBoth(statement)
 	}
-	return tlog.SignStatement(s.Authority, statement)
+	return s.Authority.Sign(statement)
 }
 
 // SignBoth signs a statement with the authority's Ed25519 and SM2 keys.
 func (s *SigningKeys) SignBoth(statement []byte) (string, error) {
-	if s.SM2 == "" {
+	if s.SM2 == nil {
 		return "", fmt.Errorf("the registry has an SM2 key of this authority, and %s is not in %s: put it back, or change the keys (`dengbei key rotate`): %w",
 			sm2KeyFile, s.dir, fs.ErrNotExist)
 	}
-	first, err := tlog.SignStatement(s.Authority, statement)
+	first, err := s.Authority.Sign(statement)
 	if err != nil {
 		return "", err
 	}
-	second, err := tlog.SignSM2(rand.Reader, s.SM2, statement)
+	second, err := s.SM2.Sign(statement)
 	return first + " " + second, err
 }
 
@@ -55,7 +56,7 @@ func (k *Keys) SignStatement(statement func(origin string) []byte) (by, signatur
 	if err != nil {
 		return "", "", err
 	}
-	signature, err = tlog.SignStatement(now.Authority, statement(k.origin))
+	signature, err = now.Authority.Sign(statement(k.origin))
 	return k.code, signature, err
 }
 
@@ -81,4 +82,27 @@ func (k *Keys) FindLogKey(state *registry.State, serverID, vkey string) (string,
 		return "", fmt.Errorf("the log's key as it was sealed to this centre: %w: %w", fs.ErrNotExist, err)
 	}
 	return k.LogKey(vkey)
+}
+
+// SignedBy returns a check of what [Keys.SignStatement] has signed at a centre, or at one that it has taken over. Anybody can seal an event to
+// a centre, so an event that decides something needs it.
+func SignedBy(state *registry.State, centre string) (func(statement []byte, signature string) bool, error) {
+	policy, err := state.Authorities()
+	if err != nil {
+		return nil, err
+	}
+	keys := slices.DeleteFunc(slices.Clone(policy.Authorities), func(a tlog.PolicyAuthority) bool { return state.CentreOf(a.Code) != centre })
+	return func(statement []byte, signature string) bool {
+		return slices.ContainsFunc(keys, func(a tlog.PolicyAuthority) bool { return tlog.VerifyStatement(a.VKey, statement, signature) == nil })
+	}, nil
+}
+
+// SignPage returns an HTML page with the authority's signature, as docs/formats/dossier.md describes it.
+func (k *Keys) SignPage(state *registry.State, html []byte) ([]byte, error) {
+	keys, err := k.Signing()
+	if err != nil {
+		return nil, err
+	}
+	signer := supervision.Signer{Origin: k.origin, Centre: k.code, Position: max(state.Size(), 1) - 1, VKey: keys.VKey}
+	return signer.Sign(html, func(statement []byte) (string, error) { return keys.SignFor(state, signer.Position, statement) })
 }

@@ -41,6 +41,8 @@ type bucket struct {
 	used     atomic.Int64
 
 	configs sync.Mutex // held while a config is compared and stored; the node is the only writer
+
+	unreadable sync.Map // keys of quarantined objects that could not be copied: they count as missing until they are overwritten
 }
 
 // Open is a [volumes.OpenBucket].
@@ -65,7 +67,12 @@ func (b *bucket) ReadMark(ctx context.Context) ([]byte, error) {
 // WriteMark first tries what deletion needs, so that a missing permission shows now and not at the first disposal.
 func (b *bucket) WriteMark(ctx context.Context, mark []byte) error {
 	trial := b.prefix + volumes.MarkName + ".trial"
-	err := b.putBytes(ctx, trial, mark)
+	days, err := b.LockDays(ctx)
+	if days > 0 { // an object would have to stay
+		err = b.hide(ctx, trial)
+	} else if err == nil {
+		err = b.putBytes(ctx, trial, mark)
+	}
 	if err == nil {
 		err = b.remove(ctx, trial, false)
 	}
@@ -90,7 +97,7 @@ func (b *bucket) Open(ctx context.Context, o chunkstore.Owner, create bool) (vol
 	if errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("open %s: %w", f.dir, chunkstore.ErrNotRepository)
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, errUnreadable) {
 		return nil, err
 	}
 	return f, nil
@@ -113,16 +120,20 @@ func (f *files) describe(ctx context.Context, o chunkstore.Owner) error {
 
 func (b *bucket) Remove(ctx context.Context, o chunkstore.Owner) error {
 	f := b.files(o)
-	if err := b.remove(ctx, f.root+"config", false); err != nil {
+	var locks volumes.Locks
+	if err := locks.Add(b.remove(ctx, f.root+"config", false)); err != nil {
 		return err
 	}
 	// The mark goes last: while it is there, an erasure still finds the files.
 	for _, prefix := range []string{"data/", "index/", "snapshots/", damagedPrefix, ""} {
-		if err := b.remove(ctx, f.root+prefix, true); err != nil {
+		if prefix == "" && locks.Longest != nil {
+			break
+		}
+		if err := locks.Add(b.remove(ctx, f.root+prefix, true)); err != nil {
 			return err
 		}
 	}
-	return os.RemoveAll(f.spool)
+	return locks.Result(os.RemoveAll(f.spool))
 }
 
 func (b *bucket) List(ctx context.Context) (all []volumes.Found, err error) {

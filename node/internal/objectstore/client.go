@@ -2,7 +2,8 @@
 //
 // A file is collected in a local spool directory and stored by one PUT that carries its SHA-256 and MD5. The store thus refuses damaged
 // bytes, an object is whole or absent, and a crash leaves no multipart upload behind. Throttling and server errors are retried with
-// back-off. Every other failure but "no such key" and "no room" is a [volumes.ErrUnreachable], and says nothing about the object.
+// back-off. An object that a working store cannot read is damaged. Every other failure but "no such key", "no room" and object lock is a
+// [volumes.ErrUnreachable], and says nothing about the object.
 package objectstore
 
 import (

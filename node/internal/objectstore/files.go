@@ -85,7 +85,7 @@ func (f *files) store(ctx context.Context, e chunkstore.Entry, content io.Reader
 		switch present, err := f.bucket.getSmall(ctx, key); {
 		case err == nil && digest.Of(present) != e.Name.ID:
 			return chunkstore.ErrConfigExists
-		case !errors.Is(err, fs.ErrNotExist):
+		case !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, errUnreadable):
 			return err
 		}
 	}
@@ -163,7 +163,11 @@ func (f *files) Stat(name chunkstore.Name) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return f.bucket.stat(f.bucket.ctx, key)
+	size, err := f.bucket.stat(f.bucket.ctx, key)
+	if _, quarantined := f.bucket.unreadable.Load(key); quarantined || errors.Is(err, errUnreadable) {
+		return 0, fmt.Errorf("%s cannot be read: %w", key, fs.ErrNotExist)
+	}
+	return size, err
 }
 
 func (f *files) List(ctx context.Context, kind chunkstore.Kind) iter.Seq2[chunkstore.Entry, error] {
@@ -200,6 +204,10 @@ func (f *files) List(ctx context.Context, kind chunkstore.Kind) iter.Seq2[chunks
 }
 
 func (f *files) Remove(ctx context.Context, name chunkstore.Name) error {
+	return volumes.IgnoreLock(f.remove(ctx, name))
+}
+
+func (f *files) remove(ctx context.Context, name chunkstore.Name) error {
 	key, err := f.key(name)
 	if err != nil {
 		return err
@@ -208,13 +216,14 @@ func (f *files) Remove(ctx context.Context, name chunkstore.Name) error {
 }
 
 func (f *files) Erase(ctx context.Context, name chunkstore.Name) error {
-	if err := f.bucket.remove(ctx, f.root+damagedPrefix+flat(name), false); err != nil {
+	var locks volumes.Locks
+	if err := locks.Add(f.bucket.remove(ctx, f.root+damagedPrefix+flat(name), false)); err != nil {
 		return err
 	}
 	if err := os.Remove(f.part(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	return f.Remove(ctx, name)
+	return locks.Result(f.remove(ctx, name))
 }
 
 func (f *files) Quarantine(name chunkstore.Name) error {
@@ -222,6 +231,10 @@ func (f *files) Quarantine(name chunkstore.Name) error {
 	key, err := f.key(name)
 	if err != nil {
 		return err
+	}
+	if errors.Is(f.Verify(b.ctx, name), errUnreadable) { // it is not deleted, since the store may yet recover it
+		b.unreadable.Store(key, true)
+		return nil
 	}
 	size, err := b.stat(b.ctx, key)
 	if err != nil {
@@ -232,7 +245,7 @@ func (f *files) Quarantine(name chunkstore.Name) error {
 		return b.failure(b.ctx, key, err)
 	}
 	b.used.Add(size)
-	return b.remove(b.ctx, key, false)
+	return f.Remove(b.ctx, name)
 }
 
 func (f *files) Damaged() (all []chunkstore.Entry, err error) {
@@ -256,7 +269,7 @@ func (f *files) DropDamaged(name chunkstore.Name) error {
 	key := f.root + damagedPrefix + flat(name)
 	_, err := f.bucket.stat(f.bucket.ctx, key)
 	if err == nil {
-		return f.bucket.remove(f.bucket.ctx, key, false)
+		return volumes.IgnoreLock(f.bucket.remove(f.bucket.ctx, key, false))
 	}
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/md5"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -74,6 +73,7 @@ func (b *bucket) put(ctx context.Context, key string, content io.ReaderAt, sizeB
 		base64.StdEncoding.EncodeToString(checksum.Sum(nil)), sum.Hex(), minio.PutObjectOptions{DisableContentSha256: true})
 	if err == nil {
 		b.used.Add(sizeBytes)
+		b.unreadable.Delete(key)
 	}
 	return b.failure(ctx, key, err)
 }
@@ -83,30 +83,7 @@ func (b *bucket) putBytes(ctx context.Context, key string, content []byte) error
 }
 
 func (b *bucket) get(ctx context.Context, key string) (io.ReadCloser, error) {
-	content, _, _, err := b.client.GetObject(ctx, b.name, key, minio.GetObjectOptions{})
-	if err != nil {
-		return nil, b.failure(ctx, key, err)
-	}
-	return body{content, ctx, b, key}, nil
-}
-
-// body keeps a broken connection from reading as a short object.
-type body struct {
-	io.ReadCloser
-	ctx    context.Context
-	bucket *bucket
-	key    string
-}
-
-func (r body) Read(p []byte) (int, error) {
-	if err := r.ctx.Err(); err != nil {
-		return 0, r.bucket.failure(r.ctx, r.key, err)
-	}
-	n, err := r.ReadCloser.Read(p)
-	if err == io.EOF {
-		return n, err
-	}
-	return n, r.bucket.failure(r.ctx, r.key, err)
+	return b.download(ctx, key, 0, 0)
 }
 
 func (b *bucket) getSmall(ctx context.Context, key string) ([]byte, error) {
@@ -132,28 +109,25 @@ func (b *bucket) getRange(ctx context.Context, key string, off int64, buf []byte
 		_, err := b.stat(ctx, key)
 		return err
 	}
-	var options minio.GetObjectOptions
-	if err := options.SetRange(off, off+int64(len(buf))-1); err != nil {
+	content, err := b.download(ctx, key, off, off+int64(len(buf)))
+	if err != nil {
 		return err
 	}
-	content, info, header, err := b.client.GetObject(ctx, b.name, key, options)
-	if err != nil {
-		return b.failure(ctx, key, err)
-	}
 	defer content.Close()
-	switch {
-	case info.Size >= 0 && info.Size < int64(len(buf)):
-		return fmt.Errorf("read %s at %d: %w", key, off, io.ErrUnexpectedEOF)
-	case off > 0 && header.Get("Content-Range") == "":
-		return volumes.Unreachable(key, errors.New("the store does not serve ranges"))
-	}
 	_, err = io.ReadFull(content, buf)
-	return b.failure(ctx, key, err)
+	return err
 }
 
 func (b *bucket) stat(ctx context.Context, key string) (sizeBytes int64, err error) {
-	info, err := b.client.StatObject(ctx, b.name, key, minio.StatObjectOptions{})
-	return info.Size, b.failure(ctx, key, err)
+	for d := (download{ctx: ctx, bucket: b, key: key}); ; {
+		info, err := b.client.StatObject(ctx, b.name, key, minio.StatObjectOptions{})
+		if err == nil {
+			return info.Size, nil
+		}
+		if err := d.failed(err); err != nil {
+			return 0, err
+		}
+	}
 }
 
 // list yields the objects of every page. After an error it ends.
@@ -183,30 +157,4 @@ func (b *bucket) versioned(ctx context.Context) (bool, error) {
 		return false, volumes.Unreachable("versioning of bucket "+b.name, err)
 	}
 	return versioning.Status != "", b.failure(ctx, "", err)
-}
-
-// remove deletes an object, or with all every one that begins with key. Old versions and delete markers go too, the oldest first, so
-// that none becomes current again.
-func (b *bucket) remove(ctx context.Context, key string, all bool) error {
-	versioned, err := b.versioned(ctx)
-	if err != nil {
-		return err
-	}
-	var doomed []minio.ObjectInfo
-	for object, err := range b.list(ctx, minio.ListObjectsOptions{Prefix: key, Recursive: true, WithVersions: versioned}) {
-		if err != nil {
-			return err
-		}
-		if all || object.Key == key {
-			doomed = append(doomed, object)
-		}
-	}
-	for _, object := range slices.Backward(doomed) {
-		err := b.failure(ctx, object.Key, b.client.RemoveObject(ctx, b.name, object.Key, minio.RemoveObjectOptions{VersionID: object.VersionID}))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-		b.used.Add(-object.Size)
-	}
-	return nil
 }

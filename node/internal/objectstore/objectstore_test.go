@@ -66,10 +66,45 @@ func TestSeaweedFS(t *testing.T) {
 		t.Skip("SeaweedFS is not installed: a real object store is NOT tried")
 	}
 	store.Await(t)
+	t.Run("ca_file decides whether the store is trusted", func(t *testing.T) {
+		v := store.TLSVolume("s3", "trust", 1<<30)
+		text, err := os.ReadFile(v.CAFile)
+		chunktest.Must(t, err)
+		block, _ := pem.Decode(text)
+		exported := filepath.Join(t.TempDir(), "ca.cer")
+		chunktest.Must(t, os.WriteFile(exported, block.Bytes, 0o600))
+		for file, want := range map[string]string{exported: "<nil>", "": "unknown authority"} {
+			v.CAFile = file
+			if err := openBucket(t, v).WriteMark(t.Context(), []byte("mark")); !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("WriteMark with ca_file %q = %v; want %s", file, err, want)
+			}
+		}
+	})
+	t.Run("the bucket is in the host name", func(t *testing.T) { testVirtualHosted(t, store) })
+	testStore(t, store, store.TLSVolume) // the tests of whole nodes use plain HTTP
+	store.Bucket = "locked"
+	chunktest.Must(t, store.Client(t).MakeBucket(t.Context(), store.Bucket, minio.MakeBucketOptions{ObjectLocking: true}))
+	t.Run("object lock", func(t *testing.T) { testLock(t, store) })
+}
+
+func TestMinIO(t *testing.T) {
+	chunktest.Long(t)
+	store := network.NewMinIO(t)
+	if store == nil {
+		t.Skip("MinIO is not installed: object lock is NOT tried")
+	}
+	store.Await(t)
+	t.Run("object lock", func(t *testing.T) { testLock(t, store) })
+	store.Bucket = "plain"
+	chunktest.Must(t, store.Client(t).MakeBucket(t.Context(), store.Bucket, minio.MakeBucketOptions{}))
+	testStore(t, store, store.Volume)
+}
+
+func testStore(t *testing.T, store *network.ObjectStore, volume func(name, prefix string, capacityBytes int64) config.Volume) {
 	prefixes := 0
-	create := func(t *testing.T, capacityBytes int64) *files { // over TLS; the tests of whole nodes use plain HTTP
+	create := func(t *testing.T, capacityBytes int64) *files {
 		prefixes++
-		f, err := openBucket(t, store.TLSVolume("s3", fmt.Sprint("centre/", prefixes), capacityBytes)).Open(t.Context(), owner, true)
+		f, err := openBucket(t, volume("s3", fmt.Sprint("centre/", prefixes), capacityBytes)).Open(t.Context(), owner, true)
 		chunktest.Must(t, err)
 		return f.(*files)
 	}
@@ -129,21 +164,7 @@ func TestSeaweedFS(t *testing.T) {
 			}
 		}
 	})
-	t.Run("ca_file decides whether the store is trusted", func(t *testing.T) {
-		v := store.TLSVolume("s3", "trust", 1<<30)
-		text, err := os.ReadFile(v.CAFile)
-		chunktest.Must(t, err)
-		block, _ := pem.Decode(text)
-		exported := filepath.Join(t.TempDir(), "ca.cer")
-		chunktest.Must(t, os.WriteFile(exported, block.Bytes, 0o600))
-		for file, want := range map[string]string{exported: "<nil>", "": "unknown authority"} {
-			v.CAFile = file
-			if err := openBucket(t, v).WriteMark(t.Context(), []byte("mark")); !strings.Contains(fmt.Sprint(err), want) {
-				t.Errorf("WriteMark with ca_file %q = %v; want %s", file, err, want)
-			}
-		}
-	})
-	t.Run("the bucket is in the host name", func(t *testing.T) { testVirtualHosted(t, store) })
+	t.Run("rot on the store's disk is damage", func(t *testing.T) { testRot(t, store, create(t, 1<<30)) })
 	t.Run("deletion leaves no version", func(t *testing.T) { testVersions(t, create(t, 1<<30)) })
 }
 

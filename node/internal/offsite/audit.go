@@ -110,7 +110,7 @@ func (s *Service) auditRepository(ctx context.Context, r *registrypb.Repository,
 	failed := map[uint64]bool{}
 	for _, x := range copies {
 		a := known[x.GetHolder()]
-		if !a.Round.Before(round) {
+		if a.Round.Equal(round) || !job.Due(a.Round, round, 0) {
 			continue
 		}
 		if a.Since.IsZero() {

@@ -51,7 +51,7 @@ func (s BackupsServer) List(ctx context.Context, req *nodepb.ListBackupsRequest)
 		if fault != nil && !chunkstore.Unreached(fault) {
 			return nil, fault
 		}
-		x.Path = s.holdings.Volumes.Location(r.GetId(), x.GetHeld())
+		x.Path = s.holdings.Volumes.Location(r.GetId(), registry.FirstOwner(r.GetId()) != s.cfg.Centre)
 		if read, err := s.storage.ScrubState(r.GetId()); err != nil {
 			return nil, err
 		} else if !read.Whole.IsZero() {

@@ -29,7 +29,7 @@ func (s *Service) Safety(ctx context.Context) (*nodepb.SafetyReply, error) {
 		heardSince = time.Now().Add(-auditSilent * s.cfg.AuditEvery).UnixMilli()
 	}
 	reply := safetyOf(plans, holders, heardSince)
-	newest, _, err := s.catalogue.List(ctx, catalogue.Filter{Authorities: []string{s.cfg.Centre}, Limit: 1})
+	newest, _, err := s.catalogue.List(ctx, catalogue.Filter{Authorities: s.ledger.State().Kept(s.cfg.Centre), Limit: 1})
 	if err != nil {
 		return nil, err
 	}

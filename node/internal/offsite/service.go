@@ -65,6 +65,7 @@ type Service struct {
 	lagState         lag
 	recoveryProgress atomic.Pointer[nodepb.RecoveryProgress]
 	loads            carrierLoads
+	released         releasedFiles
 	reporting        sync.Mutex // held while a carrier is registered
 }
 

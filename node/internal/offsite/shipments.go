@@ -9,8 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/mod/sumdb/note"
-
 	"dengbei/node/assignment"
 	"dengbei/node/internal/call"
 	"dengbei/node/message"
@@ -89,11 +87,7 @@ func (s *Service) shipment(a *registrypb.Agreement, repository string, all *carr
 	if err != nil {
 		return nil, err
 	}
-	signer, err := note.NewSigner(keys.Authority)
-	if err != nil {
-		return nil, err
-	}
-	return note.Sign(&note.Note{Text: string(text)}, signer)
+	return keys.SignNote(text)
 }
 
 // Arrived registers the receipt of a holder by media.

@@ -65,6 +65,9 @@ func (d *Destruction) Prepare(ctx context.Context, r *registrypb.Repository) (wa
 func (d *Destruction) release(ctx context.Context, r *registrypb.Repository) error {
 	return d.Service.storage.Rewrite(ctx, r.GetId(), func(w *storage.Rewriter) error {
 		order, surplus, err := d.OrderFor(ctx, r, w)
+		if err == nil && d.Reason == registrypb.OrderReason_ORDER_REASON_EXPIRY {
+			err = d.Service.stillExpired(ctx, r, d.Records)
+		}
 		if err != nil || order == nil {
 			return err
 		}
@@ -153,10 +156,12 @@ func (d *Destruction) run(ctx context.Context) (waits []string, err error) {
 		return errors.Is(err, registry.ErrNotFound) && !home(r) // nothing was ever in it
 	})
 	var open []*registrypb.Repository
+	var unsearched []string
 	for _, r := range all {
 		behind, err := d.Prepare(ctx, r)
 		if errors.Is(err, rpc.ErrLost) && !home(r) { // it is closed, and no backup can follow in it
 			d.Service.log.Warn("a repository cannot be looked through for records that are to be destroyed", "repository", r.GetId(), "err", err)
+			unsearched = append(unsearched, r.GetId())
 			continue
 		}
 		if err != nil {
@@ -171,6 +176,11 @@ func (d *Destruction) run(ctx context.Context) (waits []string, err error) {
 	}
 	if len(waits) > 0 {
 		return waits, nil
+	}
+	if d.Reason == registrypb.OrderReason_ORDER_REASON_DISPOSAL {
+		if err := d.sealSharing(ctx, unsearched); err != nil {
+			return nil, fmt.Errorf("look for other records with the same files: %w", err)
+		}
 	}
 	// Records count as destroyed with their own repository, so that comes after those with what was stored of them before a loss.
 	slices.SortStableFunc(open, func(a, b *registrypb.Repository) int {

@@ -26,7 +26,6 @@ import (
 	"dengbei/registry/catalogue"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
-	"dengbei/replication/manifest"
 )
 
 // DisposalsServer leads records from the end of their retention term to a new one, or to their destruction (鉴定、销毁).
@@ -99,7 +98,7 @@ func (s DisposalsServer) Due(ctx context.Context, req *nodepb.DueRecordsRequest)
 		return nil, err
 	}
 	for scanned := 0; scanned < dueScanned && len(reply.GetRecords())+items.records < limit; {
-		rows, _, err := s.catalogue.List(ctx, catalogue.Filter{Authorities: []string{s.cfg.Centre}, Registrant: req.GetRegistrant(),
+		rows, _, err := s.catalogue.List(ctx, catalogue.Filter{Authorities: s.ledger.State().Kept(s.cfg.Centre), Registrant: req.GetRegistrant(),
 			BeforeSeq: reply.GetNextBeforeSeq(), Limit: call.MaxPageSize})
 		if err != nil {
 			return nil, err
@@ -222,7 +221,7 @@ func (s DisposalsServer) Appraise(ctx context.Context, req *nodepb.AppraiseReque
 // ownRecord returns a record of this centre.
 func (s *Service) ownRecord(number string) (*registrypb.Record, error) {
 	rec, err := s.ledger.State().RecordByNumber(number)
-	if errors.Is(err, registry.ErrNotFound) || err == nil && rec.GetAuthority() != s.cfg.Centre {
+	if errors.Is(err, registry.ErrNotFound) || err == nil && !s.ledger.State().Keeps(s.cfg.Centre, rec) {
 		return nil, fmt.Errorf("record %s is none of authority %s: %w", number, s.cfg.Centre, registry.ErrUnknownRecord)
 	}
 	return rec, err
@@ -351,6 +350,9 @@ func (s DisposalsServer) Approve(ctx context.Context, req *nodepb.DecideDisposal
 	}
 	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
 	hidden.Fields[keyring.HiddenDecidedBy] = by
+	if err := s.keepForPapers(ctx, a, hidden); err != nil {
+		return nil, err
+	}
 	delete(hidden.Fields, hiddenReport) // it is sealed with the appraisal
 	c := &registrypb.DecideAppraisal{Authority: s.cfg.Centre, Id: a.GetId()}
 	if c.Officer, err = hidden.NoticeDigest(tlog.NoticePreparedBy, by); err != nil {
@@ -466,14 +468,9 @@ func (s DisposalsServer) Release(ctx context.Context, req *nodepb.ReleaseDisposa
 
 // Witnessed begins an order with its witnesses.
 func (s *Service) Witnessed(ctx context.Context, names []string) (*registrypb.ReleaseRecords, error) {
-	clean := make([]string, 0, len(names))
-	for _, w := range names {
-		if w = strings.TrimSpace(w); w != "" && len(w) <= 200 && !strings.ContainsAny(w, "\r\n") && !slices.Contains(clean, w) {
-			clean = append(clean, w)
-		}
-	}
-	if len(clean) != 2 || len(names) != 2 {
-		return nil, fmt.Errorf("witnesses (监销人) %q: name two people who see it done: %w", names, rpc.ErrInvalid)
+	clean, err := call.Witnesses(names)
+	if err != nil {
+		return nil, err
 	}
 	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{ledger.EventBy: call.AccountOf(rpc.CallerOf(ctx).Subject),
 		hiddenWitnesses: strings.Join(clean, "\n")}}
@@ -486,7 +483,6 @@ func (s *Service) Witnessed(ctx context.Context, names []string) (*registrypb.Re
 		}
 		c.Witnesses = append(c.Witnesses, sum)
 	}
-	var err error
 	c.Sealed, err = s.keys.SealHidden(s.ledger.State(), hidden)
 	return c, err
 }
@@ -566,7 +562,14 @@ func (s *Service) disposalOf(d *registrypb.Disposal) (*nodepb.Disposal, error) {
 	}
 	if d.GetApproval() != nil {
 		v.State, v.ReleasableAtMillis = DisposalApproved, registry.ReleasableAt(d)
-		if v.GetDestroyed() == v.GetDestroy() && v.GetDestroyedItems() == v.GetDestroyItems() {
+		left := v.GetDestroyedItems() != v.GetDestroyItems()
+		if !left && v.GetDestroyed() != v.GetDestroy() {
+			var err error
+			if left, err = s.leftToDestroy(a); err != nil {
+				return nil, err
+			}
+		}
+		if !left {
 			v.State = DisposalDone
 		}
 		if hidden, err := s.keys.OpenHidden(d.GetApproval().GetSealed()); err == nil {
@@ -580,6 +583,17 @@ func (s *Service) disposalOf(d *registrypb.Disposal) (*nodepb.Disposal, error) {
 		}
 	}
 	return v, nil
+}
+
+// leftToDestroy reports whether a record of an appraisal still needs an order. A purge or another appraisal may have taken it.
+func (s *Service) leftToDestroy(a *registrypb.Appraisal) (bool, error) {
+	for _, x := range a.GetRecords() {
+		rec, err := s.ledger.State().RecordBySeq(x.GetSeq())
+		if err != nil || x.GetKeepUntilMillis() == 0 && rec.GetDestroyedAtMillis() == 0 && rec.GetPurgedAtMillis() == 0 {
+			return true, err
+		}
+	}
+	return false, nil
 }
 
 func (s *Service) view(ctx context.Context, d *registrypb.Disposal) (*nodepb.Disposal, error) {
@@ -598,6 +612,9 @@ func (s *Service) view(ctx context.Context, d *registrypb.Disposal) (*nodepb.Dis
 			r.DestroyedAtMillis = rec.GetDestroyedAtMillis()
 		}
 		r.Title, r.Files, r.SizeBytes = checkpoint.TitleOf(s.records.Opener(rpc.CallerOf(ctx).Subject, rec), rec)
+		if registry.Blocked(rec) {
+			r.Files = s.records.KeptFigures(rec.GetSeq()).Files
+		}
 		v.Records = append(v.Records, r)
 	}
 	if v.Items, err = s.itemViews(ctx, d.GetAppraisal()); err != nil {
@@ -610,7 +627,7 @@ func (s *Service) view(ctx context.Context, d *registrypb.Disposal) (*nodepb.Dis
 		}
 		v.Releases = append(v.Releases, r)
 	}
-	return v, nil
+	return v, s.addForPapers(ctx, d, v)
 }
 
 // releaseOf shows an order, and which copies are gone.
@@ -620,12 +637,22 @@ func (s *Service) releaseOf(ctx context.Context, x *registrypb.Release) (*nodepb
 		Records: uint32(len(x.GetRecords()))}
 	if hidden, err := s.keys.OpenHidden(x.GetSealed()); err == nil {
 		r.ReleasedBy, r.Witnesses = hidden.Fields[ledger.EventBy], strings.Split(hidden.Fields[hiddenWitnesses], "\n")
+		_, r.Compared = hidden.Fields[hiddenSharing]
+		r.Sharing, r.UnsearchedRepositories = strings.Fields(hidden.Fields[hiddenSharing]), strings.Fields(hidden.Fields[hiddenUnsearched])
 	}
 	deletions, err := state.Deletions(x.GetRepository(), x.GetManifestSequence())
 	if err != nil {
 		return nil, err
 	}
 	for _, c := range deletions {
+		history, err := state.ReceiptHistory(x.GetRepository(), c.GetHolder())
+		if err != nil {
+			return nil, err
+		}
+		successor := c.GetHolder() != x.GetAuthority() && state.CentreOf(c.GetHolder()) == state.CentreOf(x.GetAuthority())
+		if (len(history) > 0 || successor) && !slices.ContainsFunc(history, func(h *registrypb.Receipt) bool { return h.GetManifestSequence() < x.GetManifestSequence() }) {
+			continue // a later holder or owner answers every order, but never had these files
+		}
 		r.Copies = append(r.Copies, &nodepb.DisposalCopy{Centre: registry.ServerID(c.GetHolder(), c.GetHolderSerial()),
 			DeletedAtMillis: c.GetDeletedAtMillis(), Files: c.GetFiles(), SizeBytes: c.GetSizeBytes()})
 	}
@@ -637,8 +664,20 @@ func (s *Service) releaseOf(ctx context.Context, x *registrypb.Release) (*nodepb
 	if err != nil {
 		return nil, err
 	}
+	for _, c := range silent {
+		code, _, _ := strings.Cut(c.GetCentre(), "-")
+		d, err := state.Deferral(x, code)
+		if err != nil {
+			return nil, err
+		}
+		c.Locked, c.LockedUntilMillis = d.GetLocked(), d.GetLockedUntilMillis()
+	}
 	r.Copies = append(r.Copies, silent...)
-	r.Carriers, err = s.carriersWith(ctx, x)
+	carriers, err := s.offsite.AllCarriers()
+	if err != nil {
+		return nil, err
+	}
+	r.Carriers, r.DestroyedCarriers, err = s.offsite.CarriersWith(ctx, carriers, x)
 	return r, err
 }
 
@@ -650,6 +689,11 @@ func (s *Service) undeleted(r *registrypb.Repository, x *registrypb.Release, del
 	}
 	if !signed(r.GetOwner()) {
 		out = append(out, &nodepb.DisposalCopy{Centre: r.GetOwner()})
+	}
+	if d, err := state.Deferral(x, x.GetAuthority()); err != nil {
+		return nil, err
+	} else if d != nil && x.GetAuthority() != r.GetOwner() { // the locked bucket of a centre that has closed since
+		out = append(out, &nodepb.DisposalCopy{Centre: registry.ServerID(d.GetHolder(), d.GetHolderSerial()), Away: true})
 	}
 	receipts, err := state.Receipts(r.GetId())
 	if err != nil {
@@ -674,53 +718,6 @@ func (s *Service) undeleted(r *registrypb.Repository, x *registrypb.Release, del
 	return out, nil
 }
 
-// carriersWith lists the carriers that have some of what an order released. The network cannot erase them.
-func (s *Service) carriersWith(ctx context.Context, x *registrypb.Release) (numbers []string, err error) {
-	all, err := s.offsite.CarrierIndex()
-	if err != nil || len(all.Entries()) == 0 {
-		return nil, err
-	}
-	brought, err := s.brought(ctx, x)
-	if err != nil {
-		return nil, err
-	}
-	for _, e := range all.Entries() {
-		has := func(sequence uint64) bool {
-			return e.From.Manifest <= sequence && (sequence < e.To.Manifest || sequence == e.To.Manifest && e.To.Files > 0)
-		}
-		if e.Repository == x.GetRepository() && e.GivenUp == "" && e.Written.UnixMilli() <= x.GetReleasedAtMillis() && slices.ContainsFunc(brought, has) {
-			numbers = append(numbers, e.Number)
-		}
-	}
-	return numbers, nil
-}
-
-// brought returns the numbers of the backups with which the files came that an order released.
-func (s *Service) brought(ctx context.Context, x *registrypb.Release) (sequences []uint64, err error) {
-	order, err := s.repos.Order(ctx, x)
-	if err != nil {
-		return nil, err
-	}
-	chain, err := s.ledger.State().Manifests(x.GetRepository(), 0, int(x.GetManifestSequence())-1)
-	if err != nil {
-		return nil, err
-	}
-	for _, m := range chain {
-		text, err := s.repos.Document(ctx, x.GetRepository(), m.GetDigest())
-		if err != nil {
-			return nil, err
-		}
-		doc, err := manifest.Parse(text)
-		if err != nil {
-			return nil, fmt.Errorf("manifest %d of %s: %w", m.GetSequence(), x.GetRepository(), err)
-		}
-		if slices.ContainsFunc(doc.Added, func(f manifest.File) bool { _, ok := slices.BinarySearch(order.Released, f.Name); return ok }) {
-			sequences = append(sequences, m.GetSequence())
-		}
-	}
-	return sequences, nil
-}
-
 // countAppraised returns how many records and items an appraisal is about.
 func countAppraised(a *registrypb.Appraisal) uint32 {
 	n := len(a.GetRecords())
@@ -733,6 +730,10 @@ func countAppraised(a *registrypb.Appraisal) uint32 {
 // DueDisposals are appraisals that wait for another officer, records that can be destroyed, and carriers that only people can destroy.
 func (s *Service) DueDisposals(now, _ time.Time) ([]*nodepb.DueItem, error) {
 	all, err := s.ledger.State().Disposals(s.cfg.Centre)
+	if err != nil {
+		return nil, err
+	}
+	carriers, err := s.offsite.AllCarriers()
 	if err != nil {
 		return nil, err
 	}
@@ -755,7 +756,7 @@ func (s *Service) DueDisposals(now, _ time.Time) ([]*nodepb.DueItem, error) {
 				message.New("due.disposal")))
 		}
 		for _, x := range d.GetReleases() {
-			numbers, err := s.carriersWith(context.Background(), x)
+			numbers, _, err := s.offsite.CarriersWith(context.Background(), carriers, x)
 			if err != nil {
 				return nil, err
 			}
@@ -792,7 +793,7 @@ func (s DisposalsServer) Lift(ctx context.Context, req *nodepb.HoldRecordRequest
 		return nil, err
 	}
 	i := slices.IndexFunc(rec.GetHolds(), func(h *registrypb.HoldRecord) bool {
-		return h.GetCentre() == s.cfg.Centre && h.GetLiftedAtMillis() == 0
+		return s.ledger.State().CentreOf(h.GetCentre()) == s.cfg.Centre && h.GetLiftedAtMillis() == 0
 	})
 	if i < 0 {
 		return nil, fmt.Errorf("record %s is not held by centre %s: %w", rec.GetNumber(), s.cfg.Centre, rpc.ErrState)
@@ -802,7 +803,7 @@ func (s DisposalsServer) Lift(ctx context.Context, req *nodepb.HoldRecordRequest
 	if err != nil {
 		return nil, fmt.Errorf("hold of record %s cannot be read here: %w", rec.GetNumber(), err)
 	}
-	c := &registrypb.LiftHold{Id: h.GetId(), Centre: h.GetCentre(), Seq: rec.GetSeq()}
+	c := &registrypb.LiftHold{Id: h.GetId(), Centre: s.cfg.Centre, Seq: rec.GetSeq()}
 	if c.Officer, err = hidden.NoticeDigest(tlog.NoticePreparedBy, by); err != nil {
 		return nil, err
 	}

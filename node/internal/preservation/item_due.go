@@ -50,7 +50,7 @@ func (s *Service) firstEnds(rec *registrypb.Record, items keptItems) catalogue.I
 
 // itemsIfDue returns the items of a record if some may be due before the horizon, and others not; else nil.
 func (s *Service) itemsIfDue(ctx context.Context, rec *registrypb.Record, horizon time.Time) (keptItems, error) {
-	if rec.GetAuthority() != s.cfg.Centre || storage.NotDestroyed(rec) != nil {
+	if !s.ledger.State().Keeps(s.cfg.Centre, rec) || storage.NotDestroyed(rec) != nil {
 		return nil, nil
 	}
 	if hidden, err := s.keys.OpenHidden(rec.GetContent().GetSealed()); err != nil || !mayMixTerms(rec, hidden) {

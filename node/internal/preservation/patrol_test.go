@@ -120,6 +120,9 @@ func TestPatrolLooksAtTheOldestFirst(t *testing.T) {
 	if got := c.looked(t, all); got != "1 FIXITY_OK, 0 FIXITY_OK, 2 FIXITY_OK, 1 FIXITY_OK" {
 		t.Errorf("looked at %s", got)
 	}
+	round(night.Add(2*day), 100, 3) // the clock was ahead, and is corrected
+	round(night.Add(2*day), 100, 0)
+	c.looked(t, all)
 
 	// A catalogue that is filled anew has the order from the events.
 	for _, rec := range all {

@@ -1,6 +1,7 @@
 package preservation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/storage"
 	"dengbei/node/message"
+	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -73,21 +75,45 @@ func (s *Service) expire(ctx context.Context, r *registrypb.Repository) error {
 	if r.GetSeries() == nil {
 		return nil
 	}
-	versions, err := s.ledger.State().Expired(r.GetSeries().GetUnit(), r.GetSeries().GetName())
-	if err != nil {
+	versions, err := s.expired(r)
+	if err != nil || len(versions) == 0 {
 		return err
 	}
-	versions = slices.DeleteFunc(versions, func(v *registrypb.Record) bool {
-		return v.GetRepository() != r.GetId() || s.records.KeptAsOriginal(v) != nil
-	})
-	if versions = versions[:min(len(versions), registry.MaxAppraised)]; len(versions) == 0 {
-		return nil
-	}
+	versions = versions[:min(len(versions), registry.MaxAppraised)]
 	if err := s.remove(ctx, r, registrypb.OrderReason_ORDER_REASON_EXPIRY, versions); err != nil {
 		return err
 	}
 	s.forgetDestroyed(ctx, versions)
 	return nil
+}
+
+// expired returns the versions in a repository that the registry lets expire, less those that have to stay for a suspect one.
+func (s *Service) expired(r *registrypb.Repository) ([]*registrypb.Record, error) {
+	state, unit, name := s.ledger.State(), r.GetSeries().GetUnit(), r.GetSeries().GetName()
+	now := state.NowMillis()
+	history, _, unjudged := s.records.Suspects().Judge(unit, name)
+	entry, unknown := state.Unit(unit)
+	versions, err := state.Expired(unit, name)
+	if err := cmp.Or(err, unknown, unjudged); err != nil {
+		return nil, err
+	}
+	expirable := history.Expirable(registry.Agreed(entry, now).GetRetention(), now, s.losses.Has)
+	return slices.DeleteFunc(versions, func(v *registrypb.Record) bool {
+		assigned := registry.CurrentUnit(v) != unit // its unit has not signed this rule
+		return assigned || v.GetRepository() != r.GetId() || !expirable[v.GetVersion()] || s.records.KeptAsOriginal(v) != nil
+	}), nil
+}
+
+// stillExpired checks an expiry just before its order: a version may have become suspect while the repository was rewritten.
+func (s *Service) stillExpired(ctx context.Context, r *registrypb.Repository, versions []*registrypb.Record) error {
+	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		return err
+	}
+	now, err := s.expired(r)
+	if err == nil && !slices.EqualFunc(now[:min(len(now), len(versions))], versions, func(a, b *registrypb.Record) bool { return a.GetSeq() == b.GetSeq() }) {
+		return fmt.Errorf("the series has changed meanwhile: %w", registry.ErrDisposalWaits)
+	}
+	return err
 }
 
 // unusedSearch is when a repository was last searched for unused files, and what it was like then.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -61,7 +62,7 @@ func (s *Service) ReinspectRound(ctx context.Context, now func() time.Time, pace
 	var last catalogue.Look
 	alarmed, told := false, false
 	for {
-		due, err := s.catalogue.Looks(ctx, now().Add(-s.cfg.Preservation.Every).UnixMilli(), last, looksAtOnce)
+		due, err := s.dueLooks(ctx, now(), last)
 		if errors.Is(err, registry.ErrRebuilding) { // the next round finds them
 			return done, first
 		}
@@ -106,6 +107,18 @@ func (s *Service) ReinspectRound(ctx context.Context, now func() time.Time, pace
 			}
 		}
 	}
+}
+
+// dueLooks returns the next inspections that are too old, and then those that were dated by a clock that ran ahead.
+func (s *Service) dueLooks(ctx context.Context, now time.Time, after catalogue.Look) ([]catalogue.Look, error) {
+	due, err := s.catalogue.Looks(ctx, now.Add(-s.cfg.Preservation.Every).UnixMilli(), after, looksAtOnce)
+	if err != nil || len(due) > 0 {
+		return due, err
+	}
+	if tomorrow := max(now.UnixMilli(), s.ledger.State().NowMillis()) + (24 * time.Hour).Milliseconds(); after.At < tomorrow {
+		after = catalogue.Look{At: tomorrow}
+	}
+	return s.catalogue.Looks(ctx, math.MaxInt64, after, looksAtOnce)
 }
 
 // Reinspect inspects a record that is kept, and notes what came of it: as an event in the registry, and for the order of the next. An error matching
@@ -169,7 +182,7 @@ func ItemsWith(r *fournature.Report, result fournature.Result) (ids []string) {
 
 // LastLook tells the catalogue when a record of this centre was last inspected. Its bytes were read back when they were stored, too.
 func LastLook(centre string, state *registry.State, keys *keyring.Keys, log *slog.Logger, rec *registrypb.Record) (catalogue.Look, bool) {
-	if rec.GetAuthority() != centre || storage.NotDestroyed(rec) != nil {
+	if !state.Keeps(centre, rec) || storage.NotDestroyed(rec) != nil {
 		return catalogue.Look{}, false
 	}
 	look := catalogue.Look{Seq: rec.GetSeq(), At: max(rec.GetRegisteredAtMillis(), rec.GetRelocatedAtMillis())}
@@ -231,7 +244,7 @@ func (s InspectionServer) Inspect(req *nodepb.ShowRecordRequest, stream nodepb.R
 	if err != nil {
 		return err
 	}
-	if rec.GetAuthority() != s.cfg.Centre {
+	if !s.ledger.State().Keeps(s.cfg.Centre, rec) {
 		return fmt.Errorf("record %s lies at centre %s, have it inspected there: %w", rec.GetNumber(), rec.GetAuthority(), rpc.ErrElsewhere)
 	}
 	o, err := s.reinspect(ctx, rec, call.AccountOf(rpc.CallerOf(ctx).Subject), strings.TrimSpace(req.GetSettle()), time.Now(), nil)

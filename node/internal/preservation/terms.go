@@ -1,10 +1,12 @@
 package preservation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"dengbei/node/internal/call"
@@ -96,4 +98,42 @@ func (s *Service) DueRetention(ctx context.Context, horizon time.Time) ([]*nodep
 		return nil, nil
 	}
 	return []*nodepb.DueItem{item}, nil
+}
+
+// WithoutApproved takes what is approved for destruction out of the reminders of terms: it needs no appraisal any more.
+func (s *Service) WithoutApproved(ctx context.Context, items []*nodepb.DueItem) ([]*nodepb.DueItem, error) {
+	isTerm := func(i *nodepb.DueItem) bool { return i.GetKind() == "retention" }
+	if !slices.ContainsFunc(items, isTerm) {
+		return items, nil
+	}
+	uncounted, err := s.catalogue.UncountedTerms(ctx)
+	if err != nil {
+		return items, err
+	}
+	subjects := map[uint64]string{} // of the records that are not counted under their units
+	for _, t := range uncounted {
+		subjects[t.Seq] = s.cfg.Centre
+	}
+	all, err := s.ledger.State().Disposals(s.cfg.Centre)
+	for _, d := range all {
+		if v, err := s.disposalOf(d); err != nil || v.GetState() != DisposalApproved { // DueDisposals reports the error
+			continue
+		}
+		for _, x := range d.GetAppraisal().GetRecords() {
+			rec, err := s.ledger.State().RecordBySeq(x.GetSeq())
+			if err != nil || x.GetKeepUntilMillis() != 0 || rec.GetEnded() != nil {
+				continue
+			}
+			i := slices.IndexFunc(items, func(i *nodepb.DueItem) bool {
+				return isTerm(i) && i.GetSubject() == cmp.Or(subjects[rec.GetSeq()], rec.GetRegistrant()) && i.GetUntilMillis() <= d.GetAppraisal().GetPreparedAtMillis()
+			})
+			if i < 0 {
+				continue
+			}
+			if items[i].Count--; items[i].GetCount() == 0 {
+				items = slices.Delete(items, i, i+1)
+			}
+		}
+	}
+	return items, err
 }

@@ -30,7 +30,8 @@ import (
 type eraser struct {
 	*Service
 	progress  progress
-	confirmed map[string]bool // IDs of the blocks that need no further look in this run
+	left      registry.Memo[*[]*registrypb.Purge] // shrinks as they are confirmed
+	confirmed map[string]bool                     // IDs of the blocks that need no further look in this run
 }
 
 type progress struct {
@@ -43,10 +44,15 @@ const progressKind, progressName = "purged", "records"
 func idOf(p *registrypb.Purge) string { return hex.EncodeToString(p.GetBlock().GetId()) }
 
 func (e *eraser) run(ctx context.Context) (next time.Duration, _ error) {
-	purges, err := e.c.Ledger.State().Purges()
-	purges = slices.DeleteFunc(purges, func(p *registrypb.Purge) bool {
+	state := e.c.Ledger.State()
+	left, err := e.left.Get(state, registry.PurgesRevision, "", func() (*[]*registrypb.Purge, error) {
+		all, err := state.Purges()
+		return &all, err
+	})
+	*left = slices.DeleteFunc(*left, func(p *registrypb.Purge) bool {
 		return p.GetPurgedAtMillis() == 0 && p.GetUnblocking() == nil || e.confirmed[idOf(p)]
 	})
+	purges := *left
 	if err != nil || len(purges) == 0 {
 		return 0, err
 	}
@@ -120,7 +126,7 @@ func (e *eraser) erase(ctx context.Context, purges []*registrypb.Purge) error {
 	var seqs []uint64
 	for _, p := range purges {
 		rec, err := state.RecordBySeq(p.GetBlock().GetSeq())
-		if err == nil && rec.GetAuthority() == e.c.Node.Centre {
+		if err == nil && e.c.Ledger.State().Keeps(e.c.Node.Centre, rec) {
 			err = e.eraseOwn(ctx, rec)
 		}
 		if err != nil {
@@ -221,6 +227,9 @@ func (e *eraser) confirm(ctx context.Context, p *registrypb.Purge) (bool, error)
 	network, errNetwork := state.Network()
 	keys, errKeys := e.c.Keys.Signing()
 	if err := errors.Join(errRecord, errNetwork, errKeys); err != nil {
+		return false, err
+	}
+	if leaving, err := e.c.Storage.IsLeaving(rec.GetRepository()); leaving || err != nil { // no order reaches that copy
 		return false, err
 	}
 	c := &registrypb.ConfirmPurge{Code: code, Serial: serial, Seq: seq, ErasedAtMillis: e.c.Ledger.Now().UnixMilli()}

@@ -27,11 +27,14 @@ var errWaits = errors.New("the purge waits")
 // orderAll issues the orders of this centre's approved purges.
 func (s *Service) orderAll(ctx context.Context) (next time.Duration, _ error) {
 	state := s.c.Ledger.State()
-	purges, err := state.Purges()
+	purges, err := s.approved.Get(state, registry.PurgesRevision, "", func() ([]*registrypb.Purge, error) {
+		all, err := state.Purges()
+		return slices.DeleteFunc(all, func(p *registrypb.Purge) bool { return stateOf(p) != stateApproved }), err
+	})
 	failed := []error{err}
 	busy := map[string]error{} // by repository, which has one plan at a time
 	for _, p := range purges {
-		if p.GetBlock().GetAuthority() != s.c.Node.Centre || stateOf(p) != stateApproved {
+		if s.c.Ledger.State().CentreOf(p.GetBlock().GetAuthority()) != s.c.Node.Centre {
 			continue
 		}
 		rec, err := state.BehindBlock(p.GetBlock().GetSeq())
@@ -111,7 +114,7 @@ func (s *Service) repositoriesOf(rec *registrypb.Record) ([]*registrypb.Reposito
 	if err != nil {
 		return nil, err
 	}
-	all, err := state.Repositories(rec.GetAuthority())
+	all, err := state.Repositories(state.CentreOf(rec.GetAuthority()))
 	storedAgain := rec.GetRelocatedAtMillis() != 0 || root.GetReplaces() != 0
 	others := slices.DeleteFunc(all, func(r *registrypb.Repository) bool {
 		_, err := state.Head(r.GetId())

@@ -8,12 +8,13 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/handover"
 	"dengbei/node/internal/call"
+	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/page"
-	"dengbei/registry/supervision"
 )
 
 //go:embed report.html
@@ -25,10 +26,11 @@ var localeFiles embed.FS
 // report is what the template shows.
 type report struct {
 	*page.Catalogue
-	Purge  *nodepb.RecordPurge
-	Signer supervision.Signer
-	Now    time.Time
-	By     string
+	Purge     *nodepb.RecordPurge
+	Centres   []*nodepb.PurgeCentre // that may have had the record
+	Later     page.Later
+	Figures   records.Figures
+	Authority string // of the record; a successor may sign this copy
 
 	divisions *registry.DivisionTable
 }
@@ -39,12 +41,12 @@ func (r *report) When(millis int64) string { return r.At(call.TimeOf(millis)) }
 // Centre names a centre by its code or server ID.
 func (r *report) Centre(id string) string {
 	code, _, _ := strings.Cut(id, "-")
-	return r.divisions.FullName(code) + " " + id
+	return r.divisions.FullNameAt(code, r.Purge.GetBlockedAtMillis()) + " " + id
 }
 
 // Exports lists the registry snapshots that centres have exported.
 func (r *report) Exports() (all []string) {
-	for _, c := range r.Purge.GetCentres() {
+	for _, c := range r.Centres {
 		for _, at := range c.GetExportedAtMillis() {
 			all = append(all, r.When(at)+" · "+r.Centre(c.GetCentre()))
 		}
@@ -63,22 +65,26 @@ func (s Server) Report(ctx context.Context, req *nodepb.ShowPurgeRequest) (*node
 		return nil, err
 	}
 	state := s.c.Ledger.State()
-	network, err := state.Network()
+	r := &report{Catalogue: texts, Purge: v, divisions: state.Divisions()}
+	rec, err := state.RecordByNumber(v.GetNumber())
 	if err != nil {
 		return nil, err
 	}
-	keys, err := s.c.Keys.Signing()
-	if err != nil {
-		return nil, err
-	}
-	r := &report{
-		Catalogue: texts, Purge: v, Now: time.Now(), By: call.AccountOf(rpc.CallerOf(ctx).Subject), divisions: state.Divisions(),
-		Signer: supervision.Signer{Origin: network.GetOrigin(), Centre: s.c.Node.Centre, Position: state.Size() - 1, VKey: keys.VKey},
+	r.Figures = s.c.Records.KeptFigures(rec.GetSeq())
+	r.Authority, _, _ = strings.Cut(v.GetNumber(), "-")
+	_, r.Later = handover.CentreAt(r.divisions, r.Authority, v.GetBlockedAtMillis())
+	r.Later = append(r.Later, page.Event{At: time.Now(), Kind: "printed", Subject: call.AccountOf(rpc.CallerOf(ctx).Subject)})
+	for _, c := range v.GetCentres() {
+		if m, err := state.MemberByServerID(c.GetCentre()); err == nil && m.GetEnrolledAtMillis() > v.GetPurgedAtMillis() && !c.GetHadFiles() {
+			r.Later = append(r.Later, page.Event{At: call.TimeOf(c.GetErasedAtMillis()), Kind: "confirmed", Subject: c.GetCentre()})
+		} else {
+			r.Centres = append(r.Centres, c)
+		}
 	}
 	var html bytes.Buffer
 	if err := page.Render(&html, reportHTML, r); err != nil {
 		return nil, err
 	}
-	file, err := r.Signer.Sign(html.Bytes(), func(statement []byte) (string, error) { return keys.SignFor(state, r.Signer.Position, statement) })
+	file, err := s.c.Keys.SignPage(state, html.Bytes())
 	return &nodepb.PurgeReport{File: file, Purge: v}, err
 }

@@ -5,10 +5,12 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/checkpoint"
@@ -37,8 +39,8 @@ func (s *Service) record(ctx context.Context, number string) (*registrypb.Record
 		return nil, err
 	}
 	rec, err := s.c.Records.FindRecord(ctx, &nodepb.ShowRecordRequest{Number: number, Level: nodepb.ReadLevel_LINEARIZABLE})
-	if err == nil && rec.GetAuthority() != s.c.Node.Centre {
-		return nil, fmt.Errorf("record %s is purged by authority %s, at its node: %w", rec.GetNumber(), rec.GetAuthority(), rpc.ErrElsewhere)
+	if err == nil && !s.c.Ledger.State().Keeps(s.c.Node.Centre, rec) {
+		return nil, fmt.Errorf("record %s is purged by authority %s, at its node: %w", rec.GetNumber(), s.c.Ledger.State().CentreOf(rec.GetAuthority()), rpc.ErrElsewhere)
 	}
 	return rec, err
 }
@@ -97,6 +99,13 @@ func (s *Service) block(ctx context.Context, rec *registrypb.Record, reason stri
 	}
 	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
 	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{keyring.HiddenReason: reason, keyring.HiddenPreparedBy: by}}
+	brief, cancel := context.WithTimeout(ctx, 5*time.Second) // a damaged report is fetched from a holder
+	defer cancel()
+	figures, err := json.Marshal(s.c.Records.ReadFigures(brief, rec))
+	if err != nil {
+		return nil, err
+	}
+	hidden.Fields[records.SealedFigures] = string(figures)
 	c := &registrypb.BlockRecord{Authority: s.c.Node.Centre, Seq: rec.GetSeq(), Id: make([]byte, tlog.SeedSize)}
 	rand.Read(hidden.Seed)
 	rand.Read(c.Id)
@@ -187,7 +196,7 @@ func (s *Service) decision(ctx context.Context, p *registrypb.Purge, reason stri
 		return nil, fmt.Errorf("the block cannot be read with this centre's keys: %w: %w", rpc.ErrState, err)
 	}
 	hidden.Fields = map[string]string{keyring.HiddenDecidedBy: by, keyring.HiddenReason: reason}
-	c := &registrypb.DecidePurge{Authority: b.GetAuthority(), Seq: b.GetSeq(), Id: b.GetId()}
+	c := &registrypb.DecidePurge{Authority: s.c.Node.Centre, Seq: b.GetSeq(), Id: b.GetId()}
 	if c.Officer, err = hidden.NoticeDigest(tlog.NoticePreparedBy, by); err != nil {
 		return nil, err
 	}

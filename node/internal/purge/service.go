@@ -23,8 +23,10 @@ import (
 	"dengbei/node/internal/storage"
 	"dengbei/node/logbook"
 	"dengbei/node/review"
+	"dengbei/registry"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/intake"
+	"dengbei/registry/registrypb"
 )
 
 // Config is what a [Service] works with.
@@ -53,6 +55,8 @@ type Config struct {
 
 // Service orders this centre's purges, and carries out those of all centres here. It is safe for concurrent use.
 type Service struct {
+	approved registry.Memo[[]*registrypb.Purge]
+
 	c Config
 
 	mu    sync.Mutex       // guards waits, held for an instant

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"path"
 	"slices"
 	"strings"
@@ -46,6 +47,7 @@ type sharing struct {
 	Uncompared int               `json:"uncompared"` // records
 	Unread     bool              `json:"unread"`     // the purged record's own files
 	Damaged    []string          `json:"damaged"`    // repositories that could not be rewritten
+	Unsearched []string          `json:"unsearched"` // repositories with records that could not be read
 }
 
 func (x *sharing) add(link, number string) {
@@ -71,13 +73,23 @@ func (s *Service) sealSharing(ctx context.Context, p *registrypb.Purge, rec *reg
 	if len(due) > 0 && s.c.Ledger.Now().Sub(time.UnixMilli(p.GetApprovedAtMillis())) < catalogueWait {
 		return nil, fmt.Errorf("%w for the catalogue to list the files of other records", errWaits)
 	}
-	if x.Uncompared, err = s.c.Files.Uncompared(ctx, rec.GetSeq(), maxSharing); err != nil {
+	unread, err := s.c.Files.Uncompared(ctx, rec.GetSeq(), math.MaxInt32)
+	if err != nil {
 		return nil, err
 	}
+	x.Uncompared = len(unread)
 	if err := s.addLinked(ctx, x, rec); errors.Is(err, registry.ErrRebuilding) {
 		return nil, fmt.Errorf("%w for the catalogue: %w", errWaits, err)
 	} else if err != nil {
 		return nil, err
+	}
+	if x.Unread && storage.NotDestroyed(rec) == nil {
+		unread = append(unread, rec)
+	}
+	for _, r := range unread {
+		if !slices.Contains(x.Unsearched, r.GetRepository()) {
+			x.Unsearched = append(x.Unsearched, r.GetRepository())
+		}
 	}
 	delete(x.Links, rec.GetNumber())
 	text, err := json.Marshal(x)

@@ -54,7 +54,8 @@ func (s *Service) view(ctx context.Context, rec *registrypb.Record, p *registryp
 		UnblockedBy: s.field(p.GetUnblocking().GetSealed(), keyring.HiddenDecidedBy), UnblockedAtMillis: p.GetUnblockedAtMillis(),
 		PurgedAtMillis: p.GetPurgedAtMillis(),
 	}
-	events, err := s.c.Ledger.State().Events(rec, ledger.MaxEvents)
+	// Without its repository's events: the recovery of a centre restores those, and gives nothing out.
+	events, err := s.c.Ledger.State().Events(&registrypb.Record{Seq: rec.GetSeq(), Number: rec.GetNumber()}, ledger.MaxEvents)
 	if err != nil {
 		return nil, err
 	}
@@ -104,6 +105,11 @@ func (s *Service) addOutcome(ctx context.Context, v *nodepb.RecordPurge, rec *re
 			centres.noteCopy(s.c.ServerID, c)
 		}
 		v.Carriers = append(v.Carriers, shown.GetCarriers()...)
+		for _, d := range shown.GetDestroyedCarriers() {
+			if !slices.ContainsFunc(v.GetDestroyedCarriers(), func(known *nodepb.CarrierDestruction) bool { return known.GetNumber() == d.GetNumber() }) {
+				v.DestroyedCarriers = append(v.DestroyedCarriers, d)
+			}
+		}
 	}
 	v.Carriers = slices.Compact(slices.Sorted(slices.Values(v.GetCarriers())))
 	last := orders[len(orders)-1]
@@ -111,6 +117,7 @@ func (s *Service) addOutcome(ctx context.Context, v *nodepb.RecordPurge, rec *re
 	shared := sharing{Unread: true}
 	_ = json.Unmarshal([]byte(s.field(last.GetSealed(), sealedSharing)), &shared) // without the key it stays unread
 	v.Uncompared, v.ContentUnread, v.DamagedRepositories = uint32(shared.Uncompared), shared.Unread, shared.Damaged
+	v.UnsearchedRepositories = shared.Unsearched
 	for _, number := range slices.Sorted(maps.Keys(shared.Links)) {
 		v.Sharing = append(v.Sharing, &nodepb.SharingRecord{Number: number, Relation: shared.Links[number]})
 	}
@@ -145,6 +152,9 @@ func (all centres) noteCopy(owner string, x *nodepb.DisposalCopy) {
 	if !c.GetHadFiles() || c.GetDeletedAtMillis() != 0 {
 		c.DeletedAtMillis = x.GetDeletedAtMillis()
 	}
+	if until, known := x.GetLockedUntilMillis(), c.GetLockedUntilMillis(); x.GetLocked() && (!c.GetLocked() || until == 0 || known != 0 && until > known) {
+		c.Locked, c.LockedUntilMillis = true, until
+	}
 	c.HadFiles, c.Away = true, c.GetAway() || x.GetAway()
 }
 
@@ -173,9 +183,10 @@ func (s *Service) replicas(rec *registrypb.Record) (centres, error) {
 
 // mediaHolders returns the archives without a node to which a record's repository is or was shipped.
 func (s *Service) mediaHolders(rec *registrypb.Record) (names []string, _ error) {
-	agreements, err := s.c.Ledger.State().Agreements(s.c.Node.Centre, "")
+	state := s.c.Ledger.State()
+	agreements, err := state.Agreements("", "")
 	for _, a := range agreements {
-		if registry.Ships(a, rec.GetClass()) && a.GetFromMillis() <= rec.GetPurgedAtMillis() {
+		if state.CentreOf(a.GetOwner()) == s.c.Node.Centre && registry.Ships(a, rec.GetClass()) && a.GetFromMillis() <= rec.GetPurgedAtMillis() {
 			names = append(names, a.GetHolder()+" "+a.GetByMedia().GetName())
 		}
 	}
@@ -187,7 +198,7 @@ func (s *Service) Due(_, _ time.Time) (items []*nodepb.DueItem, _ error) {
 	state := s.c.Ledger.State()
 	purges, err := state.Purges()
 	for _, p := range purges {
-		if p.GetBlock().GetAuthority() != s.c.Node.Centre || p.GetUnblocking() != nil {
+		if s.c.Ledger.State().CentreOf(p.GetBlock().GetAuthority()) != s.c.Node.Centre || p.GetUnblocking() != nil {
 			continue
 		}
 		rec, err := state.RecordBySeq(p.GetBlock().GetSeq())
@@ -204,6 +215,10 @@ func (s *Service) Due(_, _ time.Time) (items []*nodepb.DueItem, _ error) {
 		}
 		if v.GetState() != stateDone || len(v.GetCarriers()) > 0 {
 			items = append(items, call.Remind(&nodepb.DueItem{Kind: "purge", Subject: rec.GetNumber(), SinceMillis: p.GetBlockedAtMillis()}, text))
+		}
+		if left := v.GetCarriers(); len(left) > 0 { // for the custodian, who sees no purges
+			items = append(items, call.Remind(&nodepb.DueItem{Kind: "disposal", Subject: rec.GetRepository(), Count: uint32(len(left)), SinceMillis: p.GetPurgedAtMillis()},
+				message.New("due.carrier_disposal", "carriers", strings.Join(left, ", "))))
 		}
 	}
 	return items, err

@@ -165,7 +165,7 @@ func (s RecordsServer) Status(ctx context.Context, req *nodepb.ShowRecordRequest
 	if rec.GetEnded() == nil {
 		return out, nil
 	}
-	out.File, err = statusOf(s.ledger.State(), rec)
+	out.File, err = StatusFile(s.ledger.State(), rec)
 	return out, err
 }
 
@@ -191,8 +191,8 @@ func stateReached(rec *registrypb.Record, published bool) life.State {
 	return state
 }
 
-// statusOf renders the status file of a record that has ended.
-func statusOf(state *registry.State, rec *registrypb.Record) ([]byte, error) {
+// StatusFile renders the status file of a record that has ended.
+func StatusFile(state *registry.State, rec *registrypb.Record) ([]byte, error) {
 	ended := rec.GetEnded()
 	cp, policy, err := checkpoint.CoveredBy(state, ended.GetSeq())
 	if err != nil {

@@ -69,7 +69,7 @@ func TestProofsOutliveChangesOfVoters(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		file, err := statusOf(state, rec)
+		file, err := StatusFile(state, rec)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -118,7 +118,7 @@ func (s RecordsServer) Case(ctx context.Context, req *nodepb.CaseRequest) (*node
 			if err != nil {
 				return nil, err
 			}
-			if p, err := OpenCase(s.keys, rec); err == nil && p.Case == req.GetId() && s.Names(caller, p) {
+			if p, err := OpenCase(s.keys, rec); err == nil && p.Case == req.GetId() && (s.Names(caller, p) || registry.CurrentUnit(rec) == AskerOf(caller)) {
 				parts = append(parts, part{p, rec})
 			}
 			filter.BeforeSeq = row.Seq

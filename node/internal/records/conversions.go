@@ -29,7 +29,7 @@ func (s *Service) conversions(ctx context.Context, rec *registrypb.Record, hidde
 		return nil
 	}
 	v.Converts = hidden.Fields[keyring.SealedConverts]
-	if rec.GetAuthority() != s.cfg.Centre {
+	if !s.ledger.State().Keeps(s.cfg.Centre, rec) {
 		return nil
 	}
 	if rebuilding, _, err := s.catalogue.Rebuilding(ctx); err != nil || rebuilding {
@@ -101,7 +101,7 @@ func ConvertedItem(batch string) (original item.ID, ok bool) {
 
 // ItemConversions returns the records in force that this centre has converted an item to.
 func (s *Service) ItemConversions(ctx context.Context, id item.ID) ([]catalogue.Row, error) {
-	rows, _, err := s.catalogue.List(ctx, catalogue.Filter{Authorities: []string{s.cfg.Centre}, Batch: ConversionBatch(id), Ended: catalogue.InForce})
+	rows, _, err := s.catalogue.List(ctx, catalogue.Filter{Authorities: s.ledger.State().Kept(s.cfg.Centre), Batch: ConversionBatch(id), Ended: catalogue.InForce})
 	return rows, err
 }
 

@@ -136,17 +136,7 @@ func (f *FileLists) Again(number string) {
 
 // list returns the digests of a record's files in both algorithms, and what its archival codes are found by.
 func (f *FileLists) list(ctx context.Context, rec *registrypb.Record) (all []digest.Digest, err error) {
-	bag, err := f.repos.OpenBag(ctx, rec)
-	for _, alg := range []digest.Algorithm{digest.SHA256, digest.SM3} {
-		if err == nil {
-			err = bag.Each(ctx, alg, func(_ []byte, sum digest.Digest, _ string) { all = append(all, sum) })
-		}
-	}
-	if err == nil && itemlist.IsContainer(bag) {
-		var members []digest.Digest
-		members, err = itemlist.MemberDigests(ctx, rec, bag)
-		all = append(all, members...)
-	}
+	bag, all, err := f.digests(ctx, rec)
 	var codes []string
 	if err == nil {
 		codes, err = bag.Codes(ctx, fournature.ArchivalCodes)
@@ -158,6 +148,21 @@ func (f *FileLists) list(ctx context.Context, rec *registrypb.Record) (all []dig
 		all = append(all, codeKey(code))
 	}
 	return all, nil
+}
+
+func (f *FileLists) digests(ctx context.Context, rec *registrypb.Record) (_ *storage.RegisteredBag, all []digest.Digest, err error) {
+	bag, err := f.repos.OpenBag(ctx, rec)
+	for _, alg := range []digest.Algorithm{digest.SHA256, digest.SM3} {
+		if err == nil {
+			err = bag.Each(ctx, alg, func(_ []byte, sum digest.Digest, _ string) { all = append(all, sum) })
+		}
+	}
+	if err == nil && itemlist.IsContainer(bag) {
+		var members []digest.Digest
+		members, err = itemlist.MemberDigests(ctx, rec, bag)
+		all = append(all, members...)
+	}
+	return bag, all, err
 }
 
 // Bounds of one answer: a form or a logo may be in every record.
@@ -182,6 +187,9 @@ func (f *FileLists) find(ctx context.Context, file digest.Digest, registrant str
 		rec, err := f.ledger.State().RecordBySeq(seq)
 		if err != nil {
 			return nil, false, nil, err
+		}
+		if registrant != "" && registry.CurrentUnit(rec) != registrant { // the catalogue is behind
+			continue
 		}
 		x, err := f.prove(ctx, rec, file)
 		if ctx.Err() != nil {
@@ -259,7 +267,7 @@ func findScope(divisions *registry.DivisionTable, caller identity.Subject, centr
 		return true, nil, nil
 	}
 	for _, code := range members {
-		if divisions.Supervises(centre, code) && reads(code) && !slices.Contains(below, code) {
+		if divisions.CentreOf(code) == code && divisions.Supervises(centre, code) && reads(code) && !slices.Contains(below, code) {
 			below = append(below, code)
 		}
 	}

@@ -2,11 +2,13 @@ package records
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )
@@ -17,13 +19,13 @@ func (s *Service) within(ctx context.Context, unit string, public func() bool) b
 	if l.None() {
 		return true
 	}
-	u, err := s.ledger.State().Unit(unit)
-	return err == nil && l.Cover(unit, u.GetFonds(), true) && (!l.PublicOnly || public())
+	u, err := s.ledger.State().Unit(unit) // an archive that keeps records has no entry
+	return (err == nil || errors.Is(err, registry.ErrNotFound)) && l.Cover(unit, u.GetFonds(), true) && (!l.PublicOnly || public())
 }
 
 // RecordWithin reports whether the limits of the caller's account allow a record.
 func (s *Service) RecordWithin(ctx context.Context, rec *registrypb.Record) bool {
-	return s.within(ctx, rec.GetRegistrant(), func() bool { return s.labelOf(rec) == intake.SecrecyPublic })
+	return s.within(ctx, registry.CurrentUnit(rec), func() bool { return s.labelOf(rec) == intake.SecrecyPublic })
 }
 
 // SubmissionWithin is about all records of a submission: they are shown and decided on together.
@@ -33,7 +35,11 @@ func (s *Service) SubmissionWithin(ctx context.Context, id digest.Digest, unit s
 			public = !slices.ContainsFunc(sub.Records, func(r intake.Record) bool { return r.Label() != intake.SecrecyPublic })
 			return nil
 		})
-		return err == nil && public
+		if err != nil { // a recovery brings no description back
+			all, err := RecordsOf(s.ledger.State(), s.cfg.Centre, id)
+			return err == nil && !slices.ContainsFunc(all, func(r *registrypb.Record) bool { return s.labelOf(r) != intake.SecrecyPublic })
+		}
+		return public
 	})
 }
 

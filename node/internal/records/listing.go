@@ -41,7 +41,7 @@ func unsealForCatalogue(divisions *registry.DivisionTable, centre string, k *key
 	title, files, size := hidden.Title()
 	return catalogue.Details{
 		Title: title, Files: files, Bytes: size, Terms: SealedTerms(hidden), Batch: hidden.Fields[keyring.HiddenBatch], Form: PackageForm(hidden),
-		Converts: hidden.Fields[keyring.SealedConverts], UnreadTerms: rec.GetAuthority() == centre && unreadTerms(rec, hidden),
+		Converts: hidden.Fields[keyring.SealedConverts], UnreadTerms: divisions.CentreOf(rec.GetAuthority()) == centre && unreadTerms(rec, hidden),
 	}, files > 0 || size > 0
 }
 
@@ -54,7 +54,7 @@ func CatalogueOptions(state func() *registry.State, centre string, k *keyring.Ke
 			return unsealForCatalogue(state().Divisions(), centre, k, rec, unreadTerms)
 		},
 		Case:   func(rec *registrypb.Record) string { return caseOf(k, rec) },
-		Listed: func(rec *registrypb.Record) bool { return rec.GetAuthority() == centre },
+		Listed: func(rec *registrypb.Record) bool { return state().Keeps(centre, rec) },
 		Looked: looked,
 	}
 }
@@ -67,14 +67,14 @@ func (s *Service) catalogueJob() job.Job {
 	}
 }
 
-// AwaitCatalogue waits a moment until the catalogue has seen the log up to size.
+// AwaitCatalogue waits a moment until the catalogue has seen the log up to size, and every assignment.
 func (s *Service) AwaitCatalogue(ctx context.Context, size uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	for {
 		changed := s.catalogue.Changed()
 		w, err := s.catalogue.Watermark(ctx)
-		if err != nil || w >= size {
+		if err != nil || w >= size && s.AssignmentsCurrent(ctx) == nil {
 			return err
 		}
 		select {
@@ -126,7 +126,7 @@ func (s *Service) listWithin(ctx context.Context, f catalogue.Filter) (rows []ca
 	if err != nil {
 		return nil, 0, err
 	}
-	if rpc.CallerOf(ctx).Limits.None() && (!searches || len(purges) == 0) {
+	if rpc.CallerOf(ctx).Limits.None() && (!searches || len(purges) == 0) && s.AssignmentsCurrent(ctx) == nil {
 		return s.catalogue.List(ctx, f)
 	}
 	want := f.Limit
@@ -140,7 +140,7 @@ func (s *Service) listWithin(ctx context.Context, f catalogue.Filter) (rows []ca
 			if err != nil {
 				return nil, 0, err
 			}
-			if f.BeforeSeq = row.Seq; len(rows) < want && s.RecordWithin(ctx, rec) && !(searches && registry.Blocked(rec)) {
+			if f.BeforeSeq = row.Seq; len(rows) < want && MayKnowOf(ctx, rec) && s.RecordWithin(ctx, rec) && !(searches && registry.Blocked(rec)) {
 				rows = append(rows, row)
 			}
 		}
@@ -177,6 +177,8 @@ func (s *Service) filterOf(caller identity.Subject, req *nodepb.ListRecordsReque
 	}
 	if caller.Has(identity.Registrant) {
 		f.Registrant = call.RegistrantOf(caller)
+	} else if u, err := s.ledger.State().Unit(f.Registrant); err == nil {
+		f.Formerly = u.GetUntilMillis() != 0
 	}
 	if err := s.MaySearch(caller, req.GetText()+req.GetCase()+req.GetBatch()+req.GetForm()+req.GetFileFormat()); err != nil {
 		return f, err

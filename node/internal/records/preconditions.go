@@ -19,6 +19,7 @@ func (s *Service) Preconditions() call.Checks {
 		nodepb.Browsers_Invite_FullMethodName:       call.CheckOf(s.CheckBrowserInvitation),
 		nodepb.Registrants_Change_FullMethodName:    call.CheckOf(s.CheckChange),
 		nodepb.Registrants_Propose_FullMethodName:   call.CheckOf(s.CheckProposal),
+		nodepb.Successions_Assign_FullMethodName:    call.CheckOf(s.CheckAssignment),
 	}
 }
 

@@ -50,13 +50,19 @@ func (s *Service) FindRecord(ctx context.Context, req *nodepb.ShowRecordRequest)
 	if err != nil {
 		return nil, err
 	}
-	if caller := rpc.CallerOf(ctx).Subject; caller.Has(identity.Registrant) && rec.GetRegistrant() != call.RegistrantOf(caller) {
+	if !MayKnowOf(ctx, rec) {
 		return nil, message.New("about.record", "record", req.GetNumber()).Wrap(rpc.ErrNotFound)
 	}
 	if !s.RecordWithin(ctx, rec) {
 		return nil, fmt.Errorf("record %s is outside the limits of this account: %w", req.GetNumber(), rpc.ErrDenied)
 	}
 	return rec, nil
+}
+
+// MayKnowOf keeps a unit to the records that it keeps.
+func MayKnowOf(ctx context.Context, rec *registrypb.Record) bool {
+	caller := rpc.CallerOf(ctx).Subject
+	return !caller.Has(identity.Registrant) || registry.CurrentUnit(rec) == call.RegistrantOf(caller)
 }
 
 // lookUp returns a record by its number, or the first one of a submission.
@@ -74,11 +80,16 @@ func (s *Service) lookUp(number string) (*registrypb.Record, error) {
 	return records[0], nil
 }
 
+// Keeps reports whether this centre is responsible for a record.
+func (s *Service) Keeps(rec *registrypb.Record) bool {
+	return s.ledger.State().Keeps(s.cfg.Centre, rec)
+}
+
 // Opener returns what opens the hidden fields of a record for a caller: this node's keys for its own people, for those of
 // the centres above the record's, and for the registrant itself; nothing for others, who learn what their own centre
 // could tell them.
 func (s *Service) Opener(caller identity.Subject, rec *registrypb.Record) *keyring.Keys {
-	own := caller.Has(identity.Registrant) && rec.GetRegistrant() == call.RegistrantOf(caller)
+	own := caller.Has(identity.Registrant) && registry.CurrentUnit(rec) == call.RegistrantOf(caller)
 	if own || call.MayKnow(s.ledger.State().Divisions(), caller, s.cfg.Centre, rec.GetAuthority()) {
 		return s.keys
 	}
@@ -96,7 +107,7 @@ func (s RecordsServer) Show(ctx context.Context, req *nodepb.ShowRecordRequest) 
 	if err != nil {
 		return nil, err
 	}
-	if rec.GetAuthority() == s.cfg.Centre {
+	if s.ledger.State().Keeps(s.cfg.Centre, rec) {
 		if v.CarrierSets, err = s.offsite.CarrierSets(rec); err != nil {
 			return nil, err
 		}
@@ -174,7 +185,7 @@ func (s *Service) recordViewWith(ctx context.Context, rec *registrypb.Record, hi
 		v.Title, v.Files, v.SizeBytes = hidden.Title()
 	}
 	v.Undisclosed = v.GetFiles() == 0 // a record has a file
-	if owner, err := state.Member(rec.GetAuthority()); err == nil {
+	if owner, err := state.Member(state.CentreOf(rec.GetAuthority())); err == nil {
 		v.Copies = append(v.Copies, &nodepb.Copy{
 			Centre: owner.GetCode(), ServerId: registry.MemberID(owner), Owner: true, VerifiedAtMillis: rec.GetRegisteredAtMillis(), Domain: owner.GetDomain(),
 		})
@@ -193,6 +204,13 @@ func (s *Service) recordViewWith(ctx context.Context, rec *registrypb.Record, hi
 	v.Published = state.Published(rec.GetSeq())
 	v.State = PhaseName(stateReached(rec, v.GetPublished()))
 	v.Cancellation = CancellationOf(s.Opener(rpc.CallerOf(ctx).Subject, rec), rec)
+	if !v.GetUndisclosed() {
+		found, err := s.FindingsOf(rec)
+		if err != nil {
+			return nil, err
+		}
+		v.Suspect = string(found.Reasons[rec.GetVersion()])
+	}
 	v.ConversionDiffers, err = ConversionDiffers(state, rec.GetSeq())
 	return v, err
 }
@@ -203,13 +221,23 @@ func (s RecordsServer) Certificate(ctx context.Context, req *nodepb.ShowRecordRe
 	if err != nil {
 		return nil, err
 	}
-	b, _, err := checkpoint.CertificateOf(s.ledger.State(), s.Opener(rpc.CallerOf(ctx).Subject, rec), rec)
+	keys := s.Opener(rpc.CallerOf(ctx).Subject, rec)
+	b, _, err := checkpoint.CertificateOf(s.ledger.State(), keys, rec)
 	if err != nil {
 		return nil, err
 	}
 	reply := &nodepb.CertificateReply{Certificate: b, Number: rec.GetNumber(), Status: s.statusFor(rec, true)}
-	if rec.GetAuthority() == s.cfg.Centre {
-		reply.Title, reply.AuthorityName = s.cfg.CertificateTitle, s.cfg.AuthorityName
+	reply.AuthorityName, _ = s.NamesOf(rec)
+	if now := s.cfg.Current(); rec.GetAuthority() == s.cfg.Centre {
+		if reply.Title = now.CertificateTitle; now.AuthorityName != reply.GetAuthorityName() {
+			reply.AuthorityNameNow = now.AuthorityName
+		}
+	}
+	if req.GetForPrinting() && keys != nil && !registry.Blocked(rec) {
+		reply.Contents, reply.Check = rpc.ContentsMessage(s.Contents(ctx, rec)), s.PaperCheck(rec, rec.GetNumber())
+	}
+	if reply.Chain, err = s.ledger.State().ChainFile(rec.GetAuthority(), rec.GetStatementVkey()); err != nil {
+		return nil, err
 	}
 	reply.ConversionDiffers, err = ConversionDiffers(s.ledger.State(), rec.GetSeq())
 	return reply, err

@@ -13,6 +13,7 @@ import (
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/offsite"
 	"dengbei/node/internal/storage"
+	"dengbei/node/internal/suspect"
 	"dengbei/node/rpc"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/intake"
@@ -54,6 +55,7 @@ type Service struct {
 	quarantine *intake.Quarantine
 	cluster    *cluster.Service
 	offsite    *offsite.Service
+	suspects   *suspect.Finder
 
 	questions *call.Limiter // bounds how often one caller looks for files
 }
@@ -64,7 +66,7 @@ func New(c Config) *Service {
 		cfg: c.Node, incidents: c.Incidents, serverID: c.ServerID, keys: c.Keys, accounts: c.Accounts, peers: c.Peers,
 		ledger: c.Ledger, outbox: c.Outbox, repos: c.Repositories, catalogue: c.Catalogue, files: c.Files, asks: c.Asks,
 		quarantine: c.Quarantine, cluster: c.Cluster, offsite: c.Offsite,
-		questions: call.NewLimiter(maxQuestions, questionsPerSec),
+		questions: call.NewLimiter(maxQuestions, questionsPerSec), suspects: suspect.NewFinder(c.Ledger, c.Keys),
 	}
 }
 

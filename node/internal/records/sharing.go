@@ -1,8 +1,10 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -35,17 +37,68 @@ func (f *FileLists) Sharing(ctx context.Context, rec *registrypb.Record, limit i
 	return slices.Sorted(maps.Keys(found)), nil
 }
 
-// Uncompared counts, up to limit, the records with content whose files [FileLists.Sharing] does not know, apart from the one at a position.
-func (f *FileLists) Uncompared(ctx context.Context, except uint64, limit int) (count int, _ error) {
+// Uncompared returns, up to limit, the records with content whose files [FileLists.Sharing] does not know, apart from the one at a position.
+func (f *FileLists) Uncompared(ctx context.Context, except uint64, limit int) (all []*registrypb.Record, _ error) {
 	seqs, err := f.catalogue.Unlisted(ctx, time.Now().AddDate(1, 0, 0), limit)
 	for _, seq := range seqs {
 		rec, err := f.ledger.State().RecordBySeq(seq)
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
 		if seq != except && registry.StateOf(rec) != life.Destroyed {
-			count++
+			all = append(all, rec)
 		}
 	}
-	return count, err
+	return all, err
+}
+
+// maxUnlistedRead is how many records one search reads because the catalogue has not listed their files yet.
+const maxUnlistedRead = 100
+
+// RegisteredWith returns the positions of this centre's records that were registered with one of some files, up to limit for each file, and the
+// repositories of the records that could not be compared.
+func (s *Service) RegisteredWith(ctx context.Context, files map[digest.Digest]bool, limit int) (seqs []uint64, unsearched []string, _ error) {
+	watermark, err := s.catalogue.Watermark(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	newer, err := s.ledger.State().Records(watermark, limit)
+	if err != nil || len(newer) == limit {
+		return nil, nil, cmp.Or(err, registry.ErrRebuilding)
+	}
+	newer = slices.DeleteFunc(newer, func(r *registrypb.Record) bool {
+		return s.ledger.State().Divisions().CentreOf(r.GetAuthority()) != s.cfg.Centre || registry.StateOf(r) == life.Destroyed
+	})
+	unlisted, err := s.files.Uncompared(ctx, math.MaxUint64, math.MaxInt32) // first, or one that is listed meanwhile would be missed
+	if err != nil {
+		return nil, nil, err
+	}
+	found := map[uint64]bool{}
+	for i, rec := range append(unlisted, newer...) {
+		var has []digest.Digest
+		if i < maxUnlistedRead {
+			has, err = s.files.list(ctx, rec)
+		}
+		if err != nil || i >= maxUnlistedRead {
+			unsearched = append(unsearched, rec.GetRepository())
+		} else if slices.ContainsFunc(has, func(d digest.Digest) bool { return files[d] }) {
+			found[rec.GetSeq()] = true
+		}
+	}
+	for file := range files {
+		holding, _, err := s.catalogue.Holding(ctx, file, "", limit)
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, seq := range holding {
+			found[seq] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(found)), unsearched, ctx.Err()
+}
+
+// FilesOf returns the digests of a record's files, and of the members of its containers.
+func (s *Service) FilesOf(ctx context.Context, rec *registrypb.Record) ([]digest.Digest, error) {
+	_, all, err := s.files.digests(ctx, rec)
+	return all, err
 }

@@ -59,7 +59,7 @@ func (s RecordsServer) Statistics(ctx context.Context, req *nodepb.StatisticsReq
 		}
 		reply.Coverage = append(reply.Coverage, c)
 	}
-	if req.GetTargets() && s.cfg.CoverageTargets != "" && caller.Code == s.cfg.Centre {
+	if req.GetTargets() && caller.Code == s.cfg.Centre {
 		if reply.Targets, err = count.targets(ctx, area); err != nil { // a slip in that file takes no figure away
 			reply.TargetsProblem = strings.ToValidUTF8(err.Error(), "?")
 		}
@@ -117,10 +117,19 @@ func (c *census) coverage(ctx context.Context, area string, until int64) (*nodep
 }
 
 // targets returns those of the configuration that lie within an area, nil for all, with what was reached.
-func (c *census) targets(ctx context.Context, area []string) ([]*nodepb.Target, error) {
-	all, err := coverage.Read(c.service.cfg.CoverageTargets)
-	if err != nil {
-		return nil, err
+func (c *census) targets(ctx context.Context, area []string) (all []*nodepb.Target, err error) {
+	cfg := c.service.cfg.Current()
+	if cfg.CoverageTargets != "" {
+		if all, err = coverage.Read(cfg.CoverageTargets); err != nil {
+			return nil, err
+		}
+	}
+	for _, t := range cfg.Coverage {
+		target, err := coverage.NewTarget(t.Name, t.Area, t.By, t.Percent, t.Units)
+		if err != nil {
+			return nil, fmt.Errorf("coverage: %w", err)
+		}
+		all = append(all, target)
 	}
 	for _, t := range all {
 		if t.Coverage, err = c.coverage(ctx, t.GetArea(), t.GetUntilMillis()); err != nil {

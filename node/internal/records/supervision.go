@@ -181,7 +181,7 @@ func (s *Service) checkEvidence(unit string, step supervision.Step) error {
 		if err != nil && !errors.Is(err, registry.ErrNotFound) {
 			return err
 		}
-		if rec.GetRegistrant() != unit {
+		if registry.CurrentUnit(rec) != unit {
 			return fmt.Errorf("evidence %s is no record of %s: %w", number, unit, rpc.ErrNotFound)
 		}
 	}

@@ -67,7 +67,7 @@ func (s *Service) DueTerms(ctx context.Context, now, horizon time.Time) ([]*node
 	}
 	codes = slices.DeleteFunc(codes, func(code string) bool {
 		d, err := s.ledger.State().Divisions().Current(code)
-		return err != nil || d.Code != s.cfg.Centre
+		return err != nil || d.Code != s.cfg.Centre && code != s.cfg.Centre // a merged centre keeps its duties
 	})
 	here, err := s.ledger.State().Divisions().Of(s.cfg.Centre)
 	if err != nil {

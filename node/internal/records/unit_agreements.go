@@ -2,6 +2,7 @@ package records
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -74,6 +75,9 @@ func (s RegistrantsServer) Withdraw(ctx context.Context, req *nodepb.Application
 // give them out. One that was signed with a key which was replaced since permits nothing: that may have been stolen.
 func (s *Service) Permits(unit string, drill bool) (bool, error) {
 	u, err := s.ledger.State().Unit(unit)
+	if errors.Is(err, registry.ErrNotFound) { // the keeper is an archive
+		return false, nil
+	}
 	a := registry.Agreed(u, max(time.Now().UnixMilli(), s.ledger.State().NowMillis()))
 	if !a.GetUse() && !(drill && a.GetDrills()) {
 		return false, err
@@ -93,7 +97,7 @@ func (s *Service) Permitted(records []uint64) error {
 		if rec.GetTransferredAtMillis() != 0 {
 			continue
 		}
-		unit := rec.GetRegistrant()
+		unit := registry.CurrentUnit(rec)
 		if !asked[unit] {
 			if asked[unit], err = s.Permits(unit, false); err != nil {
 				return err

@@ -47,7 +47,7 @@ const maxUnitText = 4 << 10
 // ownUnit reports whether a unit is this centre's, also when it was entered under a code that this centre's replaced.
 func (s *Service) ownUnit(u *registrypb.Unit) bool {
 	d, err := s.ledger.State().Divisions().Current(u.GetAuthority())
-	return err == nil && d.Code == s.cfg.Centre
+	return u.GetAuthority() == s.cfg.Centre || err == nil && d.Code == s.cfg.Centre
 }
 
 // Units returns the units of an area by ID, or with no area those of this centre.

@@ -107,7 +107,7 @@ func checkQuestion(caller identity.Subject, q *nodepb.Question, proof []byte) er
 
 // waits reports whether an officer of the authority has to answer: for somebody else, or about records that are not the asker's.
 func (s *Service) waits(caller identity.Subject, q *nodepb.Question) bool {
-	return !caller.Has(identity.Registrar) && (!s.cfg.AutomaticVerification || caller.Has(identity.Verifier) || q.GetOthers() || q.GetAsker() != "")
+	return !caller.Has(identity.Registrar) && (!s.cfg.Current().AutomaticVerification || caller.Has(identity.Verifier) || q.GetOthers() || q.GetAsker() != "")
 }
 
 // Ask registers a question, with its answer if that needs no officer. The report leaves the node once it is registered.
@@ -485,6 +485,7 @@ func (f *Findings) name(rec *registrypb.Record) (string, error) {
 
 // answersFor returns the authority that speaks for the records of a code: its own, or the one that took its division over once its centre was removed.
 func (s *Service) answersFor(code string) (string, error) {
+	code = s.ledger.State().CentreOf(code)
 	now, err := s.ledger.State().Divisions().Current(code)
 	if err != nil || now.Code == code || code == s.cfg.Centre {
 		return code, nil //nolint:nilerr // of a code that nobody knows it is nobody else
@@ -503,7 +504,7 @@ func (f *Findings) record(ctx context.Context, i Inquiry) error {
 		return err
 	}
 	rec, err := f.service.ledger.State().RecordByNumber(number)
-	if err == nil && i.registrant != "" && rec.GetRegistrant() != i.registrant {
+	if err == nil && i.registrant != "" && registry.CurrentUnit(rec) != i.registrant {
 		f.seqs, err = append(f.seqs, rec.GetSeq()), registry.ErrNotFound
 	}
 	if errors.Is(err, registry.ErrNotFound) || err == nil && rec.GetSeq() >= f.Report.LogSize {

@@ -74,7 +74,7 @@ func (s *Service) DrillDue(ctx context.Context, now time.Time) error {
 	if err != nil || seed == nil {
 		return err
 	}
-	if r.Due.Before(began) {
+	if !r.Due.Equal(began) && job.Due(r.Due, began, 0) {
 		if !r.Registered && len(r.Report.Trials) > 0 && !s.reportDrill(ctx, &r.Report) {
 			return nil
 		}
@@ -305,17 +305,20 @@ func (s *Service) drawRecord(x *registrypb.Receipt, seed []byte, began time.Time
 		return nil, err
 	}
 	type series struct {
-		year  int
-		count uint64
+		authority string
+		year      int
+		count     uint64
 	}
 	var all []series
 	var total uint64
 	for year := registry.Year(network.GetFoundedAtMillis()); year <= registry.Year(state.NowMillis()); year++ {
-		count, err := s.serials(year)
-		if err != nil {
-			return nil, err
+		for _, authority := range state.Kept(s.cfg.Centre) {
+			count, err := s.serials(authority, year)
+			if err != nil {
+				return nil, err
+			}
+			all, total = append(all, series{authority, year, count}), total+count
 		}
-		all, total = append(all, series{year, count}), total+count
 	}
 	for i := range uint64(drillDraws) {
 		if total == 0 {
@@ -327,7 +330,7 @@ func (s *Service) drawRecord(x *registrypb.Receipt, seed []byte, began time.Time
 				at -= sr.count
 				continue
 			}
-			rec, err := state.RecordByNumber(registry.Number{Authority: s.cfg.Centre, Year: sr.year, Serial: at + 1}.String())
+			rec, err := state.RecordByNumber(registry.Number{Authority: sr.authority, Year: sr.year, Serial: at + 1}.String())
 			if err != nil {
 				return nil, err
 			}
@@ -340,11 +343,11 @@ func (s *Service) drawRecord(x *registrypb.Receipt, seed []byte, began time.Time
 	return nil, nil
 }
 
-// serials returns how many records this authority has registered in a year: their numbers have no gap.
-func (s *Service) serials(year int) (uint64, error) {
+// serials returns how many records an authority has registered in a year: their numbers have no gap.
+func (s *Service) serials(authority string, year int) (uint64, error) {
 	var failed error
 	there := func(serial int) bool {
-		_, err := s.ledger.State().RecordByNumber(registry.Number{Authority: s.cfg.Centre, Year: year, Serial: uint64(serial)}.String())
+		_, err := s.ledger.State().RecordByNumber(registry.Number{Authority: authority, Year: year, Serial: uint64(serial)}.String())
 		if err != nil && !errors.Is(err, registry.ErrNotFound) {
 			failed = err
 		}
@@ -433,7 +436,7 @@ func (s *Service) getBackFrom(
 // openDrawn opens the files of a record by their formats, as they have come from a holder, if its unit permits that. They are as certified, so one
 // that does not open is no fault of the copy.
 func (s *Service) openDrawn(ctx context.Context, rec *registrypb.Record, repo *repository.Repository, t *drill.Trial) error {
-	if ok, err := s.records.Permits(rec.GetRegistrant(), true); !ok && rec.GetTransferredAtMillis() == 0 || err != nil {
+	if ok, err := s.records.Permits(registry.CurrentUnit(rec), true); !ok && rec.GetTransferredAtMillis() == 0 || err != nil {
 		return err
 	}
 	scheme, err := fournature.SchemeOf(fournature.Preservation)

@@ -4,11 +4,16 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"slices"
 
+	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry/registrypb"
 )
 
 // split is a secret whose shares are on their way to a disk. It is never written.
@@ -20,14 +25,14 @@ type split struct {
 }
 
 // registerFunc seals a bundle under a secret and registers it.
-type registerFunc func(ctx context.Context, secret identity.Secret, threshold, shares uint32) error
+type registerFunc func(context.Context, cluster.Split) error
 
 // Split draws a secret, and gives it out as shares for the officers whom two people have named. Whoever asks never has the whole.
 func (s EscrowServer) Split(ctx context.Context, req *nodepb.SplitRequest) (*nodepb.SplitReply, error) {
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
-	return s.draw(req.GetThreshold(), req.GetOfficers(), s.Service.Escrow)
+	return s.draw(req.GetThreshold(), req.GetOfficers(), s.escrowKeys)
 }
 
 // CAEscrowServer answers the calls of the CAEscrow service.
@@ -88,7 +93,7 @@ func (s EscrowServer) Escrow(ctx context.Context, req *nodepb.EscrowRequest) (*n
 		return nil, fmt.Errorf("the node has started anew since these shares were made, or has made others: split again: %w", rpc.ErrInvalid)
 	}
 	defer clear(x.secret[:])
-	if err := x.register(ctx, x.secret, x.threshold, x.shares); err != nil {
+	if err := x.register(ctx, cluster.Split{Secret: x.secret, Threshold: x.threshold, Shares: x.shares}); err != nil {
 		return nil, err
 	}
 	return &nodepb.EscrowReply{Network: s.network.GetNetwork(), Code: s.cfg.Centre}, nil
@@ -100,10 +105,19 @@ func (s EscrowServer) Present(ctx context.Context, req *nodepb.PresentRequest) (
 		return nil, err
 	}
 	share, err := identity.ParseShare(req.GetShare())
-	if err == nil && (share.Network != s.network.GetNetwork() || share.Code != s.cfg.Centre) {
+	if err == nil && len(s.ledger.State().Divisions().Successors(share.Code)) > 0 && share.Code != s.cfg.Centre { // its offer may be new
+		if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+			return nil, err
+		}
+	}
+	if err == nil && (share.Network != s.network.GetNetwork() || share.Code != s.cfg.Centre && s.offeredTo(share.Code) != s.cfg.Centre) {
 		err = fmt.Errorf("it is of centre %s in network %s: %w", share.Code, share.Network, identity.ErrForeignShare)
 	}
-	reply := &nodepb.PresentReply{}
+	if err == nil && s.caEscrowOf(share.SplitID()) != nil {
+		err = message.New("share.of_ca")
+	}
+	newest, _ := s.ledger.State().Escrow(share.Code, 0)
+	reply := &nodepb.PresentReply{Outdated: outdated(share.SplitID(), newest)}
 	if err == nil {
 		reply.Accounts, err = s.ceremony.Present(rpc.CallerOf(ctx).Subject.Account, share)
 	}
@@ -116,8 +130,26 @@ func (s EscrowServer) Present(ctx context.Context, req *nodepb.PresentRequest) (
 // Presenters returns the accounts that have presented a share.
 func (s *Service) Presenters() []string { return s.ceremony.Accounts() }
 
-// PresentedSecret returns the secret of the presented shares. While there are too few, the error matches [identity.ErrTooFewShares].
-func (s *Service) PresentedSecret() (identity.Secret, error) { return s.presented() }
+// PresentedSecret returns the secret of the presented shares, for a recovery that starts by itself. While there are too few, the error matches
+// [identity.ErrTooFewShares]. Outdated shares serve, unless the centre has got new keys between their split and the newest.
+func (s *Service) PresentedSecret() (identity.Secret, error) {
+	secret, err := s.presented()
+	newest, _ := s.ledger.State().Escrow(s.cfg.Centre, 0)
+	if err != nil || !outdated(secret.SplitID(), newest) {
+		return secret, err
+	}
+	members, err := s.ledger.State().AllMembers()
+	for number := newest.GetNumber(); number > 0 && err == nil; number-- {
+		e, _ := s.ledger.State().Escrow(s.cfg.Centre, number) // the recovery reports one that cannot be read
+		between := func(m *registrypb.Member) bool {
+			return m.GetCode() == s.cfg.Centre && e.GetRegisteredAtMillis() < m.GetEnrolledAtMillis() && m.GetEnrolledAtMillis() < newest.GetRegisteredAtMillis()
+		}
+		if _, wrong := escrow.Open(secret, e.GetBundle(), s.cfg.Centre); wrong == nil && slices.ContainsFunc(members, between) {
+			err = message.New("share.of_former_keys").Wrap(rpc.ErrState)
+		}
+	}
+	return secret, err
+}
 
 // ForgetShares drops the presented shares.
 func (s *Service) ForgetShares() { s.ceremony.End() }

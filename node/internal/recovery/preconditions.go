@@ -15,9 +15,19 @@ import (
 // Preconditions returns the checks of the methods that need two officers.
 func (s *Service) Preconditions() call.Checks {
 	return call.Checks{
-		nodepb.Backups_Split_FullMethodName:   call.CheckOf(s.CheckSplit),
-		nodepb.Backups_Recover_FullMethodName: call.CheckOf(s.CheckRecovery),
-		nodepb.CAEscrow_Split_FullMethodName:  call.CheckOf(s.CheckCASplit),
+		nodepb.Backups_Split_FullMethodName:    call.CheckOf(s.CheckSplit),
+		nodepb.Backups_Recover_FullMethodName:  call.CheckOf(s.CheckRecovery),
+		nodepb.CAEscrow_Split_FullMethodName:   call.CheckOf(s.CheckCASplit),
+		nodepb.Shares_Split_FullMethodName:     call.CheckOf(s.checkSplitAmong),
+		nodepb.Shares_ReplaceCA_FullMethodName: call.CheckOf(s.checkReplacement),
+		nodepb.Closures_Offer_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.OfferClosureRequest) error {
+			_, err := s.offer(ctx, req)
+			return err
+		}),
+		nodepb.Closures_Accept_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.AcceptClosureRequest) error {
+			_, err := s.acceptance(ctx, req)
+			return err
+		}),
 	}
 }
 

@@ -19,6 +19,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
@@ -36,6 +37,10 @@ import (
 // Escrow encrypts this centre's keys under the secret and registers the bundle. Repositories of every class that has an
 // agreement exist afterwards, so that the bundle covers them.
 func (s *Service) Escrow(ctx context.Context, secret identity.Secret, threshold, shares uint32) error {
+	return s.escrowKeys(ctx, cluster.Split{Secret: secret, Threshold: threshold, Shares: shares})
+}
+
+func (s *Service) escrowKeys(ctx context.Context, x cluster.Split) error {
 	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return err
 	}
@@ -63,14 +68,11 @@ func (s *Service) Escrow(ctx context.Context, secret identity.Secret, threshold,
 	if err != nil {
 		return err
 	}
-	sealed, err := b.Seal(secret)
+	sealed, err := b.Seal(x.Secret)
 	if err != nil {
 		return err
 	}
-	_, err = s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutEscrow{PutEscrow: &registrypb.PutEscrow{
-		Code: s.cfg.Centre, Bundle: sealed, Threshold: threshold, Shares: shares,
-	}}})
-	if err != nil {
+	if err := s.cluster.PutEscrow(ctx, sealed, x); err != nil {
 		return err
 	}
 	// The shares count from here on: an error now would have the caller throw them away.
@@ -177,6 +179,8 @@ type Session struct {
 	// NoKey are the repositories whose passwords are not to be had, and why: nobody can open a copy.
 	NoKey map[string]string
 
+	closed string // in a takeover, the centre to whose records the session is limited
+
 	oldestLost int64 // when the first of the lost records was registered, in milliseconds since 1970
 }
 
@@ -241,6 +245,11 @@ func (s *Service) bringBack(ctx context.Context, secret *identity.Secret, withou
 	}
 	for _, h := range healed.All() {
 		r.Report.Damaged = append(r.Report.Damaged, &nodepb.Healed{File: h.File, Source: h.Source})
+	}
+	if s.reinstate != nil {
+		if err := s.reinstate(ctx); err != nil {
+			return nil, fmt.Errorf("the records are back, but not the centre's history: run `dengbei recover` again: %w", err)
+		}
 	}
 	r.Report.Seconds = time.Since(start).Seconds()
 	s.pipeline.Poke()
@@ -319,6 +328,9 @@ func (r *Session) Keys(secret *identity.Secret) error {
 			return err
 		}
 	}
+	if err := s.addClosedKeys(&b); err != nil {
+		return err
+	}
 	b.Sealing = s.keys.SealingSecrets() // the present key too, if the disk is not lost
 	why := "is in no escrow"
 	if opened, all := r.Report.GetSplit(), r.Report.GetSplits(); secret == nil {
@@ -332,7 +344,7 @@ func (r *Session) Keys(secret *identity.Secret) error {
 	}
 	for i, repo := range repos {
 		path := datadir.RepositoryPasswordPath(s.cfg, repo.GetId())
-		if _, err := os.Stat(path); err == nil {
+		if _, err := os.Stat(path); err == nil || !r.covers(registry.FirstOwner(repo.GetId())) {
 			continue // back since an earlier, interrupted recovery
 		}
 		password, ok := b.Password(repo.GetId(), func(p string) bool { return storage.TryPassword(context.Background(), repo, p) == nil })
@@ -406,7 +418,7 @@ func (r *Session) verifyUnits(ctx context.Context, scopes records.Priority, prio
 		}
 		for _, rec := range page {
 			seq = rec.GetSeq() + 1
-			if rec.GetAuthority() != s.cfg.Centre || storage.NotDestroyed(rec) != nil || scopes.Scope(rec.GetRegistrant()).Priority() != priority {
+			if !r.covers(rec.GetAuthority()) || storage.NotDestroyed(rec) != nil || scopes.Scope(rec.GetRegistrant()).Priority() != priority {
 				continue
 			}
 			if id := rec.GetRepository(); r.NoKey[id] != "" {

@@ -3,6 +3,7 @@
 package recovery
 
 import (
+	"context"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -46,6 +47,8 @@ type Config struct {
 	Offsite      *offsite.Service
 	Records      *records.Service
 	Preservation *preservation.Service
+
+	Reinstate func(context.Context) error // brings back what the centre had beside its records; may be nil
 }
 
 // Service escrows a centre's keys, runs drills, and recovers the centre. It is safe for concurrent use.
@@ -69,11 +72,17 @@ type Service struct {
 	offsite      *offsite.Service
 	records      *records.Service
 	preservation *preservation.Service
+	reinstate    func(context.Context) error
 
-	split     atomic.Pointer[split]
-	ceremony  escrow.Ceremony
-	recoverMu sync.Mutex // held by a recovery
-	drilling  sync.Mutex // held by a drill
+	split      atomic.Pointer[split]
+	ceremony   escrow.Ceremony
+	caCeremony escrow.Ceremony // by split and share, since the holders have no accounts here
+	handouts   handoutStore
+	splitting  sync.Mutex // held by a split among accounts, and while a successor of the CA takes over
+	recoverMu  sync.Mutex // held by a recovery
+	drilling   sync.Mutex // held by a drill
+
+	takeoverErr atomic.Pointer[error] // of the last attempt
 }
 
 // New returns the service. Nothing runs before its jobs are started.
@@ -82,11 +91,12 @@ func New(c Config) *Service {
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, network: c.Network, keys: c.Keys, accounts: c.Accounts, ledger: c.Ledger,
 		outbox: c.Outbox, losses: c.Losses, docs: c.Documents, repos: c.Repositories, holdings: c.Holdings, catalogue: c.Catalogue,
 		pipeline: c.Pipeline, cluster: c.Cluster, integrity: c.Integrity, offsite: c.Offsite, records: c.Records, preservation: c.Preservation,
+		reinstate: c.Reinstate,
 	}
 }
 
 // Jobs returns the background jobs of the service.
-func (s *Service) Jobs() []job.Job { return []job.Job{s.drillJob()} }
+func (s *Service) Jobs() []job.Job { return []job.Job{s.drillJob(), s.takeoverJob(), s.sharesJob()} }
 
 // EscrowServer answers the calls of the Backups service that split keys and recover with them.
 type EscrowServer struct{ *Service }

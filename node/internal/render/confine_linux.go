@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"runtime"
 	"strconv"
+	"strings"
+	"sync"
 	"syscall"
 	"time"
 	"unsafe"
@@ -114,7 +116,10 @@ func supervise(memoryBytes uint64, program string, args []string) error {
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		_ = syscall.Kill(0, syscall.SIGKILL)
 	}()
-	if err := confine(installation(program)); err != nil {
+	if err := confine(".", installation(program)); err != nil {
+		return err
+	}
+	if err := limitOutput(); err != nil {
 		return err
 	}
 	// The shell sets the limit, which would otherwise count this process's heap. It passes the arguments on without reading them.
@@ -131,17 +136,39 @@ func supervise(memoryBytes uint64, program string, args []string) error {
 	return err
 }
 
+// confinedOutput is [exec.Cmd.Output] for a program of the viewer, confined like a converter. One that the operator has installed outside the
+// system's directories may need files anywhere, and is not.
+func confinedOutput(cmd *exec.Cmd, program, workDir string) (out []byte, err error) {
+	program, _ = filepath.EvalSymlinks(program)
+	if !strings.HasPrefix(program, "/usr/") && !strings.HasPrefix(program, "/opt/libreoffice") {
+		return cmd.Output()
+	}
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		runtime.LockOSThread() // and never unlocked, so the confined thread ends here
+		if err = confine(workDir, installation(program), os.Getenv("TESSDATA_PREFIX")); err == nil {
+			out, err = cmd.Output()
+		}
+	})
+	wg.Wait()
+	return out, err
+}
+
 // confine restricts this thread and all that it starts. It needs neither privileges nor namespaces, which the service does not have.
-func confine(programDir string) error {
+func confine(workDir string, readable ...string) error {
 	if err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0); err != nil {
 		return fmt.Errorf("give up privileges: %w", err)
 	}
-	if err := restrictFiles(programDir); err != nil {
+	if err := restrictFiles(workDir, readable); err != nil {
 		return fmt.Errorf("restrict files: %w", err)
 	}
 	if err := restrictCalls(); err != nil {
 		return fmt.Errorf("turn off the network: %w", err)
 	}
+	return nil
+}
+
+func limitOutput() error {
 	for resource, limit := range map[int]uint64{unix.RLIMIT_FSIZE: maxOutputBytes, unix.RLIMIT_CORE: 0} {
 		var old unix.Rlimit
 		err := unix.Prlimit(0, resource, nil, &old)
@@ -155,7 +182,8 @@ func confine(programDir string) error {
 	return nil
 }
 
-// restrictCalls forbids connecting to anything, and leaving the process group. LibreOffice does not start unless it can listen on a local socket.
+// restrictCalls forbids connecting to anything, reaching into its parent, and leaving the process group.
+// LibreOffice does not start unless it can listen on a local socket.
 func restrictCalls() error {
 	arch, ok := map[string]uint32{
 		"amd64": unix.AUDIT_ARCH_X86_64, "arm64": unix.AUDIT_ARCH_AARCH64, "loong64": unix.AUDIT_ARCH_LOONGARCH64, "riscv64": unix.AUDIT_ARCH_RISCV64,
@@ -173,7 +201,8 @@ func restrictCalls() error {
 	allow := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW}
 	deny := unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ERRNO | uint32(unix.EACCES)}
 	filter := []unix.SockFilter{load(archAt), skip(unix.BPF_JEQ, arch, 1, 0), deny, load(numberAt), skip(unix.BPF_JGE, x32, 0, 1), deny}
-	for _, call := range []uint32{unix.SYS_CONNECT, unix.SYS_IO_URING_SETUP, unix.SYS_PTRACE, unix.SYS_SETSID, unix.SYS_SETPGID} {
+	for _, call := range []uint32{unix.SYS_CONNECT, unix.SYS_IO_URING_SETUP, unix.SYS_PTRACE, unix.SYS_SETSID, unix.SYS_SETPGID,
+		unix.SYS_PROCESS_VM_READV, unix.SYS_PROCESS_VM_WRITEV, unix.SYS_PIDFD_GETFD} {
 		filter = append(filter, skip(unix.BPF_JEQ, call, 0, 1), deny)
 	}
 	filter = append(filter, skip(unix.BPF_JEQ, unix.SYS_SOCKET, 0, 3), load(firstArgumentAt), skip(unix.BPF_JEQ, unix.AF_UNIX, 1, 0), deny, allow)
@@ -195,7 +224,7 @@ func systemFiles() []string {
 }
 
 // restrictFiles leaves the working directory and the system's files, if the kernel has Landlock. See landlock(7).
-func restrictFiles(programDir string) error {
+func restrictFiles(workDir string, readable []string) error {
 	const (
 		read  = unix.LANDLOCK_ACCESS_FS_READ_FILE | unix.LANDLOCK_ACCESS_FS_EXECUTE
 		write = unix.LANDLOCK_ACCESS_FS_WRITE_FILE
@@ -214,9 +243,9 @@ func restrictFiles(programDir string) error {
 		return errno
 	}
 	defer unix.Close(int(rules))
-	allowed := map[string]uint64{".": handled, programDir: read, "/dev/null": read | write}
+	allowed := map[string]uint64{workDir: handled, "/dev/null": read | write}
 	allowed["/tmp"] |= unix.LANDLOCK_ACCESS_FS_REMOVE_FILE // LibreOffice's socket
-	for _, path := range systemFiles() {
+	for _, path := range append(systemFiles(), readable...) {
 		allowed[path] |= read
 	}
 	for path, access := range allowed {

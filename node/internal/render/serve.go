@@ -54,7 +54,7 @@ func serve(in io.Reader, out io.Writer, tempDir string) error {
 	debug.SetMemoryLimit(c.MemoryBytes / 2)
 	engine := document.NewEngine(document.Config{
 		Timeout: c.Timeout, MemoryBytes: c.MemoryBytes, CacheDir: c.CacheDir, TempDir: tempDir, FontDirs: [2]string{"/usr/share/fonts", c.FontDir},
-		Tesseract: c.Tesseract, LibreOffice: c.LibreOffice,
+		Tesseract: c.Tesseract, LibreOffice: c.LibreOffice, Output: confinedOutput,
 		Step: func(d time.Duration) { p.send(message{Step: d}) },
 	})
 	for p.send(message{}); p.err == nil; {

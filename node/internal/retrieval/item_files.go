@@ -58,6 +58,9 @@ func (s ItemsServer) Get(req *nodepb.GetItemsRequest, stream nodepb.Items_GetSer
 			n++
 		}
 		if err := s.sendItems(stream, items[:n]); err != nil {
+			if ctx.Err() == nil && isFailure(err) {
+				s.refund(ctx, r)
+			}
 			return err
 		}
 		items = items[n:]

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
@@ -61,11 +62,19 @@ func (s *Service) covers(ctx context.Context, g *grant, items []*itemlist.Entry)
 		if _, ok := slices.BinarySearch(selected.records, e.Record.GetSeq()); !ok || !g.wantsItem(e) {
 			return fmt.Errorf("item %s is not among what was approved: %w", e.ID, rpc.ErrDenied)
 		}
-		if unit := e.Record.GetRegistrant(); e.Item.TradeSecret && g.by != unit {
-			return errTradeSecret(e.ID, unit)
+		if e.Item.TradeSecret && !registry.ReadsTradeSecrets(g.by, e.Record) {
+			return errTradeSecret(e.ID, secretReader(e.Record))
 		}
 	}
 	return nil
+}
+
+// secretReader says in a refusal who gets a record's trade secrets.
+func secretReader(rec *registrypb.Record) string {
+	if keeper := registry.CurrentUnit(rec); registry.ReadsTradeSecrets(keeper, rec) {
+		return keeper
+	}
+	return "an approved successor (`dengbei registrant assign --trade-secrets`)"
 }
 
 func errTradeSecret(id item.ID, unit string) error {
@@ -75,8 +84,8 @@ func errTradeSecret(id item.ID, unit string) error {
 // withheld returns the files of a record, by their paths in its bag, that a restore leaves out because of an item's own label, and why.
 // If the record has no list, or the list is lost, the record's own label counts alone.
 func (s *Service) withheld(ctx context.Context, rec *registrypb.Record, g *grant) (map[string]error, error) {
-	unit := rec.GetRegistrant()
-	if g.by == unit {
+	unit := secretReader(rec)
+	if registry.ReadsTradeSecrets(g.by, rec) {
 		return nil, nil
 	}
 	files := map[string]error{}

@@ -11,6 +11,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
+	"dengbei/registry/registrypb"
 )
 
 // Order signs which files of a record were destroyed with their items. The registered orders name no files, but the snapshot whose notes do.
@@ -19,13 +20,21 @@ func (s ItemsServer) Order(ctx context.Context, req *nodepb.ItemOrderRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	if rec.GetAuthority() != s.cfg.Centre {
+	return s.ItemOrder(ctx, rec)
+}
+
+// ItemOrder is [ItemsServer.Order] without a caller.
+func (s *Service) ItemOrder(ctx context.Context, rec *registrypb.Record) (*nodepb.ItemOrderReply, error) {
+	if !s.ledger.State().Keeps(s.cfg.Centre, rec) {
 		return nil, fmt.Errorf("the items of record %s are at centre %s: %w", rec.GetNumber(), rec.GetAuthority(), rpc.ErrElsewhere)
 	}
 	if err := storage.NotDestroyed(rec); err != nil {
 		return nil, err
 	}
 	order := &certificate.Order{Number: rec.GetNumber(), Position: rec.GetSeq()}
+	for _, o := range s.ledger.State().Handovers(rec.GetAuthority()) {
+		order.Handovers = append(order.Handovers, certificate.Handover{Successor: o.GetSuccessor(), Terms: registry.ClosureTerms(o), Signature: o.GetSignature()})
+	}
 	for _, v := range rec.GetItemVerdicts() {
 		if at := v.GetDestroyedAtMillis(); at != 0 {
 			order.Destructions = append(order.Destructions,

@@ -42,9 +42,9 @@ func (s *Service) recordWithItems(ctx context.Context, number string) (*registry
 		return nil, err
 	}
 	caller := rpc.CallerOf(ctx).Subject
-	own := caller.Code == rec.GetAuthority() && !caller.Has(identity.Centre) // a node's credential only forwards questions from above
-	if !own && !s.ledger.State().Divisions().Supervises(caller.Code, rec.GetAuthority()) {
-		return nil, fmt.Errorf("%s may not read the items of centre %s: %w", caller, rec.GetAuthority(), rpc.ErrDenied)
+	own := caller.Code == s.ledger.State().CentreOf(rec.GetAuthority()) && !caller.Has(identity.Centre) // a node's credential only forwards questions from above
+	if !own && !s.ledger.State().Divisions().Supervises(caller.Code, s.ledger.State().CentreOf(rec.GetAuthority())) {
+		return nil, fmt.Errorf("%s may not read the items of centre %s: %w", caller, s.ledger.State().CentreOf(rec.GetAuthority()), rpc.ErrDenied)
 	}
 	return rec, nil
 }
@@ -90,12 +90,12 @@ func withinClearance(ctx context.Context, id item.ID, restricted bool) error {
 // below returns a client of the centre that has an item, with the item, if that is a centre below this one; else nil.
 func (s *Service) below(ctx context.Context, req *nodepb.ShowItemRequest) (nodepb.ItemsClient, *nodepb.Item, error) {
 	id, rec, err := s.recordOf(ctx, req.GetId())
-	if err != nil || !s.ledger.State().Divisions().Supervises(s.cfg.Centre, rec.GetAuthority()) {
+	if err != nil || !s.ledger.State().Divisions().Supervises(s.cfg.Centre, s.ledger.State().CentreOf(rec.GetAuthority())) {
 		return nil, nil, err
 	}
-	m, err := s.ledger.State().Member(rec.GetAuthority())
+	m, err := s.ledger.State().Member(s.ledger.State().CentreOf(rec.GetAuthority()))
 	if err != nil {
-		return nil, nil, fmt.Errorf("centre %s has no node now: %w", rec.GetAuthority(), rpc.ErrAway)
+		return nil, nil, fmt.Errorf("centre %s has no node now: %w", s.ledger.State().CentreOf(rec.GetAuthority()), rpc.ErrAway)
 	}
 	conn, err := s.peers.Conn(registry.MemberID(m))
 	if err != nil {
@@ -104,7 +104,7 @@ func (s *Service) below(ctx context.Context, req *nodepb.ShowItemRequest) (nodep
 	client := nodepb.NewItemsClient(conn)
 	v, err := client.Show(ctx, req)
 	if err != nil {
-		return nil, nil, message.New("about.centre", "centre", rec.GetAuthority()).Wrap(err)
+		return nil, nil, message.New("about.centre", "centre", s.ledger.State().CentreOf(rec.GetAuthority())).Wrap(err)
 	}
 	return client, v, withinClearance(ctx, id, v.GetRestricted())
 }
@@ -173,7 +173,8 @@ func (s ItemsServer) Proof(ctx context.Context, req *nodepb.ShowItemRequest) (*n
 	if reply.Proof, policy, err = s.lists.Prove(e); err != nil {
 		return nil, err
 	}
-	reply.Policy = policy.Format()
+	reply.Policy, reply.Check = policy.Format(), s.records.PaperCheck(e.Record, e.ID.String())
+	reply.AuthorityName, reply.UnitName = s.records.NamesOf(e.Record)
 	reply.ConversionDiffers, err = records.ConversionDiffers(s.ledger.State(), e.Record.GetSeq())
 	return reply, err
 }

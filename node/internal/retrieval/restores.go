@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"iter"
 	"maps"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -176,14 +177,14 @@ func (s *Service) selectedBy(ctx context.Context, sel *nodepb.Selection, unit st
 	if numbers := use.Numbers(sel); len(numbers) > 0 {
 		for _, number := range numbers {
 			rec, err := s.ledger.State().RecordByNumber(number)
-			if err == nil && (unit != "" && rec.GetRegistrant() != unit || rec.GetSeq() >= before) {
+			if err == nil && (unit != "" && registry.CurrentUnit(rec) != unit || rec.GetSeq() >= before) {
 				err = message.New("about.record", "record", number).Wrap(rpc.ErrNotFound)
 			}
 			if err != nil {
 				return nil, err
 			}
-			if rec.GetAuthority() != s.cfg.Centre {
-				return nil, fmt.Errorf("record %s lies at centre %s, restore it there: %w", number, rec.GetAuthority(), rpc.ErrElsewhere)
+			if !s.ledger.State().Keeps(s.cfg.Centre, rec) {
+				return nil, fmt.Errorf("record %s lies at centre %s, restore it there: %w", number, s.ledger.State().CentreOf(rec.GetAuthority()), rpc.ErrElsewhere)
 			}
 			var p payload
 			if hidden, err := s.keys.OpenHidden(rec.GetContent().GetSealed()); err == nil {
@@ -193,15 +194,14 @@ func (s *Service) selectedBy(ctx context.Context, sel *nodepb.Selection, unit st
 		}
 		return out, nil
 	}
-	units := []string{cmp.Or(sel.GetUnit(), unit)}
-	if sel.GetFonds() != "" {
+	keeper, byFonds := cmp.Or(sel.GetUnit(), unit), sel.GetFonds() != "" // a record stays in the fonds of its registrant
+	units := []string{keeper}
+	if byFonds {
 		all, err := s.records.Units("")
 		if err != nil {
 			return nil, err
 		}
-		all = slices.DeleteFunc(all, func(u *registrypb.Unit) bool {
-			return u.GetFonds() != sel.GetFonds() || units[0] != "" && u.GetId() != units[0]
-		})
+		all = slices.DeleteFunc(all, func(u *registrypb.Unit) bool { return u.GetFonds() != sel.GetFonds() })
 		if len(all) == 0 {
 			return nil, fmt.Errorf("no unit of centre %s has fonds number %s: see `dengbei registrant list`: %w", s.cfg.Centre, sel.GetFonds(),
 				rpc.ErrNotFound)
@@ -211,7 +211,7 @@ func (s *Service) selectedBy(ctx context.Context, sel *nodepb.Selection, unit st
 			units = append(units, u.GetId())
 		}
 	}
-	if err := s.records.AwaitCatalogue(ctx, before); err != nil {
+	if err := cmp.Or(s.records.AwaitCatalogue(ctx, before), s.records.AssignmentsCurrent(ctx)); err != nil {
 		return nil, err
 	}
 	if seen, err := s.catalogue.Watermark(ctx); err != nil {
@@ -221,7 +221,7 @@ func (s *Service) selectedBy(ctx context.Context, sel *nodepb.Selection, unit st
 			seen, before, rpc.ErrState)
 	}
 	for _, id := range units {
-		f := catalogue.Filter{Authorities: []string{s.cfg.Centre}, Registrant: id, Case: sel.GetCase(), ToSeq: &before, Limit: call.MaxPageSize}
+		f := catalogue.Filter{Authorities: s.ledger.State().Kept(s.cfg.Centre), Registrant: id, Formerly: byFonds, Case: sel.GetCase(), ToSeq: &before, Limit: call.MaxPageSize}
 		for {
 			rows, _, err := s.catalogue.List(ctx, f)
 			if err != nil {
@@ -232,7 +232,8 @@ func (s *Service) selectedBy(ctx context.Context, sel *nodepb.Selection, unit st
 				if err != nil {
 					return nil, err
 				}
-				if storage.NotDestroyed(rec) == nil { // what was destroyed by order is not missing
+				meant := (keeper == "" || registry.CurrentUnit(rec) == keeper) && (!byFonds || rec.GetRegistrant() == id)
+				if meant && storage.NotDestroyed(rec) == nil { // what was destroyed by order is not missing
 					out[row.Seq] = payload{row.Files, row.Bytes}
 				}
 				f.BeforeSeq = row.Seq
@@ -260,6 +261,9 @@ func (s *selection) of(g *grant) string {
 // begin registers that a restore begins, before its first byte is given out. Without a request that waits on this node's disk while there is no
 // quorum.
 func (s *Service) begin(ctx context.Context, req *nodepb.RestoreRequest, g *grant, found *selection, size uint64) (*registrypb.Restore, error) {
+	if err := s.keysAreBack(ctx, found); err != nil {
+		return nil, err
+	}
 	r := &registrypb.Restore{Id: ledger.NewDatedID(time.Now()), Centre: s.cfg.Centre, Drill: req.GetDrill(), BeganAtMillis: time.Now().UnixMilli()}
 	if len(found.records) <= registry.MaxRestoredRecords {
 		r.Records = found.records
@@ -327,6 +331,9 @@ func (s *Service) goOn(ctx context.Context, req *nodepb.RestoreRequest, g *grant
 	if err == nil && (order[sealedSelected] != found.of(g) || string(r.GetUse()) != string(g.use.id()) || r.GetDrill() != req.GetDrill()) {
 		err = fmt.Errorf("restore %s gives out something else, begin another: %w", req.GetRestore(), rpc.ErrState)
 	}
+	if err == nil {
+		r, err = s.countAgain(ctx, r, g)
+	}
 	return r, found, err
 }
 
@@ -336,6 +343,9 @@ func (a *asked) id() []byte {
 	}
 	return a.GetId()
 }
+
+// maxFilesAhead bounds the memory of a restore: each file that is compared ahead takes up to 24 MiB.
+const maxFilesAhead = 4
 
 // Restore streams files of this centre's records. Nothing is sent that does not equal its certificate; what is damaged here is healed from
 // carriers and holders on the way and named at the end.
@@ -386,9 +396,13 @@ func (s UsesServer) Restore(req *nodepb.RestoreRequest, stream nodepb.Uses_Resto
 		records = records[at:]
 	}
 	out := &outlet{service: s.Service, stream: stream, whole: !g.partly() && from == nil}
-	tally, err := dispatch.Send(ctx, s.outgoing(ctx, records, &g, req.GetPayload()), dispatch.Place{Number: from.GetNumber(), Path: from.GetPath(),
+	options := dispatch.Options{Ahead: min(runtime.GOMAXPROCS(0), maxFilesAhead), SkipSM3: rpc.CallerChecksSM3(ctx)}
+	tally, err := options.Send(ctx, s.outgoing(ctx, records, &g, req.GetPayload()), dispatch.Place{Number: from.GetNumber(), Path: from.GetPath(),
 		Offset: int64(min(from.GetOffset(), intake.MaxFileBytes))}, out)
 	out.settle("")
+	if errors.Is(err, dispatch.ErrBroken) || err == nil && (out.failed || out.payload == 0 && req.GetRestore() == "") {
+		s.refund(ctx, r)
+	}
 	switch {
 	case errors.Is(err, dispatch.ErrBroken):
 		return fmt.Errorf("%w: %w", rpc.ErrOutcomeUnknown, err)
@@ -451,6 +465,7 @@ type outlet struct {
 	lost    bool   // something of it is
 	gap     bool   // something of it is not given out, lost or not
 	ask     []string
+	failed  bool // the centre could not deliver something of any record
 }
 
 // settle notes how the record before went.
@@ -491,6 +506,7 @@ func (o *outlet) Data(b []byte) error {
 // Missing implements [dispatch.Recipient].
 func (o *outlet) Missing(number, path string, why error) error {
 	o.settle(number)
+	o.failed = o.failed || isFailure(why)
 	lost := errors.Is(why, rpc.ErrLost) || errors.Is(why, digest.ErrMismatch)
 	missing := &nodepb.MissingFile{Number: number, Path: path, Why: why.Error(), Reason: rpc.ReasonOf(why)}
 	if !errors.Is(why, registry.ErrItemDestroyed) { // which is no gap, and nobody has it
@@ -536,8 +552,11 @@ func (s *Service) outgoing(ctx context.Context, records []uint64, g *grant, payl
 func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *grant, payload bool) iter.Seq2[*dispatch.File, error] {
 	return func(yield func(*dispatch.File, error) bool) {
 		bag, sums, err := s.certified(ctx, rec)
-		if err == nil && bag.Hidden.Fields[keyring.SealedLabel] == intake.TradeSecret && g.by != rec.GetRegistrant() {
-			err = fmt.Errorf("it is a trade secret (商业秘密), which is given out to %s alone: %w", rec.GetRegistrant(), rpc.ErrDenied)
+		if err == nil && bag.Hidden.Fields[keyring.SealedLabel] == intake.TradeSecret && !registry.ReadsTradeSecrets(g.by, rec) {
+			err = fmt.Errorf("it is a trade secret (商业秘密), which is given out to %s alone: %w", secretReader(rec), rpc.ErrDenied)
+		}
+		if g.unit != "" && g.unit != registry.CurrentUnit(rec) { // it was assigned during the restore
+			err = rpc.ErrDenied
 		}
 		var withheld map[string]error
 		if err == nil {

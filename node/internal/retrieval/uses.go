@@ -334,11 +334,15 @@ func (s UsesServer) Show(ctx context.Context, req *nodepb.ShowUseRequest) (*node
 	}
 	v, _ := s.shownUse(rpc.CallerOf(ctx).Subject, u.Use)
 	s.describeItems(ctx, v)
+	refunds, err := s.ledger.State().Refunds(u.Use)
+	if err != nil {
+		return nil, err
+	}
 	err = s.ledger.State().Restores(s.cfg.Centre, u.GetId(), func(r *registrypb.Restore) bool { // none began before the request was made
 		if string(r.GetUse()) == string(u.GetId()) {
 			v.Restores = append(v.Restores, s.restoredOf(r))
 		}
-		return len(v.GetRestores()) < int(u.GetRestores()) && ctx.Err() == nil
+		return len(v.GetRestores()) < int(u.GetRestores())+len(refunds) && ctx.Err() == nil
 	})
 	return v, errors.Join(err, ctx.Err())
 }

@@ -11,6 +11,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/call"
 	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/records"
@@ -25,12 +26,13 @@ import (
 )
 
 // MayView returns the ID of an approved request under which the caller could restore a file now, and so may look at it. Without an ID it
-// tries the caller's own requests. The caller belongs to this centre and may know of the record.
+// tries the caller's own requests. The caller belongs to this centre and may know of the record. The ID is empty if
+// units_view_own makes a request needless.
 func (s *Service) MayView(ctx context.Context, rec *registrypb.Record, bag *storage.RegisteredBag, path, id string) (string, error) {
 	caller := rpc.CallerOf(ctx).Subject
 	by := records.AskerOf(caller)
-	if bag.Hidden.Fields[keyring.SealedLabel] == intake.TradeSecret && by != rec.GetRegistrant() {
-		return "", fmt.Errorf("record %s is a trade secret (商业秘密), which is shown to %s alone: %w", rec.GetNumber(), rec.GetRegistrant(), rpc.ErrDenied)
+	if bag.Hidden.Fields[keyring.SealedLabel] == intake.TradeSecret && !registry.ReadsTradeSecrets(by, rec) {
+		return "", fmt.Errorf("record %s is a trade secret (商业秘密), which is shown to %s alone: %w", rec.GetNumber(), secretReader(rec), rpc.ErrDenied)
 	}
 	var candidates []*asked
 	var err error
@@ -43,6 +45,10 @@ func (s *Service) MayView(ctx context.Context, rec *registrypb.Record, bag *stor
 		return "", err
 	}
 	file := &viewed{rec: rec, bag: bag, path: path}
+	if s.cfg.Current().UnitsViewOwn && caller.Has(identity.Registrant) && registry.CurrentUnit(rec) == call.RegistrantOf(caller) &&
+		rec.GetTransferredAtMillis() == 0 && rec.GetEnded() == nil {
+		return "", s.checkLabels(ctx, by, file)
+	}
 	for _, a := range candidates {
 		ok, err := s.coversView(ctx, a, file)
 		if err != nil {
@@ -105,7 +111,7 @@ func (v *viewed) within(path string) bool {
 
 // checkLabels refuses a file of an item that is a trade secret or beyond the account's clearance, and a container that holds one.
 func (s *Service) checkLabels(ctx context.Context, by string, v *viewed) error {
-	own := by == v.rec.GetRegistrant()
+	own := registry.ReadsTradeSecrets(by, v.rec)
 	if own && !rpc.CallerOf(ctx).Limits.PublicOnly {
 		return nil
 	}
@@ -115,7 +121,7 @@ func (s *Service) checkLabels(ctx context.Context, by string, v *viewed) error {
 		case !slices.ContainsFunc(it.Files, shows):
 			return nil
 		case it.TradeSecret && !own:
-			return fmt.Errorf("item %s is a trade secret (商业秘密), which is shown to %s alone: %w", id, v.rec.GetRegistrant(), rpc.ErrDenied)
+			return fmt.Errorf("item %s is a trade secret (商业秘密), which is shown to %s alone: %w", id, secretReader(v.rec), rpc.ErrDenied)
 		}
 		return withinClearance(ctx, id, it.Restricted)
 	})
@@ -169,7 +175,7 @@ func (s *Service) coversView(ctx context.Context, a *asked, v *viewed) (bool, er
 
 // selects reports whether [Service.selectedBy] would give a record, without listing all that a unit or a fonds has.
 func (s *Service) selects(ctx context.Context, sel *nodepb.Selection, unit string, rec *registrypb.Record) (bool, error) {
-	owner := rec.GetRegistrant()
+	owner := registry.CurrentUnit(rec)
 	if unit != "" && unit != owner || sel.GetUnit() != "" && sel.GetUnit() != owner {
 		return false, nil
 	}
@@ -181,7 +187,7 @@ func (s *Service) selects(ctx context.Context, sel *nodepb.Selection, unit strin
 		_, ok := found[rec.GetSeq()]
 		return ok, err
 	case sel.GetFonds() != "":
-		u, err := s.ledger.State().Unit(owner)
+		u, err := s.ledger.State().Unit(rec.GetRegistrant())
 		return err == nil && u.GetFonds() == sel.GetFonds(), err
 	}
 	return sel.GetAll() || sel.GetUnit() != "", nil

@@ -11,6 +11,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
+	"dengbei/registry/tlog"
 )
 
 // An item that was destroyed without its record is still found by its catalogue entry, but not by its text.
@@ -32,9 +33,6 @@ func (s *Service) DropDestroyedText(ctx context.Context) error {
 		return err
 	}
 	for _, r := range repositories {
-		if r.GetSeries() != nil { // versions are destroyed whole
-			continue
-		}
 		orders, err := state.ReleasesAfter(r.GetId(), s.lastOrders[r.GetId()])
 		if err != nil {
 			return err
@@ -49,7 +47,24 @@ func (s *Service) DropDestroyedText(ctx context.Context) error {
 					return err
 				}
 			}
+			if err := s.dropEnded(ctx, order); err != nil {
+				return err
+			}
 			s.lastOrders[r.GetId()] = order.GetManifestSequence()
+		}
+	}
+	return nil
+}
+
+// dropEnded takes an order's records out of the index if they had ended before. It learns of the others from the log.
+func (s *Service) dropEnded(ctx context.Context, order *registrypb.Release) error {
+	for _, seq := range order.GetRecords() {
+		rec, err := s.cfg.Ledger.State().RecordBySeq(seq)
+		if err == nil && rec.GetDestroyedAtMillis() != 0 && rec.GetEnded().GetKind() != uint32(tlog.LeafDestruction) {
+			err = s.cfg.Index.Destroy(ctx, seq)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil

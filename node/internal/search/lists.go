@@ -3,6 +3,7 @@ package search
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"dengbei/node/internal/itemindex"
@@ -10,6 +11,7 @@ import (
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
 )
 
 const (
@@ -39,15 +41,23 @@ func (s *Service) IndexLists(ctx context.Context) (done int, err error) {
 	return done, errors.Join(errPurge, err, errRenew)
 }
 
-// withholdBlocked takes blocked records out of the index, and has those indexed again whose block has ended.
+// withholdBlocked takes blocked records out of the index, and has those indexed again whose block has ended. Blocks that have ended are
+// looked at only when a purge has changed.
 func (s *Service) withholdBlocked(ctx context.Context) error {
-	purges, err := s.cfg.Ledger.State().Purges()
-	for _, p := range purges {
-		if err == nil && p.GetBlock().GetAuthority() == s.cfg.Centre {
-			err = s.cfg.Index.Withhold(ctx, p.GetBlock().GetSeq(), p.GetUnblocking() == nil)
+	state := s.cfg.Ledger.State()
+	withhold := func(purges []*registrypb.Purge, err error) error {
+		for _, p := range purges {
+			if err == nil && state.CentreOf(p.GetBlock().GetAuthority()) == s.cfg.Centre {
+				err = s.cfg.Index.Withhold(ctx, p.GetBlock().GetSeq(), p.GetUnblocking() == nil)
+			}
 		}
+		return err
 	}
-	return err
+	return withhold(s.blocks.Get(state, registry.PurgesRevision, "", func() ([]*registrypb.Purge, error) {
+		all, err := state.Purges()
+		err = withhold(all, err)
+		return slices.DeleteFunc(all, func(p *registrypb.Purge) bool { return p.GetUnblocking() != nil || p.GetPurgedAtMillis() != 0 }), err
+	}))
 }
 
 func (s *Service) addLists(ctx context.Context) (done int, err error) {
@@ -83,6 +93,9 @@ func (s *Service) addList(ctx context.Context, list itemindex.List) error {
 	rec, err := s.cfg.Ledger.State().RecordBySeq(list.Record)
 	if err != nil {
 		return err
+	}
+	if rec.GetDestroyedAtMillis() != 0 {
+		return s.cfg.Index.Destroy(ctx, list.Record)
 	}
 	// An account that is limited to public records sees no item of another record, whatever the item says of itself.
 	hidden, err := s.cfg.Keys.OpenHidden(rec.GetContent().GetSealed())

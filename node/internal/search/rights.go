@@ -53,7 +53,7 @@ func (s *Service) scope(ctx context.Context, asked *nodepb.Limits) itemindex.Sco
 	if !own.None() || !narrowed.None() {
 		scope.Unit = func(unit string) bool {
 			u, err := s.cfg.Ledger.State().Unit(unit)
-			return err == nil && own.Cover(unit, u.GetFonds(), true) && narrowed.Cover(unit, u.GetFonds(), true)
+			return (err == nil || errors.Is(err, registry.ErrNotFound)) && own.Cover(unit, u.GetFonds(), true) && narrowed.Cover(unit, u.GetFonds(), true)
 		}
 	}
 	return scope

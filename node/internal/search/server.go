@@ -30,7 +30,7 @@ const (
 
 // List returns a page of the items that a request selects and the caller may see.
 func (s Server) List(ctx context.Context, req *nodepb.ListItemsRequest) (*nodepb.ListItemsReply, error) {
-	centre := cmp.Or(req.GetCentre(), s.cfg.Centre)
+	centre := s.cfg.Ledger.State().CentreOf(cmp.Or(req.GetCentre(), s.cfg.Centre))
 	if err := maySearch(s.cfg.Ledger.State().Divisions(), rpc.CallerOf(ctx).Subject, s.cfg.Centre, centre); err != nil {
 		return nil, err
 	}
@@ -64,8 +64,10 @@ func (s *Service) page(scope itemindex.Scope, q itemindex.Query, result iteminde
 		if err != nil {
 			return nil, err
 		}
-		// The index may not have seen the notice yet. The answer then says that it is incomplete.
-		if rec.GetEnded() == nil && !registry.Blocked(rec) || q.Record != nil && storage.NotDestroyed(rec) == nil {
+		// The index may not have seen a notice or an assignment yet. The answer then says that it is incomplete.
+		keeper := registry.CurrentUnit(rec)
+		kept := scope.Unit == nil || scope.Unit(keeper) && !(result.Status.Behind && hit.Item.TradeSecret && !registry.ReadsTradeSecrets(keeper, rec))
+		if kept && (rec.GetEnded() == nil && !registry.Blocked(rec) || q.Record != nil && storage.NotDestroyed(rec) == nil) {
 			view := hitView(hit)
 			view.Item.UnitName = unitName(s.cfg.Ledger, hit.Unit)
 			view.Item.State = records.StateName(rec, s.cfg.Ledger.State().Published(rec.GetSeq()))
@@ -181,7 +183,7 @@ func retention(text string) (string, error) {
 
 // Browse counts the items that the caller may see by fonds, year or volume.
 func (s Server) Browse(ctx context.Context, req *nodepb.BrowseItemsRequest) (*nodepb.BrowseItemsReply, error) {
-	centre := cmp.Or(req.GetCentre(), s.cfg.Centre)
+	centre := s.cfg.Ledger.State().CentreOf(cmp.Or(req.GetCentre(), s.cfg.Centre))
 	if err := maySearch(s.cfg.Ledger.State().Divisions(), rpc.CallerOf(ctx).Subject, s.cfg.Centre, centre); err != nil {
 		return nil, err
 	}

@@ -19,6 +19,8 @@ import (
 	"dengbei/node/internal/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
 )
 
 // Config is what a [Service] works with.
@@ -40,6 +42,8 @@ type Config struct {
 type Service struct {
 	cfg Config
 
+	blocks registry.Memo[[]*registrypb.Purge] // that have not ended
+
 	listFailures map[uint64]int // by record; only the job for lists uses it
 	lastAdded    atomic.Int64   // when a list was last indexed, in Unix milliseconds
 
@@ -55,8 +59,9 @@ func New(c Config) *Service {
 func IndexOptions(cfg config.Config, l *ledger.Ledger, damaged func(error)) itemindex.Options {
 	return itemindex.Options{
 		Centre: cfg.Centre, Extraction: fmt.Sprint("OCR ", cfg.Viewer.Tesseract != ""), Damaged: damaged,
-		Log:      func() itemindex.Log { return l.State() },
-		UnitName: func(unit string) string { return unitName(l, unit) },
+		Log:       func() itemindex.Log { return l.State() },
+		TakenOver: func() []string { return l.State().Kept(cfg.Centre)[1:] },
+		UnitName:  func(unit string) string { return unitName(l, unit) },
 	}
 }
 

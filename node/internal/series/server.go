@@ -103,15 +103,21 @@ func (s Server) newest(unit, name string) (*registrypb.Record, error) {
 // visible keeps officers to their centre, those below it and the limits of their account.
 func (s Server) visible(ctx context.Context, rec *registrypb.Record) bool {
 	code := rpc.CallerOf(ctx).Subject.Code
-	return (code == rec.GetAuthority() || s.Ledger.State().Divisions().Supervises(code, rec.GetAuthority())) && s.Records.RecordWithin(ctx, rec)
+	return s.Ledger.State().Divisions().Reads(code, rec.GetAuthority()) && s.Records.RecordWithin(ctx, rec) &&
+		records.MayKnowOf(ctx, rec)
 }
 
-// unitOf returns the unit that a request may ask about.
-func unitOf(ctx context.Context, named string) string {
-	if caller := rpc.CallerOf(ctx).Subject; caller.Has(identity.Registrant) {
-		return call.RegistrantOf(caller)
+// unitsOf returns the registrants whose series a request may ask about. For a unit they are itself and those whose records it was assigned.
+func (s Server) unitsOf(ctx context.Context, named string) ([]string, error) {
+	caller := rpc.CallerOf(ctx).Subject
+	if !caller.Has(identity.Registrant) {
+		return []string{named}, nil
 	}
-	return named
+	origins, err := s.Ledger.State().Origins(call.RegistrantOf(caller))
+	if slices.Contains(origins, named) {
+		return []string{named}, err
+	}
+	return append([]string{call.RegistrantOf(caller)}, origins...), err
 }
 
 func pageSize(limit uint32) (int, error) {
@@ -140,9 +146,17 @@ func (s Server) List(ctx context.Context, req *nodepb.ListSeriesRequest) (*nodep
 		return nil, err
 	}
 	state := s.Ledger.State()
-	all, err := state.SeriesOf(unitOf(ctx, req.GetRegistrant()))
+	units, err := s.unitsOf(ctx, req.GetRegistrant())
 	if err != nil {
 		return nil, err
+	}
+	var all []*registrypb.Series
+	for _, unit := range slices.Compact(slices.Sorted(slices.Values(units))) {
+		more, err := state.SeriesOf(unit)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, more...)
 	}
 	var rows []catalogue.Row
 	for i := 0; i < len(all) && len(rows) <= limit; i++ {
@@ -171,7 +185,12 @@ func (s Server) Versions(ctx context.Context, req *nodepb.ListVersionsRequest) (
 	if err != nil {
 		return nil, err
 	}
-	state, unit := s.Ledger.State(), unitOf(ctx, req.GetRegistrant())
+	units, err := s.unitsOf(ctx, req.GetRegistrant())
+	if err != nil {
+		return nil, err
+	}
+	hasIt := func(unit string) bool { _, err := s.newest(unit, req.GetName()); return err == nil }
+	state, unit := s.Ledger.State(), units[max(0, slices.IndexFunc(units, hasIt))]
 	if unit == "" {
 		return nil, fmt.Errorf("series %.80q: name its registrant: %w", req.GetName(), rpc.ErrInvalid)
 	}

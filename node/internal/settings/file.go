@@ -22,6 +22,7 @@ import (
 type file struct {
 	path     string
 	revision string
+	text     string
 	config   config.Config
 	doc      *yaml.Node // nil if the file has several documents, which only a person should edit
 }
@@ -38,9 +39,9 @@ func readFile(path string) (*file, error) {
 	if f.config, err = config.Load(path); err != nil {
 		return nil, fmt.Errorf("%w: %v", rpc.ErrState, err)
 	}
-	text, _ := typed.YAML(raw) // Load has accepted the encoding
+	f.text, _ = typed.YAML(raw) // Load has accepted the encoding
 	var doc yaml.Node
-	documents := yaml.NewDecoder(strings.NewReader(text))
+	documents := yaml.NewDecoder(strings.NewReader(f.text))
 	if documents.Decode(&doc) == nil && errors.Is(documents.Decode(&yaml.Node{}), io.EOF) {
 		f.doc = &doc
 	}
@@ -52,7 +53,11 @@ func (f *file) writable() bool {
 	if info, err := os.Lstat(f.path); err != nil || !info.Mode().IsRegular() || f.doc == nil {
 		return false
 	}
-	probe, err := os.CreateTemp(filepath.Dir(f.path), ".tmp-")
+	return writableDir(filepath.Dir(f.path))
+}
+
+func writableDir(dir string) bool {
+	probe, err := os.CreateTemp(dir, ".tmp-")
 	return err == nil && errors.Join(probe.Close(), os.Remove(probe.Name())) == nil
 }
 

@@ -1,9 +1,10 @@
 // Package settings lets the operator change the everyday part of the configuration file through the API.
 //
-// The file stays the only source of the settings. A caller names no path: passwords go into files that this package chooses.
+// The file stays the only source of the settings. Passwords go into files that this package chooses.
 package settings
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,9 +23,10 @@ import (
 type Server struct {
 	nodepb.UnimplementedSettingsServer
 
-	Config config.Config              // that the node has started with
-	Keys   func() ([]string, error)   // with which the authority may have signed its policy
-	Notify func(config.Notifications) // puts changed notifications in force
+	Config  config.Config              // that the node has started with
+	Keys    func() ([]string, error)   // with which the authority may have signed its policy
+	Notify  func(config.Notifications) // puts changed notifications in force
+	Restart func(config.Config)        // ends the run, and begins one with that configuration
 
 	mu sync.Mutex // held from reading the file until it is replaced
 }
@@ -50,7 +52,7 @@ func view(f *file) *nodepb.EditableSettings {
 			CertificateTitle: c.CertificateTitle, Site: c.Domain.Site, Power: c.Domain.Power, Array: c.Domain.Array, Administrator: c.Domain.Administrator,
 			HazardZone: c.HazardZone, Longitude: c.Longitude, Latitude: c.Latitude, PullBytesPerSecond: c.PullBytesPerSecond,
 			ScrubEverySeconds: int64(c.ScrubEvery / time.Second), AuditEverySeconds: int64(c.AuditEvery / time.Second),
-			DrillEverySeconds: int64(c.DrillEvery / time.Second),
+			DrillEverySeconds: int64(c.DrillEvery / time.Second), PublicUrl: &c.PublicURL, AutomaticVerification: &c.AutomaticVerification, UnitsViewOwn: &c.UnitsViewOwn,
 		},
 	}
 	for _, r := range c.Notifications.Rules {
@@ -88,6 +90,7 @@ func (s *Server) edit(ctx context.Context, revision string, change func(*file) e
 	if f, err = readFile(f.path); err != nil {
 		return nil, err
 	}
+	s.Config.Reload(f.config)
 	saved(f)
 	return view(f), nil
 }
@@ -105,6 +108,9 @@ func (s *Server) Change(ctx context.Context, req *nodepb.ChangeSettingsRequest) 
 		}
 		return errors.Join(
 			set(f, "certificate_title", old.GetCertificateTitle(), v.GetCertificateTitle()),
+			set(f, "public_url", old.GetPublicUrl(), *cmp.Or(v.PublicUrl, old.PublicUrl)),
+			set(f, "automatic_verification", old.GetAutomaticVerification(), *cmp.Or(v.AutomaticVerification, old.AutomaticVerification)),
+			set(f, "units_view_own", old.GetUnitsViewOwn(), *cmp.Or(v.UnitsViewOwn, old.UnitsViewOwn)),
 			set(f, "failure_domain.site", old.GetSite(), v.GetSite()),
 			set(f, "failure_domain.power", old.GetPower(), v.GetPower()),
 			set(f, "failure_domain.array", old.GetArray(), v.GetArray()),
@@ -117,7 +123,11 @@ func (s *Server) Change(ctx context.Context, req *nodepb.ChangeSettingsRequest) 
 			every("audit_every", old.GetAuditEverySeconds(), v.GetAuditEverySeconds()),
 			every("drill_every", old.GetDrillEverySeconds(), v.GetDrillEverySeconds()),
 		)
-	}, func(*file) {})
+	}, func(f *file) {
+		if req.GetRestart() && s.Config.NeedsRestart(f.config.Volumes) {
+			s.Restart(f.config)
+		}
+	})
 }
 
 // AutoApproval implements [nodepb.SettingsServer].

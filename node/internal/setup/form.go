@@ -10,7 +10,6 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -192,13 +191,11 @@ func (p *plan) place() error {
 	return nil
 }
 
-var hostName = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9.-]{0,240}[A-Za-z0-9])?$`)
-
 // address decides where the ports listen: where the pages do, unless those are on loopback and the centre is to be reached from outside.
 // What would keep the node from starting is refused here, while it can be corrected.
 func (p *plan) address(listen *net.TCPAddr) error {
 	host := p.Form.Host
-	if net.ParseIP(host) == nil && !hostName.MatchString(host) {
+	if !config.ValidAddress(net.JoinHostPort(host, "1")) {
 		return &problem{Key: "problem.host", Value: host}
 	}
 	reached, err := net.ResolveIPAddr("ip", host)

@@ -93,7 +93,7 @@ func (p plan) carryOut(ctx context.Context, dir string) error {
 	if p.Form.Way == wayFound {
 		_, err = cluster.Found(c, cluster.FoundOptions{Name: p.Network})
 	} else {
-		_, err = cluster.Enrol(ctx, c, p.Form.Invitation)
+		_, err = cluster.Enrol(ctx, c, p.Form.Invitation, true)
 	}
 	if err != nil && !errors.Is(err, datadir.ErrEnrolled) {
 		return err

@@ -12,7 +12,7 @@ import (
 
 // progress is an unfinished set-up. Its file is removed when the recovery sheet is confirmed.
 //
-// It holds links and shares in the clear. They give access to nothing but what lies in the clear in the same directory.
+// It holds links in the clear. They give access to nothing but what lies in the clear in the same directory.
 type progress struct {
 	Archive  string    `json:"archive"`
 	Officers []officer `json:"officers"`
@@ -29,8 +29,10 @@ type officer struct {
 	Account  string        `json:"account"`
 	Role     identity.Role `json:"role"`
 
-	Link      string `json:"link,omitempty"`  // the secret of the enrolment link
-	Share     string `json:"share,omitempty"` // as [identity.Share.Encode] gives it
+	Link string `json:"link,omitempty"` // the secret of the enrolment link
+
+	// Only release 0.2 has stored these. A set-up that it began splits again.
+	Share     string `json:"share,omitempty"`
 	Collected bool   `json:"collected,omitempty"`
 }
 
@@ -65,6 +67,9 @@ func loadProgress(cfg config.Config) (*progress, error) {
 	}
 	if err != nil || !found {
 		return nil, err
+	}
+	for i, o := range p.Officers {
+		p.Escrowed, p.Officers[i].Share = p.Escrowed && o.Share == "", ""
 	}
 	return p, nil
 }

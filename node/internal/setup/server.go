@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"dengbei/node/account"
+	"dengbei/node/internal/beijing"
 	"dengbei/node/internal/call"
+	"dengbei/node/internal/recovery"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -22,6 +24,9 @@ type Server struct {
 
 // OpenLink says whom an enrolment link is for.
 func (s Server) OpenLink(_ context.Context, req *nodepb.OpenLinkRequest) (*nodepb.OpenLinkReply, error) {
+	if use, ok := s.c.Accounts.UseOfLink(req.GetSecret()); ok && req.GetAlsoUsed() {
+		return &nodepb.OpenLinkReply{Used: call.Occurrence(use.At, use.From)}, nil
+	}
 	e, err := s.c.Accounts.OpenLink(req.GetSecret(), time.Now())
 	if err != nil {
 		return nil, err
@@ -32,35 +37,46 @@ func (s Server) OpenLink(_ context.Context, req *nodepb.OpenLinkRequest) (*nodep
 }
 
 // CollectShare gives the caller's own share.
-func (s Server) CollectShare(ctx context.Context, _ *nodepb.CollectShareRequest) (*nodepb.CollectShareReply, error) {
+func (s Server) CollectShare(ctx context.Context, req *nodepb.CollectShareRequest) (*nodepb.CollectShareReply, error) {
 	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
 		return nil, err
 	}
-	name, p := rpc.CallerOf(ctx).Subject.Account, s.current()
-	if p == nil || !p.Escrowed || p.officer(name) == nil {
+	name := rpc.CallerOf(ctx).Subject.Account
+	if p := s.current(); p != nil && !p.Escrowed {
 		return nil, fmt.Errorf("no share waits for %s: %w", name, rpc.ErrNotFound)
 	}
-	if err := s.change(func(p *progress) { p.officer(name).Collected = true }); err != nil {
+	share, err := s.c.Recovery.CollectShare(ctx, req.GetCa())
+	if err != nil {
 		return nil, err
 	}
-	return &nodepb.CollectShareReply{Share: []byte(p.officer(name).Share + "\n"), FileName: fmt.Sprintf("share-%s-%s.json", s.c.Node.Centre, name)}, nil
+	file := fmt.Sprintf("share-%s-%s-%s.json", s.c.Node.Centre, name, time.Now().In(beijing.Zone).Format("20060102"))
+	if req.GetCa() {
+		file = "ca-" + file
+	}
+	return &nodepb.CollectShareReply{Share: []byte(share + "\n"), FileName: file}, nil
 }
 
 // shareState returns what [nodepb.ChecklistReply] says of an account's share.
 func (s *Service) shareState(p *progress, name string) string {
 	switch {
 	case p == nil || p.officer(name) == nil:
-		return "none"
 	case p.recovering() && slices.Contains(s.c.Recovery.Presenters(), name):
 		return "presented"
 	case p.recovering():
 		return "wanted"
 	case !p.Escrowed:
 		return "preparing"
-	case !p.officer(name).Collected:
-		return "ready"
 	}
-	return "collected"
+	state := "none"
+	shares, _ := s.c.Recovery.Shares() // the alarms have the error
+	for _, h := range slices.Concat(shares.GetCentre().GetHolders(), shares.GetCa().GetHolders()) {
+		if h.GetAccount() == name && len(h.GetDownloads()) == 0 {
+			return "ready"
+		} else if h.GetAccount() == name {
+			state = "collected"
+		}
+	}
+	return state
 }
 
 // Checklist says which steps are done. A centre that was set up on the command line has no recovery sheet to confirm.
@@ -72,6 +88,9 @@ func (s Server) Checklist(ctx context.Context, _ *nodepb.ChecklistRequest) (*nod
 	reply := &nodepb.ChecklistReply{Share: s.shareState(p, rpc.CallerOf(ctx).Subject.Account)}
 	add := func(kind string, done bool) {
 		reply.Steps = append(reply.Steps, &nodepb.ChecklistStep{Kind: kind, Done: done})
+	}
+	for _, use := range s.c.Accounts.LinkUses(rpc.CallerOf(ctx).Subject.Account) {
+		reply.LinkUses = append(reply.LinkUses, call.Occurrence(use.At, use.From))
 	}
 	add("officers", s.everyRoleSignedIn())
 	if p != nil {
@@ -95,7 +114,13 @@ func (s Server) Checklist(ctx context.Context, _ *nodepb.ChecklistRequest) (*nod
 	if err != nil {
 		return nil, err
 	}
-	add("escrow", s.escrowed())
+	shares, err := s.c.Recovery.Shares()
+	if err != nil {
+		return nil, err
+	}
+	if add("escrow", s.escrowed() && recovery.Held(shares.GetCentre())); shares.GetCaHere() {
+		add("ca", recovery.Held(shares.GetCa()) && !shares.GetCaReplacing() && s.c.Cluster.CheckCA(ctx) == nil)
+	}
 	add("record", hasRecord)
 	add("unit", slices.ContainsFunc(units, func(u *registrypb.Unit) bool { return u.GetId() != s.c.Node.Centre+"/"+archiveUnit }))
 	add("copies", holders >= wantedHolders)

@@ -45,6 +45,7 @@ type Config struct {
 	Recovery     *recovery.Service
 
 	Audit    func(logbook.Entry) error
+	Rename   func(context.Context, *nodepb.InstitutionNames) error
 	Notifies func() bool // somebody is told of alarms
 }
 
@@ -137,14 +138,19 @@ func (s *Service) issueLinks() error {
 	return nil
 }
 
+// acting returns a context in which set-up is the caller.
+func (s *Service) acting(ctx context.Context) context.Context {
+	subject := s.c.Cluster.AccountSubject(registry.MemberID(s.c.Network.GetMember()), action, identity.Registrar)
+	return rpc.WithCaller(ctx, identity.Peer{Subject: subject, Verified: true})
+}
+
 // Job takes the steps that need the registry.
 func (s *Service) Job() job.Job {
 	if s.current() == nil {
 		return job.Job{}
 	}
 	return job.Loop("setup", func(ctx context.Context) {
-		subject := s.c.Cluster.AccountSubject(registry.MemberID(s.c.Network.GetMember()), action, identity.Registrar)
-		ctx = rpc.WithCaller(ctx, identity.Peer{Subject: subject, Verified: true})
+		ctx = s.acting(ctx)
 		for ctx.Err() == nil {
 			wait, err := s.advance(ctx)
 			s.failure.Store(nil)
@@ -235,7 +241,7 @@ func (s *Service) recoverCentre(ctx context.Context) error {
 }
 
 // archiveUnit is the short name of the unit as which the archive submits its own holdings.
-const archiveUnit = "archive"
+const archiveUnit = records.ArchiveUnit
 
 // registerArchive enters that unit, unless it is there. It gets no key here: a registrar enrols its first browser, as for any unit.
 func (s *Service) registerArchive(ctx context.Context, name string) error {
@@ -246,51 +252,35 @@ func (s *Service) registerArchive(ctx context.Context, name string) error {
 	if err := s.note("UNIT", id); err != nil {
 		return err
 	}
-	_, err := records.RegistrantsServer{Service: s.c.Records}.Change(ctx, &nodepb.ChangeUnitRequest{Id: id, Change: registry.UnitEntered, Name: &name})
-	return err
+	return s.c.Records.NameArchive(ctx, name)
 }
 
 // threshold is how many of the officers' shares give the keys back. Of five, two may be lost.
 const threshold = 3
 
-// escrow registers the bundle before it stores the shares. After a crash between the two it splits again: nobody has had a share yet.
+// escrow splits again after a crash: nobody gets a share before it has ended.
 func (s *Service) escrow(ctx context.Context) error {
-	officers := s.current().Officers
-	secret, shares, err := identity.Split(s.c.Network.GetNetwork(), s.c.Node.Centre, len(officers), threshold)
-	if err != nil {
-		return err
+	var accounts []string
+	for _, o := range s.current().Officers {
+		accounts = append(accounts, o.Account)
 	}
-	encoded := make([][]byte, len(shares))
-	for i, share := range shares {
-		if encoded[i], err = share.Encode(); err != nil {
-			return err
-		}
-	}
-	if err := s.c.Recovery.Escrow(ctx, secret, threshold, uint32(len(shares))); err != nil {
+	if err := s.c.Recovery.SplitAmong(ctx, accounts, threshold); err != nil {
 		return err
 	}
 	if err := s.note("ESCROW", s.c.Node.Centre); err != nil {
 		return err
 	}
-	return s.change(func(p *progress) {
-		p.Escrowed = true
-		for i := range p.Officers {
-			p.Officers[i].Share = string(encoded[i])
-		}
-	})
+	return s.change(func(p *progress) { p.Escrowed = true })
 }
 
 // complete reports whether only the recovery sheet is left. An officer whose account was closed is not waited for.
 func (s *Service) complete(p *progress) bool {
-	collected := 0
-	for _, o := range p.Officers {
-		if a, _ := s.c.Accounts.Get(o.Account); o.Collected {
-			collected++
-		} else if !a.Closed {
-			return false
-		}
+	shares, err := s.c.Recovery.Shares()
+	waits := func(o officer) bool {
+		a, _ := s.c.Accounts.Get(o.Account)
+		return !a.Closed && s.shareState(p, o.Account) == "ready"
 	}
-	return collected >= threshold
+	return err == nil && p.Escrowed && recovery.Held(shares.GetCentre()) && !slices.ContainsFunc(p.Officers, waits)
 }
 
 // finish ends the set-up, and with it the node's copy of the shares.
@@ -301,6 +291,9 @@ func (s *Service) finish() error {
 		return fmt.Errorf("not every officer has saved a share: %w", rpc.ErrState)
 	}
 	if err := s.note("CONFIRMED", s.c.Node.Centre); err != nil {
+		return err
+	}
+	if err := s.c.Recovery.DropShares(time.Now()); err != nil {
 		return err
 	}
 	if err := os.Remove(progressFile(s.c.Node).Path); err != nil {

@@ -1,13 +1,16 @@
 package setup
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/beijing"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 )
@@ -18,6 +21,7 @@ func (s *Service) Pages() http.Handler {
 	pages.HandleFunc("GET "+prefix+"{$}", func(w http.ResponseWriter, r *http.Request) { s.show(w, r, http.StatusOK, "status") })
 	pages.HandleFunc("GET "+prefix+"sheet", func(w http.ResponseWriter, r *http.Request) { s.show(w, r, http.StatusOK, "sheet") })
 	pages.HandleFunc("POST "+prefix+"sheet", s.confirm)
+	pages.HandleFunc("POST "+prefix+"names", s.correctNames)
 	pages.Handle("GET "+prefix+"setup.js", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, files, "pages/setup.js") }))
 	pages.Handle(prefix+"{form}", http.RedirectHandler(prefix, http.StatusSeeOther)) // a window that still shows the form
 	guarded := s.gate.guard(http.NewCrossOriginProtection().Handler(pages))
@@ -45,6 +49,7 @@ type statusPage struct {
 	Recovered                *recovered
 	Failure                  string
 	Complete                 bool
+	Split                    *nodepb.SplitStatus
 }
 
 type officerRow struct {
@@ -52,6 +57,7 @@ type officerRow struct {
 	Number                  int    // of the share
 	Link                    string // empty once it is used
 	State                   string // key of a text
+	Used                    string // when and from where the link was
 }
 
 func (s *Service) show(w http.ResponseWriter, r *http.Request, status int, name string) {
@@ -62,9 +68,10 @@ func (s *Service) show(w http.ResponseWriter, r *http.Request, status int, name 
 		return
 	}
 	page := statusPage{
-		Centre: s.c.Ledger.State().Divisions().FullName(s.c.Node.Centre), Code: s.c.Node.Centre, Authority: s.c.Node.AuthorityName, Archive: p.Archive, Network: s.c.Network.GetNetwork(),
+		Centre: s.c.Ledger.State().Divisions().FullName(s.c.Node.Centre), Code: s.c.Node.Centre, Authority: s.c.Node.Current().AuthorityName,
+		Archive: cmp.Or(s.c.Records.ArchiveName(), p.Archive), Network: s.c.Network.GetNetwork(),
 		Origin: s.c.Network.GetOrigin(), CAFingerprint: fmt.Sprintf("%x", identity.Fingerprint(s.c.Credential.Load().CA)), Node: s.c.Node,
-		HoldsCA: s.c.Cluster.CAHolder() == registry.MemberID(s.c.Network.GetMember()), Day: time.Now().Format(time.DateOnly), Threshold: threshold,
+		HoldsCA: s.c.Cluster.CAHolder() == registry.MemberID(s.c.Network.GetMember()), Day: time.Now().In(beijing.Zone).Format(time.DateOnly), Threshold: threshold,
 		Examined: p.Examined, Lost: p.Lost, Escrowed: p.Escrowed, Recovery: s.c.Offsite.RecoveryProgress(), Recovered: p.Recovered, Complete: s.complete(p),
 	}
 	if last := s.failure.Load(); failure != nil {
@@ -72,10 +79,18 @@ func (s *Service) show(w http.ResponseWriter, r *http.Request, status int, name 
 	} else if last != nil {
 		page.Failure = *last
 	}
+	shares, _ := s.c.Recovery.Shares() // the alarms have the error
+	page.Split = shares.GetCentre()
 	for i, o := range p.Officers {
 		row := officerRow{FullName: o.FullName, Account: o.Account, Role: string(o.Role), Number: i + 1, State: "share." + s.shareState(p, o.Account)}
 		if _, err := s.c.Accounts.OpenLink(o.Link, time.Now()); err == nil {
 			row.Link, row.State = "https://"+s.c.Node.Web.Advertise+LinkPath(o.Link), "share.invited"
+		}
+		for _, use := range s.c.Accounts.LinkUses(o.Account) {
+			row.Used += fmt.Sprint(use.At.In(beijing.Zone).Format("2006-01-02 15:04"), " · ", use.From, " ")
+		}
+		if p.recovering() && slices.ContainsFunc(page.Split.GetPresented(), func(x *nodepb.PresentedShare) bool { return x.GetBy() == o.Account && x.GetOutdated() }) {
+			row.State = "share.outdated"
 		}
 		page.Staff = append(page.Staff, row)
 	}
@@ -88,6 +103,19 @@ func (p statusPage) Phase() string {
 		return "phase." + phase
 	}
 	return "phase.waiting"
+}
+
+func (s *Service) correctNames(w http.ResponseWriter, r *http.Request) {
+	r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
+	names := &nodepb.InstitutionNames{Authority: strings.TrimSpace(r.PostFormValue("authority")), Archive: strings.TrimSpace(r.PostFormValue("archive"))}
+	err := s.note("NAMES", s.c.Node.Centre)
+	if err == nil {
+		err = s.c.Rename(s.acting(r.Context()), names)
+	}
+	if s.failure.Store(nil); err != nil {
+		s.failure.Store(new(err.Error()))
+	}
+	http.Redirect(w, r, prefix+"sheet", http.StatusSeeOther)
 }
 
 func (s *Service) confirm(w http.ResponseWriter, r *http.Request) {

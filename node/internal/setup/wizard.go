@@ -19,6 +19,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
+	"dengbei/node/internal/reach"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 )
@@ -269,6 +270,11 @@ func problemOf(err error, f form) *problem {
 	}
 	if _, ok := errors.AsType[*fs.PathError](err); ok {
 		return &problem{Key: "problem.storage", Value: f.Storage, Detail: err.Error()}
+	}
+	if e, ok := errors.AsType[*reach.InviteeError](err); ok && e.Incoming {
+		return &problem{Key: "problem.incoming", Value: e.Address, Detail: err.Error()}
+	} else if ok {
+		return &problem{Key: "problem.outgoing", Value: e.Address, Detail: err.Error()}
 	}
 	if f.Way == wayFound {
 		return &problem{Key: "problem.other", Detail: err.Error()}

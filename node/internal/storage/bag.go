@@ -2,11 +2,17 @@ package storage
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
+	"slices"
 	"strings"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
@@ -40,34 +46,43 @@ func (c BagCheck) Run(ctx context.Context, snapshot digest.Digest, path string, 
 	if err != nil {
 		return 0, 0, err
 	}
+	var mu sync.Mutex // guards failed and the counts
 	var failed []error
+	var reads errgroup.Group
+	reads.SetLimit(min(runtime.GOMAXPROCS(0), readBackAtOnce))
 	err = restore.Walk(ctx, c.Repo, root, func(path string, node *repository.Node, err error) error {
 		if err == nil && node.Type != repository.TypeFile {
 			return nil
 		}
 		name := strings.TrimPrefix(path, "/")
-		payload := strings.HasPrefix(name, "data/")
-		switch listed := sums[name]; {
-		case err != nil:
-		case !payload:
-			err = c.Dump(ctx, node, io.Discard)
-		case listed == nil:
-			err = errors.New("is not listed in the manifests")
-		default:
+		payload, listed := strings.HasPrefix(name, "data/"), sums[name]
+		if err == nil && payload && listed != nil {
 			listed.seen = true
-			err = c.file(ctx, node, listed)
 		}
-		if ctx.Err() != nil {
+		reads.Go(func() error {
+			switch {
+			case err != nil:
+			case !payload:
+				err = c.Dump(ctx, node, io.Discard)
+			case listed == nil:
+				err = errors.New("is not listed in the manifests")
+			default:
+				err = c.file(ctx, node, listed)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil && ctx.Err() == nil {
+				failed = append(failed, fmt.Errorf("%s: %w", name, err))
+			} else if err == nil && payload {
+				files++
+				sizeBytes += node.SizeBytes
+			}
 			return ctx.Err()
-		}
-		if err != nil {
-			failed = append(failed, fmt.Errorf("%s: %w", name, err))
-		} else if payload {
-			files++
-			sizeBytes += node.SizeBytes
-		}
-		return nil
+		})
+		return ctx.Err()
 	})
+	err = cmp.Or(reads.Wait(), err)
+	slices.SortFunc(failed, func(a, b error) int { return strings.Compare(a.Error(), b.Error()) })
 	if err != nil {
 		failed = append(failed, err)
 	}
@@ -177,9 +192,9 @@ func (c BagCheck) file(ctx context.Context, node *repository.Node, listed *bagSu
 	return nil
 }
 
-// Dump writes the content of a file to w. Blobs are loaded ahead where there are several.
+// Dump writes the content of a file to w. Blobs are loaded ahead where there are many; callers read smaller files side by side.
 func (c BagCheck) Dump(ctx context.Context, node *repository.Node, w io.Writer) error {
-	if len(node.Content) > 1 {
+	if len(node.Content) > 8 {
 		if err := restore.Dump(ctx, c.Repo, node, w); err != nil {
 			return Unreadable(err)
 		}

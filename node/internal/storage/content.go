@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"sync"
 	"syscall"
 
 	"dengbei/chunkstore"
@@ -75,13 +76,19 @@ func Unreadable(err error) error {
 	return fmt.Errorf("%w: %w", rpc.ErrLost, err)
 }
 
+var blobBuffers sync.Pool // of *[]byte
+
 // copyContent gives write the content of a file blob by blob, each held to its hash, and returns how much there was. The
 // bytes are write's until it returns.
 func copyContent(ctx context.Context, repo *repository.Repository, node *repository.Node, write func([]byte) error) (int64, error) {
 	var total int64
-	var buf []byte
+	buf, _ := blobBuffers.Get().(*[]byte)
+	if buf == nil {
+		buf = new([]byte)
+	}
+	defer blobBuffers.Put(buf)
 	for _, id := range node.Content {
-		b, err := repo.LoadBlob(ctx, repository.DataBlob, id, buf[:0])
+		b, err := repo.LoadBlob(ctx, repository.DataBlob, id, (*buf)[:0])
 		if err != nil {
 			return total, Unreadable(err)
 		}
@@ -89,7 +96,7 @@ func copyContent(ctx context.Context, repo *repository.Repository, node *reposit
 		if err := write(b); err != nil {
 			return total, err
 		}
-		buf = b
+		*buf = b
 	}
 	if total != int64(node.SizeBytes) {
 		return total, fmt.Errorf("content of %d bytes, the snapshot says %d: %w", total, node.SizeBytes, rpc.ErrLost)

@@ -78,7 +78,7 @@ func (k *Repositories) Order(ctx context.Context, r *registrypb.Release) (doc ma
 }
 
 // obey deletes what an order has released and is not in set: a later backup may need it again. The packs go last; before the first of them settle,
-// if not nil, has readers use the new index.
+// if not nil, has readers use the new index. If object lock keeps some, the order is noted as deferred, and that is no error.
 func (k *Repositories) obey(ctx context.Context, files volumes.Files, r *registrypb.Release, set manifest.Set, settle func(context.Context) error) (
 	doc manifest.Document, err error) {
 	if err := k.ledger.State().VerifyOrder(r); err != nil {
@@ -86,6 +86,23 @@ func (k *Repositories) obey(ctx context.Context, files volumes.Files, r *registr
 	}
 	if doc, err = k.Order(ctx, r); err != nil {
 		return doc, err
+	}
+	longest := k.deferrals.get(keyOf(r)).file
+	end := func(outcome error) error {
+		return volumes.IgnoreLock(k.deferrals.note(keyOf(r), longest, k.ledger.Now(), outcome))
+	}
+	if _, needed := set.File(longest); longest != "" && !needed { // one file tells whether the order still waits
+		if err := k.erase(ctx, files, r, longest); err != nil {
+			return doc, end(err)
+		}
+	}
+	var locks volumes.Locks
+	collect := func(name string, err error) error {
+		before := locks.Longest
+		if err = locks.Add(err); locks.Longest != before {
+			longest = name
+		}
+		return err
 	}
 	for _, name := range slices.Backward(doc.Released) { // snapshots, index, data
 		if settle != nil && strings.HasPrefix(name, "data/") {
@@ -97,11 +114,11 @@ func (k *Repositories) obey(ctx context.Context, files volumes.Files, r *registr
 		if _, needed := set.File(name); needed {
 			continue
 		}
-		if err := k.erase(ctx, files, r, name); err != nil {
+		if err := collect(name, k.erase(ctx, files, r, name)); err != nil {
 			return doc, fmt.Errorf("delete %s by order %d of %s: %w", name, r.GetManifestSequence(), r.GetRepository(), err)
 		}
 	}
-	return doc, nil
+	return doc, end(locks.Result(collect("", k.otherLocks(ctx, files, r, set))))
 }
 
 // erase deletes one file that an order has released. The only document that can go is the inspection report of a purged record.
@@ -142,6 +159,9 @@ func (k *Repositories) finishDeletions(ctx context.Context, id string, files vol
 }
 
 func (k *Repositories) finishDeletion(ctx context.Context, files volumes.Files, r *registrypb.Release, set manifest.Set, settle func(context.Context) error) error {
+	if k.deferrals.get(keyOf(r)).Lock != nil { // its files are out of use already
+		return nil
+	}
 	if foreign, err := k.isForeign(r); err != nil {
 		return err
 	} else if foreign {
@@ -206,7 +226,7 @@ const ordersPause = time.Second
 // signs that it did. Another centre's files go only after this one has the set without them, whole and receipted.
 func (s *Service) deletionJob() job.Job {
 	return job.Job{
-		Name: "deletion-orders", Changed: s.ledger.Changed, Pause: ordersPause, Retry: job.Backoff{First: 10 * ordersPause},
+		Name: "deletion-orders", Changed: s.ledger.Changed, Every: 10 * ordersPause, Pause: ordersPause, Retry: job.Backoff{First: 10 * ordersPause},
 		Failure: job.Warn("an order to delete files waits"), Run: job.Plain(s.FollowAll),
 	}
 }
@@ -269,11 +289,15 @@ func (s *Service) followOrders(ctx context.Context, r *registrypb.Repository, co
 	gap := false
 	for i, x := range open {
 		done := false
-		if r.GetOwner() == s.cfg.Centre {
+		switch d := s.repos.deferrals.get(keyOf(x)); {
+		case !d.Due(s.ledger.Now()):
+			err = s.reportLock(ctx, x, d.Lock)
+		case r.GetOwner() == s.cfg.Centre:
 			done, err = s.followOwn(ctx, x)
-		} else {
+		default:
 			done, err = s.followHeld(ctx, r, x, open[i+1:], counts)
 		}
+		done = done && s.repos.deferrals.get(keyOf(x)).Lock == nil
 		if gap = gap || !done || err != nil; !gap {
 			settled = x
 		}
@@ -295,8 +319,9 @@ func (s *Service) followOwn(ctx context.Context, x *registrypb.Release) (done bo
 		return done, err
 	}
 	return true, s.Rewrite(ctx, x.GetRepository(), func(w *Rewriter) error {
-		if foreign { // Rewrite has undone it
-			return nil
+		// Rewrite has undone a foreign order, so its files are safe. One that was deferred before a recovery is still to be finished.
+		if deferred, err := s.ledger.State().Deferral(x, s.cfg.Centre); err != nil || foreign && deferred == nil {
+			return err
 		}
 		return w.Delete(ctx, x)
 	})
@@ -306,20 +331,20 @@ func (s *Service) followOwn(ctx context.Context, x *registrypb.Release) (done bo
 // wait, and any other order waits here.
 func (s *Service) mayDelete(x *registrypb.Release, later []*registrypb.Release) (bool, error) {
 	endsWait := func(y *registrypb.Release) bool { // what a later order destroys may lie in these files too
-		if !byOfficers(y) || s.ledger.State().VerifyOrder(y) != nil {
+		if !IsDestruction(y) || s.ledger.State().VerifyOrder(y) != nil {
 			return false
 		}
 		confirmed, err := s.ownerHasDeleted(y)
 		return confirmed && err == nil
 	}
-	if !byOfficers(x) && !s.hasWaited(x) && !slices.ContainsFunc(later, endsWait) {
+	if !IsDestruction(x) && !s.hasWaited(x) && !slices.ContainsFunc(later, endsWait) {
 		return false, nil
 	}
 	return s.ownerHasDeleted(x)
 }
 
 // ownerHasDeleted reports whether the owner has signed that it has obeyed an order: only it can see what is in the files. An order
-// without terms needs no such word.
+// without terms needs no such word. Object lock at the owner does not hold up the holders.
 func (s *Service) ownerHasDeleted(x *registrypb.Release) (bool, error) {
 	if x.GetTerms() == nil {
 		return true, nil
@@ -327,10 +352,13 @@ func (s *Service) ownerHasDeleted(x *registrypb.Release) (bool, error) {
 	state := s.ledger.State()
 	deletions, err := state.Deletions(x.GetRepository(), x.GetManifestSequence())
 	i := slices.IndexFunc(deletions, func(d *registrypb.Deletion) bool { return d.GetHolder() == x.GetAuthority() })
-	if err != nil || i < 0 {
+	d, errDeferral := state.Deferral(x, x.GetAuthority())
+	if i >= 0 {
+		d = deletions[i]
+	}
+	if err = errors.Join(err, errDeferral); err != nil || d == nil {
 		return false, err
 	}
-	d := deletions[i]
 	owner, err := state.MemberByServerID(registry.ServerID(d.GetHolder(), d.GetHolderSerial()))
 	if err != nil {
 		return false, err
@@ -356,8 +384,8 @@ func isPurge(x *registrypb.Release) bool {
 	return x.GetTerms().GetReason() == registrypb.OrderReason_ORDER_REASON_PURGE
 }
 
-// byOfficers reports whether two officers have decided that the content must go.
-func byOfficers(x *registrypb.Release) bool { return isDisposal(x) || isPurge(x) }
+// IsDestruction reports whether two officers have decided that the content must go.
+func IsDestruction(x *registrypb.Release) bool { return isDisposal(x) || isPurge(x) }
 
 // followHeld obeys an order about another centre's repository, if its time has come here. A copy that counts first needs the set
 // without the files.
@@ -409,8 +437,11 @@ func (w *Rewriter) Delete(ctx context.Context, x *registrypb.Release) error {
 	return w.service.signDeletion(ctx, x, doc)
 }
 
-// signDeletion registers this centre's word that it has deleted what an order released.
+// signDeletion registers this centre's word that it has deleted what an order released, or that object lock defers that.
 func (s *Service) signDeletion(ctx context.Context, x *registrypb.Release, doc manifest.Document) error {
+	if lock := s.repos.deferrals.get(keyOf(x)).Lock; lock != nil {
+		return s.reportLock(ctx, x, lock)
+	}
 	return s.putDeletion(ctx, x, &registrypb.Deletion{Files: uint64(len(doc.Released)), SizeBytes: uint64(doc.ReleasedBytes)})
 }
 
@@ -423,7 +454,7 @@ func (s *Service) putDeletion(ctx context.Context, x *registrypb.Release, d *reg
 	d.Repository, d.ManifestSequence, d.DeletedAtMillis = x.GetRepository(), x.GetManifestSequence(), s.ledger.Now().UnixMilli()
 	d.Holder, d.HolderSerial = s.cfg.Centre, s.holdings.serial
 	d.Signature = ed25519.Sign(now.Receipt, registry.DeletionStatement(d))
-	if _, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutDeletion{PutDeletion: d}}); err != nil {
+	if _, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutDeletion{PutDeletion: d}}); err != nil || d.GetLocked() {
 		return err
 	}
 	s.log.Info("files deleted by order", "repository", d.GetRepository(), "seq", d.GetManifestSequence(), "files", d.GetFiles(), "bytes",
@@ -452,3 +483,9 @@ func (s *Service) Behind(r *registrypb.Repository, sequence uint64) (codes []str
 
 // errGap is returned for a repository whose list of files is not known to its end.
 var errGap = fmt.Errorf("a list of the repository's files is lost, so that nothing can be taken out of it: %w", rpc.ErrLost)
+
+// Destructions returns the disposals and purges of a repository, oldest first.
+func (k *Repositories) Destructions(id string) ([]*registrypb.Release, error) {
+	all, err := k.ledger.State().Releases(id)
+	return slices.DeleteFunc(all, func(x *registrypb.Release) bool { return !IsDestruction(x) }), err
+}

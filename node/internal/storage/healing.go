@@ -71,6 +71,9 @@ func CollectHealed(ctx context.Context) (context.Context, *HealedList) {
 
 // Note implements [Healer].
 func (h *healer) Note(ctx context.Context, x Healed) {
+	if h.repos.awaitsRecovery(x.Repository) {
+		return // fetched before its turn, not damaged
+	}
 	h.log.Warn("repository file healed", "repository", x.Repository, "file", x.File, "peer", x.Source)
 	if l, ok := ctx.Value(healedKey{}).(*HealedList); ok {
 		l.mu.Lock()
@@ -154,7 +157,10 @@ func (h *healer) Document(ctx context.Context, repository string, d digest.Diges
 	if len(sources) > 0 {
 		text, from, err := replication.FetchDocument(ctx, repository, d, sources, h.holdings.docs)
 		if err == nil {
-			h.Note(ctx, Healed{repository, DocumentName(d), from})
+			// A holder that is behind has yet to fetch it. Its scrub reports what it has confirmed and lacks.
+			if r.GetOwner() == h.repos.cfg.Centre || !errors.Is(cause, fs.ErrNotExist) {
+				h.Note(ctx, Healed{repository, DocumentName(d), from})
+			}
 			return text, nil
 		}
 		var gap *replication.IncompleteError

@@ -107,7 +107,7 @@ func (h *Holdings) Holdings(context.Context) ([]replication.Holding, error) {
 		if s.newest == 0 {
 			continue
 		}
-		holding := replication.Holding{Repository: r.GetId(), Receipted: s.receipted.Sequence, Copies: s.copies, Manifests: []replication.ManifestRef{s.receipted}}
+		holding := replication.Holding{Repository: r.GetId(), Owner: r.GetOwner(), Receipted: s.receipted.Sequence, Copies: s.copies, Manifests: []replication.ManifestRef{s.receipted}}
 		if r.Agreed && holding.Receipted != s.newest {
 			if holding.Manifests, err = h.chain(state, r.GetId()); err != nil {
 				return nil, fmt.Errorf("manifests of %s: %w", r.GetId(), err)
@@ -224,6 +224,8 @@ func (h *Holdings) chain(state *registry.State, id string) ([]replication.Manife
 		if err != nil {
 			return nil, fmt.Errorf("manifest %d: %w", m.GetSequence(), err)
 		}
+		// A manifest has no time, so it arrives when it is first read. Within an hour, smaller backups go first.
+		ref.TurnMillis = registry.Scope(m.GetScope()).Turn(time.Now().Truncate(time.Hour)).UnixMilli()
 		known = append(known, ref)
 	}
 	h.chains[id] = chain{state, known, time.Now()}
@@ -389,7 +391,7 @@ func (h *Holdings) Store(id string, create bool) (*Store, error) {
 	if s := h.stores[id]; s != nil {
 		return s, nil
 	}
-	files, err := h.Volumes.Open(id, r.GetOwner() != h.cfg.Centre, create)
+	files, err := h.Volumes.Open(id, registry.FirstOwner(id) != h.cfg.Centre, create)
 	if err != nil {
 		return nil, message.New("about.repository", "repository", id).Wrap(storeError(err))
 	}

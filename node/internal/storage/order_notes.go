@@ -104,6 +104,11 @@ func (k *Repositories) openOrders(id string) ([]*registrypb.Release, error) {
 
 // isForeign reports whether the owner must not obey an order, but undo it.
 func (k *Repositories) isForeign(x *registrypb.Release) (bool, error) {
+	if x.GetTerms() != nil && x.GetAuthority() != k.cfg.Centre { // of a closed centre, which confirmed or deferred the orders that it issued
+		done, err := deletedBy(k.ledger.State(), x, x.GetAuthority())
+		deferral, unknown := k.ledger.State().Deferral(x, x.GetAuthority())
+		return !done && deferral == nil, errors.Join(err, unknown)
+	}
 	if x.GetTerms() == nil { // an earlier build may have issued it, and noted nothing
 		return false, nil
 	}
@@ -115,7 +120,7 @@ func (k *Repositories) isForeign(x *registrypb.Release) (bool, error) {
 	if err != nil || slices.ContainsFunc(note.Issued, func(d []byte) bool { return bytes.Equal(d, m.GetDigest()) }) {
 		return false, err
 	}
-	if !byOfficers(x) {
+	if !IsDestruction(x) {
 		return true, nil
 	}
 	// A data directory that was put back has lost the note, and must not bring destroyed content back.

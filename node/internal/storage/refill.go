@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"dengbei/chunkstore"
+	"dengbei/node/internal/volumes"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -18,7 +19,7 @@ import (
 func (s *Service) Replaceable(id string) error {
 	state := s.ledger.State()
 	head, err := state.Head(id)
-	if errors.Is(err, registry.ErrNotFound) {
+	if errors.Is(err, registry.ErrNotFound) || state.CentreOf(registry.FirstOwner(id)) != s.cfg.Centre {
 		return nil
 	}
 	if err != nil {
@@ -89,7 +90,7 @@ func (s *Service) finishRefill(ctx context.Context, store *Store, files []manife
 		case released[f.Name]:
 			var name chunkstore.Name
 			if name, err = store.Name(f.Name); err == nil {
-				err = store.Files.Erase(ctx, name)
+				err = volumes.IgnoreLock(store.Files.Erase(ctx, name))
 			}
 		case !here:
 			if _, err = s.scrubFile(ctx, store, true, f); errors.Is(err, rpc.ErrLost) {

@@ -49,6 +49,7 @@ type Repositories struct {
 	// unanswered is a rewrite that was proposed, and may still be committed.
 	unanswered atomic.Pointer[registrypb.Command]
 	orders     orderNotes
+	deferrals  deferrals
 	registered registry.Memo[[]*registrypb.Repository]
 
 	mu     sync.Mutex // guards open and epochs; held while a repository is opened or made
@@ -122,6 +123,16 @@ func (k *Repositories) KeyLost(id string) (bool, error) {
 	return true, nil
 }
 
+// awaitsRecovery is [Repositories.Recovering] for one repository, and also true if its key is lost.
+func (k *Repositories) awaitsRecovery(id string) bool {
+	if _, err := os.Stat(k.RecoveringMark(id)); err == nil {
+		return true
+	}
+	own, _ := k.ledger.State().Repositories(k.cfg.Centre) // if unknown, damage is reported
+	_, err := os.Stat(datadir.RepositoryPasswordPath(k.cfg, id))
+	return errors.Is(err, fs.ErrNotExist) && slices.ContainsFunc(own, func(r *registrypb.Repository) bool { return r.GetId() == id })
+}
+
 // RecoveringMark lies beside the password while the files of a repository come back.
 func (k *Repositories) RecoveringMark(id string) string {
 	return datadir.RepositoryPasswordPath(k.cfg, id) + ".recovering"
@@ -152,6 +163,13 @@ func (k *Repositories) Forget(id string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.open.forget(id)
+}
+
+// CloseIdle lets the indexes of the repositories that nobody uses leave memory.
+func (k *Repositories) CloseIdle() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.open.recent = nil
 }
 
 // CatchUp has this replica know every manifest that is registered or may still be: what none of them names is then dropped as an orphan.
@@ -305,12 +323,12 @@ func (k *Repositories) create(ctx context.Context, r *registrypb.Repository) (*R
 // createFiles makes the layout of a repository, or opens one that was finished and could not be registered: its quorum
 // was away, or the reply was lost. The config is the last file that is made.
 func (k *Repositories) createFiles(id string) (volumes.Files, error) {
-	return k.volumes.Open(id, false, true)
+	return k.volumes.Open(id, registry.FirstOwner(id) != k.cfg.Centre, true)
 }
 
-// openFiles opens the files of a repository of this centre.
+// openFiles opens the files of a repository of this centre. One that was taken over lies with the held copies, as it may have been one.
 func (k *Repositories) openFiles(id string) (volumes.Files, error) {
-	return k.volumes.Open(id, false, false)
+	return k.volumes.Open(id, registry.FirstOwner(id) != k.cfg.Centre, false)
 }
 
 func readName(ctx context.Context, files volumes.Files, n chunkstore.Name) ([]byte, error) {

@@ -77,13 +77,14 @@ func (s *Service) ScrubOldest(ctx context.Context) (bool, error) {
 	}
 	var due []turn
 	var total uint64
+	every := s.cfg.ScrubEvery
 	for _, k := range all {
 		s, err := s.ScrubState(k.UpTo.GetRepository())
 		if err != nil {
 			return false, err
 		}
 		total += k.UpTo.GetSizeBytes()
-		if s.Reading || !time.Now().Before(s.Next) {
+		if s.Reading || job.Due(s.Next, time.Now(), every) {
 			due = append(due, turn{k, s})
 		}
 	}

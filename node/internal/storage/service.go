@@ -63,5 +63,5 @@ func New(c Config) *Service {
 
 // Jobs returns the background jobs of the service.
 func (s *Service) Jobs() []job.Job {
-	return []job.Job{s.holdings.job(), s.scrubJob(), job.Loop("suspect-files", s.watchSuspects), s.deletionJob()}
+	return []job.Job{s.holdings.job(), s.scrubJob(), job.Loop("suspect-files", s.watchSuspects), s.deletionJob(), s.sweepJob()}
 }

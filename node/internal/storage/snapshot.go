@@ -202,6 +202,7 @@ func (k *Repositories) store(ctx context.Context, own *Repository, b Batch, at t
 		o.Roots = append(o.Roots, archive.Root{Path: f.Path, Content: io.NewSectionReader(f.Content, 0, f.Content.Size())})
 		o.Paths = append(o.Paths, f.Path)
 	}
+	defer readPacksEarly(ctx, own)()
 	result, err := archive.Backup(ctx, own.Repo, o)
 	if err != nil {
 		return snapshot, nil, fmt.Errorf("snapshot into %s: %w", own.ID, err)
@@ -333,9 +334,14 @@ const readBackAtOnce = 4
 // readBackAll hashes files that no manifest names yet, as they lie on disk.
 func readBackAll(ctx context.Context, own *Repository, names []chunkstore.Name) ([]manifest.File, error) {
 	out, errs := make([]manifest.File, len(names)), make([]error, len(names))
+	early := own.tracked.early.Load().wait()
 	g, failed := errgroup.WithContext(ctx)
 	g.SetLimit(readBackAtOnce)
 	for i := 0; i < len(names) && failed.Err() == nil; i++ {
+		if f, ok := early[names[i]]; ok {
+			out[i] = f
+			continue
+		}
 		g.Go(func() error {
 			out[i], errs[i] = readBack(ctx, own.Files, names[i]) // not cancelled by another's error, which would look like damage
 			return errs[i]

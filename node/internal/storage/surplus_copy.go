@@ -7,13 +7,16 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"time"
 
 	"dengbei/chunkstore"
 	"dengbei/node/assignment"
 	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/volumes"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
+	"dengbei/replication/manifest"
 	"dengbei/replication/placement"
 )
 
@@ -93,12 +96,22 @@ func (s *Service) ReleaseSurplusCopies(ctx context.Context, r *registrypb.Reposi
 	return nil
 }
 
+// leavingCopies are the surplus copies that are not deleted yet.
+type leavingCopies struct {
+	Repositories []string `json:"repositories"`
+}
+
+// IsLeaving reports whether files may be left of a surplus copy that this centre has given up, as under object lock.
+func (s *Service) IsLeaving(repository string) (bool, error) {
+	var leaving leavingCopies
+	err := datadir.LoadProgress(s.cfg, s.log, "orders", "surplus-copies", &leaving)
+	return slices.Contains(leaving.Repositories, repository), err
+}
+
 // followCopyOrders deletes the surplus copies here that orders have released. The steps are: note the repository, withdraw the receipt,
 // delete. After a crash the note says what is left to delete, and no receipt stands for a copy that is not whole.
 func (s *Service) followCopyOrders(ctx context.Context) error {
-	var leaving struct {
-		Repositories []string `json:"repositories"`
-	}
+	var leaving leavingCopies
 	if err := datadir.LoadProgress(s.cfg, s.log, "orders", "surplus-copies", &leaving); err != nil {
 		return err
 	}
@@ -120,12 +133,16 @@ func (s *Service) followCopyOrders(ctx context.Context) error {
 		failed = append(failed, err)
 	}
 	for _, id := range slices.Clone(leaving.Repositories) {
-		err := s.eraseCopy(ctx, id)
+		key := deferralKey{repository: id}
+		if !s.repos.deferrals.get(key).Due(s.ledger.Now()) {
+			continue
+		}
+		err := s.repos.deferrals.note(key, "", s.ledger.Now(), s.eraseCopy(ctx, id))
 		if err == nil {
 			leaving.Repositories = slices.DeleteFunc(leaving.Repositories, func(x string) bool { return x == id })
 			err = save()
 		}
-		failed = append(failed, err)
+		failed = append(failed, volumes.IgnoreLock(err))
 	}
 	return errors.Join(failed...)
 }
@@ -182,16 +199,19 @@ func (s *Service) eraseCopy(ctx context.Context, id string) (err error) {
 				}
 				looked = applied
 			}
-			if err := store.Files.Erase(ctx, e.Name); err != nil {
+			if err := volumes.IgnoreLock(store.Files.Erase(ctx, e.Name)); err != nil {
 				return fmt.Errorf("delete the surplus copy of %s: %w", id, err)
 			}
 		}
 	}
-	return nil
+	return volumes.Sweep(ctx, store.Files, inSet(manifest.Set{}), time.Now())
 }
 
-// isWanted reports whether this centre has a receipt for a repository, or is chosen to hold it.
+// isWanted reports whether this centre has a receipt for a repository, is chosen to hold it, or has taken it over from a closed centre.
 func (s *Service) isWanted(id string) (bool, error) {
+	if r, err := s.ledger.State().Repository(id); err != nil || r.GetOwner() == s.cfg.Centre {
+		return true, err
+	}
 	if receipt, err := s.holdings.Receipt(id); err != nil || receipt != nil {
 		return true, err
 	}

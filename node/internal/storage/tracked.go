@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"dengbei/chunkstore"
 	"dengbei/replication/manifest"
@@ -15,6 +16,8 @@ import (
 // stored.
 type trackedFiles struct {
 	*healingFiles
+
+	early atomic.Pointer[packReader] // set during a backup
 
 	mu      sync.Mutex               // guards the rest, for an instant
 	written map[chunkstore.Name]bool // and not registered since
@@ -49,6 +52,9 @@ type trackedStage struct {
 func (s trackedStage) Commit() (chunkstore.Entry, error) {
 	e, err := s.Staged.Commit()
 	s.files.note(e.Name, err)
+	if r := s.files.early.Load(); r != nil && err == nil {
+		r.begin(e.Name)
+	}
 	return e, err
 }
 

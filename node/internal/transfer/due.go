@@ -19,15 +19,19 @@ import (
 )
 
 // backlog holds the transfer terms of the records that are still in their units' custody. Terms are sealed, so each record is opened once
-// after a start and forgotten when it is transferred.
+// and forgotten when it is transferred.
 type backlog struct {
-	mu    sync.Mutex // guards units; held while records are read
-	units map[string]*unitBacklog
+	mu       sync.Mutex // guards the fields below; held while records are read
+	units    map[string]*unitBacklog
+	assigned uint64 // the catalogue's last assignment when units was begun
 }
 
 type unitBacklog struct {
 	next    uint64 // position up to which the catalogue was read
 	waiting []term // oldest first
+
+	unsaved int  // records read since the backlog was saved
+	guessed bool // some terms could not be unsealed, so the backlog must not be saved
 }
 
 // term says by when a record is to be transferred under either model of central custody.
@@ -43,7 +47,10 @@ func (t term) until(custody string) int64 {
 	return t.deadline
 }
 
-func custodyOf(u *registrypb.Unit) string {
+func (s *Service) custodyOf(u *registrypb.Unit) string {
+	if s.dissolved(u) {
+		return registry.CustodyAtRegistration
+	}
 	return registry.Agreed(u, time.Now().UnixMilli()).GetCustody()
 }
 
@@ -51,12 +58,16 @@ func custodyOf(u *registrypb.Unit) string {
 func (s *Service) due(ctx context.Context, unit, custody string, by time.Time) (due []term, err error) {
 	s.backlog.mu.Lock()
 	defer s.backlog.mu.Unlock()
-	if s.backlog.units == nil {
-		s.backlog.units = map[string]*unitBacklog{}
+	assigned, err := s.c.Catalogue.Assigned(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if s.backlog.units == nil || s.backlog.assigned != assigned {
+		s.backlog.units, s.backlog.assigned = map[string]*unitBacklog{}, assigned
 	}
 	b := s.backlog.units[unit]
 	if b == nil {
-		b = &unitBacklog{}
+		b = s.loadBacklog(unit)
 		s.backlog.units[unit] = b
 	}
 	if err := s.follow(ctx, unit, b); err != nil {
@@ -70,11 +81,12 @@ func (s *Service) due(ctx context.Context, unit, custody string, by time.Time) (
 		if rec, err = s.c.Ledger.State().RecordBySeq(t.seq); err != nil {
 			return false
 		}
-		if registry.Transferable(rec) == nil {
+		if registry.Transferable(rec) == nil && registry.CurrentUnit(rec) == unit {
 			due = append(due, t)
 		}
 		return settled(rec)
 	})
+	s.saveBacklog(unit, b)
 	return due, err
 }
 
@@ -91,7 +103,7 @@ func (s *Service) follow(ctx context.Context, unit string, b *unitBacklog) error
 		return err
 	}
 	for {
-		f := catalogue.Filter{Authorities: []string{s.c.Node.Centre}, Registrant: unit, Ended: catalogue.InForce, Limit: call.MaxPageSize}
+		f := catalogue.Filter{Authorities: s.c.Ledger.State().Kept(s.c.Node.Centre), Registrant: unit, Ended: catalogue.InForce, Limit: call.MaxPageSize}
 		if b.next > 0 {
 			f.AfterSeq = new(b.next - 1)
 		} else { // "after" cannot name the first position
@@ -107,9 +119,10 @@ func (s *Service) follow(ctx context.Context, unit string, b *unitBacklog) error
 				return err
 			}
 			if !settled(rec) {
-				b.waiting = append(b.waiting, s.termOf(rec, here.Level))
+				t, unsealed := s.termOf(rec, here.Level)
+				b.waiting, b.guessed = append(b.waiting, t), b.guessed || !unsealed
 			}
-			b.next = row.Seq + 1
+			b.next, b.unsaved = row.Seq+1, b.unsaved+1
 		}
 		if b.next = max(b.next, 1); f.AfterSeq != nil && len(rows) < call.MaxPageSize {
 			return nil
@@ -118,26 +131,26 @@ func (s *Service) follow(ctx context.Context, unit string, b *unitBacklog) error
 }
 
 // termOf counts from the year of registration if the record does not say when it was formed.
-func (s *Service) termOf(rec *registrypb.Record, level registry.Level) term {
+func (s *Service) termOf(rec *registrypb.Record, level registry.Level) (_ term, unsealed bool) {
 	var terms catalogue.Terms
 	if hidden, err := s.c.Keys.OpenHidden(rec.GetContent().GetSealed()); err == nil {
-		terms = records.SealedTerms(hidden)
+		terms, unsealed = records.SealedTerms(hidden), true
 	}
 	if terms.Formed == 0 {
 		terms.Formed = registry.Year(rec.GetRegisteredAtMillis())
 	}
-	return term{rec.GetSeq(), rec.GetRegisteredAtMillis(), registry.Transfer(terms.Formed, terms.Digitised, level).UnixMilli()}
+	return term{rec.GetSeq(), rec.GetRegisteredAtMillis(), registry.Transfer(terms.Formed, terms.Digitised, level).UnixMilli()}, unsealed
 }
 
 // dueThisYear is what a unit with central custody has to transfer by the end of this year.
 func (s *Service) dueThisYear(ctx context.Context, u *registrypb.Unit) ([]term, error) {
-	if custodyOf(u) == "" {
+	if s.custodyOf(u) == "" {
 		return nil, nil
 	}
 	if err := s.c.Records.AwaitCatalogue(ctx, s.c.Ledger.State().Size()); err != nil {
 		return nil, err
 	}
-	return s.due(ctx, u.GetId(), custodyOf(u), registry.EndOfYear(registry.Year(time.Now().UnixMilli())).Add(time.Second))
+	return s.due(ctx, u.GetId(), s.custodyOf(u), registry.EndOfYear(registry.Year(time.Now().UnixMilli())).Add(time.Second))
 }
 
 // dueNow returns the positions of as many due records as one transfer takes.
@@ -162,7 +175,7 @@ func (s Server) Due(ctx context.Context, req *nodepb.DueForTransferRequest) (*no
 	if err != nil {
 		return nil, err
 	}
-	reply := &nodepb.DueForTransferReply{Total: uint64(len(due)), Custody: custodyOf(u)}
+	reply := &nodepb.DueForTransferReply{Total: uint64(len(due)), Custody: s.custodyOf(u)}
 	for _, t := range due[:min(len(due), registry.MaxTransferRecords)] {
 		v, err := s.recordView(t.seq)
 		if err != nil {
@@ -187,10 +200,20 @@ func (s *Service) DueTerms(ctx context.Context, now, horizon time.Time) ([]*node
 	}
 	for _, u := range units {
 		i := slices.IndexFunc(items, func(i *nodepb.DueItem) bool { return i.GetKind() == "transfer" && i.GetSubject() == u.GetId() })
-		if custodyOf(u) == "" && (i < 0 || !s.hadCentralCustody(u)) {
+		if u.GetUntilMillis() != 0 {
+			ended, err := s.dueEnded(ctx, u)
+			if err != nil {
+				return items, err
+			}
+			if items = append(items, ended...); i >= 0 {
+				items = slices.Delete(items, i, i+1)
+			}
 			continue
 		}
-		due, err := s.due(ctx, u.GetId(), custodyOf(u), horizon)
+		if s.custodyOf(u) == "" && (i < 0 || !s.hadCentralCustody(u)) {
+			continue
+		}
+		due, err := s.due(ctx, u.GetId(), s.custodyOf(u), horizon)
 		if err != nil {
 			return items, err
 		}
@@ -201,9 +224,9 @@ func (s *Service) DueTerms(ctx context.Context, now, horizon time.Time) ([]*node
 			item := call.Remind(&nodepb.DueItem{Kind: "transfer", Subject: u.GetId(), Count: uint32(len(due)), UntilMillis: horizon.UnixMilli()},
 				message.New("due.transfer"))
 			for _, t := range due {
-				item.UntilMillis = min(item.GetUntilMillis(), t.until(custodyOf(u)))
+				item.UntilMillis = min(item.GetUntilMillis(), t.until(s.custodyOf(u)))
 			}
-			if custodyOf(u) == registry.CustodyAtRegistration { // it has no deadline that could be missed
+			if s.custodyOf(u) == registry.CustodyAtRegistration { // it has no deadline that could be missed
 				item.SinceMillis, item.UntilMillis = item.GetUntilMillis(), 0
 			}
 			items = append(items, item)
@@ -224,7 +247,8 @@ func (s *Service) DueSteps(ctx context.Context) (items []*nodepb.DueItem, _ erro
 		turns = []string{registry.TransferOpened, registry.TransferInspected}
 	}
 	err := s.c.Ledger.State().Transfers(s.c.Node.Centre, nil, true, func(x *registrypb.Transfer) bool {
-		if last := registry.LastTransferStep(x, nil); visible(ctx, x.GetUnit()) && slices.Contains(turns, last.GetState()) {
+		if last := registry.LastTransferStep(x, nil); party(ctx, x) &&
+			(slices.Contains(turns, last.GetState()) || x.GetWithoutUnit() && last.GetState() != registry.TransferInspecting) {
 			items = append(items, call.Remind(&nodepb.DueItem{Kind: "custody", Subject: hex.EncodeToString(x.GetId()), SinceMillis: last.GetAtMillis()},
 				message.New("due.transfer_step")))
 		}

@@ -86,6 +86,7 @@ func (s Server) Export(req *nodepb.ExportTransferRequest, stream nodepb.Custody_
 	out := bufio.NewWriterSize(io.MultiWriter(sum, sender{stream}), storage.RestorePiece)
 	e := &export{Service: s.Service, x: x, tree: newTree(out, fmt.Sprintf("transfer-%x", x.GetId()), req.GetLayout() == layoutBag, time.Now())}
 	e.tree.unit, e.tree.fonds = s.summary(x).GetUnitName(), u.GetFonds()
+	_, e.tree.declared = s.Stated(x)
 	positions, err := e.plan(ctx)
 	if err != nil {
 		return err
@@ -166,7 +167,7 @@ func (e *export) write(ctx context.Context) error {
 			return message.New("about.record", "record", rec.GetNumber()).Wrap(err)
 		}
 	}
-	page, err := e.renderForm(e.x, form.Languages()[0])
+	page, err := e.renderForm(ctx, e.x, form.Languages()[0])
 	if err != nil {
 		return err
 	}
@@ -215,7 +216,7 @@ func (e *export) writeRecord(ctx context.Context, rec exported) (err error) {
 		if differs {
 			it.Metadata = append(it.Metadata, item.Element{Name: "转换比对", Value: rpc.ConversionDiffersMark})
 		}
-		return e.tree.item(id, it, openingOf(it, rec.opening), open)
+		return e.tree.item(id, it, OpeningOf(it, rec.opening), open)
 	})
 	if err != nil {
 		return err
@@ -267,8 +268,8 @@ func (e *export) writeUnlisted(ctx context.Context, rec *registrypb.Record, list
 	return e.tree.other(path.Join(rec.GetNumber(), "登记信息.xml"), about.bytes())
 }
 
-// openingOf returns the opinion on an item: that of the transfer, unless the item's own description is stricter.
-func openingOf(it *item.Item, transferred string) string {
+// OpeningOf returns the opinion on an item: that of the transfer, unless the item's own description is stricter.
+func OpeningOf(it *item.Item, transferred string) string {
 	own := delivery.Item{}
 	for _, e := range it.Metadata {
 		own.Metadata = append(own.Metadata, intake.Element(e))

@@ -6,15 +6,22 @@ import (
 	"context"
 	"embed"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
+	"dengbei/chunkstore/digest"
+	"dengbei/node/handover"
 	"dengbei/node/internal/call"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/certificate"
 	"dengbei/registry/form"
 	"dengbei/registry/fournature"
+	"dengbei/registry/intake"
 	"dengbei/registry/page"
 	"dengbei/registry/registrypb"
 )
@@ -34,21 +41,33 @@ func (s Server) Form(ctx context.Context, req *nodepb.TransferFormRequest) (*nod
 	if !slices.Contains(form.Languages(), lang) {
 		return nil, fmt.Errorf("language %.20q: want %s: %w", lang, strings.Join(form.Languages(), " or "), rpc.ErrInvalid)
 	}
-	rendered, err := s.renderForm(x, lang)
+	rendered, err := s.renderForm(ctx, x, lang)
 	return &nodepb.TransferFormReply{Page: rendered}, err
 }
 
-func (s *Service) renderForm(x *registrypb.Transfer, lang string) ([]byte, error) {
+func (s *Service) renderForm(ctx context.Context, x *registrypb.Transfer, lang string) ([]byte, error) {
 	v, err := s.detail(x)
 	if err != nil {
 		return nil, err
 	}
+	unit, err := s.unitVersions(x.GetUnit())
+	if err != nil {
+		return nil, err
+	}
+	sender, fonds, ofUnit := handover.UnitAt(unit, signedAt(x))
+	sender = cmp.Or(sender, v.GetUnitName())
+	receiver, ofCentre := handover.CentreAt(s.c.Ledger.State().Divisions(), x.GetAuthority(), signedAt(x))
+	receiver = cmp.Or(s.c.Records.ArchiveAt(x.GetAuthority(), signedAt(x)), receiver)
 	t := texts(lang)
+	if x.GetWithoutUnit() && v.GetState() == registry.TransferInspected { // it waits for the archive
+		v.State = registry.TransferSigned
+	}
 	h := &form.Handover{
-		Name: t.T("name", "unit", v.GetUnitName(), "id", v.GetId()), Medium: t.T("online"),
+		Name: t.T("name", "unit", sender, "id", intake.ReceiptNumber(digest.Of(x.GetId()).Hex())), Medium: t.T("online"), Fonds: fonds,
 		Content: t.T("content", "count", fmt.Sprint(v.GetCount()), "state", t.T("state."+v.GetState())),
-		Sender:  form.Party{Unit: v.GetUnitName()}, Receiver: form.Party{Unit: s.archiveName(), Conclusion: t.T("state." + v.GetState())},
-		Custody: &form.Custody{Agreement: x.GetAgreement(), Reason: v.GetReason(), Statement: v.GetStatement()},
+		Sender:  form.Party{Unit: sender}, Receiver: form.Party{Unit: receiver, Conclusion: t.T("state." + v.GetState())},
+		Custody: &form.Custody{Agreement: x.GetAgreement(), Reason: v.GetReason(), Statement: v.GetStatement(),
+			Disclosure: v.GetDisclosure(), Reclassification: v.GetReclassification()}, Later: append(ofUnit, ofCentre...),
 	}
 	for _, r := range v.GetRecords() {
 		h.Files, h.Bytes = h.Files+int(r.GetFiles()), h.Bytes+int64(r.GetSizeBytes())
@@ -60,9 +79,35 @@ func (s *Service) renderForm(x *registrypb.Transfer, lang string) ([]byte, error
 			return nil, err
 		}
 	}
+	var all []*registrypb.Record
+	for i, r := range v.GetRecords() {
+		rec, err := s.c.Ledger.State().RecordBySeq(x.GetRecords()[i].GetSeq())
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, rec)
+		h.Later = append(h.Later, handover.Later(records.LaterEvents(rec, x.GetSteps()[0].GetAtMillis()))...)
+		if r.GetFiles() == 0 { // totals without this record are not those that were signed
+			h.Files, h.Bytes, h.Receiver.Checks = 0, 0, nil
+			h.Later = append(h.Later, page.Event{Kind: "unknown", Subject: r.GetNumber()})
+		}
+	}
+	words, err := certificate.LoadTexts(lang)
+	if err != nil {
+		return nil, err
+	}
+	handover.AddContents(h, s.c.Records.Contents(ctx, all...), words)
 	signed := func(state string) string {
+		if x.GetWithoutUnit() && state == registry.TransferSigned {
+			return t.T("without_unit")
+		}
 		step := v.GetSteps()[lastStep(x, state).GetNumber()-1]
-		return t.T("signed", "by", step.GetBy(), "at", t.At(call.TimeOf(step.GetAtMillis())))
+		hidden, _ := s.c.Keys.OpenHidden(lastStep(x, state).GetSealed())
+		by := cmp.Or(hidden.Fields[sealedName], t.T("officer", "account", strings.Split(step.GetBy(), "@")[0]))
+		if !strings.Contains(step.GetBy(), "@") {
+			by = sender
+		}
+		return t.T("signed", "by", by, "at", t.At(call.TimeOf(step.GetAtMillis())))
 	}
 	switch v.GetState() {
 	case registry.TransferComplete:
@@ -76,8 +121,26 @@ func (s *Service) renderForm(x *registrypb.Transfer, lang string) ([]byte, error
 	return rendered.Bytes(), err
 }
 
-func (s *Service) archiveName() string {
-	return strings.TrimSpace(s.c.Node.Centre + " " + s.c.Ledger.State().Divisions().FullName(s.c.Node.Centre))
+// unsigned is [signedAt] of a form that still follows the present state.
+const unsigned = math.MaxInt64
+
+// signedAt returns when a transfer's form was first signed as it is now.
+func signedAt(x *registrypb.Transfer) int64 {
+	step := lastStep(x, registry.TransferSigned)
+	if step.GetNumber() <= lastStep(x, registry.TransferInspecting).GetNumber() {
+		step = lastStep(x, registry.TransferComplete)
+	}
+	return cmp.Or(step.GetAtMillis(), unsigned)
+}
+
+func (s *Service) unitVersions(id string) (*nodepb.UnitEntry, error) {
+	versions, err := s.c.Ledger.State().UnitVersions(id)
+	unit := &nodepb.UnitEntry{}
+	for _, u := range versions {
+		hidden, _ := s.c.Keys.OpenHidden(u.GetSealed()) // the ID stands in for a name that cannot be opened
+		unit.Versions = append(unit.Versions, &nodepb.UnitEntry{Unit: u, Person: hidden.Fields[keyring.SealedPerson]})
+	}
+	return unit, err
 }
 
 // checks returns the worst result of each item of the inspection over all records.
@@ -94,11 +157,5 @@ func (s *Service) checks(x *registrypb.Transfer) (checks []form.Check, _ error) 
 			}
 		}
 	}
-	for _, i := range fournature.Items() {
-		if result, ok := worst[i.ID]; ok {
-			name := fournature.Message{Zh: i.Name(fournature.LangZh), En: i.Name(fournature.LangEn)}
-			checks = append(checks, form.Check{ID: i.ID, Name: name, Nature: i.Nature(), Result: result})
-		}
-	}
-	return checks, nil
+	return form.ChecksWith(worst), nil
 }

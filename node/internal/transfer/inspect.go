@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -14,6 +15,7 @@ import (
 	"dengbei/node/internal/inspection"
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/records"
 	"dengbei/node/internal/storage"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
@@ -25,8 +27,7 @@ import (
 )
 
 const (
-	sealedOutcome   = "outcome" // JSON, beside the fields of an event
-	maxOutcomeBytes = 6 << 10   // so that it fits into an event after it is quoted once more
+	maxOutcomeBytes = 6 << 10 // so that it fits into an event after it is quoted once more
 	maxFindings     = 12
 	maxTextBytes    = 600
 )
@@ -66,13 +67,27 @@ func (s *Service) outcomeOf(x *registrypb.Transfer, seq uint64) (o outcome, _ er
 		return o, err
 	}
 	if blocked, err := s.blocked(seq); blocked || err != nil { // findings name its files
-		return stopped("ended"), err
+		return s.blockedOutcome(x, e), err
 	}
 	hidden, err := s.c.Keys.OpenHidden(e.GetSealed())
-	if err != nil || json.Unmarshal([]byte(hidden.Fields[sealedOutcome]), &o) != nil {
+	if err != nil || json.Unmarshal([]byte(hidden.Fields[records.SealedOutcome]), &o) != nil {
 		return outcome{}, nil
 	}
 	return o, nil
+}
+
+// blockedOutcome returns the outcome of a blocked record. The block fails a transfer that nobody has signed, and changes no signed result.
+func (s *Service) blockedOutcome(x *registrypb.Transfer, inspection *registrypb.Event) (o outcome) {
+	if signedAt(x) == unsigned {
+		return stopped("ended")
+	}
+	if kept := s.c.Records.KeptFigures(inspection.GetSeq()); bytes.Equal(kept.Inspection, inspection.GetId()) {
+		o = outcome{Result: kept.Transfer.Result, Opening: kept.Transfer.Opening, Items: kept.Transfer.Items}
+	}
+	if stateOf(x) == registry.TransferSigned { // it cannot be accepted any more
+		o.Findings = stopped("ended").Findings
+	}
+	return o
 }
 
 func (s *Service) blocked(seq uint64) (bool, error) {
@@ -160,7 +175,7 @@ func (s *Service) inspectOnce(ctx context.Context, x *registrypb.Transfer, in *r
 	if o.Result == fournature.Open { // only items that do not block are left to a person
 		note = message.New("note.transfer_inspection_passed").Text
 	}
-	if err := s.c.Outbox.Fill(e, life.TransferInspected, map[string]string{ledger.EventBy: ledger.SystemActor, ledger.EventNote: note, sealedOutcome: string(text)}); err != nil {
+	if err := s.c.Outbox.Fill(e, life.TransferInspected, map[string]string{ledger.EventBy: ledger.SystemActor, ledger.EventNote: note, records.SealedOutcome: string(text)}); err != nil {
 		return err
 	}
 	_, err = s.c.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutEvent{PutEvent: e}})
@@ -197,15 +212,13 @@ func (s *Service) inspect(ctx context.Context, x *registrypb.Transfer, in *regis
 		by, reason := s.opened(begun)
 		confirm(report, fournature.Confirmation{Result: fournature.Pass, Officer: by, Reason: reason, At: call.TimeOf(begun.GetAtMillis())})
 	}
-	o := outcomeFrom(report)
-	o.Opening = opening
+	warnings, err := s.article21(ctx, x, rec, report)
 	if opening == intake.OpeningControlled && in.GetOpening() == intake.OpeningOpen { // one opinion for all records may have overlooked it
-		o.Findings = slices.Insert(o.Findings, 0, ownFinding("X-4", "opened", fournature.Warn))
-		if severity(o.Result) < severity(fournature.Warn) {
-			o.Result = fournature.Warn
-		}
+		warnings = slices.Insert(warnings, 0, ownFinding("X-4", "opened", fournature.Warn))
 	}
-	return o, nil
+	o := outcomeFrom(report, warnings...)
+	o.Opening = opening
+	return o, err
 }
 
 // report runs the built-in transfer scheme. Like a re-inspection it applies no unit's metadata scheme: the record was registered under the rules
@@ -258,8 +271,11 @@ func ownFinding(item, code string, result fournature.Result) finding {
 	return finding{Item: item, Code: code, Result: result, Message: message}
 }
 
-func outcomeFrom(report *fournature.Report) outcome {
-	o := outcome{Result: report.Overall, Items: map[string]fournature.Result{}}
+func outcomeFrom(report *fournature.Report, warnings ...finding) outcome {
+	o := outcome{Result: report.Overall, Items: map[string]fournature.Result{}, Findings: warnings}
+	if len(warnings) > 0 && severity(o.Result) < severity(fournature.Warn) {
+		o.Result = fournature.Warn
+	}
 	for _, i := range report.Items {
 		o.Items[i.ID], o.Omitted = i.Settled(), o.Omitted+i.Omitted
 		waits := i.Blocking && i.Settled() == fournature.Open
@@ -271,7 +287,7 @@ func outcomeFrom(report *fournature.Report) outcome {
 				f.Result = fournature.Pending
 			}
 			if severity(f.Result) >= severity(fournature.Warn) {
-				o.Findings = append(o.Findings, finding{i.ID, f.Code, f.Result, clip(f.Path), fournature.Message{Zh: clip(f.Message.Zh), En: clip(f.Message.En)}})
+				o.Findings = append(o.Findings, finding{i.ID, f.Code, f.Result, clip(f.Path), fournature.Message{Zh: clip(f.Plain(fournature.LangZh)), En: clip(f.Message.En)}})
 			}
 		}
 	}

@@ -28,12 +28,24 @@ import (
 // inspectionLasts is how long after its inspection a transfer can be accepted.
 const inspectionLasts = 90 * 24 * time.Hour
 
+// sealedName is the sealed field of a step with the name of its officer.
+const sealedName = "name"
+
 // take registers the next step of a transfer.
-func (s *Service) take(ctx context.Context, x *registrypb.Transfer, c *registrypb.TransferStep, by, note string) (err error) {
+func (s *Service) take(ctx context.Context, x *registrypb.Transfer, c *registrypb.TransferStep, by, note string, declared ...Declared) (err error) {
 	if len(note) > use.MaxText {
 		return fmt.Errorf("a text of %d bytes, at most %d: %w", len(note), use.MaxText, rpc.ErrInvalid)
 	}
 	hidden := keyring.Hidden{Fields: map[string]string{ledger.EventBy: by, ledger.EventNote: note}}
+	if name := s.c.Records.OfficerName(ctx); name != "" {
+		hidden.Fields[sealedName] = name
+	}
+	for _, d := range declared {
+		for i, field := range declarations {
+			hidden.Fields[field.sealed] = d[i]
+		}
+		note += d.lines()
+	}
 	if len(c.GetOpenings()) > 0 {
 		hidden.Seed = make([]byte, tlog.SeedSize)
 		rand.Read(hidden.Seed)
@@ -49,8 +61,8 @@ func (s *Service) take(ctx context.Context, x *registrypb.Transfer, c *registryp
 }
 
 // answer takes a step for the caller, and shows the transfer afterwards.
-func (s *Service) answer(ctx context.Context, x *registrypb.Transfer, c *registrypb.TransferStep, note string) (*nodepb.CustodyTransfer, error) {
-	err := s.take(ctx, x, c, records.AskerOf(rpc.CallerOf(ctx).Subject), strings.TrimSpace(note))
+func (s *Service) answer(ctx context.Context, x *registrypb.Transfer, c *registrypb.TransferStep, note string, declared ...Declared) (*nodepb.CustodyTransfer, error) {
+	err := s.take(ctx, x, c, records.AskerOf(rpc.CallerOf(ctx).Subject), strings.TrimSpace(note), declared...)
 	if c.GetState() == registry.TransferInspecting { // also after an error, for the step may be registered
 		select {
 		case s.wake <- struct{}{}:
@@ -73,10 +85,13 @@ func (s Server) Open(ctx context.Context, req *nodepb.OpenTransferRequest) (*nod
 	if err != nil {
 		return nil, err
 	}
-	if custodyOf(u) == "" {
+	if s.custodyOf(u) == "" && u.GetUntilMillis() != 0 {
+		return nil, message.New("transfer.has_successor", "name", u.GetId()).Wrap(registry.ErrTransferState)
+	}
+	if s.custodyOf(u) == "" {
 		return nil, message.New("transfer.no_agreement", "name", u.GetId()).Wrap(registry.ErrTransferState)
 	}
-	c := &registrypb.TransferStep{State: registry.TransferOpened, Unit: u.GetId()}
+	c := &registrypb.TransferStep{State: registry.TransferOpened, Unit: u.GetId(), WithoutUnit: s.dissolved(u)}
 	if len(req.GetNumbers()) > 0 {
 		c.Records, err = s.named(u.GetId(), req.GetNumbers())
 	} else {
@@ -85,7 +100,11 @@ func (s Server) Open(ctx context.Context, req *nodepb.OpenTransferRequest) (*nod
 	if err != nil {
 		return nil, err
 	}
-	return s.answer(ctx, &registrypb.Transfer{Id: ledger.NewDatedID(time.Now())}, c, "")
+	v, err := s.answer(ctx, &registrypb.Transfer{Id: ledger.NewDatedID(time.Now())}, c, "")
+	if v.GetWithoutUnit() { // there is no opinion to wait for
+		return s.Inspect(ctx, &nodepb.InspectTransferRequest{Id: v.GetId()})
+	}
+	return v, err
 }
 
 // named returns the positions of a unit's records in order.
@@ -98,7 +117,7 @@ func (s *Service) named(unit string, numbers []string) (positions []uint64, _ er
 		if err != nil {
 			return nil, err
 		}
-		if rec.GetRegistrant() != unit {
+		if registry.CurrentUnit(rec) != unit {
 			return nil, message.New("transfer.other_unit", "record", rec.GetNumber(), "name", unit).Wrap(rpc.ErrNotFound)
 		}
 		positions = append(positions, rec.GetSeq())
@@ -136,7 +155,11 @@ func (s Server) Opinion(ctx context.Context, req *nodepb.OpeningOpinionRequest) 
 			return nil, message.New("transfer.restricted", "record", r.GetNumber()).Wrap(rpc.ErrInvalid)
 		}
 	}
-	return s.answer(ctx, x, c, req.GetReason())
+	declared := Declared{strings.TrimSpace(req.GetDisclosure()), strings.TrimSpace(req.GetReclassification())}
+	if err := declared.check(); err != nil {
+		return nil, err
+	}
+	return s.answer(ctx, x, c, req.GetReason(), declared)
 }
 
 // Inspect implements [nodepb.CustodyServer].
@@ -195,7 +218,11 @@ func (s *Service) acceptable(ctx context.Context, req *nodepb.AcceptTransferRequ
 	if err != nil {
 		return nil, err
 	}
-	if state := stateOf(x); state != registry.TransferSigned {
+	if state := stateOf(x); x.GetWithoutUnit() {
+		if u, _ := s.c.Ledger.State().Unit(x.GetUnit()); state != registry.TransferInspected || !s.dissolved(u) {
+			return nil, message.New("transfer.not_ready").Wrap(registry.ErrTransferState)
+		}
+	} else if state != registry.TransferSigned {
 		return nil, message.New("transfer.not_signed", "state", state).Wrap(registry.ErrTransferState)
 	}
 	if req.GetUnit() != x.GetUnit() || int(req.GetCount()) != len(x.GetRecords()) || req.GetStatement() != statementDigest(x) {

@@ -34,6 +34,7 @@ type opener func(item.File) (io.ReadCloser, error)
 // the first is written. In a bag, what is no item lies outside the payload, where no reader takes a unit's old catalogue for the bag's own.
 type tree struct {
 	unit, fonds string
+	declared    Declared
 
 	zip  *zip.Writer
 	root string
@@ -184,12 +185,12 @@ func (t *tree) entry(id item.ID, it *item.Item, opening string) []intake.Element
 	if it.Restricted {
 		secrecy = "限制"
 	}
-	return []intake.Element{
+	return append([]intake.Element{
 		{Name: "档号", Value: t.codeOf(id, it)}, {Name: "题名", Value: it.Title}, {Name: "责任者", Value: it.Author}, {Name: "文件编号", Value: it.DocumentNumber},
 		{Name: "日期", Value: it.Date}, {Name: "年度", Value: year}, {Name: "保管期限", Value: retention}, {Name: "密级", Value: secrecy},
 		{Name: "开放利用意见", Value: map[string]string{intake.OpeningOpen: "开放", intake.OpeningControlled: "控制"}[opening]},
 		{Name: "原登记号", Value: id.String()},
-	}
+	}, t.declared.For(it).elements()...)
 }
 
 // describe returns all that is known of an item. What its delivery said of file names is left out, for they may have changed.

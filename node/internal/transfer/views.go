@@ -1,12 +1,14 @@
 package transfer
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -14,6 +16,7 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -49,6 +52,19 @@ func visible(ctx context.Context, unit string) bool {
 	return !caller.Has(identity.Registrant) || call.RegistrantOf(caller) == unit
 }
 
+// party reports whether the caller is an officer, or the unit that takes part in a transfer.
+func party(ctx context.Context, x *registrypb.Transfer) bool {
+	return visible(ctx, x.GetUnit()) && !(x.GetWithoutUnit() && rpc.CallerOf(ctx).Subject.Has(identity.Registrant))
+}
+
+// knowsRecords is false for a unit once a record of the transfer was assigned to another.
+func (s *Service) knowsRecords(ctx context.Context, x *registrypb.Transfer) bool {
+	return !slices.ContainsFunc(x.GetRecords(), func(in *registrypb.TransferredRecord) bool {
+		rec, _ := s.c.Ledger.State().RecordBySeq(in.GetSeq()) // no unit keeps one that cannot be read
+		return !records.MayKnowOf(ctx, rec)
+	})
+}
+
 // admit refuses callers of other centres, and brings the replica up to date.
 func (s *Service) admit(ctx context.Context) error {
 	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
@@ -75,7 +91,7 @@ func (s *Service) find(ctx context.Context, text string) (*registrypb.Transfer, 
 		return nil, err
 	}
 	x, err := s.c.Ledger.State().Transfer(s.c.Node.Centre, id)
-	if errors.Is(err, registry.ErrNotFound) || err == nil && !visible(ctx, x.GetUnit()) {
+	if errors.Is(err, registry.ErrNotFound) || err == nil && (!party(ctx, x) || !s.knowsRecords(ctx, x)) {
 		return nil, fmt.Errorf("transfer %x: %w", id, rpc.ErrNotFound)
 	}
 	return x, err
@@ -90,7 +106,7 @@ func (s *Service) unit(ctx context.Context, id string) (*registrypb.Unit, error)
 		id = call.RegistrantOf(caller)
 	}
 	u, err := s.c.Ledger.State().Unit(id)
-	if errors.Is(err, registry.ErrNotFound) || err == nil && (!visible(ctx, id) || u.GetAuthority() != s.c.Node.Centre) {
+	if errors.Is(err, registry.ErrNotFound) || err == nil && (!visible(ctx, id) || s.c.Ledger.State().CentreOf(u.GetAuthority()) != s.c.Node.Centre) {
 		return nil, fmt.Errorf("unit %.80q is none of this authority's, see `dengbei registrant list`: %w", id, rpc.ErrNotFound)
 	}
 	return u, err
@@ -109,17 +125,21 @@ func (s Server) List(ctx context.Context, req *nodepb.ListTransfersRequest) (_ *
 	}
 	reply := &nodepb.ListTransfersReply{}
 	var page []*registrypb.Transfer
-	err = s.c.Ledger.State().Transfers(s.c.Node.Centre, after, false, func(x *registrypb.Transfer) bool {
-		switch {
-		case !visible(ctx, x.GetUnit()):
-		case len(page) == call.DefaultPageSize:
-			reply.NextAfter = hex.EncodeToString(page[len(page)-1].GetId())
-			return false
-		default:
-			page = append(page, x)
-		}
-		return ctx.Err() == nil
-	})
+	state := s.c.Ledger.State()
+	for _, centre := range state.Kept(s.c.Node.Centre) {
+		limit := len(page) + call.DefaultPageSize
+		err = errors.Join(err, state.Transfers(centre, after, false, func(x *registrypb.Transfer) bool {
+			if party(ctx, x) {
+				page = append(page, x)
+			}
+			return len(page) <= limit && ctx.Err() == nil
+		}))
+	}
+	slices.SortFunc(page, func(a, b *registrypb.Transfer) int { return bytes.Compare(b.GetId(), a.GetId()) })
+	if len(page) > call.DefaultPageSize {
+		page = page[:call.DefaultPageSize]
+		reply.NextAfter = hex.EncodeToString(page[len(page)-1].GetId())
+	}
 	for _, x := range page {
 		reply.Transfers = append(reply.Transfers, s.summary(x))
 	}
@@ -146,7 +166,8 @@ func (s *Service) opened(step *registrypb.TransferStep) (by, note string) {
 
 // summary shows a transfer without its records and without what is sealed.
 func (s *Service) summary(x *registrypb.Transfer) *nodepb.CustodyTransfer {
-	v := &nodepb.CustodyTransfer{Id: hex.EncodeToString(x.GetId()), State: stateOf(x), Unit: x.GetUnit(), UnitName: x.GetUnit(), Count: uint32(len(x.GetRecords()))}
+	v := &nodepb.CustodyTransfer{Id: hex.EncodeToString(x.GetId()), State: stateOf(x), Unit: x.GetUnit(), UnitName: x.GetUnit(), Count: uint32(len(x.GetRecords())),
+		WithoutUnit: x.GetWithoutUnit()}
 	if r, err := s.c.Ledger.State().Registrant(x.GetUnit()); err == nil {
 		name, _ := s.c.Keys.NameOf(s.c.Ledger.State(), r) // the ID stands in for a name that cannot be opened
 		v.UnitName = cmp.Or(name, x.GetUnit())
@@ -165,7 +186,8 @@ func (s *Service) detail(x *registrypb.Transfer) (*nodepb.CustodyTransfer, error
 		v.Steps[i].By, v.Steps[i].Note = s.opened(step)
 		step.Sealed = nil
 	}
-	_, v.Reason = s.opened(opinionStep(x))
+	reason, declared := s.Stated(x)
+	v.Reason, v.Disclosure, v.Reclassification = reason, declared[0], declared[1]
 	room := maxShownFindings
 	for _, in := range x.GetRecords() {
 		r, err := s.recordView(in.GetSeq())
@@ -199,6 +221,9 @@ func (s *Service) recordView(seq uint64) (*nodepb.TransferRecord, error) {
 		v.Title, v.Files, v.SizeBytes = hidden.Title()
 		v.Title = clip(v.GetTitle())
 		v.Restricted = cmp.Or(hidden.Fields[keyring.SealedLabel], intake.SecrecyPublic) != intake.SecrecyPublic
+	} else {
+		kept := s.c.Records.KeptFigures(seq)
+		v.Files, v.SizeBytes = kept.Files, kept.SizeBytes
 	}
 	return v, nil
 }

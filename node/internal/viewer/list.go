@@ -25,7 +25,8 @@ type file struct {
 	path      string
 	sizeBytes int64
 	format    string
-	ordinal   int // from 1: the described files first, so that the inspection does not change it
+	title     string // only in a list of titles
+	ordinal   int    // from 1: the described files first, so that the inspection does not change it
 	findings  []*nodepb.FileFinding
 	marked    []string // paths of its members that may have a secrecy mark
 }
@@ -48,6 +49,18 @@ func (l fileList) ofRecord(record int) fileList {
 	from, _ := slices.BinarySearchFunc(l, file{record: record}, compareFiles)
 	to, _ := slices.BinarySearchFunc(l, file{record: record + 1}, compareFiles)
 	return l[from:to]
+}
+
+// around returns a file with its neighbours, or the whole list if no path is given.
+func (l fileList) around(record int, path string) fileList {
+	i, ok := slices.BinarySearchFunc(l, file{record: record, path: path}, compareFiles)
+	switch {
+	case path == "":
+		return l
+	case !ok:
+		return nil
+	}
+	return l[max(i-1, 0):min(i+2, len(l))]
 }
 
 func listOfDescription(sub *intake.Submission) (l fileList) {
@@ -77,7 +90,7 @@ func listOfReport(text []byte) (fileList, error) {
 					f.marked = append(f.marked, found.Path+"/"+found.Params["member"])
 				}
 				f.findings = append(f.findings, &nodepb.FileFinding{
-					Item: item.ID, Code: found.Code, Result: string(found.Result), MessageZh: found.Message.Zh, MessageEn: found.Message.En,
+					Item: item.ID, Code: found.Code, Result: string(found.Result), MessageZh: found.Plain(fournature.LangZh), MessageEn: found.Plain(fournature.LangEn),
 				})
 			}
 		}

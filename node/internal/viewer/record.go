@@ -20,6 +20,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/intake"
+	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
@@ -30,7 +31,7 @@ func (s *Server) record(ctx context.Context, number string) (*registrypb.Record,
 	if err != nil {
 		return nil, hidden, err
 	}
-	if rec.GetAuthority() != s.c.Node.Centre {
+	if !s.c.Records.Keeps(rec) {
 		return nil, hidden, fmt.Errorf("the files of record %s lie at centre %s: %w", rec.GetNumber(), rec.GetAuthority(), rpc.ErrElsewhere)
 	}
 	caller := rpc.CallerOf(ctx).Subject
@@ -67,7 +68,7 @@ func (s *Server) RecordFiles(ctx context.Context, req *nodepb.RecordFilesRequest
 		if err != nil {
 			return nil, err
 		}
-		return files.page(req, reference)
+		return files.around(0, req.GetAround()).page(req, reference)
 	}
 	source, err := digest.Parse(hex.EncodeToString(rec.GetContent().GetReport()))
 	if err != nil {
@@ -83,10 +84,14 @@ func (s *Server) RecordFiles(ctx context.Context, req *nodepb.RecordFilesRequest
 	if err != nil {
 		return nil, err
 	}
-	reply, err := files.ofRecord(int(rec.GetOrdinal())).page(req, reference)
+	ordinal := int(rec.GetOrdinal())
+	reply, err := files.ofRecord(ordinal).around(ordinal, req.GetAround()).page(req, reference)
 	if err != nil {
 		return nil, err
 	}
+	s.addTitles(ctx, reply.GetFiles(), rec.GetNumber(), func(visit func(int, *item.Item)) error {
+		return s.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error { visit(ordinal, it); return nil })
+	})
 	return reply, s.markDestroyed(ctx, rec, reply.GetFiles())
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/retrieval"
@@ -27,6 +28,7 @@ type Config struct {
 	Records      *records.Service
 	Retrieval    *retrieval.Service
 	Ingest       *ingest.Service
+	Lists        *itemlist.Lists
 	Audit        func(logbook.Entry) error // returns when the entry is durable
 }
 

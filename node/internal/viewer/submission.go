@@ -16,6 +16,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
+	"dengbei/registry/item"
 )
 
 // submission returns a submission that the caller may know of.
@@ -75,7 +76,11 @@ func (s *Server) SubmissionFiles(ctx context.Context, req *nodepb.SubmissionFile
 	if err != nil {
 		return nil, err
 	}
-	return files.page(req, submissionReference)
+	reply, err := files.around(int(req.GetRecord()), req.GetAround()).page(req, submissionReference)
+	if ingest.Readable(sub) && len(sub.GetNumbers()) == 0 {
+		s.addTitles(ctx, reply.GetFiles(), id.Hex(), func(visit func(int, *item.Item)) error { return s.c.Ingest.EachItem(ctx, id, visit) })
+	}
+	return reply, err
 }
 
 // SubmissionPage implements [nodepb.ViewerServer].

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"dengbei/node/config"
+	"dengbei/node/message"
 	"dengbei/node/rpc"
 )
 
@@ -72,6 +73,9 @@ func initialise(ctx context.Context, v *volume, m mark) error {
 	}
 	if err == nil {
 		err = v.backend.WriteMark(ctx, append(text, '\n'))
+	}
+	if _, locked := errors.AsType[*LockedError](err); locked {
+		return message.New("volume.lock_unknown", "volume", v.Name).Wrap(rpc.ErrState)
 	}
 	if err != nil {
 		return Unreachable(v.Name, err)
@@ -174,7 +178,7 @@ func (s *Service) GiveUp(name string, acceptLoss bool) error {
 	}
 	err = set.change(func(st *state) error {
 		for id, e := range st.Repositories {
-			if e.Volume == name && !e.Held && !acceptLoss {
+			if e.Volume == name && !acceptLoss {
 				if err := s.contents.Replaceable(id); err != nil {
 					return fmt.Errorf("%v: get the volume back, or use --accept-loss: %w", err, rpc.ErrState)
 				}

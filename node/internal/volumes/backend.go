@@ -26,7 +26,8 @@ type Backend interface {
 	WriteMark(ctx context.Context, mark []byte) error
 	// Open opens a repository. Without create, one that is not there gives [chunkstore.ErrNotRepository].
 	Open(ctx context.Context, o chunkstore.Owner, create bool) (Files, error)
-	// Remove deletes a repository with all that belongs to it, the config first. One that is not there is no error.
+	// Remove deletes a repository with all that belongs to it, the config first. One that is not there is no error. It may give a
+	// [LockedError].
 	Remove(ctx context.Context, o chunkstore.Owner) error
 	// List returns the repositories that are there.
 	List(ctx context.Context) ([]Found, error)
@@ -34,6 +35,8 @@ type Backend interface {
 	Space(dir string) (Space, error)
 	// Recount corrects what Space returns, which may take long.
 	Recount(ctx context.Context) error
+	// LockDays returns for how long object lock keeps each new file; 0 if it does not, or if the store does not tell.
+	LockDays(ctx context.Context) (uint32, error)
 }
 
 // Found is a repository that a [Backend] has.

@@ -146,3 +146,5 @@ func (d directory) Space(dir string) (Space, error) {
 }
 
 func (directory) Recount(context.Context) error { return nil }
+
+func (directory) LockDays(context.Context) (uint32, error) { return 0, nil }

@@ -16,7 +16,7 @@ import (
 )
 
 // Files is the files of one repository, wherever they lie. Its methods do what those of [chunkstore.Files] do, which implements it.
-// See also [Receive].
+// Under object lock Erase gives a [LockedError], and the other removals leave the bytes to [Sweep]. See also [Receive].
 type Files interface {
 	repository.Files
 	repository.RangeOpener

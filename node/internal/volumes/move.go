@@ -89,7 +89,7 @@ func (m *mover) copyAll(ctx context.Context, final bool) error {
 		}
 		for name := range have {
 			if _, ok := want[name]; !ok {
-				if err := m.to.do(true, func() error { return m.to.files.Erase(ctx, name) }); err != nil {
+				if err := m.to.do(true, func() error { return IgnoreLock(m.to.files.Erase(ctx, name)) }); err != nil {
 					return err
 				}
 			}

@@ -318,7 +318,13 @@ func (r *Repository) Remove(ctx context.Context, name chunkstore.Name) error {
 
 // Erase implements [Files]. It also erases what an unfinished move has of the file on another volume.
 func (r *Repository) Erase(ctx context.Context, name chunkstore.Name) error {
+	return r.deleteEverywhere(func(f Files) error { return f.Erase(ctx, name) })
+}
+
+// deleteEverywhere runs a deletion on each volume that has a part of the repository. A lock on one does not hold up the others.
+func (r *Repository) deleteEverywhere(deletion func(Files) error) error {
 	return r.write(func(f Files) error {
+		var locks Locks
 		r.copying.Lock()
 		defer r.copying.Unlock()
 		e, _ := r.entry()
@@ -329,13 +335,13 @@ func (r *Repository) Erase(ctx context.Context, name chunkstore.Name) error {
 			}
 			p, err := v.open(r.owner, false)
 			if err == nil {
-				err = v.do(true, func() error { return p.files.Erase(ctx, name) })
+				err = locks.Add(v.do(true, func() error { return deletion(p.files) }))
 			}
 			if err != nil && !errors.Is(err, chunkstore.ErrNotRepository) {
 				return err
 			}
 		}
-		return f.Erase(ctx, name)
+		return locks.Result(deletion(f))
 	})
 }
 

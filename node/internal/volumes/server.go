@@ -41,19 +41,35 @@ func (s Server) List(ctx context.Context, _ *nodepb.ListVolumesRequest) (*nodepb
 // Add implements [nodepb.VolumesServer]. Paths, endpoints and credentials come from the configuration file, never from the caller.
 func (s Server) Add(ctx context.Context, req *nodepb.AddVolumeRequest) (*nodepb.VolumesReply, error) {
 	return s.after(ctx, func() error {
-		cfg := s.Service.set.cfg
-		if cfg.File() != "" {
-			var err error
-			if cfg, err = config.Load(cfg.File()); err != nil {
-				return fmt.Errorf("%v: %w", err, rpc.ErrState)
-			}
+		c, err := s.Service.addable(ctx, req)
+		if err != nil {
+			return err
 		}
-		i := slices.IndexFunc(cfg.Volumes, func(v config.Volume) bool { return v.Name == req.GetName() })
-		if i < 0 {
-			return fmt.Errorf("volume %.40q: describe it under volumes in %s first: %w", req.GetName(), cfg.File(), rpc.ErrNotFound)
-		}
-		return s.Service.Add(ctx, cfg.Volumes[i])
+		return s.Service.Add(ctx, c)
 	})
+}
+
+// addable returns the volume of a request as the configuration file describes it now.
+func (s *Service) addable(ctx context.Context, req *nodepb.AddVolumeRequest) (c config.Volume, err error) {
+	cfg := s.set.cfg
+	if cfg.File() != "" {
+		if cfg, err = config.Load(cfg.File()); err != nil {
+			return c, fmt.Errorf("%v: %w", err, rpc.ErrState)
+		}
+	}
+	i := slices.IndexFunc(cfg.Volumes, func(v config.Volume) bool { return v.Name == req.GetName() })
+	if i < 0 {
+		return c, fmt.Errorf("volume %.40q: describe it under volumes in %s first: %w", req.GetName(), cfg.File(), rpc.ErrNotFound)
+	}
+	return cfg.Volumes[i], s.set.checkLock(ctx, cfg.Volumes[i], req.GetObjectLockDays())
+}
+
+// Preconditions returns the checks of the methods that need two officers.
+func (s *Service) Preconditions() call.Checks {
+	return call.Checks{nodepb.Volumes_Add_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.AddVolumeRequest) error {
+		_, err := s.addable(ctx, req)
+		return err
+	})}
 }
 
 // Drain implements [nodepb.VolumesServer].
@@ -85,6 +101,8 @@ func (s *Service) Status(ctx context.Context) (*nodepb.VolumesReply, error) {
 		x := &nodepb.StoredRepository{Id: id, Held: e.Held, Volume: e.Volume, MovingTo: e.Target, Refilling: e.Refill}
 		if err := s.failures[id]; err != nil {
 			x.Failure = strings.ToValidUTF8(err.Error(), "?")
+		} else if lock := s.locked[id].Lock; lock != nil {
+			x.Failure = fmt.Sprintf("on %s, %v", strings.Join(e.Others, ", "), lock)
 		}
 		reply.Repositories = append(reply.Repositories, x)
 		for _, name := range append([]string{e.Volume}, e.Others...) {
@@ -93,7 +111,7 @@ func (s *Service) Status(ctx context.Context) (*nodepb.VolumesReply, error) {
 	}
 	s.mu.Unlock()
 	for _, v := range set.all() {
-		x := &nodepb.Volume{Name: v.Name, Location: v.Location(), State: "new", Repositories: used[v.Name]}
+		x := &nodepb.Volume{Name: v.Name, Location: v.Location(), State: "new", Repositories: used[v.Name], ObjectLockDays: v.lockDays.Load()}
 		if reply.Volumes = append(reply.Volumes, x); !v.added() {
 			continue
 		}

@@ -38,13 +38,14 @@ type Service struct {
 	admin sync.Mutex        // held while a volume is added, drained or given up
 	moves map[string]*mover // under way, by repository; only the job uses it
 
-	mu       sync.Mutex // guards failures
+	mu       sync.Mutex // guards the rest
 	failures map[string]error
+	locked   map[string]Wait // by repository: object lock keeps what a move has left
 }
 
 // NewService returns the service. Nothing runs before its jobs are started.
 func NewService(set *Set, contents Contents) *Service {
-	return &Service{set: set, contents: contents, moves: map[string]*mover{}, failures: map[string]error{}}
+	return &Service{set: set, contents: contents, moves: map[string]*mover{}, failures: map[string]error{}, locked: map[string]Wait{}}
 }
 
 // Jobs returns the background jobs of the service.
@@ -93,6 +94,9 @@ func (s *Set) sample(ctx context.Context, v *volume) error {
 		v.mu.Lock()
 		v.recounts = time.Now().Add(day)
 		v.mu.Unlock()
+	}
+	if days, err := v.backend.LockDays(ctx); err == nil {
+		v.lockDays.Store(days)
 	}
 	_, err := s.space(v, "") // which adds to the history
 	return err
@@ -159,12 +163,28 @@ func (s *Service) moveAll(ctx context.Context) error {
 		} else {
 			delete(s.moves, r.owner.Repository)
 		}
-		e, _ := r.entry()
-		for _, name := range e.Others {
-			err = errors.Join(err, r.removeFrom(ctx, name))
-		}
-		return err
+		return errors.Join(err, s.removeOthers(ctx, r))
 	}))
+}
+
+// removeOthers deletes what moves have left of a repository. Waiting for object lock is no failure.
+func (s *Service) removeOthers(ctx context.Context, r *Repository) (err error) {
+	id := r.owner.Repository
+	wait := s.locked[id] // only this job writes it
+	if !wait.Due(time.Now()) {
+		return nil
+	}
+	var locks Locks
+	e, _ := r.entry()
+	for _, name := range e.Others {
+		err = errors.Join(err, locks.Add(r.removeFrom(ctx, name)))
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if delete(s.locked, id); locks.Longest != nil {
+		s.locked[id] = wait.After(locks.Longest, time.Now())
+	}
+	return err
 }
 
 // plan gives a target to a repository whose volume is draining or full.

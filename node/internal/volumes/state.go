@@ -105,3 +105,9 @@ func (s *Set) settle() error {
 	}
 	return s.change(func(*state) error { return nil })
 }
+
+// InUse reports whether a volume was added, and neither drained nor given up.
+func (s *Service) InUse(name string) bool {
+	v, added := s.set.state.Load().Volumes[name]
+	return added && !v.Draining
+}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dengbei/chunkstore"
@@ -34,6 +35,8 @@ type volume struct {
 	ctx     context.Context // ends when the node stops
 	backend Backend         // nil if the configuration does not let it be opened
 	broken  error           // why not
+
+	lockDays atomic.Uint32 // as last seen
 
 	mu       sync.Mutex // guards the rest, held for an instant
 	fault    error      // of the last look at the mark

@@ -2,6 +2,7 @@ package routine
 
 import (
 	"cmp"
+	"path"
 	"slices"
 
 	"dengbei/node/identity"
@@ -13,6 +14,8 @@ func accountJobs() []Job {
 		collected(form("people/add", "Accounts/Add", "account add ACCOUNT --role ROLE", addAccount), showLink),
 		collected(form("people/replace", "Accounts/Add", "account add ACCOUNT --role ROLE --replace", replaceAccount), showLink),
 		collected(form("people/reset", "Accounts/Reset", "account reset ACCOUNT", resetPassword), showPassword),
+		collected(form("people/rescue", "AccountRescue/Link", "account rescue ACCOUNT", rescueAccount), showRescueLink),
+		form("people/link", "SingleSignOn/Link", "account link ACCOUNT SUBJECT", linkIdentity),
 		form("people/limit", "Accounts/Limit", "account limit ACCOUNT", limitAccount),
 		form("people/close", "Accounts/Close", "account close ACCOUNT", closeAccount),
 	}
@@ -71,13 +74,75 @@ func showLink(r *Request, req *nodepb.AddAccountRequest) error {
 	return err
 }
 
-// resetPassword takes a typed name: who gives out passwords may not list the accounts.
-func resetPassword(r *Request) error {
-	f := r.form()
-	if req := (&nodepb.AccountRequest{Account: accountName(f)}); f.Accepted() {
-		return showPassword(r, req)
+// officers lists those of this centre that fit.
+func (r *Request) officers(fits func(*nodepb.Named) bool) (choices []Choice, _ error) {
+	me, err := r.Accounts.Me(r.Ctx, &nodepb.MeRequest{WithOfficers: true})
+	for _, o := range me.GetOfficers() {
+		if fits(o) {
+			name := cmp.Or(o.GetName(), r.word("role", o.GetId()))
+			choices = append(choices, Choice{Value: o.GetId(), Text: r.Text("name.visitor", name, r.word("role", o.GetRole()))})
+		}
 	}
-	return nil
+	return choices, err
+}
+
+// unitsWith lists this centre's units, and others that must not fall away unseen.
+func (r *Request) unitsWith(others []string) (choices []Choice, _ error) {
+	me, err := r.Accounts.Me(r.Ctx, &nodepb.MeRequest{UnitsOf: []string{r.Me.GetCode()}})
+	for _, u := range me.GetUnits() {
+		if !slices.Contains(others, u.GetId()) {
+			choices = append(choices, Choice{Value: u.GetId(), Text: cmp.Or(u.GetName(), path.Base(u.GetId()))})
+		}
+	}
+	for _, id := range others {
+		choices = append(choices, Choice{Value: id, Text: r.Name(id)})
+	}
+	return choices, err
+}
+
+// forColleague has another officer chosen, of some roles or of any, and then calls show.
+func (r *Request) forColleague(show func(*Request, *nodepb.AccountRequest) error, roles ...identity.Role) error {
+	others, err := r.officers(func(o *nodepb.Named) bool {
+		return o.GetId() != r.Me.GetAccount() && (roles == nil || slices.Contains(roles, identity.Role(o.GetRole())))
+	})
+	if err != nil {
+		return err
+	}
+	f := r.form()
+	req := &nodepb.AccountRequest{Account: f.Select("account", "", required, others)}
+	if f.Label(r.Text("field.full_name"), ""); !f.Accepted() {
+		return nil
+	}
+	return show(r, req)
+}
+
+func resetPassword(r *Request) error { return r.forColleague(showPassword) }
+
+func linkIdentity(r *Request) error {
+	provider, errProvider := r.SingleSignOn.Provider(r.Ctx, &nodepb.ProviderRequest{})
+	others, err := r.officers(func(o *nodepb.Named) bool { return o.GetId() != r.Me.GetAccount() })
+	if err != nil || provider.GetIssuer() == "" {
+		return cmp.Or(errProvider, err, r.refuse("account.no_provider"))
+	}
+	f := r.form()
+	req := &nodepb.LinkIdentityRequest{Issuer: provider.GetIssuer(), Account: f.Select("account", "", required, others)}
+	f.Label(r.Text("field.full_name"), "")
+	if req.Subject = f.Text("subject_id", "", optional); !f.Accepted() {
+		return nil
+	}
+	return r.done(failure(r.SingleSignOn.Link(r.Ctx, req)))
+}
+
+func rescueAccount(r *Request) error {
+	return r.forColleague(showRescueLink, identity.Operator, identity.Security)
+}
+
+func showRescueLink(r *Request, req *nodepb.AccountRequest) error {
+	reply, err := r.AccountRescue.Link(r.Ctx, req)
+	if err == nil {
+		r.result(good, r.Text("account.made", r.Name(req.GetAccount()+"@"+r.Me.GetCode()), moment(reply.GetLinkUntilMillis()))).Secret = reply.GetLink()
+	}
+	return err
 }
 
 func showPassword(r *Request, req *nodepb.AccountRequest) error {
@@ -100,9 +165,13 @@ func limitAccount(r *Request) error {
 			centres = append(centres, Choice{Value: code, Text: r.Centre(code)})
 		}
 	}
+	units, err := r.unitsWith(old.GetUnits())
+	if err != nil {
+		return err
+	}
 	f := r.form()
 	limits := &nodepb.Limits{PublicOnly: f.Check("public_only", old.GetPublicOnly()), Centres: f.Several("centres", old.GetCentres(), centres),
-		Units: f.Lines("limit_units", old.GetUnits(), optional), Fonds: f.Lines("limit_fonds", old.GetFonds(), optional)}
+		Units: f.Several("limit_units", old.GetUnits(), units), Fonds: f.Lines("limit_fonds", old.GetFonds(), optional)}
 	if !f.Accepted() {
 		return nil
 	}
@@ -112,6 +181,14 @@ func limitAccount(r *Request) error {
 func closeAccount(r *Request) error {
 	if _, err := r.account(); err != nil {
 		return err
+	}
+	shares, err := r.Shares.Show(r.Ctx, &nodepb.ShowSharesRequest{})
+	if err != nil {
+		return err
+	}
+	if first(slices.Concat(shares.GetCentre().GetHolders(), shares.GetCa().GetHolders()), func(h *nodepb.ShareHolder) bool { return h.GetAccount() == r.id() }) != nil {
+		s := r.section("")
+		s.Mood, s.Text, s.Actions = bad, []string{r.Text("account.holds_share")}, r.links("", "escrow/among")
 	}
 	f := r.form()
 	if f.Confirm("final"); !f.Accepted() {

@@ -3,10 +3,12 @@ package routine
 import (
 	"fmt"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 
 	"dengbei/node/nodepb"
+	"dengbei/registry/fournature"
 	"dengbei/registry/item"
 )
 
@@ -73,9 +75,14 @@ func (r *Request) conversionRecheck(c *nodepb.ConversionRecheck) {
 	}
 }
 
+var formatVersion = regexp.MustCompile(`\b\d[\d./-]*[a-z]?\b`)
+
 func (r *Request) formatName(f *nodepb.FormatAtRisk) string {
 	if f.GetName() == "" {
 		return r.Text("conversions.unknown")
+	}
+	if r.Lang == fournature.LangZh {
+		return strings.TrimSpace(fournature.FormatName(f.GetName(), r.Lang) + " " + formatVersion.FindString(f.GetName()))
 	}
 	return r.Text("conversions.named", f.GetName(), f.GetId())
 }

@@ -196,24 +196,29 @@ func showDisposal(r *Request) error {
 		return err
 	}
 	r.page.Title = r.Text("disposal.title", moment(d.GetPreparedAtMillis()))
-	switch own := d.GetAuthority() == r.Me.GetCode(); {
+	switch own := r.KnownDivisions().CentreOf(d.GetAuthority()) == r.Me.GetCode(); {
 	case own && d.GetState() == "prepared":
 		r.page.Actions = r.links(d.GetId(), "disposals/approve", "disposals/stop")
 	case own && d.GetState() == "approved":
 		r.page.Actions = r.links(d.GetId(), "disposals/destroy", "disposals/stop")
 	}
-	if d.GetReport() != "" {
+	if d.GetReport()+d.GetGroup() != "" {
 		r.page.Actions = append(r.page.Actions, r.links(d.GetId(), "disposals/print")...)
 	}
 	for _, release := range d.GetReleases() {
 		s := r.table("", "", "column.centre", "column.state")
 		s.Heading = r.Text("disposal.order", moment(release.GetReleasedAtMillis()))
 		r.fact(s, "disposal.witnesses", r.list(release.GetWitnesses()))
+		r.fact(s, "disposal.sharing", r.list(release.GetSharing()))
+		r.fact(s, "disposal.unsearched", r.list(release.GetUnsearchedRepositories()))
 		r.fact(s, "disposal.carriers", r.list(release.GetCarriers()))
+		r.destroyedCarriers(s, release.GetDestroyedCarriers())
 		for _, c := range release.GetCopies() {
 			state := Cell{Text: r.Text("disposal.unconfirmed"), Mood: look}
 			if c.GetDeletedAtMillis() != 0 {
 				state = Cell{Text: r.Text("disposal.destroyed"), Note: moment(c.GetDeletedAtMillis())}
+			} else if c.GetLocked() {
+				state = r.locked(c.GetLockedUntilMillis())
 			} else if c.GetAway() {
 				state = Cell{Text: r.Text("disposal.away"), Mood: bad}
 			}
@@ -225,15 +230,16 @@ func showDisposal(r *Request) error {
 
 func printDisposal(r *Request) error {
 	d, err := r.disposal()
-	if err != nil || d.GetReport() == "" {
+	if err != nil || d.GetReport()+d.GetGroup() == "" {
 		return err
 	}
 	papers, err := handover.DisposalPapers(r.KnownDivisions(), d)
 	if err != nil {
 		return err
 	}
+	r.nameIn(papers)
 	kinds := []appraisal.Kind{appraisal.PaperReport, appraisal.PaperList}
-	if d.GetDestroyed()+d.GetDestroyedItems() > 0 {
+	if d.GetDestroyed()+d.GetDestroyedItems() > 0 && len(d.GetReleases()) > 0 {
 		kinds = appraisal.Kinds()
 	}
 	r.page.Paper = func(w io.Writer) error { return appraisal.Render(w, papers, r.Lang, kinds...) }
@@ -280,4 +286,27 @@ func destroy(r *Request) error {
 		return r.refuse("disposal.waits", r.list(waits))
 	}
 	return r.done(err)
+}
+
+// nameIn puts names in the place of IDs: those that units had at the appraisal, and the present ones of officers.
+func (r *Request) nameIn(p *appraisal.Papers) {
+	p.PreparedBy, p.ApprovedBy = r.Name(p.PreparedBy), r.Name(p.ApprovedBy)
+	units := map[string]string{}
+	for i, rec := range p.Records {
+		if units[rec.Unit] == "" {
+			unit, _ := r.Registrants.Show(r.Ctx, &nodepb.ShowUnitRequest{Id: rec.Unit})
+			name, _, _ := handover.UnitAt(unit, p.PreparedAt.UnixMilli())
+			units[rec.Unit] = cmp.Or(name, rec.Unit)
+		}
+		p.Records[i].Unit = units[rec.Unit]
+	}
+	for i, x := range p.Releases {
+		p.Releases[i].Repository, p.Releases[i].By = r.Name(x.Repository), r.Name(x.By)
+		for j, c := range x.DestroyedCarriers {
+			x.DestroyedCarriers[j].By = r.Name(c.By)
+		}
+		for j, c := range x.Copies {
+			x.Copies[j].Centre = r.Name(c.Centre)
+		}
+	}
 }

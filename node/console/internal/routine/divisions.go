@@ -21,6 +21,8 @@ func divisionJobs() []Job {
 		form("divisions/edit", "Divisions/Import", "network division set CODE", editDivision),
 		form("divisions/withdraw", "Divisions/Import", "network division withdraw", withdrawDivisions),
 		form("divisions/consent", "Divisions/Consent", "network division consent", consentToMove),
+		form("divisions/close", "Closures/Offer", "network division close", offerClosure),
+		form("divisions/take-over", "Closures/Accept", "network division take-over CODE", acceptClosure),
 	}
 }
 
@@ -79,6 +81,9 @@ func divisions(r *Request) error {
 		if s.Actions = actions("", "divisions/withdraw"); r.ownMove(list) != nil {
 			s.Actions = append(s.Actions, r.links("", "divisions/consent")...)
 		}
+	}
+	if err := r.showClosures(); err != nil {
+		return err
 	}
 	table := r.KnownDivisions()
 	area := r.id()

@@ -20,6 +20,9 @@ import (
 func escrowJobs() []Job {
 	return []Job{
 		view("escrow", "Backups/Present", "plan show", showEscrow),
+		form("escrow/among", "Shares/Split", "escrow split", splitAmong),
+		form("escrow/take-ca", "Shares/PresentCA", "network take-ca", presentCA),
+		form("escrow/replace-ca", "Shares/ReplaceCA", "key rotate-ca", replaceCA),
 		form("escrow/key", "Backups/Present", "escrow officer-key", makeOfficerKey),
 		collected(form("escrow/split", "Backups/Split", "escrow split", splitKeys), showShares),
 		form("escrow/confirm", "Backups/Escrow", "escrow split", confirmSplit),
@@ -40,15 +43,16 @@ func (r *Request) plan() (*plan.Plan, error) {
 }
 
 func showEscrow(r *Request) error {
+	all, err := r.Shares.Show(r.Ctx, &nodepb.ShowSharesRequest{})
+	if err != nil {
+		return err
+	}
+	r.page.Actions = append([]Link{{Text: r.Text("share.title"), Href: "share"}}, r.links("", "escrow/among", "escrow/plan", "escrow/contacts")...)
+	s := r.split("escrow.own", "escrow.never", all.GetCentre())
 	if r.May("Recovery/Plan") {
 		p, err := r.plan()
 		if err != nil {
 			return err
-		}
-		s := r.section("")
-		s.Mood, s.Text, s.Actions = bad, []string{r.Text("escrow.never")}, r.links("", "escrow/plan", "escrow/contacts")
-		if e := p.Escrow; e != nil {
-			s.Mood, s.Text[0] = good, r.Text("escrow.state", day(e.Made.UnixMilli()), e.Shares, e.Threshold)
 		}
 		if !p.LastKeys.IsZero() {
 			r.fact(s, "escrow.tried", day(p.LastKeys.UnixMilli()))
@@ -56,10 +60,18 @@ func showEscrow(r *Request) error {
 		r.fact(s, "field.keepers", r.list(p.Shares))
 		r.fact(s, "field.contacts", r.list(p.Contacts))
 	}
-	s := r.section("escrow.rehearsal")
+	if s = r.split("escrow.ca", "escrow.ca_never", all.GetCa()); !all.GetCaHere() {
+		s.Mood, s.Rows, s.Text, s.Actions = "", nil, append(s.Text, r.Text("escrow.ca_elsewhere")), r.links("", "escrow/take-ca")
+	} else if s.Actions = r.links("", "escrow/replace-ca"); all.GetCaReplacing() {
+		s.Mood, s.Text = look, append(s.Text, r.Text("escrow.ca_replacing"))
+	}
+	s = r.section("escrow.rehearsal")
 	s.Text, s.Actions = []string{r.Text("escrow.rehearsal_steps")}, r.links("", "escrow/present", "escrow/try")
+	if len(all.GetCentre().GetPresented()) > 0 {
+		r.page.Sections = append(r.page.Sections, PresentedShares(r.Console, r.Me.GetCode(), all.GetCentre()))
+	}
 	s = r.section("escrow.new")
-	s.Text, s.Actions = []string{r.Text("escrow.new_steps")}, r.links("", "escrow/key", "escrow/split")
+	s.Folded, s.Text, s.Actions = true, []string{r.Text("escrow.new_steps")}, r.links("", "escrow/key", "escrow/split")
 	return nil
 }
 
@@ -82,7 +94,7 @@ func splitKeys(r *Request) error {
 		f.Want(failure(identity.ParseRecipient(officer)) == nil && !slices.Contains(req.GetOfficers()[:i], officer), "escrow.bad_key", i+1)
 	}
 	f.Want(len(req.GetOfficers()) >= 2 && len(req.GetOfficers()) <= identity.MaxShares, "escrow.count", identity.MaxShares)
-	if req.Threshold = uint32(f.Number("threshold", 2, 2, int64(max(2, len(req.GetOfficers()))))); !f.Accepted() {
+	if req.Threshold = uint32(f.Number("threshold", 3, 2, int64(max(2, len(req.GetOfficers()))))); !f.Accepted() {
 		return nil
 	}
 	return showShares(r, req)
@@ -124,6 +136,14 @@ func ReadShare(file, key []byte) (share identity.Share, encoded []byte, err erro
 	return share, encoded, err
 }
 
+// ShareProblem returns the key of the text for a share that [ReadShare] cannot open.
+func ShareProblem(key []byte) string {
+	if len(key) > 0 {
+		return "escrow.wrong_key"
+	}
+	return "escrow.unreadable"
+}
+
 func presentShare(r *Request) error {
 	f := r.form()
 	file, key := f.File("share", required), f.File("share_key", optional)
@@ -132,14 +152,21 @@ func presentShare(r *Request) error {
 	}
 	share, encoded, err := ReadShare(file.Content, key.Content)
 	if err != nil {
-		return r.refuse("escrow.unreadable")
+		return r.refuse(ShareProblem(key.Content))
 	}
-	if share.Code != r.Me.GetCode() {
+	if share.Code != r.Me.GetCode() && !slices.Contains(r.KnownDivisions().Successors(share.Code), r.Me.GetCode()) {
 		return r.refuse("escrow.foreign", r.Centre(share.Code))
 	}
 	reply, err := r.Backups.Present(r.Ctx, &nodepb.PresentRequest{Share: encoded})
 	if err == nil {
-		r.result(good, r.Text("escrow.presented", len(reply.GetAccounts()), share.Threshold)).Actions = r.links("", "escrow/try")
+		next := "escrow/try"
+		if share.Code != r.Me.GetCode() {
+			next = "divisions"
+		}
+		r.result(good, r.Text("escrow.presented", len(reply.GetAccounts()), share.Threshold)).Actions = r.links("", next)
+		if reply.GetOutdated() {
+			r.result(look, r.Text("escrow.outdated_why")).Actions = r.links("", next)
+		}
 	}
 	return err
 }
@@ -181,6 +208,9 @@ func changePlan(r *Request) error {
 func printPlan(r *Request) error {
 	p, err := r.plan()
 	if err == nil {
+		for i, c := range p.Copies {
+			p.Copies[i].Repository = r.Name(c.Repository)
+		}
 		r.page.Paper = func(w io.Writer) error { return plan.Render(w, p, r.Lang, plan.Sheets()...) }
 	}
 	return err

@@ -39,6 +39,8 @@ type Field struct {
 type Choice struct {
 	Value, Text string
 	Chosen      bool
+
+	Note, Warning, Href string // of a check box
 }
 
 // need says whether a field may stay empty.

@@ -56,6 +56,10 @@ func keys(r *Request) error {
 	if me == nil {
 		return cmp.Or(err, r.refuse("form.gone"))
 	}
+	r.page.Actions = []Link{{Text: r.Text("menu.escrow"), Href: "escrow", Plain: true}}
+	if err := showAuthority(r); err != nil {
+		return err
+	}
 	for _, k := range rotations() {
 		if k.possible(me, me.GetServerId() == all.GetCaHolder()) {
 			s := r.section("act." + k.method)

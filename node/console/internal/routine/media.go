@@ -30,11 +30,19 @@ func mediaJobs() []Job {
 }
 
 func (r *Request) carrierState(c *nodepb.Carrier) Cell {
-	switch {
+	switch d := c.GetDestruction(); {
+	case d.GetLost():
+		return Cell{Text: r.Text("carrier.lost"), Note: d.GetMethod()}
+	case d != nil:
+		return Cell{Text: r.Text("carrier.destroyed"), Note: r.Text("carrier.witnessed", day(d.GetAtMillis()), r.list(d.GetWitnesses()))}
+	case c.GetOutdated():
+		return Cell{Text: r.Text("carrier.outdated"), Mood: bad, Note: c.GetGivenUp()}
 	case c.GetGivenUp() != "":
 		return Cell{Text: r.Text("carrier.given_up"), Note: c.GetGivenUp()}
 	case len(c.GetFaults()) > 0:
 		return Cell{Text: r.Text("carrier.damaged"), Mood: bad}
+	case c.GetReadAtMillis() == 0 && c.GetImageRead():
+		return Cell{Text: r.Text("carrier.imaged"), Mood: look}
 	case c.GetReadAtMillis() == 0:
 		return Cell{Text: r.Text("carrier.unread"), Mood: look}
 	}
@@ -46,9 +54,10 @@ func media(r *Request) error {
 	if err != nil {
 		return err
 	}
+	r.offlineSets()
 	var due []string
 	for _, u := range all.GetUnwritten() {
-		due = append(due, r.Text("media.unwritten", r.Name(u.GetRepository()), r.Size(u.GetSizeBytes()), u.GetSet()))
+		due = append(due, r.Text("media.unwritten", r.Name(u.GetRepository()), r.Size(u.GetSizeBytes()), strings.ToUpper(u.GetSet())))
 	}
 	for _, x := range all.GetSamplings() {
 		due = append(due, r.Text("media.sample", day(x.GetDueAtMillis()), r.list(x.GetCarriers())))
@@ -58,17 +67,28 @@ func media(r *Request) error {
 		s.Mood, s.Text = look, due
 	}
 	s := r.table("media.carriers", "media.none", "carrier.number", "carrier.medium", "column.size", "column.state", "field.place", "people.action")
-	for _, c := range slices.Backward(all.GetCarriers()) {
+	plain := slices.DeleteFunc(all.GetCarriers(), func(c *nodepb.Carrier) bool { return c.GetPartOf() != "" })
+	for _, c := range slices.Backward(append(plain, all.GetMedia()...)) {
 		d, err := carrier.Parse(c.GetDescription())
 		if err != nil {
 			return err
 		}
-		var actions Cell
-		if c.GetGivenUp() == "" {
-			actions.Links = r.links(d.Number, "media/move", "media/give-up")
+		var jobs []string
+		if c.GetImage() != "" && d.Kind == carrier.Encrypted && !c.GetOutdated() {
+			jobs = append(jobs, "media/image")
 		}
-		s.row(Cell{Text: d.Number, Note: r.Text("carrier.set", d.Set, day(d.Written.UnixMilli()))}, text(r.word("medium", string(d.Medium))),
-			text(r.Size(uint64(d.SizeBytes))), r.carrierState(c), text(c.GetPlace()), actions)
+		if c.GetGivenUp() == "" {
+			jobs = append(jobs, "media/move", "media/give-up")
+		}
+		if c.GetDestruction() == nil && (c.GetOutdated() || c.GetGivenUp() != "") {
+			jobs = append(jobs, "media/destroy")
+		}
+		kind := text(r.word("medium", string(d.Medium)))
+		if c.GetImage() != "" {
+			kind.Note = r.Text("carrier.image_kept")
+		}
+		s.row(Cell{Text: d.Number, Note: r.Text("carrier.set", strings.ToUpper(d.Set), day(d.Written.UnixMilli()))}, kind,
+			text(r.Size(c.GetSizeBytes())), r.carrierState(c), text(c.GetPlace()), Cell{Links: r.links(d.Number, jobs...)})
 	}
 	s = r.section("media.shipments")
 	s.Text, s.Actions = []string{r.Text("media.shipment_steps")}, r.links("", "media/offer", "media/send", "media/receipt")

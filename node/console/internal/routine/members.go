@@ -80,6 +80,15 @@ func members(r *Request) error {
 	} else {
 		r.page.Lead = r.Text("members.elsewhere", r.Centre(all.GetCaHolder()))
 	}
+	r.page.Actions = append(r.page.Actions, r.links("", "members/connections")...)
+	health, _ := r.Network.Health(r.Ctx, &nodepb.HealthRequest{}) // the gossip port may be closed; without a leader, gossip is all there is
+	away := func(m *nodepb.MemberStatus) bool {
+		return !m.GetAlive() && !first(health.GetMembers(), func(h *nodepb.MemberHealth) bool { return h.GetServerId() == m.GetServerId() }).GetHealthy()
+	}
+	if !manages && away(holder) {
+		lost := r.section("")
+		lost.Mood, lost.Text, lost.Actions = look, []string{r.Text("members.ca_away")}, r.links("", "escrow/take-ca")
+	}
 	s := r.table("", "", "column.centre", "network.role", "members.contact", "members.since", "people.action")
 	for _, m := range all.GetMembers() {
 		code := m.GetMember().GetCode()
@@ -87,7 +96,7 @@ func members(r *Request) error {
 		if m == holder {
 			name.Note = r.Text("members.founder")
 		}
-		if !m.GetAlive() {
+		if away(m) {
 			contact = Cell{Text: r.Text("members.offline"), Mood: bad}
 		}
 		if removalWaits(m) {
@@ -109,6 +118,9 @@ func members(r *Request) error {
 }
 
 func invite(r *Request) error {
+	if r.asksForAddress() {
+		return nil
+	}
 	all, err := r.members()
 	if err != nil {
 		return err

@@ -37,6 +37,7 @@ type Section struct {
 	Files   []File // given once, to be saved
 	Columns []string
 	Rows    [][]Cell
+	Folded  bool   // it is for technicians
 	Empty   string // in the place of a table without rows
 	Actions []Link
 
@@ -59,6 +60,7 @@ type Fact struct {
 // Cell is one of a table.
 type Cell struct {
 	Text, Note string
+	Code       string // an address or a digest, after the text
 	Href       string
 	Mood       Mood
 	Links      []Link
@@ -68,6 +70,7 @@ type Cell struct {
 type Link struct {
 	Text, Href string
 	Post       bool
+	Plain      bool // it is not the page's main action, wherever it stands
 }
 
 // File is a download or an upload.

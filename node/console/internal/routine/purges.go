@@ -18,7 +18,7 @@ func purgeJobs() []Job {
 // purgeJobsOf returns the path of the job with which the purge of a record begins or goes on, if the record is the centre's.
 func purgeJobsOf(rec *nodepb.Record, centre string) []string {
 	switch {
-	case rec.GetRecord().GetAuthority() != centre:
+	case !KeptAt(rec, centre):
 		return nil
 	case registry.Blocked(rec.GetRecord()):
 		return []string{"records/purge-progress"}
@@ -94,7 +94,9 @@ func showPurge(r *Request) error {
 	s := r.table("purge.centres", "", "column.centre", "purge.erased", "purge.deleted")
 	for _, c := range p.GetCentres() {
 		files := text(r.Text("purge.no_files"))
-		if c.GetHadFiles() {
+		if c.GetLocked() {
+			files = r.locked(c.GetLockedUntilMillis())
+		} else if c.GetHadFiles() {
 			files = r.confirmation(c, c.GetDeletedAtMillis())
 		}
 		s.row(text(r.Centre(c.GetCentre())), r.confirmation(c, c.GetErasedAtMillis()), files)
@@ -114,8 +116,10 @@ func showPurge(r *Request) error {
 	}
 	s = r.section("purge.remaining")
 	s.Text = []string{r.Text("purge.outside")}
+	r.fact(s, "disposal.unsearched", r.list(p.GetUnsearchedRepositories()))
 	r.fact(s, "purge.damaged", r.list(p.GetDamagedRepositories()))
 	r.fact(s, "purge.carriers", r.list(p.GetCarriers()))
+	r.destroyedCarriers(s, p.GetDestroyedCarriers())
 	r.fact(s, "purge.media_holders", r.list(p.GetMediaHolders()))
 	r.fact(s, "purge.exports", r.list(exports))
 	r.fact(s, "purge.restores", r.list(restores))
@@ -130,6 +134,14 @@ func (r *Request) confirmation(c *nodepb.PurgeCentre, millis int64) Cell {
 		return Cell{Text: r.Text("disposal.away"), Mood: bad}
 	}
 	return Cell{Text: r.Text("disposal.unconfirmed"), Mood: look}
+}
+
+// locked shows a deletion that waits for object lock.
+func (r *Request) locked(untilMillis int64) Cell {
+	if untilMillis == 0 {
+		return Cell{Text: r.Text("disposal.locked"), Mood: bad}
+	}
+	return Cell{Text: r.Text("disposal.locked_until", moment(untilMillis)), Mood: look}
 }
 
 func purgeReport(r *Request) error {

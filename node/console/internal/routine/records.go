@@ -20,6 +20,8 @@ func recordJobs() []Job {
 		form("records/hold", "Disposals/Hold", "disposal hold NUMBER", holdRecord),
 		form("records/lift", "Disposals/Lift", "disposal lift NUMBER", liftHold),
 		form("records/inspect", "Records/Inspect", "record inspect NUMBER", inspectRecord),
+		form("records/confirm-version", "SuspectVersions/Confirm", "record confirm-version NUMBER", confirmVersion),
+		form("records/reload-failed", "SuspectVersions/FailReload", "record reload-failed NUMBER", failReload),
 	}
 }
 
@@ -36,7 +38,7 @@ func RecordLinks(c Console, me *nodepb.MeReply, rec *nodepb.Record) []Link {
 	if record.GetContent().GetReportYear() != 0 {
 		amend.Href = href("unit/report", record.GetNumber())
 	}
-	return []Link{amend}
+	return append([]Link{amend}, Links(c, record.GetNumber(), versionJobs(rec)...)...)
 }
 
 // officerJobs returns the paths of the jobs that apply to a record at a centre.
@@ -44,9 +46,9 @@ func officerJobs(rec *nodepb.Record, centre string) (paths []string) {
 	if rec.GetState() == "destroyed" {
 		return nil
 	}
-	own, blocked := rec.GetRecord().GetAuthority() == centre, registry.Blocked(rec.GetRecord())
+	own, blocked := KeptAt(rec, centre), registry.Blocked(rec.GetRecord())
 	if own && !blocked {
-		paths = append(paths, "records/inspect")
+		paths = append(versionJobs(rec), "records/inspect")
 	}
 	if registry.Held(rec.GetRecord()) {
 		paths = append(paths, "records/lift")
@@ -157,7 +159,9 @@ func inspectRecord(r *Request) error {
 	}
 	parsed, err := fournature.ParseReport(report)
 	if err == nil {
-		r.page.Paper = func(w io.Writer) error { return parsed.RenderHTML(w, r.Lang) }
+		r.page.Paper = func(w io.Writer) error {
+			return parsed.RenderAbout(w, r.Lang, fournature.About{Facts: [][2]string{{r.Text("column.number"), r.id()}}, Name: r.Name})
+		}
 	}
 	return err
 }

@@ -42,7 +42,7 @@ func reports(r *Request) error {
 	r.page.Title = r.Text("reports.title", year)
 	for _, other := range []int{year - 1, year + 1} {
 		if other <= now().Year() {
-			r.page.Actions = append(r.page.Actions, Link{Text: r.Text("reports.year", other), Href: fmt.Sprint("reports?year=", other)})
+			r.page.Actions = append(r.page.Actions, Link{Plain: true, Text: r.Text("reports.year", other), Href: fmt.Sprint("reports?year=", other)})
 		}
 	}
 

@@ -24,6 +24,8 @@ type Console interface {
 	Centre(id string) string
 	// Name returns the name of an officer, a unit or a repository, by its ID.
 	Name(id string) string
+	// Explain says why a call has failed.
+	Explain(err error) string
 	// KnownDivisions returns the network's table of divisions.
 	KnownDivisions() *registry.DivisionTable
 	// Size returns a number of bytes for people.

@@ -62,6 +62,7 @@ func form(path, method, command string, run func(*Request) error) Job {
 
 // Jobs returns all pages.
 func Jobs() []Job {
-	return slices.Concat(memberJobs(), divisionJobs(), agreementJobs(), unitJobs(), accountJobs(), policyJobs(), escrowJobs(), keyJobs(), settingsJobs(),
-		reportJobs(), recordJobs(), conversionJobs(), purgeJobs(), disposalJobs(), transferJobs(), mediaJobs())
+	return slices.Concat(memberJobs(), addressJobs(), divisionJobs(), agreementJobs(), unitJobs(), accountJobs(), policyJobs(), escrowJobs(), keyJobs(), settingsJobs(), reinstateJobs(),
+		reportJobs(), recordJobs(), conversionJobs(), purgeJobs(), disposalJobs(), transferJobs(), mediaJobs(), batchJobs(), administrationJobs(), volumeJobs(),
+		offlineJobs(), openingJobs(), chainJobs())
 }

@@ -5,8 +5,10 @@ import (
 	"math"
 	"strings"
 
+	"dengbei/node/config"
 	"dengbei/node/nodepb"
 	"dengbei/registry/locale"
+	"dengbei/registry/typed"
 )
 
 func settingsJobs() []Job {
@@ -47,9 +49,38 @@ func changeSettings(r *Request) error {
 	if err != nil {
 		return err
 	}
+	req := &nodepb.ChangeSettingsRequest{Revision: revision, Values: s.GetValues()}
+	everydayFields(f, req.GetValues())
+	if req.Restart = f.Check("restart", false); !f.Accepted() {
+		return nil
+	}
+	return r.done(failure(r.Settings.Change(r.Ctx, req)))
+}
+
+// SettingsFacts returns the everyday settings under the labels of their forms. v may be nil.
+func SettingsFacts(c Console, names *nodepb.InstitutionNames, v *nodepb.EverydaySettings) (facts []Fact) {
+	f := &Form{r: &Request{Console: c}}
+	if nameFields(f, names); v != nil {
+		everydayFields(f, v)
+	}
+	for _, x := range f.Fields {
+		if x.Kind == "checkbox" {
+			x.Value = c.Text(map[bool]string{true: "settings.yes", false: "settings.no"}[x.Checked])
+		}
+		if x.Kind != "heading" {
+			facts = append(facts, Fact{Name: x.Label, Value: x.Value})
+		}
+	}
+	return facts
+}
+
+func everydayFields(f *Form, v *nodepb.EverydaySettings) {
 	const day, megabyte = 24 * 3600, 1e6
-	v := s.GetValues()
 	v.CertificateTitle = f.Text("certificate_title", v.GetCertificateTitle(), optional)
+	v.PublicUrl = new(typed.Compact(f.Text("public_url", v.GetPublicUrl(), optional)))
+	f.Want(v.GetPublicUrl() == "" || config.ValidPublicURL(v.GetPublicUrl()), "settings.bad_url")
+	v.AutomaticVerification = new(f.Check("automatic_verification", v.GetAutomaticVerification()))
+	v.UnitsViewOwn = new(f.Check("units_view_own", v.GetUnitsViewOwn()))
 	f.Heading("settings.place")
 	v.Site = f.Text("site", v.GetSite(), optional)
 	v.Power = f.Text("power", v.GetPower(), optional)
@@ -63,10 +94,6 @@ func changeSettings(r *Request) error {
 	v.ScrubEverySeconds = scaled(f, "scrub_days", v.GetScrubEverySeconds(), day, 3660)
 	v.AuditEverySeconds = scaled(f, "audit_days", v.GetAuditEverySeconds(), day, 3660)
 	v.DrillEverySeconds = scaled(f, "drill_days", v.GetDrillEverySeconds(), day, 3660)
-	if !f.Accepted() {
-		return nil
-	}
-	return r.done(failure(r.Settings.Change(r.Ctx, &nodepb.ChangeSettingsRequest{Revision: revision, Values: v})))
 }
 
 func (r *Request) channel(x *nodepb.AlarmRecipient) string {

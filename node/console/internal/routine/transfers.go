@@ -29,9 +29,13 @@ func transferJobs() []Job {
 	}
 }
 
+// uninspected stands for a transfer without its unit that was interrupted before its inspection began.
+const uninspected = "uninspected"
+
 // transferActions lists the jobs that fit each state, the next step first.
 var transferActions = map[string][]string{
 	registry.TransferOpened:     {"transfers/opinion", "transfers/withdraw"},
+	uninspected:                 {"transfers/inspect", "transfers/withdraw"},
 	registry.TransferInspecting: {"transfers/withdraw"},
 	registry.TransferFailed:     {"transfers/inspect", "transfers/opinion", "transfers/withdraw"},
 	registry.TransferInspected:  {"transfers/sign", "transfers/opinion", "transfers/inspect", "transfers/withdraw"},
@@ -39,11 +43,20 @@ var transferActions = map[string][]string{
 	registry.TransferComplete:   {"transfers/export"},
 }
 
+// awaited returns the state that says whose turn it is. An ended unit has none.
+func awaited(x *nodepb.CustodyTransfer) string {
+	if x.GetWithoutUnit() {
+		return cmp.Or(map[string]string{registry.TransferOpened: uninspected, registry.TransferInspected: registry.TransferSigned}[x.GetState()], x.GetState())
+	}
+	return x.GetState()
+}
+
 func (r *Request) custody(model string) string {
 	return r.word("custody", cmp.Or(model, registry.CustodyDistributed))
 }
 
-func (r *Request) transferState(state string) Cell {
+func (r *Request) transferState(x *nodepb.CustodyTransfer) Cell {
+	state := awaited(x)
 	mood, ok := map[string]Mood{registry.TransferFailed: bad, registry.TransferComplete: good, registry.TransferWithdrawn: ""}[state]
 	if !ok {
 		mood = look
@@ -59,7 +72,7 @@ func transfers(r *Request) error {
 	s := r.table("", "transfers.none", "job.transfers/show", "column.registrant", "column.state", "transfer.count")
 	for _, x := range all.GetTransfers() {
 		s.row(Cell{Text: r.Text("transfer.title", moment(x.GetSteps()[0].GetAtMillis())), Href: href("transfers/show", x.GetId())}, text(x.GetUnitName()),
-			r.transferState(x.GetState()), count(uint64(x.GetCount())))
+			r.transferState(x), count(uint64(x.GetCount())))
 	}
 	if next := all.GetNextAfter(); next != "" {
 		s.Actions = []Link{{Text: r.Text("next"), Href: "transfers?" + url.Values{"after": {next}}.Encode()}}
@@ -128,11 +141,16 @@ func (r *Request) transfer() (*nodepb.CustodyTransfer, error) {
 	}
 	r.page.Back = href("transfers/show", x.GetId())
 	s := r.section("")
-	s.Mood = r.transferState(x.GetState()).Mood
+	s.Mood = r.transferState(x).Mood
 	r.fact(s, "column.registrant", x.GetUnitName())
-	r.fact(s, "column.state", r.transferState(x.GetState()).Text)
+	r.fact(s, "column.state", r.transferState(x).Text)
+	if x.GetWithoutUnit() {
+		s.Text = []string{r.Text("transfer.without_unit")}
+	}
 	r.fact(s, "transfer.count", fmt.Sprint(x.GetCount()))
 	r.fact(s, "field.control_reason", x.GetReason())
+	r.fact(s, "field.disclosure", x.GetDisclosure())
+	r.fact(s, "field.reclassification", x.GetReclassification())
 	s.Facts = append(s.Facts, Fact{Name: r.Text("transfer.id"), Value: x.GetId(), Code: true})
 	if x.GetStatement() != "" {
 		s.Facts = append(s.Facts, Fact{Name: r.Text("transfer.statement"), Value: x.GetStatement(), Code: true})
@@ -175,7 +193,7 @@ func showTransfer(r *Request) error {
 	if err != nil {
 		return err
 	}
-	r.page.Back, r.page.Actions = "transfers", append(r.links(x.GetId(), transferActions[x.GetState()]...), r.links(x.GetId(), "transfers/print")...)
+	r.page.Back, r.page.Actions = "transfers", append(r.links(x.GetId(), transferActions[awaited(x)]...), r.links(x.GetId(), "transfers/print")...)
 	if x.GetState() == registry.TransferInspecting {
 		r.page.Sections[0].Actions = []Link{{Text: r.Text("transfer.refresh"), Href: href("transfers/show", x.GetId())}}
 	}
@@ -217,7 +235,9 @@ func giveOpinion(r *Request) error {
 		req.Opening = opening
 	}
 	req.Controlled, req.Reason = f.Several("controlled", controlled, choices), f.Text("control_reason", x.GetReason(), optional)
-	if f.Want(req.GetReason() != "" || req.GetOpening() != intake.OpeningControlled && len(req.GetControlled()) == 0, "form.required"); !f.Accepted() {
+	f.Want(req.GetReason() != "" || req.GetOpening() != intake.OpeningControlled && len(req.GetControlled()) == 0, "form.required")
+	req.Disclosure, req.Reclassification = f.Text("disclosure", x.GetDisclosure(), optional), f.Text("reclassification", x.GetReclassification(), optional)
+	if !f.Accepted() {
 		return nil
 	}
 	return r.done(failure(r.Custody.Opinion(r.Ctx, req)))

@@ -23,6 +23,8 @@ func unitJobs() []Job {
 		form("units/correct", "Registrants/Change", "registrant correct", correctUnit),
 		form("units/rename", "Registrants/Change", "registrant rename", renameUnit),
 		form("units/end", "Registrants/Change", "registrant end", endUnit),
+		form("units/assign", "Successions/Assign", "registrant assign UNIT", assignRecords(false)),
+		form("units/secrets", "Successions/Assign", "registrant assign UNIT --trade-secrets", assignRecords(true)),
 		form("units/credential", "Network/AddRegistrant", "registrant add --out DIR", issueCredential),
 		form("units/apply", "Registrants/Apply", "registrant apply", applyAsUnit),
 		form("units/decide", "Registrants/Decide", "registrant approve", decideApplication),
@@ -125,12 +127,17 @@ func showUnit(r *Request) error {
 	}
 	u := e.GetUnit()
 	actions := func(paths ...string) []Link {
-		if u.GetUntilMillis() != 0 || u.GetAuthority() != r.Me.GetCode() {
+		if u.GetUntilMillis() != 0 || r.KnownDivisions().CentreOf(u.GetAuthority()) != r.Me.GetCode() {
 			return nil
 		}
 		return r.links(u.GetId(), paths...)
 	}
-	r.page.Title, r.page.Actions = unitName(e), actions("units/correct", "units/rename", "units/end")
+	r.page.Title, r.page.Actions = unitName(e), actions("units/correct", "units/rename", "units/code-rule", "units/end")
+	if u.GetUntilMillis() != 0 && r.KnownDivisions().CentreOf(u.GetAuthority()) == r.Me.GetCode() {
+		if r.page.Actions = r.links(u.GetId(), "transfers/open"); len(u.GetSuccessors()) > 0 {
+			r.page.Actions = r.links(u.GetId(), "units/assign", "units/secrets", "transfers/open")
+		}
+	}
 	if r.isUnit() {
 		r.page.Menu, r.page.Back, r.page.Actions = "menu.unit", "", r.links("", "unit/report")
 	}

@@ -9,6 +9,7 @@ import (
 	"image"
 	"image/jpeg"
 	"io"
+	"os/exec"
 	"strings"
 	"time"
 
@@ -49,7 +50,9 @@ type Config struct {
 	CacheDir, TempDir      string
 	FontDirs               [2]string // PDFium looks in two
 	Tesseract, LibreOffice string
-	Step                   func(limit time.Duration) // announces a step that has its own time limit
+	// Output runs one of those programs, which may write to workDir.
+	Output func(cmd *exec.Cmd, program, workDir string) ([]byte, error)
+	Step   func(limit time.Duration) // announces a step that has its own time limit
 }
 
 // Engine reads one file at a time. It loads fonts and the PDF engine when they are first needed.

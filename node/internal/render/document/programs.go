@@ -27,7 +27,7 @@ func (e *Engine) run(program string, stdin []byte, args ...string) ([]byte, erro
 	cmd := exec.CommandContext(ctx, "/bin/sh", append([]string{"-c", limited, program}, args...)...)
 	cmd.Env = append(cmd.Environ(), "OMP_THREAD_LIMIT=1", "HOME="+e.cfg.TempDir, "TMPDIR="+e.cfg.TempDir)
 	cmd.Stdin, cmd.WaitDelay = bytes.NewReader(stdin), time.Second
-	out, err := cmd.Output()
+	out, err := e.cfg.Output(cmd, program, e.cfg.TempDir)
 	exit, ran := errors.AsType[*exec.ExitError](err)
 	switch {
 	case err == nil:

@@ -1,0 +1,123 @@
+package routine
+
+import (
+	"cmp"
+	"strings"
+
+	"dengbei/node/identity"
+	"dengbei/node/nodepb"
+)
+
+// split adds a section that says who holds the shares of a split.
+func (r *Request) split(heading, never string, x *nodepb.SplitStatus) *Section {
+	s := r.table(heading, "", "escrow.holder", "column.state")
+	if x == nil {
+		s.Mood, s.Text = bad, []string{r.Text(never)}
+		return s
+	}
+	s.Mood, s.Text = good, []string{r.Text("escrow.state", day(x.GetMadeAtMillis()), x.GetShares(), x.GetThreshold())}
+	for _, h := range x.GetHolders() {
+		var state Cell
+		switch downloads := h.GetDownloads(); {
+		case h.GetClosed():
+			s.Mood, state = look, Cell{Text: r.Text("escrow.holder_closed"), Mood: bad}
+		case len(downloads) > 0:
+			state = Cell{Text: r.Text("escrow.collected"), Mood: good, Note: moment(downloads[0].GetAtMillis()) + " · " + downloads[0].GetAddress()}
+		case h.GetAccount() != "":
+			s.Mood, state = look, Cell{Text: r.Text("escrow.uncollected"), Mood: look}
+		}
+		s.row(text(r.word("role", h.GetName())), state)
+	}
+	return s
+}
+
+// PresentedShares returns a section that says who has presented a share of a split at a centre, and how many are missing.
+func PresentedShares(c Console, centre string, x *nodepb.SplitStatus) *Section {
+	s := &Section{Heading: c.Text("escrow.presented_so_far"), Mood: good, Text: []string{c.Text("escrow.enough")}}
+	if x == nil {
+		s.Mood, s.Text[0] = bad, c.Text("escrow.never")
+	} else if x.GetMissing() > 0 {
+		s.Mood, s.Text[0] = look, c.Text("escrow.missing", x.GetThreshold(), x.GetMissing())
+	}
+	var names []string
+	for _, h := range x.GetHolders() {
+		names = append(names, h.GetName())
+	}
+	if len(names) > 0 {
+		s.Facts = []Fact{{Name: c.Text("escrow.holder"), Value: strings.Join(names, c.Text("list.separator"))}}
+	}
+	s.Columns = []string{c.Text("escrow.share"), c.Text("column.state")}
+	for _, p := range x.GetPresented() {
+		share, state := text(c.Text("escrow.numbered", p.GetIndex(), p.GetHolder())), Cell{Text: c.Text("escrow.received"), Mood: good}
+		if p.GetBy() != "" {
+			share.Note = c.Text("escrow.presented_by", c.Name(p.GetBy()+"@"+centre))
+		}
+		if p.GetOutdated() {
+			state = Cell{Text: c.Text("escrow.outdated"), Mood: bad, Note: c.Text("escrow.outdated_why")}
+		}
+		s.row(share, state)
+	}
+	return s
+}
+
+// holdersForm asks among whom to split. It proposes the holders and the threshold of the last split.
+func (r *Request) holdersForm() (*Form, *nodepb.SplitAmongRequest, error) {
+	all, err1 := r.Shares.Show(r.Ctx, &nodepb.ShowSharesRequest{})
+	officers, err2 := r.officers(func(*nodepb.Named) bool { return true })
+	if err := cmp.Or(err1, err2); err != nil {
+		return nil, nil, err
+	}
+	var former []string
+	for _, h := range all.GetCentre().GetHolders() {
+		former = append(former, h.GetAccount())
+	}
+	f := r.form()
+	req := &nodepb.SplitAmongRequest{Holders: f.Several("holders", former, officers)}
+	f.Want(len(req.GetHolders()) >= 2 && len(req.GetHolders()) <= identity.MaxShares, "escrow.count", identity.MaxShares)
+	req.Threshold = uint32(f.Number("threshold", int64(cmp.Or(all.GetCentre().GetThreshold(), 3)), 2, int64(max(2, len(req.GetHolders())))))
+	return f, req, nil
+}
+
+func splitAmong(r *Request) error {
+	f, req, err := r.holdersForm()
+	if err != nil || !f.Accepted() {
+		return err
+	}
+	return r.done(failure(r.Shares.Split(r.Ctx, req)))
+}
+
+func replaceCA(r *Request) error {
+	f, req, err := r.holdersForm()
+	if err != nil || !f.Accepted() {
+		return err
+	}
+	return r.done(failure(r.Shares.ReplaceCA(r.Ctx, req)))
+}
+
+// presentCA takes the shares of a lost CA holder's officers, one after the other.
+func presentCA(r *Request) error {
+	all, err := r.Shares.Show(r.Ctx, &nodepb.ShowSharesRequest{})
+	switch {
+	case err != nil:
+		return err
+	case all.GetCaHere():
+		return r.refuse("escrow.ca_here")
+	case all.GetCa() == nil:
+		return r.refuse("escrow.ca_by_copy")
+	}
+	s := PresentedShares(r.Console, "", all.GetCa())
+	if r.page.Sections = append(r.page.Sections, s); all.GetCa().GetMissing() == 0 {
+		r.page.Actions = r.links("", "escrow/replace-ca")
+	}
+	f := r.form()
+	file, key := f.File("share", required), f.File("share_key", optional)
+	if f.Submit = r.Text("share.present"); !f.Accepted() {
+		return nil
+	}
+	_, encoded, err := ReadShare(file.Content, key.Content)
+	if err != nil {
+		return r.refuse(ShareProblem(key.Content))
+	}
+	r.page.Redirect = r.job.Path
+	return failure(r.Shares.PresentCA(r.Ctx, &nodepb.PresentCARequest{Share: encoded}))
+}

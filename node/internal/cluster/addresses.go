@@ -1,0 +1,83 @@
+package cluster
+
+import (
+	"fmt"
+	"net"
+	"slices"
+
+	"dengbei/node/config"
+	"dengbei/node/gossip"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+// provisional is a peer address at which a member has answered this node. It holds until the registry has newer addresses of that member.
+type provisional struct {
+	address    string
+	generation uint64
+}
+
+// Active returns the active members.
+func (m *Membership) Active() []*registrypb.Member {
+	members, err := m.state().Members()
+	if err == nil && len(members) > 0 {
+		return slices.Clone(members)
+	}
+	return slices.Clone(m.initial)
+}
+
+// UseAddress has this node dial a member at an address that the registry lacks.
+func (m *Membership) UseAddress(x *registrypb.Member, address string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.provisional[registry.MemberID(x)] = provisional{address, x.GetAddressGeneration()}
+}
+
+func (m *Membership) peerAddress(x *registrypb.Member) string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if p, ok := m.provisional[registry.MemberID(x)]; ok && p.generation >= x.GetAddressGeneration() {
+		return p.address
+	}
+	return x.GetPeerAddress()
+}
+
+// Resolve returns the peer address of an active member.
+func (m *Membership) Resolve(serverID string) (string, error) {
+	x, err := m.Member(serverID)
+	if err != nil {
+		return "", err
+	}
+	if !registry.Active(x) {
+		return "", fmt.Errorf("%s was revoked: %w", serverID, registry.ErrNotMember)
+	}
+	return m.peerAddress(x), nil
+}
+
+// Gossip lists the members for the rejoin loop. A gossip port on the peer port's host moves with it.
+func (m *Membership) Gossip() (out []gossip.Peer) {
+	for _, x := range m.Active() {
+		host, port, err := net.SplitHostPort(x.GetGossipAddress())
+		if err != nil {
+			continue
+		}
+		if host == config.HostOf(x.GetPeerAddress()) {
+			host = config.HostOf(m.peerAddress(x))
+		}
+		out = append(out, gossip.Peer{ServerID: registry.MemberID(x), Address: net.JoinHostPort(host, port)})
+	}
+	return out
+}
+
+// checkAnswers refuses a change to an address at which this leader has not reached the member.
+func (m *Membership) checkAnswers(c *registrypb.ChangeAddress) error {
+	if c == nil {
+		return nil
+	}
+	address, err := m.Resolve(registry.ServerID(c.GetCode(), c.GetSerial()))
+	if err == nil && address != c.GetPeerAddress() {
+		err = fmt.Errorf("the leader has not reached %s at %.80q: %w", c.GetCode(), c.GetPeerAddress(), rpc.ErrState)
+	}
+	return err
+}

@@ -1,0 +1,72 @@
+package forwarded
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"testing"
+
+	"dengbei/node/identity"
+)
+
+func TestHandler(t *testing.T) {
+	for _, tt := range []struct {
+		name, from  string
+		headers     []string
+		client, via string
+	}{
+		{"a stranger's header", "198.51.100.1:9", []string{"203.0.113.7"}, "198.51.100.1:9", ""},
+		{"no header", "192.0.2.5:9", nil, "192.0.2.5:9", ""},
+		{"a forged hop", "192.0.2.5:9", []string{"203.0.113.1, 203.0.113.7"}, "203.0.113.7:0", "192.0.2.5"},
+		{"two proxies and two lines", "192.0.2.5:9", []string{"203.0.113.1", "203.0.113.7:51000,192.0.2.6"}, "203.0.113.7:0", "192.0.2.5"},
+		{"IPv6", "[::ffff:192.0.2.5]:9", []string{"[2001:db8::1]"}, "[2001:db8::1]:0", "192.0.2.5"},
+		{"an unreadable hop", "192.0.2.5:9", []string{"203.0.113.1, unknown"}, "192.0.2.5:0", "192.0.2.5"},
+	} {
+		r := httptest.NewRequest(http.MethodGet, "/", nil)
+		r.RemoteAddr, r.Header["X-Forwarded-For"], r.TLS = tt.from, tt.headers, &tls.ConnectionState{PeerCertificates: []*x509.Certificate{{}}}
+		Proxies{netip.MustParsePrefix("192.0.2.0/28")}.Handler(http.HandlerFunc(func(_ http.ResponseWriter, seen *http.Request) { r = seen })).ServeHTTP(nil, r)
+		if via := identity.Via(AddrOf(r)); r.RemoteAddr != tt.client || via != tt.via || (r.TLS.PeerCertificates == nil) != (tt.via != "") {
+			t.Errorf("%s: %s via %q with %d certificates; want %s via %q", tt.name, r.RemoteAddr, via, len(r.TLS.PeerCertificates), tt.client, tt.via)
+		}
+	}
+}
+
+func TestListener(t *testing.T) {
+	const v1, v2 = "PROXY TCP4 203.0.113.7 192.0.2.10 9 443\r\n", "\r\n\r\n\x00\r\nQUIT\n\x21\x11\x00\x0c\xcb\x00\x71\x07\xc0\x00\x02\x0a\x00\x09\x01\xbb"
+	inner, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := Proxies{netip.MustParsePrefix("127.0.0.5/32")}.Listener(inner)
+	defer l.Close()
+	send := func(from, text string) net.Conn {
+		c, err := (&net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(from)}}).Dial("tcp", l.Addr().String())
+		if err == nil {
+			_, err = io.WriteString(c, text)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		return c
+	}
+	defer send("127.0.0.5", "").Close() // neither holds up the others
+	defer send("127.0.0.5", "PROXY TCP4 nonsense\r\n").Close()
+	for _, tt := range []struct{ from, header, client, rest string }{
+		{"127.0.0.5", v1, "203.0.113.7", ""}, {"127.0.0.5", v2, "203.0.113.7", ""}, {"127.0.0.5", "", "127.0.0.5", ""}, {"127.0.0.6", v1, "127.0.0.6", v1},
+	} {
+		send(tt.from, tt.header+"hello").Close()
+		c, err := l.Accept()
+		if err != nil {
+			t.Fatal(err)
+		}
+		rest, err := io.ReadAll(c)
+		if errors.Join(err, c.Close()) != nil || identity.Address(c.RemoteAddr().String()).String() != tt.client || string(rest) != tt.rest+"hello" {
+			t.Errorf("%q from %s: %s sends %q: %v", tt.header, tt.from, c.RemoteAddr(), rest, err)
+		}
+	}
+}

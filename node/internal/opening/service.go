@@ -1,0 +1,83 @@
+// Package opening is the opening review (开放审核) of the items in the archive's custody, and the public catalogue of those that were opened.
+// A decision is a sealed and signed event of the item's record, so a recovery brings it back and a purge erases it.
+package opening
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+
+	"dengbei/node/config"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/itemlist"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/records"
+	"dengbei/node/internal/storage"
+	"dengbei/node/internal/transfer"
+	"dengbei/node/nodepb"
+)
+
+// Config is what a [Service] works with.
+type Config struct {
+	Node         config.Config
+	Log          *slog.Logger
+	Keys         *keyring.Keys
+	Ledger       *ledger.Ledger
+	Outbox       *ledger.Outbox
+	Repositories *storage.Repositories
+	Lists        *itemlist.Lists
+	Records      *records.Service
+	Transfers    *transfer.Service
+
+	// Text returns the text of an item's files, as far as it is known.
+	Text func(ctx context.Context, seq uint64, ordinal int) (string, error)
+}
+
+// Service reviews and publishes. It is safe for concurrent use.
+type Service struct {
+	c        Config
+	deciding sync.Mutex // held while a decision is registered
+	wake     chan struct{}
+	dueSince atomic.Int64 // of an item that waits for its review; 0: none does
+
+	mu    sync.Mutex       // guards quiet
+	quiet map[string]int64 // by transfer: before when none of its undecided items is due
+}
+
+// New returns the service. It reminds of nothing before its job has run.
+func New(c Config) *Service { return &Service{c: c, wake: make(chan struct{}, 1)} }
+
+// Server answers the calls of the Openings service.
+type Server struct {
+	nodepb.UnimplementedOpeningsServer
+	*Service
+}
+
+// States of an item. They are public: add, never rename.
+const (
+	stateDue    = "due"
+	stateEarly  = "early"
+	stateOpened = "opened"
+	stateClosed = "closed"
+)
+
+// batchSize is the most items on a page and in a decision.
+const batchSize = 100
+
+// admit refuses callers of other centres, and brings the replica up to date: it must know of every withdrawal.
+func (s *Service) admit(ctx context.Context) error {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
+		return err
+	}
+	return s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE)
+}
+
+// Preconditions returns the checks of the methods that need two officers.
+func (s *Service) Preconditions() call.Checks {
+	return call.Checks{nodepb.Openings_Decide_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.DecideOpeningRequest) error {
+		_, err := s.decidable(ctx, req)
+		return err
+	})}
+}

@@ -1,0 +1,266 @@
+// Package papercheck lets anybody check a certificate or an item's proof on the web port. It shows no more than that paper does, and writes
+// nothing.
+package papercheck
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/config"
+	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/itemlist"
+	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/records"
+	"dengbei/node/internal/storage"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/certificate"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+	"dengbei/registry/tlog"
+	"dengbei/registry/typed"
+)
+
+// Config is what a [Checker] works with.
+type Config struct {
+	Node         config.Config
+	Keys         *keyring.Keys
+	Ledger       *ledger.Ledger
+	Repositories *storage.Repositories
+	Lists        *itemlist.Lists
+	Records      *records.Service
+}
+
+// Checker checks papers. It is safe for concurrent use.
+type Checker struct {
+	c      Config
+	papers *call.Limiter // counts only questions with the right code, so that nobody uses up another's
+}
+
+// New returns a checker.
+func New(c Config) *Checker { return &Checker{c, call.NewLimiter(30, 1./10)} }
+
+// Question has a number with its code, or a proof.
+type Question struct {
+	Number, Code string        // as they were typed
+	Proof        []byte        // a certificate or an item's proof
+	File         digest.Digest // to look for in it; may be zero
+	Trust        *Trust        // may be nil
+}
+
+// Answer is what the paper should say, and how its record stands.
+type Answer struct {
+	Facts   []certificate.Row
+	InForce bool
+	Status  string
+	File    string // key of a text; empty if none was asked for
+
+	Chain      string // what the CA's certificate says, or why it does not hold
+	ChainHolds bool
+}
+
+var (
+	// ErrNoMatch is the one answer for a wrong code, a false proof, an unknown number and a blocked record.
+	ErrNoMatch = errors.New("no such paper")
+	// ErrNumber is returned for a number that is mistyped.
+	ErrNumber = errors.New("no registration number")
+	// ErrFileNotAsked is returned for a file that the holder of a certificate cannot ask for.
+	ErrFileNotAsked = errors.New("one digest, with a certificate that discloses its list of files")
+)
+
+// subject returns what a question is about. The ordinal is 0 for a whole record.
+func (q Question) subject() (item.ID, error) {
+	if id, ok := certificate.ItemOf(q.Proof); ok {
+		return id, nil
+	}
+	text := strings.ToUpper(typed.Code(q.Number))
+	if len(q.Proof) > 0 {
+		c, err := certificate.Parse(q.Proof)
+		if err != nil {
+			return item.ID{}, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
+		}
+		text, _ = c.Value(tlog.FieldNumber)
+	}
+	if _, err := registry.ParseNumber(text); err == nil {
+		return item.ID{Record: text}, nil
+	}
+	id, err := item.ParseID(text)
+	if _, wrong := registry.ParseNumber(id.Record); cmp.Or(err, wrong) != nil {
+		return id, ErrNumber
+	}
+	return id, nil
+}
+
+// paper is one that is being checked.
+type paper struct {
+	Question
+	id   item.ID
+	name string // its number as it is printed
+	rec  *registrypb.Record
+	t    *certificate.Texts
+}
+
+// Check answers a question.
+func (k *Checker) Check(ctx context.Context, q Question, t *certificate.Texts) (_ *Answer, err error) {
+	p := paper{Question: q, t: t}
+	if p.id, err = q.subject(); err != nil {
+		return nil, err
+	}
+	if p.rec, err = k.find(ctx, p.id.Record); err != nil {
+		return nil, err
+	}
+	describe, label := k.record, t.Field(tlog.FieldNumber)
+	if p.name = p.rec.GetNumber(); p.id.Ordinal != 0 {
+		describe, label, p.name = k.item, t.Text("web.item"), item.ID{Record: p.name, Ordinal: p.id.Ordinal}.String()
+	}
+	if hidden, _ := k.c.Keys.OpenRecord(p.rec); len(q.Proof) == 0 && !certificate.MatchesCode(hidden.Seed, p.name, typed.Code(q.Code)) {
+		return nil, ErrNoMatch
+	}
+	authority, _ := k.c.Records.NamesOf(p.rec)
+	area := k.c.Ledger.State().Divisions().FullNameAt(p.rec.GetAuthority(), p.rec.GetRegisteredAtMillis())
+	a := &Answer{Facts: []certificate.Row{
+		{Name: label, Value: p.name}, {Name: t.Text("web.authority"), Value: cmp.Or(authority, t.Text("certificate.authority_of", "area", area))},
+	}}
+	return a, cmp.Or(describe(ctx, p, a), k.status(p, a))
+}
+
+func (k *Checker) find(ctx context.Context, number string) (*registrypb.Record, error) {
+	if err := k.c.Ledger.AwaitReplay(ctx); err != nil { // a block may not be applied yet
+		return nil, fmt.Errorf("%w: %w", rpc.ErrNoLeader, err)
+	}
+	if lost, err := k.c.Repositories.Recovering(); lost || err != nil { // without its keys a genuine paper would look false
+		return nil, errors.Join(rpc.ErrNoLeader, err)
+	}
+	state := k.c.Ledger.State()
+	if authority, _, _ := strings.Cut(number, "-"); state.CentreOf(authority) != k.c.Node.Centre {
+		return nil, &records.ElsewhereError{Authority: authority}
+	}
+	rec, err := state.RecordByNumber(number)
+	if errors.Is(err, registry.ErrNotFound) || err == nil && registry.Blocked(rec) {
+		return nil, ErrNoMatch
+	}
+	return rec, err
+}
+
+func (k *Checker) status(p paper, a *Answer) error {
+	state, at := records.StateName(p.rec, true), p.rec.GetEnded().GetAtMillis()
+	if destroyed := cmp.Or(registry.ItemDestroyedAt(p.rec, p.id.Ordinal), p.rec.GetDestroyedAtMillis()); destroyed != 0 {
+		state, at = "destroyed", destroyed
+	}
+	if a.InForce, a.Status = at == 0, p.t.Text("web.in_force"); at != 0 {
+		a.Status = p.t.Text("web.ended", "state", p.t.Text("state."+state), "day", time.UnixMilli(at).In(beijing.Zone).Format(time.DateOnly))
+	}
+	differs, err := records.ConversionDiffers(k.c.Ledger.State(), p.rec.GetSeq())
+	if differs {
+		a.InForce, a.Status = false, a.Status+" "+p.t.Text("certificate.conversion_differs")
+	}
+	return err
+}
+
+// record describes a certificate. One that was uploaded shows only the fields that it discloses.
+func (k *Checker) record(ctx context.Context, p paper, a *Answer) error {
+	raw, policy, err := checkpoint.CertificateOf(k.c.Ledger.State(), k.c.Keys, p.rec)
+	if err != nil {
+		return err
+	}
+	if len(p.Proof) > 0 {
+		raw = p.Proof
+	}
+	v, err := certificate.Verify(raw, policy)
+	if err != nil || v.Seq != p.rec.GetSeq() {
+		return ErrNoMatch
+	}
+	if _, disclosed := v.Value(tlog.FieldManifestSHA256); !disclosed && !p.File.IsZero() {
+		return ErrFileNotAsked
+	}
+	if err := k.papers.Ask(p.name, time.Now()); err != nil {
+		return err
+	}
+	page := certificate.Page{Lang: p.t.Lang()}
+	if len(v.Hidden()) == 0 {
+		page.Contents = k.c.Records.Summary(ctx, p.rec)
+	}
+	sheet, err := certificate.SheetOf(v, page)
+	if err != nil {
+		return err
+	}
+	if a.Facts = append(a.Facts, sheet.Facts...); !p.File.IsZero() {
+		a.File = verdict(k.holds(ctx, p.rec, p.File))
+	}
+	return k.certify(p, v, a)
+}
+
+// holds looks for a file among those of a record, and inside its container.
+func (k *Checker) holds(ctx context.Context, rec *registrypb.Record, file digest.Digest) (found bool, _ error) {
+	bag, err := k.c.Repositories.OpenReadableBag(ctx, rec)
+	if err == nil {
+		err = bag.Each(ctx, file.Algorithm(), func(_ []byte, sum digest.Digest, _ string) { found = found || sum == file })
+	}
+	if err == nil && !found {
+		err = k.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error { found = found || has(it, file); return nil })
+	}
+	return found, err
+}
+
+func has(it *item.Item, file digest.Digest) bool {
+	return slices.ContainsFunc(it.Files, func(f item.File) bool { return f.SHA256 == file.Hex() || f.SM3 == file.Hex() })
+}
+
+func verdict(found bool, err error) string {
+	switch {
+	case err != nil:
+		return "web.file_unknown"
+	case found:
+		return "web.file_yes"
+	}
+	return "web.file_no"
+}
+
+// item describes an item's proof. The file does not name the unit, so that only the code shows it.
+func (k *Checker) item(ctx context.Context, p paper, a *Answer) (err error) {
+	unit := ""
+	if len(p.Proof) == 0 {
+		if storage.NotDestroyed(p.rec) != nil { // and its list with it
+			return nil
+		}
+		if p.Proof, err = k.prove(ctx, p); err != nil {
+			return err
+		}
+		_, unit = k.c.Records.NamesOf(p.rec)
+	}
+	_, policy, err := checkpoint.CoveredBy(k.c.Ledger.State(), certificate.ItemPosition(p.Proof))
+	if err != nil {
+		return ErrNoMatch
+	}
+	v, err := certificate.VerifyItem(p.Proof, policy)
+	if err != nil || v.Record.Seq != p.rec.GetSeq() {
+		return ErrNoMatch
+	}
+	a.Facts = append(a.Facts, p.t.ItemRows(v.Item, unit)...)
+	a.Facts = append(a.Facts, certificate.Row{Name: p.t.Field(tlog.FieldRegisteredAt), Value: v.Record.RegisteredAt.Format(time.DateTime)})
+	if !p.File.IsZero() {
+		a.File = verdict(has(v.Item, p.File), nil)
+	}
+	return k.certify(p, v.Record, a)
+}
+
+func (k *Checker) prove(ctx context.Context, p paper) ([]byte, error) {
+	if err := k.papers.Ask(p.name, time.Now()); err != nil {
+		return nil, err
+	}
+	found, err := k.c.Lists.Find(ctx, p.rec, p.id.Ordinal)
+	if err != nil {
+		return nil, err
+	}
+	proof, _, err := k.c.Lists.Prove(found[0])
+	return proof, err
+}

@@ -1,0 +1,64 @@
+// Package programs finds the installed programs that the configuration does not name.
+package programs
+
+import (
+	"context"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"dengbei/node/config"
+)
+
+// Off is the value that turns a program off.
+const Off = "off"
+
+// Find returns a configuration with the programs that its file leaves open. One that has no file stays as it is.
+func Find(ctx context.Context, c config.Config) config.Config {
+	settings := c.Settings()
+	open := func(key string) bool {
+		return c.File() != "" && slices.ContainsFunc(settings, func(s config.Setting) bool { return s.Key == key && s.Line == 0 && s.Value == s.Default })
+	}
+	if open("viewer.tesseract") {
+		c.Viewer.Tesseract = tesseract(ctx)
+	}
+	if office := libreOffice(); office != "" {
+		if open("viewer.libreoffice") {
+			c.Viewer.LibreOffice = office
+		}
+		if open("conversion.libreoffice") {
+			c.Conversion.LibreOffice = office
+		}
+	}
+	for _, program := range []*string{&c.Viewer.Tesseract, &c.Viewer.LibreOffice} {
+		if *program == Off {
+			*program = ""
+		}
+	}
+	return c
+}
+
+// tesseract returns the program unless it is absent or lacks Chinese. One that fails now stays on: its errors are then reported, and the
+// search index is not refilled without the text of scans.
+func tesseract(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "tesseract", "--list-langs")
+	if out, err := cmd.CombinedOutput(); cmd.Err != nil || err == nil && !slices.Contains(strings.Fields(string(out)), "chi_sim") {
+		return ""
+	}
+	return cmd.Path
+}
+
+// libreOffice also looks where its makers' packages put it.
+func libreOffice() string {
+	opt, _ := filepath.Glob("/opt/libreoffice*/program/soffice") // the pattern is valid
+	for _, name := range append([]string{"soffice", "libreoffice"}, opt...) {
+		if _, err := exec.LookPath(name); err == nil {
+			return name
+		}
+	}
+	return ""
+}

@@ -1,0 +1,111 @@
+package records
+
+import (
+	"context"
+	"encoding/json"
+	"strconv"
+
+	"dengbei/node/internal/checkpoint"
+	"dengbei/node/nodepb"
+	"dengbei/registry"
+	"dengbei/registry/fournature"
+	"dengbei/registry/intake"
+	"dengbei/registry/life"
+	"dengbei/registry/registrypb"
+	"dengbei/registry/tlog"
+)
+
+// Sealed fields that papers are printed from.
+const (
+	SealedIssuer   = "issuer"   // of a record: the authority's name at its registration
+	SealedHandover = "handover" // of a record: what its forms need from its bag, which a disposal deletes; a [nodepb.SubmittedPackage] as JSON
+	SealedHistory  = "history"  // of a submission's first record: its receipt and decision, as JSON
+	SealedOutcome  = "outcome"  // of the event of a transfer's inspection, as JSON
+	SealedFigures  = "figures"  // of a block: [Figures] as JSON
+)
+
+// Figures are the counts and results that signed papers state about a record. They outlive its purge, so they hold no text about it.
+type Figures struct {
+	Files      uint64            `json:"files"`
+	SizeBytes  uint64            `json:"size_bytes"`
+	Items      int               `json:"items,omitempty"`
+	Years      [2]int            `json:"years,omitzero"`
+	Decider    string            `json:"decider,omitempty"` // name of the officer who accepted it
+	Checks     map[string]string `json:"checks"`            // results of its submission's inspection, by item
+	Inspection []byte            `json:"inspection"`        // ID of the event that Transfer is from
+	Transfer   struct {
+		Result  fournature.Result            `json:"result"`
+		Opening string                       `json:"opening"`
+		Items   map[string]fournature.Result `json:"items"`
+	} `json:"transfer"`
+}
+
+// ReadFigures returns those of a record that is about to be blocked. What cannot be read is left out: nothing may hold up a block.
+func (s *Service) ReadFigures(ctx context.Context, rec *registrypb.Record) Figures {
+	f := Figures{Checks: s.Checks(ctx, rec)}
+	_, f.Files, f.SizeBytes = checkpoint.TitleOf(s.keys, rec)
+	var history struct{ Decision intake.Decision }
+	if hidden, err := s.keys.OpenRecord(rec); err == nil && json.Unmarshal([]byte(hidden.Fields[SealedHistory]), &history) == nil {
+		f.Decider = history.Decision.Name
+	}
+	if c := s.Summary(ctx, rec); c != nil {
+		f.Items, f.Years = c.Items, [2]int{c.FirstYear, c.LastYear}
+	}
+	e, _ := s.ledger.State().NewestEvent(rec.GetSeq(), life.TransferInspected)
+	if hidden, err := s.keys.OpenHidden(e.GetSealed()); err == nil && json.Unmarshal([]byte(hidden.Fields[SealedOutcome]), &f.Transfer) == nil {
+		f.Inspection = e.GetId()
+	}
+	return f
+}
+
+// KeptFigures returns the figures that were sealed with a record's block, or none.
+func (s *Service) KeptFigures(seq uint64) (f Figures) {
+	p, _ := s.ledger.State().Purge(seq)
+	if hidden, err := s.keys.OpenHidden(p.GetBlock().GetSealed()); err != nil || json.Unmarshal([]byte(hidden.Fields[SealedFigures]), &f) != nil {
+		return Figures{}
+	}
+	return f
+}
+
+// Checks returns the results of the inspection that a record was registered with, by item; nil if the report cannot be read.
+func (s *Service) Checks(ctx context.Context, rec *registrypb.Record) map[string]string {
+	text, err := s.repos.InspectionReport(ctx, rec)
+	if err != nil {
+		return nil
+	}
+	report, err := fournature.ParseReport(text)
+	if err != nil {
+		return nil
+	}
+	results := map[string]string{}
+	for _, i := range report.Items {
+		results[i.ID] = string(i.Settled())
+	}
+	return results
+}
+
+// LaterEvents returns what has happened to a record from an instant on.
+func LaterEvents(rec *registrypb.Record, sinceMillis int64) (events []*nodepb.LaterEvent) {
+	add := func(at int64, kind, detail string) {
+		if at >= max(sinceMillis, 1) {
+			events = append(events, &nodepb.LaterEvent{AtMillis: at, Kind: kind, Subject: rec.GetNumber(), Detail: detail})
+		}
+	}
+	if ended := rec.GetEnded(); ended.GetSuccessor() != "" {
+		add(ended.GetAtMillis(), "amended", ended.GetSuccessor())
+	} else if ended.GetKind() != uint32(tlog.LeafDestruction) {
+		add(ended.GetAtMillis(), "cancelled", "")
+	}
+	for _, v := range rec.GetItemVerdicts() {
+		add(v.GetDestroyedAtMillis(), "items_destroyed", strconv.Itoa(len(v.GetOrdinals())))
+	}
+	if rec.GetDestroyedAtMillis() != rec.GetPurgedAtMillis() {
+		add(rec.GetDestroyedAtMillis(), "destroyed", "")
+	}
+	if rec.GetPurgedAtMillis() != 0 {
+		add(rec.GetPurgedAtMillis(), "purged", "")
+	} else if registry.Blocked(rec) {
+		add(rec.GetBlockedAtMillis(), "blocked", "")
+	}
+	return events
+}

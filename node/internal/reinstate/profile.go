@@ -1,0 +1,166 @@
+package reinstate
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/ed25519"
+	"encoding/json"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"filippo.io/age"
+
+	"dengbei/node/access"
+	"dengbei/node/identity"
+	"dengbei/node/nodepb"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+// profile is sealed behind its Ed25519 signature: anybody can seal something to this centre.
+type profile struct {
+	Proposals []proposal      `json:"proposals"`
+	Run       json.RawMessage `json:"conversion,omitempty"`
+}
+
+func signedText(text []byte) []byte { return append([]byte("dengbei/profile/v1\n"), text...) }
+
+// Changed registers the profile before a call that may have changed it is answered, so that an officer who is removed just before a loss
+// is not proposed after it. Without a quorum it leaves that to the job.
+func (s *Service) Changed(method string) {
+	service, _, _ := strings.Cut(access.Short(method), "/")
+	if !slices.Contains([]string{"Accounts", "Settings", "Volumes", "Backups", "Reinstatement"}, service) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
+	defer cancel()
+	if err := s.publish(ctx); err != nil {
+		s.c.Log.Warn("a recovery would not know of this change yet", "method", method, "err", err)
+	}
+}
+
+// mayPublish is false while a profile would be of no use, or would hide a better one.
+func (s *Service) mayPublish() bool {
+	state := s.c.Ledger.State()
+	if _, err := state.Escrow(s.c.Node.Centre, 0); err != nil || s.c.Restricted() {
+		return false
+	}
+	earlier, err := s.earlier()
+	return err == nil && (len(earlier) == 0 || !s.current().RecoveredAt.IsZero()) &&
+		state.AdmitLevel(&registrypb.Command{Kind: &registrypb.Command_PutProfile{}}) == nil
+}
+
+func (s *Service) publish(ctx context.Context) error {
+	select {
+	case s.publishing <- struct{}{}:
+		defer func() { <-s.publishing }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if !s.mayPublish() {
+		return nil
+	}
+	if s.published == nil { // after a start, or a proposal whose outcome is unknown
+		if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+			return err
+		}
+		s.last, s.published, _ = s.newest(true) // an unreadable one is replaced
+	}
+	// A configuration file with a mistake must not keep a removed officer in the profile.
+	inForce, unread := s.configured()
+	if unread != nil {
+		inForce = slices.DeleteFunc(slices.Clone(s.last.Proposals), func(p proposal) bool { return p.Kind == officer })
+	}
+	all := s.open(inForce) // undecided proposals survive a second loss
+	for _, p := range append(inForce, s.officers()...) {
+		if _, proposed := find(all, p.id()); !proposed {
+			all = append(all, p)
+		}
+	}
+	run, active, err := s.c.Conversion.ExportRun()
+	if err != nil {
+		return err
+	}
+	if s.last.Proposals = all; !bytes.Equal(run, s.last.Run) && (!active || time.Since(s.runAt) > time.Minute) {
+		s.last.Run, s.runAt = run, time.Now()
+	}
+	text, err := json.Marshal(s.last)
+	if err == nil && !bytes.Equal(text, s.published) {
+		if s.published, err = text, s.register(ctx, text); err != nil {
+			s.published = nil
+		}
+	}
+	return errors.Join(unread, err)
+}
+
+// register also seals to this centre's recovered keys: until the next split, only those are in escrow.
+func (s *Service) register(ctx context.Context, text []byte) error {
+	code, serial, errID := registry.ParseServerID(s.c.ServerID)
+	keys, errKeys := s.c.Keys.Signing()
+	earlier, err := s.earlier()
+	if err := errors.Join(errID, errKeys, err); err != nil {
+		return err
+	}
+	recipients := []age.Recipient{s.c.Keys.Own().Recipient()}
+	for _, m := range earlier {
+		if r, err := identity.ParseRecipient(m.GetSealingRecipient()); err == nil && len(s.c.Keys.SealingSecretsOf([]string{m.GetSealingRecipient()})) > 0 {
+			recipients = append(recipients, r)
+		}
+	}
+	p := &registrypb.Profile{Code: code, Serial: serial}
+	if p.Sealed, err = identity.Seal(append(ed25519.Sign(keys.Receipt, signedText(text)), text...), recipients...); err != nil {
+		return err
+	}
+	_, err = s.c.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutProfile{PutProfile: p}})
+	return err
+}
+
+// newest opens the profile of this enrolment, or else the last of an earlier one. It never falls back to an older profile, which may have
+// officers that were removed since.
+func (s *Service) newest(own bool) (p profile, text []byte, _ error) {
+	all, err := s.c.Ledger.State().Profiles(s.c.Node.Centre)
+	for _, x := range slices.Backward(all) {
+		id := registry.ServerID(x.GetCode(), x.GetSerial())
+		if (id == s.c.ServerID) != own {
+			continue
+		}
+		m, errMember := s.c.Ledger.State().MemberByServerID(id)
+		plain, err := s.c.Keys.Unseal(x.GetSealed())
+		if err := errors.Join(errMember, err); err != nil {
+			return p, nil, err
+		}
+		n := min(len(plain), ed25519.SignatureSize)
+		signedBy := func(key []byte) bool {
+			return len(key) == ed25519.PublicKeySize && ed25519.Verify(key, signedText(plain[n:]), plain[:n])
+		}
+		if !signedBy(m.GetReceiptKey()) && !slices.ContainsFunc(m.GetFormerReceiptKeys(), signedBy) {
+			return p, nil, registry.ErrSignature
+		}
+		err = json.Unmarshal(plain[n:], &p)
+		return p, plain[n:], err
+	}
+	return p, nil, cmp.Or(err, registry.ErrNotFound)
+}
+
+// importProfile makes proposals of the lost node's profile, once.
+func (s *Service) importProfile() error {
+	if s.current().ProfileFound {
+		return nil
+	}
+	p, _, unread := s.newest(false)
+	if own, _, err := s.newest(true); err == nil && s.current().RecoveredAt.IsZero() { // only the state file was lost
+		p = own
+	} else if unread != nil {
+		s.c.Log.Warn("the settings and officers of the lost node are not known", "err", unread)
+	}
+	if err := s.c.Conversion.ImportRun(p.Run); err != nil {
+		return err
+	}
+	inForce, _ := s.configured() // at worst more is proposed than needed
+	return s.update(func(st *state) {
+		st.RecoveredAt, st.ProfileFound, st.Proposals = time.Now(), unread == nil, s.lacking(p.Proposals, inForce)
+	})
+}

@@ -1,0 +1,116 @@
+// Package suspect finds the versions of a series that may be failed exports, and keeps them from displacing good versions. Sizes are
+// sealed, so only the owner can judge. Everything is derived from the registry, and so survives a recovery.
+package suspect
+
+import (
+	"slices"
+
+	"dengbei/registry"
+	"dengbei/registry/life"
+	"dengbei/registry/registrypb"
+)
+
+// Reason says why a version is suspect. The values are public: add, never change.
+type Reason string
+
+// The reasons.
+const (
+	Empty        Reason = "empty"
+	Collapsed    Reason = "collapsed" // less than half of the largest version since the last confirmation
+	ReloadFailed Reason = "reload-failed"
+)
+
+// restartFactor is the growth at which a version is kept like the first of a series. Those before it may have been failed exports with
+// nothing to compare them with.
+const restartFactor = 10
+
+// Version is a version of a series with its verdict.
+type Version struct {
+	Record *registrypb.Record
+	Reason Reason // empty if it is not suspect
+
+	measured  bool // sizeBytes is known
+	sizeBytes uint64
+	mark      life.Event // the newer of ReloadFailed and VersionConfirmed, if any
+	restart   bool       // see restartFactor
+}
+
+func (v Version) good() bool { return v.measured && v.Reason == "" && !registry.Blocked(v.Record) }
+
+func (v Version) inForce() bool {
+	return registry.StateOf(v.Record) == life.Registered && !registry.Blocked(v.Record)
+}
+
+// History is the versions of a series, oldest first.
+type History []Version
+
+// judge sets the verdicts. Comparing with the largest version, not the previous one, also finds gradual shrinking.
+func (h History) judge() {
+	var largest uint64
+	for i := range h {
+		v := &h[i]
+		switch {
+		case !v.measured:
+		case v.mark == life.VersionConfirmed:
+			largest = v.sizeBytes
+		case v.mark == life.ReloadFailed:
+			v.Reason = ReloadFailed
+		case v.sizeBytes == 0:
+			v.Reason = Empty
+		case 2*v.sizeBytes < largest:
+			v.Reason = Collapsed
+		}
+		v.restart = v.sizeBytes > restartFactor*largest
+		largest = max(largest, v.sizeBytes)
+	}
+}
+
+// open returns the suspect versions that somebody has to act on, oldest first, and the last good version or nil. A later good version
+// shows that the export has its size again, but not that it loads.
+func (h History) open() (open []Version, lastGood *registrypb.Record) {
+	for _, v := range slices.Backward(h) {
+		switch {
+		case !v.inForce():
+		case v.Reason == ReloadFailed, v.Reason != "" && lastGood == nil:
+			open = append(open, v)
+		case v.good() && lastGood == nil:
+			lastGood = v.Record
+		}
+	}
+	slices.Reverse(open)
+	return open, lastGood
+}
+
+// Expirable returns the numbers of the versions that a rule lets go at an instant if only good versions count. lost says which records
+// cannot be restored. The registry's own conditions apply in addition.
+func (h History) Expirable(rule *registrypb.RetentionRule, nowMillis int64, lost func(numbers ...string) bool) map[uint64]bool {
+	out := map[uint64]bool{}
+	replaced := false // a later good version is as old as the rule's days
+	needed := false   // the next good version is the last before a failed reload
+	for _, v := range slices.Backward(h) {
+		goes := replaced && v.measured && !registry.Blocked(v.Record)
+		switch {
+		case !v.inForce():
+		case v.Reason == ReloadFailed:
+			goes, needed = false, true
+		case v.good() && !lost(v.Record.GetNumber()):
+			goes, needed = goes && !needed, false
+			replaced = replaced || registry.KeptUntil(&registrypb.RetentionRule{Daily: rule.GetDaily()}, v.Record, nil) <= nowMillis
+		}
+		out[v.Record.GetVersion()] = goes
+	}
+	var previous *registrypb.Record // the first good version of a week, month or year is kept for that period
+	for _, v := range h {
+		if v.restart {
+			previous = nil
+		}
+		if !v.good() {
+			continue
+		}
+		if registry.KeptUntil(rule, v.Record, previous) > nowMillis {
+			delete(out, v.Record.GetVersion())
+		}
+		previous = v.Record
+	}
+	return out
+}

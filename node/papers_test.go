@@ -1,0 +1,223 @@
+package node
+
+import (
+	"crypto/ed25519"
+	"encoding/hex"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"dengbei/node/config"
+	"dengbei/node/handover"
+	"dengbei/node/identity"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/purge"
+	"dengbei/node/internal/records"
+	"dengbei/node/internal/transfer"
+	"dengbei/node/nodepb"
+	"dengbei/registry"
+	"dengbei/registry/appraisal"
+	"dengbei/registry/certificate"
+	"dengbei/registry/form"
+	"dengbei/registry/fournature"
+	"dengbei/registry/intake"
+	"dengbei/registry/life"
+	"dengbei/registry/registrypb"
+)
+
+func signedPart(page string) string {
+	return regexp.MustCompile(`(?s)(<aside id="later">|</body>).*`).ReplaceAllString(page, "")
+}
+
+// wantPaper checks that a page has the signed part of another, and some kinds of later events.
+func wantPaper(t *testing.T, got, want string, later ...string) {
+	t.Helper()
+	if signedPart(got) != signedPart(want) {
+		lines := strings.Split(signedPart(want), "\n")
+		t.Errorf("the signed part has changed to %q", slices.DeleteFunc(strings.Split(signedPart(got), "\n"), func(l string) bool { return slices.Contains(lines, l) }))
+	}
+	for _, kind := range later {
+		if !strings.Contains(got, `data-kind="`+kind+`"`) {
+			t.Errorf("no later event %s in %s", kind, got[len(signedPart(got)):])
+		}
+	}
+}
+
+// renameAll renames the unit and the centre's division.
+func (c *testCentre) renameAll(t *testing.T, name string) {
+	t.Helper()
+	ctx := c.Caller(t, "registrar", identity.Registrar)
+	_, err := records.RegistrantsServer{Service: c.records}.Change(ctx, &nodepb.ChangeUnitRequest{Id: "330000/unit", Change: registry.UnitRenamed, Name: new(name + "局")})
+	fixture.Must(t, err)
+	_, err = cluster.DivisionsServer{Service: c.cluster}.Import(ctx, &nodepb.ImportDivisionsRequest{Rows: []*registrypb.Division{{Code: "330000", Name: name + "省", Level: 1}}})
+	fixture.Must(t, err)
+}
+
+// transferred takes records through a whole transfer, and returns its ID.
+func (c *testCentre) transferred(t *testing.T, numbers ...string) string {
+	t.Helper()
+	const id = "330000/unit"
+	officer, unit := c.Caller(t, "registrar", identity.Registrar), c.Caller(t, "unit", identity.Registrant)
+	units, s := records.RegistrantsServer{Service: c.records}, transfer.Server{Service: c.transfers}
+	u, err := units.Propose(officer, &nodepb.ProposeUnitAgreementRequest{Id: id, Agreement: "1", Custody: registry.CustodyAtRegistration})
+	fixture.Must(t, err)
+	_, err = units.Agree(unit, &nodepb.AgreeRequest{Signature: ed25519.Sign(c.Unit, registry.UnitAgreementStatement(id, u.GetUnit().GetProposal()))})
+	fixture.Must(t, err)
+	x, err := s.Open(officer, &nodepb.OpenTransferRequest{Unit: id, Numbers: numbers})
+	fixture.Must(t, err)
+	_, err = s.Opinion(unit, &nodepb.OpeningOpinionRequest{Id: x.GetId(), Disclosure: "依申请公开"})
+	fixture.Must(t, err)
+	_, err = s.Job().Run(t.Context())
+	fixture.Must(t, err)
+	x, err = s.Show(unit, &nodepb.ShowTransferRequest{Id: x.GetId()})
+	fixture.Must(t, err)
+	_, err = s.Sign(unit, &nodepb.SignTransferRequest{Id: x.GetId(), Signature: ed25519.Sign(c.Unit, registry.TransferStatement(x.GetRegistered()))})
+	fixture.Must(t, err)
+	_, err = s.Accept(officer, &nodepb.AcceptTransferRequest{Id: x.GetId(), Unit: id, Count: x.GetCount(), Statement: x.GetStatement()})
+	fixture.Must(t, err)
+	return x.GetId()
+}
+
+// handoverForms prints the forms of a submission as the command line does.
+func (c *testCentre) handoverForms(t *testing.T, rec *registrypb.Record) string {
+	t.Helper()
+	ctx := c.Caller(t, "registrar", identity.Registrar)
+	s, err := ingest.SubmissionsServer{Service: c.ingest}.Show(ctx, &nodepb.ShowSubmissionRequest{Id: hex.EncodeToString(rec.GetSubmission()), Packages: true})
+	fixture.Must(t, err)
+	unit, err := records.RegistrantsServer{Service: c.records}.Show(ctx, &nodepb.ShowUnitRequest{Id: s.GetRegistrant()})
+	fixture.Must(t, err)
+	var report *fournature.Report
+	if len(s.GetPackages()) > 0 {
+		text, err := c.repos.InspectionReport(ctx, rec)
+		fixture.Must(t, err)
+		report, err = fournature.ParseReport(text)
+		fixture.Must(t, err)
+	}
+	texts, err := certificate.LoadTexts("zh-CN")
+	fixture.Must(t, err)
+	h, err := handover.In(c.ledger.State().Divisions(), s, unit, report, texts)
+	fixture.Must(t, err)
+	var page strings.Builder
+	fixture.Must(t, form.Render(&page, h, "zh-CN", form.Kinds()...))
+	return page.String()
+}
+
+func TestFormsPrintAsTheyWereSigned(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	officer := c.Caller(t, "registrar", identity.Registrar)
+	c.RealReports = true
+	c.renameAll(t, "原")
+	kept := c.Delivered(t, intake.Record{Title: "收文", Metadata: []intake.Element{{Name: "年度", Value: "2020"}}}, map[string]string{"甲.txt": "一", "乙.txt": "二"})
+	gone := c.Delivered(t, intake.Record{Title: "不宜公开"}, map[string]string{"丙.txt": "三"})
+	id := c.transferred(t, kept.GetNumber(), gone.GetNumber())
+	transferForm := func() string {
+		r, err := transfer.Server{Service: c.transfers}.Form(officer, &nodepb.TransferFormRequest{Id: id})
+		fixture.Must(t, err)
+		return string(r.GetPage())
+	}
+	signed, ofKept, ofGone := transferForm(), c.handoverForms(t, kept), c.handoverForms(t, gone)
+	if !strings.Contains(signed, "原局") || !strings.Contains(signed, "原省") {
+		t.Errorf("the form lacks the names of its time: %s", signed)
+	}
+
+	c.renameAll(t, "新")
+	c.EmptyQuarantine(t)
+	wantPaper(t, transferForm(), signed, "renamed")
+	wantPaper(t, c.handoverForms(t, kept), ofKept, "renamed")
+	wantPaper(t, c.handoverForms(t, gone), ofGone)
+
+	hidden := regexp.MustCompile(`( · )?不宜公开|<div>.*</div>`)        // the title and the package's digests
+	ofGone = strings.Replace(ofGone, "<td>公开</td>", "<td></td>", 1) // the declared secrecy level
+	block := c.block(t, gone.GetNumber())
+	wantPaper(t, transferForm(), hidden.ReplaceAllString(signed, ""), "blocked")
+	report := c.finishPurge(t, block)
+	wantPaper(t, transferForm(), hidden.ReplaceAllString(signed, ""), "purged")
+	wantPaper(t, c.handoverForms(t, gone), hidden.ReplaceAllString(ofGone, ""), "purged")
+
+	head, err := c.ledger.State().Head(gone.GetRepository())
+	fixture.Must(t, err)
+	c.outbox.Note(life.Restored, ledger.AboutRepository(head), "operator", "recovery of the centre")
+	_, err = c.outbox.Some(t.Context())
+	fixture.Must(t, err)
+	c.renameAll(t, "又")
+	again, err := purge.Server{Service: c.purge}.Report(officer, &nodepb.ShowPurgeRequest{Number: gone.GetNumber()})
+	fixture.Must(t, err)
+	wantPaper(t, string(again.GetFile()), string(report.GetFile()), "renamed", "printed")
+}
+
+func TestDisposalPapersNameWhatKeepsTheSameFilesAndStayAsSigned(t *testing.T) {
+	t.Parallel()
+	n := newTestCentre(t, servicetest.Waiting(0))
+	c := servicetest.NewItemDisposal(t, n.Centre)
+	box := func(name string) *registrypb.Record {
+		return c.Listed("table", map[string]string{"目录.csv": "档号,题名,日期,保管期限\n" + name + "1," + name + "号通知,20010305,10年\n" + name + "2,附件,20010305,10年\n",
+			name + "1.txt": "相同的正文", name + "2.txt": name})
+	}
+	papers := func(d *nodepb.Disposal) string {
+		d, err := c.Server.Show(c.Caller(t, "registrar", identity.Registrar), &nodepb.ShowDisposalRequest{Id: d.GetId()})
+		fixture.Must(t, err)
+		p, err := handover.DisposalPapers(n.ledger.State().Divisions(), d)
+		fixture.Must(t, err)
+		var page strings.Builder
+		fixture.Must(t, appraisal.Render(&page, p, "zh-CN", appraisal.Kinds()...))
+		return page.String()
+	}
+	destroy := func(number string, keptBy ...string) *nodepb.Disposal {
+		d := c.Destroy(number)
+		if r := d.GetReleases()[0]; !slices.Equal(r.GetSharing(), keptBy) || len(r.GetUnsearchedRepositories()) > 0 || !strings.Contains(papers(d), strings.Join(keptBy, "、")) {
+			t.Errorf("the order for %s is %v; want it to name %v, also on paper", number, r, keptBy)
+		}
+		return d
+	}
+	a, b := box("A"), box("B")
+	c.Catalogued(t)
+	unlisted := box("C")
+	first := destroy(servicetest.ItemID(a, 1), b.GetNumber(), unlisted.GetNumber())
+	signed := papers(first)
+	destroy(b.GetNumber(), unlisted.GetNumber())
+	destroy(a.GetNumber(), unlisted.GetNumber())
+	n.renameAll(t, "新")
+	wantPaper(t, papers(first), signed, "destroyed", "renamed")
+
+	n.finishPurge(t, n.block(t, a.GetNumber()))
+	after := papers(first)
+	for text, want := range map[string]bool{"A号通知": false, b.GetNumber(): true, `"purged"`: true, `"report_removed"`: true} {
+		if strings.Contains(after, text) != want {
+			t.Errorf("after the purge the papers have %s: %t", text, !want)
+		}
+	}
+}
+
+func TestPurgeReportNamesARepositoryThatCannotBeSearched(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	all := []*registrypb.Record{c.Delivered(t, intake.Record{Title: "一"}, map[string]string{"a.txt": "一"}),
+		c.Delivered(t, intake.Record{Title: "二"}, map[string]string{"a.txt": "二"})}
+	_, err := c.catalogue.CatchUp(t.Context(), c.ledger.State())
+	fixture.Must(t, err)
+	_, err = purge.Server{Service: c.purge}.Block(c.Caller(t, "registrar", identity.Registrar), &nodepb.BlockRecordRequest{Number: all[0].GetNumber(), Reason: "涉密"})
+	fixture.Must(t, err) // its files cannot be listed any more
+	report := c.finishPurge(t, c.block(t, all[1].GetNumber()))
+	if want := all[0].GetRepository(); !slices.Equal(report.GetPurge().GetUnsearchedRepositories(), []string{want}) || !strings.Contains(string(report.GetFile()), want) {
+		t.Errorf("the purge is %v; want %s named as not searched, also in the report", report.GetPurge(), want)
+	}
+}
+
+func TestCertificateKeepsItsIssuer(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t, func(c *config.Config) { c.AuthorityName = "原档案局" })
+	rec := c.Delivered(t, intake.Record{Title: "收文"}, map[string]string{"a.txt": "一"})
+	c.ListItems(t)
+	c.cfg.AuthorityName = "新档案局"
+	c.rewire(t)
+	r, err := records.RecordsServer{Service: c.records}.Certificate(c.Caller(t, "registrar", identity.Registrar), &nodepb.ShowRecordRequest{Number: rec.GetNumber()})
+	if err != nil || r.GetAuthorityName() != "原档案局" {
+		t.Errorf("the certificate is issued by %q, %v; want the name at its registration", r.GetAuthorityName(), err)
+	}
+}
