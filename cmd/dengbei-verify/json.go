@@ -18,9 +18,10 @@ type result struct {
 	Rule       string                  `json:"rule,omitempty"`  // rule that is broken
 	Error      string                  `json:"error,omitempty"` // why it is refused or could not be read
 	Proven     *proven                 `json:"proven,omitempty"`
-	Ended      *ended                  `json:"ended,omitempty"`  // the record counts no longer, as a status file proves
-	Report     *reported               `json:"report,omitempty"` // of a verification report: what it answers
-	Item       *provenItem             `json:"item,omitempty"`   // of the proof of an item
+	Ended      *ended                  `json:"ended,omitempty"`     // the record counts no longer, as a status file proves
+	Report     *reported               `json:"report,omitempty"`    // of a verification report: what it answers
+	Item       *provenItem             `json:"item,omitempty"`      // of the proof of an item
+	Certified  *certificate.Certified  `json:"certified,omitempty"` // with --ca-roots
 	Files      *certificate.FileReport `json:"files,omitempty"`
 	FilesHold  *bool                   `json:"files_hold,omitempty"` // absent = not asked for, or not known
 	FilesError string                  `json:"files_error,omitempty"`
@@ -114,7 +115,7 @@ type cosigned struct {
 }
 
 func printJSON(w io.Writer, out outcome) error {
-	r := result{File: out.file, Holds: out.err == nil, Files: out.files}
+	r := result{File: out.file, Holds: out.err == nil, Files: out.files, Certified: out.certified}
 	var refused *certificate.RefusedError
 	if errors.As(out.err, &refused) {
 		r.Rule, r.Error = string(refused.Rule), refused.Err.Error()

@@ -29,6 +29,7 @@ type options struct {
 	partial      bool
 	json         bool
 	texts        *certificate.Texts
+	ca           caOptions
 }
 
 // parseOptions reads the command line; flags may stand before, between and after certificates. A nil result comes with
@@ -48,6 +49,7 @@ func parseOptions(args []string, stdout, stderr io.Writer) (*options, int) {
 	})
 	fs.StringVar(&o.history, "history", "", "")
 	fs.StringVar(&o.roots, "tsa-roots", "", "")
+	o.ca.register(fs)
 	fs.StringVar(&o.files, "files", "", "")
 	fs.StringVar(&o.order, "order", "", "")
 	fs.BoolVar(&o.partial, "partial", false, "")
@@ -91,6 +93,8 @@ func parseOptions(args []string, stdout, stderr io.Writer) (*options, int) {
 		wrong = texts.Text("usage.no_certificate")
 	case len(o.policies) == 0:
 		wrong = texts.Text("usage.no_policy")
+	case o.ca.rootsFile == "" && (o.ca.chainFile != "" || len(o.ca.crlFiles) > 0):
+		wrong = texts.Text("usage.ca_roots")
 	case o.partial && o.files == "":
 		wrong = texts.Text("usage.partial_files")
 	case o.order != "" && o.files == "":

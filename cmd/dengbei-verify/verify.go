@@ -27,6 +27,9 @@ type outcome struct {
 	dir      string
 	files    *certificate.FileReport
 	filesErr error
+
+	attachedChain []byte // of a PDF
+	certified     *certificate.Certified
 }
 
 // policy is one that is believed: as it was given, or at the end of so many links of the history.
@@ -88,9 +91,13 @@ func (o *options) verify(ctx context.Context, stdout, stderr io.Writer) int {
 			return exitUnread
 		}
 	}
+	if file, err := o.ca.load(); err != nil {
+		fmt.Fprintln(stderr, "dengbei-verify:", o.texts.Text("verify.unread", "file", file, "error", err.Error()))
+		return exitUnread
+	}
 	var outcomes []outcome
 	for _, path := range o.certificates {
-		outcomes = append(outcomes, o.one(ctx, path, policies, roots))
+		outcomes = append(outcomes, o.ca.check(o.one(ctx, path, policies, roots)))
 		if ctx.Err() != nil {
 			return exitInterrupted
 		}
@@ -136,7 +143,7 @@ func (o *options) one(ctx context.Context, path string, policies []policy, roots
 		out.err = err
 		return out
 	}
-	raw = certificate.FromPaper(raw)
+	raw, out.attachedChain = certificate.FromPaper(raw), certificate.AttachedChain(raw)
 	if certificate.IsReport(raw) {
 		return o.report(out, raw, policies)
 	}
@@ -259,6 +266,8 @@ func (o *options) print(w io.Writer, out outcome) error {
 	switch {
 	case errors.As(out.err, &refused):
 		text = t.Text("verify.refused", "file", out.file, "rule", string(refused.Rule), "explain", t.Text("rule."+string(refused.Rule)), "error", refused.Err.Error())
+	case errors.Is(out.err, certificate.ErrNoChain), errors.Is(out.err, certificate.ErrCRL):
+		text = certificate.Printable(out.file) + ": " + t.ChainText(nil, out.err)
 	case errors.Is(out.err, errElsewhere):
 		text = t.Text("verify.elsewhere", "file", out.file, "number", out.ended.Number)
 	case out.err != nil:
@@ -274,7 +283,7 @@ func (o *options) print(w io.Writer, out outcome) error {
 		return err
 	}
 	if out.err == nil && out.verified != nil {
-		for _, line := range o.beside(out.verified) {
+		for _, line := range o.beside(out.verified, out.certified) {
 			if _, err := fmt.Fprintln(w, line); err != nil {
 				return err
 			}
@@ -348,10 +357,13 @@ func (o *options) reportLines(out outcome) string {
 }
 
 // beside says what more a certificate that holds has proven, a line each.
-func (o *options) beside(v *certificate.Verified) (lines []string) {
+func (o *options) beside(v *certificate.Verified, certified *certificate.Certified) (lines []string) {
 	t := o.texts
 	if v.SM2Key != "" {
 		lines = append(lines, t.Text("verify.both"))
+	}
+	if certified != nil {
+		lines = append(lines, "  "+t.ChainText(certified, nil))
 	}
 	if text := t.TimeText(v); text != "" {
 		lines = append(lines, t.Text("verify.time", "text", text))

@@ -115,7 +115,7 @@ func TestOfficerAtTheConsole(t *testing.T) {
 		if code, text := look(t, at, nil, nil); code != 200 || !strings.Contains(text, "四性检测") || !strings.Contains(text, `value="accept"`) {
 			t.Fatalf("the page of a submission answers %d\n%s", code, text)
 		}
-		verdict := url.Values{"verdict": {"accept"}}
+		verdict := url.Values{"verdict": {"accept"}, "acknowledgement": {"已当面核对"}}
 		if link[2] == "会议纪要" {
 			verdict = url.Values{"verdict": {"return"}}
 			if code, text := look(t, at+"/decide", verdict, nil); code != http.StatusConflict || !strings.Contains(text, "没有改动") {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -71,5 +72,20 @@ func exit(ctx context.Context, a *cli.App, err error) int {
 		return code
 	}
 	fmt.Fprintf(a.Err, "dengbei: %s\n", strings.TrimPrefix(a.CompleteHint(err).Error(), "dengbei: "))
+	return code
+}
+
+// exitError is how stock restic reports a failure under --json.
+type exitError struct {
+	MessageType string `json:"message_type"`
+	Code        int    `json:"code"`
+	Message     string `json:"message"`
+}
+
+// exitInJSON is [exit] for the commands that follow restic.
+func exitInJSON(ctx context.Context, a *cli.App, err error) int {
+	code, out := exitCode(ctx, err), json.NewEncoder(a.Err)
+	out.SetEscapeHTML(false)
+	_ = out.Encode(exitError{"exit_error", code, err.Error()}) // the exit status tells it as well
 	return code
 }

@@ -545,7 +545,11 @@ $$;`)
 				t.Fatalf("change the descriptor: %v", err)
 			}
 			p.sql(t, "postgres", "CREATE DATABASE other_"+format)
-			o.run(t, 1, "agent", "verify-reload", filepath.Join(back, "data"), "--connect", p.connect("other_"+format))
+			o.run(t, 1, "agent", "verify-reload", filepath.Join(back, "data"), "--connect", p.connect("other_"+format), "--record", number, "--config", o.config)
+			if out := o.run(t, 0, "record", "show", number, "--config", o.config); !strings.Contains(out, "reload-failed") {
+				t.Errorf("after a failed reload the centre says %s", out)
+			}
+			o.run(t, 0, "record", "confirm-version", number, "--reason", "the descriptor was edited", "--config", o.config)
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -52,7 +53,10 @@ func run(ctx context.Context, args []string, c *term.Console) int {
 	root.SetIn(c.In)
 	root.SetOut(c.Out)
 	root.SetErr(c.Err)
-	err := root.ExecuteContext(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
+	if err != nil && a.JSON && strings.HasPrefix(cmd.CommandPath()+" ", "dengbei repo ") {
+		return exitInJSON(ctx, a, err)
+	}
 	return exit(ctx, a, err)
 }
 

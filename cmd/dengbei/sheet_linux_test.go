@@ -152,10 +152,14 @@ func TestSheetWordForWord(t *testing.T) {
 	}
 	for _, officer := range []int{3, 1} {
 		r.words["KEY"], r.words["SHARE"] = at(fmt.Sprint("key-", officer)), at("shares", fmt.Sprintf("share-%d.age", officer))
-		r.do(t, "age -d -i")
 		if officer == 3 {
+			r.do(t, "age -d -i")
 			r.fails(t, "python3", "too few shares")
+			continue
 		}
+		chunktest.Run(t, exec.Command("age", "-d", "-i", r.words["KEY"], "-o", at("share.json"), r.words["SHARE"]))
+		r.words["SHARE"] = at("share.json")
+		r.do(t, "awk 1")
 	}
 	bundle, err := r.try(t, "escrow.age", strings.TrimSpace(r.do(t, "python3")))
 	if err != nil {

@@ -53,6 +53,7 @@ type Word struct {
 	State   string // registered, returned and refused are its last
 	Numbers []string
 	Reasons []string
+	Suspect string // why a registered version does not count for the retention rule
 }
 
 // States after which the centre does no more.
@@ -324,8 +325,8 @@ func (a *Agent) send(ctx context.Context, log *slog.Logger, j *journal, d *Deliv
 // follow asks what became of everything that was handed in, and fetches certificates.
 func (a *Agent) follow(ctx context.Context, log *slog.Logger, j *journal) error {
 	var failed error
-	for _, d := range j.all {
-		if d.Received && !d.settled() {
+	for i, d := range j.all {
+		if d.Received && !d.settled() || d.Suspect != "" && i == len(j.all)-1 { // an officer may confirm it
 			if err := a.ask(ctx, log, j, d); err != nil {
 				failed = errors.Join(failed, fmt.Errorf("submission %.16s…: %w", d.ID, err))
 			}
@@ -339,13 +340,16 @@ func (a *Agent) ask(ctx context.Context, log *slog.Logger, j *journal, d *Delive
 	if err != nil {
 		return err
 	}
-	if w.State == d.State && w.State != registered {
+	if w.State == d.State && (w.State != registered || d.Certified && w.Suspect == d.Suspect) {
 		return nil
+	}
+	if w.Suspect != "" && d.Suspect == "" {
+		log.Error("the centre finds a version suspect: check the export", "submission", d.ID, "why", w.Suspect)
 	}
 	if w.State == registered && len(w.Numbers) == 0 {
 		return errors.New("the centre calls it registered and names no number")
 	}
-	d.State, d.Numbers, d.Reasons = w.State, w.Numbers, w.Reasons
+	d.State, d.Numbers, d.Reasons, d.Suspect = w.State, w.Numbers, w.Reasons, w.Suspect
 	switch w.State {
 	case returned, refused:
 		d.Certified = true // there will be none

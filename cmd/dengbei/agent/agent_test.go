@@ -93,6 +93,7 @@ type centre struct {
 	have     map[string]string // titles by ID
 	calls    int
 	decision string
+	suspect  string
 	slow     bool                // it gives no certificates yet
 	nameless bool                // it calls records registered without a number
 	lost     bool                // it was recovered, and has no receipts
@@ -149,7 +150,7 @@ func (c *centre) Show(_ context.Context, id string) (Word, error) {
 	if c.nameless {
 		return Word{State: c.decision}, nil
 	}
-	return Word{State: c.decision, Numbers: []string{"N" + id[:8]}}, c.lose()
+	return Word{State: c.decision, Numbers: []string{"N" + id[:8]}, Suspect: c.suspect}, c.lose()
 }
 
 func (c *centre) Certificate(_ context.Context, number string) ([]byte, error) {
@@ -506,4 +507,20 @@ func FuzzConfiguration(f *testing.F) {
 			t.Errorf("accepted: %+v", c)
 		}
 	})
+}
+
+func TestStatusShowsASuspectVersionUntilItIsConfirmed(t *testing.T) {
+	c := &centre{have: map[string]string{}, decision: registered}
+	a := newAgent(t, c, Job{Name: "j", MySQL: &MySQL{Database: "x"}, Every: time.Hour})
+	now := time.Now()
+	a.now = func() time.Time { return now }
+	put(t, filepath.Join(a.config.State, "j", spoolName, "j "+now.In(term.ArchiveTime).Format("2006-01-02 150405"), "database.sql"), "error")
+	for _, c.suspect = range []string{"collapsed", "collapsed", ""} {
+		if err := a.Once(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if s, err := a.config.Statuses(now); err != nil || s[0].Suspect != c.suspect || s[0].OK != (c.suspect == "") {
+			t.Errorf("status %+v, %v; want suspect %q", s, err, c.suspect)
+		}
+	}
 }

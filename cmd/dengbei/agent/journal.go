@@ -56,6 +56,7 @@ type Delivery struct {
 	State   string   `json:"state,omitempty"`
 	Numbers []string `json:"numbers,omitempty"`
 	Reasons []string `json:"reasons,omitempty"`
+	Suspect string   `json:"suspect,omitempty"` // as in [Word]
 	// Certified says that the certificates of all numbers lie beside this file, or that there will be none.
 	Certified bool `json:"certified"`
 }

@@ -76,7 +76,10 @@ func (m *MySQL) load(ctx context.Context, dump string) error {
 		return err
 	}
 	// Without --comments the client strips the comments from routines.
-	return m.client(&editedLines{lines: newLineReader(f), edit: forOtherServer()}, "--comments").run(ctx)
+	if err := m.client(&editedLines{lines: newLineReader(f), edit: forOtherServer()}, "--comments").run(ctx); err != nil {
+		return fmt.Errorf("%w: %w", ErrLoad, err)
+	}
+	return nil
 }
 
 // checkTarget checks that the database is empty and that its server takes a statement of statementBytes.

@@ -119,7 +119,7 @@ func (p *Postgres) reload(ctx context.Context, d *Database, dump string) ([]Tabl
 	}
 	encoding, err := load(ctx, dump)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w: %w", ErrLoad, err)
 	}
 	return p.tablesLike(ctx, d, encoding)
 }

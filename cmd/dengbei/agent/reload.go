@@ -23,6 +23,9 @@ func (c Compared) Equal() bool { return c.Dumped == c.Reloaded }
 // ErrNotEmpty is returned for a database that holds something already.
 var ErrNotEmpty = errors.New("the database is not empty")
 
+// ErrLoad is returned when the database answered and was empty, but loading the dump failed.
+var ErrLoad = errors.New("the dump does not load")
+
 // ReadDatabase reads the descriptor in a folder that the agent made.
 func ReadDatabase(folder string) (*Database, error) {
 	b, err := os.ReadFile(filepath.Join(folder, DescriptorName))

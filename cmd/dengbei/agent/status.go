@@ -17,6 +17,7 @@ type Status struct {
 	Received  int       `json:"received"`          // deliveries that the centre has
 	Certified int       `json:"certified"`         // those whose certificates are here
 	Unsent    int       `json:"unsent"`            // deliveries without a receipt
+	Suspect   string    `json:"suspect,omitempty"` // as in [Word], of the newest delivery
 	// Returned lists what the centre has returned or refused and that was not replaced since, with its reasons.
 	Returned []Delivery `json:"returned"`
 }
@@ -49,7 +50,7 @@ func (c *Config) Statuses(now time.Time) ([]Status, error) {
 		}
 		last := map[string]*Delivery{}
 		for _, d := range j.all {
-			last[subject(d)] = d
+			last[subject(d)], s.Suspect = d, d.Suspect
 			switch {
 			case !d.Received:
 				s.Unsent++
@@ -67,7 +68,7 @@ func (c *Config) Statuses(now time.Time) ([]Status, error) {
 		}
 		s.Done, s.Next, s.Trouble = state.Done, job.next(state.Done).UTC(), state.Trouble
 		s.Missed = now.Sub(s.Next) > c.AlarmAfter
-		s.OK = !s.Missed && s.Trouble == "" && len(s.Returned) == 0
+		s.OK = !s.Missed && s.Trouble == "" && len(s.Returned) == 0 && s.Suspect == ""
 		out = append(out, s)
 	}
 	return out, nil

@@ -157,6 +157,7 @@ func (r *commands) backup(ctx context.Context, b *backing, args []string) (err e
 		return fmt.Errorf("none of the files and directories is there: %s", term.Safe(missing[0].Source))
 	}
 	defer tune()()
+	r.opener.dataOnStdin = b.targets.stdin
 	repo, err := r.opener.open(ctx, appending, repository.Options{})
 	if err != nil {
 		return err
@@ -310,7 +311,7 @@ func (r *commands) printBackup(res *archive.Result, dryRun bool, took time.Durat
 		}
 		return r.Event(v)
 	}
-	return r.Print(nil, func(w io.Writer) {
+	return r.summary(nil, func(w io.Writer) {
 		fmt.Fprintf(w, "Files:\t%5d new, %5d changed, %5d unmodified\n", f.New, f.Changed, f.Unmodified)
 		fmt.Fprintf(w, "Dirs:\t%5d new, %5d changed, %5d unmodified\n", d.New, d.Changed, d.Unmodified)
 		if r.opener.verbose > 0 {

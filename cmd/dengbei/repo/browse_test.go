@@ -241,7 +241,8 @@ func TestSaysTheSameAsStockRestic(t *testing.T) {
 			}
 			for _, args := range [][]string{{first}, {second}, {"latest"}, {"latest", "--host", "host-0"}, {first, top + "/a"}, {first, "--recursive", top + "/a"}, {first, top + "/a/b", top + "/c"}} {
 				args = append([]string{"ls"}, args...)
-				sameFacts(t, fmt.Sprint(args), values(t, ours(t, dir, args...)), values(t, stock(t, dir, args...)), inOrder)
+				asOf014 := func(v []any) []any { return without(inOrder(v), "message_type", "inode") } // which restic 0.14 lacks
+				sameFacts(t, fmt.Sprint(args), values(t, ours(t, dir, args...)), values(t, stock(t, dir, args...)), asOf014)
 			}
 			for _, args := range [][]string{{"*.txt"}, {"o*", "same"}, {"-i", "ONE"}, {"-s", first, "**/b"}, {"--host", "host-1", "link"}, {"--oldest", "2001-01-01", "one"},
 				{"--newest", "2001-01-01", "one"}, {"nothing"}, {top + "/one"}, {"a/*/*.txt"}, {"[bc]*"}} {

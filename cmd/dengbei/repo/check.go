@@ -143,7 +143,7 @@ func (r *commands) showReport(report *check.Report, list int) error {
 		if err := r.Event(s); err != nil {
 			return err
 		}
-	} else if err := r.Print(s, func(w io.Writer) { s.text(w, suffering) }); err != nil {
+	} else if err := r.findings(s.NumErrors, s, func(w io.Writer) { s.text(w, suffering) }); err != nil {
 		return err
 	}
 	if s.NumErrors > 0 {

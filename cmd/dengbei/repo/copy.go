@@ -138,7 +138,7 @@ func (r *commands) copy(ctx context.Context, from, to *repository.Repository, sn
 		Blobs       int          `json:"blobs"`
 		Bytes       int64        `json:"bytes_stored"`
 	}{"summary", copiedViews(result.Copied), copiedViews(result.Skipped), result.Stats.DataBlobs + result.Stats.TreeBlobs, result.Stats.StoredBytes}
-	return errors.Join(err, r.Print(v, func(w io.Writer) {
+	return errors.Join(err, r.summary(v, func(w io.Writer) {
 		for _, p := range result.Skipped {
 			fmt.Fprintf(w, "snapshot %s was copied before, to %s\n", p.Source.ID.Hex()[:8], p.Copy.Hex()[:8])
 		}

@@ -180,7 +180,7 @@ func (f *finder) files(ctx context.Context, list []*repository.Snapshot, search 
 			first := matches.n == 0
 			matches.n++
 			if !f.JSON {
-				if first {
+				if first && !f.opener.quiet {
 					if err := f.out.printf("snapshot %s of %s, %s:\n", browse.Short(sn.ID), term.Safe(sn.Hostname), shownTime(sn.Time)); err != nil {
 						return err
 					}
@@ -202,7 +202,7 @@ func (f *finder) files(ctx context.Context, list []*repository.Snapshot, search 
 		if matches.n > 0 {
 			if f.JSON {
 				err = errors.Join(err, f.out.printf(`],"hits":%d,"snapshot":"%s"}`, matches.n, sn.ID.Hex()))
-			} else {
+			} else if !f.opener.quiet {
 				err = errors.Join(err, f.out.printf("\n"))
 			}
 		}

@@ -161,7 +161,7 @@ either, and goes when a later one is there. A policy that would leave a group wi
 			if err != nil {
 				return err
 			}
-			return r.Print(viewOfPrune(report), func(w io.Writer) { printPrune(w, report) })
+			return r.summary(viewOfPrune(report), func(w io.Writer) { printPrune(w, report) })
 		}),
 	}
 	o.flags(cmd)
@@ -237,7 +237,7 @@ func (r *commands) printDecisions(o *forgetting, decisions []retention.Decision,
 		}
 		views = append(views, v)
 	}
-	return r.Print(views, func(w io.Writer) {
+	return r.summary(views, func(w io.Writer) {
 		if !named && !o.policy.Empty() {
 			fmt.Fprintf(w, "policy: %s\n\n", o.policy)
 		}

@@ -77,7 +77,7 @@ the life of the repository. Stock restic reads such a repository as any other, b
 				ID          string `json:"id"`
 				Repository  string `json:"repository"`
 			}{"initialized", repo.Config().ID.String(), dir}
-			return r.Print(v, func(w io.Writer) {
+			return r.summary(v, func(w io.Writer) {
 				fmt.Fprintf(w, "repository %s is made in %s\n", v.ID[:10], term.Safe(dir))
 				fmt.Fprintln(w, "Without its password it cannot be read: keep the password in a second place.")
 			})

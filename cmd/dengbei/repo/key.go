@@ -168,7 +168,7 @@ func (r *commands) printKey(done string, id digest.Digest) error {
 		MessageType string `json:"message_type"`
 		ID          string `json:"id"`
 	}{"key_" + done, id.Hex()}
-	return r.Print(v, func(w io.Writer) { fmt.Fprintf(w, "%s key %s\n", done, v.ID) })
+	return r.summary(v, func(w io.Writer) { fmt.Fprintf(w, "%s key %s\n", done, v.ID) })
 }
 
 // findKey returns the key file whose ID begins with spec, which may also be one that is no key.

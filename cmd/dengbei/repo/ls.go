@@ -27,6 +27,8 @@ type lsView struct {
 	ModTime     time.Time   `json:"mtime"`
 	AccessTime  time.Time   `json:"atime"`
 	ChangeTime  time.Time   `json:"ctime"`
+	Inode       uint64      `json:"inode,omitempty"`
+	MessageType string      `json:"message_type"`
 	StructType  string      `json:"struct_type"`
 }
 
@@ -34,7 +36,7 @@ func lsViewOf(e browse.Entry) lsView {
 	n := e.Node
 	v := lsView{
 		Name: n.Name, Type: n.Type, Path: e.Path, UID: n.UID, GID: n.GID, Mode: n.Mode, Permissions: n.Mode.String(),
-		ModTime: n.ModTime, AccessTime: n.AccessTime, ChangeTime: n.ChangeTime, StructType: "node",
+		ModTime: n.ModTime, AccessTime: n.AccessTime, ChangeTime: n.ChangeTime, Inode: n.Inode, MessageType: "node", StructType: "node",
 	}
 	if n.Type == repository.TypeFile {
 		v.Size = &n.SizeBytes
@@ -97,9 +99,10 @@ DIRs are absolute paths; then only these and what lies in them is listed, with -
 				show = func(e browse.Entry) error { return out.object(lsViewOf(e)) }
 				err = out.object(struct {
 					snapshotView
-					StructType string `json:"struct_type"`
-				}{viewOf(f.Snapshot), "snapshot"})
-			} else {
+					MessageType string `json:"message_type"`
+					StructType  string `json:"struct_type"`
+				}{viewOf(f.Snapshot), "snapshot", "snapshot"})
+			} else if !r.opener.quiet {
 				err = out.printf("%s:\n", describe(f))
 			}
 			if err != nil {

@@ -35,6 +35,8 @@ type opener struct {
 	compression                   string
 	packMiB                       uint
 	quiet                         bool
+	dataOnStdin                   bool
+	piped                         string // the password from standard input, which can be read only once
 	verbose                       int
 	noPassword                    bool
 	uploadKiB, downloadKiB        uint // per second
@@ -56,7 +58,7 @@ func (o *opener) flags(cmd *cobra.Command, c *term.Console) {
 	f.BoolVar(&o.noCache, "no-cache", false, "keep nothing beside the repository")
 	f.StringVar(&o.compression, "compression", "", "auto, off, fastest, better or max (default: $RESTIC_COMPRESSION, or auto: fastest, and better for new versions of files)")
 	f.UintVar(&o.packMiB, "pack-size", 0, "`MiB` at which a pack is finished, 4 to 128 (default: $RESTIC_PACK_SIZE, or 16)")
-	f.BoolVarP(&o.quiet, "quiet", "q", false, "print results only")
+	f.BoolVarP(&o.quiet, "quiet", "q", false, "print only listings and faults")
 	f.CountVarP(&o.verbose, "verbose", "v", "print more; twice for still more")
 	f.BoolVar(&o.noPassword, "insecure-no-password", false, "open a repository that restic made with an empty password")
 	f.UintVar(&o.uploadKiB, "limit-upload", 0, "write to the repository at most this `rate` in KiB/s")

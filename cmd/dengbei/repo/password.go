@@ -12,7 +12,7 @@ import (
 	"dengbei/cmd/dengbei/term"
 )
 
-// password finds the password: by file, by command, or in RESTIC_PASSWORD.
+// password finds the password: by file, by command, in RESTIC_PASSWORD, or from a pipe.
 func (o *opener) password(ctx context.Context) (string, error) {
 	all, err := o.passwords(ctx)
 	if err != nil {
@@ -54,6 +54,12 @@ func (o *opener) passwords(ctx context.Context) ([]string, error) {
 			return nil, fmt.Errorf("password command %q: %w", words[0], err)
 		}
 		return []string{strings.TrimSpace(string(out))}, nil
+	}
+	if o.piped == "" && !o.dataOnStdin && o.console.In != nil && !o.console.Typed() {
+		o.piped, _ = o.console.Secret("password") // without one, the error below says more
+	}
+	if o.piped != "" {
+		return []string{o.piped}, nil
 	}
 	return nil, term.Usagef("no password: give --password-file FILE or --password-command COMMAND, or set RESTIC_PASSWORD")
 }

@@ -151,7 +151,7 @@ next. With --dry-run nothing changes.`,
 			if err != nil {
 				return err
 			}
-			return r.Print(viewOfPrune(report), func(w io.Writer) { printPrune(w, report) })
+			return r.summary(viewOfPrune(report), func(w io.Writer) { printPrune(w, report) })
 		}),
 	}
 	p.flags(cmd)

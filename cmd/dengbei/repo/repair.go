@@ -88,7 +88,7 @@ func (r *commands) repairIndexCommand() *cobra.Command {
 				Headless    []string `json:"packs_without_header"`
 			}{"summary", o.DryRun, res.Kept, res.Written, res.Removed, names(res.SetAside, unreadable), names(res.FromHeader, itself),
 				names(res.Gone, itself), names(res.Headless, unreadable)}
-			return r.Print(v, func(w io.Writer) {
+			return r.findings(len(res.SetAside)+len(res.Gone)+len(res.Headless), v, func(w io.Writer) {
 				for _, u := range res.SetAside {
 					fmt.Fprintf(w, "%s: %v: %s\n", u.Name, u.Err, would(o.DryRun, "set aside"))
 				}
@@ -212,7 +212,7 @@ that cannot be read as empty ones. Mend index and packs first. The old snapshots
 				}
 				v.Repaired = append(v.Repaired, x)
 			}
-			return r.Print(v, func(w io.Writer) {
+			return r.findings(len(junk)+len(v.Repaired), v, func(w io.Writer) {
 				for _, u := range junk {
 					fmt.Fprintf(w, "%s: %v: %s\n", u.Name, u.Err, would(o.DryRun, "set aside"))
 				}
@@ -336,7 +336,7 @@ func (r *commands) showFetched(res *repair.FromResult, dryRun bool) error {
 		Bytes       int64    `json:"bytes_fetched"`
 		Failed      []string `json:"failed"`
 	}{"summary", dryRun, names(res.Fetched, func(e chunkstore.Entry) chunkstore.Name { return e.Name }), bytes, names(res.Failed, unreadable)}
-	err := r.Print(v, func(w io.Writer) {
+	err := r.findings(len(v.Fetched)+len(v.Failed), v, func(w io.Writer) {
 		for _, n := range v.Fetched {
 			fmt.Fprintf(w, "%s %s\n", n, would(dryRun, "fetched"))
 		}

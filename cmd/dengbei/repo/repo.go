@@ -2,6 +2,7 @@ package repo
 
 import (
 	"errors"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -48,6 +49,17 @@ A repository that belongs to a node is the node's to change: backup, forget, pru
 type commands struct {
 	*term.Console
 	opener opener
+}
+
+// summary is Print for a report of success, which --quiet leaves out unless it is JSON.
+func (r *commands) summary(v any, text func(io.Writer)) error { return r.findings(0, v, text) }
+
+// findings is summary for a report that is printed in any case if it has some faults.
+func (r *commands) findings(faults int, v any, text func(io.Writer)) error {
+	if r.opener.quiet && !r.JSON && faults == 0 {
+		return nil
+	}
+	return r.Print(v, text)
 }
 
 // incomplete marks an error after which most of the work is done nevertheless.

@@ -103,7 +103,7 @@ A snapshot whose tags change gets another ID; its field original keeps the first
 					Changed     int    `json:"changed_snapshots"`
 				}{"summary", len(done)})
 			}
-			return r.Print(nil, func(w io.Writer) {
+			return r.summary(nil, func(w io.Writer) {
 				for _, d := range done {
 					fmt.Fprintf(w, "%s is now %s\n", browse.Short(d.Old), browse.Short(d.New))
 				}

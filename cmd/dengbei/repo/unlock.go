@@ -37,7 +37,7 @@ be left with holes.`,
 			v := struct {
 				Removed int `json:"removed"`
 			}{removed}
-			return r.Print(v, func(w io.Writer) { fmt.Fprintf(w, "%d locks removed\n", removed) })
+			return r.summary(v, func(w io.Writer) { fmt.Fprintf(w, "%d locks removed\n", removed) })
 		}),
 	}
 	cmd.Flags().BoolVar(&all, "remove-all", false, "remove also the locks of processes that are at work")

@@ -38,7 +38,7 @@ whose they are, who signs in and chooses a password. If that fails, somebody els
 Of every other account the operator hands over the second factor ("add"), and a registrar or custodian the one-time password ("reset").
 The security administrator approves both, and sees neither.`,
 	}
-	cmd.AddCommand(signInCommand(a), signOutCommand(a), sessionsCommand(a), revokeCommand(a), tokenCommand(a), renewCommand(a),
+	cmd.AddCommand(accountLinkCommand(a), signInCommand(a), signOutCommand(a), sessionsCommand(a), revokeCommand(a), tokenCommand(a), renewCommand(a),
 		accountListCommand(a), accountAddCommand(a), accountResetCommand(a), accountLimitCommand(a), accountRescueCommand(a), rightsCommand(a),
 		accountChangeCommand(a, "suspend", "refuse an account from now on, at every centre", cli.AsSecurity, nodepb.AccountsClient.Suspend),
 		accountChangeCommand(a, "unlock", "end a suspension, or a lock after failed sign-ins", cli.AsSecurity, nodepb.AccountsClient.Unlock),

@@ -21,7 +21,8 @@ import (
 
 func divisionCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "division", Short: "the table of administrative divisions, which says who is above whom"}
-	cmd.AddCommand(divisionListCommand(a), divisionImportCommand(a), divisionSetCommand(a), divisionConsentCommand(a), divisionWithdrawCommand(a))
+	cmd.AddCommand(divisionListCommand(a), divisionImportCommand(a), divisionSetCommand(a), divisionConsentCommand(a), divisionWithdrawCommand(a),
+		divisionCentresCommand(a), divisionCloseCommand(a), divisionTakeOverCommand(a))
 	return cmd
 }
 

@@ -3,7 +3,6 @@ package admin
 import (
 	"bufio"
 	"context"
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
@@ -22,7 +21,6 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/sheet"
-	"dengbei/registry/registrypb"
 )
 
 func logbookCommand(a *cli.App) *cobra.Command {
@@ -97,7 +95,7 @@ func (s *entrySelection) each(ctx context.Context, c *rpc.Client, f func(logbook
 		}
 		req.ServerId = newest.GetServerId()
 	}
-	next, stop, err := logbookLines(ctx, c, req)
+	next, stop, err := c.LogbookLines(ctx, req)
 	if err != nil {
 		return err
 	}
@@ -131,37 +129,6 @@ func newestLogbook(ctx context.Context, c *rpc.Client) (*nodepb.Logbook, error) 
 		return nil, fmt.Errorf("no logbook of centre %s is at this node: ask the centre's own, or one that has a copy: %w", c.Subject.Code, rpc.ErrNotFound)
 	}
 	return r.GetLogbooks()[len(r.GetLogbooks())-1], nil
-}
-
-// logbookLines gives the lines of a logbook as they come from a node, until stop is called.
-func logbookLines(ctx context.Context, c *rpc.Client, req *nodepb.ReadLogbookRequest) (next func() ([]byte, error), stop func(), err error) {
-	ctx, stop = context.WithCancel(ctx)
-	stream, err := c.Logbooks.Read(ctx, req)
-	if err != nil {
-		stop()
-		return nil, nil, err
-	}
-	return logbook.Lines(&logbookStream{stream: stream}), stop, nil
-}
-
-// logbookStream is what a node sends as one text.
-type logbookStream struct {
-	stream nodepb.Logbooks_ReadClient
-	rest   []byte
-}
-
-// Read implements [io.Reader].
-func (s *logbookStream) Read(p []byte) (int, error) {
-	for len(s.rest) == 0 {
-		r, err := s.stream.Recv()
-		if err != nil {
-			return 0, err
-		}
-		s.rest = r.GetLines()
-	}
-	n := copy(p, s.rest)
-	s.rest = s.rest[n:]
-	return n, nil
 }
 
 func logbookListCommand(a *cli.App) *cobra.Command {
@@ -279,28 +246,7 @@ func writeLines(w io.Writer, all entries) error {
 	return errors.Join(err, out.Flush())
 }
 
-func writeEntriesCSV(w io.Writer, all entries) error {
-	if _, err := io.WriteString(w, "\ufeff"); err != nil {
-		return err
-	}
-	out := csv.NewWriter(w)
-	out.UseCRLF = true // RFC 4180
-	if err := out.Write([]string{"序号 number", "时间 time", "节点 node", "操作 action", "结果 outcome", "原因 reason", "操作者 actor", "角色 roles", "凭据 credential",
-		"来源 address", "对象 object", "之前 before", "之后 after", "起始 begun", "次数 times"}); err != nil {
-		return err
-	}
-	err := all(func(e logbook.Entry, _ []byte) error {
-		cells := []string{fmt.Sprint(e.Number), e.At}
-		for _, text := range []string{
-			e.Node, e.Action, string(e.Outcome), e.Reason, e.Actor, strings.Join(e.Roles, " "), e.Credential, e.Address, e.Object, e.Before, e.After,
-		} {
-			cells = append(cells, sheet.Cell(text))
-		}
-		return out.Write(append(cells, fmt.Sprint(e.Begun), fmt.Sprint(max(e.Times, 1))))
-	})
-	out.Flush()
-	return errors.Join(err, out.Error())
-}
+func writeEntriesCSV(w io.Writer, all entries) error { return sheet.WriteAuditLog(w, all) }
 
 // verifiedLogbook is what came of a verification.
 type verifiedLogbook struct {
@@ -355,7 +301,7 @@ func verifyLogbook(ctx context.Context, a *cli.App, c *rpc.Client, id, file stri
 	if len(copies) == 0 {
 		copies = here.GetAddresses()
 	}
-	heads := headsOf(here)
+	heads := rpc.LogbookHeads(here)
 	type copied struct {
 		entries uint64
 		where   string
@@ -374,7 +320,7 @@ func verifyLogbook(ctx context.Context, a *cli.App, c *rpc.Client, id, file stri
 			continue
 		}
 		defer stop()
-		heads = append(heads, headsOf(there)...)
+		heads = append(heads, rpc.LogbookHeads(there)...)
 		beside = append(beside, copied{there.GetEntries(), address, next})
 		v.Copies = append(v.Copies, comparedCopy{Centre: address, Entries: there.GetEntries()})
 	}
@@ -445,7 +391,7 @@ func copyOf(ctx context.Context, target rpc.Target, id string) (l *nodepb.Logboo
 	}
 	var end func()
 	if l, err = logbookOf(ctx, c, id); err == nil {
-		next, end, err = logbookLines(ctx, c, &nodepb.ReadLogbookRequest{ServerId: id})
+		next, end, err = c.LogbookLines(ctx, &nodepb.ReadLogbookRequest{ServerId: id})
 	}
 	if err != nil {
 		return nil, nil, nil, errors.Join(err, c.Close())
@@ -458,7 +404,7 @@ func copyOf(ctx context.Context, target rpc.Target, id string) (l *nodepb.Logboo
 
 func openLogbook(ctx context.Context, c *rpc.Client, id, file string) (next func() ([]byte, error), stop func(), err error) {
 	if file == "" {
-		return logbookLines(ctx, c, &nodepb.ReadLogbookRequest{ServerId: id})
+		return c.LogbookLines(ctx, &nodepb.ReadLogbookRequest{ServerId: id})
 	}
 	f, err := os.Open(file)
 	if err != nil {
@@ -486,23 +432,6 @@ func endOf(file string) (end uint64, err error) {
 			end = max(end, e.Number)
 		}
 	}
-}
-
-// headsOf is what a node knows of the registry about a logbook.
-func headsOf(l *nodepb.Logbook) (heads []logbook.Head) {
-	for _, h := range append(slices.Clone(l.GetPublished()), l.GetHead()) {
-		if h.GetEntries() > 0 {
-			heads = append(heads, headOf(h))
-		}
-	}
-	return heads
-}
-
-func headOf(h *registrypb.LogbookHead) logbook.Head {
-	out := logbook.Head{Position: logbook.Position{Entries: h.GetEntries()}, Heads: h.GetHeads()}
-	copy(out.Chain[:], h.GetChain())
-	copy(out.Sum[:], h.GetSum())
-	return out
 }
 
 func (v *verifiedLogbook) text(w io.Writer) {

@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,13 +14,14 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node"
 	"dengbei/node/config"
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
 
 func networkCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "network", Short: "found a network, invite and remove centres, see who is there"}
-	cmd.AddCommand(networkInitCommand(a), networkInviteCommand(a), networkMembersCommand(a), networkStatusCommand(a),
+	cmd.AddCommand(networkInitCommand(a), networkInviteCommand(a), networkMembersCommand(a), networkStatusCommand(a), networkConnectionsCommand(a),
 		networkTakeCACommand(a), networkPromoteCommand(a), networkDemoteCommand(a), networkRemoveCommand(a), networkApproveRemovalCommand(a),
 		networkDrainCommand(a), networkTransferLeadershipCommand(a), networkRecoverCommand(a), networkSnapshotCommand(a), divisionCommand(a))
 	return cmd
@@ -98,6 +100,9 @@ token is a secret until it is used. A division that the table lacks is entered w
 						a.Note("revoked: %s", v.Revoked)
 					}
 					a.Note("valid until %s, for one enrolment of %s", v.Expires, args[0])
+					if t, err := identity.ParseToken(v.Token); err == nil && slices.ContainsFunc(t.Addresses, config.LocalOnly) {
+						a.Note("it works only on this machine: for another, give this centre its real address in peer.listen and peer.advertise, restart it and invite again")
+					}
 				})
 			})
 		},

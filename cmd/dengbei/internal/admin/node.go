@@ -20,7 +20,8 @@ import (
 
 func nodeCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "node", Short: "run, enrol and examine this machine's node"}
-	cmd.AddCommand(nodeRunCommand(a), nodeEnrolCommand(a), nodeDoctorCommand(a), nodeSupportCommand(a), nodeRollbackCommand(a), nodeReleaseCommand(a))
+	cmd.AddCommand(nodeRunCommand(a), nodeEnrolCommand(a), nodeDoctorCommand(a), nodeSupportCommand(a), nodeRollbackCommand(a), nodeReleaseCommand(a),
+		nodeRecoveredCommand(a), nodeReinstateCommand(a))
 	return cmd
 }
 
@@ -101,12 +102,14 @@ func loadConfig(file string) (config.Config, error) {
 
 func nodeEnrolCommand(a *cli.App) *cobra.Command {
 	var file, token string
+	var noCallBack bool
 	cmd := &cobra.Command{
 		Use:   "enrol --config FILE --token -",
 		Short: "make this machine the node of an invited centre",
 		Long: `Use up an invitation: make keys, have them certified by the network's CA, and write credentials and members into the
 data directory. The token is what "network invite" printed. It is read from standard input, which keeps it out of the
-list of processes. A second try after a crash goes on where the first stopped; a token that was used is refused.`,
+list of processes. A second try after a crash goes on where the first stopped; a token that was used is refused.
+The voters first call this machine back at peer.advertise. If either direction fails, the token stays valid.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if token != "-" {
 				return term.Usagef("give --token - and the token on standard input: others can read a command line")
@@ -118,7 +121,11 @@ list of processes. A second try after a crash goes on where the first stopped; a
 			if token, err = a.Secret("enrolment token"); err != nil {
 				return err
 			}
-			e, err := node.Enrol(cmd.Context(), c, strings.TrimSpace(token))
+			enrol := node.Enrol
+			if noCallBack {
+				enrol = node.EnrolWithoutCallBack
+			}
+			e, err := enrol(cmd.Context(), c, strings.TrimSpace(token))
 			if err != nil {
 				return fmt.Errorf("enrol %s: %w", c.Centre, err)
 			}
@@ -133,6 +140,7 @@ list of processes. A second try after a crash goes on where the first stopped; a
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", "configuration `FILE` (required)")
+	cmd.Flags().BoolVar(&noCallBack, "no-call-back", false, "do not test the connections, because the node will run elsewhere")
 	cmd.Flags().StringVar(&token, "token", "", "`-`: the enrolment token is read from standard input (required)")
 	return cmd
 }

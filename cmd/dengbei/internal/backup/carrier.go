@@ -33,7 +33,7 @@ func carrierCommand(a *cli.App) *cobra.Command {
 "sha256sum" checks and stock restic reads, together with the other carriers of its repository.`,
 	}
 	cmd.AddCommand(carrierWriteCommand(a), carrierCheckCommand(a), carrierListCommand(a), carrierGiveUpCommand(a),
-		carrierRecoverCommand(a), carrierJoinCommand(a), carrierRestoreCommand(a))
+		carrierRecoverCommand(a), carrierJoinCommand(a), carrierRestoreCommand(a), carrierSetCommand(a), carrierDestroyCommand(a))
 	return cmd
 }
 
@@ -50,14 +50,17 @@ type carrierView struct {
 	Place      string   `json:"place,omitempty"`
 	Faults     []string `json:"faults,omitempty"`
 	GivenUp    string   `json:"given_up,omitempty"`
+	Outdated   bool     `json:"outdated,omitempty"` // it has destroyed content
+	Image      string   `json:"image,omitempty"`
 	Left       uint64   `json:"left_bytes,omitempty"` // for the next carrier, after a writing
 }
 
 func carrierOf(c *nodepb.Carrier) (carrierView, error) {
 	d, err := carrier.Parse(c.GetDescription())
 	v := carrierView{
-		Number: d.Number, State: "sound", Medium: string(d.Medium), Set: d.Set, Repository: d.Repository, Files: d.Files, Bytes: uint64(d.SizeBytes),
+		Number: d.Number, State: "sound", Medium: string(d.Medium), Set: d.Set, Repository: d.Repository, Files: d.Files, Bytes: max(uint64(d.SizeBytes), c.GetSizeBytes()),
 		Written: term.Instant(d.Written.UnixMilli()), Read: term.Instant(c.GetReadAtMillis()), Place: c.GetPlace(), Faults: c.GetFaults(), GivenUp: c.GetGivenUp(),
+		Outdated: c.GetOutdated(), Image: c.GetImage(),
 	}
 	switch {
 	case v.GivenUp != "":
@@ -170,7 +173,7 @@ func writeCarrier(ctx context.Context, a *cli.App, c *rpc.Client, dir string, w 
 func loadCarrier(ctx context.Context, a *cli.App, c *rpc.Client, number, dir string, w carrierWriteOptions) (written carrier.Carrier, left uint64, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stream, err := c.Carriers.Load(ctx, &nodepb.LoadRequest{Set: w.set, Repository: w.repository, SizeBytes: w.room, Number: number})
+	stream, err := c.Carriers.Load(ctx, &nodepb.LoadRequest{Set: w.set, Repository: w.repository, SizeBytes: w.room, Number: number, WithProofs: true})
 	if err != nil {
 		return written, 0, err
 	}
@@ -187,6 +190,9 @@ func loadCarrier(ctx context.Context, a *cli.App, c *rpc.Client, number, dir str
 	}
 	if out.Extras, err = carrierExtras(ctx, c); err != nil {
 		return written, 0, err
+	}
+	if len(out.Extras.Escrow) == 0 {
+		a.Note("warning: %v", message.New("offline.no_escrow"))
 	}
 	p := a.NewProgress("writing", int64(start.GetSizeBytes()), true)
 	defer p.End()
@@ -209,6 +215,12 @@ func loadCarrier(ctx context.Context, a *cli.App, c *rpc.Client, number, dir str
 			return written, 0, fmt.Errorf("the node sent a part this build does not know: upgrade this program: %w", err)
 		}
 		content := &loadedContent{stream: stream, left: f.GetSizeBytes()}
+		if f.GetProof() {
+			if err := out.AddProof(f.GetName(), content); err != nil {
+				return written, 0, err
+			}
+			continue
+		}
 		if err := out.Add(manifest.File{Name: f.GetName(), SizeBytes: int64(f.GetSizeBytes()), SHA256: sum}, content); err != nil {
 			return written, 0, err
 		}
@@ -324,8 +336,9 @@ func carrierGiveUpCommand(a *cli.App) *cobra.Command {
 	cmd := a.WithTargetFlags(&cobra.Command{
 		Use:   "give-up NUMBER",
 		Short: "say that a carrier is lost or of no use any more",
-		Long:  `Say that a carrier is lost or of no use any more. What it had is written to the next one. If it turns up again, "dengbei carrier check" takes it back.`,
-		Args:  cobra.ExactArgs(1),
+		Long: `Say that a carrier is lost or of no use any more. What it had is written to the next one. If it turns up again, "dengbei carrier check" takes it back.
+A disposal or purge lists it until "dengbei carrier destroy".`,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if reason == "" {
 				return term.Usagef("give --reason: it is kept with the carrier")
@@ -368,7 +381,8 @@ func carrierListCommand(a *cli.App) *cobra.Command {
 					Unwritten []unwritten   `json:"unwritten"`
 					Samplings []sampling    `json:"samplings"`
 				}{[]carrierView{}, []unwritten{}, []sampling{}}
-				for _, x := range r.GetCarriers() {
+				plain := slices.DeleteFunc(r.GetCarriers(), func(c *nodepb.Carrier) bool { return c.GetPartOf() != "" })
+				for _, x := range append(plain, r.GetMedia()...) {
 					one, err := carrierOf(x)
 					if err != nil {
 						return err

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,7 +47,7 @@ The exit status is 1 if files of a carrier could not be read; another carrier or
 				v := broughtView{Carriers: []broughtCarrier{}}
 				p := a.NewProgress("reading", 0, true)
 				defer p.End()
-				for _, dir := range args {
+				for _, dir := range carrier.WithParts(args...) {
 					one, err := bringCarrier(cmd.Context(), c, dir, func(n int) { p.Add(int64(n)) })
 					if err != nil {
 						return fmt.Errorf("carrier in %s: %w", dir, err)
@@ -197,6 +198,8 @@ missing. Each repository becomes a directory below --to that "dengbei repo" and 
 
 With the officers' shares and keys the password of each repository is written beside it, as REPOSITORY.password: every carrier that was
 written after the keys were split has the bundle that the shares open. Remove these files when the work is done.
+Of a complete set they also open the certificates, into certificates/, and the configuration and the registry, into system/.
+What the deletion orders on the carriers name is deleted from --to.
 
 The exit status is 1 if something is missing or could not be read.`,
 		Args: cobra.MinimumNArgs(1),
@@ -224,6 +227,7 @@ The exit status is 1 if something is missing or could not be read.`,
 type joinedView struct {
 	broughtView
 	Repositories []joinedRepository `json:"repositories"`
+	Set          joinedSet          `json:"set"`
 }
 
 type joinedRepository struct {
@@ -239,6 +243,7 @@ type joinedRepository struct {
 
 func (v joinedView) text(w io.Writer) {
 	v.broughtView.text(w)
+	defer v.Set.text(w)
 	for _, r := range v.Repositories {
 		fmt.Fprintf(w, "repository %s\t%s\n", r.ID, r.Path)
 		fmt.Fprintf(w, "\t%d backups, as of %s; what came later lies on later carriers\n", r.Backups, r.Until)
@@ -258,7 +263,7 @@ func (v joinedView) wrong() error {
 				r.ID, len(r.Missing), strings.Join(r.Carriers, ", "))
 		}
 	}
-	return v.broughtView.wrong()
+	return cmp.Or(v.broughtView.wrong(), v.Set.wrong())
 }
 
 func joinCarriers(ctx context.Context, a *cli.App, to string, dirs, shares, identities []string) (joinedView, error) {
@@ -269,7 +274,7 @@ func joinCarriers(ctx context.Context, a *cli.App, to string, dirs, shares, iden
 	}
 	p := a.NewProgress("reading", 0, true)
 	defer p.End()
-	for _, dir := range dirs {
+	for _, dir := range carrier.WithParts(dirs...) {
 		o, err := carrier.Open(dir)
 		if err != nil {
 			return v, err
@@ -281,6 +286,11 @@ func joinCarriers(ctx context.Context, a *cli.App, to string, dirs, shares, iden
 		v.Carriers = append(v.Carriers, broughtCarrier{o.Carrier.Number, got.Files, got.Bytes, term.OrEmpty(got.Faults)})
 	}
 	p.End()
+	settled, err := j.Settle()
+	if err != nil {
+		return v, err
+	}
+	v.Set = joinedSet{Deleted: settled.Deleted, Missing: term.OrEmpty(settled.Missing), Media: term.OrEmpty(settled.Media), NoLists: settled.NoLists}
 	joined, err := j.Repositories()
 	if err != nil {
 		return v, err
@@ -288,6 +298,9 @@ func joinCarriers(ctx context.Context, a *cli.App, to string, dirs, shares, iden
 	var keys escrow.Bundle
 	if len(shares) > 0 {
 		if keys, err = keysOn(j.Escrow(), shares, identities); err != nil {
+			return v, err
+		}
+		if err := v.Set.decrypt(ctx, to, keys); err != nil {
 			return v, err
 		}
 	}

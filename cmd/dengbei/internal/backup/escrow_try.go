@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -36,7 +37,8 @@ succeeded, for twelve hours at most.`,
 				return err
 			}
 			return a.WithNode(cmd.Context(), cli.AsCustodian, func(c *rpc.Client) error {
-				if shares[0].Code != c.Subject.Code {
+				table, _ := c.DivisionTable(cmd.Context()) // the built-in one if the node does not answer
+				if shares[0].Code != c.Subject.Code && !slices.Contains(table.Successors(shares[0].Code), c.Subject.Code) {
 					return term.Falsef("this share is of centre %s, and your account of %s: present it there", shares[0].Code, c.Subject.Code)
 				}
 				text, err := shares[0].Encode()

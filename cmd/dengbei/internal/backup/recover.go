@@ -128,6 +128,7 @@ func (v *achievedView) text(w io.Writer) {
 		fmt.Fprintf(w, "RPO\t%s: so long before that the oldest lost record was registered\n", length(v.RPO))
 	}
 	fmt.Fprintln(w, "not known\twhat had a receipt and no number yet lay on the lost disk alone: ask the units to hand that in again")
+	fmt.Fprintln(w, "next\t`dengbei node recovered` lists the known receipts, the settings and officers to confirm, and what cannot return")
 }
 
 type sourceView struct {

@@ -5,12 +5,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strconv"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -32,9 +34,10 @@ func volumeCommand(a *cli.App) *cobra.Command {
 	add := sub(&cobra.Command{
 		Use: "add NAME", Short: "put a volume of the configuration file into use", Args: cobra.ExactArgs(1),
 		Long: `Describe the volume under "volumes" in the node's configuration file and mount it; then add it. The node need not restart.
-Add a volume again after its path, capacity or credentials have changed, or on a new machine: its repositories are kept.`,
+Add a volume again after its path, capacity or credentials have changed, or on a new machine: its repositories are kept.
+A bucket with object lock needs a second officer, because a purge cannot finish there before the lock ends.`,
 	}, func(ctx context.Context, c nodepb.VolumesClient, args []string) (*nodepb.VolumesReply, error) {
-		return c.Add(ctx, &nodepb.AddVolumeRequest{Name: args[0]})
+		return addVolume(ctx, c, args[0])
 	})
 	var undo, acceptLoss bool
 	drain := sub(&cobra.Command{
@@ -61,6 +64,22 @@ unmounted and taken out of the configuration. The data directory is the volume "
 	return cmd
 }
 
+// addVolume adds a volume. If the node answers that it has object lock, it asks for a second officer's review of that period.
+func addVolume(ctx context.Context, c nodepb.VolumesClient, name string) (*nodepb.VolumesReply, error) {
+	reply, err := c.Add(ctx, &nodepb.AddVolumeRequest{Name: name})
+	if err == nil {
+		return reply, nil
+	}
+	for _, p := range message.Of(err).Parts {
+		if days, _ := strconv.ParseUint(p.Params["n"], 10, 32); p.Code == "volume.object_lock" {
+			if reply, err = c.Add(ctx, &nodepb.AddVolumeRequest{Name: name, ObjectLockDays: uint32(days)}); err != nil {
+				err = message.New("volume.object_lock", "volume", name, "n", p.Params["n"]).Wrap(err)
+			}
+		}
+	}
+	return reply, err
+}
+
 type volumeView struct {
 	Name         string `json:"name"`
 	Location     string `json:"location"`
@@ -70,6 +89,7 @@ type volumeView struct {
 	UsedBytes    uint64 `json:"used_bytes"`
 	FullAt       string `json:"full_at,omitempty"`
 	Repositories uint32 `json:"repositories"`
+	LockDays     uint32 `json:"object_lock_days,omitempty"`
 }
 
 type storedView struct {
@@ -89,6 +109,7 @@ func printVolumes(a *cli.App, r *nodepb.VolumesReply) error {
 	for _, v := range r.GetVolumes() {
 		view.Volumes = append(view.Volumes, volumeView{
 			v.GetName(), v.GetLocation(), v.GetState(), v.GetProblem(), v.GetFreeBytes(), v.GetUsedBytes(), term.Instant(v.GetFullAtMillis()), v.GetRepositories(),
+			v.GetObjectLockDays(),
 		})
 	}
 	for _, x := range r.GetRepositories() {
@@ -103,6 +124,9 @@ func printVolumes(a *cli.App, r *nodepb.VolumesReply) error {
 				cmp.Or(v.FullAt, "-"), term.Safe(v.Location))
 		}
 		for _, v := range view.Volumes {
+			if v.LockDays > 0 {
+				fmt.Fprintf(w, "%s puts a %d-day object lock on each file\n", term.Safe(v.Name), v.LockDays)
+			}
 			if v.Problem != "" {
 				fmt.Fprintln(w, term.Safe(v.Problem))
 			}

@@ -91,3 +91,13 @@ func NewDirectory(target string, fill func(dir string) error) error {
 	}
 	return recipient.Settle(partial, abs)
 }
+
+// SaveFile writes a command's only result, and prints the file's name.
+func (a *App) SaveFile(path string, write func(io.Writer) error) error {
+	if err := StreamFileDurable(path, 0o644, true, write); err != nil {
+		return err
+	}
+	return a.Print(struct {
+		File string `json:"file"`
+	}{path}, func(w io.Writer) { fmt.Fprintln(w, path) })
+}

@@ -134,6 +134,7 @@ failure_domain:
   array: "%s-array"
   administrator: "%s-office"
 timing: lan
+viewer: {tesseract: "", libreoffice: ""}
 log_level: info
 reserve_bytes: 0
 `, data, c.code, ports[0], ports[1], ports[2], c.place[0], c.place[1], c.code, c.code, c.code, c.code)

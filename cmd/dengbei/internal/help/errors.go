@@ -34,13 +34,24 @@ func ErrorInChinese(err error, exitCode int) string {
 		}
 	}
 	if p, ok := review.PendingOf(err); ok {
-		return pendingInChinese(err, p)
+		return lockWarning(err) + pendingInChinese(err, p)
 	}
 	kind := map[int]string{cli.ExitUsage: "error.usage", cli.ExitFalse: "error.false"}[exitCode]
 	if own := (*term.CodeError)(nil); errors.As(err, &own) { // its code has a meaning of its own
 		kind = ""
 	}
 	return cmp.Or(cause(err), text(kind), text("error.unknown")) + "\n" + textWith("error.detail", err.Error())
+}
+
+// lockWarning returns the line that tells the first officer what a volume's object lock means, if err has it.
+func lockWarning(err error) string {
+	for _, p := range message.Of(err).Parts {
+		if p.Code == "volume.object_lock" {
+			text, _ := message.Translator{}.Detail(message.In(p.Text, err))
+			return text + "。\n"
+		}
+	}
+	return ""
 }
 
 func pendingInChinese(err error, p review.Pending) string {

@@ -54,7 +54,7 @@ Whoever has the item's files in DIR checks it with
 			a.WarnOfContainer(id)
 		}
 		if page != "" {
-			options := certificate.Page{Lang: lang, Authority: cli.AreaOf(proved.Record.Authority), ConversionDiffers: reply.GetConversionDiffers()}
+			options := rpc.ItemPage(reply, cli.AreaOf(proved.Record.Authority), lang)
 			if err := cli.WritePage(page, func(w io.Writer) error { return certificate.RenderItemHTML(w, proved, options) }); err != nil {
 				return err
 			}

@@ -90,12 +90,15 @@ type releaseView struct {
 	Witnesses  []string          `json:"witnesses,omitempty"`
 	Copies     []deletedCopyView `json:"copies"`
 	Carriers   []string          `json:"carriers,omitempty"`
+	Sharing    []string          `json:"sharing,omitempty"` // records that kept the same files
+	Unsearched []string          `json:"unsearched_repositories,omitempty"`
 }
 
 type deletedCopyView struct {
 	Centre  string `json:"centre"`
 	Deleted string `json:"deleted_at,omitempty"` // absent: it has not said so
 	Away    bool   `json:"away,omitempty"`
+	lockView
 }
 
 func disposalOf(d *nodepb.Disposal) disposalView {
@@ -112,9 +115,10 @@ func disposalOf(d *nodepb.Disposal) disposalView {
 	}
 	for _, r := range d.GetReleases() {
 		x := releaseView{Repository: r.GetRepository(), Order: r.GetOrder(), Released: term.Instant(r.GetReleasedAtMillis()), By: r.GetReleasedBy(),
-			Witnesses: r.GetWitnesses(), Carriers: r.GetCarriers()}
+			Witnesses: r.GetWitnesses(), Carriers: r.GetCarriers(), Sharing: r.GetSharing(), Unsearched: r.GetUnsearchedRepositories()}
 		for _, c := range r.GetCopies() {
-			x.Copies = append(x.Copies, deletedCopyView{c.GetCentre(), term.Instant(c.GetDeletedAtMillis()), c.GetAway()})
+			x.Copies = append(x.Copies, deletedCopyView{c.GetCentre(), term.Instant(c.GetDeletedAtMillis()), c.GetAway(),
+				lockView{c.GetLocked(), term.Instant(c.GetLockedUntilMillis())}})
 		}
 		v.Releases = append(v.Releases, x)
 	}
@@ -168,11 +172,19 @@ func (v disposalView) text(w io.Writer) {
 			switch {
 			case c.Deleted != "":
 				fmt.Fprintf(w, "\t%s has deleted it, %s\n", c.Centre, c.Deleted)
+			case c.Locked:
+				fmt.Fprintf(w, "\t%s has %s\n", c.Centre, c.lockText())
 			case c.Away:
 				fmt.Fprintf(w, "\t%s had a copy and follows no orders for it now: people there have to see to it\n", c.Centre)
 			default:
 				fmt.Fprintf(w, "\t%s has not confirmed yet that it is deleted\n", c.Centre)
 			}
+		}
+		if len(r.Sharing) > 0 {
+			fmt.Fprintf(w, "\trecords that kept the same files: %s\n", strings.Join(r.Sharing, ", "))
+		}
+		if len(r.Unsearched) > 0 {
+			fmt.Fprintf(w, "\trepositories that were not searched in full: %s\n", strings.Join(r.Unsearched, ", "))
 		}
 		if len(r.Carriers) > 0 {
 			fmt.Fprintf(w, "\tcarriers (载体) that people have to destroy: %s\n", strings.Join(r.Carriers, ", "))

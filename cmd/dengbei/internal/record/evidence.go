@@ -130,10 +130,13 @@ func (b *bundle) proofs(ctx context.Context, c *rpc.Client) error {
 	if err != nil {
 		return err
 	}
-	if err := b.verify(cert.GetCertificate()); err != nil {
+	if b.held, err = verifyUnderAny(cert.GetCertificate(), b.policies); err != nil {
 		return err
 	}
-	if err := b.times(); err != nil {
+	if b.holds.Chain = len(cert.GetChain()) > 0; b.holds.Chain {
+		err = b.write(certificate.ChainFileName, cert.GetChain())
+	}
+	if err := cmp.Or(err, b.times()); err != nil {
 		return err
 	}
 	if err := b.restore(ctx, c); err != nil {
@@ -183,18 +186,17 @@ func (b *bundle) restore(ctx context.Context, c *rpc.Client) error {
 	return err
 }
 
-// verify checks the certificate under the first policy that it satisfies.
-func (b *bundle) verify(raw []byte) error {
+// verifyUnderAny checks a certificate under the first policy that it satisfies.
+func verifyUnderAny(raw []byte, policies []*tlog.Policy) (*certificate.Verified, error) {
 	var refused error
-	for _, p := range b.policies {
+	for _, p := range policies {
 		held, err := certificate.Verify(raw, p)
 		if err == nil {
-			b.held = held
-			return nil
+			return held, nil
 		}
 		refused = cmp.Or(refused, err)
 	}
-	return term.Falsef("%w", refused)
+	return nil, term.Falsef("%w", refused)
 }
 
 // times checks the time-stamps as far as there are roots, and writes them out for other software.

@@ -30,6 +30,7 @@ type purgeView struct {
 	Uncompared    uint32            `json:"uncompared,omitempty"`
 	ContentUnread bool              `json:"content_unread,omitempty"`
 	Damaged       []string          `json:"damaged_repositories,omitempty"`
+	Unsearched    []string          `json:"unsearched_repositories,omitempty"`
 	Carriers      []string          `json:"carriers,omitempty"`
 	MediaHolders  []string          `json:"media_holders,omitempty"`
 	Restored      []string          `json:"restored_at,omitempty"`
@@ -43,6 +44,20 @@ type purgeCentreView struct {
 	Deleted  string   `json:"deleted_at,omitempty"`
 	Away     bool     `json:"away,omitempty"`
 	Exported []string `json:"exported_at,omitempty"`
+	lockView
+}
+
+// lockView is a deletion that waits for object lock.
+type lockView struct {
+	Locked      bool   `json:"locked,omitempty"`
+	LockedUntil string `json:"locked_until,omitempty"`
+}
+
+func (v lockView) lockText() string {
+	if v.LockedUntil == "" {
+		return "not deleted: object lock with no known end, such as a legal hold"
+	}
+	return "not deleted: object lock until " + v.LockedUntil
 }
 
 type sharingView struct {
@@ -62,11 +77,12 @@ func purgeOf(p *nodepb.RecordPurge) purgeView {
 		Number: p.GetNumber(), State: p.GetState(), Reason: p.GetReason(), BlockedBy: p.GetBlockedBy(), Blocked: term.Instant(p.GetBlockedAtMillis()),
 		ApprovedBy: p.GetApprovedBy(), Purged: term.Instant(p.GetPurgedAtMillis()), Countersigner: p.GetCountersigner(), WaitsFor: p.GetWaitsFor(),
 		Uncompared: p.GetUncompared(), ContentUnread: p.GetContentUnread(), Carriers: p.GetCarriers(), MediaHolders: p.GetMediaHolders(),
-		Restored: instants(p.GetRestoredAtMillis()), Damaged: p.GetDamagedRepositories(),
+		Restored: instants(p.GetRestoredAtMillis()), Damaged: p.GetDamagedRepositories(), Unsearched: p.GetUnsearchedRepositories(),
 	}
 	for _, c := range p.GetCentres() {
 		v.Centres = append(v.Centres, purgeCentreView{c.GetCentre(), term.Instant(c.GetErasedAtMillis()), c.GetHadFiles(),
-			term.Instant(c.GetDeletedAtMillis()), c.GetAway(), instants(c.GetExportedAtMillis())})
+			term.Instant(c.GetDeletedAtMillis()), c.GetAway(), instants(c.GetExportedAtMillis()),
+			lockView{c.GetLocked(), term.Instant(c.GetLockedUntilMillis())}})
 	}
 	for _, r := range p.GetSharing() {
 		v.Sharing = append(v.Sharing, sharingView{r.GetNumber(), r.GetRelation()})
@@ -96,6 +112,8 @@ func (v purgeView) text(w io.Writer) {
 		switch {
 		case c.Erased != "" && (!c.HadFiles || c.Deleted != ""):
 			line("centre "+c.Centre, "confirmed "+max(c.Erased, c.Deleted))
+		case c.Locked:
+			line("centre "+c.Centre, c.lockText())
 		case c.Away:
 			line("centre "+c.Centre, "obeys no order now: people must destroy what it has")
 		default:
@@ -112,6 +130,7 @@ func (v purgeView) text(w io.Writer) {
 		line("not compared", fmt.Sprintf("%d records or more", v.Uncompared))
 	}
 	line("may remain in damaged repositories", strings.Join(v.Damaged, ", "))
+	line("not searched in full", strings.Join(v.Unsearched, ", "))
 	line("media to destroy", strings.Join(v.Carriers, ", "))
 	line("shipped to", strings.Join(v.MediaHolders, ", "))
 	line("given out", strings.Join(v.Restored, ", "))

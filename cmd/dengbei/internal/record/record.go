@@ -24,6 +24,7 @@ func recordCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "record", Short: "registered records, and the officer's decisions"}
 	cmd.AddCommand(recordListCommand(a), recordShowCommand(a), recordFindCommand(a), recordStatisticsCommand(a), recordExportCommand(a),
 		recordEvidenceCommand(a), recordCaseCommand(a), recordInspectCommand(a), recordFormatsCommand(a), recordSeriesCommand(a),
+		recordConfirmVersionCommand(a), recordReloadFailedCommand(a),
 		recordConvertCommand(a), recordConversionsCommand(a), recordStopConversionCommand(a),
 		recordStatesCommand(a), transferCommand(a), recordCancelCommand(a), recordApproveCancellationCommand(a),
 		recordPurgeCommand(a), recordApprovePurgeCommand(a), recordUnblockCommand(a), recordPurgeReportCommand(a),
@@ -61,6 +62,7 @@ type recordView struct {
 	Successor  string        `json:"superseded_by,omitempty"`
 	Versions   []versionView `json:"versions,omitempty"` // oldest first, this one among them
 
+	AssignedTo  string `json:"assigned_to,omitempty"`    // who keeps it in the place of its ended unit
 	Transfer    string `json:"transfer,omitempty"`       // ID of the transfer to the archive that it is or was in
 	Transferred string `json:"transferred_at,omitempty"` // since when the archive has custody
 
@@ -68,6 +70,7 @@ type recordView struct {
 
 	DestroyedItems int `json:"destroyed_items,omitempty"` // without the rest of it
 
+	Suspect   string `json:"suspect,omitempty"`    // why this version does not count for the retention rule
 	Expired   bool   `json:"expired,omitempty"`    // that went by the retention rule of its series
 	KeepUntil string `json:"keep_until,omitempty"` // end of the term that an appraisal gave it, or permanent
 	Held      bool   `json:"held,omitempty"`       // nothing of it is destroyed
@@ -126,7 +129,8 @@ func recordOf(r *nodepb.Record) recordView {
 	}
 	v.Destroyed, v.Held, v.KeepUntil = term.Instant(x.GetDestroyedAtMillis()), registry.Held(x), keptUntil(x.GetKeepUntilMillis())
 	v.DestroyedItems = len(registry.DestroyedItems(x))
-	v.Expired = x.GetExpired()
+	v.Expired, v.Suspect = x.GetExpired(), r.GetSuspect()
+	v.AssignedTo = registry.LastAssignment(x).GetTo()
 	v.Blocked, v.Purged = term.Instant(x.GetBlockedAtMillis()), term.Instant(x.GetPurgedAtMillis())
 	v.Transfer, v.Transferred = hex.EncodeToString(x.GetTransfer()), term.Instant(x.GetTransferredAtMillis())
 	for _, o := range r.GetVersions() {
@@ -210,6 +214,12 @@ func (v recordView) text(w io.Writer) {
 		fmt.Fprintf(w, "purged (涉密清除)\t%s\n", v.Purged)
 	} else if v.Blocked != "" {
 		fmt.Fprintf(w, "blocked (涉密封存)\tsince %s; see `dengbei record purge-report`\n", v.Blocked)
+	}
+	if v.AssignedTo != "" {
+		fmt.Fprintf(w, "assigned to (划转给)\t%s\n", term.Safe(v.AssignedTo))
+	}
+	if v.Suspect != "" {
+		fmt.Fprintf(w, "suspect\t%s\n", term.Safe(v.Suspect))
 	}
 	if v.Title != "" || v.Differs {
 		fmt.Fprintf(w, "title\t%s\n", term.Safe(rpc.MarkTitle(v.Title, v.Differs)))

@@ -23,6 +23,7 @@ type seriesVersionView struct {
 	Bytes        uint64 `json:"bytes"`
 	ReceivedAt   int64  `json:"received_at_millis"`
 	RegisteredAt int64  `json:"registered_at_millis"`
+	Suspect      string `json:"suspect,omitempty"`
 }
 
 func recordSeriesCommand(a *cli.App) *cobra.Command {
@@ -79,11 +80,14 @@ func printVersions(a *cli.App, all []*nodepb.Record) error {
 	for _, x := range all {
 		r := x.GetRecord()
 		v.Versions = append(v.Versions, seriesVersionView{r.GetRegistrant(), r.GetSeries(), r.GetVersion(), r.GetNumber(), x.GetState(), x.GetTitle(),
-			x.GetSizeBytes(), r.GetReceivedAtMillis(), r.GetRegisteredAtMillis()})
+			x.GetSizeBytes(), r.GetReceivedAtMillis(), r.GetRegisteredAtMillis(), x.GetSuspect()})
 	}
 	return a.Print(v, func(w io.Writer) {
 		fmt.Fprintln(w, "REGISTRANT\tSERIES\tVERSION\tNUMBER\tSTATE\tSIZE\tRECEIVED\tTITLE")
 		for _, x := range v.Versions {
+			if x.Suspect != "" {
+				x.State += ", suspect: " + term.Safe(x.Suspect)
+			}
 			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s\t%s\n", term.Safe(x.Registrant), term.Safe(x.Series), x.Version, x.Number, x.State,
 				term.ByteCount(x.Bytes), term.Instant(x.ReceivedAt), term.Safe(x.Title))
 		}

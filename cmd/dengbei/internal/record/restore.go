@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -27,6 +28,7 @@ import (
 	"dengbei/node/use"
 	"dengbei/registry/intake"
 	"dengbei/registry/restored"
+	"dengbei/registry/tlog"
 )
 
 // selectionFlags say which records are meant.
@@ -66,7 +68,7 @@ func restoreCommand(a *cli.App) *cobra.Command {
 		Use:   "restore [NUMBER…] [--use ID] --target DIR | -o FILE.tar | --drill | --dry-run",
 		Short: "get records back: files, records, a fonds, a case, all of a unit or of the centre",
 		Long: `Write records to a new directory DIR, or as a tar archive to a file or, with -o -, to standard output. Every file was compared with its certificate
-before it is sent, in SHA-256 and SM3. What is damaged or missing at the centre comes from carriers that are loaded there and from all holders
+in SHA-256 before it is sent, and in both digests here. What is damaged or missing at the centre comes from carriers that are loaded there and from all holders
 at once, and is named. What cannot be had is named too, with whom to ask; the rest is written, and the exit status is 1.
 
 A request for use (利用申请) that the archive has approved says what may be restored: see "dengbei use". --use names it; numbers and the other flags take
@@ -222,6 +224,7 @@ func restoreFolder(ctx context.Context, a *cli.App, c *rpc.Client, r *restoreOpt
 	if err != nil {
 		return v, err
 	}
+	f.ReadBackEarly()
 	r.req.Restore = f.Restore
 	v, err = receive(ctx, a, c, r, f.Recipient, f.Began)
 	if err == nil {
@@ -335,7 +338,7 @@ func receiveOnce(ctx context.Context, c *rpc.Client, r *restoreOptions, to *reci
 	if number, path, have := to.Behind(); number != "" || have > 0 {
 		r.req.Behind = &nodepb.RestorePlace{Number: number, Path: path, Offset: uint64(have)}
 	}
-	stream, err := c.Uses.Restore(ctx, &r.req)
+	stream, err := c.Uses.Restore(rpc.CheckingSM3(ctx), &r.req)
 	if err != nil {
 		return nil, err
 	}
@@ -380,6 +383,8 @@ func compareRecords(ctx context.Context, c *rpc.Client, r *restoreOptions, v *re
 			unlisted[m.Number] = true
 		}
 	}
+	// No single policy verifies the records from before and after a change of keys.
+	later := sync.OnceValues(func() ([]*tlog.Policy, error) { return cli.FollowPolicy(ctx, c, r.policy) })
 	for _, number := range v.numbers {
 		dir, partial := r.target, v.Partial || incomplete[number]
 		if number != r.alone() {
@@ -393,6 +398,13 @@ func compareRecords(ctx context.Context, c *rpc.Client, r *restoreOptions, v *re
 			return false, fmt.Errorf("certificate %s: %w", number, err)
 		}
 		held, err := OpenCertificate(cert.GetCertificate(), r.policy, "")
+		if errors.Is(err, term.ErrFalse) {
+			policies, unknown := later()
+			if held, _ = verifyUnderAny(cert.GetCertificate(), policies); held != nil {
+				err = nil
+			}
+			err = errors.Join(err, unknown)
+		}
 		if err == nil && held.Number != number {
 			err = term.Falsef("asked for the certificate of %s, the node gave that of %s", number, held.Number)
 		}

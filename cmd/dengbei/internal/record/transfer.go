@@ -32,7 +32,8 @@ Nothing is uploaded again. The archive then decides on access, and "dengbei reco
 	}
 	open := &cobra.Command{
 		Use: "open UNIT [NUMBER…]", Short: "open a transfer of what is due, or of the records named", Args: cobra.MinimumNArgs(1),
-		Long: fmt.Sprintf("Open a transfer of the unit's records that are due, the oldest %d. Records that are named need not be due.", registry.MaxTransferRecords),
+		Long: fmt.Sprintf("Open a transfer of the unit's records that are due, the oldest %d. Records that are named need not be due.\n"+
+			"A unit that has ended without a successor needs no agreement and signs nothing: the inspection begins at once, and two officers accept.", registry.MaxTransferRecords),
 	}
 	cmd.AddCommand(transferDueCommand(a), transferListCommand(a), transferOpinionCommand(a), transferInspectCommand(a), transferWithdrawCommand(a),
 		transferFormCommand(a),
@@ -147,6 +148,8 @@ submitted with, and one without gets a finding. The centre then inspects the sto
 	}
 	cmd.Flags().StringArrayVar(&req.Controlled, "controlled", nil, "`NUMBER` of a record that is controlled; may be repeated")
 	cmd.Flags().StringVar(&req.Reason, "reason", "", "`WHY` records are controlled, and until when")
+	cmd.Flags().StringVar(&req.Disclosure, "disclosure", "", "`TEXT` on disclosure as government information, such as 主动公开, for items whose catalogue has none")
+	cmd.Flags().StringVar(&req.Reclassification, "reclassification", "", "`TEXT` on changes of classification, such as 从未定密, for items whose catalogue has none")
 	wait := addWaitFlag(cmd)
 	return transferStep(a, cmd, func(ctx context.Context, c *rpc.Client, args []string) (*nodepb.CustodyTransfer, error) {
 		opening, ok := map[string]string{"open": intake.OpeningOpen, "controlled": intake.OpeningControlled, "as-registered": ""}[strings.ToLower(args[1])]

@@ -21,6 +21,8 @@ type transferView struct {
 	Statement string               `json:"statement,omitempty"` // SHA-256 of what both sides sign
 	Steps     []transferStepView   `json:"steps"`
 	Records   []transferRecordView `json:"records,omitempty"`
+
+	WithoutUnit bool `json:"without_unit,omitempty"` // it has ended, and signs nothing
 }
 
 type transferStepView struct {
@@ -53,7 +55,7 @@ type transferFindingView struct {
 
 func transferViewOf(x *nodepb.CustodyTransfer) transferView {
 	v := transferView{ID: x.GetId(), State: x.GetState(), Unit: x.GetUnit(), UnitName: x.GetUnitName(), Count: x.GetCount(), Reason: x.GetReason(),
-		Statement: x.GetStatement(), Records: transferRecordViews(x.GetRecords())}
+		Statement: x.GetStatement(), Records: transferRecordViews(x.GetRecords()), WithoutUnit: x.GetWithoutUnit()}
 	for _, s := range x.GetSteps() {
 		v.Steps = append(v.Steps, transferStepView{s.GetState(), term.Instant(s.GetAtMillis()), s.GetBy(), s.GetNote()})
 	}
@@ -85,7 +87,11 @@ var transferNext = map[string]string{
 }
 
 func (v transferView) text(w io.Writer) {
-	fmt.Fprintf(w, "transfer (移交)\t%s\nunit\t%s %s\nstate\t%s: %s\n", v.ID, term.Safe(v.Unit), term.Safe(v.UnitName), v.State, transferNext[v.State])
+	next := transferNext[v.State]
+	if v.WithoutUnit {
+		next = cmp.Or(map[string]string{registry.TransferOpened: "run `dengbei record transfer inspect`", registry.TransferInspected: transferNext[registry.TransferSigned]}[v.State], next)
+	}
+	fmt.Fprintf(w, "transfer (移交)\t%s\nunit\t%s %s\nstate\t%s: %s\n", v.ID, term.Safe(v.Unit), term.Safe(v.UnitName), v.State, next)
 	if v.Statement != "" {
 		fmt.Fprintf(w, "statement\t%s\n", v.Statement)
 	}

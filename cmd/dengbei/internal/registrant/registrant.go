@@ -22,7 +22,7 @@ import (
 func registrantCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "registrant", Short: "the register of units (登记单位名册), and their credentials"}
 	cmd.AddCommand(registrantAddCommand(a), registrantListCommand(a), registrantShowCommand(a), registrantRenameCommand(a), registrantCorrectCommand(a),
-		registrantEndCommand(a), registrantApplyCommand(a), registrantDecideCommand(a, "approve", true), registrantDecideCommand(a, "refuse", false),
+		registrantEndCommand(a), registrantAssignCommand(a), registrantApplyCommand(a), registrantDecideCommand(a, "approve", true), registrantDecideCommand(a, "refuse", false),
 		unitAgreementCommand(a), registrantImportCommand(a))
 	return cmd
 }

@@ -111,7 +111,7 @@ func agentStatusCommand(a *cli.App) *cobra.Command {
 		Use:   "status --config FILE",
 		Short: "tell how every job of the agent stands",
 		Long: `Tell how every job of the agent stands, from what it has written down; the agent need not run. Exit status 1 says that a run was missed or
-is not done, or that the centre has returned or refused a delivery.`,
+is not done, or that the centre has returned or refused a delivery, or finds the newest version suspect.`,
 		RunE: func(*cobra.Command, []string) error {
 			c, err := agentConfig(file)
 			if err != nil {
@@ -157,6 +157,9 @@ func jobText(w io.Writer, s agent.Status) {
 	if s.Trouble != "" {
 		fmt.Fprintf(w, "\t%s\n", term.Safe(s.Trouble))
 	}
+	if s.Suspect != "" {
+		fmt.Fprintf(w, "\tthe newest version is suspect (%s): check the export\n", term.Safe(s.Suspect))
+	}
 	for _, d := range s.Returned {
 		fmt.Fprintf(w, "\t%s was %s: %s\n", term.Safe(d.Folder), d.State, term.Safe(strings.Join(d.Reasons, "; ")))
 	}
@@ -165,6 +168,7 @@ func jobText(w io.Writer, s agent.Status) {
 func agentVerifyReloadCommand(a *cli.App) *cobra.Command {
 	var p agent.Postgres
 	var m agent.MySQL
+	var record string
 	cmd := &cobra.Command{
 		Use:   "verify-reload FOLDER --connect CONNECTION | --mysql DATABASE",
 		Short: "load a dump into an empty database and prove it equal",
@@ -190,6 +194,9 @@ No command of mysql or psql in the dump is run. Its SQL does run, with the right
 			tables, err := agent.Reload(cmd.Context(), args[0], into)
 			if errors.Is(err, agent.ErrNotEmpty) {
 				return term.Usagef("%v: name an empty one", err)
+			}
+			if errors.Is(err, agent.ErrLoad) { // the server's message may quote rows, so it is not sent
+				return errors.Join(err, reportReload(cmd.Context(), a, record, "转储无法装载 the dump does not load"))
 			}
 			if err != nil {
 				return err
@@ -228,7 +235,8 @@ No command of mysql or psql in the dump is run. Its SQL does run, with the right
 				return err
 			}
 			if differ > 0 {
-				return term.Falsef("%d of %d tables differ", differ, len(tables))
+				return errors.Join(term.Falsef("%d of %d tables differ", differ, len(tables)),
+					reportReload(cmd.Context(), a, record, fmt.Sprintf("表不一致 tables differ: %d/%d", differ, len(tables))))
 			}
 			return nil
 		},
@@ -238,7 +246,23 @@ No command of mysql or psql in the dump is run. Its SQL does run, with the right
 	f.StringVar(&p.Passfile, "passfile", "", "libpq password `FILE` (default: the user's own)")
 	f.StringVar(&m.Database, "mysql", "", "empty MySQL or MariaDB `DATABASE`")
 	f.StringVar(&m.Options, "mysql-options", "", "option `FILE` with host, user and password (default: the user's own)")
-	return cmd
+	f.StringVar(&record, "record", "", "registration `NUMBER` of the dump: a failure is reported to the centre")
+	return a.WithTargetFlags(cmd)
+}
+
+// reportReload tells the centre of a failed reload check, or without a number says how to.
+func reportReload(ctx context.Context, a *cli.App, number, reason string) error {
+	if number == "" {
+		return message.New("version.unreported")
+	}
+	err := a.WithNode(ctx, cli.AsRegistrar, func(c *rpc.Client) error {
+		_, err := c.Suspects.FailReload(ctx, &nodepb.MarkVersionRequest{Number: number, Reason: reason})
+		return err
+	})
+	if err != nil {
+		return message.New("version.unreported").Wrap(err)
+	}
+	return nil
 }
 
 // agentCentre is the node as the agent needs it.
@@ -327,7 +351,11 @@ func agentReceipt(r *nodepb.SubmitReply, err error) ([]byte, error) {
 // Show implements [agent.Centre].
 func (c *agentCentre) Show(ctx context.Context, id string) (agent.Word, error) {
 	s, err := c.client.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: id})
-	return agent.Word{State: strings.ToLower(s.GetState()), Numbers: s.GetNumbers(), Reasons: s.GetReasons()}, err
+	var version *nodepb.Record
+	if s.GetSeries() != "" && len(s.GetNumbers()) > 0 {
+		version, err = c.client.Records.Show(ctx, &nodepb.ShowRecordRequest{Number: s.GetNumbers()[0]})
+	}
+	return agent.Word{State: strings.ToLower(s.GetState()), Numbers: s.GetNumbers(), Reasons: s.GetReasons(), Suspect: version.GetSuspect()}, err
 }
 
 // Certificate implements [agent.Centre].

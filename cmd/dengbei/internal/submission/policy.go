@@ -1,8 +1,6 @@
 package submission
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -77,7 +75,7 @@ record and no person.`,
 				return term.Usage(message.New("usage.out_file"))
 			}
 			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				text, err := readHistory(cmd.Context(), c)
+				text, err := cli.ReadPolicyHistory(cmd.Context(), c)
 				if err != nil {
 					return fmt.Errorf("get history: %w", err)
 				}
@@ -100,26 +98,6 @@ record and no person.`,
 	})
 	cmd.Flags().StringVarP(&out, "output", "o", "", "`FILE` to write (required)")
 	return cmd
-}
-
-func readHistory(ctx context.Context, c *rpc.Client) ([]byte, error) {
-	stream, err := c.Network.PolicyHistory(ctx, &nodepb.PolicyHistoryRequest{})
-	if err != nil {
-		return nil, err
-	}
-	var text []byte
-	for {
-		piece, err := stream.Recv()
-		if errors.Is(err, io.EOF) {
-			return text, nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		if text = append(text, piece.GetData()...); len(text) > tlog.MaxHistorySize {
-			return nil, fmt.Errorf("more than %d bytes: %w", tlog.MaxHistorySize, tlog.ErrMalformed)
-		}
-	}
 }
 
 func policyAutoApproveCommand(a *cli.App) *cobra.Command {

@@ -15,6 +15,7 @@ import (
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry/intake"
 )
 
 func submissionCommand(a *cli.App) *cobra.Command {
@@ -48,6 +49,9 @@ type View struct {
 	Scope      string   `json:"scope,omitempty"` // of the unit; in lists only
 
 	Lacking *lackingView `json:"lacking,omitempty"` // of an announced one
+
+	ReceiptNumber string   `json:"receipt_number,omitempty"`
+	OpenChecks    []string `json:"open_checks,omitempty"`
 }
 
 // lackingView is what an announced submission lacks.
@@ -99,7 +103,7 @@ func ViewOf(s *nodepb.Submission) View {
 		Inspection: s.GetInspection(), DecidedBy: s.GetDecidedBy(), Reasons: s.GetReasons(), Numbers: term.OrEmpty(s.GetNumbers()),
 		Corrects: s.GetCorrects(), Repository: s.GetRepository(), Snapshot: s.GetSnapshot(), Paths: s.GetPaths(),
 		Published: s.GetPublished(), Copies: s.GetOffsiteCopies(), LastError: s.GetLastError(), Scope: s.GetScope(), Batch: s.GetBatch(),
-		Lacking: lackingOf(s.GetOutstanding()),
+		Lacking: lackingOf(s.GetOutstanding()), ReceiptNumber: s.GetReceiptNumber(), OpenChecks: s.GetOpenChecks(),
 	}
 }
 
@@ -116,6 +120,8 @@ func (v View) text(w io.Writer) {
 	line("title", v.Title)
 	line("inspection", v.Inspection)
 	line("decided by", v.DecidedBy)
+	line("checks open at acceptance", strings.Join(v.OpenChecks, " "))
+	line("receipt number (回执号)", v.ReceiptNumber)
 	line("reasons", strings.Join(v.Reasons, "; "))
 	line("numbers (登记号)", strings.Join(v.Numbers, " "))
 	line("corrects", v.Corrects)
@@ -190,6 +196,9 @@ func ResolveID(ctx context.Context, c nodepb.SubmissionsClient, given string) (s
 	id := strings.ToLower(strings.TrimSuffix(given, "…"))
 	if _, err := upload.ParseID(id); err == nil {
 		return id, nil
+	}
+	if prefix, ok := intake.ReceiptPrefix(id); ok && strings.Contains(id, "-") {
+		id = prefix
 	}
 	if len(id) < shortestID || strings.Trim(id, "0123456789abcdef") != "" {
 		return "", term.Usage(message.New("usage.submission_id", "value", fmt.Sprintf("%q", given), "n", fmt.Sprint(shortestID)))

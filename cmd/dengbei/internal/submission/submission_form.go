@@ -74,7 +74,7 @@ func handoverOf(ctx context.Context, c *rpc.Client, given string, texts *certifi
 	if err != nil {
 		return nil, err
 	}
-	s, err := c.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: id, Packages: true})
+	s, err := c.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: id, Packages: true, ForPrinting: true})
 	if err != nil {
 		return nil, fmt.Errorf("submission %s: %w", given, err)
 	}
@@ -83,7 +83,7 @@ func handoverOf(ctx context.Context, c *rpc.Client, given string, texts *certifi
 		return nil, fmt.Errorf("unit %s: %w", s.GetRegistrant(), err)
 	}
 	var report *fournature.Report
-	if s.GetInspection() != "" {
+	if s.GetInspection() != "" && len(s.GetHandover().GetPackages()) == 0 {
 		text, err := ReadReport(ctx, c.Submissions, id)
 		if err == nil {
 			report, err = fournature.ParseReport(text)

@@ -1,0 +1,126 @@
+package backup
+
+import (
+	"archive/tar"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"filippo.io/age"
+
+	"dengbei/cmd/dengbei/term"
+	"dengbei/node/durable"
+	"dengbei/node/escrow"
+	"dengbei/replication/carrier"
+)
+
+// joinedSet is what a join has found beyond single repositories.
+type joinedSet struct {
+	Deleted      int      `json:"deleted"` // files and folders, by deletion orders
+	Missing      []string `json:"missing"` // paths
+	Media        []string `json:"missing_media"`
+	NoLists      bool     `json:"last_medium_missing"`
+	Certificates int      `json:"certificates"` // that were decrypted
+	Unopened     []string `json:"unopened,omitempty"`
+	Registry     string   `json:"registry,omitempty"`
+}
+
+func (v joinedSet) text(w io.Writer) {
+	if v.Deleted > 0 {
+		fmt.Fprintf(w, "deleted\t%d files and folders that were destroyed by order\n", v.Deleted)
+	}
+	for _, name := range slices.Concat(v.Media, v.Missing, v.Unopened) {
+		fmt.Fprintf(w, "MISSING\t%s\n", term.Safe(name))
+	}
+	if v.Certificates > 0 {
+		fmt.Fprintf(w, "certificates\t%d, each for `dengbei carrier restore`\n", v.Certificates)
+	}
+	if v.Registry != "" {
+		fmt.Fprintf(w, "registry\t%s; if every centre is lost, see `dengbei network snapshot import --help`\n", v.Registry)
+	}
+}
+
+func (v joinedSet) wrong() error {
+	switch {
+	case v.NoLists:
+		return term.Falsef("the set's last medium is missing: without its lists, destroyed content may be here, and more may be missing")
+	case len(v.Missing)+len(v.Media)+len(v.Unopened) > 0:
+		return term.Falsef("the set is not whole: %d media and %d files are missing, and the shares do not open %d", len(v.Media), len(v.Missing), len(v.Unopened))
+	}
+	return nil
+}
+
+// decrypt opens the proofs and the system backup in a joined directory.
+func (v *joinedSet) decrypt(ctx context.Context, dir string, keys escrow.Bundle) error {
+	proofs, _ := fs.Glob(os.DirFS(dir), carrier.Proofs+"*/*.age") // the patterns are valid
+	system, _ := fs.Glob(os.DirFS(dir), carrier.System+"*.age")
+	if len(proofs)+len(system) == 0 {
+		return nil
+	}
+	identities, err := age.ParseIdentities(strings.NewReader(strings.Join(keys.Sealing, "\n")))
+	if err != nil {
+		return err
+	}
+	for i, name := range append(proofs, system...) {
+		into := carrier.Certificates
+		if i >= len(proofs) {
+			into = carrier.System
+		}
+		err := unpack(filepath.Join(dir, name), filepath.Join(dir, into), identities)
+		switch _, otherKey := errors.AsType[*age.NoIdentityMatchError](err); {
+		case otherKey:
+			v.Unopened = append(v.Unopened, name)
+		case err != nil || ctx.Err() != nil:
+			return fmt.Errorf("%s: %w", name, cmp.Or(err, ctx.Err()))
+		case into == carrier.System:
+			v.Registry = filepath.Join(dir, into, "registry")
+		default:
+			v.Certificates++
+		}
+	}
+	return nil
+}
+
+// unpack extracts the regular files of an encrypted .tar.gz file.
+func unpack(file, dir string, identities []age.Identity) error {
+	f, err := os.Open(file)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	plain, err := age.Decrypt(f, identities...)
+	if err != nil {
+		return err
+	}
+	z, err := gzip.NewReader(plain)
+	if err != nil {
+		return err
+	}
+	for t := tar.NewReader(z); ; {
+		h, err := t.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		if h.Typeflag != tar.TypeReg || !filepath.IsLocal(h.Name) {
+			continue
+		}
+		target := filepath.Join(dir, h.Name)
+		if err := os.MkdirAll(filepath.Dir(target), 0o700); err != nil {
+			return err
+		}
+		if err := durable.ExportStream(target, 0o600, true, func(w io.Writer) error { _, err := io.Copy(w, t); return err }); err != nil {
+			return err
+		}
+	}
+}

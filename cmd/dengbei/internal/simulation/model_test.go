@@ -1,0 +1,161 @@
+//go:build linux
+
+package simulation
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"dengbei/deploy/e2e/network"
+	"dengbei/node/alarm"
+)
+
+// model is what the events so far imply.
+type model struct {
+	centres    []*centre
+	units      []*unit
+	records    []*record
+	appraisals []*appraisal
+	transfers  []*transfer
+	papers     []*paper
+	revoked    []*person // whose credentials have not been tried since they ended, or since a recovery
+	former     []*person // all whose credentials have ended
+	shareKeys  []string
+}
+
+type centre struct {
+	*network.Centre
+	operator, security, auditor, registrar, custodian *person
+
+	deputy        *person // a second registrar, where there are units
+	deputyAccount string
+	shares        string // directory
+	volumes       []string
+	carriers      []string
+
+	silent   bool
+	silentAt time.Duration // world.passed
+	draining bool
+	merged   bool
+	closed   bool
+
+	incidents []alarm.Kind // that must be raised
+	tolerated []alarm.Kind // that the last event may have caused, depending on timing
+}
+
+func (c *centre) up() bool       { return !c.silent && !c.closed }
+func (c *centre) hasUnits() bool { return !c.closed && (c.Code == county || c.Code == district) }
+
+func (m *model) centre(code string) *centre {
+	for _, c := range m.centres {
+		if c.Code == code {
+			return c
+		}
+	}
+	return nil
+}
+
+// whole reports whether every holder is at work.
+func (m *model) whole() bool {
+	return !slices.ContainsFunc(m.centres, func(c *centre) bool { return c.silent || c.draining })
+}
+
+type unit struct {
+	id         string
+	centre     *centre
+	clerk      *person // nil once its last credential has ended
+	ended      bool
+	successors []*unit
+}
+
+// nobody stands for the unit of records that no unit may use.
+var nobody = &unit{ended: true}
+
+func (u *unit) active() bool { return !u.ended }
+
+// file is the one file of an item.
+type file struct {
+	name, content string
+	mark          string // a word that only this content has
+	expired       bool   // its retention term has ended
+	destroyed     bool
+}
+
+type record struct {
+	number, submission string
+	title              string // a mark
+	centre             *centre
+	unit               *unit // that has the rights to it; nobody once they have passed to the archive
+	files              []*file
+	registered         time.Time
+	converted          time.Time
+
+	tradeSecret bool
+	withheld    bool  // a trade secret that was assigned without its own approval
+	version     bool  // of its unit's series
+	failed      bool  // a version that no officer has confirmed, and whose export failed
+	series      *unit // that submitted it
+	confirmed   bool  // a failed export that counts as good
+
+	linked bool // to an amendment or conversion, with which it is assigned
+
+	held, blocked, superseded bool
+	appraised, inTransfer     bool
+	destroyed, purged         bool
+}
+
+func (r *record) kept() bool   { return !r.destroyed && !r.purged }
+func (r *record) usable() bool { return r.kept() && !r.blocked }
+
+// current reports whether the record can be amended, converted or transferred.
+func (r *record) current() bool { return r.usable() && !r.superseded && !r.version }
+
+func (m *model) record(number string) *record {
+	i := slices.IndexFunc(m.records, func(r *record) bool { return strings.HasPrefix(number, r.number) })
+	expect(i >= 0, "only what was submitted is registered", "%s", number)
+	return m.records[i]
+}
+
+// filesOf returns the files of a record's number or an item's ID.
+func (m *model) filesOf(id string) []*file {
+	r := m.record(id)
+	if id == r.number {
+		return r.files
+	}
+	n, err := strconv.Atoi(id[len(r.number)+1:])
+	must(err)
+	return r.files[n-1 : n]
+}
+
+// keepDays is the retention rule of every series.
+const keepDays = 3
+
+func (m *model) laterVersions(r *record) []*record {
+	return filter(m.records, func(later *record) bool {
+		return later.series == r.series && slices.Index(m.records, later) > slices.Index(m.records, r)
+	})
+}
+
+// mayExpire reports whether a later version is old enough to replace r. A failed export replaces only another failed one.
+func (m *model) mayExpire(r *record) bool {
+	return r.version && r.unit == r.series && !r.held && slices.ContainsFunc(m.laterVersions(r), func(later *record) bool {
+		return (!later.failed || r.failed) && later.kept() && today().Sub(later.registered) >= keepDays*day
+	})
+}
+
+type appraisal struct {
+	id       string
+	records  []*record
+	approved time.Time
+	done     bool
+}
+
+type transfer struct {
+	id      string
+	unit    *unit
+	records []*record
+	signed  time.Time
+	done    bool
+}

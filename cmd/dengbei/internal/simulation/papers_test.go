@@ -1,0 +1,91 @@
+//go:build linux
+
+package simulation
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// paper is a certificate, form or report as it was first printed.
+type paper struct {
+	command, id string
+	records     []*record
+	text        string
+	purged      int // of its records, when text was printed
+}
+
+const (
+	certificateCommand = "certificate get"
+	purgeCommand       = "record purge-report"
+	destructionCommand = "disposal print"
+)
+
+// keepPaper has the next check print a paper, and every later one compare it.
+func (w *world) keepPaper(command, id string, records ...*record) {
+	w.papers = append(w.papers, &paper{command: command, id: id, records: records})
+}
+
+func (w *world) hasPaper(command, id string) bool {
+	return slices.ContainsFunc(w.papers, func(p *paper) bool { return p.command == command && p.id == id })
+}
+
+// print returns the signed part of a paper, without the later events below it.
+func (w *world) print(p *paper) string {
+	path := filepath.Join(w.dir, "office", "paper.html")
+	must(os.RemoveAll(path))
+	p.records[0].centre.registrar.do(p.command, p.id, "-o", path)
+	text, _, _ := strings.Cut(readFile(path), `<aside id="later">`)
+	text, _, _ = strings.Cut(text, "</body>")
+	return strings.TrimSpace(text)
+}
+
+var itemList = regexp.MustCompile(`(?s)\s*<section id="continuation".*?</section>`)
+
+// checkPapers prints every paper again. Only a purge changes one: it takes the title out, and leaves the verdicts.
+func (w *world) checkPapers() {
+	for _, p := range w.papers {
+		purged := filter(p.records, func(r *record) bool { return r.purged })
+		if slices.ContainsFunc(p.records, func(r *record) bool { return r.blocked && !w.hasPaper(purgeCommand, r.number) }) {
+			w.checkWithheld(p)
+			continue
+		}
+		text := w.print(p)
+		for _, r := range purged {
+			expect(!strings.Contains(text, r.title), "no paper has a purged title", "%s %s", p.command, p.id)
+		}
+		if slices.ContainsFunc(p.records, func(r *record) bool { return !r.kept() }) { // its items' titles went with it
+			text, p.text = itemList.ReplaceAllString(text, ""), itemList.ReplaceAllString(p.text, "")
+		}
+		const failed = "不合格"
+		if p.text == "" || len(purged) > p.purged && strings.Count(text, failed) == strings.Count(p.text, failed) {
+			p.text, p.purged = text, len(purged)
+		}
+		if text != p.text {
+			expect(false, "a paper prints as when it was signed", "%s %s\n%s", p.command, p.id, firstDifference(p.text, text))
+		}
+	}
+}
+
+// checkWithheld wants a paper refused, or without the titles of its blocked records.
+func (w *world) checkWithheld(p *paper) {
+	path := w.path("paper")
+	if _, err := p.records[0].centre.registrar.try(p.command, p.id, "-o", path); err == nil {
+		for _, r := range p.records {
+			expect(!r.blocked || !strings.Contains(readFile(path), r.title), "no paper has a blocked title", "%s %s", p.command, p.id)
+		}
+	}
+}
+
+func firstDifference(then, now string) string {
+	i := 0
+	for i < min(len(then), len(now)) && then[i] == now[i] {
+		i++
+	}
+	i = max(0, i-120)
+	return fmt.Sprintf("then: %.300q\nnow:  %.300q", then[i:], now[i:])
+}

@@ -1,0 +1,128 @@
+//go:build linux
+
+package simulation
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/term"
+	"dengbei/node/identity"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/node/staff"
+)
+
+// person runs commands at a centre: an officer, or a unit's clerk.
+type person struct {
+	w      *world
+	centre *centre
+	target rpc.Target
+	issued time.Time // the credential
+
+	password string // empty for a clerk
+	signedIn time.Time
+}
+
+// newPerson returns somebody whose credential is about to be written to target.CredentialDir.
+func (w *world) newPerson(c *centre) *person {
+	return &person{w: w, centre: c, issued: today(), target: rpc.Target{Address: c.Config.Peer.Listen, CredentialDir: w.path("credential"), Name: cli.ClientName}}
+}
+
+// firstOfficers notes the initial accounts of a centre, which have just signed in.
+func (w *world) firstOfficers(c *centre) {
+	officer := func(role identity.Role) *person {
+		return &person{w: w, centre: c, target: staff.Target(c.Config, role), password: c.Password, signedIn: today()}
+	}
+	c.operator, c.security, c.auditor = officer(identity.Operator), officer(identity.Security), officer(identity.Auditor)
+	c.registrar, c.custodian = officer(identity.Registrar), officer(identity.Custodian)
+}
+
+// signIn opens a session before the last one can end, with a new password if the node asks for one.
+func (p *person) signIn() {
+	if p.password == "" || today().Sub(p.signedIn) < 100*time.Minute {
+		return
+	}
+	request := &nodepb.SignInRequest{Password: p.password}
+	_, err := p.target.SignIn(p.w.ctx, request)
+	if rpc.Reason(err) == "NEW_PASSWORD" {
+		request.NewPassword = staff.NewPassword()
+		_, err = p.target.SignIn(p.w.ctx, request)
+	}
+	expect(err == nil, "officers can sign in", "%s at %s: %v", p.target.Name, p.centre.Code, err)
+	p.password, p.signedIn = cmp.Or(request.GetNewPassword(), p.password), today()
+}
+
+func (w *world) command(input string, args ...string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(w.ctx, 2**patience)
+	defer cancel()
+	var out bytes.Buffer
+	err := execute(ctx, append(args, "--json"), &term.Console{In: strings.NewReader(input), Out: &out, Err: io.Discard, Env: func(string) string { return "" }})
+	return out.Bytes(), err
+}
+
+var awaitsReview = regexp.MustCompile("have the role (.+) run `dengbei review approve ([0-9a-f]+)")
+
+// try runs a command. A second officer approves where the answer asks for one.
+func (p *person) try(command string, args ...string) ([]byte, error) {
+	out, err := p.alone(command, args)
+	review := awaitsReview.FindStringSubmatch(fmt.Sprint(err))
+	if review == nil {
+		return out, err
+	}
+	second := p.centre.deputy
+	for _, o := range []*person{p.centre.operator, p.centre.security, p.centre.registrar, p.centre.custodian} {
+		if o != p && strings.Contains(review[1], o.target.Name) {
+			second = o
+		}
+	}
+	if out, err := second.alone("review approve", review[2:]); err != nil {
+		return out, err
+	}
+	return p.alone(command, args)
+}
+
+// alone runs a command, and repeats it during an election.
+func (p *person) alone(command string, args []string) ([]byte, error) {
+	p.signIn()
+	line := slices.Concat(strings.Fields(command), args, []string{"--config", p.centre.File, "--credential", p.target.CredentialDir, "--as", p.target.Name})
+	for end := realTime() + *patience; ; time.Sleep(200 * time.Millisecond) {
+		if out, err := p.w.command("", line...); rpc.Reason(err) != "NO_LEADER" || realTime() > end {
+			return out, err
+		}
+	}
+}
+
+// do runs a command that must succeed, and returns its JSON.
+func (p *person) do(command string, args ...string) []byte {
+	out, err := p.try(command, args...)
+	expect(err == nil, "`"+command+"` succeeds", "%s at %s, %v: %v\n%.1500s", p.target.Name, p.centre.Code, args, err, out)
+	return out
+}
+
+func decode[T any](out []byte) (v T) {
+	must(json.NewDecoder(bytes.NewReader(out)).Decode(&v))
+	return v
+}
+
+func idOf(out []byte) string { return decode[struct{ ID string }](out).ID }
+
+func (c *centre) status() *nodepb.StatusReply {
+	p := c.operator
+	p.signIn()
+	client, err := rpc.Dial(p.w.ctx, p.target)
+	must(err)
+	defer client.Close()
+	s, err := client.Network.Status(p.w.ctx, &nodepb.StatusRequest{})
+	expect(err == nil, "nodes answer", "%s: %v", c.Code, err)
+	return s
+}

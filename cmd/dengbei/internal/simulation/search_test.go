@@ -1,0 +1,103 @@
+//go:build linux
+
+package simulation
+
+import (
+	"bytes"
+	"io/fs"
+	"iter"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"dengbei/chunkstore"
+	"dengbei/chunkstore/repository"
+)
+
+var (
+	markPattern = regexp.MustCompile(markPrefix + `\d+x`)
+	packPath    = regexp.MustCompile(`^(.*)/data/[0-9a-f]{2}/([0-9a-f]{64})$`)
+)
+
+// filesBelow yields paths and sizes. It skips what a node removes meanwhile.
+func filesBelow(dir string) iter.Seq2[string, int64] {
+	return func(yield func(string, int64) bool) {
+		_ = filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
+			if err != nil || !e.Type().IsRegular() {
+				return nil
+			}
+			if info, err := e.Info(); err == nil && !yield(path, info.Size()) {
+				return fs.SkipAll
+			}
+			return nil
+		})
+	}
+}
+
+func (w *world) marksAt(c *centre) map[string][]string {
+	return w.marksIn(c.Config.DataDir, w.volumesOf(c))
+}
+
+// marksIn returns the files that have each mark: as plain bytes, or in a pack, whether or not an index names that.
+func (w *world) marksIn(dirs ...string) map[string][]string {
+	found := map[string][]string{}
+	for _, dir := range dirs {
+		for path := range filesBelow(dir) {
+			marks, known := w.packs[filepath.Base(path)]
+			switch {
+			case known, filepath.Base(path) == "reserve":
+			case packPath.MatchString(path):
+				marks = w.marksInPack(path)
+			default:
+				content, _ := os.ReadFile(path) // a node may have removed it
+				marks = marksOf(content)
+			}
+			for _, mark := range marks {
+				found[mark] = append(found[mark], path)
+			}
+		}
+	}
+	return found
+}
+
+func marksOf(content []byte) (marks []string) {
+	if !bytes.Contains(content, []byte(markPrefix)) {
+		return nil
+	}
+	for _, mark := range markPattern.FindAll(content, -1) {
+		if !slices.Contains(marks, string(mark)) {
+			marks = append(marks, string(mark))
+		}
+	}
+	return marks
+}
+
+func (w *world) marksInPack(path string) []string {
+	dir := packPath.FindStringSubmatch(path)[1]
+	passwords, _ := filepath.Glob(w.net.Path("centres", "*", "keys", "repository-"+filepath.Base(dir)+".password"))
+	expect(len(passwords) > 0, "every repository has a password at some centre", "%s", dir)
+	files, err := chunkstore.Open(dir)
+	must(err)
+	repo, err := repository.Open(w.ctx, files, strings.TrimSpace(readFile(passwords[0])), repository.Options{})
+	must(err)
+	for e, err := range files.List(w.ctx, chunkstore.Pack) {
+		must(err)
+		id := e.Name.ID.Hex()
+		if _, known := w.packs[id]; known {
+			continue
+		}
+		blobs, err := repo.PackHeader(w.ctx, e.Name, e.SizeBytes)
+		must(err)
+		var plain []byte
+		content := []byte(readFile(filepath.Join(dir, "data", id[:2], id)))
+		for _, b := range blobs {
+			one, err := repo.DecodeBlob(nil, content[b.Offset:b.Offset+b.Length], b)
+			must(err)
+			plain = append(plain, one...)
+		}
+		w.packs[id] = marksOf(plain)
+	}
+	return w.packs[filepath.Base(path)]
+}

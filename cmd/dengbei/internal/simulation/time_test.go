@@ -1,0 +1,130 @@
+//go:build linux
+
+package simulation
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"dengbei/node/alarm"
+)
+
+func timeEvents() []event {
+	return []event{
+		{"days", 4, (*world).days}, {"months", 6, (*world).months}, {"new-year", 2, (*world).newYear},
+		{"wrong-clock", 2, (*world).wrongClock}, {"wrong-year", 1, (*world).wrongYear},
+	}
+}
+
+// longestPass is less than the year in which a node renews its credentials, without the two months in which it warns of their end.
+const longestPass = 300 * day
+
+// pass moves the clock, and waits for the jobs that are then due.
+func (w *world) pass(d time.Duration) {
+	for ; d > 0; d -= longestPass {
+		part := min(d, longestPass)
+		for _, c := range filter(w.centres, func(c *centre) bool { return c.silent && w.passed+part-c.silentAt > longestPass }) {
+			w.resume(c)
+			w.check()
+		}
+		w.eventually(w.quiet)
+		w.passed += part
+		clock.pass(part)
+		w.awaitJobs()
+	}
+	w.replaceExpired()
+}
+
+// awaitJobs returns when the hourly jobs of all nodes have seen the present time.
+func (w *world) awaitJobs() {
+	since := today().Add(-time.Minute).UnixMilli()
+	time.Sleep(300 * time.Millisecond)
+	for _, c := range filter(w.centres, (*centre).up) {
+		w.eventually(func() {
+			for _, j := range c.status().GetJobs() {
+				if slices.Contains([]string{"scrub", "drill", "reclaim-space"}, j.GetName()) {
+					expect(max(j.GetLastSuccessMillis(), j.GetLastErrorMillis()) >= since, "jobs run when they are due", "%s at %s", j.GetName(), c.Code)
+				}
+			}
+		})
+	}
+	w.eventually(w.quiet)
+}
+
+func (w *world) days() { w.pass(time.Duration(4+w.random.IntN(37)) * day) }
+
+func (w *world) months() {
+	w.pass(time.Duration(120+w.random.IntN(181)) * day)
+	w.eventually(w.checkSchedules)
+}
+
+// checkSchedules wants the repositories scrubbed, and their copies audited, now that their periods have passed.
+func (w *world) checkSchedules() {
+	recent := func(at string) bool {
+		t, err := time.Parse(time.RFC3339, at)
+		return err == nil && today().Sub(t).Abs() < day
+	}
+	for _, c := range filter(w.centres, (*centre).hasUnits) {
+		for _, r := range decode[struct {
+			Repositories []struct {
+				ID     string
+				ReadAt string `json:"read_at"`
+			}
+		}](c.operator.do("backup list")).Repositories {
+			expect(r.ReadAt == "" || recent(r.ReadAt), "scrubs go on", "%+v", r) // the first period begins when the scrub first sees it
+		}
+		for _, h := range decode[struct {
+			Holders []struct {
+				Repository, Centre string
+				ProvenAt           string `json:"proven_at"`
+			}
+		}](c.operator.do("backup holders")).Holders {
+			expect(h.Centre != province || recent(h.ProvenAt), "audits go on", "%+v", h)
+		}
+	}
+}
+
+// newYear registers a record around midnight in Beijing, when it is still the old year in UTC.
+func (w *world) newYear() {
+	r, dir := w.newRecord(pick(w, w.units, (*unit).active))
+	midnight := time.Date(today().Year()+1, time.January, 1, 0, 0, 0, 0, beijing)
+	w.pass((time.Until(midnight) - time.Hour).Truncate(day))
+	clock.step(max(0, time.Until(midnight)-time.Duration(w.random.IntN(600))*time.Millisecond))
+	w.handIn(r, dir)()
+}
+
+// setClock sets one node's clock wrong, or right again. Its sessions end.
+func (w *world) setClock(c *centre, by time.Duration) {
+	clock.wrong[1+slices.Index(w.centres, c)].Store(int64(by))
+	for _, p := range []*person{c.operator, c.security, c.auditor, c.registrar, c.custodian, cmp.Or(c.deputy, c.operator)} {
+		p.signedIn = time.Time{}
+	}
+	c.tolerated = append(c.tolerated, alarm.Clock, alarm.Diverged) // a voter rejects entries that are ahead of its clock
+}
+
+// wrongClock gives one node the wrong time zone while a record is registered.
+func (w *world) wrongClock() {
+	need(w.whole())
+	r, dir := w.newRecord(pick(w, w.units, (*unit).active))
+	c := pick(w, w.centres, (*centre).up)
+	w.setClock(c, oneOf(w, -8*time.Hour, 8*time.Hour))
+	w.handIn(r, dir)()
+	w.awaitAlarm(c, alarm.Clock)
+	w.setClock(c, 0)
+}
+
+// wrongYear lets one node's jobs run on a date that is years ahead. Nothing of that may last once the clock is corrected.
+func (w *world) wrongYear() {
+	need(w.whole())
+	c := pick(w, w.centres, (*centre).up)
+	w.setClock(c, oneOf(w, year, 5*year/2, 10*year))
+	time.Sleep(2 * time.Second)
+	w.setClock(c, 0)
+	for _, other := range w.centres { // they have refused each other's credentials
+		other.tolerated = append(other.tolerated, alarm.Strangers)
+	}
+	if w.oneIn(2) {
+		w.restart(c)
+	}
+}
