@@ -114,6 +114,14 @@ func runs(dengbei string) []run {
 			rows: pathRows("scans"), peers: []string{"restic"},
 		},
 		{
+			name: "path of other workloads", program: "path", args: []string{"--workloads", "many,large,download", "--scans", "1", "--dengbei", dengbei},
+			rows: pathRows("many", "large", "download"), peers: []string{"restic"},
+		},
+		{
+			name: "recovery", program: "path", args: []string{"--workloads", "recovery", "--scans", "1", "--dengbei", dengbei},
+			rows: pathRows("recovery"), peers: []string{"restic"},
+		},
+		{
 			name: "inspect", program: "inspect", args: []string{"--files", "60", "--size", "2", "--dengbei", dengbei}, rows: inspectRows,
 		},
 	}

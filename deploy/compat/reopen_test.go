@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"path/filepath"
 	"slices"
 	"testing"
 
@@ -32,6 +33,9 @@ func TestReopen(t *testing.T) {
 		}
 		certificates := n.certificates("old-certificates", records[killed])
 
+		disc := n.Path("K-2026-001")
+		n.run(county, nil, "carrier", "write", disc)
+
 		killed.Kill(t)
 		for _, c := range n.Centres {
 			if c != killed {
@@ -58,6 +62,15 @@ func TestReopen(t *testing.T) {
 		for _, c := range owners {
 			n.restore(c, map[string]string{"old-" + c.Code: numbers[c]})
 		}
+
+		n.run(county, nil, "carrier", "check", disc)
+		var joined struct{ Repositories []struct{ Path string } }
+		check(t, n.CLI(t.Context(), &joined, "carrier", "join", disc, "--to", n.Path("joined")))
+		if len(joined.Repositories) != 1 {
+			t.Fatalf("the release's carrier has %+v; want one repository", joined)
+		}
+		repository := joined.Repositories[0].Path
+		mustOutput(t, "", "diff", "-r", filepath.Join(repository, "snapshots"), county.Config.Path("repositories", filepath.Base(repository), "snapshots"))
 
 		check(t, n.Alone(t.Context(), county.Password+"\n", nil, "account", "sign-in", "--credential", deputy, "--config", county.File))
 		n.run(county, nil, "record", "accept", waiting, "--credential", deputy)

@@ -283,14 +283,19 @@ func (e escrowFiles) present(ctx context.Context, n *network.Network, c *network
 // splitEscrow puts a centre's keys into the hands of three officers, any two of whom suffice.
 func splitEscrow(t *testing.T, n *network.Network, c *network.Centre) escrowFiles {
 	t.Helper()
+	return splitEscrowInto(t, n, c, n.Path())
+}
+
+func splitEscrowInto(t *testing.T, n *network.Network, c *network.Centre, dir string) escrowFiles {
+	t.Helper()
 	const shares = 3
-	if err := os.Mkdir(n.Path("officers"), 0o700); err != nil {
+	if err := os.Mkdir(filepath.Join(dir, "officers"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	e := escrowFiles{}
-	args := []string{"escrow", "split", "--config", c.File, "--threshold", "2", "--shares", fmt.Sprint(shares), "--out", n.Path("escrow")}
+	args := []string{"escrow", "split", "--config", c.File, "--threshold", "2", "--shares", fmt.Sprint(shares), "--out", filepath.Join(dir, "escrow")}
 	for i := range shares {
-		file := n.Path("officers", fmt.Sprintf("officer-%d.key", i+1))
+		file := filepath.Join(dir, "officers", fmt.Sprintf("officer-%d.key", i+1))
 		var key struct {
 			Recipient string `json:"recipient"`
 		}

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	goruntime "runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	cdpbrowser "github.com/chromedp/cdproto/browser"
+	"github.com/chromedp/cdproto/cdp"
 	"github.com/chromedp/cdproto/dom"
 	"github.com/chromedp/cdproto/log"
 	cdppage "github.com/chromedp/cdproto/page"
@@ -45,6 +47,7 @@ type browser struct {
 	output    string     // file with what Chromium prints
 	restarts  int
 	ctx       context.Context
+	firefox   *firefox // nil: Chromium
 	lang      string
 	downloads string
 	axe       string
@@ -79,6 +82,9 @@ func (b *browser) start() error {
 	t.Cleanup(func() {
 		network.Until(t, time.Minute, "the browser leaves", func(context.Context) error { return os.RemoveAll(dir) })
 	})
+	if program := os.Getenv(envFirefox); program != "" {
+		return b.startFirefox(program, dir)
+	}
 	b.output = filepath.Join(dir, "output")
 	output, err := os.Create(b.output)
 	if err != nil {
@@ -87,7 +93,7 @@ func (b *browser) start() error {
 	t.Cleanup(func() { output.Close() })
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath("chromium"), chromedp.Env("TMPDIR="+dir), chromedp.IgnoreCertErrors,
 		chromedp.UserDataDir(filepath.Join(dir, "profile")), chromedp.Flag("disable-component-update", true), chromedp.WSURLReadTimeout(2*time.Minute),
-		chromedp.DisableGPU, chromedp.Flag("disable-back-forward-cache", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"),
+		chromedp.DisableGPU, chromedp.Flag("disable-back-forward-cache", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE 192.0.2.*"),
 		// Chromium ends itself when its GPU process has failed a few times, and on a busy machine the watchdog makes it fail.
 		chromedp.Flag("disable-gpu-watchdog", true), chromedp.Flag("disable-gpu-process-crash-limit", true), chromedp.CombinedOutput(output))
 	if os.Geteuid() == 0 {
@@ -110,6 +116,16 @@ func (b *browser) start() error {
 	})
 	b.ctx = ctx
 	t.Cleanup(func() { _ = chromedp.Cancel(ctx) }) // else it is killed
+	// Linux kills the browser when the thread that started it ends, as one does that another test's launcher has locked later.
+	launched := make(chan error)
+	go func() {
+		goruntime.LockOSThread()
+		launched <- chromedp.Run(ctx)
+		<-ctx.Done()
+	}()
+	if err := <-launched; err != nil {
+		return err
+	}
 	return chromedp.Run(ctx, cdpbrowser.SetDownloadBehavior(cdpbrowser.SetDownloadBehaviorBehaviorAllow).WithDownloadPath(b.downloads))
 }
 
@@ -180,6 +196,9 @@ func (b *browser) try(actions ...chromedp.Action) error {
 func (b *browser) run(actions ...chromedp.Action) error {
 	ctx, cancel := context.WithTimeout(b.ctx, actionWait)
 	defer cancel()
+	if b.firefox != nil {
+		return chromedp.Tasks(actions).Do(ctx)
+	}
 	return chromedp.Run(ctx, actions...)
 }
 
@@ -216,10 +235,26 @@ func (b *browser) open(address string) *browser {
 	for range 3 {
 		var reloaded bool
 		script := fmt.Sprintf(`performance.getEntriesByType("navigation")[0]?.type == "reload" && location.href != %q`, address)
-		if err := b.do(chromedp.Navigate(address)).run(chromedp.Evaluate(script, &reloaded)); err != nil || !reloaded {
+		if err := b.navigate(address).run(chromedp.Evaluate(script, &reloaded)); err != nil || !reloaded {
 			break // after an error the next step finds out where it is
 		}
 	}
+	return b
+}
+
+func (b *browser) navigate(address string) *browser {
+	b.t.Helper()
+	network.Until(b.t, browserWait, address, func(context.Context) error {
+		if b.firefox != nil {
+			return cdp.Execute(b.ctx, cdppage.CommandNavigate, cdppage.Navigate(address), nil)
+		}
+		err := b.try(chromedp.Navigate(address))
+		// A live page that reloads itself aborts a navigation away from it.
+		if err != nil && !strings.Contains(err.Error(), "ERR_NETWORK_CHANGED") && !strings.Contains(err.Error(), "ERR_ABORTED") {
+			b.t.Fatal(err)
+		}
+		return err
+	})
 	return b
 }
 

@@ -48,8 +48,8 @@ func (s *shift) jobs(t *testing.T) {
 	}{
 		{"Home", s.homes}, {"Agreements", s.agreementJobs}, {"Units", s.unitJobs}, {"Transfers", s.transferJobs}, {"Reports", s.reportJobs}, {"Accounts", s.accountJobs},
 		{"Disposal", s.disposalJobs}, {"Conversion", s.conversionJobs},
-		{"Records", s.recordJobs}, {"Escrow", s.escrowJobs}, {"Settings", s.settingsJobs}, {"Media", s.mediaJobs}, {"Keys", s.keyJobs},
-		{"Divisions", s.divisionJobs}, {"Members", s.memberJobs},
+		{"Records", s.recordJobs}, {"Escrow", s.escrowJobs}, {"Settings", s.settingsJobs}, {"Administration", s.administrationJobs}, {"Media", s.mediaJobs}, {"Keys", s.keyJobs},
+		{"Divisions", s.divisionJobs}, {"Addresses", s.addressJobs}, {"Closure", s.closureJobs}, {"Members", s.memberJobs},
 	} {
 		t.Run(part.name, func(t *testing.T) {
 			s.b.t = t
@@ -63,7 +63,7 @@ func (s *shift) jobs(t *testing.T) {
 	defer s.b.mu.Unlock()
 	for _, p := range console.Pages() {
 		verb, path, _ := strings.Cut(p.Pattern, " ")
-		if verb == "POST" && p.Form && strings.Count(path, "/") == 2 && !slices.Contains(s.b.asked, "POST /console"+path) {
+		if verb == "POST" && p.Form && strings.Count(path, "/") == 2 && !slices.Contains(s.b.asked, "POST /console"+path) && !slices.Contains(slices.Concat(countyJobs, offlineJobs, trustJobs), path[1:]) {
 			t.Errorf("nobody has submitted %s", path)
 		}
 	}
@@ -251,11 +251,22 @@ func (s *shift) unitJobs(t *testing.T) {
 		return dir
 	}
 	submits := func(dir string) error {
-		return s.CLI(t.Context(), nil, "submit", lay(t, map[string]string{"社史.txt": dir}), "--node", s.home.Config.Peer.Listen, "--credential", dir)
+		return s.CLI(t.Context(), nil, "submit", "--title", "社史", lay(t, map[string]string{"社史.txt": dir}), "--node", s.home.Config.Peer.Listen, "--credential", dir)
 	}
 	s.submit(registrar, about("units/credential", id)).look("job-credential")
 	old := credential()
 	must(t, submits(old))
+	var submission string
+	network.Until(t, time.Minute, "a submission of the unit is inspected", func(ctx context.Context) error {
+		r, err := s.home.Registrar.Submissions.List(ctx, &nodepb.ListSubmissionsRequest{Registrant: id, State: "inspected"})
+		if len(r.GetSubmissions()) == 0 {
+			return fmt.Errorf("none yet: %v", err)
+		}
+		submission = r.GetSubmissions()[0].GetId()
+		return nil
+	})
+	s.people[registrar].form(t, "submissions/"+submission+"/decide", accepting).want(t, http.StatusSeeOther)
+	s.people[registrar].json(t, "GET Submissions/Watch?until=published&id="+submission, "").want(t, http.StatusOK, "event: end")
 	s.byTwo(registrar, about("units/credential", id), "replace_credential", "on")
 	s.submit(registrar, about("units/credential", id), "replace_credential", "on")
 	if must(t, submits(credential())); submits(old) == nil {
@@ -265,6 +276,9 @@ func (s *shift) unitJobs(t *testing.T) {
 	if u := unit(id); u.GetUntilMillis() == 0 || !slices.Equal(u.GetSuccessors(), []string{own}) {
 		t.Errorf("the unit is %v", u)
 	}
+	s.byTwo(registrar, about("units/assign", id))
+	s.byTwo(registrar, about("units/secrets", id))
+	s.as(identity.Registrant, "records/"+s.shown(t, submission).GetRecord().GetNumber()).sees("含商业秘密")
 
 	s.byTwo(registrar, about("units/propose", own), "agreement", "协议2027", "use", "on", "keep_daily", "7", "keep_monthly", "12")
 	s.visit(identity.Registrant, "unit").sees("待单位签署").sees("每个版本保留 7 天")
@@ -282,7 +296,7 @@ func (s *shift) unitJobs(t *testing.T) {
 func (s *shift) register(t *testing.T) string {
 	s.b.fill("[name=secrecy]", "GK").choose("#key", filepath.Join(s.credential, "signing.key")).click(".main").sees("完整检测报告")
 	id := s.here()
-	s.people[identity.Registrar].form(t, "submissions/"+id+"/decide", "verdict=accept").want(t, http.StatusSeeOther)
+	s.people[identity.Registrar].form(t, "submissions/"+id+"/decide", accepting).want(t, http.StatusSeeOther)
 	s.people[identity.Registrar].json(t, "GET Submissions/Watch?until=published&id="+id, "").want(t, http.StatusOK, "event: end")
 	return s.shown(t, id).GetRecord().GetNumber()
 }
@@ -385,6 +399,9 @@ func (s *shift) recordJobs(t *testing.T) {
 	if s.done(identity.Custodian, about("records/hold", s.number), "reason", "诉讼"); !registry.Held(s.shown(t, s.number).GetRecord()) {
 		t.Error("the record is not held")
 	}
+	for _, job := range []string{"records/confirm-version", "records/reload-failed"} {
+		s.submit(registrar, about(job, s.number), "reason", "已核实").sees("不是本中心数据系列的版本")
+	}
 	s.submit(registrar, about("records/lift", s.number), "reason", "结案").sees("已提出：")
 	if s.done(secondRegistrar, about("records/lift", s.number), "reason", "结案"); registry.Held(s.shown(t, s.number).GetRecord()) {
 		t.Error("the record is still held")
@@ -404,7 +421,7 @@ func (s *shift) escrowJobs(t *testing.T) {
 		s.submit(role, "escrow/key")
 		recipients, keys = append(recipients, s.secret()), append(keys, filepath.Join(s.saved(t), "escrow-key-"+string(role)+".txt"))
 	}
-	s.byTwo(operator, "escrow/split", "officers", strings.Join(recipients, "\n")).look("job-shares")
+	s.byTwo(operator, "escrow/split", "officers", strings.Join(recipients, "\n"), "threshold", "2").look("job-shares")
 	shares, confirm := s.saved(t), s.b.text(`document.querySelector("main form").action.split("/console/")[1]`)
 	s.visit(operator, "escrow").sees("密钥尚未分存")
 	s.done(operator, confirm).sees("任意 2 份")
@@ -431,6 +448,10 @@ func (s *shift) settingsJobs(t *testing.T) {
 		t.Error("the new recipient has got no message")
 	}
 	s.done(operator, about("recipients/remove", "群机器人"))
+	s.visit(operator, "due/recovered").sees("没有完成过灾难恢复")
+	s.visit(operator, "due/reinstate").text(`fetch(location.href, {method: "POST", body: new URLSearchParams({reinstate: "officer:clerk"})})
+		.then(r => r.text()).then(page => { window.answer = page; return "" })`)
+	s.b.until(`window.answer.includes("没有待确认的事项")`)
 	c, err := config.Load(s.home.File)
 	must(t, err)
 	if c.Domain.Site != "新馆" || c.DrillEvery != 45*24*time.Hour || c.AuditEvery != 5*time.Second || len(c.Notifications.Rules) != 1 ||
@@ -543,7 +564,7 @@ func (s *shift) divisionJobs(t *testing.T) {
 
 func (s *shift) memberJobs(t *testing.T) {
 	const operator = identity.Operator
-	s.byTwo(operator, "members/invite", "division_code", "341021", "division_name", "歙县", "city_code", "341000", "city_name", "黄山市").look("job-invitation")
+	s.byTwo(operator, about("members/invite", "local"), "division_code", "341021", "division_name", "歙县", "city_code", "341000", "city_name", "黄山市").look("job-invitation")
 	if table, err := s.home.Registrar.DivisionTable(t.Context()); s.secret() == "" || !table.Supervises("341000", "341021") {
 		t.Errorf("there is no invitation, or no division: %v", err)
 	}

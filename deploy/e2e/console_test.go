@@ -28,6 +28,7 @@ import (
 	"dengbei/node/console"
 	"dengbei/node/identity"
 	"dengbei/node/staff"
+	"dengbei/registry/intake"
 )
 
 // TestConsole has the people of a centre do their work in a real browser, once in each language.
@@ -84,6 +85,9 @@ func TestConsole(t *testing.T) {
 	t.Run("EveryPage", s.everyPage)
 }
 
+// accepting is the form that accepts a submission with open checks.
+const accepting = "verdict=accept&acknowledgement=已当面核对"
+
 // shift is the work of one day.
 type shift struct {
 	*doors
@@ -114,14 +118,14 @@ func (s *shift) signIn(t *testing.T) {
 	name, password := "clerk-"+s.b.lang[:2], staff.NewPassword()
 	must(t, s.CLI(t.Context(), &made, "account", "add", name, "--role", "registrar", "--codes", "--out", s.Path(name), "--config", s.home.File),
 		s.CLI(t.Context(), &made, "account", "reset", name, "--config", s.home.File))
-	b := s.as(stranger, "").look("sign-in")
+	b := s.as(stranger, "records?text=x").sees("杭州市").look("sign-in")
 	send := func(at time.Time) *browser {
 		code, err := totp.GenerateCode(made.Seed, at)
 		must(t, err)
 		return b.fill("[name=account]", name, "[name=password]", made.Once, "[name=code]", code, "[name=new]", password, "[name=again]", password).click(".main")
 	}
 	send(time.Now().Add(-time.Hour)).until(`document.querySelector("[role=alert]")`)
-	send(time.Now()).sees("今天要我做什么", "What needs me today").click("header button").until(`document.querySelector("[name=code]")`)
+	send(time.Now()).until(`location.search == "?text=x" && document.querySelector("nav")`).click("header button").until(`document.querySelector("[name=code]")`)
 }
 
 func workbook(t *testing.T, rows ...[]any) string {
@@ -163,7 +167,7 @@ func (s *shift) catalogue(t *testing.T) {
 	s.as(identity.Registrant, "hand-in").fill("[name=secrecy]", "GK").choose("#key", filepath.Join(s.credential, "signing.key"))
 	choose("昨天").press(".main").sees("第 2 行“日期”（C2", "row 2, 日期 (C2").look("catalogue-faults")
 	choose("2026-03-01").click(".main").sees("完整检测报告", "whole report").sees("仅目录，不含原文（1 条）").look("catalogue")
-	s.people[identity.Registrar].form(t, "submissions/"+s.here()+"/decide", "verdict=accept").want(t, http.StatusSeeOther)
+	s.people[identity.Registrar].form(t, "submissions/"+s.here()+"/decide", accepting).want(t, http.StatusSeeOther)
 	s.b.click("#state a[href*=records]").sees("文书目录（仅目录）", "文书目录 (catalogue only)")
 }
 
@@ -177,6 +181,9 @@ func (s *shift) handIn(t *testing.T) {
 		s.files[fmt.Sprint("附件/", size, ".txt")] = strings.Repeat("x", size)
 	}
 	drop := func() *browser {
+		if b.firefox != nil { // WebDriver cannot drop a folder
+			return b.choose("#folder", lay(t, s.files)).sees(fmt.Sprint(len(s.files), " 个文件"), fmt.Sprint("files: ", len(s.files)))
+		}
 		data := &input.DragData{Items: []*input.DragDataItem{}, Files: []string{lay(t, s.files)}, DragOperationsMask: 1}
 		for _, what := range []input.DispatchDragEventType{input.DragEnter, input.DragOver, input.Drop} {
 			b.do(input.DispatchDragEvent(what, 300, 20, data))
@@ -200,7 +207,7 @@ func (s *shift) handIn(t *testing.T) {
 	b.mu.Unlock()
 	first := s.here()
 
-	s.as(identity.Custodian, "inspection").look("inspection-desk").click("td a").fill("[name=reason]", "已查看").click("[value=pass]").sees(first)
+	s.as(identity.Custodian, "inspection").look("inspection-desk").click("td a").fill("[name=reason]", "已查看").click("[value=pass]").sees(intake.ReceiptNumber(first))
 	s.as(identity.Registrar, "decision").look("decision-desk").click("td a").sees("J001-2026").sees("第一批").sees("限制级", "restricted").
 		look("submission").
 		click(linkToText).until(pageIsShown).look("viewer").click("[href$='#files']").
@@ -209,11 +216,11 @@ func (s *shift) handIn(t *testing.T) {
 
 	s.files["附件/身份证明.txt"] = "已核对"
 	b.open(s.ownConsole(t)+"submissions/"+first+"?lang="+b.lang).click(".main").choose("#key", key).choose("#folder", lay(t, s.files)).sees("婚姻登记").
-		fill("[name=secrecy]", "GK").click(".main").sees("完整检测报告", "whole report").sees(first[:16])
+		fill("[name=secrecy]", "GK").click(".main").sees("完整检测报告", "whole report").sees(intake.ReceiptNumber(first))
 	// The unit's page follows by itself while an officer decides elsewhere.
 	second := s.here()
 	s.as(identity.Registrant, "submissions/"+second)
-	s.people[identity.Registrar].form(t, "submissions/"+second+"/decide", "verdict=accept").want(t, http.StatusSeeOther)
+	s.people[identity.Registrar].form(t, "submissions/"+second+"/decide", accepting).want(t, http.StatusSeeOther)
 	b.click("#state a[href*=records]").sees("已发证", "certified")
 	s.number = s.here()
 	s.certificate = textOf(t, b.download("[href$='certificate.txt']", "*.tlog-proof"))
@@ -237,8 +244,8 @@ func (s *shift) verify(t *testing.T) {
 		s.as(stranger, "../verify?lang="+s.b.lang).choose("[name=certificate]", filepath.Join(dir, "certificate"))
 		return hashed(file)
 	}
-	public("good").look("verify").click(".main").sees("：已登记", "it is registered").look("verified")
-	public("altered").click(".main").sees("不在所问的登记之内", "does not belong").until(`document.querySelector(".answer.no")`)
+	public("good").look("verify").click("#report").sees("：已登记", "it is registered").look("verified")
+	public("altered").click("#report").sees("不在所问的登记之内", "does not belong").until(`document.querySelector(".answer.no")`)
 	s.b.kept("不" + s.files["正文.txt"])
 
 	s.as(identity.Verifier, "verifications").fill("[name=purpose]", "诉讼举证")
@@ -273,6 +280,8 @@ func (s *shift) restore(t *testing.T) {
 		click(".main").fill("[name=purpose]", "补办证明").click(".main").
 		choose("#key", filepath.Join(s.credential, "signing.key")).until(`document.querySelector("[name=signature]").value`).look("sign").click(".main")
 	id := s.here()
+	b.text(`setTimeout(() => history.back()); ""`)
+	b.until(`location.pathname.endsWith("/uses") && document.querySelector("nav")`)
 	s.as(identity.Custodian, "uses?waiting=1").look("uses").click("td a").look("use").click("[value=approve]")
 	s.as(identity.Registrant, "records/"+s.number).click(linkToText).until(pageIsShown)
 	s.as(identity.Registrant, "uses/"+id).click(".main").look("restore-plan").press("[value=files]")
@@ -337,7 +346,7 @@ func (s *shift) supervise(*testing.T) {
 }
 
 func (s *shift) pages(*testing.T) {
-	s.as(identity.Custodian, "").sees("密钥尚未分存", "not in escrow").look("overview")
+	s.as(identity.Operator, "").sees("密钥尚未分存", "not in escrow").look("overview")
 	s.as(identity.Operator, "due").sees("杭州市一般档案第 1 库", "standard repository 1").look("due")
 	s.as(identity.Operator, "alarms").click("#test").sees("已送出", "delivered").press("main summary").sees("的口令尚未分存", "is not in escrow").look("alarms")
 	s.as(identity.Registrar, "records/330100-2026-000001-x").sees("登记号的格式", "not a registration number").look("bad-number")
@@ -347,8 +356,8 @@ func (s *shift) pages(*testing.T) {
 	s.as(identity.Registrant, "decision").sees("此项业务由登记员办理", byTable)
 	s.as(identity.Registrar, "records/"+s.number).sees("宁波市 330200").look("record")
 	for _, p := range [][3]string{
-		{"operator", "copies", "宁波市"}, {"operator", "network", "km"}, {"operator", "recovery", "dengbei recover"},
-		{"operator", "settings", s.home.File}, {"auditor", "audit?refused=1", "Submissions/Decide"}, {"security", "people", "clerk-zh"},
+		{"operator", "copies", "宁波市"}, {"operator", "network", "km"}, {"operator", "recovery", ""},
+		{"operator", "settings", "登记证明"}, {"auditor", "audit?refused=1&text=Submissions/Decide", "127.0.0.1"}, {"security", "people", "clerk-zh"},
 		{"custodian", "reviews?all", "原件损毁"}, {"custodian", "restore", ""}, {"custodian", "share", ""}, {"supervisor", "submissions", closedTitle},
 		{"supervisor", "records?text=退休", s.record.number}, {"supervisor", "assessments", "本年度评估"},
 		{"supervisor", "centres", ""}, {"auditor", "dossier", ""},
@@ -369,7 +378,8 @@ func (s *shift) everyPage(t *testing.T) {
 	}
 	for _, p := range console.Pages() {
 		pattern := regexp.MustCompile(`\{\w+\}`).ReplaceAllString(strings.NewReplacer(" ", " /console", "{$}", "").Replace(p.Pattern), "[^/]+")
-		if strings.HasPrefix(pattern, "GET") && !slices.ContainsFunc(s.b.asked, regexp.MustCompile(pattern+"$").MatchString) {
+		if strings.HasPrefix(pattern, "GET") && !slices.Contains(slices.Concat(offlineJobs, trustJobs), strings.TrimPrefix(p.Pattern, "GET /")) &&
+			!slices.ContainsFunc(s.b.asked, regexp.MustCompile(pattern+"$").MatchString) {
 			t.Errorf("nobody has looked at %s", p.Pattern)
 		}
 	}

@@ -55,7 +55,8 @@ func TestDisposalByItem(t *testing.T) {
 	for _, part := range []struct {
 		name string
 		run  func(*testing.T)
-	}{{"Due", m.listDue}, {"Kills", m.killDisposals}, {"Browser", m.inBrowser}, {"Reports", m.reports}, {"WithoutANode", m.withoutANode}, {"Recovery", m.recoverOwner}} {
+	}{{"Due", m.listDue}, {"Kills", m.killDisposals}, {"Browser", m.inBrowser}, {"Reports", m.reports}, {"WithoutANode", m.withoutANode}, {"Recovery", m.recoverOwner},
+		{"Closure", m.closeOwner}} {
 		if !t.Run(part.name, part.run) {
 			return
 		}
@@ -372,6 +373,7 @@ func (m *mixedItems) withoutANode(t *testing.T) {
 
 func (m *mixedItems) recoverOwner(t *testing.T) {
 	escrow := splitEscrow(t, m.Network, m.owner)
+	mergeDivision(t, m.Network, m.owner, district)
 	m.owner.Destroy(t)
 	m.owner.Replace(t, m.holder)
 	_, err := escrow.recover(t.Context(), m.Network, m.owner)

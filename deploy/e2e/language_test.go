@@ -24,9 +24,9 @@ const shownText = `(() => {
 var (
 	// notLanguage is what has no Chinese form: commands, paths, keys, digests, and names of files, formats and products.
 	notLanguage = regexp.MustCompile(`dengbei[ -~]*|[!-~]{20,}|[\w-]*[/._][\w/.-]*[a-z]\w*|\w+_\w+|\b[0-9a-f]{8,}\b|` +
-		`[A-Z][ -~]*（(x-)?fmt/\d+）|English|Cookie|Microsoft[ -~]*|Excel|Word|PowerPoint|JavaScript|BagIt|LibreOffice|Ghostscript|siegfried|pronom|\btar\b`)
+		`[A-Z][ -~]*（(x-)?fmt/\d+）|https://|Sheet1|English|Cookie|Microsoft[ -~]*|Linux|Windows|Excel|Word|PowerPoint|JavaScript|BagIt|LibreOffice|Ghostscript|siegfried|pronom|\btar\b`)
 	// typedByTests are the names that the tests give to accounts, units, records, sites and policies.
-	typedByTests = regexp.MustCompile(`clerk|danwei|wangfang|catalogue only|second|none|-archive`)
+	typedByTests = regexp.MustCompile(`clerk|danwei|wangfang|minzheng|catalogue only|second|none|-archive|(^|（)(operator|security|auditor|registrar|custodian)(）|\s*$)`)
 
 	englishWord   = regexp.MustCompile(`\b[A-Za-z][a-z]{2,}\b`)
 	englishPhrase = regexp.MustCompile(`[a-z]{2} [a-z]{2}`)
@@ -35,6 +35,25 @@ var (
 	// documents are printed and signed, with their IDs and digests in full.
 	documents = regexp.MustCompile(`/(certificate|report|inspect|forms|proof|verify|print|escrow/plan)$|/(drills|verifications)/\w+$`)
 )
+
+// clerkText is what a page says outside its technical details, code included; nothing for the operator's and the installer's pages.
+// The digests that the national forms ask for are left out, and so are secrets that have to be passed on.
+const clerkText = `(() => {
+	if (/系统管理员$/.test(document.querySelector("header .soft")?.innerText) || location.pathname.startsWith("/setup/")) return "";
+	const page = document.body.cloneNode(true);
+	page.querySelectorAll("script, style, .technical, details.original, .digest, .secret, #enrol-link").forEach(e => e.remove());
+	const texts = [], walk = document.createTreeWalker(page, NodeFilter.SHOW_TEXT);
+	while (walk.nextNode()) texts.push(walk.currentNode.data);
+	page.querySelectorAll("[placeholder]").forEach(e => texts.push(e.placeholder));
+	return texts.join("\n");
+})()`
+
+// machinery matches commands, flags, configuration keys, OIDs, English format names, long IDs, times in UTC and server paths.
+var machinery = regexp.MustCompile(`dengbei( [a-z]|-verify)|--[a-z]{2}|[a-z]_[a-z]|(\d+\.){4}\d|fmt/\d|Microsoft|Format|Document|[0-9a-f]{16}|` +
+	`\d{6}/[a-z]|@\d{6}|\d{6}-standard|\dT\d\d:\d\d|\.yaml|/etc/|\.md\b|\.xlsx:\S`)
+
+// reportSubject matches the number of a verification report and the digests that it answers for, without which it says nothing.
+var reportSubject = regexp.MustCompile(`sha256:[0-9a-f]{64}|\b[0-9a-f]{32}\b`)
 
 // isForeign reports whether a text of a Chinese page is in English, or has an ID in the place of a name.
 func isForeign(path, text string) bool {
@@ -51,11 +70,19 @@ func (b *browser) readLanguage() *browser {
 	if b.foreign == nil || b.lang == "en" {
 		return b
 	}
-	var shown string
+	var shown, forClerk string
 	network.Until(b.t, browserWait, "the page is read", func(context.Context) error { // a live page may be reloading
-		return b.try(chromedp.Evaluate(shownText, &shown))
+		return b.try(chromedp.Evaluate(shownText, &shown), chromedp.Evaluate(clerkText, &forClerk))
 	})
 	path, text, _ := strings.Cut(shown, "\n")
+	for line := range strings.Lines(forClerk) {
+		if strings.Contains(path, "/verif") {
+			line = reportSubject.ReplaceAllString(line, "")
+		}
+		if machinery.MatchString(line) {
+			b.foreign["to a clerk: "+strings.TrimSpace(line)] = path
+		}
+	}
 	for line := range strings.Lines(text) {
 		if isForeign(path, line) {
 			b.foreign[strings.TrimSpace(line)] = path

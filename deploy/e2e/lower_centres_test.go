@@ -146,7 +146,7 @@ func (s *supervised) inBrowser(t *testing.T) {
 	b.fill("#reply textarea", "已与宁波签订协议").click("[value=reply]").sees("已与宁波签订协议").look("centre-reply")
 	b.open(city+"matters/"+s.check).sees("已与宁波签订协议").fill("#closure textarea", "复查合格").click("[value=closure]").sees("复查合格")
 	file := b.open(county+"dossier").look("dossier").download("#download", "*.html")
-	if text := textOf(t, file); !strings.Contains(text, "其中 1 件未按期答复") {
+	if text := textOf(t, file); !strings.Contains(text, "其中 1 份未按期答复") {
 		t.Errorf("the dossier does not have the late reply:\n%s", text)
 	}
 	b.open("file://" + file).look("dossier-page")
@@ -174,7 +174,8 @@ func (s *supervised) dossier(t *testing.T) {
 			t.Errorf("the dossier lacks %v", verdicts)
 		}
 	}
-	want(map[string]string{"registration": "not_measured", "offsite": "not_measured", "fixity": "not_measured", "notices": "not_measured"}, "--to", "2020-12-31")
+	want(map[string]string{"registration": "not_measured", "offsite": "not_measured", "fixity": "not_measured", "notices": "not_measured",
+		"log": "not_measured", "duties": "not_measured"}, "--to", "2020-12-31")
 	want(map[string]string{"registration": "met", "offsite": "met", "class": "not_met", "drill": "met", "escrow": "not_met", "shares": "not_measured",
 		"fixity": "met", "plan": "not_met", "log": "met", "notices": "not_met", "site": "not_measured"})
 

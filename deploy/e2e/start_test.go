@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"archive/tar"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,6 +21,7 @@ import (
 	"github.com/pquerna/otp/totp"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/deploy/internal/netns"
 	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/launch"
@@ -34,11 +36,7 @@ func TestStart(t *testing.T) {
 		t.Skipf("starts three nodes and a browser: set %s=1 to run it", network.EnvRun)
 	}
 	needs(t, "chromium")
-	launcher := launch.New()
-	t.Cleanup(launcher.Close)
-	w := &walk{t: t, b: openBrowser(t), launcher: launcher, looked: map[string]bool{}}
-	w.b.lang = "zh-CN"
-	w.b.do(chromedp.EmulateViewport(w.b.width(), 720))
+	w := newWalk(t)
 
 	city := w.start("420100", "武汉市")
 	w.found(city)
@@ -52,17 +50,17 @@ func TestStart(t *testing.T) {
 	w.follow("#checklist [href*=archive]")
 	w.register(city, "馆藏")
 	alone := w.forms
-	w.as(city, identity.Operator, "").until(`document.querySelectorAll("#checklist .good").length == 4`)
+	w.as(city, identity.Operator, "").until(`document.querySelectorAll("#checklist .good").length == 5`)
 	if t.Logf("one centre: %d form submissions to its first certificate", alone); alone > 12 {
 		t.Error("want at most 12")
 	}
 
 	province, county := w.start("420000", "湖北省"), w.start("429004", "仙桃市")
-	w.join(province, "join", w.invite(city, "members/invite", "[name=division]", province.code))
+	w.join(province, "join", w.invite(city, "members/invite?id=local", "[name=division]", province.code))
 	w.enrolOfficers(province)
 	w.saveShares(province)
 	w.confirmSheet(province)
-	w.join(county, "join", w.invite(city, "members/invite", "[name=division_code]", county.code, "[name=division_name]", county.name, "[name=parent]", province.code))
+	w.join(county, "join", w.invite(city, "members/invite?id=local", "[name=division_code]", county.code, "[name=division_name]", county.name, "[name=parent]", province.code))
 	w.enrolOfficers(county)
 	w.run(county) // after a power failure, the browser and the officers go on where they were
 	w.reload(county, identity.Operator, "../healthz", `document.body.innerText.includes('"quorum":true')`)
@@ -121,19 +119,31 @@ type walk struct {
 	t        *testing.T
 	b        *browser
 	launcher *launch.Launcher
-	forms    int // submitted so far
-	looked   map[string]bool
+	forms    int             // submitted so far
+	looked   map[string]bool // nil: no page is checked
+}
+
+func newWalk(t *testing.T) *walk {
+	launcher := launch.New()
+	t.Cleanup(launcher.Close)
+	w := &walk{t: t, b: openBrowser(t), launcher: launcher, looked: map[string]bool{}}
+	w.b.lang = "zh-CN"
+	w.b.do(chromedp.EmulateViewport(w.b.width(), 720))
+	return w
 }
 
 // started is a centre under `dengbei start`.
 type started struct {
 	code, name string
 	dir, site  string
+	host       netns.Host
+	ip, listen string // in a network of hosts
 	ports      []int  // web, peer, gossip
 	address    string // with the token
 	kill       func()
 	sessions   map[identity.Role]string
-	shares     map[identity.Role]string    // files
+	shares     map[identity.Role]string // files
+	caShares   map[identity.Role]string
 	factors    map[identity.Role][2]string // password and seed
 }
 
@@ -144,12 +154,17 @@ func (w *walk) start(code, name string) *started {
 }
 
 func (w *walk) startAt(code, name string, ports []int) *started {
-	c := &started{
-		code: code, name: name, dir: filepath.Join(w.t.TempDir(), code), site: fmt.Sprint("https://127.0.0.1:", ports[0]), ports: ports, kill: func() {},
-		sessions: map[identity.Role]string{}, shares: map[identity.Role]string{}, factors: map[identity.Role][2]string{},
-	}
+	c := w.newStarted(code, name, ports)
 	w.run(c)
 	return c
+}
+
+func (w *walk) newStarted(code, name string, ports []int) *started {
+	return &started{
+		code: code, name: name, dir: filepath.Join(w.t.TempDir(), code), site: fmt.Sprint("https://127.0.0.1:", ports[0]), ports: ports, kill: func() {},
+		sessions: map[identity.Role]string{}, shares: map[identity.Role]string{}, factors: map[identity.Role][2]string{},
+		caShares: map[identity.Role]string{},
+	}
 }
 
 type setupAddress struct {
@@ -162,7 +177,7 @@ func (w *walk) run(c *started) {
 	log, err := os.Create(filepath.Join(w.t.TempDir(), "log"))
 	must(w.t, err)
 	defer log.Close()
-	cmd := exec.Command(programs.Dengbei, "start", "--dir", c.dir, "--listen", strings.TrimPrefix(c.site, "https://"), "--json")
+	cmd := c.host.Command(context.Background(), programs.Dengbei, "start", "--dir", c.dir, "--listen", cmp.Or(c.listen, strings.TrimPrefix(c.site, "https://")), "--json")
 	cmd.Stderr = log
 	out, err := cmd.StdoutPipe()
 	must(w.t, err, w.launcher.Start(cmd))
@@ -207,7 +222,7 @@ func (w *walk) follow(link string) *browser {
 // look checks a page the first time that it is shown, in both languages.
 func (w *walk) look(name string) *browser {
 	w.t.Helper()
-	if !w.looked[name] {
+	if w.looked != nil && !w.looked[name] {
 		w.looked[name] = true
 		address := w.b.text("location.origin + location.pathname")
 		for _, w.b.lang = range []string{"en", "zh-CN"} {
@@ -223,11 +238,11 @@ func (w *walk) fillIn(c *started) *browser {
 	for i, name := range []string{"赵明", "钱红", "孙立", "李静", "周平"} {
 		w.b.fill(fmt.Sprintf("[name=name%d]", i), name)
 	}
-	return w.b.fill("[name=longitude]", place[0], "[name=latitude]", place[1])
+	return w.b.fill("[name=longitude]", cmp.Or(place[0], "112.90"), "[name=latitude]", cmp.Or(place[1], "30.40"))
 }
 
 func (w *walk) found(c *started) {
-	w.b.open(c.site + "/setup/").sees(setupRefusal).open(c.address)
+	w.b.open(c.site + "/setup/").sees(setupRefusal).open(c.address).open(c.site + "/setup/?lang=" + w.b.lang)
 	w.look("setup-ways")
 	w.follow("[href$=found]")
 	w.look("setup-found").fill("[name=division]", "420000", "[name=code]", c.code, "[name=name]", c.name)
@@ -236,7 +251,7 @@ func (w *walk) found(c *started) {
 }
 
 func (w *walk) join(c *started, way, invitation string) {
-	w.b.open(c.address)
+	w.b.open(c.address).open(c.site + "/setup/?lang=" + w.b.lang)
 	w.follow("[href$=" + way + "]")
 	w.look("setup-"+way).fill("[name=invitation]", invitation)
 	w.fillIn(c)
@@ -247,24 +262,33 @@ func (w *walk) enrolOfficers(c *started) {
 	w.b.until(`document.querySelectorAll(".link").length == 5`)
 	links := strings.Fields(w.look("setup-officers").text(`[...document.querySelectorAll(".link")].map(l => l.innerText).join(" ")`))
 	for i, role := range account.First() {
-		w.b.do(cdpnetwork.DeleteCookies(officerCookie).WithURL(c.site)).open(links[i])
-		seed, password := w.look("enrol").text(`document.querySelector("#seed").innerText`), staff.NewPassword()
-		c.factors[role] = [2]string{password, seed}
-		code, err := totp.GenerateCode(seed, time.Now())
-		must(w.t, err)
-		w.b.until(`document.querySelector("main img").naturalWidth > 100`).fill("[name=new]", password, "[name=again]", password, "[name=code]", code)
-		w.submit(".main").sees("我的密钥份额").do(chromedp.ActionFunc(func(ctx context.Context) error {
-			cookies, err := cdpnetwork.GetCookies().Do(ctx)
-			for _, cookie := range cookies {
-				if cookie.Name == officerCookie {
-					c.sessions[role] = cookie.Value
-				}
-			}
-			return err
-		}))
+		w.enrol(c, role, links[i], "").sees("我的密钥份额")
 	}
-	w.b.open(links[0]).sees("此链接无效")
+	w.b.open(links[0]).sees("此链接无效").sees("此链接已于")
 	w.look("enrol-used")
+}
+
+// enrol uses an officer's link. A link of the set-up needs no password.
+func (w *walk) enrol(c *started, role identity.Role, link, old string) *browser {
+	w.b.do(cdpnetwork.DeleteCookies(officerCookie).WithURL(c.site)).open(link)
+	seed, password := w.look("enrol").text(`document.querySelector("#seed").innerText`), staff.NewPassword()
+	at := time.Now()
+	if c.factors[role] = [2]string{password, seed}; old != "" {
+		at = at.Add(30 * time.Second) // the present step may have been used
+		w.b.fill("[name=password]", old)
+	}
+	code, err := totp.GenerateCode(seed, at)
+	must(w.t, err)
+	w.b.until(`document.querySelector("main img").naturalWidth > 100`).fill("[name=new]", password, "[name=again]", password, "[name=code]", code)
+	return w.submit(".main").until(`document.querySelector("nav")`).do(chromedp.ActionFunc(func(ctx context.Context) error {
+		cookies, err := cdpnetwork.GetCookies().Do(ctx)
+		for _, cookie := range cookies {
+			if cookie.Name == officerCookie {
+				c.sessions[role] = cookie.Value
+			}
+		}
+		return err
+	}))
 }
 
 const officerCookie = "__Host-dengbei"
@@ -298,6 +322,9 @@ func (w *walk) saveShares(c *started) {
 	for i, role := range account.First() {
 		w.reload(c, role, "share", `document.querySelector("#collect")`)
 		c.shares[role] = w.look("share").download("#collect", "share-*.json")
+		if w.b.text(`document.querySelector("#collect-ca")?.id ?? ""`) != "" {
+			c.caShares[role] = w.b.download("#collect-ca", "ca-share-*.json")
+		}
 		if share, err := identity.ReadShare(c.shares[role]); err != nil || share.Index != i+1 || share.Code != c.code {
 			w.t.Fatalf("%s has share %d of %s: %v", role, share.Index, share.Code, err)
 		}
@@ -321,7 +348,7 @@ func (w *walk) presentByCommand(c *started) {
 func (w *walk) confirmSheet(c *started) {
 	w.b.open(c.site + "/setup/")
 	w.follow("[href$=sheet]").sees(c.name + "档案局")
-	w.look("setup-sheet").press("[name=printed]")
+	w.look("setup-sheet").press("[name=names]").press("[name=printed]")
 	w.submit(".main").until(`location.pathname == "/console/"`).open(c.address).sees(setupRefusal)
 	if _, err := os.Stat(filepath.Join(c.dir, "setup.json")); !errors.Is(err, os.ErrNotExist) {
 		w.t.Errorf("the node still has the shares: %v", err)
@@ -367,7 +394,7 @@ func (w *walk) register(c *started, content string) string {
 	w.submit(".main").until(`document.querySelector("#hand-in")`).choose("#folder", lay(w.t, map[string]string{"正文.txt": content})).sees("1 个文件").
 		fill("[name=secrecy]", "GK")
 	submission := path.Base(w.submit(".main").sees("完整检测报告").text("location.pathname"))
-	w.as(c, identity.Registrar, "submissions/"+submission)
+	w.as(c, identity.Registrar, "submissions/"+submission).fill("[name=acknowledgement]", "已当面核对")
 	w.submit("[value=accept]")
 	number := path.Base(w.reload(c, identity.Registrar, "submissions/"+submission, `document.querySelector("#state a[href*=records]")?.pathname`))
 	w.reload(c, identity.Registrar, "records/"+number+"/certificate", fmt.Sprintf(`document.body.innerText.includes(%q) && !document.querySelector("nav")`, number))

@@ -54,7 +54,7 @@ func (s *shift) enrolledBrowser(t *testing.T) {
 	link := invite()
 
 	b.open(site+"?lang="+b.lang).until(`!document.querySelector("#enrol").hidden`).fill("[name=code]", "fangzhi-AAAAA-AAAAA-AAAAA-AAAAA").
-		press(".main").sees("登记码不正确").look("browser-enrol")
+		press(".main").sees("绑定码不正确").look("browser-enrol")
 	b.open(link).until(`document.querySelector("[name=code]").value`).fill("[name=name]", "档案室 1 号机").click(".main").
 		until(`document.querySelector("#hand-in") && !document.querySelector("#key[type=file]")`).look("hand-in-enrolled")
 	if got := b.text(`import("/unit/static/browser-key.js").then(m => m.enrolled()).then(e => String(e.key.extractable))`); got != "false" {
@@ -64,7 +64,7 @@ func (s *shift) enrolledBrowser(t *testing.T) {
 
 	b.choose("#zip", largeZip(t)).fill("[name=secrecy]", "GK").click(".main").sees("完整检测报告").sees("地方志")
 	id := s.here()
-	registrar.form(t, "submissions/"+id+"/decide", "verdict=accept").want(t, http.StatusSeeOther)
+	registrar.form(t, "submissions/"+id+"/decide", accepting).want(t, http.StatusSeeOther)
 	b.click("#state a[href*=records]").sees("已发证")
 	number, policy := s.here(), s.Path("browser-policy.txt")
 	certificate := b.download("[href$='.txt']", "*.tlog-proof")
@@ -85,16 +85,16 @@ func (s *shift) enrolledBrowser(t *testing.T) {
 
 	b.open(site + "browsers").sees("当前浏览器").look("browsers")
 	unused := invite()
-	s.as(identity.Registrar, "browsers?unit="+unit).sees("档案室 1 号机").click("td button").sees("还没有登记浏览器")
+	s.as(identity.Registrar, "browsers?unit="+unit).sees("档案室 1 号机").click("td button").sees("还没有绑定浏览器")
 	b.open(site + "submissions").sees("它已被撤销")
 	for _, void := range []string{link, unused} {
 		_, code, _ := strings.Cut(void, "#")
-		b.open(site+"enrol").until(`!document.querySelector("#enrol").hidden`).fill("[name=code]", code).press(".main").sees("登记码不正确")
+		b.open(site+"enrol").until(`!document.querySelector("#enrol").hidden`).fill("[name=code]", code).press(".main").sees("绑定码不正确")
 	}
 }
 
-// manyFiles submits a folder with empty and small files.
-func (s *shift) manyFiles(t *testing.T, site string) {
+// manyFiles submits a folder with empty and small files, and returns them.
+func (s *shift) manyFiles(t *testing.T, site string) map[string]string {
 	count, err := strconv.Atoi(cmp.Or(os.Getenv(envBrowserFiles), "30"))
 	must(t, err)
 	files := map[string]string{}
@@ -127,4 +127,5 @@ func (s *shift) manyFiles(t *testing.T, site string) {
 	}
 	t.Logf("%d files were hashed and received in %s", count, time.Since(began).Round(time.Second))
 	s.people[identity.Registrar].json(t, "GET Submissions/Show?id="+s.here(), "").want(t, http.StatusOK, fmt.Sprintf(`"%d"`, count))
+	return files
 }

@@ -11,6 +11,7 @@ contents:
   - {src: "${PROGRAMS}/*", dst: /usr/bin/, expand: true, file_info: {mode: 0755}}
   - {src: "${STAGE}/units/*", dst: /usr/lib/systemd/system/, expand: true, file_info: {mode: 0644}}
   - {src: "${STAGE}/node.yaml", dst: /usr/share/dengbei/node.yaml, expand: true}
+  - {src: "${STAGE}/dengbei-verify.exe", dst: /usr/share/dengbei/dengbei-verify.exe, expand: true, file_info: {mode: 0644}} # for offline sets
   - {src: "${STAGE}/doc", dst: /usr/share/doc/dengbei, type: tree, expand: true}
   - {src: "${STAGE}/man/*", dst: /usr/share/man/man1/, expand: true}
   - {src: "${STAGE}/bash", dst: /usr/share/bash-completion/completions/dengbei, expand: true}
@@ -21,6 +22,7 @@ scripts:
   postinstall: deploy/packages/installed.sh
   preremove: deploy/packages/removing.sh
 overrides:
-  deb: {depends: [passwd], recommends: [fonts-wqy-microhei], suggests: [fonts-arphic-uming, fonts-arphic-ukai, tesseract-ocr-chi-sim, libreoffice-writer, libreoffice-calc, libreoffice-impress, ghostscript]}
-  rpm: {depends: [/usr/sbin/useradd], recommends: [wqy-microhei-fonts]}
-rpm: {buildhost: dengbei}
+  deb: {depends: [passwd], recommends: [fonts-wqy-microhei, xorriso], suggests: [fonts-arphic-uming, fonts-arphic-ukai, tesseract-ocr-chi-sim, libreoffice-writer, libreoffice-calc, libreoffice-impress, ghostscript]}
+  rpm: {depends: [/usr/sbin/useradd], recommends: [wqy-microhei-fonts, xorriso]}
+deb: {signature: {key_file: "${DENGBEI_SIGNING_KEY}"}}
+rpm: {buildhost: dengbei, signature: {key_file: "${DENGBEI_SIGNING_KEY}"}}

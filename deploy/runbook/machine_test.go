@@ -40,7 +40,8 @@ func (s *site) host(format string, args ...any) string {
 
 func namespace() string { return fmt.Sprint("dengbei-runbook-", os.Getpid()) }
 
-func newSite(t *testing.T) *site {
+// newSite takes a script that makes the machines' root in the directory debian. With an empty /usr they get an overlay of this machine's.
+func newSite(t *testing.T, makeRoot string) *site {
 	s := &site{t: t, dir: t.TempDir(), blocks: map[string]string{}, done: map[string]bool{}}
 	pages, err := filepath.Glob("../../docs/operations/runbook/*.md")
 	for _, page := range pages {
@@ -58,11 +59,7 @@ func newSite(t *testing.T) *site {
 	}
 	s.host("ip netns add %s; ip -n %[1]s link set lo up; mkdir -m 1777 safe", namespace())
 	t.Cleanup(func() { s.host("ip netns delete %s", namespace()) })
-	if root := os.Getenv(envRoot); root != "" {
-		s.host("ln -s %q debian", root)
-	} else {
-		s.host("debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,sudo bookworm debian")
-	}
+	s.host("%s", makeRoot)
 	return s
 }
 
@@ -84,6 +81,9 @@ func (s *site) boot() *machine {
 	cmd := exec.Command("bash", "-ec", groups+`; do mkdir $g/$0; echo $$ >$g/$0/cgroup.procs; done; exec systemd-nspawn "$@"`, root,
 		"--quiet", "--boot", "--register=no", "--keep-unit", "--console=passive", "--link-journal=no", "--resolv-conf=off",
 		"--network-namespace-path=/run/netns/"+namespace(), "--bind="+s.dir+"/safe:/media/safe", "--directory="+filepath.Join(s.dir, root))
+	if s.host("ls debian/usr") == "" {
+		cmd.Args = append(cmd.Args, "--overlay=/usr:"+s.host("mkdir -m 755 %s-usr; realpath %[1]s-usr", root)+":/usr")
+	}
 	var said strings.Builder
 	cmd.Stderr = &said
 	if err := cmd.Start(); err != nil {

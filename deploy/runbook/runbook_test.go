@@ -25,7 +25,11 @@ func TestRunbook(t *testing.T) {
 	if os.Getenv(envRun) != "1" {
 		t.Skip("boots several machines: bash .ci/run install")
 	}
-	l := &life{site: newSite(t)}
+	makeRoot := "debootstrap --variant=minbase --include=systemd,systemd-sysv,dbus,sudo bookworm debian"
+	if root := os.Getenv(envRoot); root != "" {
+		makeRoot = fmt.Sprintf("ln -s %q debian", root)
+	}
+	l := &life{site: newSite(t, makeRoot)}
 	for _, stage := range []func(){l.pack, l.found, l.upgrade, l.fullDisk, l.move, l.lostKeys, l.intruder, l.lostVoters, l.allLost} {
 		stage()
 	}
@@ -59,6 +63,10 @@ var addresses = map[string]string{"330000": "127.0.0.10", "330100": "127.0.0.11"
 
 func (m *machine) install(code string) *machine {
 	m.follow("Install 1", "")
+	return m.configure(code)
+}
+
+func (m *machine) configure(code string) *machine {
 	m.run("cat >>/etc/dengbei/node.yaml", fmt.Sprintf("centre: %q\npeer: {listen: '%s:7400'}\ngossip: {listen: '%[2]s:7401'}\nweb: {listen: '%[2]s:7443'}",
 		code, addresses[code]))
 	m.follow("Install 2", "")
@@ -88,6 +96,13 @@ func asUnit(format string, args ...any) string {
 	return "sudo -u dengbei dengbei " + fmt.Sprintf(format, args...) + " --credential unit --node " + addresses["330102"] + ":7400"
 }
 
+func (m *machine) addUnit() {
+	m.run(dengbei("policy auto-approve --name routine --accept PASS,WARN"))
+	m.run(dengbei("registrant add 330102/minzheng --name 民政局 --out unit"))
+	m.run(dengbei("registrant agreement propose 330102/minzheng 1 --use"))
+	m.run(asUnit("registrant agreement sign 1 --use"))
+}
+
 // found does with the previous version.
 func (l *life) found() {
 	l.province = l.boot().install("330000")
@@ -105,10 +120,7 @@ func (l *life) found() {
 		l.county.follow("The first day 2", "", "330200", code)
 		holder.follow("The first day 3", "", "330200", code)
 	}
-	l.county.run(dengbei("policy auto-approve --name routine"))
-	l.county.run(dengbei("registrant add 330102/minzheng --name 民政局 --out unit"))
-	l.county.run(dengbei("registrant agreement propose 330102/minzheng 1 --use"))
-	l.county.run(asUnit("registrant agreement sign 1 --use"))
+	l.county.addUnit()
 	l.county.run("mkdir -p record; seq 100000 >record/a.txt")
 	l.number = regexp.MustCompile(`330102-\d{4}-\d+-\w`).FindString(l.county.run(asUnit("submit record --wait offsite")))
 	l.county.run(dengbei("policy get --number %s -o first-policy.txt", l.number))

@@ -93,23 +93,24 @@ func (c *centres) submit(ctx context.Context, folders, flags []string) (numbers 
 // restore restores records at the owner. The command fails unless every file has its certified digests.
 func (c *centres) restore(ctx context.Context, numbers []string, target string) (result, error) {
 	return c.observe(ctx, func(unit *usage) error {
-		for _, number := range numbers {
-			args := []string{"restore", number, "--target", filepath.Join(target, number), "--config", c.owner.File}
-			var u usage // of the attempt after the second officer's approval
-			err := os.MkdirAll(target, 0o700)
-			if err == nil {
-				err = c.network.ByTwo(ctx, args, func() (err error) {
-					u, err = measure(exec.CommandContext(ctx, c.network.Programs.Dengbei, args...))
-					return err
-				})
-			}
-			if err != nil {
-				return err
-			}
-			unit.add(1, u)
+		err := os.MkdirAll(target, 0o700)
+		for i := 0; i < len(numbers) && err == nil; i++ {
+			err = c.approved(ctx, unit, "restore", numbers[i], "--target", filepath.Join(target, numbers[i]))
 		}
-		return nil
+		return err
 	})
+}
+
+// approved runs a command at the owner, and adds to sum what the attempt after the second officer's approval needed.
+func (c *centres) approved(ctx context.Context, sum *usage, args ...string) error {
+	var u usage
+	args = append(args, "--config", c.owner.File)
+	err := c.network.ByTwo(ctx, args, func() (err error) {
+		u, err = measure(exec.CommandContext(ctx, c.network.Programs.Dengbei, args...))
+		return err
+	})
+	sum.add(1, u)
+	return err
 }
 
 // observe returns what the nodes needed from the start of do until they are idle again, so it includes work that nobody waits for.

@@ -1,11 +1,11 @@
 // Command path measures the whole path of a record at real nodes: from the unit through inspection, decision, backup and certificate to two
 // off-site copies, and its restore. The same files go through a chain of stock tools in the same run.
 //
-//	go run ./deploy/bench/path [--quick] [--json] [--workloads scans,small,dump] [--scans MB] [--small N] [--dump MB]
+//	go run ./deploy/bench/path [--quick] [--json] [--workloads scans,small,dump,many,large,download,recovery] [--scans MB] [--small N] [--dump MB]
 //		[--dengbei PROGRAM] [--restic PROGRAM] [--openssl PROGRAM] [--dir DIRECTORY]
 //
 // The stock chain is openssl dgst with SHA-256 and with SM3, restic backup, and restic copy to two more repositories, one after the other. It
-// neither inspects nor reads back, and uses no network. A run needs five times the size of the scans on disk.
+// neither inspects nor reads back, and uses no network. Its restore is restic restore, sync and both digests. A run needs six times the size of the scans on disk.
 package main
 
 import (
@@ -51,21 +51,32 @@ func (f *flags) chosen() ([]workload, error) {
 	if min(f.scansMB, f.small, f.dumpMB) < 0 {
 		return nil, errors.New("--scans, --small and --dump must not be negative")
 	}
-	scansMB, submissions, dumpMB := 500, 20, 100
+	scansMB, submissions, dumpMB, files, largeMB := 500, 20, 100, 50_000, 5000
 	if f.Quick {
-		scansMB, submissions, dumpMB = 20, 2, 5
+		scansMB, submissions, dumpMB, files, largeMB = 20, 2, 5, 200, 40
 	}
 	var all []workload
 	for name := range strings.SplitSeq(f.workloads, ",") {
 		switch name {
 		case "scans":
-			all = append(all, scans(cmp.Or(f.scansMB, scansMB)))
+			all = append(all, scans(name, cmp.Or(f.scansMB, scansMB)))
 		case "small":
 			all = append(all, small(cmp.Or(f.small, submissions)))
 		case "dump":
 			all = append(all, dump(cmp.Or(f.dumpMB, dumpMB)))
+		case "many":
+			all = append(all, many(files))
+		case "large":
+			all = append(all, large(largeMB))
+		case "download":
+			all = append(all, download(cmp.Or(f.scansMB, scansMB)))
+		case "recovery":
+			if f.workloads != name {
+				return nil, errors.New("recovery runs alone: it brings back all that the centre has")
+			}
+			all = append(all, recovery(cmp.Or(f.scansMB, scansMB)))
 		default:
-			return nil, fmt.Errorf("workload %q: want scans, small or dump", name)
+			return nil, fmt.Errorf("workload %q: want scans, small, dump, many, large, download or recovery", name)
 		}
 	}
 	return all, nil
@@ -116,7 +127,9 @@ type bench struct {
 
 func (b *bench) run(ctx context.Context, w workload) error {
 	b.report.Note("%s: %s", w.name, w.about)
-	var peer, peerRestore *usage
+	back := cmp.Or(w.back, &wayBack{(*centres).restore, (*stockChain).restore})
+	var peer *usage
+	var peerRestore stockRestore
 	var numbers []string
 	for i, s := range w.steps {
 		if err := os.RemoveAll(b.input); err != nil {
@@ -132,7 +145,8 @@ func (b *bench) run(ctx context.Context, w workload) error {
 			}
 		}
 		if b.stock != nil && i == len(w.steps)-1 { // its repositories are removed before ours take as much space
-			if peerRestore, err = b.stock.restore(ctx, len(folders), b.restored); err != nil {
+			peerRestore, err = back.stock(b.stock, ctx, folders, b.restored)
+			if err := errors.Join(err, os.RemoveAll(b.restored), b.stock.clear()); err != nil {
 				return err
 			}
 		}
@@ -142,11 +156,14 @@ func (b *bench) run(ctx context.Context, w workload) error {
 		}
 		b.addRows(s.name, got, peer, true)
 	}
-	got, err := b.ours.restore(ctx, numbers, b.restored)
+	got, err := back.ours(b.ours, ctx, numbers, b.restored)
 	if err != nil {
 		return err
 	}
-	b.addRows(w.name+", restore", got, peerRestore, false)
+	b.addRows(w.name+", restore", got, peerRestore.whole, false)
+	if bare, ours := peerRestore.bare.Seconds(), got.unit.wall.Seconds(); bare > 0 {
+		b.report.Add(report.Row{Name: w.name + ", restore: wall time, against no checks", Unit: "s", Ours: ours, Peer: bare, PeerName: "restic restore", Ratio: bare / ours})
+	}
 	return os.RemoveAll(b.restored)
 }
 

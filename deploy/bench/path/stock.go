@@ -7,8 +7,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -65,13 +67,11 @@ func (s *stockChain) submit(ctx context.Context, folders []string) (*usage, erro
 	}
 	var commands []*exec.Cmd
 	for i, folder := range folders {
-		files, err := filepath.Glob(filepath.Join(folder, "*"))
+		digests, err := s.digests(ctx, folder, "")
 		if err != nil {
 			return nil, err
 		}
-		commands = append(commands,
-			exec.CommandContext(ctx, s.openssl, append([]string{"dgst", "-sha256"}, files...)...),
-			exec.CommandContext(ctx, s.openssl, append([]string{"dgst", "-sm3"}, files...)...),
+		commands = append(append(commands, digests...),
 			s.command(ctx, "backup", "--repo", s.repository(0), "--tag", strconv.Itoa(i), folder),
 			s.command(ctx, "copy", "--repo", s.repository(1), "--from-repo", s.repository(0)),
 			s.command(ctx, "copy", "--repo", s.repository(2), "--from-repo", s.repository(0)))
@@ -85,15 +85,50 @@ func (s *stockChain) submit(ctx context.Context, folders []string) (*usage, erro
 	return sum, err
 }
 
-// restore restores the folders of the last submit, and then removes them and the repositories.
-func (s *stockChain) restore(ctx context.Context, folders int, target string) (*usage, error) {
-	var commands []*exec.Cmd
-	for i := range folders {
-		commands = append(commands, s.command(ctx, "restore", "latest", "--repo", s.repository(0), "--tag", strconv.Itoa(i), "--target", target, "--verify"))
+// digests returns the commands that hash the files of a folder, as they lie below a directory.
+func (s *stockChain) digests(ctx context.Context, folder, below string) (commands []*exec.Cmd, _ error) {
+	const filesPerCommand = 5000
+	files, err := filepath.Glob(filepath.Join(folder, "*"))
+	for i := range files {
+		files[i] = filepath.Join(below, files[i])
 	}
-	sum, err := measureAll(commands)
-	return sum, errors.Join(err, os.RemoveAll(target), os.RemoveAll(filepath.Join(s.dir, "used")))
+	for some := range slices.Chunk(files, filesPerCommand) {
+		for _, algorithm := range []string{"-sha256", "-sm3"} {
+			commands = append(commands, exec.CommandContext(ctx, s.openssl, append([]string{"dgst", algorithm}, some...)...))
+		}
+	}
+	return commands, err
 }
+
+// stockRestore is what the stock tools needed to bring files back.
+type stockRestore struct {
+	whole *usage
+	bare  time.Duration // of restic restore alone, if it ran
+}
+
+// restore restores the folders of the last submit, syncs them and computes both digests.
+func (s *stockChain) restore(ctx context.Context, folders []string, target string) (r stockRestore, _ error) {
+	r.whole = &usage{}
+	for i, folder := range folders {
+		digests, errList := s.digests(ctx, folder, target)
+		bare, err := measureAll([]*exec.Cmd{s.command(ctx, "restore", "latest", "--repo", s.repository(0), "--tag", strconv.Itoa(i), "--target", target)})
+		if err := errors.Join(errList, err); err != nil {
+			return r, err
+		}
+		r.bare += bare.wall
+		r.whole.add(1, *bare)
+		for _, cmd := range append([]*exec.Cmd{exec.CommandContext(ctx, "sync", "-f", target)}, digests...) {
+			u, err := measure(cmd)
+			if err != nil {
+				return r, err
+			}
+			r.whole.add(1, u)
+		}
+	}
+	return r, nil
+}
+
+func (s *stockChain) clear() error { return os.RemoveAll(filepath.Join(s.dir, "used")) }
 
 func measureAll(commands []*exec.Cmd) (*usage, error) {
 	unix.Sync()

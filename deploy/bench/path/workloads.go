@@ -3,10 +3,12 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"image"
+	"io"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -21,6 +23,13 @@ type workload struct {
 	name, about string
 	flags       []string // of dengbei submit
 	steps       []step
+	back        *wayBack // nil: a restore to a folder
+}
+
+// wayBack is how what was submitted is brought back.
+type wayBack struct {
+	ours  func(c *centres, ctx context.Context, numbers []string, target string) (result, error)
+	stock func(s *stockChain, ctx context.Context, folders []string, target string) (stockRestore, error)
 }
 
 // step writes folders below a directory. Each is one submission.
@@ -31,13 +40,37 @@ type step struct {
 
 const megabyte = 1_000_000
 
-func scans(megabytes int) workload {
+func scans(name string, megabytes int) workload {
 	files := max(megabytes/5, 1)
 	write := func(dir string) ([]string, error) {
-		folder := filepath.Join(dir, "scans")
+		folder := filepath.Join(dir, name)
 		return []string{folder}, writeScans(folder, files, megabytes*megabyte/files)
 	}
-	return workload{name: "scans", about: fmt.Sprintf("one submission of %d MB in %d TIFF files", megabytes, files), steps: []step{{"scans", write}}}
+	return workload{name: name, about: fmt.Sprintf("one submission of %d MB in %d TIFF files", megabytes, files), steps: []step{{name, write}}}
+}
+
+func many(files int) workload {
+	write := func(dir string) ([]string, error) {
+		folder := filepath.Join(dir, "many")
+		return []string{folder}, writeScans(folder, files, 4000)
+	}
+	return workload{name: "many", about: fmt.Sprintf("one submission of %d TIFF files of 4 KB", files), steps: []step{{"many", write}}}
+}
+
+func large(megabytes int) workload {
+	write := func(dir string) ([]string, error) {
+		folder := filepath.Join(dir, "large")
+		if err := os.MkdirAll(folder, 0o700); err != nil {
+			return nil, err
+		}
+		f, err := os.Create(filepath.Join(folder, "disk.img"))
+		if err != nil {
+			return nil, err
+		}
+		_, err = io.CopyN(f, rand.NewChaCha8([32]byte{}), int64(megabytes)*megabyte)
+		return []string{folder}, errors.Join(err, f.Close())
+	}
+	return workload{name: "large", about: fmt.Sprintf("one file of %d MB of noise", megabytes), steps: []step{{"large", write}}}
 }
 
 func small(submissions int) workload {

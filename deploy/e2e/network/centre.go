@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"os"
+	"strconv"
 	"sync"
 	"syscall"
 	"testing"
@@ -42,7 +44,8 @@ type Centre struct {
 func newCentre(n *Network, s Spec, ports []int) (*Centre, error) {
 	c := &Centre{Spec: s, Password: staff.NewPassword(), network: n, File: n.Path("config", s.Code+".yaml"), log: n.Path("logs", s.Code+".log")}
 	linked := ""
-	advertise := loopback(ports[0])
+	at := func(port int) string { return net.JoinHostPort(cmp.Or(s.Host, "127.0.0.1"), strconv.Itoa(port)) }
+	advertise := at(ports[0])
 	if s.Cuttable {
 		var err error
 		if c.Link, err = newLink(loopback(ports[3]), loopback(ports[4]), loopback(ports[0])); err != nil {
@@ -68,8 +71,8 @@ failure_domain:
   administrator: "%s-office"
 timing: %s
 reserve_bytes: 0
-%s`, n.Path("centres", s.Code), s.Code, loopback(ports[0]), advertise, loopback(ports[1]), loopback(ports[2]),
-		s.Longitude, s.Latitude, s.Code, s.Code, s.Code, s.Code, cmp.Or(s.Timing, "lan"), linked+s.More)
+%s`, n.Path("centres", s.Code), s.Code, at(ports[0]), advertise, at(ports[1]), at(ports[2]),
+		s.Longitude, s.Latitude, s.Code, s.Code, s.Code, s.Code, cmp.Or(s.Timing, "lan"), n.viewer+linked+s.More)
 	err := os.WriteFile(c.File, []byte(text), 0o600)
 	if err == nil {
 		c.Config, err = config.Load(c.File)
@@ -312,4 +315,15 @@ func (c *Centre) Replace(t testing.TB, by *Centre) {
 		t.Fatalf("enrol %s again: %v", c.Code, err)
 	}
 	c.Start(t)
+}
+
+// Rebuild is [Centre.Destroy] and [Centre.Replace] outside a test.
+func (c *Centre) Rebuild(ctx context.Context, by *Centre) error {
+	if err := errors.Join(c.End(), os.RemoveAll(c.Config.DataDir)); err != nil {
+		return err
+	}
+	if err := c.enrol(ctx, by, true); err != nil {
+		return err
+	}
+	return c.Again(ctx)
 }

@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -41,6 +44,7 @@ type Spec struct {
 	NodeFile  string   // configuration of its node from the next start on; empty = that of its commands
 	Program   string   // that runs its node from the next start on; empty = the network's
 	Bare      bool     // takes no records: it has no auto-approval policy and no registrant
+	Host      string   // of its ports, in a network namespace; empty = loopback
 }
 
 func (s *Spec) class() string { return cmp.Or(s.Class, "standard") }
@@ -62,6 +66,7 @@ type Network struct {
 	Centres  []*Centre
 	dir      string
 	launcher *launch.Launcher
+	viewer   string // a line of each configuration
 }
 
 // Start founds a network of the given centres, starts a process for each, and returns when all of them serve, know a
@@ -117,6 +122,12 @@ func (n *Network) Centre(code string) *Centre {
 	panic("network: no centre " + code) // codes are constants of tests
 }
 
+// Remove ends the process of a centre that is no longer a member, so that [Network.Join] does not wait for it.
+func (n *Network) Remove(c *Centre) error {
+	n.Centres = slices.DeleteFunc(n.Centres, func(other *Centre) bool { return other == c })
+	return c.close()
+}
+
 // portsEach is how many ports a centre needs.
 const portsEach = 5
 
@@ -151,6 +162,10 @@ func (n *Network) Path(elem ...string) string {
 }
 
 func (n *Network) found(ctx context.Context, specs []Spec) error {
+	// Results must not depend on what is installed. Release 0.1 has no viewer, and refuses the key.
+	if manual, _ := exec.CommandContext(ctx, n.Programs.Dengbei, "config", "doc").Output(); strings.Contains(string(manual), "tesseract:") {
+		n.viewer = "viewer: {tesseract: '', libreoffice: ''}\n"
+	}
 	ports, err := launch.FreePorts(portsEach * len(specs))
 	if err != nil {
 		return err

@@ -28,13 +28,14 @@ const EnvWeed = "DENGBEI_WEED"
 // storeDomain is the name below which the store serves virtual-hosted buckets. It does not resolve.
 const storeDomain = "s3.test"
 
-// ObjectStore is a SeaweedFS server on loopback, with one bucket that is reached through a [Link], or directly over TLS.
+// ObjectStore is a SeaweedFS or MinIO server on loopback, with one bucket that is reached through a [Link], or (SeaweedFS only) directly over TLS.
 type ObjectStore struct {
 	Link              *Link
 	Endpoint, Bucket  string
 	AccessKey, Secret string
 
 	program, dir string
+	isMinIO      bool
 	ports        []int
 	launcher     *launch.Launcher
 	server       *exec.Cmd
@@ -54,13 +55,18 @@ const (
 // NewObjectStore starts a server that ends with the test, or returns nil if SeaweedFS is not installed. [ObjectStore.Await] waits for it.
 func NewObjectStore(t testing.TB) *ObjectStore {
 	t.Helper()
-	program, err := exec.LookPath(os.Getenv(EnvWeed))
+	return newObjectStore(t, EnvWeed, "weed")
+}
+
+func newObjectStore(t testing.TB, env, name string) *ObjectStore {
+	t.Helper()
+	program, err := exec.LookPath(os.Getenv(env))
 	if err != nil {
-		if program, err = exec.LookPath("weed"); err != nil {
+		if program, err = exec.LookPath(name); err != nil {
 			return nil
 		}
 	}
-	s := &ObjectStore{Bucket: "archive", AccessKey: rand.Text(), Secret: rand.Text(), program: program, dir: t.TempDir()}
+	s := &ObjectStore{Bucket: "archive", AccessKey: rand.Text(), Secret: rand.Text(), program: program, dir: t.TempDir(), isMinIO: env == EnvMinIO}
 	if s.ports, err = launch.FreePorts(storePorts); err != nil {
 		t.Fatal(err)
 	}
@@ -133,6 +139,9 @@ func (s *ObjectStore) Start(t testing.TB) {
 	server := exec.Command(s.program, args...)
 	// It inherits no credentials, proxy or error collector.
 	server.Dir, server.Env, server.Stdout, server.Stderr = s.dir, []string{"HOME=" + s.dir, "TMPDIR=" + s.dir}, log, log
+	if s.isMinIO {
+		s.asMinIO(server)
+	}
 	if err := s.launcher.Start(server); err != nil {
 		t.Fatal(err)
 	}
@@ -143,7 +152,10 @@ func (s *ObjectStore) Start(t testing.TB) {
 func (s *ObjectStore) Await(t testing.TB) {
 	t.Helper()
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	err := until(t.Context(), 2*time.Minute, "SeaweedFS serves", func(ctx context.Context) error {
+	err := until(t.Context(), 2*time.Minute, "the object store serves", func(ctx context.Context) error {
+		if s.isMinIO {
+			return s.makeBucket(ctx, t)
+		}
 		for _, call := range []struct {
 			method, path string
 			port         int

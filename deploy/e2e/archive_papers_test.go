@@ -1,0 +1,173 @@
+package e2e
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"strings"
+
+	cdpnetwork "github.com/chromedp/cdproto/network"
+	cdppage "github.com/chromedp/cdproto/page"
+	"github.com/chromedp/chromedp"
+	"github.com/xuri/excelize/v2"
+
+	"dengbei/node/identity"
+)
+
+// delivered is a batch of thirty items with its papers.
+type delivered struct {
+	submission, number string
+	folder, pdf, proof string // paths; proof is that of the first item
+	link, itemLink     string // from the QR codes
+}
+
+const deliveredUnit, deliveredTitle, firstItemTitle = "武汉市民政局", "2024年度文书档案", "关于社会救助工作的通知"
+
+func (w *walk) handIn(c *started, title, folder string) string {
+	w.b.open(c.site+"/unit/hand-in").until(`document.querySelector("#hand-in")?.checkVisibility()`).choose("#folder", folder).
+		until(`document.querySelector("#chosen").innerText`).fill("[name=secrecy]", "GK", "[name=title]", title)
+	return path.Base(w.b.click(".main").text("location.pathname"))
+}
+
+// deliver fills in the catalogue template, and has the batch accepted with its checks open.
+func (w *walk) deliver(c *started) *delivered {
+	w.as(c, identity.Registrar, "units/add").fill("[name=unit_name]", deliveredUnit, "[name=short_name]", "minzheng", "[name=fonds]", "0056").click("#job .main")
+	w.as(c, identity.Registrar, "browsers?unit="+c.code+"/minzheng").click("#invite-browser")
+	w.follow("#enrol-link").until(`document.querySelector("[name=code]").value`).click(".main").until(`document.querySelector("#hand-in")`)
+	book, err := excelize.OpenFile(w.b.download("#template", "*.xlsx"))
+	must(w.t, err)
+	files := map[string]string{}
+	for i := range 30 {
+		title := "关于" + []string{"社会救助", "养老服务", "婚姻登记", "儿童福利", "区划地名", "慈善事业"}[i%6] + "工作的" + []string{"通知", "请示", "报告", "批复", "意见"}[i/6]
+		term := [][2]string{{"Y", "永久"}, {"D30", "30年"}}[i/20]
+		name := fmt.Sprintf("%04d.txt", i+1)
+		files[name] = title + "\n\n各区民政局：\n" + strings.Repeat("　　为做好本年度有关工作，请各单位结合实际，明确分工，按时报送进展情况。\n", 6)
+		must(w.t, book.SetSheetRow("Sheet1", fmt.Sprint("A", i+2), &[]string{
+			fmt.Sprintf("0056-WS·2024·%s-%04d", term[0], i+1), title, "局办公室", fmt.Sprintf("武民发〔2024〕%d号", i+1), "2024-03-01", "2024", term[1], "1", name,
+		}))
+	}
+	catalogue, err := book.WriteToBuffer()
+	must(w.t, err, book.Close())
+	files["目录.xlsx"] = catalogue.String()
+	d := &delivered{folder: lay(w.t, files)}
+	d.submission = w.handIn(c, deliveredTitle, d.folder)
+	receipt := w.b.sees("完整检测报告").text(`document.querySelector("#receipt").innerText`)
+	w.wantForms(c, d)
+
+	w.as(c, identity.Operator, "due").until(`!document.querySelector("#due").innerText.includes("移交件")`)
+	w.as(c, identity.Registrar, "submissions").fill("[name=receipt]", strings.ReplaceAll(receipt, "-", " ")).click("main button").click("td a").
+		until(`!document.body.innerText.includes("不符合规则")`).look("accept").
+		click("#files td a").sees(firstItemTitle).click("#next-file").sees("关于养老服务工作的通知").
+		until(`document.querySelector(".sheet img").getBoundingClientRect().bottom <= innerHeight`).look("viewer-titled").click("#wide").look("viewer-wide").
+		click("#previous-file").sees(firstItemTitle).click("[href$='#files']").
+		until(`document.querySelector("#decide").noValidate = true`).click("[value=accept]").sees("请先确认，或填写未确认即受理的理由")
+	w.as(c, identity.Registrar, "submissions/"+d.submission).fill("[name=acknowledgement]", "已在移交单位查杀病毒").click("[value=accept]")
+	d.number = path.Base(w.reload(c, identity.Registrar, "submissions/"+d.submission, `document.querySelector("#state a[href*=records]")?.pathname`))
+	return d
+}
+
+func (w *walk) wantForms(c *started, d *delivered) {
+	w.t.Helper()
+	b := w.as(c, identity.Custodian, "submissions/"+d.submission+"/forms")
+	for _, text := range []string{"文件总数\t31", "件数\t30", "全宗号\t0056", "年度\t2024", "保管期限\t30 年、永久", "密级\t公开", "武汉市国家档案馆", "0056-WS·2024·D30-0030"} {
+		b.sees(text)
+	}
+}
+
+// acceptForty has routine submissions checked and accepted in batches. One with a secrecy mark among them passes neither.
+func (w *walk) acceptForty(c *started) {
+	for i := range 40 {
+		w.handIn(c, fmt.Sprint("婚姻登记档案第 ", i+1, " 批"), lay(w.t, map[string]string{"登记表.txt": fmt.Sprint("予以登记 ", i)}))
+	}
+	marked := w.handIn(c, "会议纪要", lay(w.t, map[string]string{"纪要.txt": "秘密\n\n会议纪要\n"}))
+	w.reload(c, identity.Custodian, "inspection/batch", `document.querySelectorAll("[name=submissions]").length == 41`)
+	const tickAll = `[...document.querySelectorAll("#job [type=checkbox]")].every(box => box.checked = true)`
+	before := w.forms
+	w.b.until(`document.querySelectorAll("[name=submissions]:checked").length == 40`).look("settle-batch").until(tickAll).fill("[name=grounds]", "已查杀病毒并逐页查看")
+	w.submit("#job .main").sees("已办理 41 批")
+	w.as(c, identity.Registrar, "decision")
+	w.follow("[href$='decision/batch']").look("decide-batch").until(tickAll).fill("[name=decision]", "accept")
+	w.submit("#job .main").sees("已办理 40 批").sees("会议纪要").look("batch-done")
+	if w.t.Logf("forty submissions: %d form submissions", w.forms-before); w.forms-before > 5 {
+		w.t.Error("want at most 5")
+	}
+	w.as(c, identity.Registrar, "submissions/"+marked).sees("现在不能受理").look("held")
+	w.as(c, identity.Registrar, "decision/batch").until(tickAll).fill("[name=decision]", "return", "[name=return_reasons]", "请先解密").click("#job .main").sees("已办理 1 批")
+	w.reload(c, identity.Registrar, "records?state=certified&registrant="+c.code+"/minzheng", `document.querySelectorAll("tbody tr").length == 41`)
+}
+
+// print has the browser print the page that it shows.
+func (w *walk) print(name string) string {
+	file := filepath.Join(cmp.Or(os.Getenv(envScreenshots), w.t.TempDir()), name+".pdf")
+	w.b.readLanguage().do(chromedp.ActionFunc(func(ctx context.Context) error {
+		pdf, _, err := cdppage.PrintToPDF().WithPreferCSSPageSize(true).Do(ctx)
+		return errors.Join(err, os.WriteFile(file, pdf, 0o644))
+	}))
+	return file
+}
+
+// scan returns the text of the only QR code on a PDF's first page.
+func (w *walk) scan(pdf string) string {
+	picture := filepath.Join(cmp.Or(os.Getenv(envScreenshots), w.t.TempDir()), filepath.Base(pdf))
+	must(w.t, exec.Command("pdftoppm", "-png", "-singlefile", "-r", "120", pdf, picture).Run())
+	out, err := exec.Command("zbarimg", "--quiet", "--raw", "-Sdisable", "-Sqrcode.enable", picture+".png").Output()
+	if err != nil || len(strings.Fields(string(out))) != 1 {
+		w.t.Fatalf("the first page of %s has the codes %q: %v", pdf, out, err)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+func (w *walk) printPapers(c *started, d *delivered) {
+	w.wantForms(c, d)
+	w.b.sees("李静")
+	w.print("forms")
+	w.as(c, identity.Registrar, "submissions/"+d.submission+"/report").sees("件数\t30").sees(deliveredUnit).until(`!document.body.innerText.includes("1 件")`)
+	w.print("report")
+	d.pdf = w.as(c, identity.Registrar, "records/"+d.number).download("[href$='certificate.pdf']", "*.pdf")
+	d.link = w.scan(d.pdf)
+	w.b.click(".main").sees("件数\t30").sees(firstItemTitle)
+	if printed := w.scan(w.print("certificate")); printed != d.link {
+		w.t.Errorf("the page leads to %s, and the PDF to %s", printed, d.link)
+	}
+	w.as(c, identity.Registrar, "items?text=养老服务工作的通知").sees("共 1 件").look("search-filled")
+	d.proof = w.as(c, identity.Registrar, "items/"+d.number+"-0001").download("[href$='proof.txt']", "*.item-proof")
+	w.b.click("[href$='/proof']").sees("武汉市档案局")
+	d.itemLink = w.scan(w.print("item-proof"))
+}
+
+// checkPaper is a member of the public with a phone.
+func (w *walk) checkPaper(c *started, d *delivered) {
+	b := w.b.do(chromedp.EmulateViewport(390, 720), cdpnetwork.ClearBrowserCookies())
+	defer func() { b.do(chromedp.EmulateViewport(b.width(), 720)) }()
+	b.do(cdpnetwork.SetExtraHTTPHeaders(cdpnetwork.Headers{"Accept-Language": "zh-CN"}))
+	hides := func(texts ...string) {
+		for _, text := range texts {
+			b.until(`!document.documentElement.outerHTML.includes(%q)`, text)
+		}
+	}
+	form := func() *browser { return b.open(c.site + "/verify") }
+	b.open(d.link).sees("登记属实，现在有效").sees(deliveredUnit).sees(deliveredTitle).sees("武汉市档案局").look("paper-checked")
+	hides(firstItemTitle)
+	b.open(d.itemLink).sees(firstItemTitle).sees(deliveredUnit)
+	hides(deliveredTitle)
+
+	for _, code := range []string{"", "0000-0000-0000-0000", path.Base(d.itemLink)} {
+		form().fill("[name=number]", d.number, "[name=code]", code+" ").click(".main").sees("没有查到")
+		hides(deliveredUnit, deliveredTitle)
+	}
+	b.look("paper-unknown")
+	form().fill("[name=number]", d.number, "[name=code]", strings.ToLower(strings.ReplaceAll(path.Base(d.link), "-", " "))).click(".main").sees(deliveredTitle)
+
+	with := func(paper, file string) *browser {
+		return form().choose("[name=certificate]", paper).choose("[data-digest]", filepath.Join(d.folder, file)).
+			until(`document.querySelector("[name=files]").value`).click(".main")
+	}
+	with(d.pdf, "0002.txt").sees(deliveredTitle).sees("所选文件与登记的一致")
+	with(d.proof, "0002.txt").sees(firstItemTitle).sees("所选文件不在其中")
+	hides(deliveredUnit)
+}

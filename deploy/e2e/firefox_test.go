@@ -1,0 +1,158 @@
+package e2e
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"dengbei/deploy/e2e/network"
+
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/dom"
+	"github.com/chromedp/cdproto/emulation"
+	cdppage "github.com/chromedp/cdproto/page"
+	"github.com/chromedp/cdproto/runtime"
+	"github.com/gobwas/ws"
+	"github.com/gobwas/ws/wsutil"
+)
+
+// envFirefox names a Firefox program that takes Chromium's place in TestConsole.
+const envFirefox = "DENGBEI_FIREFOX"
+
+// firefox carries out the few commands of Chromium's protocol that the test uses, by WebDriver BiDi. It takes one call at a time.
+type firefox struct {
+	b    *browser
+	conn net.Conn
+	tab  string
+	sent int
+}
+
+// firefoxPreferences keep it from every host but loopback, and have it save downloads without showing them.
+const firefoxPreferences = `user_pref("network.dns.disabled", true); user_pref("network.proxy.type", 0); user_pref("browser.chrome.site_icons", false);
+	user_pref("browser.download.folderList", 2); user_pref("browser.download.dir", %q); user_pref("pdfjs.disabled", true);
+	user_pref("browser.download.alwaysOpenPanel", false); user_pref("dom.max_script_run_time", 0);`
+
+func (b *browser) startFirefox(program, dir string) error {
+	address := freeAddresses(b.owner, 1)[0]
+	if err := os.WriteFile(filepath.Join(dir, "user.js"), fmt.Appendf(nil, firefoxPreferences, b.downloads), 0o600); err != nil {
+		return err
+	}
+	serve(b.owner, address, "env", "HOME="+dir, "TMPDIR="+dir, program, "--headless", "--no-remote", "--profile", dir, "--remote-debugging-port", strings.Split(address, ":")[1])
+	f := &firefox{b: b}
+	network.Until(b.owner, browserWait, "Firefox takes commands", func(ctx context.Context) (err error) {
+		f.conn, _, _, err = ws.Dial(ctx, "ws://"+address+"/session")
+		return err
+	})
+	b.firefox, b.ctx = f, cdp.WithExecutor(context.Background(), f)
+	_, unstarted := f.call("session.new", `"capabilities": {"alwaysMatch": {"acceptInsecureCerts": true}}`)
+	_, deaf := f.call("session.subscribe", `"events": ["log.entryAdded"]`)
+	tab, err := f.call("browsingContext.create", `"type": "tab"`)
+	f.tab = `"context": ` + quoted(tab.Context)
+	return errors.Join(unstarted, deaf, err)
+}
+
+func quoted(text string) string {
+	b, _ := json.Marshal(text) // a string cannot fail
+	return string(b)
+}
+
+// bidiResult has the members of all results that are used.
+type bidiResult struct {
+	Context, Data    string
+	ExceptionDetails struct{ Text string }
+	Result           struct {
+		SharedID string
+		Value    json.RawMessage
+	}
+}
+
+func (f *firefox) call(method string, members ...string) (bidiResult, error) {
+	f.sent++
+	err := errors.Join(f.conn.SetDeadline(time.Now().Add(actionWait)),
+		wsutil.WriteClientText(f.conn, fmt.Appendf(nil, `{"id": %d, "method": %q, "params": {%s}}`, f.sent, method, strings.Join(members, ","))))
+	for err == nil {
+		var m struct {
+			ID             int
+			Error, Message string
+			Result         bidiResult
+			Params         struct{ Type, Level, Text string }
+		}
+		text, unread := wsutil.ReadServerText(f.conn)
+		switch err = cmp.Or(unread, json.Unmarshal(text, &m)); {
+		case m.Params.Type == "javascript" && m.Params.Level == "error":
+			f.b.mu.Lock()
+			f.b.troubles = append(f.b.troubles, m.Params.Text)
+			f.b.mu.Unlock()
+		case m.ID != f.sent:
+		case m.Error+m.Result.ExceptionDetails.Text != "":
+			err = fmt.Errorf("%s: %s %s%s", method, m.Error, m.Message, m.Result.ExceptionDetails.Text)
+		default:
+			return m.Result, err
+		}
+	}
+	return bidiResult{}, err
+}
+
+// Execute implements [cdp.Executor].
+func (f *firefox) Execute(_ context.Context, method string, params, reply any) (err error) {
+	var r bidiResult
+	switch p := params.(type) {
+	case *runtime.EvaluateParams:
+		reply.(*runtime.EvaluateReturns).Result, err = f.evaluate(p)
+	case *cdppage.NavigateParams:
+		_, err = f.call("browsingContext.navigate", f.tab, `"wait": "complete", "url": `+quoted(p.URL))
+	case *dom.SetFileInputFilesParams:
+		err = f.choose(fmt.Sprintf(`{"sharedId": %q}`, p.ObjectID), p.Files[0])
+	case *emulation.SetDeviceMetricsOverrideParams:
+		_, err = f.call("browsingContext.setViewport", f.tab, fmt.Sprintf(`"viewport": {"width": %d, "height": %d}`, p.Width, p.Height))
+	case *emulation.SetTouchEmulationEnabledParams: // it is only ever turned off
+	case *emulation.SetScriptExecutionDisabledParams:
+		f.b.t.Log("Firefox keeps scripts on: only Chromium tries this page without")
+	case *cdppage.CaptureScreenshotParams:
+		r, err = f.call("browsingContext.captureScreenshot", f.tab, `"origin": "document"`)
+		reply.(*cdppage.CaptureScreenshotReturns).Data = r.Data
+	case *cdppage.PrintToPDFParams:
+		r, err = f.call("browsingContext.print", f.tab, `"page": {"width": 21, "height": 29.7}`)
+		reply.(*cdppage.PrintToPDFReturns).Data = r.Data
+	default:
+		err = fmt.Errorf("%s is not translated for Firefox", method)
+	}
+	return err
+}
+
+// evaluate returns a primitive value or an element.
+func (f *firefox) evaluate(p *runtime.EvaluateParams) (*runtime.RemoteObject, error) {
+	r, err := f.call("script.evaluate", fmt.Sprintf(`"target": {%s}, "awaitPromise": %t, "userActivation": %t, "expression": %s`,
+		f.tab, p.AwaitPromise, p.UserGesture, quoted(p.Expression)))
+	return &runtime.RemoteObject{Value: []byte(r.Result.Value), ObjectID: runtime.RemoteObjectID(r.Result.SharedID)}, err
+}
+
+// choose gives an input a file. WebDriver cannot choose a folder, so a script gives it the folder's files.
+func (f *firefox) choose(input, path string) error {
+	if info, err := os.Stat(path); err != nil || !info.IsDir() {
+		_, err = f.call("input.setFiles", f.tab, `"element": `+input, `"files": [`+quoted(path)+`]`)
+		return err
+	}
+	parent, script := os.DirFS(filepath.Dir(path)), `input => { const all = new DataTransfer; window.chosenFiles = [];
+		const add = (path, hex) => { const file = new File([Uint8Array.fromHex(hex)], path.split("/").pop());
+			chosenFiles.push(Object.defineProperty(file, "webkitRelativePath", {value: path})); all.items.add(file) };`
+	unread := fs.WalkDir(parent, filepath.Base(path), func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		content, err := fs.ReadFile(parent, name)
+		script += fmt.Sprintf(`add(%s, "%x");`, quoted(name), content)
+		return err
+	})
+	script += `input.files = all.files; input.dispatchEvent(new Event("change", {bubbles: true})) }`
+	_, err := f.call("script.callFunction", `"target": {`+f.tab+`}, "awaitPromise": false, "arguments": [`+input+`], "functionDeclaration": `+quoted(script))
+	return errors.Join(unread, err)
+}
