@@ -85,7 +85,7 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	for plain.Authority != wenzhou || strings.Contains(plain.Records[0].DecisionSignature, " ") {
 		plain = g.submission()
 	}
-	add(entry(cmd(started, g.sm2.command(g.t, wenzhou)), cmd(started, plain)))
+	add(entry(cmd(started, g.sm2.command(g.t, wenzhou)), cmd(started, plain), cmd(started, g.sm2.chain(g.t, wenzhou, "certificates"))))
 	add(entry(cmd(started+2, testSubmission("old", 3, max(1, g.next(RepositoryID(shangcheng, "standard", 1))))), cmd(started+2, testRepository(shangcheng, 1))))
 	add(entry(cmd(started+2, testOffer("341000")), cmd(started+2, testArrival(1, "341000"))))
 	add(entry(cmd(started+2, testStep(1, "a")), cmd(started+2, testStep(3, "b")), cmd(started+2, testStep(2, "c")), cmd(started+2, testStep(2, "d"))))
