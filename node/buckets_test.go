@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/minio/minio-go/v7"
 
 	"dengbei/chunkstore/chunktest"
 	"dengbei/deploy/e2e/network"
@@ -53,21 +56,18 @@ func TestLockedBucket(t *testing.T) {
 	w.settle(t)
 
 	for prefix, n := range map[string]*Node{"owner": w.Node, "holder": locked} {
-		for _, v := range store.Versions(t, prefix) {
-			if v.Size < 2_000_000 {
-				continue
+		// The chunker's polynomial is random, and with it the number and size of the packs.
+		pack := slices.MaxFunc(store.Versions(t, prefix), func(a, b minio.ObjectInfo) int { return cmp.Compare(a.Size, b.Size) })
+		store.Rot(t, pack.Key)
+		fixture.Must(t, n.storage.KeepScrubbed(id, storage.ScrubProgress{Next: time.Now()}))
+		_, err := n.storage.ScrubOldest(ctx)
+		fixture.Must(t, err)
+		network.Until(t, time.Minute, "the object is stored again", func(context.Context) error {
+			if got := len(store.Versions(t, pack.Key)); got != 2 {
+				return fmt.Errorf("%s has %d versions", pack.Key, got)
 			}
-			store.Rot(t, v.Key)
-			fixture.Must(t, n.storage.KeepScrubbed(id, storage.ScrubProgress{Next: time.Now()}))
-			_, err := n.storage.ScrubOldest(ctx)
-			fixture.Must(t, err)
-			network.Until(t, time.Minute, "the object is stored again", func(context.Context) error {
-				if got := len(store.Versions(t, v.Key)); got != 2 {
-					return fmt.Errorf("%s has %d versions", v.Key, got)
-				}
-				return nil
-			})
-		}
+			return nil
+		})
 		if at, err := n.storage.ScrubState(id); err != nil || at.Whole.IsZero() {
 			t.Fatalf("the scrub at the %s is at %+v, %v; want it finished", prefix, at, err)
 		}
