@@ -92,7 +92,7 @@ type Repository struct {
 
 	unreadable []Unreadable // key files; fixed once opened
 
-	lastLargeTree atomic.Pointer[decodedTree] // see FindNode
+	lastLargeTree *atomic.Pointer[decodedTree] // see FindNode; copies of the repository share it
 }
 
 // Unreadable is a file that was passed over and why.
@@ -166,7 +166,7 @@ func open(ctx context.Context, files Files, o Options, unseal func(r *Repository
 	if o, err = o.check(); err != nil {
 		return nil, fmt.Errorf("open repository: %w", err)
 	}
-	r := &Repository{files: files, index: newIndex(), buffers: newBuffers(), options: o}
+	r := &Repository{files: files, index: newIndex(), buffers: newBuffers(), options: o, lastLargeTree: new(atomic.Pointer[decodedTree])}
 	if r.codec, err = newCodec(o.Compression); err != nil {
 		return nil, fmt.Errorf("open repository: %w", err)
 	}
