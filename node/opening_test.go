@@ -75,12 +75,13 @@ func TestTransferCarriesWhatArticle21Asks(t *testing.T) {
 	}
 	export := &receivedExport{receivedFile{ctx: officer}}
 	fixture.Must(t, s.Export(&nodepb.ExportTransferRequest{Id: x.GetId(), Layout: "bag"}, export))
-	for _, want := range []string{"政府信息公开情况,密级变更情况\n", ",主动公开,从未定密\n", ",依申请公开,2011年已解密\n", "<政府信息公开情况>主动公开<", "2001,永久,,", string(ofd)} {
+	for _, want := range []string{"政府信息公开情况,密级变更情况\n", ",主动公开,从未定密\n", ",依申请公开,2011年已解密\n", "<政府信息公开情况>主动公开<", "2001,永久,,", ",控制,依申请公开,", string(ofd)} {
 		if !strings.Contains(export.String(), want) {
 			t.Errorf("the export lacks %.40q", want)
 		}
 	}
-	if n, err := s.Count(officer, func(int64) bool { return true }); err != nil || n != (transfer.Counts{Items: 3, Undeclared: 3, Sealed: 1}) {
+	// A has no opening opinion, and the sealed file no 密级变更情况. B was declassified, which makes its opinion CONTROLLED.
+	if n, err := s.Count(officer, func(int64) bool { return true }); err != nil || n != (transfer.Counts{Items: 3, Undeclared: 2, Sealed: 1}) {
 		t.Errorf("without an opening opinion: %+v, %v", n, err)
 	}
 }
