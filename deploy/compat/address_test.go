@@ -2,6 +2,7 @@ package compat
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -46,9 +47,16 @@ func TestMoveBesideARelease(t *testing.T) {
 			}
 			return err
 		}
-		if err := registered(t.Context()); !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("want the release to go on without the change: %v", err)
-		}
+		network.Until(t, time.Minute, "the release goes on without the change", func(ctx context.Context) error {
+			if n.StillLeads(t, city) != city { // a release cannot reach a leader that has moved
+				n.run(county, nil, "network", "transfer-leadership", "--to", city.Code)
+			}
+			err := registered(ctx)
+			if errors.Is(err, os.ErrNotExist) {
+				return nil
+			}
+			return cmp.Or(err, errors.New("the change is registered"))
+		})
 		upgrade(late)
 		network.Until(t, time.Minute, "the address is registered", registered)
 	})

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -35,6 +36,8 @@ func TestReopen(t *testing.T) {
 
 		disc := n.Path("K-2026-001")
 		n.run(county, nil, "carrier", "write", disc)
+		written := n.Path("written") // after an upgrade from 0.1 the node adds a snapshot with item lists
+		check(t, os.CopyFS(written, os.DirFS(county.Config.Path("repositories", county.Code+"-standard-1", "snapshots"))))
 
 		killed.Kill(t)
 		for _, c := range n.Centres {
@@ -69,8 +72,7 @@ func TestReopen(t *testing.T) {
 		if len(joined.Repositories) != 1 {
 			t.Fatalf("the release's carrier has %+v; want one repository", joined)
 		}
-		repository := joined.Repositories[0].Path
-		mustOutput(t, "", "diff", "-r", filepath.Join(repository, "snapshots"), county.Config.Path("repositories", filepath.Base(repository), "snapshots"))
+		mustOutput(t, "", "diff", "-r", filepath.Join(joined.Repositories[0].Path, "snapshots"), written)
 
 		check(t, n.Alone(t.Context(), county.Password+"\n", nil, "account", "sign-in", "--credential", deputy, "--config", county.File))
 		n.run(county, nil, "record", "accept", waiting, "--credential", deputy)
