@@ -86,8 +86,9 @@ func runs(dengbei string) []run {
 			name: "records", program: "records", args: []string{"--records", "2000", "--questions", "20"}, rows: recordRows,
 		},
 		{
-			name: "growth", program: "growth", args: []string{"--sizes", "8", "--times", "1", "--dengbei", dengbei},
-			rows: []string{"8 earlier: one more, owner: CPU", "8 earlier: one more, holder: read", "8 earlier: restart and one more, holder: peak memory"},
+			name: "growth", program: "growth", args: []string{"--sizes", "8", "--times", "1", "--sets", "--dengbei", dengbei},
+			rows: []string{"8 earlier: one more, owner: CPU", "8 earlier: one more, holder: read", "8 earlier: restart and one more, holder: peak memory",
+				"encrypted set: peak memory of the owner", "readable set: peak memory of the owner"},
 		},
 		{
 			name: "items", program: "items", args: []string{"--items", "2000", "--searches", "20"},

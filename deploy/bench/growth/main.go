@@ -1,6 +1,7 @@
 // Command growth measures whether one more submission, and a restart, cost more as a centre's archive grows.
 //
-//	go run ./deploy/bench/growth [--quick] [--json] [--sizes 1000,10000,100000] [--together N] [--times N] [--dengbei PROGRAM] [--dir DIRECTORY]
+//	go run ./deploy/bench/growth [--quick] [--json] [--sizes 1000,10000,100000] [--together N] [--times N] [--sets]
+//		[--dengbei PROGRAM] [--dir DIRECTORY]
 //
 // An owner, a holder and two voters run as real processes, so that neither of the first two ever leads. All earlier submissions are real
 // too: each is one record with one small file, which a unit submits and the owner inspects, accepts by its policy, backs up, registers and
@@ -9,6 +10,8 @@
 // At each size, once the nodes are idle, single submissions are sent at a fixed pace, each until it has its certificate and its copy. The
 // figures are CPU time and bytes read (from files and sockets, cached or not) of each node, divided by their number. Then each node is
 // killed and started again. Each row's ratio is its figure at the first size divided by that at this size.
+//
+// With --sets the owner then writes an encrypted and a readable offline set of all records.
 package main
 
 import (
@@ -18,6 +21,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 
@@ -31,6 +35,7 @@ type flags struct {
 	sizes               []int
 	together, times     int
 	restarts            int
+	sets                bool
 	dengbei, dir, given string
 }
 
@@ -40,6 +45,7 @@ func main() {
 	flag.StringVar(&f.given, "sizes", "", "`numbers` of earlier submissions, ascending; by default 1000,10000,100000, with --quick 20,200")
 	flag.IntVar(&f.together, "together", 16, "how many `submissions` are sent at once while the archive is filled")
 	flag.IntVar(&f.times, "times", 0, "how many `submissions` are measured at each size; by default 30, with --quick 3")
+	flag.BoolVar(&f.sets, "sets", false, "write offline sets at the last size")
 	flag.StringVar(&f.dengbei, "dengbei", "", "the `program`; by default it is built")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for the data; by default a temporary one")
 	process.Main("growth", func(ctx context.Context) error {
@@ -84,10 +90,11 @@ func run(ctx context.Context, f *flags) (err error) {
 	if err != nil {
 		return err
 	}
+	media := filepath.Join(dir, "media")
 	n, err := network.Open(ctx, network.Programs{Dengbei: program}, []network.Spec{
 		{Code: "330000", Name: "浙江省", Timing: "wan", Voter: true, Bare: true},
 		{Code: "330300", Name: "温州市", Timing: "wan", Voter: true, Bare: true},
-		{Code: "330100", Name: "杭州市", Timing: "wan", Holders: []string{"330200"}},
+		{Code: "330100", Name: "杭州市", Timing: "wan", Holders: []string{"330200"}, More: fmt.Sprintf("carriers: {folders: [%q]}\n", media)},
 		{Code: "330200", Name: "宁波市", Timing: "wan", Bare: true},
 	}, data)
 	if err != nil {
@@ -98,6 +105,11 @@ func run(ctx context.Context, f *flags) (err error) {
 	r := report.New("growth")
 	r.SetQuick(f.Quick)
 	err = a.grow(ctx, f, r)
+	for _, kind := range []string{"encrypted", "readable"} {
+		if f.sets && err == nil {
+			err = a.writeSet(ctx, n, kind, media, r)
+		}
+	}
 	return errors.Join(err, r.Print(os.Stdout, f.JSON)) // a run that is interrupted still prints the sizes that it has reached
 }
 

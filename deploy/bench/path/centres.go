@@ -119,7 +119,7 @@ func (c *centres) observe(ctx context.Context, do func(unit *usage) error) (r re
 	nodes := []*usage{&r.holders[0], &r.holders[1], &r.owner}
 	before := make([]counters, len(nodes))
 	for i, centre := range c.network.Centres {
-		if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", centre.PID()), []byte("5"), 0); err != nil { // resets the peak
+		if err := process.ResetPeak(centre.PID()); err != nil {
 			return r, err
 		}
 		if before[i], err = countersOf(centre); err != nil {

@@ -60,7 +60,7 @@ func Measure(cmd *exec.Cmd) (Cost, error) {
 // its parent's. Where the system cannot, figures of small processes are too high.
 func forgetPeak() {
 	debug.FreeOSMemory()
-	_ = os.WriteFile("/proc/self/clear_refs", []byte("5"), 0)
+	_ = ResetPeak(os.Getpid())
 }
 
 // limitBytes is how much of a program's output is kept.
@@ -140,6 +140,11 @@ func MemoryOf(pid int) (now, peak int64, err error) {
 		return 0, 0, err
 	}
 	return memoryOf(string(b))
+}
+
+// ResetPeak sets the peak memory of a running process back to what it has now.
+func ResetPeak(pid int) error {
+	return os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0)
 }
 
 // Memory returns resident memory of this process in bytes: now, and at its peak. [Measure] sets the peak back.
