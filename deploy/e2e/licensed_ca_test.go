@@ -137,7 +137,7 @@ func TestLicensedCA(t *testing.T) {
 		{"late.pdf", "root.pem", "revoked.crl", stampRoots, 1, "被吊销"},
 	} {
 		args := []string{tt.file, "--policy", "policy.txt", "--ca-roots", tt.root}
-		w.b.open(c.site+"/verify").press("#chain summary").choose("[name=certificate]", in(tt.file)).choose("[name=ca_roots]", in(tt.root))
+		w.b.open(c.site+"/verify?lang="+w.b.lang).press("#chain summary").choose("[name=certificate]", in(tt.file)).choose("[name=ca_roots]", in(tt.root))
 		if tt.crl != "" {
 			args = append(args, "--crl", tt.crl)
 			w.b.choose("[name=crl]", in(tt.crl))
