@@ -48,7 +48,7 @@ func arrows() map[string][]string {
 		"registry/registrypb":     {"registry/life"},
 		"registry/tlog":           {"chunkstore/digest"},
 		"registry/item":           {"registry/tlog"},
-		"registry/certificate":    {"registry/typed", "registry/item", "registry/restored", "registry/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
+		"registry/certificate":    {"registry/internal/cms", "registry/typed", "registry/item", "registry/restored", "registry/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
 		"registry/appraisal":      {"registry/page", "registry/item", "registry/typed", "registry/internal/table", "registry/locale"}, // what people write down, whatever a registry is
 		"registry/annual":         {"registry/typed"},                                                                                 // a form that people fill in, whatever a registry is
 		"registry/intake":         {"registry/typed", "registry/internal/durable", "chunkstore/digest", "registry/life"},
@@ -56,7 +56,7 @@ func arrows() map[string][]string {
 		"registry/plainxml":       {},
 		"registry/transfer":       {}, // names that whoever packs and whoever reads share
 		"registry/fournature":     {"registry/typed", "registry/locale", "chunkstore/digest", "registry/intake", "registry/structure", "registry/internal/unpack", "registry/internal/secrecy"},
-		"registry/structure":      {"registry/plainxml", "registry/timestamp", "registry/typed", "registry/internal/email", "registry/internal/secrecy", "registry/internal/table", "registry/internal/unpack"},
+		"registry/structure":      {"registry/internal/cms", "registry/plainxml", "registry/timestamp", "registry/typed", "registry/internal/email", "registry/internal/secrecy", "registry/internal/table", "registry/internal/unpack"},
 		"registry/page":           {"registry/locale"}, // how paper looks, whatever stands on it
 		"registry/drill":          {"chunkstore/digest", "registry/page", "registry/tlog"},
 		"registry/supervision":    {"registry/internal/division", "registry/page", "registry/tlog"},
@@ -74,6 +74,7 @@ func arrows() map[string][]string {
 		"registry/internal/table":      {"registry/internal/unpack", "registry/typed"},
 		"registry/locale":              {},
 		"registry/internal/division":   {"registry/registrypb"},
+		"registry/internal/cms":        {},
 		"registry/internal/durable":    {},
 		"registry/internal/pagesum":    {},
 		"registry/internal/unpack":     {},

@@ -24,7 +24,7 @@ func inYear(y int) time.Time { return time.Date(y, 1, 1, 0, 0, 0, 0, time.UTC) }
 
 // issued is an X.509 certificate with its key.
 type issued struct {
-	t    *testing.T
+	t    testing.TB
 	cert *smx509.Certificate
 	key  *sm2.PrivateKey
 }
@@ -102,9 +102,31 @@ func TestParseX509(t *testing.T) {
 	for file, want := range map[string]int{
 		text + text: 2, "\uFEFF" + strings.ReplaceAll(text, "\n", "\r\n"): 1, string(c.Raw): 1, string(bundle): 1, base64.StdEncoding.EncodeToString(c.Raw): 1,
 		"": 0, text + text[:200]: 0, string(c.Raw[:100]): 0, strings.Repeat(text, 3000): 0,
+		// The library's reader panics on the first of these, and needs minutes for the second.
+		"MIE=": 0, base64.StdEncoding.EncodeToString([]byte(strings.Repeat("\x30\x80", 150_000) + "\x05\x00" + strings.Repeat("\x00\x00", 150_000))): 0,
 	} {
 		if got, err := ParseX509([]byte(file)); len(got) != want || (err == nil) != (want > 0) {
 			t.Errorf("%.40q: %d certificates, %v; want %d", file, len(got), err, want)
 		}
 	}
+}
+
+func FuzzParseX509(f *testing.F) {
+	root := issued{t: f}.issue("root", x509.KeyUsageCertSign|x509.KeyUsageCRLSign)
+	bundle, _ := pkcs7.DegenerateCertificate(root.cert.Raw)
+	for _, seed := range [][]byte{root.cert.Raw, X509{root.cert}.PEM(), bundle, root.list(2031, root.revoked(2030))[0].Raw} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, der []byte) {
+		for _, file := range [][]byte{der, base64.StdEncoding.AppendEncode(nil, der)} {
+			if all, err := ParseX509(file); err == nil {
+				if again, err := ParseX509(all.PEM()); err != nil || len(again) != len(all) {
+					t.Errorf("%d certificates are read again as %d: %v", len(all), len(again), err)
+				}
+			}
+			if lists, err := ParseCRLs(file); err == nil && len(lists) == 0 {
+				t.Error("neither a list nor an error")
+			}
+		}
+	})
 }

@@ -11,11 +11,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/emmansun/gmsm/pkcs7"
 	"github.com/emmansun/gmsm/sm2"
 	"github.com/emmansun/gmsm/smx509"
 
 	"dengbei/registry/internal/beijing"
+	"dengbei/registry/internal/cms"
 	"dengbei/registry/tlog"
 	"dengbei/registry/typed"
 )
@@ -59,7 +59,7 @@ func ParseX509(file []byte) (all X509, _ error) {
 	for i, der := range blocks {
 		if c, err := smx509.ParseCertificate(der); err == nil {
 			all = append(all, c)
-		} else if bundle, errBundle := pkcs7.Parse(der); errBundle == nil && len(bundle.Certificates) > 0 {
+		} else if bundle, errBundle := cms.Parse(der); errBundle == nil && len(bundle.Certificates) > 0 {
 			all = append(all, bundle.Certificates...)
 		} else {
 			return nil, fmt.Errorf("part %d is no X.509 certificate (%v): %w", i+1, err, tlog.ErrMalformed)

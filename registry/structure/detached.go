@@ -13,6 +13,7 @@ import (
 	"github.com/emmansun/gmsm/smx509"
 
 	"dengbei/registry/internal/clip"
+	"dengbei/registry/internal/cms"
 	"dengbei/registry/timestamp"
 )
 
@@ -98,7 +99,7 @@ func tokenIn(value []byte) (*timestamp.Token, error) {
 
 // IsSignature reports whether b is a CMS message that somebody has signed, as [Detached] takes it.
 func IsSignature(b []byte) bool {
-	p7, err := parseCMS(unwrapped(b))
+	p7, err := cms.Parse(unwrapped(b))
 	return err == nil && len(p7.Signers) > 0
 }
 

@@ -26,6 +26,7 @@ import (
 	"golang.org/x/crypto/cryptobyte/asn1"
 
 	"dengbei/registry/internal/clip"
+	"dengbei/registry/internal/cms"
 )
 
 // The parts of an OFD document that lead to its signatures (GB/T 33190-2016, 7.4 and 18).
@@ -224,7 +225,7 @@ func (o *ofd) sum(method, name string) ([]byte, error) {
 // sealerOf returns the name in the certificate of a signature value, whether it holds or not.
 func sealerOf(value []byte) string {
 	if isCMS(value) {
-		if p7, err := parseCMS(value); err == nil && p7.GetOnlySigner() != nil {
+		if p7, err := cms.Parse(value); err == nil && p7.GetOnlySigner() != nil {
 			return nameOf(p7.GetOnlySigner())
 		}
 		return ""

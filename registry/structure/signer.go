@@ -23,6 +23,7 @@ import (
 	"github.com/emmansun/gmsm/sm2"
 	"github.com/emmansun/gmsm/sm3"
 
+	"dengbei/registry/internal/cms"
 	"dengbei/registry/timestamp"
 )
 
@@ -122,7 +123,7 @@ func verifySigner(p7 *pkcs7.PKCS7, content digester) error {
 	case err != nil:
 		return err
 	case stated == nil:
-		return errNested
+		return cms.ErrNested
 	case !bytes.Equal(sum, stated):
 		return errOtherContent
 	}

@@ -28,6 +28,7 @@ import (
 	"github.com/pdfcpu/pdfcpu/pkg/api"
 	"github.com/pdfcpu/pdfcpu/pkg/pdfcpu/model"
 
+	"dengbei/registry/internal/cms"
 	"dengbei/registry/internal/corpus"
 	"dengbei/registry/internal/unpack"
 	"dengbei/registry/structure/structuretest"
@@ -457,8 +458,8 @@ func TestSignaturesThatLeadAstray(t *testing.T) {
 		"of impossible size": {0x30, 0x84, 0xff, 0xff, 0xff, 0xff},
 		"empty":              {},
 	} {
-		if _, err := parseCMS(b); !errors.Is(err, errNested) {
-			t.Errorf("%s: parseCMS = %v", name, err)
+		if _, err := cms.Parse(b); !errors.Is(err, cms.ErrNested) {
+			t.Errorf("%s: cms.Parse = %v", name, err)
 		}
 	}
 	pdf, err := structuretest.PDF("adbe.pkcs7.detached", func([]byte) ([]byte, error) { return append([]byte{0x30, byte(len(overlapping))}, overlapping...), nil })
@@ -472,8 +473,8 @@ func TestSignaturesThatLeadAstray(t *testing.T) {
 
 // TestSignaturesInBER: programs that write signatures as they come leave lengths out.
 func TestSignaturesInBER(t *testing.T) {
-	if _, err := parseCMS([]byte{0x30, 0x80, 6, 9, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 1, 7, 2, 0xa0, 0x80, 0x30, 0x80, 2, 1, 1, 0, 0, 0, 0, 0, 0}); errors.Is(err, errNested) {
-		t.Errorf("parseCMS = %v", err)
+	if _, err := cms.Parse([]byte{0x30, 0x80, 6, 9, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 1, 7, 2, 0xa0, 0x80, 0x30, 0x80, 2, 1, 1, 0, 0, 0, 0, 0, 0}); errors.Is(err, cms.ErrNested) {
+		t.Errorf("cms.Parse = %v", err)
 	}
 }
 
