@@ -70,3 +70,16 @@ func TestListener(t *testing.T) {
 		}
 	}
 }
+
+// FuzzClient checks that nothing a client writes into the header changes the address that the proxy has appended.
+func FuzzClient(f *testing.F) {
+	for _, seed := range []string{"203.0.113.1", "192.0.2.6, [2001:db8::1]:80", "unknown,,fe80::1%eth0"} {
+		f.Add(seed)
+	}
+	proxies, want := Proxies{netip.MustParsePrefix("192.0.2.0/24")}, netip.MustParseAddr("203.0.113.7")
+	f.Fuzz(func(t *testing.T, written string) {
+		if got := proxies.client(netip.MustParseAddr("192.0.2.5"), []string{written + ", 203.0.113.7"}); got != want {
+			t.Errorf("the client is %s, want %s", got, want)
+		}
+	})
+}
