@@ -75,7 +75,7 @@ func TestTransferCarriesWhatArticle21Asks(t *testing.T) {
 	}
 	export := &receivedExport{receivedFile{ctx: officer}}
 	fixture.Must(t, s.Export(&nodepb.ExportTransferRequest{Id: x.GetId(), Layout: "bag"}, export))
-	for _, want := range []string{"政府信息公开情况,密级变更情况\n", ",主动公开,从未定密\n", ",依申请公开,2011年已解密\n", "<政府信息公开情况>主动公开<", "2001,永久,,", ",控制,依申请公开,", string(ofd)} {
+	for _, want := range []string{"政府信息公开情况,密级变更情况\n", ",主动公开,从未定密\n", ",依申请公开,2011年已解密\n", "<政府信息公开情况>主动公开<", "2001,永久,,", "2001,永久,限制,控制,", string(ofd)} {
 		if !strings.Contains(export.String(), want) {
 			t.Errorf("the export lacks %.40q", want)
 		}
