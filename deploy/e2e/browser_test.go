@@ -10,6 +10,7 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"os"
+	"os/exec"
 	"path/filepath"
 	goruntime "runtime"
 	"slices"
@@ -72,6 +73,14 @@ func openBrowser(t *testing.T) *browser {
 	return b
 }
 
+// chromium prefers the headless shell, which has the same engine and does not draw a window around each page.
+func chromium() string {
+	if _, err := exec.LookPath("chromium-headless-shell"); err == nil {
+		return "chromium-headless-shell"
+	}
+	return "chromium"
+}
+
 // start starts Chromium with a new profile.
 func (b *browser) start() error {
 	t := b.owner
@@ -91,7 +100,7 @@ func (b *browser) start() error {
 		return err
 	}
 	t.Cleanup(func() { output.Close() })
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath("chromium"), chromedp.Env("TMPDIR="+dir), chromedp.IgnoreCertErrors,
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(chromium()), chromedp.Env("TMPDIR="+dir), chromedp.IgnoreCertErrors,
 		chromedp.UserDataDir(filepath.Join(dir, "profile")), chromedp.Flag("disable-component-update", true), chromedp.WSURLReadTimeout(2*time.Minute),
 		chromedp.DisableGPU, chromedp.Flag("disable-back-forward-cache", true), chromedp.Flag("host-resolver-rules", "MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE 192.0.2.*"),
 		// Chromium ends itself when its GPU process has failed a few times, and on a busy machine the watchdog makes it fail.
