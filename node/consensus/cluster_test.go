@@ -334,12 +334,15 @@ func sees(t *testing.T, m *member, index, sum uint64) {
 	}
 }
 
+// untilLimit allows for several of Raft's retries: its backoff for a member that was away reaches ten seconds.
+const untilLimit = 2 * time.Minute
+
 func until(t *testing.T, what string, cond func() bool) {
 	t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
+	deadline := time.Now().Add(untilLimit)
 	for !cond() {
 		if time.Now().After(deadline) {
-			t.Fatalf("%s: not within 30 s", what)
+			t.Fatalf("%s: not within %s", what, untilLimit)
 		}
 		<-time.After(5 * time.Millisecond)
 	}
