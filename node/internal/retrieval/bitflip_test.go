@@ -141,6 +141,9 @@ func (p flippedPath) restore(number string) (caughtBy string) {
 	if errors.Is(err, recipient.ErrAgain) {
 		return "recipient"
 	}
+	if errors.Is(err, rpc.ErrLost) { // the bit was in a manifest, without which no file is sent
+		return "node"
+	}
 	fixture.Must(t, errors.Join(err, to.Finish(time.Now())))
 	if len(to.Gaps) > 0 {
 		return "node"
