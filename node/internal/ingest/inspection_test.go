@@ -1,12 +1,18 @@
 package ingest_test
 
 import (
+	"bufio"
+	"context"
 	"errors"
+	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
+	"time"
 
 	"dengbei/node/config"
+	"dengbei/node/internal/fixture"
 	"dengbei/registry/intake"
 	"dengbei/registry/structure/structuretest"
 )
@@ -75,5 +81,40 @@ func TestWhatAnOfficerFindsClassifiedIsNotKept(t *testing.T) {
 	}))
 	if c.Ingest.FreeSecret(); err != nil || !c.State(t, torn).Freed {
 		t.Errorf("its files stay after a start: %v", err)
+	}
+}
+
+// The scanner gives no verdict, so the second file reaches it only through a second worker.
+func TestALoneInspectionReadsSeveralFilesAtOnce(t *testing.T) {
+	t.Parallel()
+	if runtime.GOMAXPROCS(0) < 2 {
+		t.Skip("it needs two processors")
+	}
+	scanner, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	fixture.Must(t, err)
+	defer scanner.Close()
+	c := newTestCentre(t, func(c *config.Config) { c.Inspection.Clamd = scanner.Addr().String() })
+	id := c.Received(t, "one\n", "two\n")
+	ctx, cancel := context.WithCancel(t.Context())
+	inspected := make(chan error)
+	go func() { inspected <- c.Pipeline.Inspect(ctx, id) }()
+	defer func() {
+		cancel()
+		<-inspected
+	}()
+	fixture.Must(t, scanner.SetDeadline(time.Now().Add(30*time.Second)))
+	for i, want := range []string{"zVERSION\x00", "zINSTREAM\x00", "zINSTREAM\x00"} {
+		conn, err := scanner.Accept()
+		if err != nil {
+			t.Fatalf("connection %d: %v", i+1, err)
+		}
+		defer conn.Close()
+		if command, err := bufio.NewReader(conn).ReadString(0); command != want {
+			t.Fatalf("connection %d says %q, %v; want %q", i+1, command, err, want)
+		}
+		if i == 0 {
+			_, err = conn.Write([]byte("ClamAV 1.4.6\x00"))
+			fixture.Must(t, err)
+		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"maps"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -38,6 +39,9 @@ import (
 
 // inspectors is how many submissions are inspected at once.
 const inspectors = 2
+
+// maxInspectionWorkers bounds the memory of one inspection's decoders, and its connections to the virus scanner.
+const maxInspectionWorkers = 4
 
 // An inspection may take inspectionTime, and a second more for so many bytes: far longer than any that was not made to be slow.
 const (
@@ -530,7 +534,7 @@ func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Sub
 	}
 	p.OCR, p.Scans = d.usesOCR(sub), scans
 	p.Registered = d.files.Registered(ctx, sub)
-	options.Now, options.Workers, options.Formats = time.Now().UTC(), 1, d.UseFormats()
+	options.Now, options.Workers, options.Formats = time.Now().UTC(), d.inspectionWorkers(), d.UseFormats()
 	options.CaseYears = d.cfg.CaseDeadlineYears
 	if until, ok := ctx.Deadline(); ok {
 		options.Patience = time.Until(until) / 2 // so that what was not looked into is left to an officer, and not returned
@@ -540,6 +544,14 @@ func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Sub
 		return nil, err
 	}
 	return report, d.keepCodes(id, codes)
+}
+
+// inspectionWorkers is how many files an inspection that begins now reads at once: its share of the processors.
+func (d *Pipeline) inspectionWorkers() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	share := runtime.GOMAXPROCS(0) / max(len(d.busy), 1)
+	return min(max(share, 1), maxInspectionWorkers)
 }
 
 // read returns a submission as inspections see it. Going through its items fills codes with their archival codes, by record.
