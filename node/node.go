@@ -179,8 +179,7 @@ type Node struct {
 	reviews  *review.Store
 	reserve  *reserve.File // of disk space, for sign-ins and suspensions
 	inside   *rpc.Inside   // for people at the console
-	papers   *papercheck.Checker
-	holders  holders
+	papers   *papercheck.Handler
 
 	webCertificate webcert.Store
 	webListener    net.Listener // left by the set-up pages; nil: the node listens itself

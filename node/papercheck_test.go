@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/papercheck"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
@@ -60,7 +61,7 @@ func TestAPaperIsCheckedByItsCode(t *testing.T) {
 	want("a certificate that hides the title", "", redacted, http.StatusOK, false)
 	want("the code of no seed", certificate.VerificationCode(nil, rec.GetNumber()), nil, http.StatusNotFound, false)
 	want("a scan", "", []byte("%PDF-1.7 /EmbeddedFile stream\n"), http.StatusBadRequest, false)
-	want("a large file", code, make([]byte, maxPaperBytes), http.StatusBadRequest, false)
+	want("a large file", code, make([]byte, papercheck.MaxPaperBytes), http.StatusBadRequest, false)
 	select {
 	case <-changed:
 		t.Error("a check has changed the registry")

@@ -39,8 +39,8 @@ func (n *Node) webHandler() http.Handler {
 		mux.Handle("GET /witness/{$}", n.checkpoint.Witness)
 		mux.Handle("POST /witness/add-checkpoint", n.checkpoint.Witness)
 	}
-	mux.HandleFunc("GET /verify", n.serveVerifyPage)
-	mux.HandleFunc("POST /verify", n.serveVerification)
+	mux.HandleFunc("GET /verify", n.papers.ServeForm)
+	mux.HandleFunc("POST /verify", n.papers.ServeAnswer)
 	mux.Handle("/console/", http.StripPrefix("/console", pages(console.Door(n.dialInside, "/console/"))))
 	mux.Handle("/setup/", n.setup.Pages())
 	mux.Handle(gateway.Prefix, gateway.New(n.dialInside))

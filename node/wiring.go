@@ -111,7 +111,7 @@ func (n *Node) wireParts() error {
 		Repositories: n.repos, Documents: n.docs, Files: n.files, Quarantine: n.quarantine, Restricted: n.rollback.Restricted,
 		OCR: n.renderer.RecogniseFirstPage, Audit: n.oversight.Note,
 	})
-	n.asks, n.holders = call.NewLimiter(records.AsksAtOnce, records.AsksPerSec), newHolders()
+	n.asks = call.NewLimiter(records.AsksAtOnce, records.AsksPerSec)
 	n.replicator, err = replication.New(replication.Config{
 		Ledger: n.holdings, Documents: n.docs, Peers: n.holdings, OpenStore: n.holdings.OpenStore,
 		CacheDir: n.cfg.Path("sets"), BytesPerSecond: n.cfg.PullBytesPerSecond, RetryMin: 500 * time.Millisecond, RetryMax: 30 * time.Second,
@@ -170,7 +170,8 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 		Node: n.cfg, Log: n.log, Keys: n.keys, Ledger: n.ledger, Outbox: n.outbox, Losses: n.losses, Repositories: n.repos,
 		Holdings: n.holdings, Catalogue: n.catalogue, Asks: n.asks, Offsite: n.offsite, Records: n.records, Lists: n.lists, Peers: n.peers,
 	})
-	n.papers = papercheck.New(papercheck.Config{Node: n.cfg, Keys: n.keys, Ledger: n.ledger, Repositories: n.repos, Lists: n.lists, Records: n.records})
+	checker := papercheck.New(papercheck.Config{Node: &n.cfg, Keys: n.keys, Ledger: n.ledger, Repositories: n.repos, Lists: n.lists, Records: n.records})
+	n.papers = papercheck.NewHandler(checker, n.log, n.centreName)
 	n.search = search.New(n.searchConfig())
 	n.ingest = ingest.New(ingest.Config{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, ServerID: n.serverID, Keys: n.keys, Ledger: n.ledger, Losses: n.losses,

@@ -1,5 +1,5 @@
-// Package papercheck lets anybody check a certificate or an item's proof on the web port. It shows no more than that paper does, and writes
-// nothing.
+// Package papercheck lets anybody check a certificate or an item's proof on the web port. A [Checker] shows no more than that paper does, and
+// writes nothing; only a signed report is registered.
 package papercheck
 
 import (
@@ -32,7 +32,7 @@ import (
 
 // Config is what a [Checker] works with.
 type Config struct {
-	Node         config.Config
+	Node         *config.Config
 	Keys         *keyring.Keys
 	Ledger       *ledger.Ledger
 	Repositories *storage.Repositories
