@@ -12,6 +12,9 @@ import (
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
 	"dengbei/deploy/e2e/network"
+	"dengbei/node/identity"
+	"dengbei/node/nodepb"
+	"dengbei/node/staff"
 )
 
 // writeSet has the owner write and read back an offline set of one kind, encrypted or readable, in a folder below media.
@@ -21,6 +24,11 @@ func (a *archive) writeSet(ctx context.Context, n *network.Network, kind, media 
 		return err
 	}
 	defer os.RemoveAll(to)
+	for _, role := range []identity.Role{identity.Operator, identity.Custodian} { // their idle sessions have ended during the filling
+		if _, err := staff.Target(a.owner.Config, role).SignIn(ctx, &nodepb.SignInRequest{Password: a.owner.Password}); err != nil {
+			return err
+		}
+	}
 	args := []string{"carrier", "set", "write", kind, "--medium", "drive", "--to", to, "--own-disk", "--without-escrow", "--config", a.owner.File}
 	if kind == "readable" {
 		args = append(args, "--readable")
