@@ -131,12 +131,20 @@ func linearizableRun(t *testing.T, seed uint64, faults, operations int) int {
 // found registers the centres, and a unit and a repository of each authority.
 func (w *clients) found() {
 	t, v := w.c.t, w.c.voters
+	const leader = -1 // whichever centre leads at the time
+	var proposer *running
 	propose := func(from int, command *registrypb.Command) {
 		t.Helper()
 		maybeApplied := false
 		w.c.until("founding", func() bool {
-			_, err := v[from].now().ledger.ProposeOne(t.Context(), command)
-			if unknown := errors.Is(err, rpc.ErrOutcomeUnknown); unknown || errors.Is(err, rpc.ErrNoLeader) {
+			if from == leader {
+				proposer = w.c.awaitLeader()
+			} else {
+				proposer = v[from].now()
+			}
+			_, err := proposer.ledger.ProposeOne(t.Context(), command)
+			deposed := from == leader && errors.Is(err, rpc.ErrDenied)
+			if unknown := errors.Is(err, rpc.ErrOutcomeUnknown); unknown || deposed || errors.Is(err, rpc.ErrNoLeader) {
 				maybeApplied = maybeApplied || unknown
 				return false
 			}
@@ -177,8 +185,8 @@ func (w *clients) found() {
 		propose(i, fixture.PutUnit(x.code, public))
 		propose(i, fixture.PutRepository(x.code))
 	}
-	propose(0, fixture.NoteKeys())
-	w.first = v[0].now().ledger.State().Size()
+	propose(leader, fixture.NoteKeys())
+	w.first = proposer.ledger.State().Size()
 }
 
 // work is one client: it asks until ctx ends.
