@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"dengbei/node/internal/sso"
-
 	"dengbei/node/alarm"
 	"dengbei/node/config"
+	"dengbei/node/console"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/cluster"
@@ -36,6 +35,7 @@ import (
 	"dengbei/node/internal/rollback"
 	"dengbei/node/internal/search"
 	"dengbei/node/internal/setup"
+	"dengbei/node/internal/sso"
 	"dengbei/node/internal/storage"
 	"dengbei/node/internal/syslog"
 	"dengbei/node/internal/transfer"
@@ -171,7 +171,7 @@ func (n *Node) wireServices(onClose func(func() error)) (err error) {
 		Holdings: n.holdings, Catalogue: n.catalogue, Asks: n.asks, Offsite: n.offsite, Records: n.records, Lists: n.lists, Peers: n.peers,
 	})
 	checker := papercheck.New(papercheck.Config{Node: &n.cfg, Keys: n.keys, Ledger: n.ledger, Repositories: n.repos, Lists: n.lists, Records: n.records})
-	n.papers = papercheck.NewHandler(checker, n.log, n.centreName)
+	n.papers = papercheck.NewHandler(checker, n.log, n.centreName, console.Policy)
 	n.search = search.New(n.searchConfig())
 	n.ingest = ingest.New(ingest.Config{
 		Node: n.cfg, Log: n.log, Incidents: n.incidents, ServerID: n.serverID, Keys: n.keys, Ledger: n.ledger, Losses: n.losses,

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/console"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/ledger"
@@ -35,12 +34,13 @@ type Handler struct {
 	*Checker
 	log        *slog.Logger
 	centreName func() string
+	csp        string
 	holders    holders
 }
 
-// NewHandler returns a handler whose pages are headed by centreName.
-func NewHandler(k *Checker, log *slog.Logger, centreName func() string) *Handler {
-	return &Handler{Checker: k, log: log, centreName: centreName, holders: holders{
+// NewHandler returns a handler whose pages are headed by centreName, and have the Content-Security-Policy csp.
+func NewHandler(k *Checker, log *slog.Logger, centreName func() string, csp string) *Handler {
+	return &Handler{Checker: k, log: log, centreName: centreName, csp: csp, holders: holders{
 		attempts:    call.NewLimiter(60, 1./6),
 		address:     call.NewLimiter(20, 1./60),
 		certificate: call.NewLimiter(5, 1./3600),
@@ -59,7 +59,7 @@ func (h *Handler) ServeForm(w http.ResponseWriter, r *http.Request) {
 
 func (h *Handler) showCheck(w http.ResponseWriter, r *http.Request, status int, p Page) {
 	p.Texts, p.Centre, p.Number = textsOf(r), h.centreName(), r.PostForm.Get("number")
-	secure(w)
+	h.secure(w)
 	w.WriteHeader(status)
 	if err := p.Render(w); err != nil {
 		h.log.Debug("verification page", "err", err)
@@ -72,9 +72,9 @@ func textsOf(r *http.Request) *certificate.Texts {
 }
 
 // secure keeps a page from asking anybody else for anything, and from being framed.
-func secure(w http.ResponseWriter) {
+func (h *Handler) secure(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	w.Header().Set("Content-Security-Policy", console.Policy)
+	w.Header().Set("Content-Security-Policy", h.csp)
 	w.Header().Set("Cache-Control", "no-store")
 }
 
@@ -128,7 +128,7 @@ func (h *Handler) serveReportPage(w http.ResponseWriter, r *http.Request, raw []
 	if err != nil {
 		return err
 	}
-	secure(w)
+	h.secure(w)
 	return certificate.RenderReportHTML(w, report, certificate.Page{Lang: languageOf(r),
 		Authority: h.centreName()})
 }
