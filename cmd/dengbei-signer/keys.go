@@ -3,7 +3,6 @@
 package main
 
 import (
-	"cmp"
 	"crypto/ed25519"
 	"errors"
 
@@ -21,7 +20,7 @@ func (t *token) find(label string, class uint) (pkcs11.ObjectHandle, error) {
 		return 0, err
 	}
 	found, _, err := t.library.FindObjects(t.session, 1)
-	if err = cmp.Or(err, t.library.FindObjectsFinal(t.session)); err != nil {
+	if err = errors.Join(err, t.library.FindObjectsFinal(t.session)); err != nil {
 		return 0, err
 	}
 	if len(found) == 0 {

@@ -82,7 +82,10 @@ func answer(conn net.Conn, t *token) {
 	defer conn.Close()
 	var r request
 	var out reply
-	err := cmp.Or(conn.SetDeadline(time.Now().Add(timeout)), json.NewDecoder(io.LimitReader(conn, maxRequestBytes)).Decode(&r))
+	err := conn.SetDeadline(time.Now().Add(timeout))
+	if err == nil {
+		err = json.NewDecoder(io.LimitReader(conn, maxRequestBytes)).Decode(&r)
+	}
 	if err != nil || r.Version != 1 || r.Algorithm != "ed25519" || !keyLabel.MatchString(r.Key) {
 		err = fmt.Errorf("%w: want version 1, ed25519 and a key of dengbei", errUnsupported)
 	} else {

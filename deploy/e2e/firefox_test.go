@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -86,7 +85,10 @@ func (f *firefox) call(method string, members ...string) (bidiResult, error) {
 			Params         struct{ Type, Level, Text string }
 		}
 		text, unread := wsutil.ReadServerText(f.conn)
-		switch err = cmp.Or(unread, json.Unmarshal(text, &m)); {
+		if unread != nil {
+			return bidiResult{}, unread
+		}
+		switch err = json.Unmarshal(text, &m); {
 		case m.Params.Type == "javascript" && m.Params.Level == "error":
 			f.b.mu.Lock()
 			f.b.troubles = append(f.b.troubles, m.Params.Text)

@@ -19,12 +19,13 @@ type Accounts struct {
 
 func (a Accounts) validate() error {
 	const day = 24 * time.Hour
-	return cmp.Or(
+	faults := []error{
 		within("password_length", a.PasswordLength, 8, 64), within("password_age", a.PasswordAge, day, year),
 		within("password_history", a.PasswordHistory, 3, 24), within("lock_after", a.LockAfter, 3, 10),
 		within("lock_for", a.LockFor, 5*time.Minute, day), within("idle", a.Idle, 5*time.Minute, 2*time.Hour),
 		within("session", a.Session, time.Hour, day),
-	)
+	}
+	return cmp.Or(faults...)
 }
 
 func within[T int | time.Duration](key string, value, least, most T) error {

@@ -605,10 +605,13 @@ func (c *Config) Validate() error {
 			return invalid(key, "%s %s: want 0 for never, or a second at least", key, every)
 		}
 	}
-	return cmp.Or(below("carriers", c.Carriers.validate()), below("accounts", c.Accounts.validate()), below("preservation", c.Preservation.validate()),
+	faults := []error{
+		below("carriers", c.Carriers.validate()), below("accounts", c.Accounts.validate()), below("preservation", c.Preservation.validate()),
 		below("time_stamps", c.TimeStamps.validate()), below("notifications", c.Notifications.validate()), below("traces", c.Traces.validate()),
 		below("inspection", c.Inspection.validate()), below("viewer", c.Viewer.validate()), below("conversion", c.Conversion.validate()),
-		c.validateNetwork(), c.validatePublicURL())
+		c.validateNetwork(), c.validatePublicURL(),
+	}
+	return cmp.Or(faults...)
 }
 
 // Traces says where OpenTelemetry spans go.

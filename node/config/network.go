@@ -99,7 +99,10 @@ func (c Config) validateNetwork() error {
 			return invalid("proxy_protocol", "proxy_protocol %.20q: want web, peer or both, and trusted_proxies", port)
 		}
 	}
-	return cmp.Or(below("logbook.syslog", c.Logbook.Syslog.validate()), below("signer", c.Signer.validate()), below("oidc", c.OIDC.validate()))
+	faults := []error{
+		below("logbook.syslog", c.Logbook.Syslog.validate()), below("signer", c.Signer.validate()), below("oidc", c.OIDC.validate()),
+	}
+	return cmp.Or(faults...)
 }
 
 // ValidPublicURL reports whether a URL can be printed on a paper, with a path appended.

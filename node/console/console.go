@@ -7,7 +7,6 @@
 package console
 
 import (
-	"cmp"
 	"embed"
 	"errors"
 	"net/http"
@@ -95,7 +94,10 @@ func routes(mux *http.ServeMux, handler func(page func(*console, *visit) error) 
 func (c *console) open(v *visit, p Page) error {
 	switch {
 	case p.Form && !c.may(p.Method): // the node refuses, so that it stands in the logbook; an empty request of these methods does nothing
-		return cmp.Or(c.Conn().Invoke(v.ctx, access.Full(p.Method), &emptypb.Empty{}, &emptypb.Empty{}), rpc.ToStatus(rpc.ErrDenied))
+		if err := c.Conn().Invoke(v.ctx, access.Full(p.Method), &emptypb.Empty{}, &emptypb.Empty{}); err != nil {
+			return err
+		}
+		return rpc.ToStatus(rpc.ErrDenied)
 	case v.r.Method == http.MethodGet && v.r.Header.Get("Accept") == "text/event-stream":
 		c.follow(v, p)
 		return nil

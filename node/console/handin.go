@@ -133,7 +133,13 @@ func (c *console) read(v *visit, f folder, parts map[string]part) (d described, 
 	if f.Corrects != "" {
 		s.Corrects, err = digest.Parse("sha256:" + f.Corrects)
 	}
-	if err := cmp.Or(err, s.Validate(), intake.CheckSecrecy(s)); err != nil {
+	if err != nil {
+		return d, err
+	}
+	if err := s.Validate(); err != nil {
+		return d, err
+	}
+	if err := intake.CheckSecrecy(s); err != nil {
 		return d, err
 	}
 	ctx, cancel := context.WithTimeout(v.ctx, readingTime)
@@ -180,5 +186,8 @@ func (c *console) read(v *visit, f folder, parts map[string]part) (d described, 
 	}
 	s.Records[0] = r
 	text, err := intake.Canonical(s)
-	return described{Description: string(text)}, cmp.Or(err, intake.CheckSecrecy(s))
+	if err != nil {
+		return described{}, err
+	}
+	return described{Description: string(text)}, intake.CheckSecrecy(s)
 }

@@ -81,7 +81,10 @@ func (c *earlyCheck) flush() error {
 	if c == nil {
 		return nil
 	}
-	return cmp.Or(c.start(), c.running.Wait())
+	if err := c.start(); err != nil {
+		return err
+	}
+	return c.running.Wait()
 }
 
 // check removes the files that differ, so that no later run adopts them.

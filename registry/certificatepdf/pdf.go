@@ -3,7 +3,6 @@
 package certificatepdf
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 
@@ -43,7 +42,10 @@ func Render(w io.Writer, v *certificate.Verified, page certificate.Page, fontDir
 	d.face(s)
 	err = d.check(s.Check)
 	d.annex(s)
-	if err = cmp.Or(err, d.codes(s)); err == nil {
+	if err == nil {
+		err = d.codes(s)
+	}
+	if err == nil {
 		d.items(s.Items)
 		err = d.Output(w)
 	}

@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -130,7 +129,10 @@ func (r *reading) list(found *catalogues, alone bool, stated []intake.Element) e
 				if row.sheet.volumes != volumes {
 					continue
 				}
-				if err := cmp.Or(r.ctx.Err(), l.read(row)); err != nil {
+				if err := r.ctx.Err(); err != nil {
+					return err
+				}
+				if err := l.read(row); err != nil {
 					return err
 				}
 			}

@@ -2,7 +2,6 @@ package carrier
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -114,6 +113,9 @@ func (j *Join) Settle() (out Settled, _ error) {
 	if errors.Is(err, fs.ErrNotExist) { // only plain carriers
 		return out, nil
 	}
+	if err != nil {
+		return out, err
+	}
 	newest, numbers, _ := strings.Cut(string(set), " ")
 	system, _ := root.ReadFile(mediaDir + "/system")
 	out.NoLists = newest != string(system)
@@ -122,12 +124,17 @@ func (j *Join) Settle() (out Settled, _ error) {
 			out.Media = append(out.Media, number)
 		}
 	}
-	err = cmp.Or(err, eachLine(root, DeletedList, remove), eachLine(root, ExpectedList, func(name string) error {
+	if err := eachLine(root, DeletedList, remove); errors.Is(err, fs.ErrNotExist) {
+		out.NoLists = true
+	} else if err != nil {
+		return out, err
+	}
+	err = eachLine(root, ExpectedList, func(name string) error {
 		if _, err := root.Lstat(name); err != nil {
 			out.Missing = append(out.Missing, name)
 		}
 		return nil
-	}))
+	})
 	if errors.Is(err, fs.ErrNotExist) {
 		out.NoLists, err = true, nil
 	}

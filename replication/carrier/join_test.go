@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/replication/manifest"
@@ -171,4 +172,40 @@ func FuzzContents(f *testing.F) {
 			}
 		}
 	})
+}
+
+// joinedDir returns a Join whose directory has these files.
+func joinedDir(t *testing.T, files map[string]string) *Join {
+	t.Helper()
+	j, err := NewJoin(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	tree := fstest.MapFS{}
+	for name, text := range files {
+		tree[name] = &fstest.MapFile{Data: []byte(text)}
+	}
+	if err := os.CopyFS(j.dir, tree); err != nil {
+		t.Fatal(err)
+	}
+	return j
+}
+
+func TestSettleRemovesNothingAfterAFailure(t *testing.T) {
+	const record = Records + "1"
+	j := joinedDir(t, map[string]string{mediaDir + "/set/unreadable": "", DeletedList: record + "\n", ExpectedList: "", record: "content"})
+	if out, err := j.Settle(); err == nil || out.Deleted != 0 {
+		t.Errorf("Settle = %+v, %v; want an error and no deletion", out, err)
+	}
+	if _, err := os.Stat(filepath.Join(j.dir, record)); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestSettleComparesWithoutTheListOfDeletions(t *testing.T) {
+	const record = Records + "1"
+	j := joinedDir(t, map[string]string{mediaDir + "/set": "1 ", mediaDir + "/system": "1", ExpectedList: record + "\n"})
+	if out, err := j.Settle(); err != nil || !out.NoLists || !slices.Equal(out.Missing, []string{record}) {
+		t.Errorf("Settle = %+v, %v; want NoLists and %s missing", out, err, record)
+	}
 }

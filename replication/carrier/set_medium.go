@@ -87,7 +87,7 @@ func (m *MediumWriter) Add(name string, write func(io.Writer) error) (int64, dig
 	size, unknown := f.Seek(0, io.SeekCurrent)
 	d := digest.FromHash(digest.SHA256, sum)
 	m.pending = append(m.pending, pendingFile{name, d, size})
-	return size, d, cmp.Or(err, unknown, f.Close())
+	return size, d, errors.Join(cmp.Or(err, unknown), f.Close())
 }
 
 // Commit lists the files that were added.
@@ -114,7 +114,13 @@ func (m *MediumWriter) Discard(folder string) error {
 // Finish describes the medium and syncs it. Each part is in the subdirectory of its number.
 func (m *MediumWriter) Finish(contents Contents, parts []Carrier, x Extras, instructions []byte) (Carrier, error) {
 	text, err := json.Marshal(contents)
-	if err := cmp.Or(err, m.Commit(), syncTree(m.w.dir)); err != nil {
+	if err != nil {
+		return m.w.c, err
+	}
+	if err := m.Commit(); err != nil {
+		return m.w.c, err
+	}
+	if err := syncTree(m.w.dir); err != nil {
 		return m.w.c, err
 	}
 	m.w.Extras, m.w.c.List = x, digest.FromHash(digest.SHA256, m.sum)
@@ -127,7 +133,10 @@ func (m *MediumWriter) Finish(contents Contents, parts []Carrier, x Extras, inst
 		m.w.tagLines = append(m.w.tagLines, digest.Of(description).Hex()+"  "+p.Number+"/"+describing+"\n")
 	}
 	c, err := m.w.describe(map[string][]byte{contentsFile: text, explaining: instructions})
-	return c, cmp.Or(err, syncTree(m.w.dir))
+	if err != nil {
+		return c, err
+	}
+	return c, syncTree(m.w.dir)
 }
 
 // eachListed reads a manifest line by line.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"os"
 	"os/exec"
@@ -21,11 +20,16 @@ func (c *centres) recover(ctx context.Context, _ []string, dir string) (result, 
 	err := os.MkdirAll(dir, 0o700)
 	for _, officer := range officers {
 		var key struct{ Recipient string }
-		err = cmp.Or(err, c.network.CLI(ctx, &key, "escrow", "officer-key", "-o", filepath.Join(dir, officer)))
+		if err == nil {
+			err = c.network.CLI(ctx, &key, "escrow", "officer-key", "-o", filepath.Join(dir, officer))
+		}
 		split = append(split, "--officer", key.Recipient)
 	}
 	var escrow struct{ Shares []string }
-	if err = cmp.Or(err, c.network.CLI(ctx, &escrow, split...)); err == nil {
+	if err == nil {
+		err = c.network.CLI(ctx, &escrow, split...)
+	}
+	if err == nil {
 		err = c.owner.Rebuild(ctx, c.network.Centres[0])
 	}
 	for i := 0; i < len(escrow.Shares) && err == nil; i++ {

@@ -6,7 +6,6 @@ package itemlist
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -120,7 +119,10 @@ func (l *Lists) EachProof(ctx context.Context, rec *registrypb.Record, visit fun
 		if err != nil {
 			return err
 		}
-		return cmp.Or(ctx.Err(), visit(id, proof))
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		return visit(id, proof)
 	})
 }
 

@@ -1,7 +1,6 @@
 package offline
 
 import (
-	"cmp"
 	"context"
 	"os"
 	"path/filepath"
@@ -120,7 +119,7 @@ func (s *Service) cleanUp(ctx context.Context) error {
 		}
 		all, err := s.c.Offsite.AllCarriers()
 		if err == nil && all.Find(u.Number) != nil {
-			err = cmp.Or(os.Rename(u.Source, u.Target), durable.SyncExportDir(filepath.Dir(u.Target)))
+			err = moveMedium(u.Source, u.Target)
 		}
 		if err != nil {
 			return err
@@ -134,4 +133,12 @@ func (s *Service) cleanUp(ctx context.Context) error {
 		}
 	}
 	return os.RemoveAll(s.scratch(""))
+}
+
+// moveMedium gives a finished medium its final name, durably.
+func moveMedium(source, target string) error {
+	if err := os.Rename(source, target); err != nil {
+		return err
+	}
+	return durable.SyncExportDir(filepath.Dir(target))
 }

@@ -1,7 +1,6 @@
 package offline
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,7 +40,7 @@ func (m *medium) makeImage(ctx context.Context, written carrier.Carrier, image s
 	if err == nil && size > m.capacity {
 		err = fmt.Errorf("the image has %d bytes, more than the disc: write again with a lower capacity", size)
 	}
-	if err = cmp.Or(err, os.RemoveAll(m.dir)); err != nil {
+	if err = errors.Join(err, os.RemoveAll(m.dir)); err != nil {
 		return err
 	}
 	err = xorriso(ctx, work, "-osirrox", "on", "-indev", "stdio:"+filepath.Base(image), "-chmod_r", "u+w", "/", "--", "-extract", "/", name, "-rollback_end")

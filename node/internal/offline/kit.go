@@ -2,7 +2,6 @@ package offline
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	_ "embed"
 	"io"
@@ -72,13 +71,25 @@ func (m *medium) addKit(context.Context) error {
 		}
 	}
 	pages, err := formats.Pages.ReadDir(".")
+	if err != nil {
+		return err
+	}
 	for _, p := range pages {
 		text, err := formats.Pages.ReadFile(p.Name())
-		if err = cmp.Or(err, m.put("formats/", intake.TagFile{Name: p.Name(), Content: text})); err != nil {
+		if err != nil {
+			return err
+		}
+		if err := m.put("formats/", intake.TagFile{Name: p.Name(), Content: text}); err != nil {
 			return err
 		}
 	}
-	policies, unread := m.policies() // they are written last, to cover every certificate
+	policies, err := m.policies() // they are written last, to cover every certificate
+	if err != nil {
+		return err
+	}
 	m.used += m.costOf(policies) + int64(len(m.extras.Escrow)+len(m.extras.Others)*512)
-	return cmp.Or(err, unread, m.put("data/"+markers, intake.TagFile{Name: m.about.Number}), m.w.Commit())
+	if err := m.put("data/"+markers, intake.TagFile{Name: m.about.Number}); err != nil {
+		return err
+	}
+	return m.w.Commit()
 }

@@ -3,7 +3,6 @@ package offline
 import (
 	"archive/tar"
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -31,7 +30,13 @@ func writeArchive(w io.Writer, fill func(*tar.Writer) error) error {
 	defer gzipWriters.Put(z)
 	z.Reset(w)
 	t := tar.NewWriter(z)
-	return cmp.Or(fill(t), t.Close(), z.Close())
+	if err := fill(t); err != nil {
+		return err
+	}
+	if err := t.Close(); err != nil {
+		return err
+	}
+	return z.Close()
 }
 
 func addMember(t *tar.Writer, name string, content []byte) error {
@@ -49,8 +54,10 @@ func (s *Service) encrypt(plain []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = w.Write(plain)
-	err = cmp.Or(err, w.Close())
+	if _, err := w.Write(plain); err != nil {
+		return nil, err
+	}
+	err = w.Close()
 	return sealed.Bytes(), err
 }
 
@@ -63,7 +70,10 @@ func (s *Service) proofs(ctx context.Context, rec *registrypb.Record, items bool
 	err = writeArchive(&b, func(t *tar.Writer) error {
 		folder := rec.GetNumber() + "/"
 		location := fmt.Appendf(nil, "REPOSITORY %s\nBAG /%s\n", rec.GetRepository(), rec.GetContent().GetPath())
-		if err := cmp.Or(addMember(t, folder+"certificate.txt", certificate), addMember(t, folder+"location.txt", location)); err != nil || !items {
+		if err := addMember(t, folder+"certificate.txt", certificate); err != nil {
+			return err
+		}
+		if err := addMember(t, folder+"location.txt", location); err != nil || !items {
 			return err
 		}
 		return s.c.Lists.EachProof(ctx, rec, func(id item.ID, proof []byte) error { return addMember(t, folder+"items/"+id.String()+".txt", proof) })

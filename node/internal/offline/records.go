@@ -1,7 +1,6 @@
 package offline
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"syscall"
@@ -106,7 +105,10 @@ func (m *medium) omit(rec *registrypb.Record, reason string) {
 // addRecord writes a record from one of its files on, and returns before which it was cut; 0 if it was not.
 func (m *medium) addRecord(ctx context.Context, seq, first uint64) (end uint64, _ error) {
 	rec, err := m.c.Ledger.State().RecordBySeq(seq) // the records before it may have taken hours
-	if err = cmp.Or(err, storage.NotDestroyed(rec)); err != nil {
+	if err != nil {
+		return 0, err
+	}
+	if err := storage.NotDestroyed(rec); err != nil {
 		return 0, err
 	}
 	if m.c.Losses.Has(rec.GetNumber()) {
@@ -116,7 +118,10 @@ func (m *medium) addRecord(ctx context.Context, seq, first uint64) (end uint64, 
 		return m.addReadable(ctx, rec, first)
 	}
 	files, err := m.sealedProofs(ctx, rec, true)
-	if err = cmp.Or(err, m.reserve(m.costOf(files))); err != nil {
+	if err != nil {
+		return 0, err
+	}
+	if err := m.reserve(m.costOf(files)); err != nil {
 		return 0, err
 	}
 	return 0, m.put("data/"+carrier.Proofs+shard(rec), files...)

@@ -76,7 +76,7 @@ func (m *medium) addPart(ctx context.Context, repository string, gap carrier.Gap
 		Lost: func() { contents.Incomplete = true },
 	})
 	if err != nil || end == gap.From {
-		return cmp.Or(err, m.w.Discard(part.Number), ended, io.ErrNoProgress)
+		return cmp.Or(errors.Join(err, m.w.Discard(part.Number)), ended, io.ErrNoProgress)
 	}
 	if part, err = w.Finish(gap.From, end); err != nil {
 		return err
@@ -99,5 +99,8 @@ func (m *medium) addPassword(repository string) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(m.put("data/"+carrier.Passwords, intake.TagFile{Name: repository + ".age", Content: sealed}), m.w.Commit())
+	if err := m.put("data/"+carrier.Passwords, intake.TagFile{Name: repository + ".age", Content: sealed}); err != nil {
+		return err
+	}
+	return m.w.Commit()
 }

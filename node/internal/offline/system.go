@@ -66,11 +66,17 @@ func (m *medium) addSystem(ctx context.Context) error {
 		return err
 	}
 	files, err := m.lists(ctx)
-	if err = cmp.Or(err, m.reserve(m.costOf(files)+m.cost(info.Size()))); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := m.reserve(m.costOf(files) + m.cost(info.Size())); err != nil {
 		return err
 	}
 	m.contents.System = logSize
-	return cmp.Or(m.put("data/"+carrier.System, files...), m.copy("data/"+carrier.System+"system.tar.gz.age", staged))
+	if err := m.put("data/"+carrier.System, files...); err != nil {
+		return err
+	}
+	return m.copy("data/"+carrier.System+"system.tar.gz.age", staged)
 }
 
 // exportSystem writes the configuration file and a registry snapshot as an encrypted archive.
@@ -80,7 +86,10 @@ func (m *medium) exportSystem(ctx context.Context, w io.Writer) (logSize uint64,
 	// The report on a purge at any centre names the exports that the audit logs have under this action.
 	entry := logbook.Entry{Action: strings.TrimPrefix(nodepb.Network_Export_FullMethodName, "/"), Outcome: logbook.Begun,
 		Actor: rpc.CallerOf(ctx).Subject.String(), Object: m.about.Number}
-	if err := cmp.Or(m.c.Audit(entry), os.MkdirAll(filepath.Join(dir, "registry"), 0o700)); err != nil {
+	if err := m.c.Audit(entry); err != nil {
+		return 0, err
+	}
+	if err := os.MkdirAll(filepath.Join(dir, "registry"), 0o700); err != nil {
 		return 0, err
 	}
 	if logSize, err = m.c.Export(filepath.Join(dir, "registry")); err != nil {
@@ -95,9 +104,15 @@ func (m *medium) exportSystem(ctx context.Context, w io.Writer) (logSize uint64,
 			return err
 		}
 		text, err := os.ReadFile(m.c.Node.File())
-		return cmp.Or(err, addMember(t, "node.yaml", text))
+		if err != nil {
+			return err
+		}
+		return addMember(t, "node.yaml", text)
 	})
-	if err = cmp.Or(err, sealed.Close()); err != nil {
+	if err != nil {
+		return 0, err
+	}
+	if err := sealed.Close(); err != nil {
 		return 0, err
 	}
 	entry.Outcome = logbook.Done

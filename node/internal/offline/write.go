@@ -1,7 +1,6 @@
 package offline
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +13,6 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/durable"
 	"dengbei/node/internal/beijing"
 	"dengbei/node/internal/storage"
 	"dengbei/node/message"
@@ -159,7 +157,10 @@ func (s *Service) beginMedium(ctx context.Context, o order) (_ *medium, err erro
 	for _, e := range m.there.Entries() {
 		m.extras.Others = append(m.extras.Others, e.Carrier)
 	}
-	if err := cmp.Or(s.unfinished().Save(unfinished{}), os.RemoveAll(filepath.Dir(m.dir))); err != nil {
+	if err := s.unfinished().Save(unfinished{}); err != nil {
+		return nil, err
+	}
+	if err := os.RemoveAll(filepath.Dir(m.dir)); err != nil {
 		return nil, err
 	}
 	m.w, err = carrier.NewMediumWriter(m.dir, m.about)
@@ -249,8 +250,17 @@ func (m *medium) finish(ctx context.Context) error {
 		parts = append(parts, p.Carrier)
 	}
 	text, err := m.instructions()
-	policies, unread := m.policies()
-	if err = cmp.Or(err, unread, m.put("", policies...), m.addIndex()); err != nil {
+	if err != nil {
+		return err
+	}
+	policies, err := m.policies()
+	if err != nil {
+		return err
+	}
+	if err := m.put("", policies...); err != nil {
+		return err
+	}
+	if err := m.addIndex(); err != nil {
 		return err
 	}
 	written, err := m.w.Finish(m.contents, parts, m.extras, text)
@@ -264,7 +274,10 @@ func (m *medium) finish(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := cmp.Or(m.refuseBlocked(), m.unfinished().Save(unfinished{written.Number, source, target})); err != nil {
+	if err := m.refuseBlocked(); err != nil {
+		return err
+	}
+	if err := m.unfinished().Save(unfinished{written.Number, source, target}); err != nil {
 		return err
 	}
 	report := carrier.Report{Carrier: written, Contents: &m.contents, Place: m.GetPlace(), ImageRead: m.disc()}
@@ -273,7 +286,7 @@ func (m *medium) finish(ctx context.Context) error {
 	if err := m.c.Offsite.Register(patient, append(m.parts, report)...); err != nil {
 		return err
 	}
-	if err := cmp.Or(os.Rename(source, target), durable.SyncExportDir(m.target.GetPath())); err != nil {
+	if err := moveMedium(source, target); err != nil {
 		return err
 	}
 	m.update(func(run *nodepb.OfflineRun) { run.Media = append(run.Media, written.Number) })

@@ -123,7 +123,10 @@ func (s Server) Decide(ctx context.Context, req *nodepb.DecideOpeningRequest) (*
 func (s Server) Withdraw(ctx context.Context, req *nodepb.WithdrawOpeningRequest) (*nodepb.OpeningDecided, error) {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
-	if err := cmp.Or(s.admit(ctx), checkBatch(req.GetIds(), req.GetReason())); err != nil {
+	if err := s.admit(ctx); err != nil {
+		return nil, err
+	}
+	if err := checkBatch(req.GetIds(), req.GetReason()); err != nil {
 		return nil, err
 	}
 	byRecord := map[uint64][]int{}
@@ -134,8 +137,11 @@ func (s Server) Withdraw(ctx context.Context, req *nodepb.WithdrawOpeningRequest
 			return nil, notListed(text)
 		}
 		last, _, err := s.decisions(rec.GetSeq())
+		if err != nil {
+			return nil, err
+		}
 		if d := last[id.Ordinal]; d == nil || d.State != stateOpened {
-			return nil, cmp.Or(err, notListed(text))
+			return nil, notListed(text)
 		}
 		byRecord[rec.GetSeq()] = append(byRecord[rec.GetSeq()], id.Ordinal)
 	}
@@ -156,7 +162,9 @@ func (s *Service) register(ctx context.Context, byRecord map[uint64][]int, state
 	}
 	outcomes, err := s.c.Ledger.Propose(ctx, commands...)
 	for _, o := range outcomes {
-		err = cmp.Or(err, ledger.OutcomeError(o))
+		if err == nil {
+			err = ledger.OutcomeError(o)
+		}
 	}
 	select {
 	case s.wake <- struct{}{}:

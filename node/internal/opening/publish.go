@@ -92,7 +92,10 @@ func (s Server) Publish(req *nodepb.PublishCatalogueRequest, stream nodepb.Openi
 		if err := s.writeCatalogue(ctx, c); err != nil {
 			return err
 		}
-		return cmp.Or(s.sign(c), c.zip.Close())
+		if err := s.sign(c); err != nil {
+			return err
+		}
+		return c.zip.Close()
 	})
 }
 
@@ -125,12 +128,17 @@ func (s *Service) writeCatalogue(ctx context.Context, c *catalogue) error {
 	if c.Total, err = table.XLSX(&workbook); err != nil {
 		return err
 	}
-	return cmp.Or(c.flush(false), c.put("catalogue.xlsx", workbook.Bytes()))
+	if err := c.flush(false); err != nil {
+		return err
+	}
+	return c.put("catalogue.xlsx", workbook.Bytes())
 }
 
-func (c *catalogue) add(it *item.Item, row func([]any) error) (err error) {
+func (c *catalogue) add(it *item.Item, row func([]any) error) error {
 	if len(c.Rows) == pageRows {
-		err = c.flush(true)
+		if err := c.flush(true); err != nil {
+			return err
+		}
 	}
 	texts, cells := make([]string, len(c.Fields)), make([]any, len(c.Fields))
 	for i, field := range c.Fields {
@@ -138,7 +146,7 @@ func (c *catalogue) add(it *item.Item, row func([]any) error) (err error) {
 		cells[i] = texts[i]
 	}
 	c.Rows = append(c.Rows, texts)
-	return cmp.Or(err, row(cells))
+	return row(cells)
 }
 
 // File names the page that lies so many after the present one.
@@ -152,8 +160,10 @@ func (c *catalogue) File(offset int) string {
 func (c *catalogue) flush(next bool) error {
 	var html bytes.Buffer
 	c.Next = next
-	err := page.Render(&html, catalogueHTML, c)
-	err = cmp.Or(err, c.put(c.File(0), html.Bytes()))
+	if err := page.Render(&html, catalogueHTML, c); err != nil {
+		return err
+	}
+	err := c.put(c.File(0), html.Bytes())
 	c.Page, c.Rows = c.Page+1, nil
 	return err
 }

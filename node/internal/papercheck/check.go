@@ -130,7 +130,10 @@ func (k *Checker) Check(ctx context.Context, q Question, t *certificate.Texts) (
 	a := &Answer{Facts: []certificate.Row{
 		{Name: label, Value: p.name}, {Name: t.Text("web.authority"), Value: cmp.Or(authority, t.Text("certificate.authority_of", "area", area))},
 	}}
-	return a, cmp.Or(describe(ctx, p, a), k.status(p, a))
+	if err := describe(ctx, p, a); err != nil {
+		return a, err
+	}
+	return a, k.status(p, a)
 }
 
 func (k *Checker) find(ctx context.Context, number string) (*registrypb.Record, error) {

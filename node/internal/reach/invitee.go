@@ -128,8 +128,10 @@ func (s Server) CallBack(ctx context.Context, req *nodepb.CallBackRequest) (*nod
 	}
 	found := &nodepb.Connection{Address: req.GetPeerAddress()}
 	found.Result = callBack(ctx, s.c.Node, found.GetAddress(), func(c net.Conn) error {
-		_, err := io.WriteString(c, greeting)
-		return cmp.Or(err, expect(c, req.GetNonce()))
+		if _, err := io.WriteString(c, greeting); err != nil {
+			return err
+		}
+		return expect(c, req.GetNonce())
 	})
 	reply := &nodepb.CallBackReply{Connection: found}
 	if connected(found) && req.GetListVoters() {

@@ -1,7 +1,6 @@
 package reach
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -69,7 +68,10 @@ func (s *Service) watch(ctx context.Context) error {
 		if !connected(p.GetOutgoing()) && !s.c.Gossip.Answers(id) {
 			return nil
 		}
-		return cmp.Or(rpc.ConnectionError(s.c.ServerID, p.GetOutgoing()), rpc.ConnectionError(id, p.GetIncoming()))
+		if err := rpc.ConnectionError(s.c.ServerID, p.GetOutgoing()); err != nil {
+			return err
+		}
+		return rpc.ConnectionError(id, p.GetIncoming())
 	})...)
 	return nil
 }

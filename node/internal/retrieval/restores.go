@@ -166,7 +166,10 @@ func (s *Service) noneBlocked(selected []uint64) error {
 	for _, p := range purges {
 		if _, named := slices.BinarySearch(selected, p.GetBlock().GetSeq()); named && p.GetUnblocking() == nil {
 			rec, err := s.ledger.State().RecordBySeq(p.GetBlock().GetSeq())
-			return cmp.Or(err, storage.NotDestroyed(rec))
+			if err != nil {
+				return err
+			}
+			return storage.NotDestroyed(rec)
 		}
 	}
 	return err
@@ -211,7 +214,10 @@ func (s *Service) selectedBy(ctx context.Context, sel *nodepb.Selection, unit st
 			units = append(units, u.GetId())
 		}
 	}
-	if err := cmp.Or(s.records.AwaitCatalogue(ctx, before), s.records.AssignmentsCurrent(ctx)); err != nil {
+	if err := s.records.AwaitCatalogue(ctx, before); err != nil {
+		return nil, err
+	}
+	if err := s.records.AssignmentsCurrent(ctx); err != nil {
 		return nil, err
 	}
 	if seen, err := s.catalogue.Watermark(ctx); err != nil {

@@ -82,8 +82,13 @@ func (e Endpoints) Change(ctx context.Context, req *nodepb.ChangeEndpointsReques
 			}
 			return withHost(old.Advertise, req.GetHost())
 		}
-		return cmp.Or(f.advertise("peer", c.Peer, moved(c.Peer)), f.advertise("gossip", c.Gossip, moved(c.Gossip)),
-			f.advertise("web", c.Web, cmp.Or(req.GetWebAddress(), moved(c.Web))))
+		if err := f.advertise("peer", c.Peer, moved(c.Peer)); err != nil {
+			return err
+		}
+		if err := f.advertise("gossip", c.Gossip, moved(c.Gossip)); err != nil {
+			return err
+		}
+		return f.advertise("web", c.Web, cmp.Or(req.GetWebAddress(), moved(c.Web)))
 	}, func(f *file) { e.Restart(f.config) })
 }
 
@@ -100,7 +105,13 @@ func (f *file) advertise(key string, old config.Endpoint, address string) error 
 	if next := config.HostOf(address); !behindGateway && next != host && next != config.HostOf(old.Advertise) && !config.LocalOnly(address) {
 		listen = withHost(listen, "0.0.0.0")
 	}
-	return cmp.Or(checkAddress(address), set(f, key+".listen", old.Listen, listen), set(f, key+".advertise", old.Advertise, address))
+	if err := checkAddress(address); err != nil {
+		return err
+	}
+	if err := set(f, key+".listen", old.Listen, listen); err != nil {
+		return err
+	}
+	return set(f, key+".advertise", old.Advertise, address)
 }
 
 // SetPeerAddress implements [nodepb.EndpointsServer].
@@ -111,7 +122,10 @@ func (e Endpoints) SetPeerAddress(ctx context.Context, req *nodepb.SetPeerAddres
 		if p.Address == "" {
 			return f.node("peer_addresses").Encode(all)
 		}
-		return cmp.Or(checkAddress(p.Address), f.node("peer_addresses").Encode(append(all, p)))
+		if err := checkAddress(p.Address); err != nil {
+			return err
+		}
+		return f.node("peer_addresses").Encode(append(all, p))
 	}, func(f *file) { e.PeerAddresses(f.config.PeerAddresses) })
 }
 

@@ -114,7 +114,16 @@ func (f form) plan(dir string, listen *net.TCPAddr, used string) (plan, error) {
 	if f.Authority == "" || f.Archive == "" || !account.ValidFullName(f.Authority) || !account.ValidFullName(f.Archive) {
 		return p, &problem{Key: "problem.names"}
 	}
-	return p, cmp.Or(f.checkOfficers(), p.place(), p.address(listen), checkStorage(p.DataDir, dir, used))
+	if err := f.checkOfficers(); err != nil {
+		return p, err
+	}
+	if err := p.place(); err != nil {
+		return p, err
+	}
+	if err := p.address(listen); err != nil {
+		return p, err
+	}
+	return p, checkStorage(p.DataDir, dir, used)
 }
 
 // identify finds the centre's code and its network's name.

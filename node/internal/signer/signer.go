@@ -2,7 +2,6 @@
 package signer
 
 import (
-	"cmp"
 	"crypto/ed25519"
 	"encoding/json"
 	"fmt"
@@ -118,7 +117,10 @@ func (k *Key) exchange(r Request) (reply Reply, _ error) {
 		return reply, err
 	}
 	defer conn.Close()
-	if err = cmp.Or(conn.SetDeadline(time.Now().Add(timeout)), json.NewEncoder(conn).Encode(r)); err == nil {
+	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
+		return reply, err
+	}
+	if err = json.NewEncoder(conn).Encode(r); err == nil {
 		err = json.NewDecoder(io.LimitReader(conn, maxReplyBytes)).Decode(&reply)
 	}
 	return reply, err

@@ -171,8 +171,16 @@ func (e *export) write(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(e.tree.other("移交与接收登记表.html", page), e.tree.other("移交签署内容.txt", registry.TransferStatement(e.x)),
-		e.tree.other("移交签名.txt", e.signatures()), e.tree.finish(e.omitted))
+	if err := e.tree.other("移交与接收登记表.html", page); err != nil {
+		return err
+	}
+	if err := e.tree.other("移交签署内容.txt", registry.TransferStatement(e.x)); err != nil {
+		return err
+	}
+	if err := e.tree.other("移交签名.txt", e.signatures()); err != nil {
+		return err
+	}
+	return e.tree.finish(e.omitted)
 }
 
 // signatures lets the archive check the statement without a node.
@@ -232,7 +240,10 @@ func (e *export) writeRecord(ctx context.Context, rec exported) (err error) {
 	if err != nil {
 		return err
 	}
-	return cmp.Or(e.tree.other(path.Join(rec.GetNumber(), "事件记录.xml"), history), e.tree.other(path.Join(rec.GetNumber(), "登记证明.txt"), certificate))
+	if err := e.tree.other(path.Join(rec.GetNumber(), "事件记录.xml"), history); err != nil {
+		return err
+	}
+	return e.tree.other(path.Join(rec.GetNumber(), "登记证明.txt"), certificate)
 }
 
 // noteArchived gives a case the day on which the centre received it, unless it says when it was archived. Whoever inspects the export would

@@ -285,7 +285,13 @@ func (t *tree) finish(omitted []string) error {
 	if t.bag {
 		describe = t.describeBag
 	}
-	return cmp.Or(t.other("文件清单.xml", t.list.within("文件清单")), describe(), t.zip.Close())
+	if err := t.other("文件清单.xml", t.list.within("文件清单")); err != nil {
+		return err
+	}
+	if err := describe(); err != nil {
+		return err
+	}
+	return t.zip.Close()
 }
 
 func (t *tree) describeTree() error {
@@ -294,7 +300,10 @@ func (t *tree) describeTree() error {
 		catalogue.group(names.EntryElement, append([]intake.Element{{Name: names.Sequence, Value: strconv.Itoa(i + 1)}}, entry...)...)
 	}
 	explanation := fmt.Appendf(nil, "%s：%s\r\n%s：移交进馆的电子档案\r\n%s：%d\r\n", names.FromUnit, t.unit, names.Description, names.Count, len(t.entries))
-	return cmp.Or(t.document(names.CatalogueFile, catalogue.within(names.CatalogueElement)), t.document(names.ExplanationFile, explanation))
+	if err := t.document(names.CatalogueFile, catalogue.within(names.CatalogueElement)); err != nil {
+		return err
+	}
+	return t.document(names.ExplanationFile, explanation)
 }
 
 // describeBag writes the catalogue as a table into the payload, and then the tag files.

@@ -70,8 +70,10 @@ func signIn(ctx context.Context, a *cli.App, t rpc.Target, name string, change b
 		return nil, err
 	}
 	if a.Typed() {
-		if again, err := a.Secret("new password, again"); err != nil || again != req.GetNewPassword() {
-			return nil, cmp.Or(err, term.Falsef("the two differ"))
+		if again, err := a.Secret("new password, again"); err != nil {
+			return nil, err
+		} else if again != req.GetNewPassword() {
+			return nil, term.Falsef("the two differ")
 		}
 		if coded { // choosing has taken longer than a code lasts
 			if req.Code, err = a.Secret("one-time code"); err != nil {

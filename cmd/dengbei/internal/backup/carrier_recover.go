@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -263,7 +262,10 @@ func (v joinedView) wrong() error {
 				r.ID, len(r.Missing), strings.Join(r.Carriers, ", "))
 		}
 	}
-	return cmp.Or(v.broughtView.wrong(), v.Set.wrong())
+	if err := v.broughtView.wrong(); err != nil {
+		return err
+	}
+	return v.Set.wrong()
 }
 
 func joinCarriers(ctx context.Context, a *cli.App, to string, dirs, shares, identities []string) (joinedView, error) {

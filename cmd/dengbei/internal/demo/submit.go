@@ -71,8 +71,8 @@ func (d *demo) submitAll(ctx context.Context) error {
 			return nil
 		})
 	}
-	sent := sending.Wait()
-	if err := cmp.Or(sent, following.Wait()); err != nil {
+	sent, followed := sending.Wait(), following.Wait()
+	if err := cmp.Or(sent, followed); err != nil {
 		return cmp.Or(context.Cause(ctx), err) // the first one; others were only cancelled by it
 	}
 	d.deliveries = append(d.deliveries, d.cases.held, d.cases.corrected)

@@ -136,7 +136,10 @@ func (b *bundle) proofs(ctx context.Context, c *rpc.Client) error {
 	if b.holds.Chain = len(cert.GetChain()) > 0; b.holds.Chain {
 		err = b.write(certificate.ChainFileName, cert.GetChain())
 	}
-	if err := cmp.Or(err, b.times()); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := b.times(); err != nil {
 		return err
 	}
 	if err := b.restore(ctx, c); err != nil {

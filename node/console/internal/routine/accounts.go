@@ -26,7 +26,7 @@ func (r *Request) account() (*nodepb.Account, error) {
 	all, err := r.Accounts.List(r.Ctx, &nodepb.ListAccountsRequest{})
 	a := first(all.GetAccounts(), func(a *nodepb.Account) bool { return a.GetName() == r.id() && a.GetState() != "closed" })
 	if a == nil {
-		return nil, cmp.Or(err, r.refuse("form.gone"))
+		return nil, r.failOrRefuse(err, "form.gone")
 	}
 	s := r.section("")
 	r.fact(s, "field.full_name", a.GetFullName())
@@ -122,7 +122,7 @@ func linkIdentity(r *Request) error {
 	provider, errProvider := r.SingleSignOn.Provider(r.Ctx, &nodepb.ProviderRequest{})
 	others, err := r.officers(func(o *nodepb.Named) bool { return o.GetId() != r.Me.GetAccount() })
 	if err != nil || provider.GetIssuer() == "" {
-		return cmp.Or(errProvider, err, r.refuse("account.no_provider"))
+		return r.failOrRefuse(cmp.Or(errProvider, err), "account.no_provider")
 	}
 	f := r.form()
 	req := &nodepb.LinkIdentityRequest{Issuer: provider.GetIssuer(), Account: f.Select("account", "", required, others)}

@@ -169,7 +169,7 @@ func answerAgreement(r *Request, end bool) error {
 	all, err := r.agreements()
 	i := slices.IndexFunc(all, func(a agreement) bool { return a.GetId() == r.id() && !a.over() })
 	if i < 0 {
-		return cmp.Or(err, r.refuse("form.gone"))
+		return r.failOrRefuse(err, "form.gone")
 	}
 	partner, direction, state := all[i].describe(r)
 	s := r.section("")

@@ -1,7 +1,6 @@
 package routine
 
 import (
-	"cmp"
 	"slices"
 
 	"dengbei/node/message"
@@ -47,7 +46,7 @@ func (r *Request) closureOf(code string) (*nodepb.CentreClosure, error) {
 	list, err := r.Closures.List(r.Ctx, &nodepb.ListClosuresRequest{})
 	x := first(list.GetClosures(), func(x *nodepb.CentreClosure) bool { return x.GetCode() == code })
 	if x == nil {
-		return nil, cmp.Or(err, r.refuse("form.gone"))
+		return nil, r.failOrRefuse(err, "form.gone")
 	}
 	r.table("", "", "field.division_name", "field.successor", "column.state").
 		row(text(r.Name(code)), text(r.Name(x.GetSuccessor())), text(r.Text("closures."+x.GetState())))

@@ -199,7 +199,7 @@ func confirmDivisions(r *Request) error {
 func withdrawDivisions(r *Request) error {
 	list, err := r.Divisions.List(r.Ctx, &nodepb.ListDivisionsRequest{RegisteredOnly: true})
 	if len(list.GetMoves()) == 0 {
-		return cmp.Or(err, r.refuse("form.gone"))
+		return r.failOrRefuse(err, "form.gone")
 	}
 	if r.showMoves(list.GetMoves()); !r.form().Accepted() {
 		return nil
@@ -211,7 +211,7 @@ func consentToMove(r *Request) error {
 	list, err := r.Divisions.List(r.Ctx, &nodepb.ListDivisionsRequest{RegisteredOnly: true})
 	move := r.ownMove(list)
 	if move == nil {
-		return cmp.Or(err, r.refuse("form.gone"))
+		return r.failOrRefuse(err, "form.gone")
 	}
 	r.showMoves([]*nodepb.DivisionMove{move})
 	f := r.form()

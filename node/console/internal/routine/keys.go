@@ -1,8 +1,6 @@
 package routine
 
 import (
-	"cmp"
-
 	"dengbei/node/nodepb"
 )
 
@@ -54,7 +52,7 @@ func keys(r *Request) error {
 	all, err := r.members()
 	me := first(all.GetMembers(), func(m *nodepb.MemberStatus) bool { return m.GetMember().GetCode() == r.Me.GetCode() })
 	if me == nil {
-		return cmp.Or(err, r.refuse("form.gone"))
+		return r.failOrRefuse(err, "form.gone")
 	}
 	r.page.Actions = []Link{{Text: r.Text("menu.escrow"), Href: "escrow", Plain: true}}
 	if err := showAuthority(r); err != nil {

@@ -2,7 +2,6 @@ package routine
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"maps"
@@ -139,7 +138,7 @@ func sendCarriers(r *Request) error {
 		}
 	}
 	if len(holders) == 0 {
-		return cmp.Or(err, r.refuse("media.no_holder"))
+		return r.failOrRefuse(err, "media.no_holder")
 	}
 	f := r.form()
 	req := &nodepb.ShipRequest{Holder: f.Select("holder", "", required, holders), Seal: f.Text("seal", "", required)}

@@ -45,7 +45,7 @@ func (r *Request) member() (*nodepb.MemberStatus, *Section, error) {
 	all, err := r.members()
 	m := first(all.GetMembers(), func(m *nodepb.MemberStatus) bool { return m.GetMember().GetCode() == r.id() })
 	if m == nil {
-		return nil, nil, cmp.Or(err, r.refuse("form.gone"))
+		return nil, nil, r.failOrRefuse(err, "form.gone")
 	}
 	s := r.section("")
 	r.fact(s, "column.centre", r.Centre(r.id()))

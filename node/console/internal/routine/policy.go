@@ -1,7 +1,6 @@
 package routine
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -74,7 +73,7 @@ func signPolicy(r *Request) error {
 func endPolicy(r *Request) error {
 	p, err := r.policy()
 	if p == nil {
-		return cmp.Or(err, r.refuse("form.gone"))
+		return r.failOrRefuse(err, "form.gone")
 	}
 	if !r.form().Accepted() {
 		return nil

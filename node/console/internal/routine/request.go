@@ -62,6 +62,14 @@ func (r refusal) Error() string { return string(r) }
 
 func (r *Request) refuse(key string, values ...any) error { return refusal(r.Text(key, values...)) }
 
+// failOrRefuse returns err, or the refusal with that key if err is nil.
+func (r *Request) failOrRefuse(err error, key string) error {
+	if err != nil {
+		return err
+	}
+	return r.refuse(key)
+}
+
 // Run does a job. With an error it also returns the page as far as it has got, so that a form can be shown again with what was entered.
 func (j Job) Run(r *Request) (*Page, error) {
 	menu, _, _ := strings.Cut(j.Path, "/")

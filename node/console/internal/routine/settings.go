@@ -25,7 +25,7 @@ func settingsJobs() []Job {
 // settingsForm returns the settings, and a form that names their revision.
 func (r *Request) settingsForm() (s *nodepb.EditableSettings, f *Form, revision string, err error) {
 	if s, err = r.Settings.Show(r.Ctx, &nodepb.ShowSettingsRequest{}); !s.GetWritable() {
-		return nil, nil, "", cmp.Or(err, r.refuse("settings.read_only"))
+		return nil, nil, "", r.failOrRefuse(err, "settings.read_only")
 	}
 	f = r.form()
 	if revision = f.Hidden("seen", s.GetRevision()); r.Post && revision != s.GetRevision() {
@@ -159,7 +159,7 @@ func removeRecipient(r *Request) error {
 	x := first(s.GetRecipients(), func(x *nodepb.AlarmRecipient) bool { return x.GetName() == r.id() })
 	if x == nil {
 		r.page.Form = nil
-		return cmp.Or(err, r.refuse("form.gone"))
+		return r.failOrRefuse(err, "form.gone")
 	}
 	about := r.section("")
 	r.fact(about, "field.recipient", x.GetName())

@@ -65,7 +65,7 @@ func changeVolume(r *Request) error {
 	all, err := r.Volumes.List(r.Ctx, &nodepb.ListVolumesRequest{})
 	v := first(all.GetVolumes(), func(v *nodepb.Volume) bool { return v.GetName() == r.id() })
 	if v == nil {
-		return cmp.Or(err, r.refuse("form.gone"))
+		return r.failOrRefuse(err, "form.gone")
 	}
 	r.section("").Facts = []Fact{{r.Text("field.volume_path"), v.GetLocation(), true}, {r.Text("volume.state"), r.word("volume.state", v.GetState()), false}}
 	f, key := r.form(), "volumes.resume"

@@ -131,8 +131,8 @@ func (a *archive) pack() ([]byte, error) {
 			a.check(f.Name, z.Copy(f))
 		}
 	}
-	err := cmp.Or(a.err, z.Close())
-	return out.Bytes(), err
+	closed := z.Close()
+	return out.Bytes(), cmp.Or(a.err, closed)
 }
 
 // attr returns an attribute in any namespace. e may be nil.
