@@ -1,7 +1,8 @@
 // Command docscheck holds documentation to the programs: every dengbei and dengbei-verify command in a shell block or in
 // backquotes of a Markdown file must exist with the flags shown, every relative link must lead to a file of the tree and to the
 // heading it names, and every test, Go file and package.Name in backquotes must be there. The pages on commands, configuration
-// and rights must be what the programs print, and the guides that a node serves what docs/zh says; -write rewrites them.
+// and rights must be what the programs print, and the guides that a node serves what docs/zh says; -write rewrites them. Every direct
+// dependency must have a row on the page of dependencies.
 //
 //	docscheck [-write] [FILE|DIR…]
 package main
@@ -50,7 +51,8 @@ func check(bin string, write bool, args []string) (findings []string, err error)
 	p := programs{bin: bin, help: map[string]string{}}
 	findings, err = p.reference(write)
 	stale, errGuides := guides(write)
-	if findings, err = append(findings, stale...), errors.Join(err, errGuides); err != nil || len(args) == 0 {
+	unlisted, errModules := unlistedModules()
+	if findings, err = slices.Concat(findings, stale, unlisted), errors.Join(err, errGuides, errModules); err != nil || len(args) == 0 {
 		return findings, err
 	}
 	src, err := readSource(".")

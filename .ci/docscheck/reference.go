@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -55,13 +56,44 @@ func (p programs) output(args ...string) (string, error) {
 var (
 	commandList = regexp.MustCompile(`Available Commands:\n((?:(?:  |== ).*\n)+)`)
 	// repeated matches what a command's help repeats from that of its parents.
-	repeated   = regexp.MustCompile(`(?m)^Global Flags:\n(?:  .*\n)+|^Use "dengbei .*\n|^Exit status: 0 done, 1 checked and false or refused, .*\n`)
-	blankLines = regexp.MustCompile(`\n{3,}`)
+	repeated = regexp.MustCompile(`(?m)^Global Flags:\n(?:  .*\n)+|^Use "dengbei .*\n|^Exit status: 0 done, 1 checked and false or refused, .*\n|` +
+		`^  -h, --help +help for .*\n`)
+	repoStatus     = regexp.MustCompile(`(?m)^Exit status, as restic's: .*\n.*\n`)
+	connectionFlag = regexp.MustCompile(`(?m)^      --(?:as|config|credential|node) .*\n`)
+	noFlags        = regexp.MustCompile(`(?m)^Flags:\n(\n|\z)`)
+	blankLines     = regexp.MustCompile(`\n{3,}`)
 )
 
+const commandsIntro = "# Commands\n\nThe help of every command. The flags and exit statuses of `dengbei` and `dengbei repo` also apply to the " +
+	"commands below them.\nEvery command takes `-h` and `--help`. `(connection flags)` stands for these four:\n\n"
+
+// common is what many commands print word for word, and the page only once.
+type common struct {
+	connectionFlags []string
+	repoStatus      string
+}
+
+// shorten removes from the help of a command what the page has further up.
+func (c common) shorten(path []string, help string) string {
+	help = repeated.ReplaceAllString(help, "")
+	if len(path) > 1 && path[0] == "repo" {
+		help = strings.Replace(help, c.repoStatus, "", 1)
+	}
+	// The padding differs with a command's other flags.
+	sameWords := func(a, b string) bool { return slices.Equal(strings.Fields(a), strings.Fields(b)) }
+	if slices.EqualFunc(connectionFlag.FindAllString(help, -1), c.connectionFlags, sameWords) {
+		help = strings.Replace(connectionFlag.ReplaceAllString(help, ""), "\nFlags:\n", "\nFlags:\n      (connection flags)\n", 1)
+	}
+	return noFlags.ReplaceAllString(help, "")
+}
+
 func (p programs) commandsPage() (string, error) {
+	shared := common{connectionFlag.FindAllString(p.ask("dengbei", []string{"due"}), -1), repoStatus.FindString(p.ask("dengbei", []string{"repo"}))}
+	if len(shared.connectionFlags) != 4 {
+		return "", fmt.Errorf("dengbei due has the connection flags %q, want four", shared.connectionFlags)
+	}
 	var page strings.Builder
-	page.WriteString("# Commands\n\nThe help of every command. The flags of `dengbei` and `dengbei repo` also apply to the commands below them.\n")
+	page.WriteString(commandsIntro + "```text\n" + strings.Join(shared.connectionFlags, "") + "```\n")
 	section := func(level int, name, help string) {
 		fmt.Fprintf(&page, "\n%s %s\n\n```text\n%s\n```\n", strings.Repeat("#", level), name, blankLines.ReplaceAllString(strings.TrimSpace(help), "\n\n"))
 	}
@@ -73,7 +105,7 @@ func (p programs) commandsPage() (string, error) {
 			return fmt.Errorf("the help of %s shows no usage:\n%s", name, help)
 		}
 		if len(path) > 0 {
-			help = repeated.ReplaceAllString(help, "")
+			help = shared.shorten(path, help)
 		}
 		section(max(2, len(path)+1), name, help)
 		list := commandList.FindStringSubmatch(help)
