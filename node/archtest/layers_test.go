@@ -19,7 +19,7 @@ func nodeLayers() []string {
 		"storage", "payload", "checkpoint", "itemlist", "cluster", "integrity", "offsite", "browserkey", "records", "itemindex", "search",
 		"papercheck", "retrieval", "series", "ingest", "viewer", "conversion", "preservation", "recovery", "transfer", "opening", "offline",
 		"setup", "rollback", "replica", "purge", "dualcontrol", "settings", "reinstate", "centres", "dossier",
-		"fixture", "fixture/storagetest", "fixture/servicetest", // last, for only tests use them
+		"fixture", "fixture/storagetest", "fixture/servicetest", "integration", // last, for only tests use them
 	}
 }
 

@@ -36,6 +36,16 @@ func TestHandler(t *testing.T) {
 	}
 }
 
+func TestNetwork(t *testing.T) {
+	for give, want := range map[string]string{
+		"192.0.2.7:1234": "192.0.2.7", "[::ffff:192.0.2.7]:1": "192.0.2.7", "[2001:db8:1:2:3:4:5:6]:1": "2001:db8:1:2::/64", "@": "@",
+	} {
+		if got := Network(give); got != want {
+			t.Errorf("Network(%s) = %s; want %s", give, got, want)
+		}
+	}
+}
+
 func TestListener(t *testing.T) {
 	const v1, v2 = "PROXY TCP4 203.0.113.7 192.0.2.10 9 443\r\n", "\r\n\r\n\x00\r\nQUIT\n\x21\x11\x00\x0c\xcb\x00\x71\x07\xc0\x00\x02\x0a\x00\x09\x01\xbb"
 	inner, err := net.Listen("tcp", "127.0.0.1:0")

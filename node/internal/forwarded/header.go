@@ -66,3 +66,15 @@ func (p Proxies) client(last netip.Addr, headers []string) netip.Addr {
 	}
 	return last
 }
+
+// Network returns the part of a remote address that identifies a client: an IPv6 client has a whole prefix.
+func Network(remote string) string {
+	ip := identity.Address(remote)
+	switch {
+	case ip.Is6():
+		return identity.Host(ip).String()
+	case ip.Is4():
+		return ip.String()
+	}
+	return remote
+}

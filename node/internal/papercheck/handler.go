@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/identity"
 	"dengbei/node/internal/call"
+	"dengbei/node/internal/forwarded"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
@@ -190,7 +190,7 @@ func (h *Handler) questionOf(r *http.Request) (q Question, err error) {
 	if !h.c.Node.Current().AutomaticVerification {
 		return q, rpc.ErrDenied
 	}
-	if err := h.holders.attempts.Ask(networkOf(r.RemoteAddr), time.Now()); err != nil {
+	if err := h.holders.attempts.Ask(forwarded.Network(r.RemoteAddr), time.Now()); err != nil {
 		return q, err
 	}
 	body := r.Body
@@ -217,7 +217,7 @@ func (h *Handler) questionOf(r *http.Request) (q Question, err error) {
 }
 
 func (h *Handler) verifyForHolder(r *http.Request, q Question) ([]byte, error) {
-	now, from, raw := time.Now(), networkOf(r.RemoteAddr), q.Proof
+	now, from, raw := time.Now(), forwarded.Network(r.RemoteAddr), q.Proof
 	if err := h.holders.address.Ask(from, now); err != nil {
 		return nil, err
 	}
@@ -244,16 +244,4 @@ func (h *Handler) verifyForHolder(r *http.Request, q Question) ([]byte, error) {
 		ID: ledger.NewDatedID(now), By: "the holder of a certificate, from " + from, Holder: true, Question: &nodepb.Question{Files: files}, Certificate: raw,
 	}, "")
 	return v.GetReport(), err
-}
-
-// networkOf is an address as far as it tells one asker from another: of IPv6 everybody has many.
-func networkOf(remote string) string {
-	ip := identity.Address(remote)
-	switch {
-	case ip.Is6():
-		return identity.Host(ip).String()
-	case ip.Is4():
-		return ip.String()
-	}
-	return remote
 }

@@ -1,4 +1,4 @@
-package chain
+package integration
 
 import (
 	"bytes"
@@ -19,6 +19,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/chain"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/keyring"
@@ -27,9 +28,8 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
+	"dengbei/registry/registrypb"
 )
-
-func TestMain(m *testing.M) { fixture.Main(m) }
 
 // softwareSigner speaks the signer's protocol with SM2 keys in memory, as a vendor's program for an SDF device would.
 func softwareSigner(t *testing.T, lies *atomic.Bool) (socket string) {
@@ -61,7 +61,7 @@ func softwareSigner(t *testing.T, lies *atomic.Bool) (socket string) {
 }
 
 // certify answers a request as a CA does, with a certificate for thirty days and the root.
-func certify(t *testing.T, request []byte) (chain certificate.X509) {
+func certify(t *testing.T, request []byte) (issued certificate.X509) {
 	block, _ := pem.Decode(request)
 	csr, err := smx509.ParseCertificateRequest(block.Bytes)
 	fixture.Must(t, err)
@@ -73,9 +73,9 @@ func certify(t *testing.T, request []byte) (chain certificate.X509) {
 		der, errCreate := smx509.CreateCertificate(rand.Reader, c, root, c.PublicKey, key)
 		parsed, err := certificate.ParseX509(der)
 		fixture.Must(t, errors.Join(errCreate, err))
-		chain = append(chain, parsed...)
+		issued = append(issued, parsed...)
 	}
-	return chain
+	return issued
 }
 
 func TestSM2KeyInADeviceIsCertified(t *testing.T) {
@@ -85,7 +85,7 @@ func TestSM2KeyInADeviceIsCertified(t *testing.T) {
 		cfg.AuthoritySM2, cfg.Signer = true, config.Signer{Socket: socket, Algorithms: []string{"sm2"}}
 	})
 	fixture.Must(t, c.Cluster.TendKeysOnce(t.Context()))
-	s, ctx := Server{Centre: c.Config.Centre, Keys: c.Keys, Ledger: c.Ledger}, c.Caller(t, "operator", identity.Operator)
+	s, ctx := chain.Server{Centre: c.Config.Centre, Keys: c.Keys, Ledger: c.Ledger}, c.Caller(t, "operator", identity.Operator)
 	number := c.RegisteredRecords(t, "one")[0].GetNumber()
 	c.Certify(t)
 	before := c.CertificateOf(t, number)
@@ -105,22 +105,25 @@ func TestSM2KeyInADeviceIsCertified(t *testing.T) {
 
 	request, err := s.Request(ctx, &nodepb.CertificationRequest{Name: "档案局"})
 	fixture.Must(t, err)
-	chain := certify(t, request.GetRequest())
-	install := func(chain certificate.X509, name string) (*nodepb.ChainsReply, error) {
-		return s.Install(ctx, &nodepb.InstallChainRequest{Certificates: chain.PEM(), Name: name, Issuer: "CA"})
+	issued := certify(t, request.GetRequest())
+	install := func(issued certificate.X509, name string) (*nodepb.ChainsReply, error) {
+		return s.Install(ctx, &nodepb.InstallChainRequest{Certificates: issued.PEM(), Name: name, Issuer: "CA"})
 	}
-	for want, given := range map[string]certificate.X509{"no X.509": nil, "incomplete": chain[:1], "present SM2 key": chain[1:], "certified name": chain} {
+	for want, given := range map[string]certificate.X509{"no X.509": nil, "incomplete": issued[:1], "present SM2 key": issued[1:], "certified name": issued} {
 		if _, err := install(given, "别的名称"); !errors.Is(err, rpc.ErrInvalid) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	unsigned, err := s.command(ctx, &nodepb.InstallChainRequest{Certificates: chain.PEM(), Name: "档案局", Issuer: "CA"})
+	vkey, err := present.SM2.VKey()
 	fixture.Must(t, err)
-	if _, err := c.Ledger.ProposeOne(ctx, put(unsigned)); !errors.Is(err, registry.ErrSignature) {
+	unsigned := &registrypb.Command{Kind: &registrypb.Command_PutAuthorityChain{PutAuthorityChain: &registrypb.AuthorityChain{
+		Authority: c.Config.Centre, Sm2Vkey: vkey, Certificates: issued.PEM(),
+	}}}
+	if _, err := c.Ledger.ProposeOne(ctx, unsigned); !errors.Is(err, registry.ErrSignature) {
 		t.Errorf("a chain that the authority has not signed: %v", err)
 	}
 	for range 2 {
-		if v, err := install(chain, "档案局"); err != nil || len(v.GetCertificates()) != 1 || !v.GetSm2InDevice() || v.GetEd25519InDevice() {
+		if v, err := install(issued, "档案局"); err != nil || len(v.GetCertificates()) != 1 || !v.GetSm2InDevice() || v.GetEd25519InDevice() {
 			t.Fatalf("Install = %v, %v", v, err)
 		}
 	}
@@ -140,7 +143,7 @@ func TestSM2KeyInADeviceIsCertified(t *testing.T) {
 	wantDue(20, 1)
 	v := c.Verify(t, before)
 	file, err := c.Ledger.State().ChainFile(v.Authority, v.AuthorityKey)
-	if _, errChain := v.CheckChain(chain, certificate.Trust{Roots: chain[1:]}); err != nil || errChain != nil || !bytes.Equal(file, chain.PEM()) {
+	if _, errChain := v.CheckChain(issued, certificate.Trust{Roots: issued[1:]}); err != nil || errChain != nil || !bytes.Equal(file, issued.PEM()) {
 		t.Errorf("the chain of a replaced key: %v, %v", err, errChain)
 	}
 }

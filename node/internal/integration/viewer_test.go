@@ -1,4 +1,4 @@
-package viewer_test
+package integration
 
 import (
 	"archive/tar"
@@ -9,6 +9,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -301,5 +302,24 @@ func TestItemsAreSeenUnderTheirOwnRules(t *testing.T) {
 		if got := outcomeOf(c.viewer.RecordPage(tt.ctx, &nodepb.RecordPageRequest{Number: rec.GetNumber(), Path: container + tt.member, Use: use})); got != tt.want {
 			t.Errorf("%s: %s; want %s", tt.name, got, tt.want)
 		}
+	}
+}
+
+func TestAMarkedMemberOfAnArchiveIsShown(t *testing.T) {
+	t.Parallel()
+	var archive strings.Builder
+	z := zip.NewWriter(&archive)
+	w, err := z.Create("通知.txt")
+	if err == nil {
+		_, err = io.WriteString(w, "机密\n")
+	}
+	if err := errors.Join(err, z.Close()); err != nil {
+		t.Fatal(err)
+	}
+	c := newTestCentre(t)
+	id := c.viewable(t, nil, []string{"a.txt", "text", "b.zip", archive.String()})
+	page, err := c.viewer.SubmissionPage(c.Caller(t, "registrar", identity.Registrar), &nodepb.SubmissionPageRequest{Id: id.Hex(), Path: "b.zip/通知.txt"})
+	if err != nil || len(page.GetJpeg()) == 0 {
+		t.Errorf("no page: %s, %v", page.GetProblem(), err)
 	}
 }

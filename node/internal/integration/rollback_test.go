@@ -1,7 +1,8 @@
-package rollback
+package integration
 
 import (
 	"bytes"
+	"encoding/hex"
 	"errors"
 	"os"
 	"path/filepath"
@@ -9,27 +10,23 @@ import (
 	"testing"
 	"time"
 
+	"dengbei/node/internal/rollback"
 	"dengbei/node/logbook"
 	"dengbei/node/rpc"
 )
 
-func must(t *testing.T, errs ...error) {
+func openRollbacks(t *testing.T, dir string) *rollback.Store {
 	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
-
-func open(t *testing.T, dir string) *Store {
-	t.Helper()
-	s, err := Open(dir)
+	s, err := rollback.Open(dir)
 	must(t, err)
 	return s
 }
 
-func head(entries uint64) logbook.Position {
+func auditHead(entries uint64) logbook.Position {
 	return logbook.Position{Entries: entries, Chain: [32]byte{byte(entries)}}
 }
+
+func rollbackID(head logbook.Position) string { return hex.EncodeToString(head.Chain[:6]) }
 
 func TestOnlyAnOlderDirectoryIsARollback(t *testing.T) {
 	for _, tt := range []struct {
@@ -43,39 +40,39 @@ func TestOnlyAnOlderDirectoryIsARollback(t *testing.T) {
 		{"the log was cut and the registry is older", 12, false},
 	} {
 		dir := t.TempDir()
-		s := open(t, dir)
+		s := openRollbacks(t, dir)
 		if tt.announced > 0 {
-			must(t, s.Announce(head(tt.announced)))
+			must(t, s.Announce(auditHead(tt.announced)))
 		}
-		if got, err := s.Detect(head(9), time.Now()); got != tt.want || err != nil || open(t, dir).Restricted() != tt.want {
-			t.Errorf("%s: Detect = %t, %v, restricted after a restart: %t; want %t", tt.name, got, err, open(t, dir).Restricted(), tt.want)
+		if got, err := s.Detect(auditHead(9), time.Now()); got != tt.want || err != nil || openRollbacks(t, dir).Restricted() != tt.want {
+			t.Errorf("%s: Detect = %t, %v, restricted after a restart: %t; want %t", tt.name, got, err, openRollbacks(t, dir).Restricted(), tt.want)
 		}
 	}
 }
 
 func TestRestrictionLastsUntilItsRelease(t *testing.T) {
 	dir := t.TempDir()
-	s, path := open(t, dir), filepath.Join(dir, "rollback.json")
+	s, path := openRollbacks(t, dir), filepath.Join(dir, "rollback.json")
 	must(t, os.Mkdir(path, 0o700))
-	if _, err := s.Detect(head(9), time.Now()); err == nil || !s.Restricted() {
+	if _, err := s.Detect(auditHead(9), time.Now()); err == nil || !s.Restricted() {
 		t.Errorf("Detect that cannot write = %v, restricted: %t; want an error and the restriction", err, s.Restricted())
 	}
 	must(t, os.Remove(path))
-	_, err := s.Detect(head(9), time.Now())
+	_, err := s.Detect(auditHead(9), time.Now())
 	must(t, err)
-	s = open(t, dir)
-	for _, id := range []string{"", idOf(head(5))} {
+	s = openRollbacks(t, dir)
+	for _, id := range []string{"", rollbackID(auditHead(5))} {
 		if err := s.Release(id); !errors.Is(err, rpc.ErrState) || !s.Restricted() {
 			t.Errorf("Release(%q) = %v; want ErrState", id, err)
 		}
 	}
-	must(t, s.Release(idOf(head(9))))
-	if s.Restricted() || open(t, dir).Restricted() {
+	must(t, s.Release(rollbackID(auditHead(9))))
+	if s.Restricted() || openRollbacks(t, dir).Restricted() {
 		t.Error("the node is restricted after its release")
 	}
 	for _, damaged := range []string{"", "{}", `{"id":"09`} {
 		must(t, os.WriteFile(path, []byte(damaged), 0o600))
-		s, err := Open(dir)
+		s, err := rollback.Open(dir)
 		if err == nil || !s.Restricted() {
 			t.Errorf("Open of %q = %v, restricted: %t; want an error and the restriction", damaged, err, s.Restricted())
 		}
@@ -86,7 +83,7 @@ func TestRestrictionLastsUntilItsRelease(t *testing.T) {
 func TestCompareListsWhatOnlyTheCopyHas(t *testing.T) {
 	const id = "330102-2"
 	receipt := func(submission string) logbook.Entry {
-		return logbook.Entry{Action: ActionReceipt, Outcome: logbook.Done, Actor: "330102/unit", Object: submission}
+		return logbook.Entry{Action: rollback.ActionReceipt, Outcome: logbook.Done, Actor: "330102/unit", Object: submission}
 	}
 	call := func(method, object string, outcome logbook.Outcome) logbook.Entry {
 		return logbook.Entry{Action: "dengbei.node.v1." + method, Outcome: outcome, Actor: "security@" + id, Object: object, Begun: 1}
@@ -102,7 +99,7 @@ func TestCompareListsWhatOnlyTheCopyHas(t *testing.T) {
 		must(t, err, b.Close())
 		return end
 	}
-	source := func(dir string) Source {
+	source := func(dir string) rollback.Source {
 		return func(after, last uint64, f func([]byte) error) error { return logbook.Read(dir, after, last, f) }
 	}
 	today, yesterday := t.TempDir(), t.TempDir()
@@ -115,13 +112,13 @@ func TestCompareListsWhatOnlyTheCopyHas(t *testing.T) {
 		call("Submissions/Watch", "lost", logbook.Done), call("Submissions/Submit", "lost", logbook.Done))
 
 	for _, from := range []uint64{0, shared.Entries} {
-		s := State{Head: end, Shared: from}
+		s := rollback.State{Head: end, Shared: from}
 		lost, err := s.Compare(id, source(yesterday), source(today))
 		if err != nil || !lost.Complete || len(lost.Receipts) != 1 || lost.Receipts[0].Object != "lost" || len(lost.Changes) != 4 ||
 			!slices.Equal(lost.Suspended(), []string{"a", "c"}) {
 			t.Errorf("from entry %d: %+v, %v; want one receipt, four changes, and a and c suspended", from, lost, err)
 		}
-		for name, copied := range map[string]Source{
+		for name, copied := range map[string]rollback.Source{
 			"a short copy": func(after, last uint64, f func([]byte) error) error { return source(today)(after, last-1, f) },
 			"a changed copy": func(after, last uint64, f func([]byte) error) error {
 				return source(today)(after, last, func(lines []byte) error {

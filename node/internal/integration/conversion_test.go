@@ -1,19 +1,26 @@
-package conversion_test
+package integration
 
 import (
+	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"dengbei/chunkstore/chunktest"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/conversion"
+	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -160,5 +167,83 @@ func TestConversionStops(t *testing.T) {
 	}
 	if _, err := s.Start(ctx, all); err != nil {
 		t.Errorf("the next run: %v", err)
+	}
+}
+
+// All of a result's description is in its proof.
+func TestConversionOfAMemberDoesNotNameItsContainer(t *testing.T) {
+	chunktest.Long(t)
+	if _, err := exec.LookPath("soffice"); err != nil {
+		t.Skip(err)
+	}
+	c := newTestCentre(t, func(cfg *config.Config) { cfg.Viewer.Timeout = 5 * time.Minute })
+	const name = "王五赵六处分决定"
+	packed := servicetest.Zipped(t, map[string]string{name + "/王五.rtf": `{\rtf1\ansi Notice}`})["移交.zip"]
+	sub := fixture.Submission(packed)
+	sub.Records[0].Title, sub.Records[0].Form, sub.Records[0].Files[0].Path = name, "zip", name+".zip"
+	id, signature := c.Sign(t, sub)
+	in, err := c.Quarantine.Receive(sub, signature, time.Now())
+	fixture.Must(t, err)
+	fixture.Must(t, errors.Join(in.Put(t.Context(), 0, name+".zip", strings.NewReader(packed)), in.Commit(t.Context())))
+	fixture.Must(t, errors.Join(c.Pipeline.Inspect(t.Context(), id), c.Pipeline.Decide(id, "accept", c.Officer("registrar"), nil)))
+	c.Register(t)
+	c.ListItems(t)
+	c.Catalogued(t)
+
+	_, err = conversion.Server{Service: c.conversion}.Start(c.Caller(t, "registrar", identity.Registrar), &nodepb.StartConversionRequest{All: true})
+	fixture.Must(t, err)
+	ctx, stop := context.WithTimeout(t.Context(), 10*time.Minute)
+	defer stop()
+	done := make(chan error, 1)
+	go func() { _, err := c.conversion.Jobs()[0].Run(ctx); stop(); done <- err }()
+	results := func() []intake.Summary {
+		return c.Quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Received}})
+	}
+	for len(results()) == 0 && ctx.Err() == nil {
+		time.Sleep(50 * time.Millisecond)
+	}
+	stop()
+	if err := <-done; len(results()) != 1 {
+		run, _ := conversion.Server{Service: c.conversion}.Show(c.Caller(t, "registrar", identity.Registrar), &nodepb.ShowConversionRequest{})
+		t.Fatalf("no result: %v, %v", run, err)
+	}
+	result, _, err := c.Quarantine.Submission(results()[0].ID)
+	fixture.Must(t, err)
+	if text := fmt.Sprint(result.Records); strings.Contains(text, "赵六") || !strings.Contains(text, "王五.rtf") {
+		t.Errorf("the result is described as %s; want the member's name alone", text)
+	}
+}
+
+func TestRunReturnsStopped(t *testing.T) {
+	t.Parallel()
+	open := func(run string) *conversion.Service {
+		cfg := config.Config{DataDir: t.TempDir()}
+		if run != "" {
+			must(t, datadir.SaveProgress(cfg, "conversion", "run", json.RawMessage(run)))
+		}
+		s, err := conversion.Open(conversion.Config{Node: cfg})
+		must(t, err)
+		return s
+	}
+	text, active, err := open(`{"id":"lost","total":9,"registered":3,"pending":[{}]}`).ExportRun()
+	if err != nil || !active {
+		t.Fatalf("ExportRun: active %t, %v", active, err)
+	}
+	type run struct {
+		ID         string
+		Stopped    bool
+		Registered int
+	}
+	imported := func(s *conversion.Service) (r run, active bool) {
+		must(t, s.ImportRun(text))
+		now, active, err := s.ExportRun()
+		must(t, err, json.Unmarshal(now, &r))
+		return r, active
+	}
+	if r, active := imported(open("")); active || r != (run{"lost", true, 3}) || strings.Contains(string(text), `"pending"`) {
+		t.Errorf("imported %+v from %s, active: %t; want it stopped, with its counts", r, text, active)
+	}
+	if r, _ := imported(open(`{"id":"own"}`)); r.ID != "own" {
+		t.Errorf("run %s; want the node's own to stay", r.ID)
 	}
 }

@@ -1,4 +1,4 @@
-package conversion_test
+package integration
 
 import (
 	"errors"

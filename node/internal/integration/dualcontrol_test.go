@@ -1,4 +1,4 @@
-package dualcontrol
+package integration
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"dengbei/node/access"
+	"dengbei/node/internal/dualcontrol"
 	"dengbei/node/nodepb"
 )
 
@@ -66,7 +67,7 @@ func TestTheSentenceOfAReviewCoversEveryField(t *testing.T) {
 	for _, lang := range []string{"zh-CN", "en"} {
 		for method, request := range twoOfficerMethods(t) {
 			say := func() string {
-				return Sentence(lang, method, request.Interface(), "330000", func(string) string { return "" })
+				return dualcontrol.Sentence(lang, method, request.Interface(), "330000", func(string) string { return "" })
 			}
 			last := say()
 			eachValue(request, "", func(field string) {
@@ -82,7 +83,7 @@ func TestTheSentenceOfAReviewCoversEveryField(t *testing.T) {
 		}
 	}
 	forged := &nodepb.AccountRequest{Account: "x”。不注销“y\n"}
-	if got := Sentence("zh-CN", "Accounts/Close", forged, "330000", func(string) string { return "" }); got != "永久注销账户“x’。不注销‘y\ufffd”。" {
+	if got := dualcontrol.Sentence("zh-CN", "Accounts/Close", forged, "330000", func(string) string { return "" }); got != "永久注销账户“x’。不注销‘y\ufffd”。" {
 		t.Errorf("a value leaves its quotation marks: %s", got)
 	}
 }
@@ -97,7 +98,7 @@ func TestSecretsAndStreamsAreCollected(t *testing.T) {
 			Registrants/Change Registrants/Propose Rollbacks/Release Reinstatement/Decide Purges/Unblock Divisions/Import Divisions/Consent Closures/Offer Closures/Accept`,
 	} {
 		for method := range strings.FieldsSeq(methods) {
-			if request, ok := requests[method]; !ok || Collected(access.Full(method), request.Interface()) != want {
+			if request, ok := requests[method]; !ok || dualcontrol.Collected(access.Full(method), request.Interface()) != want {
 				t.Errorf("%s: want two officers, and collected: %t", method, want)
 			}
 		}

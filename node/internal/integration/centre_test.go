@@ -1,6 +1,7 @@
-package conversion_test
+package integration
 
 import (
+	"errors"
 	"testing"
 
 	"dengbei/node/config"
@@ -12,6 +13,13 @@ import (
 )
 
 func TestMain(m *testing.M) { fixture.Main(m) }
+
+func must(t *testing.T, errs ...error) {
+	t.Helper()
+	if err := errors.Join(errs...); err != nil {
+		t.Fatal(err)
+	}
+}
 
 // testCentre is a centre with a renderer and what depends on it.
 type testCentre struct {
