@@ -51,3 +51,21 @@ func newTestCentre(t testing.TB, change ...func(*config.Config)) *testCentre {
 	c.reopen()
 	return c
 }
+
+// errorOf drops the reply of a call.
+func errorOf[R any](_ R, err error) error { return err }
+
+// refusal is the outcome of a call that must fail.
+type refusal struct {
+	name      string
+	got, want error
+}
+
+func wantErrors(t *testing.T, all []refusal) {
+	t.Helper()
+	for _, r := range all {
+		if !errors.Is(r.got, r.want) {
+			t.Errorf("%s: %v; want %v", r.name, r.got, r.want)
+		}
+	}
+}
