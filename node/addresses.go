@@ -5,23 +5,14 @@ import (
 	"time"
 
 	"dengbei/node/config"
-	"dengbei/node/internal/reach"
 	"dengbei/node/internal/settings"
 )
 
-func (n *Node) reachConfig() reach.Config {
-	return reach.Config{
-		Node: n.cfg, Log: n.log, ServerID: n.serverID, Keys: n.keys, Credential: n.cred, Trust: n.trust, Members: n.members, Peers: n.peers,
-		Gossip: n.gossip, Raft: n.raft, Ledger: n.ledger, HasQuorum: n.cluster.HasQuorum, Audit: n.oversight.Note,
-	}
-}
-
 func (n *Node) endpoints() settings.Endpoints {
-	return settings.Endpoints{File: n.settings, Certificate: &n.webCertificate, Restart: n.restartWith, PeerAddresses: n.reach.SetPeerAddresses}
-}
-
-func (n *Node) administration() settings.Administration {
-	return settings.Administration{File: n.settings, Ledger: n.ledger, Records: n.records, Volumes: n.volumes}
+	return settings.Endpoints{
+		File: n.services.Settings, Certificate: &n.webCertificate, Restart: n.restartWith,
+		PeerAddresses: n.services.Reach.SetPeerAddresses,
+	}
 }
 
 // restartWith ends this run, once the page that has asked for it has loaded. The next run has the given configuration.

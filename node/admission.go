@@ -25,7 +25,7 @@ func (n *Node) guard() rpc.ServerConfig {
 func (n *Node) admit(ctx context.Context, a rpc.Arrival) (p identity.Peer, err error) {
 	bare := access.Of(a.Method).Has(access.Bare)
 	if session, ok := browserkey.ParseSession(a.Secret); ok && !a.Caller.Verified {
-		p, err = n.records.AdmitBrowser(session, a, time.Now())
+		p, err = n.services.Records.AdmitBrowser(session, a, time.Now())
 	} else if a.Caller.Verified && a.Caller.Subject.ServerID() != n.serverID {
 		p, err = n.askHome(ctx, a, bare)
 	} else {
@@ -75,7 +75,7 @@ func (n *Node) admitOwn(a rpc.Arrival, bare bool) (identity.Peer, error) {
 		}
 		return p, err
 	}
-	p.Subject, p.Verified, p.Session, p.Limits = n.cluster.AccountSubject(n.serverID, who.Name, who.Role), true, session.ID, who.Limits
+	p.Subject, p.Verified, p.Session, p.Limits = n.services.Cluster.AccountSubject(n.serverID, who.Name, who.Role), true, session.ID, who.Limits
 	if t := session.Token; t != nil && !opens(t, a.Method) {
 		return p, fmt.Errorf("the API token %s is not for %s: %w", t.Name, access.Short(a.Method), rpc.ErrDenied)
 	}
@@ -109,7 +109,7 @@ func (n *Node) askHome(ctx context.Context, a rpc.Arrival, bare bool) (identity.
 
 // Visitor answers for an officer of this centre who calls another one.
 func (s accountsService) Visitor(_ context.Context, req *nodepb.VisitorRequest) (*nodepb.VisitorReply, error) {
-	p := identity.Peer{Subject: s.n.cluster.AccountSubject(s.n.serverID, req.GetAccount(), identity.Role(req.GetRole())), Verified: true}
+	p := identity.Peer{Subject: s.n.services.Cluster.AccountSubject(s.n.serverID, req.GetAccount(), identity.Role(req.GetRole())), Verified: true}
 	copy(p.Key[:], req.GetKey())
 	p, err := s.n.admitOwn(rpc.Arrival{Caller: p, Secret: req.GetSecret()}, req.GetBare())
 	if err == nil {

@@ -57,66 +57,66 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 		}
 		return err == nil
 	}
-	if !n.cluster.HasQuorum() {
+	if !n.services.Cluster.HasQuorum() {
 		add(alarm.Quorum, message.New("network.no_quorum"))
 	}
-	if recovering, err := n.repos.Recovering(); known(err) && recovering {
+	if recovering, err := n.base.Repos.Recovering(); known(err) && recovering {
 		add(alarm.Recovering, message.New("recovery.pending"))
 	}
 	if own, err := n.ledger.State().MemberByServerID(n.serverID); err == nil && own.GetDrainingSinceMillis() != 0 {
 		add(alarm.Draining, message.New("network.draining", "centre", n.cfg.Centre))
 	}
-	for _, p := range n.links.Pauses() {
+	for _, p := range n.services.Links.Pauses() {
 		add(alarm.Paused, message.New("link.paused", "centre", p.Centre))
 	}
-	if exposed, err := n.recovery.NotEscrowed(); known(err) {
+	if exposed, err := n.services.Recovery.NotEscrowed(); known(err) {
 		for _, what := range exposed {
 			add(alarm.Escrow, fmt.Errorf("%w; %w", what, message.New("escrow.split")))
 		}
 	}
-	if unheld, err := n.recovery.ShareAlarms(); known(err) {
+	if unheld, err := n.services.Recovery.ShareAlarms(); known(err) {
 		add(alarm.Escrow, unheld...)
 	}
-	if waiting, err := n.cluster.AwaitedForLogKey(now); known(err) {
+	if waiting, err := n.services.Cluster.AwaitedForLogKey(now); known(err) {
 		add(alarm.Keys, waiting...)
 	}
-	add(alarm.Keys, n.cluster.SurplusCA()...)
-	if duties, err := n.cluster.CAAlarms(); known(err) {
+	add(alarm.Keys, n.services.Cluster.SurplusCA()...)
+	if duties, err := n.services.Cluster.CAAlarms(); known(err) {
 		add(alarm.Keys, duties...)
 	}
-	add(alarm.Keys, n.cluster.EndingCredentials(now)...)
+	add(alarm.Keys, n.services.Cluster.EndingCredentials(now)...)
 	add(alarm.Keys, n.keys.NotInDevice()...)
 	add(alarm.Signer, n.keys.SignerFaults()...)
-	add(alarm.KeyFile, n.integrity.Faults()...)
+	add(alarm.KeyFile, n.services.Integrity.Faults()...)
 	add(alarm.Web, n.webCertificate.Alarms(now)...)
-	add(alarm.Collector, n.syslog.Alarms(now)...)
-	unregistered, unreachable := n.reach.Alarms()
+	add(alarm.Collector, n.services.Syslog.Alarms(now)...)
+	unregistered, unreachable := n.services.Reach.Alarms()
 	add(alarm.Address, unregistered...)
 	add(alarm.Unreachable, unreachable...)
 	for id, err := range n.quarantine.Damaged() {
 		add(alarm.Stuck, message.New("submission.unreadable", "id", id.Hex()).Wrap(err))
 	}
-	add(alarm.Stuck, n.pipeline.Stuck()...)
-	add(alarm.Rollback, n.rollbacks.Alarms()...)
+	add(alarm.Stuck, n.services.Pipeline.Stuck()...)
+	add(alarm.Rollback, n.services.Rollbacks.Alarms()...)
 	add(alarm.Lost, n.losses.Alarms()...)
-	if suspects, err := n.preservation.SuspectAlarms(); known(err) {
+	if suspects, err := n.services.Preservation.SuspectAlarms(); known(err) {
 		add(alarm.Version, suspects...)
 	}
-	if short, err := n.offsite.FallShort(); known(err) {
+	if short, err := n.services.Offsite.FallShort(); known(err) {
 		add(alarm.Shortfall, short...)
 	}
-	if n.offsite.Lag() > mostLag {
+	if n.services.Offsite.Lag() > mostLag {
 		add(alarm.Lag, message.New("copy.lagging"))
 	}
 	for _, centre := range n.breaks.Unsteady(now) {
 		add(alarm.Line, message.New("link.unsteady", "centre", centre))
 	}
-	for _, x := range n.replicator.Status() {
+	for _, x := range n.base.Replicator.Status() {
 		if x.State == replication.StateFull {
 			add(alarm.Lag, message.New("copy.no_room", "repository", x.Repository))
 		}
 	}
-	faults, full := n.volumes.Alarms()
+	faults, full := n.services.Volumes.Alarms()
 	add(alarm.Volume, faults...)
 	add(alarm.Space, full...)
 	if free, err := space.Free(n.cfg.DataDir); known(err) && free < n.cfg.ReserveBytes {
@@ -155,7 +155,7 @@ func (n *Node) useNotifications(c config.Notifications) {
 }
 
 func (n *Node) facts(ctx context.Context) notify.Facts {
-	s, err := n.offsite.Safety(ctx)
+	s, err := n.services.Offsite.Safety(ctx)
 	if err != nil && ctx.Err() == nil {
 		n.log.Warn("notifications cannot say when the last backup was", "err", err)
 	}

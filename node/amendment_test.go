@@ -62,7 +62,7 @@ func TestAmendedRecordNamesItsSuccessor(t *testing.T) {
 		sub := fixture.Submission(tt.content)
 		sub.Records[0].Amends = tt.number
 		id, signature := c.Sign(t, sub)
-		if got, err := c.Node.ingest.Admit(ctx, sub, signature); !errors.Is(err, tt.want) || got != id {
+		if got, err := c.Node.services.Ingest.Admit(ctx, sub, signature); !errors.Is(err, tt.want) || got != id {
 			t.Errorf("%s: admit = %v; want %v", tt.name, err, tt.want)
 		}
 	}

@@ -45,7 +45,7 @@ func TestTakeCA(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c.scheduler.Run(t.Context(), c.cluster.TakeCAJob())
+	c.scheduler.Run(t.Context(), c.services.Cluster.TakeCAJob())
 	if _, err := os.Stat(cluster.TakingPath(c.cfg)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the network was not told: %v", err)
 	}
@@ -64,18 +64,18 @@ func TestTakeCA(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_MoveCa{MoveCa: move}})
-	if advice := c.cluster.SurplusCA(); advice != nil {
+	if advice := c.services.Cluster.SurplusCA(); advice != nil {
 		t.Errorf("while the CA is being taken here: %q; want no advice to remove it", advice)
 	}
 	hourAgo := time.Now().Add(-time.Hour)
 	if err := os.Chtimes(cluster.TakingPath(c.cfg), hourAgo, hourAgo); err != nil {
 		t.Fatal(err)
 	}
-	c.scheduler.Run(t.Context(), c.cluster.TakeCAJob())
-	if holder := c.cluster.CAHolder(); holder != id {
+	c.scheduler.Run(t.Context(), c.services.Cluster.TakeCAJob())
+	if holder := c.services.Cluster.CAHolder(); holder != id {
 		t.Errorf("the CA is at %s; want it to stay at %s", holder, id)
 	}
-	if _, err := c.cluster.CA(t.Context()); !errors.Is(err, rpc.ErrElsewhere) {
+	if _, err := c.services.Cluster.CA(t.Context()); !errors.Is(err, rpc.ErrElsewhere) {
 		t.Errorf("authority of another member = %v; want ErrElsewhere", err)
 	}
 	operator := rpc.CallerOf(ctx)

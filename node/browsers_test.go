@@ -23,7 +23,7 @@ import (
 func TestBrowserSessionIsBoundToKeyUnitAddressAndTime(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	browsers, registrar := records.BrowsersServer{Service: c.records}, c.Caller(t, "registrar", identity.Registrar)
+	browsers, registrar := records.BrowsersServer{Service: c.services.Records}, c.Caller(t, "registrar", identity.Registrar)
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)

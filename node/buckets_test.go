@@ -38,18 +38,18 @@ func TestLockedBucket(t *testing.T) {
 	store.Await(t)
 	store.Lock(t)
 	w := newOrderNetwork(t, func(c *config.Config) { c.Volumes = []config.Volume{store.Volume("s3", "owner", 1<<40)} })
-	server, operator := volumes.Server{Service: w.volumes}, w.Caller(t, "operator", identity.Operator)
+	server, operator := volumes.Server{Service: w.services.Volumes}, w.Caller(t, "operator", identity.Operator)
 	if _, err := server.Add(operator, &nodepb.AddVolumeRequest{Name: "s3"}); !errors.Is(err, rpc.ErrState) || !strings.Contains(err.Error(), "object lock") {
 		t.Fatalf("Add by one officer = %v; want it refused for its object lock", err)
 	}
 	_, err := server.Add(operator, &nodepb.AddVolumeRequest{Name: "s3", ObjectLockDays: 1})
-	fixture.Must(t, errors.Join(err, w.volumes.Drain(config.DataVolume, false)))
+	fixture.Must(t, errors.Join(err, w.services.Volumes.Drain(config.DataVolume, false)))
 	locked := w.addHolder(t, "330100", 0)
 	w.addHolder(t, "330200", 0)
-	locked.outbox, locked.cfg.ScrubEvery, locked.cfg.ScrubRate = w.outbox, time.Hour, 1<<30
+	locked.base.Outbox, locked.cfg.ScrubEvery, locked.cfg.ScrubRate = w.base.Outbox, time.Hour, 1<<30
 	locked.rewireServices(t)
-	fixture.Must(t, locked.holdings.Volumes.Load(ctx, fixture.Origin, objectstore.Open, locked.log))
-	held := volumes.NewService(locked.holdings.Volumes, locked.storage)
+	fixture.Must(t, locked.base.Holdings.Volumes.Load(ctx, fixture.Origin, objectstore.Open, locked.log))
+	held := volumes.NewService(locked.base.Holdings.Volumes, locked.base.Storage)
 	fixture.Must(t, errors.Join(held.Add(ctx, store.Volume("s3", "holder", 1<<40)), held.Drain(config.DataVolume, false)))
 	records := w.Expired(t, "classified", "stays", string(noise(1, 2_500_000)))
 	id := records[0].GetRepository()
@@ -59,8 +59,8 @@ func TestLockedBucket(t *testing.T) {
 		// The chunker's polynomial is random, and with it the number and size of the packs.
 		pack := slices.MaxFunc(store.Versions(t, prefix), func(a, b minio.ObjectInfo) int { return cmp.Compare(a.Size, b.Size) })
 		store.Rot(t, pack.Key)
-		fixture.Must(t, n.storage.KeepScrubbed(id, storage.ScrubProgress{Next: time.Now()}))
-		_, err := n.storage.ScrubOldest(ctx)
+		fixture.Must(t, n.base.Storage.KeepScrubbed(id, storage.ScrubProgress{Next: time.Now()}))
+		_, err := n.base.Storage.ScrubOldest(ctx)
 		fixture.Must(t, err)
 		network.Until(t, time.Minute, "the object is stored again", func(context.Context) error {
 			if got := len(store.Versions(t, pack.Key)); got != 2 {
@@ -68,16 +68,16 @@ func TestLockedBucket(t *testing.T) {
 			}
 			return nil
 		})
-		if at, err := n.storage.ScrubState(id); err != nil || at.Whole.IsZero() {
+		if at, err := n.base.Storage.ScrubState(id); err != nil || at.Whole.IsZero() {
 			t.Fatalf("the scrub at the %s is at %+v, %v; want it finished", prefix, at, err)
 		}
 	}
 
-	p, purges, deputy := w.block(t, records[0].GetNumber()), purge.Server{Service: w.purge}, w.Caller(t, "deputy", identity.Registrar)
+	p, purges, deputy := w.block(t, records[0].GetNumber()), purge.Server{Service: w.services.Purge}, w.Caller(t, "deputy", identity.Registrar)
 	_, err = purges.Approve(deputy, &nodepb.ApprovePurgeRequest{Number: p.GetNumber(), Id: p.GetId()})
 	fixture.Must(t, err)
 	for range 2 {
-		_, err := w.purge.Jobs()[0].Run(ctx)
+		_, err := w.services.Purge.Jobs()[0].Run(ctx)
 		fixture.Must(t, err)
 		w.settle(t)
 	}
@@ -96,13 +96,13 @@ func TestLockedBucket(t *testing.T) {
 		if got := strings.Count(string(report.GetFile()), "object lock until"); got != len(want) {
 			t.Errorf("the report names %d locks; want %d", got, len(want))
 		}
-		if due, _ := locked.storage.DueDeletions(time.Time{}, time.Time{}); (len(due) == 1) != slices.Contains(want, "330100") {
+		if due, _ := locked.base.Storage.DueDeletions(time.Time{}, time.Time{}); (len(due) == 1) != slices.Contains(want, "330100") {
 			t.Errorf("the holder's to-do list has %v while %q wait", due, want)
 		}
 	}
 	before := len(store.Versions(t, ""))
 	waiting("330000", "330100")
-	locked.repos = storage.NewRepositories(locked.holdings, locked.incidents, locked.log) // as after a restart
+	locked.base.Repos = storage.NewRepositories(locked.base.Holdings, locked.incidents, locked.log) // as after a restart
 	locked.rewireServices(t)
 	waiting("330000", "330100")
 	if after := len(store.Versions(t, "")); after != before {
@@ -120,18 +120,18 @@ func TestLockedBucket(t *testing.T) {
 		fixture.Must(t, errors.Join(errMove, err))
 		return status
 	}
-	fixture.Must(t, errors.Join(w.volumes.Drain(config.DataVolume, true), w.volumes.Drain("s3", false)))
-	if x := move(w.volumes).GetRepositories()[0]; x.GetVolume() != config.DataVolume || !strings.Contains(x.GetFailure(), "object lock keeps them until") {
+	fixture.Must(t, errors.Join(w.services.Volumes.Drain(config.DataVolume, true), w.services.Volumes.Drain("s3", false)))
+	if x := move(w.services.Volumes).GetRepositories()[0]; x.GetVolume() != config.DataVolume || !strings.Contains(x.GetFailure(), "object lock keeps them until") {
 		t.Errorf("after the move: %v; want it in the data directory, and the date of the lock", x)
 	}
 	store.Unlock(t, "holder")
 	waiting("330000")
 	store.Unlock(t, "owner")
 	waiting()
-	if v := move(volumes.NewService(w.volumeSet, w.storage)).GetVolumes()[1]; v.GetState() != "drained" || len(store.Versions(t, "owner")) != 1 {
+	if v := move(volumes.NewService(w.base.VolumeSet, w.base.Storage)).GetVolumes()[1]; v.GetState() != "drained" || len(store.Versions(t, "owner")) != 1 {
 		t.Errorf("%v has %d versions; want it drained, with only its mark", v, len(store.Versions(t, "owner")))
 	}
-	fixture.Must(t, locked.storage.SweepAll(ctx))
+	fixture.Must(t, locked.base.Storage.SweepAll(ctx))
 	for _, v := range store.Versions(t, "holder") {
 		if !v.IsLatest || v.IsDeleteMarker {
 			t.Errorf("an old version of %s is left", v.Key)

@@ -37,7 +37,7 @@ func startTestCentre(t testing.TB, cfg config.Config) *testCentre {
 	c.share()
 	c.StartLedger(t)
 	c.raft, c.ledger = c.Raft, c.Ledger
-	fixture.Must(t, c.assemble(onClose))
+	fixture.Must(t, c.services.OpenStores(c.parts(), onClose))
 	fixture.Must(t, c.wire(t.Context(), onClose))
 	c.share()
 	c.Lead(t)
@@ -46,21 +46,15 @@ func startTestCentre(t testing.TB, cfg config.Config) *testCentre {
 
 // share gives the node's present parts to the helpers.
 func (c *testCentre) share() {
-	c.Parts = &storagetest.Parts{
-		Config: c.cfg, Log: c.log, Alarms: &c.alarms, Scheduler: c.scheduler, ServerID: c.serverID, Keys: c.keys, FSM: c.fsm, Raft: c.raft,
-		Ledger: c.ledger, Repos: c.repos,
-	}
-	c.Services = &servicetest.Services{
-		CA: c.ca, Members: c.members, Peers: c.peers, Catalogue: c.catalogue, Quarantine: c.quarantine, Lists: c.lists, FileLists: c.files,
-		Pipeline: c.pipeline, Checkpoint: c.checkpoint, Lister: c.lister, Cluster: c.cluster, Offsite: c.offsite, Records: c.records,
-		Retrieval: c.retrieval, Ingest: c.ingest, Preservation: c.preservation, Recovery: c.recovery,
-	}
+	p := c.parts()
+	c.Parts = &storagetest.Parts{Core: p.Core, Layer: &c.base, Scheduler: c.scheduler}
+	c.Services = &servicetest.Services{Parts: *p, Services: &c.services}
 }
 
 // rewire builds everything again that is only in memory, as a restart does: after a test has changed the configuration or a part.
 func (c *testCentre) rewire(t testing.TB) {
 	t.Helper()
-	fixture.Must(t, c.wireParts())
+	fixture.Must(t, c.services.BuildParts(c.parts()))
 	c.rewireServices(t)
 }
 
@@ -88,7 +82,7 @@ func (n *Node) rewireServices(t testing.TB) {
 			t.Fatal(err)
 		}
 	}
-	if err := n.wireServices(fixture.CloseWith(t)); err != nil {
-		t.Fatal(err)
-	}
+	fixture.Must(t, n.services.BuildServices(n.parts(), fixture.CloseWith(t)))
+	n.wirePapers()
+	n.wireDualControl()
 }

@@ -19,7 +19,7 @@ func TestReplicaWithOtherContentIsNamed(t *testing.T) {
 	compare := func(v *voter) bool {
 		c.until("a comparison", func() bool {
 			c.freeze()() // a replica that is behind would wait for entries that an idle network never makes
-			_, err := v.now().comparer.Job().Run(t.Context())
+			_, err := v.now().services.Comparer.Job().Run(t.Context())
 			return err == nil || alarmed(v)
 		})
 		return alarmed(v)

@@ -30,8 +30,11 @@ func TestNoIndexIsAheadOfTheStateOnDisk(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
 	for name, follow := range map[string]func(context.Context) error{
-		"catalogue":  func(ctx context.Context) error { _, err := c.catalogue.CatchUp(ctx, c.ledger.State()); return err },
-		"item index": c.itemIndex.Follow,
+		"catalogue": func(ctx context.Context) error {
+			_, err := c.services.Catalogue.CatchUp(ctx, c.ledger.State())
+			return err
+		},
+		"item index": c.services.ItemIndex.Follow,
 	} {
 		c.Accepted(t, name)
 		c.Register(t)

@@ -21,7 +21,7 @@ func TestDamagedCatalogueDeniesNoFile(t *testing.T) {
 	id := c.Accepted(t, "one")
 	c.Register(t)
 	c.Catalogued(t)
-	if err := c.catalogue.Close(); err != nil {
+	if err := c.services.Catalogue.Close(); err != nil {
 		t.Fatal(err)
 	}
 	file, path := digest.Of([]byte("one")), c.cfg.Path("catalogue.db")
@@ -30,7 +30,7 @@ func TestDamagedCatalogueDeniesNoFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	b[bytes.LastIndex(b, file.Bytes()[:8])+7] ^= 1
-	if err := errors.Join(os.WriteFile(path, b, 0o600), c.assemble(fixture.CloseWith(t))); err != nil {
+	if err := errors.Join(os.WriteFile(path, b, 0o600), c.services.OpenStores(c.parts(), fixture.CloseWith(t))); err != nil {
 		t.Fatal(err)
 	}
 	c.rewire(t)
@@ -45,7 +45,7 @@ func TestDamagedCatalogueDeniesNoFile(t *testing.T) {
 	if reply := find(); reply.GetSearched()[0].GetUnread() == 0 {
 		t.Errorf("Find = %v; want it to say that records were not looked through", reply)
 	}
-	if _, err := c.files.Registered(t.Context(), fixture.Submission("two"))(0, "J001-1"); !errors.Is(err, fournature.ErrUnread) {
+	if _, err := c.services.FileLists.Registered(t.Context(), fixture.Submission("two"))(0, "J001-1"); !errors.Is(err, fournature.ErrUnread) {
 		t.Errorf("look-up of an archival code: %v; want ErrUnread", err)
 	}
 	if got := strings.Join(c.incidentTexts(), "\n"); !strings.Contains(got, "catalogue.db") {

@@ -55,7 +55,7 @@ func newOrderNetwork(t *testing.T, change ...func(*config.Config)) *orderNetwork
 	w := &orderNetwork{testCentre: newTestCentre(t, append(change, servicetest.Waiting(0))...)}
 	w.ledger.Now = func() time.Time { return time.Now().Add(time.Duration(w.ahead.Load())) }
 	w.dial = func(id string) (grpc.ClientConnInterface, error) { return nil, fmt.Errorf("no centre %s", id) }
-	w.holdings.Conn = func(id string) (grpc.ClientConnInterface, error) { return w.dial(id) }
+	w.base.Holdings.Conn = func(id string) (grpc.ClientConnInterface, error) { return w.dial(id) }
 	return w
 }
 
@@ -85,12 +85,12 @@ func linkTo(t *testing.T, n *Node, from string) *grpc.ClientConn {
 		grpc.StreamInterceptor(func(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
 			return next(srv, callerStream{s, rpc.WithCaller(s.Context(), caller)})
 		}))
-	transfer, err := replication.NewServer(replication.ServerConfig{Allow: n.holdings.Allow, Open: n.holdings.OpenContent, Document: n.holdings.OpenDocument})
+	transfer, err := replication.NewServer(replication.ServerConfig{Allow: n.base.Holdings.Allow, Open: n.base.Holdings.OpenContent, Document: n.base.Holdings.OpenDocument})
 	if err != nil {
 		t.Fatal(err)
 	}
 	replicationpb.RegisterTransferServer(server, transfer)
-	nodepb.RegisterOrdersServer(server, storage.OrdersServer{Service: n.storage})
+	nodepb.RegisterOrdersServer(server, storage.OrdersServer{Service: n.base.Storage})
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -133,9 +133,9 @@ func (w *orderNetwork) addHolder(t *testing.T, code string, wait time.Duration) 
 	_, serial, err := registry.ParseServerID(n.serverID)
 	do(err)
 	toOwner := linkTo(t, w.Node, code)
-	n.holdings = storage.NewHoldings(cfg, w.ledger, n.keys, n.docs, func(string) (grpc.ClientConnInterface, error) { return toOwner, nil }, serial)
-	n.repos = storage.NewRepositories(n.holdings, n.incidents, n.log)
-	n.replicator, err = replication.New(replication.Config{Ledger: n.holdings, Documents: n.docs, Peers: n.holdings, OpenStore: n.holdings.OpenStore,
+	n.base.Holdings = storage.NewHoldings(cfg, w.ledger, n.keys, n.docs, func(string) (grpc.ClientConnInterface, error) { return toOwner, nil }, serial)
+	n.base.Repos = storage.NewRepositories(n.base.Holdings, n.incidents, n.log)
+	n.base.Replicator, err = replication.New(replication.Config{Ledger: n.base.Holdings, Documents: n.docs, Peers: n.base.Holdings, OpenStore: n.base.Holdings.OpenStore,
 		CacheDir: cfg.Path("sets")})
 	do(err)
 	n.rewireServices(t)
@@ -150,7 +150,7 @@ func (w *orderNetwork) addHolder(t *testing.T, code string, wait time.Duration) 
 		w.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: &registrypb.PutAgreement{
 			Agreement: &registrypb.Agreement{Id: code, Owner: "330000", Holder: code}, By: by}}})
 	}
-	fixture.RunUntilEnd(t, func(ctx context.Context) { n.replicator.Run(ctx) })
+	fixture.RunUntilEnd(t, func(ctx context.Context) { n.base.Replicator.Run(ctx) })
 	w.holders = append(w.holders, n)
 	return n
 }
@@ -159,14 +159,14 @@ func (w *orderNetwork) addHolder(t *testing.T, code string, wait time.Duration) 
 func (w *orderNetwork) fetch(t *testing.T) {
 	t.Helper()
 	for _, n := range w.holders {
-		n.replicator.Again()
+		n.base.Replicator.Again()
 		for end := time.Now().Add(2 * time.Minute); ; job.Sleep(t.Context(), 2*time.Millisecond) {
-			all, err := n.holdings.Holdings(t.Context())
+			all, err := n.base.Holdings.Holdings(t.Context())
 			if err == nil && len(replication.Plan(all, nil, nil)) == 0 {
 				break
 			}
 			if time.Now().After(end) {
-				t.Fatalf("%s does not catch up: %+v, %v", n.serverID, n.replicator.Status(), err)
+				t.Fatalf("%s does not catch up: %+v, %v", n.serverID, n.base.Replicator.Status(), err)
 			}
 		}
 	}
@@ -177,7 +177,7 @@ func (w *orderNetwork) settle(t *testing.T) {
 	t.Helper()
 	w.fetch(t)
 	for _, n := range append([]*Node{w.Node}, w.holders...) {
-		if err := n.storage.FollowAll(t.Context()); err != nil {
+		if err := n.base.Storage.FollowAll(t.Context()); err != nil {
 			t.Fatalf("%s: %v", n.serverID, err)
 		}
 	}
@@ -188,7 +188,7 @@ func (w *orderNetwork) reclaim(t *testing.T) {
 	t.Helper()
 	for range 4 {
 		w.settle(t)
-		waits, err := w.preservation.Reclaim(t.Context())
+		waits, err := w.services.Preservation.Reclaim(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -203,7 +203,7 @@ func (w *orderNetwork) reclaim(t *testing.T) {
 // onDisk returns the packs, index files and snapshots of a repository at a node, and their bytes.
 func (n *Node) onDisk(t *testing.T, repository string) (names []string, sizeBytes int64) {
 	t.Helper()
-	store, err := n.holdings.Store(repository, false)
+	store, err := n.base.Holdings.Store(repository, false)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -238,7 +238,7 @@ func TestNewNetworkCountersignsADisposal(t *testing.T) {
 	}
 	w.settle(t)
 	release := func() error {
-		_, err := preservation.DisposalsServer{Service: w.preservation}.Release(w.Caller(t, "deputy", identity.Registrar),
+		_, err := preservation.DisposalsServer{Service: w.services.Preservation}.Release(w.Caller(t, "deputy", identity.Registrar),
 			&nodepb.ReleaseDisposalRequest{Id: fmt.Sprintf("%x", x.ID), Witnesses: []string{"甲", "乙"}})
 		return err
 	}
@@ -263,12 +263,12 @@ func TestFilesOfAFailedBackupAreReleased(t *testing.T) {
 	w := newOrderNetwork(t)
 	holder := w.addHolder(t, "330100", 2*oneDay)
 	kept := w.Expired(t, "before")
-	own, err := w.repos.Class(t.Context(), "standard")
+	own, err := w.base.Repos.Class(t.Context(), "standard")
 	if err != nil {
 		t.Fatal(err)
 	}
 	const lost = 300_000
-	err = w.repos.Write(own, func(x *storage.Writer) error { // and it is never registered
+	err = w.base.Repos.Write(own, func(x *storage.Writer) error { // and it is never registered
 		_, err := x.Snapshot(t.Context(), storage.Batch{Files: []storage.File{{Path: "/failed", Content: io.NewSectionReader(bytes.NewReader(noise(1, lost)), 0, lost)}}}, time.Now())
 		return err
 	})
@@ -338,7 +338,7 @@ func releaseEverything(t *testing.T, reason registrypb.OrderReason) {
 	countersign := func(caller string) (string, error) {
 		encoded, _ := proto.Marshal(order)
 		ctx := rpc.WithCaller(t.Context(), identity.Peer{Subject: identity.Subject{Code: caller}})
-		reply, err := storage.OrdersServer{Service: holder.storage}.Countersign(ctx, &nodepb.CountersignRequest{Order: encoded})
+		reply, err := storage.OrdersServer{Service: holder.base.Storage}.Countersign(ctx, &nodepb.CountersignRequest{Order: encoded})
 		return reply.GetSignature(), err
 	}
 	if _, err := countersign("330000"); !errors.Is(err, registry.ErrSignature) {
@@ -366,7 +366,7 @@ func releaseEverything(t *testing.T, reason registrypb.OrderReason) {
 
 	w.pass(t, 2*oneDay)
 	w.fetch(t)
-	if err := holder.storage.FollowAll(t.Context()); err != nil {
+	if err := holder.base.Storage.FollowAll(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	intact("without the owner's word")
@@ -380,7 +380,7 @@ func releaseEverything(t *testing.T, reason registrypb.OrderReason) {
 	if !isDisposal { // under which holders do not wait, so that the receipt key would be enough
 		w.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutDeletion{PutDeletion: word}})
 	}
-	if err := w.storage.FollowAll(t.Context()); err != nil { // the real node does that within seconds
+	if err := w.base.Storage.FollowAll(t.Context()); err != nil { // the real node does that within seconds
 		t.Fatal(err)
 	}
 	w.settle(t)
@@ -411,7 +411,7 @@ func TestSurplusCopyIsDeletedOnceOthersHaveIt(t *testing.T) {
 	want := func(when string, files []string) {
 		t.Helper()
 		w.reclaim(t)
-		receipt, err := leaving.holdings.Receipt(id)
+		receipt, err := leaving.base.Holdings.Receipt(id)
 		if got, _ := leaving.onDisk(t, id); err != nil || !slices.Equal(got, files) || (receipt != nil) != (files != nil) {
 			t.Fatalf("%s it has %v and the receipt %v, %v; want %v", when, got, receipt, err, files)
 		}

@@ -39,7 +39,7 @@ func (s networkService) Drain(ctx context.Context, req *nodepb.DrainRequest) (*n
 	if reply.Waits, err = n.dependents(ctx, m); err != nil {
 		return nil, err
 	}
-	if n.cluster.CAHolder() == n.serverID {
+	if n.services.Cluster.CAHolder() == n.serverID {
 		reply.Notes = append(reply.Notes, "the network's CA is here: while the node is off nobody is invited, promoted or removed")
 	}
 	return reply, nil
@@ -48,14 +48,14 @@ func (s networkService) Drain(ctx context.Context, req *nodepb.DrainRequest) (*n
 // dependents says what would be missing if this node were switched off now.
 func (n *Node) dependents(ctx context.Context, m *registrypb.Member) ([]string, error) {
 	var waits []string
-	if count := n.pipeline.Waiting(); count > 0 {
+	if count := n.services.Pipeline.Waiting(); count > 0 {
 		waits = append(waits, fmt.Sprintf("%d submissions are received and not registered: see `dengbei submission list`", count))
 	}
 	if n.raft.Leader() == n.serverID {
 		waits = append(waits, "it leads the network: another voter takes over as soon as one is healthy")
 	}
 	if m.GetVoter() {
-		if err := n.cluster.VotersHold(ctx, m); errors.Is(err, rpc.ErrState) || errors.Is(err, rpc.ErrNoLeader) {
+		if err := n.services.Cluster.VotersHold(ctx, m); errors.Is(err, rpc.ErrState) || errors.Is(err, rpc.ErrNoLeader) {
 			waits = append(waits, err.Error())
 		} else if err != nil {
 			return nil, err

@@ -19,45 +19,50 @@ const defaultDue = 60
 
 // Due lists what only a person can do: decisions and corrections that are waited for, and what ends soon and has no successor.
 func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodepb.DueReply, error) {
-	n := s.n
+	n, sv := s.n, &s.n.services
 	if err := call.RequireOwnCentre(ctx, n.cfg.Centre); err != nil {
 		return nil, err
 	}
 	now := time.Now()
 	horizon := now.AddDate(0, 0, int(cmp.Or(req.GetDays(), defaultDue)))
-	items := n.ingest.DueSubmissions()
-	suspects := n.orFailure(n.preservation.DueSuspects(ctx))
+	items := sv.Ingest.DueSubmissions()
+	suspects := n.orFailure(sv.Preservation.DueSuspects(ctx))
 	if caller := rpc.CallerOf(ctx).Subject; caller.Has(identity.Registrant) {
-		notices, err := n.records.DueNotices(ctx)
+		notices, err := sv.Records.DueNotices(ctx)
 		items = slices.DeleteFunc(items, func(i *nodepb.DueItem) bool {
 			return i.GetSubject() != call.RegistrantOf(caller) || i.GetKind() == "decision"
 		})
 		for _, i := range items {
 			call.Remind(i, message.New("due.registrant"))
 		}
-		return &nodepb.DueReply{Items: slices.Concat(n.orFailure(notices, err), n.orFailure(n.reinstate.Due(ctx)), n.orFailure(n.transfers.DueSteps(ctx)), suspects, items)}, ctx.Err()
+		items = slices.Concat(n.orFailure(notices, err),
+			n.orFailure(sv.Reinstate.Due(ctx)), n.orFailure(sv.Transfers.DueSteps(ctx)), suspects, items)
+		return &nodepb.DueReply{Items: items}, ctx.Err()
 	}
 	items = append(items, suspects...)
-	items = append(items, n.orFailure(n.reinstate.Due(ctx))...)
-	deliveries := func(now, _ time.Time) ([]*nodepb.DueItem, error) { return n.records.DueDeliveries(ctx, now) }
+	items = append(items, n.orFailure(sv.Reinstate.Due(ctx))...)
+	deliveries := func(now, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Records.DueDeliveries(ctx, now) }
 	terms := func(now, horizon time.Time) ([]*nodepb.DueItem, error) {
-		return n.transfers.DueTerms(ctx, now, horizon)
+		return sv.Transfers.DueTerms(ctx, now, horizon)
 	}
-	transfers := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return n.transfers.DueSteps(ctx) }
-	notices := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return n.records.DueNotices(ctx) }
-	inspections := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return n.preservation.DueInspections(ctx) }
-	dueItems := func(_, horizon time.Time) ([]*nodepb.DueItem, error) { return n.preservation.DueItems(ctx, horizon) }
+	transfers := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Transfers.DueSteps(ctx) }
+	notices := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Records.DueNotices(ctx) }
+	inspections := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Preservation.DueInspections(ctx) }
+	dueItems := func(_, horizon time.Time) ([]*nodepb.DueItem, error) { return sv.Preservation.DueItems(ctx, horizon) }
 	dueRecords := func(_, horizon time.Time) ([]*nodepb.DueItem, error) {
-		return n.preservation.DueRetention(ctx, horizon)
+		return sv.Preservation.DueRetention(ctx, horizon)
 	}
 	for _, more := range []func(now, horizon time.Time) ([]*nodepb.DueItem, error){
-		n.dualControl.Due, n.records.DueVerifications, n.retrieval.DueUses, n.cluster.DueAgreements, n.offsite.DueCopies, n.offsite.DuePauses, n.offsite.DueCarriers, n.recovery.DueKeys, n.cluster.DuePolicy, n.cluster.DueRemovals, n.cluster.DueMoves, n.recovery.DueClosures,
-		n.offsite.DueProtection, n.preservation.DueDisposals, n.records.DueUnits, deliveries, n.records.DueCases, terms, n.checkpoint.DueTimestamps, inspections, n.offsite.DueShipments, n.records.DueUnitAgreements,
-		n.records.DueMatters, notices, transfers, dueRecords, dueItems, n.purge.Due, n.storage.DueDeletions, n.openings.Due, n.chains().Due,
+		n.dualControl.Due, sv.Records.DueVerifications, sv.Retrieval.DueUses, sv.Cluster.DueAgreements, sv.Offsite.DueCopies,
+		sv.Offsite.DuePauses, sv.Offsite.DueCarriers, sv.Recovery.DueKeys, sv.Cluster.DuePolicy, sv.Cluster.DueRemovals,
+		sv.Cluster.DueMoves, sv.Recovery.DueClosures, sv.Offsite.DueProtection, sv.Preservation.DueDisposals, sv.Records.DueUnits,
+		deliveries, sv.Records.DueCases, terms, sv.Checkpoint.DueTimestamps, inspections, sv.Offsite.DueShipments,
+		sv.Records.DueUnitAgreements, sv.Records.DueMatters, notices, transfers, dueRecords, dueItems, sv.Purge.Due,
+		n.base.Storage.DueDeletions, sv.Openings.Due, n.chains().Due,
 	} {
 		items = append(items, n.orFailure(more(now, horizon))...)
 	}
-	items = append(n.orFailure(n.preservation.WithoutApproved(ctx, items)), n.recovery.DueShares()...)
+	items = append(n.orFailure(sv.Preservation.WithoutApproved(ctx, items)), sv.Recovery.DueShares()...)
 	units := records.NewPriority(n.ledger) // what is not about a unit ranks like a government unit's
 	waits := func(i *nodepb.DueItem) int64 {
 		if i.GetUntilMillis() != 0 || i.GetSinceMillis() == 0 {

@@ -46,14 +46,14 @@ func TestDue(t *testing.T) {
 
 	// Submissions wait for an officer, then for their registrant.
 	a, b := c.Received(t, "one"), c.Received(t, "two")
-	if err := c.pipeline.Inspect(t.Context(), a); err != nil {
+	if err := c.services.Pipeline.Inspect(t.Context(), a); err != nil {
 		t.Fatal(err)
 	}
-	if err := c.pipeline.Inspect(t.Context(), b); err != nil {
+	if err := c.services.Pipeline.Inspect(t.Context(), b); err != nil {
 		t.Fatal(err)
 	}
 	want(0, "decision 330000/unit 2; ")
-	if err := c.pipeline.Decide(a, "return", c.Officer("registrar"), []string{"2-1 number missing"}); err != nil {
+	if err := c.services.Pipeline.Decide(a, "return", c.Officer("registrar"), []string{"2-1 number missing"}); err != nil {
 		t.Fatal(err)
 	}
 	want(0, "decision 330000/unit 1; correction 330000/unit 1; ")
@@ -89,7 +89,7 @@ func TestDue(t *testing.T) {
 	agree("second", 300*24*time.Hour, "330000")
 	want(0, "")
 
-	err := c.cluster.SignApproval(approval.Policy{Name: "summer", Authority: "330000", Registrant: "*", Results: []string{"PASS"}, ValidUntil: time.Now().Add(time.Hour)})
+	err := c.services.Cluster.SignApproval(approval.Policy{Name: "summer", Authority: "330000", Registrant: "*", Results: []string{"PASS"}, ValidUntil: time.Now().Add(time.Hour)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -109,10 +109,10 @@ func TestDueGoesByPriority(t *testing.T) {
 	registrar := c.Caller(t, "registrar", identity.Registrar)
 	for _, scope := range []string{"major-project", "gov-unit", "livelihood"} {
 		unit := &nodepb.ChangeUnitRequest{Id: "330000/" + scope, Change: registry.UnitEntered, Name: &scope, Scope: &scope}
-		if _, err := (records.RegistrantsServer{Service: c.records}).Change(registrar, unit); err != nil {
+		if _, err := (records.RegistrantsServer{Service: c.services.Records}).Change(registrar, unit); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.pipeline.Inspect(t.Context(), c.Hand(t, unit.GetId(), intake.Record{Title: scope}, "正文.txt", scope, time.Now())); err != nil {
+		if err := c.services.Pipeline.Inspect(t.Context(), c.Hand(t, unit.GetId(), intake.Record{Title: scope}, "正文.txt", scope, time.Now())); err != nil {
 			t.Fatal(err)
 		}
 	}

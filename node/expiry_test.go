@@ -54,11 +54,11 @@ func TestSixtyNights(t *testing.T) {
 	w.pass(t, time.Until(time.Now().Truncate(7*oneDay).Add(7*oneDay+4*time.Hour)))
 	holder := w.addHolder(t, "330100", wait)
 	secret := identity.Secret{1}
-	if err := w.recovery.Escrow(t.Context(), secret, 2, 3); err != nil {
+	if err := w.services.Recovery.Escrow(t.Context(), secret, 2, 3); err != nil {
 		t.Fatal(err)
 	}
 	signed := w.Offer(t, &nodepb.ProposeUnitAgreementRequest{Use: true, Retention: &registrypb.RetentionRule{Daily: 7, Weekly: 4}})
-	if _, err := (records.RegistrantsServer{Service: w.records}).Agree(w.Caller(t, "unit", identity.Registrant), signed); err != nil {
+	if _, err := (records.RegistrantsServer{Service: w.services.Records}).Agree(w.Caller(t, "unit", identity.Registrant), signed); err != nil {
 		t.Fatal(err)
 	}
 
@@ -68,7 +68,7 @@ func TestSixtyNights(t *testing.T) {
 	for i := range nights {
 		copy(dump[i*changedBytes%(dumpBytes/2):], noise(byte(i+1), changedBytes)) // the second half never changes
 		v := w.Version(t, "db", string(dump))
-		if err := w.ingest.SeriesServer().Submit(v); err != nil {
+		if err := w.services.Ingest.SeriesServer().Submit(v); err != nil {
 			t.Fatal(err)
 		}
 		id := servicetest.IDOf(t, v.Reply)
@@ -78,12 +78,12 @@ func TestSixtyNights(t *testing.T) {
 		w.ListItems(t)
 		if i == heldNight {
 			hold := &nodepb.HoldRecordRequest{Number: all[i].record.GetNumber(), Reason: "法院调查"}
-			if _, err := (preservation.DisposalsServer{Service: w.preservation}).Hold(w.Caller(t, "registrar", identity.Registrar), hold); err != nil {
+			if _, err := (preservation.DisposalsServer{Service: w.services.Preservation}).Hold(w.Caller(t, "registrar", identity.Registrar), hold); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if i == 5 {
-			w.indexed(t, w.search)
+			w.indexed(t, w.services.Search)
 		}
 		w.pass(t, time.Hour)
 		w.reclaim(t)
@@ -100,7 +100,7 @@ func TestSixtyNights(t *testing.T) {
 		const last = nights - 1
 		stays := i == heldNight || last-i <= 7 || i%7 == 0 && last-i < 28
 		r := &servicetest.Received{Ctx: w.Caller(t, "custodian", identity.Custodian)}
-		err := retrieval.UsesServer{Service: w.retrieval}.Restore(&nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{n.record.GetNumber()}}}, r)
+		err := retrieval.UsesServer{Service: w.services.Retrieval}.Restore(&nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{n.record.GetNumber()}}}, r)
 		switch {
 		case stays && (err != nil || r.Payload() != "正文.txt="+n.content):
 			t.Errorf("night %d does not come back byte for byte: %v", i, err)
@@ -143,14 +143,14 @@ func TestSixtyNights(t *testing.T) {
 func (w *orderNetwork) takesExpiryForNoDamage(t *testing.T, kept []night, secret *identity.Secret) {
 	t.Helper()
 	repository := kept[0].record.GetRepository()
-	w.indexed(t, w.search)
-	found, err := search.Server{Service: w.search}.List(w.Caller(t, "unit", identity.Registrant), &nodepb.ListItemsRequest{Text: "正文"})
+	w.indexed(t, w.services.Search)
+	found, err := search.Server{Service: w.services.Search}.List(w.Caller(t, "unit", identity.Registrant), &nodepb.ListItemsRequest{Text: "正文"})
 	if err != nil || int(found.GetCount()) != len(kept) {
 		t.Errorf("the item search finds %d versions, %v; want %d", found.GetCount(), err, len(kept))
 	}
 	w.Catalogued(t)
 	later := func() time.Time { return time.Now().AddDate(10, 0, 0) }
-	if n, err := w.preservation.ReinspectRound(t.Context(), later, nil); err != nil || n != len(kept) {
+	if n, err := w.services.Preservation.ReinspectRound(t.Context(), later, nil); err != nil || n != len(kept) {
 		t.Errorf("%d versions were re-inspected, %v; want %d", n, err, len(kept))
 	}
 	for _, whole := range []bool{false, true} {
@@ -168,11 +168,11 @@ func (w *orderNetwork) takesExpiryForNoDamage(t *testing.T, kept []night, secret
 		t.Fatal(err)
 	}
 	w.Burn(t)
-	report, err := w.recovery.Recover(w.Caller(t, "operator", identity.Operator), secret, nil, servicetest.Quiet)
+	report, err := w.services.Recovery.Recover(w.Caller(t, "operator", identity.Operator), secret, nil, servicetest.Quiet)
 	if err != nil || len(report.GetLost()) > 0 {
 		t.Fatalf("Recover = %v, %v; want nothing lost", report, err)
 	}
-	if err := w.storage.FollowAll(t.Context()); err != nil || slices.ContainsFunc(w.alarms.Incidents(), damage) {
+	if err := w.base.Storage.FollowAll(t.Context()); err != nil || slices.ContainsFunc(w.alarms.Incidents(), damage) {
 		t.Errorf("the recovered centre follows its old orders: %v, alarms %v", err, w.alarms.Incidents())
 	}
 	for _, n := range kept {

@@ -90,7 +90,7 @@ func TestChangedReplicaStopsCountersigning(t *testing.T) {
 		size := w.published(t)
 		c.until("an alarm of the changed centre", func() bool { return strings.Contains(alarmsOf(changed), "was changed") })
 		root := fixture.RootAt(t, c.voters[0].now().ledger.State(), size)
-		if line, err := changed.now().cosigner.Cosign(t.Context(), fixture.SignedAt(t, w.logKey, size, root)); !errors.Is(err, checkpoint.ErrOwnLog) {
+		if line, err := changed.now().services.Cosigner.Cosign(t.Context(), fixture.SignedAt(t, w.logKey, size, root)); !errors.Is(err, checkpoint.ErrOwnLog) {
 			t.Errorf("Cosign of the changed centre = %q, %v; want errOwnLog", line, err)
 		}
 	}
@@ -112,7 +112,7 @@ func TestRolledBackCentreSignsNothingTwice(t *testing.T) {
 	var size uint64
 	signs := func() bool { // two of three are enough, so it may have to wait for another checkpoint
 		size = w.published(t)
-		return v.now().cosigner.Last().Size == size
+		return v.now().services.Cosigner.Last().Size == size
 	}
 	c.until("the centre signs", signs)
 	v.kill()
@@ -139,7 +139,7 @@ func TestRolledBackCentreSignsNothingTwice(t *testing.T) {
 	root := fixture.RootAt(t, c.voters[0].now().ledger.State(), size-1)
 	below := fixture.SignedAt(t, w.logKey, size-1, root)
 	c.until("an answer", func() bool {
-		line, err := v.now().cosigner.Cosign(t.Context(), below)
+		line, err := v.now().services.Cosigner.Cosign(t.Context(), below)
 		if err == nil {
 			t.Fatalf("the centre signs size %d, after %d: %q", size-1, size, line)
 		}

@@ -21,7 +21,7 @@ func TestOneMoreSubmissionReadsNothingThatIsStored(t *testing.T) {
 		c.Accepted(t, fmt.Sprint("earlier ", i))
 		c.Register(t)
 	}
-	own, err := c.repos.Class(t.Context(), storage.DefaultClass)
+	own, err := c.base.Repos.Class(t.Context(), storage.DefaultClass)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -59,7 +59,7 @@ const passwordFile = "keys/repository-" + fixture.Owned + ".password"
 func newKeyedCentre(t *testing.T) *testCentre {
 	t.Helper()
 	c := newTestCentre(t, func(cfg *config.Config) { cfg.AuthoritySM2 = true })
-	if err := errors.Join(c.firstAccounts(), c.cluster.TendKeysOnce(t.Context())); err != nil {
+	if err := errors.Join(c.firstAccounts(), c.services.Cluster.TendKeysOnce(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 	c.Accepted(t, "content")
@@ -73,7 +73,7 @@ func newKeyedCentre(t *testing.T) *testCentre {
 // keyFaults checks twice, as a node does within a minute, and returns the alarms about key files.
 func (c *testCentre) keyFaults(t *testing.T) string {
 	t.Helper()
-	if err := errors.Join(c.integrity.Check(t.Context()), c.integrity.Check(t.Context())); err != nil {
+	if err := errors.Join(c.services.Integrity.Check(t.Context()), c.services.Integrity.Check(t.Context())); err != nil {
 		t.Fatal(err)
 	}
 	var texts []string
@@ -148,7 +148,7 @@ func TestKeyFilesDamagedBeforeTheStartAreNamed(t *testing.T) {
 		c.keys = keys
 		c.rewire(t)
 		faults := c.keyFaults(t)
-		if recovering, _ := c.repos.Recovering(); !recovering && !strings.Contains(faults, path) { // a missing password is that of a lost centre
+		if recovering, _ := c.base.Repos.Recovering(); !recovering && !strings.Contains(faults, path) { // a missing password is that of a lost centre
 			t.Errorf("faults %q; want the file named", faults)
 		}
 		if now, err := keys.Signing(); err == nil && !bytes.Equal(now.Receipt.Public().(ed25519.PublicKey), c.registeredMember().GetReceiptKey()) {
@@ -191,8 +191,8 @@ func TestErrorsSayThatTheCAIsAway(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, issue := other.cluster.Issue(t.Context(), csr, "unit", identity.Registrant)
-	_, renew := other.cluster.AskForRenewal(t.Context(), csr)
+	_, issue := other.services.Cluster.Issue(t.Context(), csr, "unit", identity.Registrant)
+	_, renew := other.services.Cluster.AskForRenewal(t.Context(), csr)
 	for _, err := range []error{issue, renew} {
 		if rpc.ReasonOf(err) != "CENTRE_AWAY" || !strings.Contains(err.Error(), "CA is at centre 330000-1") {
 			t.Errorf("%v (%s); want to hear that the centre with the CA is away", err, rpc.ReasonOf(err))

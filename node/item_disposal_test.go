@@ -30,7 +30,7 @@ func TestItemsThatAreDueLeaveTheirRecord(t *testing.T) {
 	if got := c.Due(0); !slices.Equal(got, want) {
 		t.Fatalf("due are %q; want %q", got, want)
 	}
-	if reminders, err := n.preservation.DueItems(t.Context(), time.Now()); err != nil || len(reminders) != 1 {
+	if reminders, err := n.services.Preservation.DueItems(t.Context(), time.Now()); err != nil || len(reminders) != 1 {
 		t.Errorf("reminders: %v, %v; want one", reminders, err)
 	}
 	for number, why := range map[string]string{
@@ -44,7 +44,7 @@ func TestItemsThatAreDueLeaveTheirRecord(t *testing.T) {
 	if _, err := c.Decide(2049, servicetest.ItemID(rec, 4)); !errors.Is(err, rpc.ErrState) {
 		t.Errorf("a shorter term for an item: %v; want ErrState", err)
 	}
-	before, err := n.preservation.Reinspect(t.Context(), rec, "test", time.Now(), nil)
+	before, err := n.services.Preservation.Reinspect(t.Context(), rec, "test", time.Now(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +85,7 @@ func TestItemsThatAreDueLeaveTheirRecord(t *testing.T) {
 	if !slices.Equal(destroyed, gone) || len(r.Missing) != len(gone) || len(r.Files) != 5 {
 		t.Errorf("a restore gives %d files, and not %v; want 5, and %v destroyed", len(r.Files), r.Missing, gone)
 	}
-	after, err := n.preservation.Reinspect(t.Context(), c.Current(rec), "test", time.Now(), nil)
+	after, err := n.services.Preservation.Reinspect(t.Context(), c.Current(rec), "test", time.Now(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -95,13 +95,13 @@ func TestItemsThatAreDueLeaveTheirRecord(t *testing.T) {
 	}
 	unit := c.Caller(t, "unit", identity.Registrant)
 	use := c.Approved(t, unit, c.Asks("330000/unit", &nodepb.Selection{Numbers: []string{rec.GetNumber()}}))
-	if _, err := n.viewer.RecordPage(unit, &nodepb.RecordPageRequest{Number: rec.GetNumber(), Path: gone[0], Use: use}); !errors.Is(err, registry.ErrItemDestroyed) {
+	if _, err := n.services.Viewer.RecordPage(unit, &nodepb.RecordPageRequest{Number: rec.GetNumber(), Path: gone[0], Use: use}); !errors.Is(err, registry.ErrItemDestroyed) {
 		t.Errorf("a view of a destroyed file: %v; want ErrItemDestroyed", err)
 	}
 	if got := c.Due(0); !slices.Equal(got, want[2:]) {
 		t.Errorf("due are %q; want %q", got, want[2:])
 	}
-	if reminders, err := n.preservation.DueItems(t.Context(), time.Now()); err != nil || len(reminders) != 0 {
+	if reminders, err := n.services.Preservation.DueItems(t.Context(), time.Now()); err != nil || len(reminders) != 0 {
 		t.Errorf("reminders: %v, %v; want none", reminders, err)
 	}
 

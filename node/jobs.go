@@ -8,13 +8,17 @@ import (
 
 // jobs lists everything that a running node does in the background.
 func (n *Node) jobs() []job.Job {
+	s := &n.services
 	own := []job.Job{
-		job.Loop("proposals", n.ledger.Run), n.outbox.Job(), job.Loop("replication", n.replicate),
+		job.Loop("proposals", n.ledger.Run), n.base.Outbox.Job(), job.Loop("replication", n.replicate),
 		job.Loop("audit-log", n.oversight.Run), job.Loop("audit-log-head", n.voucher.Register), job.Loop("audit-log-copies", n.voucher.Copy),
-		n.rollbacks.Job(), n.reserveJob(), n.sessionsJob(), n.alarmsJob(), n.notificationsJob(), n.comparer.Job(), n.integrity.Job(),
-		n.integrity.ScrubJob(), n.setup.Job(), n.transfers.Job(), n.syslog.Job(), n.offline.Job(), n.openings.Job(), n.keys.SignerJob(),
+		s.Rollbacks.Job(), n.reserveJob(), n.sessionsJob(), n.alarmsJob(), n.notificationsJob(), s.Comparer.Job(), s.Integrity.Job(),
+		s.Integrity.ScrubJob(), s.Setup.Job(), s.Transfers.Job(), s.Syslog.Job(), s.Offline.Job(), s.Openings.Job(), n.keys.SignerJob(),
 		n.webCertificate.Job(n.cfg.Web.Advertise, n.network.GetMember().GetWebAddress()),
 	}
-	return slices.Concat(own, n.volumes.Jobs(), n.storage.Jobs(), n.checkpoint.Jobs(), n.cluster.Jobs(), n.offsite.Jobs(), n.records.Jobs(), n.search.Jobs(), n.ingest.Jobs(),
-		n.conversion.Jobs(), n.preservation.Jobs(), n.purge.Jobs(), n.recovery.Jobs(), n.reinstate.Jobs(), n.lister.Jobs(), n.reach.Jobs())
+	return slices.Concat(
+		own, s.Volumes.Jobs(), n.base.Storage.Jobs(), s.Checkpoint.Jobs(), s.Cluster.Jobs(), s.Offsite.Jobs(), s.Records.Jobs(),
+		s.Search.Jobs(), s.Ingest.Jobs(), s.Conversion.Jobs(), s.Preservation.Jobs(), s.Purge.Jobs(), s.Recovery.Jobs(),
+		s.Reinstate.Jobs(), s.Lister.Jobs(), s.Reach.Jobs(),
+	)
 }

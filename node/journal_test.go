@@ -29,20 +29,20 @@ func TestEventsAreKeptForEver(t *testing.T) {
 	// The quorum is away: the event waits on the disk.
 	away, cancel := context.WithCancel(t.Context())
 	cancel()
-	if n, err := c.outbox.Some(away); err == nil || n > 0 {
+	if n, err := c.base.Outbox.Some(away); err == nil || n > 0 {
 		t.Errorf("some without a quorum = %d, %v; want an error", n, err)
 	}
 	if err := (c.Node.backupsService()).Check(&nodepb.CheckRequest{ReadData: true}, &servicetest.Checks{Ctx: ctx}); err != nil {
 		t.Fatal(err)
 	}
-	if err := recovery.NewSession(c.recovery, nil, servicetest.Quiet).Verify(ctx); err != nil {
+	if err := recovery.NewSession(c.services.Recovery, nil, servicetest.Quiet).Verify(ctx); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(filepath.Join(c.cfg.Path("events"), "0-rotten"), []byte("?"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []int{5, 0} {
-		if n, err := c.outbox.Some(t.Context()); err != nil || n != want {
+		if n, err := c.base.Outbox.Some(t.Context()); err != nil || n != want {
 			t.Fatalf("some = %d, %v; want %d", n, err, want)
 		}
 	}
@@ -77,7 +77,7 @@ func TestEventsAreKeptForEver(t *testing.T) {
 		t.Errorf("events of %s = %s and %v; want those of its repository only", other, all, own)
 	}
 	c.Restored(t, ctx, &nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{other}}, Drill: true})
-	if n, err := c.outbox.Some(t.Context()); err != nil || n != 2 {
+	if n, err := c.base.Outbox.Some(t.Context()); err != nil || n != 2 {
 		t.Fatalf("some after a drill = %d, %v; want its two halves", n, err)
 	}
 	if _, own := show(other); len(own) != 1 || own[0].GetKind() != "DRILLED" {

@@ -57,7 +57,7 @@ func BenchmarkPropose(b *testing.B) {
 	for range 64 {
 		callers.Go(func() {
 			for i := next.Add(1) - 1; i < int64(b.N); i = next.Add(1) - 1 {
-				reply, err := cluster.PeeringServer{Service: c.Node.cluster}.Propose(ctx, requests[i])
+				reply, err := cluster.PeeringServer{Service: c.Node.services.Cluster}.Propose(ctx, requests[i])
 				if err != nil || reply.GetOutcomes()[0].GetReason() != "" {
 					b.Errorf("Propose = %v, %v", reply, err)
 					return

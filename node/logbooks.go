@@ -25,6 +25,7 @@ import (
 	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/volumes"
+	"dengbei/node/internal/wiring"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -190,7 +191,7 @@ type keptLogbooks struct {
 func (k *keptLogbooks) Ends() (map[string]logbook.Position, error) {
 	state := k.n.ledger.State()
 	if roster := state.Roster(); k.state != state || k.roster != roster {
-		members, err := memberIDs(state)
+		members, err := wiring.MemberIDs(state)
 		if err != nil {
 			return nil, err
 		}
@@ -213,14 +214,6 @@ func (k *keptLogbooks) Ends() (map[string]logbook.Position, error) {
 		kept[id] = positionOf(h)
 	}
 	return kept, nil
-}
-
-func memberIDs(state *registry.State) (ids []string, err error) {
-	members, err := state.Members()
-	for _, m := range members {
-		ids = append(ids, registry.MemberID(m))
-	}
-	return ids, err
 }
 
 func (n *Node) fetchLogbook(ctx context.Context, serverID string, after, last uint64, f func([]byte) error) error {
@@ -267,7 +260,7 @@ func (s logbooksService) List(ctx context.Context, _ *nodepb.ListLogbooksRequest
 		return nil, fmt.Errorf("logbooks: %w", err)
 	}
 	state := n.ledger.State()
-	members, err := memberIDs(state)
+	members, err := wiring.MemberIDs(state)
 	if err != nil {
 		return nil, err
 	}
@@ -316,7 +309,7 @@ func (s logbooksService) Read(req *nodepb.ReadLogbookRequest, stream grpc.Server
 		return err
 	}
 	if caller.Has(identity.Centre) {
-		members, err := memberIDs(n.ledger.State())
+		members, err := wiring.MemberIDs(n.ledger.State())
 		if err != nil {
 			return err
 		}

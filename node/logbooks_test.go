@@ -146,7 +146,7 @@ func TestViewerWritesToTheNodesLogbook(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
 	id := c.Received(t, "one")
-	_, err := c.viewer.SubmissionPage(c.Caller(t, "zhao", identity.Registrar), &nodepb.SubmissionPageRequest{Id: id.Hex(), Path: "正文.txt", Page: 1})
+	_, err := c.services.Viewer.SubmissionPage(c.Caller(t, "zhao", identity.Registrar), &nodepb.SubmissionPageRequest{Id: id.Hex(), Path: "正文.txt", Page: 1})
 	fixture.Must(t, err)
 	var all []byte
 	fixture.Must(t, logbook.Read(c.logbook.Dir(), 0, 1<<60, func(lines []byte) error {

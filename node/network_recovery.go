@@ -187,7 +187,7 @@ func (r *rescue) ask(ctx context.Context, state *registry.State) error {
 		known := r.members.In(state)
 		peers := rpc.NewPeers(r.cred, r.trust, r.cfg.ProxyURL(), known.Resolve)
 		r.onClose(func() error { peers.Close(); return nil })
-		addresses := r.reachConfig()
+		addresses := r.services.ReachConfig(r.parts())
 		addresses.Members, addresses.Peers = known, peers
 		reach.New(addresses).TryPeerAddresses(ctx) // a voter that has moved is not lost
 		r.others = reachable{peers}

@@ -303,8 +303,8 @@ func TestNetworkGoesOn(t *testing.T) {
 		t.Errorf("a lost voter is %v, %v; want it revoked", m, err)
 	}
 	size := c.Grow(t, 1)
-	p := c.checkpoint.NewPublisher()
-	c.cosigner.Stop(checkpoint.ErrNotConsulted) // as after another start
+	p := c.services.Checkpoint.NewPublisher()
+	c.services.Cosigner.Stop(checkpoint.ErrNotConsulted) // as after another start
 	knows := func(at cluster.Position) func(context.Context, []string) map[string]cluster.Position {
 		return func(_ context.Context, ids []string) map[string]cluster.Position {
 			if !slices.Equal(ids, []string{county}) {
@@ -313,7 +313,7 @@ func TestNetworkGoesOn(t *testing.T) {
 			return map[string]cluster.Position{county: at}
 		}
 	}
-	if err := c.cluster.ConsultOnce(t.Context(), knows(cluster.Position{PositionReply: &nodepb.PositionReply{PublishedSize: size + 1}})); !errors.Is(err, rpc.ErrDiverged) || !strings.Contains(err.Error(), county) {
+	if err := c.services.Cluster.ConsultOnce(t.Context(), knows(cluster.Position{PositionReply: &nodepb.PositionReply{PublishedSize: size + 1}})); !errors.Is(err, rpc.ErrDiverged) || !strings.Contains(err.Error(), county) {
 		t.Errorf("consult = %v; want ErrDiverged, and who knows more", err)
 	}
 	if err := p.Publish(t.Context()); !errors.Is(err, checkpoint.ErrNotConsulted) {
@@ -322,7 +322,7 @@ func TestNetworkGoesOn(t *testing.T) {
 	if signed, err := checkpoint.ReadPromise(checkpoint.PromisePath(c.cfg)); err != nil || signed.Size != 0 {
 		t.Errorf("signed %+v, %v; want nothing", signed, err)
 	}
-	if err := c.cluster.ConsultOnce(t.Context(), knows(cluster.Position{Err: errors.New("away")})); err != nil {
+	if err := c.services.Cluster.ConsultOnce(t.Context(), knows(cluster.Position{Err: errors.New("away")})); err != nil {
 		t.Fatal(err)
 	}
 	if err := p.Publish(t.Context()); err != nil {
@@ -336,12 +336,12 @@ func TestNetworkGoesOn(t *testing.T) {
 		t.Errorf("policy %s, %v; want one voter", policy.Format(), err)
 	}
 
-	c.cluster.Heed("330400-5", &rpc.Error{Reason: "NO_LEADER"})
-	if err := c.cluster.Fit(t.Context()); err != nil {
+	c.services.Cluster.Heed("330400-5", &rpc.Error{Reason: "NO_LEADER"})
+	if err := c.services.Cluster.Fit(t.Context()); err != nil {
 		t.Errorf("fit = %v after another voter had no leader", err)
 	}
-	c.cluster.Heed("330400-5", &rpc.Error{Reason: "DENIED", Message: "330000-1 was revoked"})
-	if err := c.cluster.Fit(t.Context()); !errors.Is(err, rpc.ErrNoLeader) || !strings.Contains(err.Error(), "invited again") {
+	c.services.Cluster.Heed("330400-5", &rpc.Error{Reason: "DENIED", Message: "330000-1 was revoked"})
+	if err := c.services.Cluster.Fit(t.Context()); !errors.Is(err, rpc.ErrNoLeader) || !strings.Contains(err.Error(), "invited again") {
 		t.Errorf("fit = %v; want no proposals from a centre that was revoked, and the way back", err)
 	}
 	if _, err := c.ledger.ProposeOne(t.Context(), fixture.PutUnit("330000", make([]byte, 32))); err == nil {
@@ -400,11 +400,11 @@ func TestForgottenRegistrationsAreTakenAgain(t *testing.T) {
 	}
 	c.NewUnitKey(t)
 
-	looked, err := c.ingest.TellForgotten(t.Context(), 0)
+	looked, err := c.services.Ingest.TellForgotten(t.Context(), 0)
 	if all := c.incidentTexts(); err != nil || looked == 0 || len(all) != 1 || !strings.Contains(all[0], id.Hex()) || strings.Contains(all[0], known.Hex()) {
 		t.Errorf("alarms %q, %v; want one that names the forgotten submission", all, err)
 	}
-	if again, err := c.ingest.TellForgotten(t.Context(), looked); err != nil || again != looked || len(c.incidentTexts()) != 1 {
+	if again, err := c.services.Ingest.TellForgotten(t.Context(), looked); err != nil || again != looked || len(c.incidentTexts()) != 1 {
 		t.Errorf("it is told twice: %q, %v", c.incidentTexts(), err)
 	}
 	if r := c.Submit(t, "one"); r.GetExisting() || r.GetReceipt() == nil {

@@ -18,8 +18,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dengbei/node/internal/sso"
-
 	"google.golang.org/grpc"
 
 	"dengbei/node/account"
@@ -28,45 +26,23 @@ import (
 	"dengbei/node/consensus"
 	"dengbei/node/gossip"
 	"dengbei/node/identity"
-	"dengbei/node/internal/call"
 	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/cluster"
-	"dengbei/node/internal/conversion"
 	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/dualcontrol"
 	"dengbei/node/internal/forwarded"
 	"dengbei/node/internal/incident"
-	"dengbei/node/internal/ingest"
-	"dengbei/node/internal/integrity"
-	"dengbei/node/internal/itemindex"
-	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/offline"
-	"dengbei/node/internal/offsite"
-	"dengbei/node/internal/opening"
 	"dengbei/node/internal/papercheck"
-	"dengbei/node/internal/preservation"
-	"dengbei/node/internal/purge"
-	"dengbei/node/internal/reach"
-	"dengbei/node/internal/records"
-	"dengbei/node/internal/recovery"
-	"dengbei/node/internal/reinstate"
-	"dengbei/node/internal/render"
-	"dengbei/node/internal/replica"
 	"dengbei/node/internal/reserve"
-	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/rollback"
-	"dengbei/node/internal/search"
-	"dengbei/node/internal/settings"
-	"dengbei/node/internal/setup"
 	"dengbei/node/internal/storage"
-	"dengbei/node/internal/syslog"
-	"dengbei/node/internal/transfer"
-	"dengbei/node/internal/viewer"
 	"dengbei/node/internal/volumes"
 	"dengbei/node/internal/webcert"
+	"dengbei/node/internal/wiring"
+	"dengbei/node/internal/wiring/base"
 	"dengbei/node/links"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
@@ -80,10 +56,8 @@ import (
 	"dengbei/node/tracing"
 	"dengbei/node/vouch"
 	"dengbei/registry"
-	"dengbei/registry/catalogue"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
-	"dengbei/replication"
 )
 
 // Node is a running centre. See [Run].
@@ -105,7 +79,6 @@ type Node struct {
 	peers   *rpc.Peers
 	dial    func(serverID string) (grpc.ClientConnInterface, error)
 	gossip  *gossip.Gossip
-	links   *links.Links
 	breaks  links.Breaks
 	fsm     *registry.FSM
 	raft    *consensus.Raft
@@ -124,62 +97,21 @@ type Node struct {
 	stopping <-chan struct{} // closed when the node is told to stop
 	toldFull sync.Once
 
-	// Parts that several services share.
-	outbox     *ledger.Outbox
-	losses     *ledger.Losses
+	// The services, and the stores that the node opens for them.
 	docs       *storage.Documents
-	repos      *storage.Repositories
-	holdings   *storage.Holdings
-	volumeSet  *volumes.Set
-	replicator *replication.Replicator
-	cosigner   *checkpoint.Cosigner
-
-	singleSignOn *sso.Server
-
-	catalogue  *catalogue.Catalogue
-	itemIndex  *itemindex.Index
-	lists      *itemlist.Lists
-	files      *records.FileLists
+	losses     *ledger.Losses
 	quarantine *intake.Quarantine
 	freeBytes  func() (int64, error) // on the disk of the quarantine, and on the volumes
-	pipeline   *ingest.Pipeline
-	asks       *call.Limiter
-	renderer   *render.Renderer
-
-	// The services, from the bottom up.
-	storage      *storage.Service
-	checkpoint   *checkpoint.Service
-	lister       *itemlist.Lister
-	cluster      *cluster.Service
-	reach        *reach.Service
-	integrity    *integrity.Checker
-	volumes      *volumes.Service
-	offsite      *offsite.Service
-	records      *records.Service
-	retrieval    *retrieval.Service
-	search       *search.Service
-	ingest       *ingest.Service
-	viewer       *viewer.Server
-	conversion   *conversion.Service
-	preservation *preservation.Service
-	purge        *purge.Service
-	transfers    *transfer.Service
-	openings     *opening.Service
-	offline      *offline.Service
-	recovery     *recovery.Service
-	setup        *setup.Service
-	rollbacks    *rollback.Service
-	settings     *settings.Server
-	reinstate    *reinstate.Service
-	comparer     *replica.Comparer
-	dualControl  *dualcontrol.Service
+	base       base.Layer
+	services   wiring.Services
 
 	// People and the web port.
-	accounts *account.Store
-	reviews  *review.Store
-	reserve  *reserve.File // of disk space, for sign-ins and suspensions
-	inside   *rpc.Inside   // for people at the console
-	papers   *papercheck.Handler
+	accounts    *account.Store
+	reviews     *review.Store
+	reserve     *reserve.File // of disk space, for sign-ins and suspensions
+	inside      *rpc.Inside   // for people at the console
+	papers      *papercheck.Handler
+	dualControl *dualcontrol.Service
 
 	webCertificate webcert.Store
 	webListener    net.Listener // left by the set-up pages; nil: the node listens itself
@@ -188,7 +120,6 @@ type Node struct {
 	logbook   *logbook.Book
 	oversight *oversight.Oversight
 	voucher   *vouch.Voucher
-	syslog    *syslog.Sender
 	rollback  *rollback.Store
 	alarms    alarm.Board
 	incidents *incident.Reporter
@@ -201,7 +132,8 @@ type Node struct {
 // newNode returns a node with nothing opened yet.
 func newNode(cfg config.Config, log *slog.Logger) *Node {
 	cfg = cfg.Reloadable()
-	n := &Node{cfg: cfg, log: log, reserve: reserve.New(cfg.Path("reserve")), volumeSet: volumes.New(cfg), restart: make(chan struct{})}
+	n := &Node{cfg: cfg, log: log, reserve: reserve.New(cfg.Path("reserve")), restart: make(chan struct{})}
+	n.base.VolumeSet, n.services.Base = volumes.New(cfg), &n.base
 	n.sound, n.damaged = context.WithCancelCause(context.Background())
 	n.dial = func(serverID string) (grpc.ClientConnInterface, error) { return n.peers.Bulk(serverID) }
 	n.freeBytes = func() (int64, error) {
@@ -209,7 +141,7 @@ func newNode(cfg config.Config, log *slog.Logger) *Node {
 		if err != nil {
 			return 0, err
 		}
-		return n.volumeSet.LimitAdmission(free)
+		return n.base.VolumeSet.LimitAdmission(free)
 	}
 	n.incidents = incident.NewReporter(log, &n.alarms)
 	n.scheduler = job.NewScheduler(log, n.incidents, registry.ErrClosed)
@@ -260,7 +192,7 @@ func (n *Node) serve(ctx context.Context, ready func(Addresses)) (err error) {
 	if err := n.startRaft(onClose); err != nil {
 		return err
 	}
-	if err := n.assemble(onClose); err != nil {
+	if err := n.services.OpenStores(n.parts(), onClose); err != nil {
 		return err
 	}
 	if err := n.startGossip(onClose); err != nil {
@@ -303,7 +235,7 @@ func (n *Node) serve(ctx context.Context, ready func(Addresses)) (err error) {
 	case err = <-serveFailed:
 	}
 	log.Info("node is stopping", "centre", n.serverID)
-	n.ingest.StopAdmission()
+	n.services.Ingest.StopAdmission()
 	stopServer(server)
 	err = errors.Join(err, web.Close())
 	stop()
@@ -354,7 +286,7 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	if n.docs, err = storage.OpenDocuments(n.cfg.Path("documents")); err != nil {
 		return err
 	}
-	if n.losses, err = ledger.OpenLosses(n.cfg.Path("lost"), n.incidents, n.recordIsBack); err != nil {
+	if n.losses, err = ledger.OpenLosses(n.cfg.Path("lost"), n.incidents, n.services.RecordIsBack); err != nil {
 		return err
 	}
 	if n.quarantine, err = intake.OpenQuarantine(n.cfg.Path("quarantine")); err != nil {
@@ -444,7 +376,7 @@ func (n *Node) startRaft(onClose func(func() error)) error {
 	n.raft = r
 	n.members.RaftStarted(r)
 	onClose(r.Close)
-	n.ledger = ledger.New(r, n.fsm, n.peers, n.serverID, func(ctx context.Context) error { return n.cluster.Fit(ctx) }, n.log)
+	n.ledger = ledger.New(r, n.fsm, n.peers, n.serverID, func(ctx context.Context) error { return n.services.Cluster.Fit(ctx) }, n.log)
 	return nil
 }
 
@@ -504,12 +436,12 @@ func (n *Node) startGossip(onClose func(func() error)) (err error) {
 // Escrow encrypts this centre's keys under the secret and registers the bundle. Repositories of every class that has an
 // agreement exist afterwards, so that the bundle covers them.
 func (n *Node) Escrow(ctx context.Context, secret identity.Secret, threshold, shares uint32) error {
-	return n.recovery.Escrow(ctx, secret, threshold, shares)
+	return n.services.Recovery.Escrow(ctx, secret, threshold, shares)
 }
 
 // Recover runs a recovery. It may be repeated at any time: what is back is not fetched again. It gives [rpc.ErrAway]
 // if something is missing and a centre that may have it does not answer, except those whose codes are in without; nothing
 // counts as lost before that. secret is that of any split; nil gives up the repositories whose passwords are not here.
 func (n *Node) Recover(ctx context.Context, secret *identity.Secret, without []string, tell func(phase string, done, total uint64) error) (*nodepb.RecoveryReport, error) {
-	return n.recovery.Recover(ctx, secret, without, tell)
+	return n.services.Recovery.Recover(ctx, secret, without, tell)
 }

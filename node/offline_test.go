@@ -43,8 +43,8 @@ type vault struct {
 func newVault(t *testing.T) *vault {
 	dir := t.TempDir()
 	c := newTestCentre(t, servicetest.Waiting(0), func(c *config.Config) { c.Carriers.Folders = []string{dir} })
-	fixture.RunUntilEnd(t, func(ctx context.Context) { _, _ = c.offline.Job().Run(ctx) })
-	return &vault{c, offline.Server{Service: c.offline}, t, c.Caller(t, "custodian", identity.Custodian), dir}
+	fixture.RunUntilEnd(t, func(ctx context.Context) { _, _ = c.services.Offline.Job().Run(ctx) })
+	return &vault{c, offline.Server{Service: c.services.Offline}, t, c.Caller(t, "custodian", identity.Custodian), dir}
 }
 
 func (v *vault) await(run *nodepb.OfflineRun, err error) *nodepb.OfflineRun {
@@ -228,7 +228,7 @@ func TestDestructionReachesMedia(t *testing.T) {
 			t.Errorf("%s has no replacement: %v", number, err)
 		}
 	}
-	_, err := offsite.CarriersServer{Service: v.offsite}.Report(v.ctx, &nodepb.ReportCarrierRequest{Number: r1[0], GivenUp: "不再使用"})
+	_, err := offsite.CarriersServer{Service: v.services.Offsite}.Report(v.ctx, &nodepb.ReportCarrierRequest{Number: r1[0], GivenUp: "不再使用"})
 	fixture.Must(t, err)
 	a3, _ := v.fill("a", 0)
 	r3, _ := v.fill("r", 0)
@@ -244,7 +244,7 @@ func TestDestructionReachesMedia(t *testing.T) {
 		t.Errorf("one witness: %v", err)
 	}
 	fixture.Must(t, errors.Join(destroy(a1[0], "甲", "乙"), destroy(r1[0], "甲", "乙")))
-	if due, err := v.preservation.DueDisposals(time.Now(), time.Now()); err != nil || len(due) > 0 {
+	if due, err := v.services.Preservation.DueDisposals(time.Now(), time.Now()); err != nil || len(due) > 0 {
 		t.Errorf("still due: %v, %v", due, err)
 	}
 
@@ -280,7 +280,7 @@ func TestCarrierPassesOverFilesThatAnOrderDeletesMeanwhile(t *testing.T) {
 	expired := v.Expired(t, "one", "two")
 	destroy := sync.OnceFunc(func() { v.Destroyed(t, expired[0]) })
 	first := carrier.Mark{Manifest: 1}
-	end, err := v.offsite.Fill(v.ctx, fixture.Owned, carrier.Gap{From: first}, offsite.Target{
+	end, err := v.services.Offsite.Fill(v.ctx, fixture.Owned, carrier.Gap{From: first}, offsite.Target{
 		Fits: func(carrier.Mark, manifest.File) (bool, error) { destroy(); return true, nil },
 		Add:  func(manifest.File, io.Reader) error { return nil },
 	})

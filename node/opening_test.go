@@ -51,7 +51,7 @@ func (r *receivedExport) Send(p *nodepb.ExportTransferReply) error {
 func TestTransferCarriesWhatArticle21Asks(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	officer, s := c.Caller(t, "custodian", identity.Custodian), transfer.Server{Service: c.transfers}
+	officer, s := c.Caller(t, "custodian", identity.Custodian), transfer.Server{Service: c.services.Transfers}
 	ofd, _, err := structuretest.SealedOFD("某局", nil)
 	fixture.Must(t, err)
 	c.RealReports = true
@@ -89,7 +89,7 @@ func TestTransferCarriesWhatArticle21Asks(t *testing.T) {
 func TestOnlyOpenedItemsArePublished(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	officer, s := c.Caller(t, "registrar", identity.Registrar), opening.Server{Service: c.openings}
+	officer, s := c.Caller(t, "registrar", identity.Registrar), opening.Server{Service: c.services.Openings}
 	const number = "11010519491231002X"
 	aged := time.Now().In(beijing.Zone).AddDate(-25, 0, 0)
 	rec := c.Delivered(t, intake.Record{Title: "文书", Form: "table"}, map[string]string{
@@ -145,7 +145,7 @@ func TestOnlyOpenedItemsArePublished(t *testing.T) {
 		}
 	}
 	unsigned := ledger.AboutRecord(rec)
-	fixture.Must(t, c.outbox.Fill(unsigned, life.OpeningDecided, map[string]string{"decision": `{"state":"opened","items":[3]}`}))
+	fixture.Must(t, c.base.Outbox.Fill(unsigned, life.OpeningDecided, map[string]string{"decision": `{"state":"opened","items":[3]}`}))
 	c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutEvent{PutEvent: unsigned}})
 	fixture.Must(t, open(due...))
 	c.Rotate(t)

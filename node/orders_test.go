@@ -34,7 +34,7 @@ func TestCredentialFollowsTheVote(t *testing.T) {
 		t.Fatal(err)
 	}
 	other.cred.Store(cred)
-	key, err := c.cluster.LogKeys()
+	key, err := c.services.Cluster.LogKeys()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,10 +55,10 @@ func TestCredentialFollowsTheVote(t *testing.T) {
 			}
 			c.ChangeVote(t, other.serverID, with)
 		}
-		if err := other.cluster.AdoptVote(t.Context()); err != nil {
+		if err := other.services.Cluster.AdoptVote(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if got := other.cluster.CanVote(); got != votes {
+		if got := other.services.Cluster.CanVote(); got != votes {
 			t.Errorf("canVote = %t; want %t", got, votes)
 		}
 		peer := identity.Peer{Subject: other.cred.Load().Subject, Verified: true, Key: [32]byte(memberKeyOf(t, other))}
@@ -135,7 +135,7 @@ func TestBuildsAreKnown(t *testing.T) {
 	}
 	c.cfg.Level = 0
 	c.rewireServices(t)
-	if err := c.cluster.TellLevel(t.Context()); err != nil {
+	if err := c.services.Cluster.TellLevel(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	level(registry.BuildLevel)
@@ -163,7 +163,7 @@ func TestBuildsAreKnown(t *testing.T) {
 	}
 	member := fixture.MemberOf(t, "330100")
 	member.CredentialSha256, member.Level = sum[:], 1
-	_, err = cluster.EnrolmentServer{Service: c.Node.cluster}.Enrol(t.Context(), &nodepb.EnrolRequest{Secret: token.Secret[:], Member: member, NodeCsr: csr})
+	_, err = cluster.EnrolmentServer{Service: c.Node.services.Cluster}.Enrol(t.Context(), &nodepb.EnrolRequest{Secret: token.Secret[:], Member: member, NodeCsr: csr})
 	if !errors.Is(err, registry.ErrUnknownKind) || !strings.Contains(err.Error(), "level 1") {
 		t.Errorf("Enrol with an older build = %v; want ErrUnknownKind, and the levels", err)
 	}
@@ -172,7 +172,7 @@ func TestBuildsAreKnown(t *testing.T) {
 	member.Level = registry.BuildLevel
 	for _, recipient := range []string{"age1x", "age1qqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqq5cu47z"} {
 		member.SealingRecipient = recipient
-		_, err = cluster.EnrolmentServer{Service: c.Node.cluster}.Enrol(t.Context(), &nodepb.EnrolRequest{Secret: token.Secret[:], Member: member, NodeCsr: csr})
+		_, err = cluster.EnrolmentServer{Service: c.Node.services.Cluster}.Enrol(t.Context(), &nodepb.EnrolRequest{Secret: token.Secret[:], Member: member, NodeCsr: csr})
 		if !errors.Is(err, rpc.ErrInvalid) || !strings.Contains(err.Error(), "sealing key") {
 			t.Errorf("Enrol with the sealing key %s = %v; want ErrInvalid", recipient, err)
 		}

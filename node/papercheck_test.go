@@ -86,7 +86,7 @@ func TestAPaperIsCheckedByItsCode(t *testing.T) {
 func TestAnAcceptanceRecordsItsOpenChecks(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	officer, s := c.Caller(t, "registrar", identity.Registrar), ingest.SubmissionsServer{Service: c.ingest}
+	officer, s := c.Caller(t, "registrar", identity.Registrar), ingest.SubmissionsServer{Service: c.services.Ingest}
 	id := c.Received(t, "deed")
 	fixture.Must(t, c.Pipeline.Inspect(t.Context(), id))
 	settle := &nodepb.ConfirmRequest{Id: id.Hex(), Item: "4-1", Result: "pass", Reason: "已查", OnlyRoutine: true}

@@ -52,9 +52,9 @@ func wantPaper(t *testing.T, got, want string, later ...string) {
 func (c *testCentre) renameAll(t *testing.T, name string) {
 	t.Helper()
 	ctx := c.Caller(t, "registrar", identity.Registrar)
-	_, err := records.RegistrantsServer{Service: c.records}.Change(ctx, &nodepb.ChangeUnitRequest{Id: "330000/unit", Change: registry.UnitRenamed, Name: new(name + "局")})
+	_, err := records.RegistrantsServer{Service: c.services.Records}.Change(ctx, &nodepb.ChangeUnitRequest{Id: "330000/unit", Change: registry.UnitRenamed, Name: new(name + "局")})
 	fixture.Must(t, err)
-	_, err = cluster.DivisionsServer{Service: c.cluster}.Import(ctx, &nodepb.ImportDivisionsRequest{Rows: []*registrypb.Division{{Code: "330000", Name: name + "省", Level: 1}}})
+	_, err = cluster.DivisionsServer{Service: c.services.Cluster}.Import(ctx, &nodepb.ImportDivisionsRequest{Rows: []*registrypb.Division{{Code: "330000", Name: name + "省", Level: 1}}})
 	fixture.Must(t, err)
 }
 
@@ -63,7 +63,7 @@ func (c *testCentre) transferred(t *testing.T, numbers ...string) string {
 	t.Helper()
 	const id = "330000/unit"
 	officer, unit := c.Caller(t, "registrar", identity.Registrar), c.Caller(t, "unit", identity.Registrant)
-	units, s := records.RegistrantsServer{Service: c.records}, transfer.Server{Service: c.transfers}
+	units, s := records.RegistrantsServer{Service: c.services.Records}, transfer.Server{Service: c.services.Transfers}
 	u, err := units.Propose(officer, &nodepb.ProposeUnitAgreementRequest{Id: id, Agreement: "1", Custody: registry.CustodyAtRegistration})
 	fixture.Must(t, err)
 	_, err = units.Agree(unit, &nodepb.AgreeRequest{Signature: ed25519.Sign(c.Unit, registry.UnitAgreementStatement(id, u.GetUnit().GetProposal()))})
@@ -87,13 +87,13 @@ func (c *testCentre) transferred(t *testing.T, numbers ...string) string {
 func (c *testCentre) handoverForms(t *testing.T, rec *registrypb.Record) string {
 	t.Helper()
 	ctx := c.Caller(t, "registrar", identity.Registrar)
-	s, err := ingest.SubmissionsServer{Service: c.ingest}.Show(ctx, &nodepb.ShowSubmissionRequest{Id: hex.EncodeToString(rec.GetSubmission()), Packages: true})
+	s, err := ingest.SubmissionsServer{Service: c.services.Ingest}.Show(ctx, &nodepb.ShowSubmissionRequest{Id: hex.EncodeToString(rec.GetSubmission()), Packages: true})
 	fixture.Must(t, err)
-	unit, err := records.RegistrantsServer{Service: c.records}.Show(ctx, &nodepb.ShowUnitRequest{Id: s.GetRegistrant()})
+	unit, err := records.RegistrantsServer{Service: c.services.Records}.Show(ctx, &nodepb.ShowUnitRequest{Id: s.GetRegistrant()})
 	fixture.Must(t, err)
 	var report *fournature.Report
 	if len(s.GetPackages()) > 0 {
-		text, err := c.repos.InspectionReport(ctx, rec)
+		text, err := c.base.Repos.InspectionReport(ctx, rec)
 		fixture.Must(t, err)
 		report, err = fournature.ParseReport(text)
 		fixture.Must(t, err)
@@ -117,7 +117,7 @@ func TestFormsPrintAsTheyWereSigned(t *testing.T) {
 	gone := c.Delivered(t, intake.Record{Title: "不宜公开"}, map[string]string{"丙.txt": "三"})
 	id := c.transferred(t, kept.GetNumber(), gone.GetNumber())
 	transferForm := func() string {
-		r, err := transfer.Server{Service: c.transfers}.Form(officer, &nodepb.TransferFormRequest{Id: id})
+		r, err := transfer.Server{Service: c.services.Transfers}.Form(officer, &nodepb.TransferFormRequest{Id: id})
 		fixture.Must(t, err)
 		return string(r.GetPage())
 	}
@@ -142,11 +142,11 @@ func TestFormsPrintAsTheyWereSigned(t *testing.T) {
 
 	head, err := c.ledger.State().Head(gone.GetRepository())
 	fixture.Must(t, err)
-	c.outbox.Note(life.Restored, ledger.AboutRepository(head), "operator", "recovery of the centre")
-	_, err = c.outbox.Some(t.Context())
+	c.base.Outbox.Note(life.Restored, ledger.AboutRepository(head), "operator", "recovery of the centre")
+	_, err = c.base.Outbox.Some(t.Context())
 	fixture.Must(t, err)
 	c.renameAll(t, "又")
-	again, err := purge.Server{Service: c.purge}.Report(officer, &nodepb.ShowPurgeRequest{Number: gone.GetNumber()})
+	again, err := purge.Server{Service: c.services.Purge}.Report(officer, &nodepb.ShowPurgeRequest{Number: gone.GetNumber()})
 	fixture.Must(t, err)
 	wantPaper(t, string(again.GetFile()), string(report.GetFile()), "renamed", "printed")
 }
@@ -199,9 +199,9 @@ func TestPurgeReportNamesARepositoryThatCannotBeSearched(t *testing.T) {
 	c := newTestCentre(t)
 	all := []*registrypb.Record{c.Delivered(t, intake.Record{Title: "一"}, map[string]string{"a.txt": "一"}),
 		c.Delivered(t, intake.Record{Title: "二"}, map[string]string{"a.txt": "二"})}
-	_, err := c.catalogue.CatchUp(t.Context(), c.ledger.State())
+	_, err := c.services.Catalogue.CatchUp(t.Context(), c.ledger.State())
 	fixture.Must(t, err)
-	_, err = purge.Server{Service: c.purge}.Block(c.Caller(t, "registrar", identity.Registrar), &nodepb.BlockRecordRequest{Number: all[0].GetNumber(), Reason: "涉密"})
+	_, err = purge.Server{Service: c.services.Purge}.Block(c.Caller(t, "registrar", identity.Registrar), &nodepb.BlockRecordRequest{Number: all[0].GetNumber(), Reason: "涉密"})
 	fixture.Must(t, err) // its files cannot be listed any more
 	report := c.finishPurge(t, c.block(t, all[1].GetNumber()))
 	if want := all[0].GetRepository(); !slices.Equal(report.GetPurge().GetUnsearchedRepositories(), []string{want}) || !strings.Contains(string(report.GetFile()), want) {
@@ -216,7 +216,7 @@ func TestCertificateKeepsItsIssuer(t *testing.T) {
 	c.ListItems(t)
 	c.cfg.AuthorityName = "新档案局"
 	c.rewire(t)
-	r, err := records.RecordsServer{Service: c.records}.Certificate(c.Caller(t, "registrar", identity.Registrar), &nodepb.ShowRecordRequest{Number: rec.GetNumber()})
+	r, err := records.RecordsServer{Service: c.services.Records}.Certificate(c.Caller(t, "registrar", identity.Registrar), &nodepb.ShowRecordRequest{Number: rec.GetNumber()})
 	if err != nil || r.GetAuthorityName() != "原档案局" {
 		t.Errorf("the certificate is issued by %q, %v; want the name at its registration", r.GetAuthorityName(), err)
 	}

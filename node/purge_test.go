@@ -20,7 +20,7 @@ import (
 func (c *testCentre) block(t *testing.T, number string) *nodepb.RecordPurge {
 	t.Helper()
 	c.Catalogued(t)
-	p, err := purge.Server{Service: c.purge}.Block(c.Caller(t, "registrar", identity.Registrar), &nodepb.BlockRecordRequest{Number: number, Reason: "涉密"})
+	p, err := purge.Server{Service: c.services.Purge}.Block(c.Caller(t, "registrar", identity.Registrar), &nodepb.BlockRecordRequest{Number: number, Reason: "涉密"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,11 +30,11 @@ func (c *testCentre) block(t *testing.T, number string) *nodepb.RecordPurge {
 // finishPurge approves a block, has the order issued, and returns the signed report.
 func (c *testCentre) finishPurge(t *testing.T, p *nodepb.RecordPurge) *nodepb.PurgeReport {
 	t.Helper()
-	server, deputy := purge.Server{Service: c.purge}, c.Caller(t, "deputy", identity.Registrar)
+	server, deputy := purge.Server{Service: c.services.Purge}, c.Caller(t, "deputy", identity.Registrar)
 	if _, err := server.Approve(deputy, &nodepb.ApprovePurgeRequest{Number: p.GetNumber(), Id: p.GetId()}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.purge.Jobs()[0].Run(t.Context()); err != nil {
+	if _, err := c.services.Purge.Jobs()[0].Run(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	report, err := server.Report(deputy, &nodepb.ShowPurgeRequest{Number: p.GetNumber()})
@@ -60,13 +60,13 @@ func TestPurgeReportNamesARepositoryThatCannotBeRewritten(t *testing.T) {
 		t.Fatalf("Restore = %v; want ErrLost", err)
 	}
 	c.Submit(t, "不宜公开")
-	if err := c.pipeline.Inspect(t.Context(), id); err != nil {
+	if err := c.services.Pipeline.Inspect(t.Context(), id); err != nil {
 		t.Fatal(err)
 	}
 	c.Register(t)
 
 	p := c.block(t, number)
-	if err := c.purge.NotInBackup(earlier, math.MaxUint64); !errors.Is(err, registry.ErrBlocked) {
+	if err := c.services.Purge.NotInBackup(earlier, math.MaxUint64); !errors.Is(err, registry.ErrBlocked) {
 		t.Errorf("restic's access to the repository with the earlier copy: %v; want ErrBlocked", err)
 	}
 	report := c.finishPurge(t, p)

@@ -37,7 +37,7 @@ func publishing(t *testing.T, c *testCentre) {
 	t.Helper()
 	c.Propose(t, fixture.PutRepository("330000"))
 	c.Grow(t, 3)
-	if err := c.checkpoint.NewPublisher().Publish(t.Context()); err != nil {
+	if err := c.services.Checkpoint.NewPublisher().Publish(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	c.Grow(t, 2)
@@ -194,10 +194,10 @@ func TestBeginAgain(t *testing.T) {
 		if secret, _, err = identity.Split("test", "330000", 3, 2); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.repos.Close(fixture.Owned, "so that no real one is needed"); err != nil {
+		if err := c.base.Repos.Close(fixture.Owned, "so that no real one is needed"); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.recovery.Escrow(t.Context(), secret, 2, 3); err != nil {
+		if err := c.services.Recovery.Escrow(t.Context(), secret, 2, 3); err != nil {
 			t.Fatal(err)
 		}
 		if logKey, err = c.logSecret(); err != nil {
@@ -264,8 +264,8 @@ func TestBeginAgain(t *testing.T) {
 	}
 
 	c := startTestCentre(t, cfg)
-	c.scheduler.Run(t.Context(), c.cluster.TakeCAJob())
-	if holder := c.cluster.CAHolder(); holder != "330000-2" {
+	c.scheduler.Run(t.Context(), c.services.Cluster.TakeCAJob())
+	if holder := c.services.Cluster.CAHolder(); holder != "330000-2" {
 		t.Errorf("the CA is at %s; want it here", holder)
 	}
 	size := c.Grow(t, 1)
@@ -276,7 +276,7 @@ func TestBeginAgain(t *testing.T) {
 	if n, err := registry.ParseNumber(rec.GetNumber()); err != nil || n.Serial != 6 {
 		t.Errorf("record %s at %d, %v; want the sixth", rec.GetNumber(), size-1, err)
 	}
-	if err := c.checkpoint.NewPublisher().Publish(t.Context()); err != nil {
+	if err := c.services.Checkpoint.NewPublisher().Publish(t.Context()); err != nil {
 		t.Error(err)
 	}
 }

@@ -64,7 +64,7 @@ func TestLostRecordsAreTakenAgain(t *testing.T) {
 				t.Errorf("answer while the bytes are here: %v; want the numbers", r)
 			}
 
-			own, err := c.repos.Registered(t.Context(), before[0].GetRepository())
+			own, err := c.base.Repos.Registered(t.Context(), before[0].GetRepository())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -72,7 +72,7 @@ func TestLostRecordsAreTakenAgain(t *testing.T) {
 			if err := c.Restore(t, number); !errors.Is(err, rpc.ErrLost) || !strings.Contains(err.Error(), ledger.LostRemedy().Text) {
 				t.Fatalf("Restore = %v; want ErrLost and the way back", err)
 			}
-			if c.losses, err = ledger.OpenLosses(c.cfg.Path("lost"), c.incidents, c.recordIsBack); err != nil { // as after a restart
+			if c.losses, err = ledger.OpenLosses(c.cfg.Path("lost"), c.incidents, c.services.RecordIsBack); err != nil { // as after a restart
 				t.Fatal(err)
 			}
 			c.rewire(t)
@@ -83,7 +83,7 @@ func TestLostRecordsAreTakenAgain(t *testing.T) {
 			if r := c.Submit(t, tt.contents...); r.GetExisting() || r.GetReceipt().GetSubmission() != id.Hex() {
 				t.Fatalf("answer %v; want a receipt for new bytes", r)
 			}
-			if err := c.pipeline.Inspect(t.Context(), id); err != nil {
+			if err := c.services.Pipeline.Inspect(t.Context(), id); err != nil {
 				t.Fatal(err)
 			}
 			if s := c.Phase(t, id, intake.Accepted); !slices.Contains(s.Numbers, number) {
@@ -132,14 +132,14 @@ func TestRegisteredBehindTheReplica(t *testing.T) {
 			id := c.Accepted(t, tt.name)
 			c.Snapshotted(t, id, func(*registrypb.RegisterSubmission) {})
 			first := c.State(t, id).Snapshot
-			command, err := c.pipeline.Proposal(t.Context(), id)
+			command, err := c.services.Pipeline.Proposal(t.Context(), id)
 			if err != nil {
 				t.Fatal(err)
 			}
 			c.Propose(t, proto.CloneOf(command))
 
 			// As if this had not been applied here.
-			own, err := c.repos.Class(t.Context(), storage.DefaultClass)
+			own, err := c.base.Repos.Class(t.Context(), storage.DefaultClass)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -149,10 +149,10 @@ func TestRegisteredBehindTheReplica(t *testing.T) {
 				t.Fatal(err)
 			}
 			a := ingest.Accepted{ID: id, Sub: sub, State: c.State(t, id)}
-			if bag.Digests, err = c.pipeline.SameBag(&a, c.RecordsOf(t, id)[0]); err != nil {
+			if bag.Digests, err = c.services.Pipeline.SameBag(&a, c.RecordsOf(t, id)[0]); err != nil {
 				t.Fatal(err)
 			}
-			second, err := storagetest.SnapshotInto(t, c.repos, own, storage.Batch{Bags: []storage.Bag{bag}}, nil)
+			second, err := storagetest.SnapshotInto(t, c.base.Repos, own, storage.Batch{Bags: []storage.Bag{bag}}, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -161,7 +161,7 @@ func TestRegisteredBehindTheReplica(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := c.pipeline.SetState(id, func(s *intake.State) error {
+			if err := c.services.Pipeline.SetState(id, func(s *intake.State) error {
 				s.Snapshot = &intake.Snapshot{Repository: own.ID, Snapshot: second.Snapshot.Hex(), Path: ingest.BagRoot(id), Manifest: second.Document, Command: b}
 				return nil
 			}); err != nil {
@@ -178,7 +178,7 @@ func TestRegisteredBehindTheReplica(t *testing.T) {
 			}
 			c.Register(t)
 			if tt.lost { // that closed the repository, and the next one takes it
-				c.pipeline.RetryNow()
+				c.services.Pipeline.RetryNow()
 				c.Register(t)
 			}
 			if s := c.Phase(t, id, intake.Registered); !s.Freed || len(s.Numbers) != 1 {
@@ -210,12 +210,12 @@ func TestALostManifestEndsNoRegistration(t *testing.T) {
 	if err := os.Remove(c.docs.Path(rec.GetRepository(), lost)); err != nil {
 		t.Fatal(err)
 	}
-	c.repos.Forget(rec.GetRepository()) // as after a restart
+	c.base.Repos.Forget(rec.GetRepository()) // as after a restart
 	second := c.Accepted(t, "two")
-	if _, err := c.pipeline.RegisterOnce(t.Context()); !errors.Is(err, rpc.ErrLost) {
+	if _, err := c.services.Pipeline.RegisterOnce(t.Context()); !errors.Is(err, rpc.ErrLost) {
 		t.Errorf("registerOnce = %v; want to hear what is lost", err)
 	}
-	c.pipeline.RetryNow() // which would rest for some seconds
+	c.services.Pipeline.RetryNow() // which would rest for some seconds
 	c.Register(t)
 	if got := c.RecordsOf(t, second)[0].GetRepository(); got == rec.GetRepository() {
 		t.Errorf("the second record lies in %s, to which nothing can be added", got)

@@ -117,14 +117,14 @@ func TestCredentialsAreRenewed(t *testing.T) {
 				}
 				return cred
 			}
-			for _, name := range tt.node.cluster.CredentialNames() {
+			for _, name := range tt.node.services.Cluster.CredentialNames() {
 				before[name] = load(name)
 			}
 			for _, at := range []struct {
 				days    time.Duration
 				renewed bool
 			}{{700, false}, {740, true}} {
-				if err := tt.node.cluster.RenewDue(t.Context(), now.Add(at.days*24*time.Hour)); err != nil {
+				if err := tt.node.services.Cluster.RenewDue(t.Context(), now.Add(at.days*24*time.Hour)); err != nil {
 					t.Fatal(err)
 				}
 				for name, old := range before {
@@ -137,10 +137,10 @@ func TestCredentialsAreRenewed(t *testing.T) {
 			if !tt.node.cred.Load().Leaf.Equal(load("node").Leaf) {
 				t.Error("the node goes on with the old credential")
 			}
-			if got := tt.node.cluster.EndingCredentials(now); len(got) > 0 {
+			if got := tt.node.services.Cluster.EndingCredentials(now); len(got) > 0 {
 				t.Errorf("alarms %q", got)
 			}
-			if got := tt.node.cluster.EndingCredentials(now.Add(1050 * 24 * time.Hour)); len(got) < 3 || !strings.Contains(got[0].Error(), "330000-1") {
+			if got := tt.node.services.Cluster.EndingCredentials(now.Add(1050 * 24 * time.Hour)); len(got) < 3 || !strings.Contains(got[0].Error(), "330000-1") {
 				t.Errorf("alarms before the end: %q; want each credential, and whom to look after", got)
 			}
 		})
@@ -151,7 +151,7 @@ func TestCredentialsAreRenewed(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := other.cluster.AskForRenewal(t.Context(), csr); !errors.Is(err, rpc.ErrDenied) {
+	if _, err := other.services.Cluster.AskForRenewal(t.Context(), csr); !errors.Is(err, rpc.ErrDenied) {
 		t.Errorf("a node asks for another key: %v; want ErrDenied", err)
 	}
 }

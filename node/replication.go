@@ -21,7 +21,7 @@ func (o observer) Received(repository, _ string, f manifest.File) {
 	if _, isDocument := storage.DocumentDigest(f.Name); isDocument {
 		return
 	}
-	store, err := o.n.holdings.Store(repository, false)
+	store, err := o.n.base.Holdings.Store(repository, false)
 	var name chunkstore.Name
 	if err == nil {
 		name, err = store.Name(f.Name)
@@ -56,7 +56,7 @@ func (o observer) Confirmed(r replication.Receipt) {
 }
 
 func (n *Node) replicate(ctx context.Context) {
-	if err := n.replicator.Run(ctx); err != nil && ctx.Err() == nil {
+	if err := n.base.Replicator.Run(ctx); err != nil && ctx.Err() == nil {
 		n.incidents.Halt(alarm.Failure, message.New("copy.stopped"), err)
 	}
 }

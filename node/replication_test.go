@@ -19,7 +19,7 @@ func TestDamagedFilesGoOnceTheyAreReplaced(t *testing.T) {
 	if err := store.Quarantine(t.Context(), packs[0].Name); err != nil {
 		t.Fatal(err)
 	}
-	observer{&Node{log: o.Log, holdings: o.Holdings}}.Received(fixture.Owned, "330100-2", packs[0])
+	observer{&Node{log: o.Log, base: *o.Layer}}.Received(fixture.Owned, "330100-2", packs[0])
 	if left, err := store.Files.Damaged(); err != nil || len(left) > 0 {
 		t.Errorf("aside lie %v, %v; want nothing", left, err)
 	}

@@ -19,17 +19,17 @@ func (n *Node) wireDualControl() {
 		Centre: n.cfg.Centre, ServerID: n.serverID, Log: n.log, Incidents: n.incidents, Stopping: n.stopping, Store: n.reviews, Accounts: n.accounts,
 		Checks: n.preconditions(), Handlers: handlers, Name: n.nameOf, Restrict: n.restrict, Oversee: n.oversee, Audit: n.oversight.Note, Digest: n.digestOf,
 		Subject: func(account string, role identity.Role) identity.Subject {
-			return n.cluster.AccountSubject(n.serverID, account, role)
+			return n.services.Cluster.AccountSubject(n.serverID, account, role)
 		},
 	})
 }
 
 // preconditions joins those of the services that have two-officer methods.
 func (n *Node) preconditions() call.Checks {
-	all := call.Checks{}
+	all, sv := call.Checks{}, &n.services
 	for _, s := range []interface{ Preconditions() call.Checks }{
-		accountsService{n: n}, n.cluster, n.records, n.retrieval, n.conversion, n.purge, n.recovery, n.transfers, n.rollbacks, n.reinstate, n.volumes,
-		n.administration(), n.offline, n.openings, n.chains(), n.singleSignOn,
+		accountsService{n: n}, sv.Cluster, sv.Records, sv.Retrieval, sv.Conversion, sv.Purge, sv.Recovery, sv.Transfers, sv.Rollbacks,
+		sv.Reinstate, sv.Volumes, sv.Administration, sv.Offline, sv.Openings, n.chains(), sv.SingleSignOn,
 	} {
 		maps.Copy(all, s.Preconditions())
 	}

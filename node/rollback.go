@@ -30,20 +30,12 @@ func (n *Node) detectRollback(head logbook.Position) (bool, error) {
 	return rolledBack, err
 }
 
-// noteReceipt writes a receipt into the audit log, whose copies name it after a rollback. The end of the call syncs it.
-func (n *Node) noteReceipt(submission, registrant string) {
-	e := logbook.Entry{Action: rollback.ActionReceipt, Outcome: logbook.Done, Actor: registrant, Object: submission}
-	if _, err := n.logbook.Append(e); err != nil {
-		n.log.Warn("a receipt is not in the audit log", "submission", submission, "err", err)
-	}
-}
-
 // publishChange has the head of the audit log registered soon after a person's change: only what peers know can be missed after a rollback.
 func (n *Node) publishChange(c rpc.Call) {
 	signIn := []string{nodepb.Accounts_SignIn_FullMethodName, nodepb.SingleSignOn_Begin_FullMethodName, nodepb.SingleSignOn_Finish_FullMethodName}
 	if c.Caller.Subject.Account != "" && !slices.Contains(signIn, c.Method) && !access.Reads(c.Method) {
 		n.voucher.Soon()
-		n.reinstate.Changed(c.Method)
+		n.services.Reinstate.Changed(c.Method)
 	}
 }
 

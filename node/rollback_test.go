@@ -47,7 +47,7 @@ func TestAfterARollbackOfficersOnlyReadSuspendAndRelease(t *testing.T) {
 			}
 		}
 	}
-	operator := c.cluster.AccountSubject(c.serverID, "operator", identity.Operator)
+	operator := c.services.Cluster.AccountSubject(c.serverID, "operator", identity.Operator)
 	prepare := func(method string, request any) error {
 		_, err := c.dualControl.Review(rpc.Call{Method: method, Caller: identity.Peer{Subject: operator, Verified: true}, Request: request})
 		return err
@@ -82,7 +82,7 @@ func TestWhatWasRegisteredBeforeARollbackCannotBeRefused(t *testing.T) {
 	c := newTestCentre(t)
 	id, earlier := c.Received(t, "正文"), t.TempDir()
 	c.Inspected(t, id, "PASS")
-	if err := errors.Join(os.CopyFS(earlier, os.DirFS(c.cfg.Path("quarantine"))), c.pipeline.Decide(id, "accept", c.Officer("registrar"), nil)); err != nil {
+	if err := errors.Join(os.CopyFS(earlier, os.DirFS(c.cfg.Path("quarantine"))), c.services.Pipeline.Decide(id, "accept", c.Officer("registrar"), nil)); err != nil {
 		t.Fatal(err)
 	}
 	c.Register(t)
@@ -95,10 +95,10 @@ func TestWhatWasRegisteredBeforeARollbackCannotBeRefused(t *testing.T) {
 	c.quarantine = quarantine
 	c.rewire(t)
 	release := &nodepb.ReleaseNodeRequest{Rollback: c.rollBack(t)}
-	if _, err := (rollback.Server{Service: c.rollbacks}).Release(c.Caller(t, "operator", identity.Operator), release); err != nil {
+	if _, err := (rollback.Server{Service: c.services.Rollbacks}).Release(c.Caller(t, "operator", identity.Operator), release); err != nil {
 		t.Fatal(err)
 	}
-	err = c.pipeline.Decide(id, "refuse", c.Officer("registrar"), []string{"不予受理"})
+	err = c.services.Pipeline.Decide(id, "refuse", c.Officer("registrar"), []string{"不予受理"})
 	if got := c.State(t, id).Numbers; !errors.Is(err, rpc.ErrState) || !slices.Equal(got, numbers) {
 		t.Errorf("refusal: %v, numbers %q; want ErrState and %q", err, got, numbers)
 	}
@@ -110,7 +110,7 @@ func TestReleaseDropsOnlyAlarmsAboutRefetchedFiles(t *testing.T) {
 	release := &nodepb.ReleaseNodeRequest{Rollback: c.rollBack(t)}
 	c.incidents.RaiseCause(alarm.Healed, alarm.Refetched, message.New("file.replaced"), os.ErrNotExist)
 	c.incidents.Raise(alarm.Healed, message.New("file.rewritten"), os.ErrNotExist)
-	if _, err := (rollback.Server{Service: c.rollbacks}).Release(c.Caller(t, "operator", identity.Operator), release); err != nil {
+	if _, err := (rollback.Server{Service: c.services.Rollbacks}).Release(c.Caller(t, "operator", identity.Operator), release); err != nil {
 		t.Fatal(err)
 	}
 	if left := c.alarms.Incidents(); len(left) != 1 || left[0].Cause != "" {

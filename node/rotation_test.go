@@ -43,14 +43,14 @@ func TestRotationOutlivesAKill(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	command, err := c.cluster.RotationCommand(present, next)
+	command, err := c.services.Cluster.RotationCommand(present, next)
 	if err != nil {
 		t.Fatal(err)
 	}
 	c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_RotateKeys{RotateKeys: command}})
 	restart()
 	signs(next.VKey)
-	if err := c.cluster.TendKeysOnce(t.Context()); err != nil {
+	if err := c.services.Cluster.TendKeysOnce(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	network, err := datadir.LoadNetwork(c.cfg)

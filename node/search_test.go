@@ -47,8 +47,8 @@ func TestItemSearch(t *testing.T) {
 	c.Accept(t, id)
 	c.Register(t)
 	c.ListItems(t)
-	c.indexed(t, c.search)
-	numbers, server := c.State(t, id).Numbers, search.Server{Service: c.search}
+	c.indexed(t, c.services.Search)
+	numbers, server := c.State(t, id).Numbers, search.Server{Service: c.services.Search}
 
 	as := func(code, account string, role identity.Role, limits identity.Limits) context.Context {
 		subject := identity.Subject{Network: "test", Code: code, Serial: 1, Account: account, Roles: []identity.Role{role}}
@@ -99,7 +99,7 @@ func TestItemSearch(t *testing.T) {
 			}
 		}
 		c.ListItems(t)
-		c.indexed(t, c.search)
+		c.indexed(t, c.services.Search)
 	})
 
 	t.Run("refusals", func(t *testing.T) {
@@ -130,7 +130,7 @@ func TestItemSearch(t *testing.T) {
 		if err := os.RemoveAll(c.cfg.Path("items")); err != nil {
 			t.Fatal(err)
 		}
-		c.indexed(t, c.search)
+		c.indexed(t, c.services.Search)
 		if after := list(unit, req); !proto.Equal(before, after) || after.GetNext() == "" {
 			t.Errorf("after: %v; before: %v", after, before)
 		}
@@ -140,7 +140,7 @@ func TestItemSearch(t *testing.T) {
 		c.Accepted(t, "damaged", "slow", "sound")
 		c.Register(t)
 		c.ListItems(t)
-		cfg := c.searchConfig()
+		cfg := c.services.SearchConfig(c.parts())
 		cfg.Text = func(_ context.Context, _ string, content io.ReaderAt, size int64) (render.Extract, error) {
 			b, err := io.ReadAll(io.NewSectionReader(content, 0, size))
 			return render.Extract{Text: string(b), Partial: true}, errors.Join(err, map[string]error{"damaged": render.ErrDamaged, "slow": render.ErrLimit}[string(b)])
@@ -156,12 +156,12 @@ func TestItemSearch(t *testing.T) {
 		}
 		check(1, 2)
 		for range 2 { // as if the time to try again had come
-			pending, err := c.itemIndex.Pending(t.Context(), time.Now().Add(time.Hour), 10)
+			pending, err := c.services.ItemIndex.Pending(t.Context(), time.Now().Add(time.Hour), 10)
 			if err != nil || len(pending) != 1 {
 				t.Fatalf("pending: %v, %v; want the slow one", pending, err)
 			}
 			pending[0].RetryAt = time.Now()
-			if err := c.itemIndex.PutText(t.Context(), pending); err != nil {
+			if err := c.services.ItemIndex.PutText(t.Context(), pending); err != nil {
 				t.Fatal(err)
 			}
 			c.indexed(t, failing)

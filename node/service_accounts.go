@@ -34,7 +34,7 @@ type accountsService struct {
 // SignIn begins a session.
 func (s accountsService) SignIn(ctx context.Context, req *nodepb.SignInRequest) (*nodepb.NewSession, error) {
 	caller := rpc.CallerOf(ctx)
-	secret, session, err := s.n.singleSignOn.SignIn(req.GetTicket(), account.Attempt{
+	secret, session, err := s.n.services.SingleSignOn.SignIn(req.GetTicket(), account.Attempt{
 		Account: cmp.Or(req.GetAccount(), caller.Subject.Account), Password: req.GetPassword(), NewPassword: req.GetNewPassword(),
 		Key: keyOf(caller), Code: req.GetCode(), From: identity.Address(rpc.AddressOf(ctx)),
 	}, time.Now())
@@ -239,7 +239,7 @@ func (s accountsService) Add(ctx context.Context, req *nodepb.AddAccountRequest)
 	}
 	reply := &nodepb.AddAccountReply{CaCertificate: s.n.cred.Load().CA.Raw}
 	if a.Key != "" {
-		issued, err := s.n.cluster.Issue(ctx, req.GetCsr(), a.Name, a.Role)
+		issued, err := s.n.services.Cluster.Issue(ctx, req.GetCsr(), a.Name, a.Role)
 		if err != nil {
 			return nil, err
 		}

@@ -69,7 +69,7 @@ func (s operationService) Safety(ctx context.Context, _ *nodepb.SafetyRequest) (
 	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
-	return s.n.offsite.Safety(ctx)
+	return s.n.services.Offsite.Safety(ctx)
 }
 
 // Settings implements [nodepb.OperationServer].
@@ -77,7 +77,7 @@ func (s operationService) Settings(ctx context.Context, _ *nodepb.SettingsReques
 	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
-	reply := &nodepb.SettingsReply{File: s.n.cfg.File(), Version: version.String(), Changed: s.n.cfg.NeedsRestart(s.n.volumeSet.Configured())}
+	reply := &nodepb.SettingsReply{File: s.n.cfg.File(), Version: version.String(), Changed: s.n.cfg.NeedsRestart(s.n.base.VolumeSet.Configured())}
 	for _, x := range s.n.cfg.Settings() {
 		reply.Settings = append(reply.Settings, &nodepb.Setting{Key: x.Key, Value: x.Value, Usual: x.Default, Line: uint32(x.Line)})
 	}
@@ -89,7 +89,7 @@ func (s operationService) Metrics(ctx context.Context, _ *nodepb.MetricsRequest)
 	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
-	safety, err1 := s.n.offsite.Safety(ctx)
+	safety, err1 := s.n.services.Offsite.Safety(ctx)
 	status, err2 := s.n.networkService().Status(ctx, nil)
 	if status != nil {
 		status.Jobs = s.n.jobStatus() // the metrics show no text of an error, so every reader of them may know

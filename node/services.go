@@ -3,14 +3,12 @@ package node
 import (
 	"context"
 
-	"dengbei/node/internal/chain"
-
 	"google.golang.org/grpc"
 
 	"dengbei/node/internal/centres"
+	"dengbei/node/internal/chain"
 	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/conversion"
-	"dengbei/node/internal/dossier"
 	"dengbei/node/internal/dualcontrol"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/offline"
@@ -51,7 +49,10 @@ type unimplementedNetwork struct {
 }
 
 func (n *Node) networkService() networkService {
-	return networkService{NetworkServer: cluster.NetworkServer{Service: n.cluster}, RegistrationServer: records.RegistrationServer{Service: n.records}, n: n}
+	return networkService{
+		NetworkServer:      cluster.NetworkServer{Service: n.services.Cluster},
+		RegistrationServer: records.RegistrationServer{Service: n.services.Records}, n: n,
+	}
 }
 
 // backupsService is about repositories: what lies where, and getting it back.
@@ -66,7 +67,10 @@ type unimplementedBackups struct {
 }
 
 func (n *Node) backupsService() backupsService {
-	return backupsService{BackupsServer: offsite.BackupsServer{Service: n.offsite}, EscrowServer: recovery.EscrowServer{Service: n.recovery}}
+	return backupsService{
+		BackupsServer: offsite.BackupsServer{Service: n.services.Offsite},
+		EscrowServer:  recovery.EscrowServer{Service: n.services.Recovery},
+	}
 }
 
 // recordsService answers about registered records.
@@ -81,7 +85,10 @@ type unimplementedRecords struct {
 }
 
 func (n *Node) recordsService() recordsService {
-	return recordsService{RecordsServer: records.RecordsServer{Service: n.records}, InspectionServer: preservation.InspectionServer{Service: n.preservation}}
+	return recordsService{
+		RecordsServer:    records.RecordsServer{Service: n.services.Records},
+		InspectionServer: preservation.InspectionServer{Service: n.services.Preservation},
+	}
 }
 
 func (n *Node) chains() chain.Server {
@@ -90,9 +97,9 @@ func (n *Node) chains() chain.Server {
 
 func (n *Node) rpcServer() (*grpc.Server, error) {
 	copies, err := replication.NewServer(replication.ServerConfig{
-		Allow: n.holdings.Allow, Open: n.storage.Lend, Document: n.holdings.OpenDocument,
+		Allow: n.base.Holdings.Allow, Open: n.base.Storage.Lend, Document: n.base.Holdings.OpenDocument,
 		Caller:  func(ctx context.Context) string { return rpc.CallerOf(ctx).Subject.Code },
-		Damaged: n.storage.ReportSuspect, Flow: n.offsite.ServeFlow,
+		Damaged: n.base.Storage.ReportSuspect, Flow: n.services.Offsite.ServeFlow,
 	})
 	if err != nil {
 		return nil, err
@@ -104,62 +111,59 @@ func (n *Node) rpcServer() (*grpc.Server, error) {
 }
 
 func (n *Node) registerServices(s grpc.ServiceRegistrar) {
-	nodepb.RegisterEnrolmentServer(s, cluster.EnrolmentServer{Service: n.cluster})
+	nodepb.RegisterEnrolmentServer(s, cluster.EnrolmentServer{Service: n.services.Cluster})
 	nodepb.RegisterNetworkServer(s, n.networkService())
-	nodepb.RegisterDivisionsServer(s, cluster.DivisionsServer{Service: n.cluster})
-	nodepb.RegisterClosuresServer(s, recovery.ClosuresServer{Service: n.recovery})
-	nodepb.RegisterSubmissionsServer(s, ingest.SubmissionsServer{Service: n.ingest})
-	nodepb.RegisterSeriesServer(s, n.ingest.SeriesServer())
-	nodepb.RegisterSuspectVersionsServer(s, preservation.SuspectsServer{Service: n.preservation})
-	nodepb.RegisterViewerServer(s, n.viewer)
-	nodepb.RegisterConversionsServer(s, conversion.Server{Service: n.conversion})
+	nodepb.RegisterDivisionsServer(s, cluster.DivisionsServer{Service: n.services.Cluster})
+	nodepb.RegisterClosuresServer(s, recovery.ClosuresServer{Service: n.services.Recovery})
+	nodepb.RegisterSubmissionsServer(s, ingest.SubmissionsServer{Service: n.services.Ingest})
+	nodepb.RegisterSeriesServer(s, n.services.Ingest.SeriesServer())
+	nodepb.RegisterSuspectVersionsServer(s, preservation.SuspectsServer{Service: n.services.Preservation})
+	nodepb.RegisterViewerServer(s, n.services.Viewer)
+	nodepb.RegisterConversionsServer(s, conversion.Server{Service: n.services.Conversion})
 	nodepb.RegisterRecordsServer(s, n.recordsService())
-	nodepb.RegisterItemSearchServer(s, search.Server{Service: n.search})
-	nodepb.RegisterVerificationsServer(s, records.VerificationsServer{Service: n.records})
-	nodepb.RegisterUsesServer(s, retrieval.UsesServer{Service: n.retrieval})
-	nodepb.RegisterItemsServer(s, retrieval.ItemsServer{Service: n.retrieval})
-	nodepb.RegisterItemOrdersServer(s, retrieval.ItemsServer{Service: n.retrieval})
+	nodepb.RegisterItemSearchServer(s, search.Server{Service: n.services.Search})
+	nodepb.RegisterVerificationsServer(s, records.VerificationsServer{Service: n.services.Records})
+	nodepb.RegisterUsesServer(s, retrieval.UsesServer{Service: n.services.Retrieval})
+	nodepb.RegisterItemsServer(s, retrieval.ItemsServer{Service: n.services.Retrieval})
+	nodepb.RegisterItemOrdersServer(s, retrieval.ItemsServer{Service: n.services.Retrieval})
 	nodepb.RegisterBackupsServer(s, n.backupsService())
-	nodepb.RegisterCarriersServer(s, offsite.CarriersServer{Service: n.offsite, Proofs: n.offline.CarrierProofs})
-	nodepb.RegisterOfflineSetsServer(s, offline.Server{Service: n.offline})
-	nodepb.RegisterOpeningsServer(s, opening.Server{Service: n.openings})
-	nodepb.RegisterPlacementServer(s, offsite.PlacementServer{Service: n.offsite})
-	nodepb.RegisterPeeringServer(s, cluster.PeeringServer{Service: n.cluster})
-	nodepb.RegisterRegistrantsServer(s, records.RegistrantsServer{Service: n.records})
-	nodepb.RegisterBrowsersServer(s, records.BrowsersServer{Service: n.records})
-	nodepb.RegisterTransportServer(s, offsite.TransportServer{Service: n.offsite})
-	nodepb.RegisterVolumesServer(s, volumes.Server{Service: n.volumes})
-	nodepb.RegisterDisposalsServer(s, preservation.DisposalsServer{Service: n.preservation})
-	nodepb.RegisterPurgesServer(s, purge.Server{Service: n.purge})
-	nodepb.RegisterSuccessionsServer(s, records.SuccessionsServer{Service: n.records})
-	nodepb.RegisterCustodyServer(s, transfer.Server{Service: n.transfers})
-	nodepb.RegisterDrillsServer(s, recovery.DrillsServer{Service: n.recovery})
-	nodepb.RegisterRecoveryServer(s, recovery.RecoveryServer{Service: n.recovery})
+	nodepb.RegisterCarriersServer(s, offsite.CarriersServer{Service: n.services.Offsite, Proofs: n.services.Offline.CarrierProofs})
+	nodepb.RegisterOfflineSetsServer(s, offline.Server{Service: n.services.Offline})
+	nodepb.RegisterOpeningsServer(s, opening.Server{Service: n.services.Openings})
+	nodepb.RegisterPlacementServer(s, offsite.PlacementServer{Service: n.services.Offsite})
+	nodepb.RegisterPeeringServer(s, cluster.PeeringServer{Service: n.services.Cluster})
+	nodepb.RegisterRegistrantsServer(s, records.RegistrantsServer{Service: n.services.Records})
+	nodepb.RegisterBrowsersServer(s, records.BrowsersServer{Service: n.services.Records})
+	nodepb.RegisterTransportServer(s, offsite.TransportServer{Service: n.services.Offsite})
+	nodepb.RegisterVolumesServer(s, volumes.Server{Service: n.services.Volumes})
+	nodepb.RegisterDisposalsServer(s, preservation.DisposalsServer{Service: n.services.Preservation})
+	nodepb.RegisterPurgesServer(s, purge.Server{Service: n.services.Purge})
+	nodepb.RegisterSuccessionsServer(s, records.SuccessionsServer{Service: n.services.Records})
+	nodepb.RegisterCustodyServer(s, transfer.Server{Service: n.services.Transfers})
+	nodepb.RegisterDrillsServer(s, recovery.DrillsServer{Service: n.services.Recovery})
+	nodepb.RegisterRecoveryServer(s, recovery.RecoveryServer{Service: n.services.Recovery})
 	nodepb.RegisterLogbooksServer(s, logbooksService{n: n})
 	nodepb.RegisterAccountsServer(s, accountsService{n: n})
-	nodepb.RegisterSetupServer(s, setup.Server{Service: n.setup})
+	nodepb.RegisterSetupServer(s, setup.Server{Service: n.services.Setup})
 	nodepb.RegisterReviewsServer(s, dualcontrol.Server{Service: n.dualControl})
 	nodepb.RegisterOperationServer(s, operationService{n: n})
-	nodepb.RegisterSettingsServer(s, n.settings)
+	nodepb.RegisterSettingsServer(s, n.services.Settings)
 	nodepb.RegisterEndpointsServer(s, n.endpoints())
-	nodepb.RegisterAdministrationServer(s, n.administration())
-	nodepb.RegisterSharesServer(s, recovery.SharesServer{Service: n.recovery})
+	nodepb.RegisterAdministrationServer(s, n.services.Administration)
+	nodepb.RegisterSharesServer(s, recovery.SharesServer{Service: n.services.Recovery})
 	nodepb.RegisterAuthorityChainsServer(s, n.chains())
-	nodepb.RegisterSingleSignOnServer(s, n.singleSignOn)
+	nodepb.RegisterSingleSignOnServer(s, n.services.SingleSignOn)
 	nodepb.RegisterAccountRescueServer(s, rescueService{n: n})
-	nodepb.RegisterReachabilityServer(s, reach.Server{Service: n.reach})
-	nodepb.RegisterReinstatementServer(s, reinstate.Server{Service: n.reinstate})
-	nodepb.RegisterRollbacksServer(s, rollback.Server{Service: n.rollbacks})
-	nodepb.RegisterReplicasServer(s, n.comparer)
-	nodepb.RegisterOrdersServer(s, storage.OrdersServer{Service: n.storage})
-	nodepb.RegisterCAEscrowServer(s, recovery.CAEscrowServer{Service: n.recovery})
-	nodepb.RegisterSupervisionServer(s, records.SupervisionServer{Service: n.records})
+	nodepb.RegisterReachabilityServer(s, reach.Server{Service: n.services.Reach})
+	nodepb.RegisterReinstatementServer(s, reinstate.Server{Service: n.services.Reinstate})
+	nodepb.RegisterRollbacksServer(s, rollback.Server{Service: n.services.Rollbacks})
+	nodepb.RegisterReplicasServer(s, n.services.Comparer)
+	nodepb.RegisterOrdersServer(s, storage.OrdersServer{Service: n.base.Storage})
+	nodepb.RegisterCAEscrowServer(s, recovery.CAEscrowServer{Service: n.services.Recovery})
+	nodepb.RegisterSupervisionServer(s, records.SupervisionServer{Service: n.services.Records})
 	nodepb.RegisterCentresServer(s, &centres.Server{
-		Centre: n.cfg.Centre, Keys: n.keys, Ledger: n.ledger, Peers: n.peers, Records: n.records, Offsite: n.offsite, OpenAlarms: n.allAlarms,
+		Centre: n.cfg.Centre, Keys: n.keys, Ledger: n.ledger, Peers: n.peers, Records: n.services.Records,
+		Offsite: n.services.Offsite, OpenAlarms: n.allAlarms,
 	})
-	nodepb.RegisterDossiersServer(s, &dossier.Server{
-		Centre: n.cfg.Centre, ServerID: n.serverID, Keys: n.keys, Accounts: n.accounts, Logbook: n.logbook, Ledger: n.ledger, Offsite: n.offsite,
-		Records: n.records, Recovery: n.recovery, Repositories: n.repos, Preservation: n.preservation, Transfers: n.transfers, Offline: n.offline,
-		Openings: n.openings,
-	})
+	nodepb.RegisterDossiersServer(s, n.services.Dossiers)
 }

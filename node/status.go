@@ -62,7 +62,7 @@ func replicaStatus(state *registry.State, s *nodepb.StatusReply, whole bool) err
 func (s networkService) Status(ctx context.Context, _ *nodepb.StatusRequest) (*nodepb.StatusReply, error) {
 	n := s.n
 	state := n.ledger.State()
-	reply := &nodepb.StatusReply{Network: n.network.GetNetwork(), ServerId: n.serverID, Code: n.cfg.Centre, Leader: n.raft.Leader(), Quorum: n.cluster.HasQuorum()}
+	reply := &nodepb.StatusReply{Network: n.network.GetNetwork(), ServerId: n.serverID, Code: n.cfg.Centre, Leader: n.raft.Leader(), Quorum: n.services.Cluster.HasQuorum()}
 	code := rpc.CallerOf(ctx).Subject.Code
 	whole := code == n.cfg.Centre || state.Divisions().Supervises(code, n.cfg.Centre)
 	if successor := state.Closure(n.cfg.Centre).GetOffer().GetSuccessor(); successor != "" && successor == code {
@@ -86,11 +86,11 @@ func (s networkService) Status(ctx context.Context, _ *nodepb.StatusRequest) (*n
 	if detailed {
 		reply.Jobs = n.jobStatus()
 	}
-	reply.WaitingSubmissions, reply.Queues = uint64(n.pipeline.Waiting()), n.pipeline.Queues(time.Now())
-	if reply.Recovering, err = n.repos.Recovering(); err != nil {
+	reply.WaitingSubmissions, reply.Queues = uint64(n.services.Pipeline.Waiting()), n.services.Pipeline.Queues(time.Now())
+	if reply.Recovering, err = n.base.Repos.Recovering(); err != nil {
 		return nil, err
 	}
-	for _, x := range n.replicator.Status() {
+	for _, x := range n.base.Replicator.Status() {
 		r, err := state.Repository(x.Repository)
 		if err != nil {
 			continue // a status may outlive an agreement

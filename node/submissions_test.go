@@ -20,7 +20,7 @@ import (
 func TestListSubmissions(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	service, officer := ingest.SubmissionsServer{Service: c.Node.ingest}, c.Caller(t, "registrar", identity.Registrar)
+	service, officer := ingest.SubmissionsServer{Service: c.Node.services.Ingest}, c.Caller(t, "registrar", identity.Registrar)
 	list := func(q *nodepb.ListSubmissionsRequest) *nodepb.ListSubmissionsReply {
 		t.Helper()
 		r, err := service.List(officer, q)
@@ -49,7 +49,7 @@ func TestListSubmissions(t *testing.T) {
 	for i := range 5 { // with more to say than fits in one message
 		id := c.Received(t, fmt.Sprint(i))
 		all = append(all, id.Hex())
-		if err := c.pipeline.TurnBack(id, "officer", intake.Reason{Text: strings.Repeat("x", 1<<20)}); err != nil {
+		if err := c.services.Pipeline.TurnBack(id, "officer", intake.Reason{Text: strings.Repeat("x", 1<<20)}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -31,7 +31,7 @@ func TestRecordsFollowTheirUnitsSuccessors(t *testing.T) {
 	type request = nodepb.AssignRecordsRequest
 	c := newTestCentre(t)
 	registrar := c.Caller(t, "registrar", identity.Registrar)
-	units, custody := records.RegistrantsServer{Service: c.records}, transfer.Server{Service: c.transfers}
+	units, custody := records.RegistrantsServer{Service: c.services.Records}, transfer.Server{Service: c.services.Transfers}
 	as := func(unit string) context.Context { return c.Caller(t, unit[len("330000/"):], identity.Registrant) }
 	is := func(err, want error) {
 		t.Helper()
@@ -50,7 +50,7 @@ func TestRecordsFollowTheirUnitsSuccessors(t *testing.T) {
 	var versions []digest.Digest
 	for _, content := range []string{"周一", "周二"} {
 		v := c.Version(t, "db", content)
-		is(c.ingest.SeriesServer().Submit(v), nil)
+		is(c.services.Ingest.SeriesServer().Submit(v), nil)
 		versions = append(versions, servicetest.IDOf(t, v.Reply))
 		c.Accept(t, versions[len(versions)-1])
 		c.Register(t)
@@ -67,29 +67,29 @@ func TestRecordsFollowTheirUnitsSuccessors(t *testing.T) {
 	}
 	assign := func(req *request) error {
 		c.Catalogued(t)
-		_, err := records.SuccessionsServer{Service: c.records}.Assign(registrar, req)
+		_, err := records.SuccessionsServer{Service: c.services.Records}.Assign(registrar, req)
 		return err
 	}
 	type seen struct{ records, titled, items, browsed, texts, secrets, series int }
 	sees := func(unit string, want seen) {
 		t.Helper()
 		c.Catalogued(t)
-		c.indexed(t, c.search)
+		c.indexed(t, c.services.Search)
 		listed := func(text string) int {
 			r, err := c.RecordsServer().List(as(unit), &nodepb.ListRecordsRequest{Text: text})
 			is(err, nil)
 			return len(r.GetRecords())
 		}
 		found := func(text string) int {
-			r, err := search.Server{Service: c.search}.List(as(unit), &nodepb.ListItemsRequest{Text: text})
+			r, err := search.Server{Service: c.services.Search}.List(as(unit), &nodepb.ListItemsRequest{Text: text})
 			if is(err, nil); len(r.GetHits()) != int(r.GetCount()) {
 				t.Errorf("%s: %d hits, counted as %d", unit, len(r.GetHits()), r.GetCount())
 			}
 			return len(r.GetHits())
 		}
-		series, err := c.ingest.SeriesServer().List(as(unit), &nodepb.ListSeriesRequest{})
+		series, err := c.services.Ingest.SeriesServer().List(as(unit), &nodepb.ListSeriesRequest{})
 		is(err, nil)
-		groups, err := search.Server{Service: c.search}.Browse(as(unit), &nodepb.BrowseItemsRequest{})
+		groups, err := search.Server{Service: c.services.Search}.Browse(as(unit), &nodepb.BrowseItemsRequest{})
 		is(err, nil)
 		got := seen{listed(""), listed("文书"), found(""), 0, found("宗地图"), found("单价"), len(series.GetNewest())}
 		for _, g := range groups.GetGroups() {
@@ -108,7 +108,7 @@ func TestRecordsFollowTheirUnitsSuccessors(t *testing.T) {
 	}
 	reminded := func(want bool) {
 		t.Helper()
-		items, err := c.transfers.DueTerms(registrar, time.Now(), time.Now())
+		items, err := c.services.Transfers.DueTerms(registrar, time.Now(), time.Now())
 		if is(err, nil); slices.ContainsFunc(items, func(i *nodepb.DueItem) bool { return i.GetKind() == "succession" }) != want {
 			t.Errorf("due: %v; want an ended unit: %t", items, want)
 		}
@@ -134,9 +134,9 @@ func TestRecordsFollowTheirUnitsSuccessors(t *testing.T) {
 	if r, err := c.RecordsServer().List(registrar, &nodepb.ListRecordsRequest{Registrant: a}); err != nil || len(r.GetRecords()) != 5 {
 		t.Errorf("an officer lists %d records of the ended unit, %v; want 5", len(r.GetRecords()), err)
 	}
-	is(retrieval.UsesServer{Service: c.retrieval}.Restore(&nodepb.RestoreRequest{Use: earlier}, &servicetest.Received{Ctx: as(a)}), rpc.ErrNotFound)
+	is(retrieval.UsesServer{Service: c.services.Retrieval}.Restore(&nodepb.RestoreRequest{Use: earlier}, &servicetest.Received{Ctx: as(a)}), rpc.ErrNotFound)
 	for unit, want := range map[string]error{a: rpc.ErrNotFound, b: rpc.ErrNotFound, cc: nil} {
-		_, err := ingest.SubmissionsServer{Service: c.ingest}.Show(as(unit), &nodepb.ShowSubmissionRequest{Id: amendment.Hex()})
+		_, err := ingest.SubmissionsServer{Service: c.services.Ingest}.Show(as(unit), &nodepb.ShowSubmissionRequest{Id: amendment.Hex()})
 		is(err, want)
 	}
 	restores(b, false)
@@ -175,7 +175,7 @@ func TestRecordsFollowTheirUnitsSuccessors(t *testing.T) {
 	is(accept(), registry.ErrTransferState)
 	_, err = custody.Withdraw(as(b), &nodepb.WithdrawTransferRequest{Id: x.GetId(), Reason: "不同意"})
 	is(err, rpc.ErrNotFound)
-	_, err = c.transfers.Job().Run(t.Context())
+	_, err = c.services.Transfers.Job().Run(t.Context())
 	is(err, nil)
 	is(accept(), nil)
 	sees(b, seen{})

@@ -32,16 +32,16 @@ func TestExpiryKeepsTheLastGoodVersion(t *testing.T) {
 		}
 	}
 	secret := identity.Secret{1}
-	do(w.recovery.Escrow(t.Context(), secret, 2, 3))
+	do(w.services.Recovery.Escrow(t.Context(), secret, 2, 3))
 	unit, registrar := w.Caller(t, "unit", identity.Registrant), w.Caller(t, "registrar", identity.Registrar)
 	signed := w.Offer(t, &nodepb.ProposeUnitAgreementRequest{Retention: &registrypb.RetentionRule{Daily: 3}})
-	_, err := records.RegistrantsServer{Service: w.records}.Agree(unit, signed)
+	_, err := records.RegistrantsServer{Service: w.services.Records}.Agree(unit, signed)
 	do(err)
 	var all []*nodepb.MarkVersionRequest
 	submit := func(sizes ...int) {
 		for _, size := range sizes {
 			v := w.Version(t, "db", strings.Repeat(string(rune('a'+len(all))), size))
-			do(w.ingest.SeriesServer().Submit(v))
+			do(w.services.Ingest.SeriesServer().Submit(v))
 			id := servicetest.IDOf(t, v.Reply)
 			w.Accept(t, id)
 			w.Register(t)
@@ -73,12 +73,14 @@ func TestExpiryKeepsTheLastGoodVersion(t *testing.T) {
 			t.Fatalf("alarms, the unit's to-do list and kept versions: %v; want %s", got, want)
 		}
 	}
-	server := func() preservation.SuspectsServer { return preservation.SuspectsServer{Service: w.preservation} }
+	server := func() preservation.SuspectsServer {
+		return preservation.SuspectsServer{Service: w.services.Preservation}
+	}
 
 	submit(5000, 5000, 37, 37)
 	want("alarm version 1 2collapsed 3collapsed")
 	other := w.Caller(t, "other", identity.Registrant)
-	if items, err := w.preservation.DueSuspects(other); err != nil || len(items) > 0 {
+	if items, err := w.services.Preservation.DueSuspects(other); err != nil || len(items) > 0 {
 		t.Errorf("another unit is told %v, %v", items, err)
 	}
 	if _, err := server().FailReload(other, all[1]); !errors.Is(err, rpc.ErrNotFound) {
@@ -96,7 +98,7 @@ func TestExpiryKeepsTheLastGoodVersion(t *testing.T) {
 	do(err)
 	repository, err := w.ledger.State().Repository(rec.GetRepository())
 	do(err)
-	prepared := preservation.Destruction{Service: w.preservation, Reason: registrypb.OrderReason_ORDER_REASON_EXPIRY, Records: []*registrypb.Record{rec}}
+	prepared := preservation.Destruction{Service: w.services.Preservation, Reason: registrypb.OrderReason_ORDER_REASON_EXPIRY, Records: []*registrypb.Record{rec}}
 	_, err = prepared.Prepare(t.Context(), repository)
 	do(err)
 	_, err = server().FailReload(unit, all[5])
@@ -113,7 +115,7 @@ func TestExpiryKeepsTheLastGoodVersion(t *testing.T) {
 	w.settle(t)
 	do(errors.Join(os.Remove(datadir.RepositoryPasswordPath(w.cfg, repository.GetId())), os.RemoveAll(w.cfg.Path("orders"))))
 	w.Burn(t)
-	_, err = w.recovery.Recover(w.Caller(t, "operator", identity.Operator), &secret, nil, servicetest.Quiet)
+	_, err = w.services.Recovery.Recover(w.Caller(t, "operator", identity.Operator), &secret, nil, servicetest.Quiet)
 	do(err)
 	want("alarm version 6 7collapsed")
 }

@@ -55,7 +55,7 @@ func TestSubmissionGetsAStampedCertificate(t *testing.T) {
 	if v := c.Verify(t, plain); len(v.Times) != 0 || v.SM2Key == "" || !v.Decision.Checked {
 		t.Errorf("%d time-stamps, SM2 key %q, decision checked: %t; want none yet, and both signatures", len(v.Times), v.SM2Key, v.Decision.Checked)
 	}
-	if _, err := c.checkpoint.Stamper.Stamp(t.Context()); err != nil {
+	if _, err := c.services.Checkpoint.Stamper.Stamp(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	raw := c.CertificateOf(t, number)
@@ -69,7 +69,7 @@ func TestSubmissionGetsAStampedCertificate(t *testing.T) {
 	}
 
 	// One request for all that is published, and none while nothing is new. What is registered later changes nothing.
-	if _, err := c.checkpoint.Stamper.Stamp(t.Context()); err != nil || a.Calls != 1 {
+	if _, err := c.services.Checkpoint.Stamper.Stamp(t.Context()); err != nil || a.Calls != 1 {
 		t.Errorf("%d requests, %v; want one", a.Calls, err)
 	}
 	c.Accepted(t, "three")
@@ -77,12 +77,12 @@ func TestSubmissionGetsAStampedCertificate(t *testing.T) {
 	c.Certify(t)
 	c.cfg.TimeStamps.Every = time.Hour
 	c.rewireServices(t)
-	if wait, err := c.checkpoint.Stamper.Stamp(t.Context()); err != nil || wait < 50*time.Minute || a.Calls != 1 {
+	if wait, err := c.services.Checkpoint.Stamper.Stamp(t.Context()); err != nil || wait < 50*time.Minute || a.Calls != 1 {
 		t.Errorf("stamp within the hour = %s, %v after %d requests; want it to wait", wait, err, a.Calls)
 	}
 	c.cfg.TimeStamps.Every = 0
 	c.rewireServices(t)
-	if _, err := c.checkpoint.Stamper.Stamp(t.Context()); err != nil || a.Calls != 2 {
+	if _, err := c.services.Checkpoint.Stamper.Stamp(t.Context()); err != nil || a.Calls != 2 {
 		t.Errorf("%d requests, %v; want a second one", a.Calls, err)
 	}
 	if !bytes.Equal(c.CertificateOf(t, number), raw) {
@@ -136,8 +136,8 @@ func TestStamperTakesNothingElseForATimeStamp(t *testing.T) {
 		"a clock ahead":        late{a, time.Hour},
 	} {
 		answers.Store(&h)
-		_, err := c.checkpoint.Stamper.Stamp(t.Context())
-		c.checkpoint.Stamper.Note(err)
+		_, err := c.services.Checkpoint.Stamper.Stamp(t.Context())
+		c.services.Checkpoint.Stamper.Note(err)
 		if line, unread := c.ledger.State().Timeline(); err == nil || unread != nil || line.Last != nil {
 			t.Errorf("%s: stamp = %v, registered %v; want an error, and nothing", name, err, line.Last)
 		}
@@ -149,9 +149,9 @@ func TestStamperTakesNothingElseForATimeStamp(t *testing.T) {
 	// The next one in the list is asked.
 	c.cfg.TimeStamps.Authorities = append(c.cfg.TimeStamps.Authorities, fallback)
 	c.rewireServices(t)
-	c.checkpoint.Stamper.Note(errors.New("the first one has failed"))
-	_, err = c.checkpoint.Stamper.Stamp(t.Context())
-	c.checkpoint.Stamper.Note(err)
+	c.services.Checkpoint.Stamper.Note(errors.New("the first one has failed"))
+	_, err = c.services.Checkpoint.Stamper.Stamp(t.Context())
+	c.services.Checkpoint.Stamper.Note(err)
 	if err != nil || good.Calls != 1 || c.dueStamps(t) != "" {
 		t.Errorf("stamp = %v after %d requests to the second; due %q", err, good.Calls, c.dueStamps(t))
 	}

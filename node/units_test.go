@@ -25,7 +25,7 @@ import (
 func TestAYearInTheLifeOfAUnit(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	s := records.RegistrantsServer{Service: c.Node.records}
+	s := records.RegistrantsServer{Service: c.Node.services.Records}
 	registrar, unit := c.Caller(t, "registrar", identity.Registrar), c.Caller(t, "unit", identity.Registrant)
 	do := func(e *nodepb.UnitEntry, err error) *nodepb.UnitEntry {
 		t.Helper()
@@ -105,7 +105,7 @@ func TestAYearInTheLifeOfAUnit(t *testing.T) {
 		return c.Hand(t, "330000/unit", intake.Record{Title: "年度档案管理情况登记", Report: int(last), Amends: amends}, annual.FileName, text, time.Now())
 	}
 	slip := report("", strings.Replace(string(form.Encode()), "件数: 40", "件数: 四十", 1))
-	if err := c.pipeline.Inspect(t.Context(), slip); err != nil {
+	if err := c.services.Pipeline.Inspect(t.Context(), slip); err != nil {
 		t.Fatal(err)
 	}
 	if st := c.State(t, slip); st.Phase != intake.Returned || !strings.Contains(st.Reasons[0].Text, "line 5, 件数") {
@@ -126,7 +126,7 @@ func TestAYearInTheLifeOfAUnit(t *testing.T) {
 		t.Errorf("reports %v, %v; want the second version", r, err)
 	}
 	c.Catalogued(t)
-	if all, _, err := c.catalogue.Statistics(t.Context()); err != nil || len(all) != 1 || all[0].Records != 2 {
+	if all, _, err := c.services.Catalogue.Statistics(t.Context()); err != nil || len(all) != 1 || all[0].Records != 2 {
 		t.Errorf("statistics %v, %v; want the two records, and no report", all, err)
 	}
 
@@ -134,7 +134,7 @@ func TestAYearInTheLifeOfAUnit(t *testing.T) {
 	heir := "某厅"
 	do(s.Change(registrar, &nodepb.ChangeUnitRequest{Id: "330000/heir", Change: registry.UnitEntered, Name: &heir}))
 	do(s.Change(registrar, &nodepb.ChangeUnitRequest{Id: "330000/unit", Change: registry.UnitEnded, Successors: []string{"330000/heir"}}))
-	if _, err := c.Node.ingest.Unit(unit); !errors.Is(err, registry.ErrUnitEnded) || !strings.Contains(err.Error(), "330000/heir") {
+	if _, err := c.Node.services.Ingest.Unit(unit); !errors.Is(err, registry.ErrUnitEnded) || !strings.Contains(err.Error(), "330000/heir") {
 		t.Errorf("a unit that is no more hands in: %v; want its successor named", err)
 	}
 	c.credential(t, &nodepb.AddRegistrantRequest{Id: "330000/heir"})
@@ -175,7 +175,7 @@ func (c *testCentre) credential(t *testing.T, req *nodepb.AddRegistrantRequest) 
 func TestVoluntaryPerson(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	s, registrar, person := records.RegistrantsServer{Service: c.Node.records}, c.Caller(t, "registrar", identity.Registrar), c.Caller(t, "p0001", identity.Registrant)
+	s, registrar, person := records.RegistrantsServer{Service: c.Node.services.Records}, c.Caller(t, "registrar", identity.Registrar), c.Caller(t, "p0001", identity.Registrant)
 	c.credential(t, &nodepb.AddRegistrantRequest{Id: "330000/p0001", Person: "登记人甲", Contact: "某街道1号"})
 	state := c.ledger.State()
 	u, err := state.Unit("330000/p0001")
@@ -226,7 +226,7 @@ func TestVoluntaryPerson(t *testing.T) {
 
 	mayHandIn := func(want error) {
 		t.Helper()
-		if _, err := c.Node.ingest.Unit(person); !errors.Is(err, want) {
+		if _, err := c.Node.services.Ingest.Unit(person); !errors.Is(err, want) {
 			t.Errorf("hand in: %v; want %v", err, want)
 		}
 	}
@@ -247,7 +247,7 @@ func TestVoluntaryPerson(t *testing.T) {
 	mayHandIn(registry.ErrNotApproved)
 	decide(true, "", registry.ErrUnitState)
 	apply()
-	if all, err := c.records.DueUnits(time.Now(), time.Now()); err != nil || len(all) != 1 || all[0].GetKind() != "application" {
+	if all, err := c.services.Records.DueUnits(time.Now(), time.Now()); err != nil || len(all) != 1 || all[0].GetKind() != "application" {
 		t.Errorf("due: %v, %v; want the application", all, err)
 	}
 	decide(false, " ", rpc.ErrInvalid)

@@ -27,7 +27,7 @@ import (
 func (n *Node) webHandler() http.Handler {
 	// These copy the request, so they go below the multiplexer: the audit log reads its pattern from the original.
 	pages := func(h http.Handler) http.Handler {
-		return console.WithFontDirs(console.WithCentreName(h, n.centreName), n.renderer.FontDirs())
+		return console.WithFontDirs(console.WithCentreName(h, n.centreName), n.services.Renderer.FontDirs())
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", n.serveHealth)
@@ -35,14 +35,14 @@ func (n *Node) webHandler() http.Handler {
 	mux.HandleFunc("GET /log/checkpoint", n.serveCheckpoint)
 	mux.HandleFunc("GET /log/tile/", n.serveTile)
 	mux.HandleFunc("GET /log/witnessed", n.serveWitnessed)
-	if n.checkpoint.Witness != nil {
-		mux.Handle("GET /witness/{$}", n.checkpoint.Witness)
-		mux.Handle("POST /witness/add-checkpoint", n.checkpoint.Witness)
+	if n.services.Checkpoint.Witness != nil {
+		mux.Handle("GET /witness/{$}", n.services.Checkpoint.Witness)
+		mux.Handle("POST /witness/add-checkpoint", n.services.Checkpoint.Witness)
 	}
 	mux.HandleFunc("GET /verify", n.papers.ServeForm)
 	mux.HandleFunc("POST /verify", n.papers.ServeAnswer)
 	mux.Handle("/console/", http.StripPrefix("/console", pages(console.Door(n.dialInside, "/console/"))))
-	mux.Handle("/setup/", n.setup.Pages())
+	mux.Handle("/setup/", n.services.Setup.Pages())
 	mux.Handle(gateway.Prefix, gateway.New(n.dialInside))
 	mux.Handle(console.UnitPrefix, pages(console.ForUnits(n.dialWithoutCredential)))
 	mux.Handle("/restic/{repository}/", &resticDoor{n: n})
@@ -124,7 +124,7 @@ func (n *Node) serveCheckpoint(w http.ResponseWriter, r *http.Request) {
 
 // serveWitnessed answers the newest published checkpoint with all cosignatures that this node knows of.
 func (n *Node) serveWitnessed(w http.ResponseWriter, _ *http.Request) {
-	signed, err := n.checkpoint.Witnesses.Newest()
+	signed, err := n.services.Checkpoint.Witnesses.Newest()
 	if err != nil {
 		n.log.Error("serve witnessed checkpoint", "err", err)
 		http.Error(w, "internal error", http.StatusInternalServerError)

@@ -75,7 +75,7 @@ func (d *resticDoor) open(ctx context.Context, id string) (http.Handler, error) 
 	if err != nil {
 		return nil, err
 	}
-	if err := n.purge.NotInBackup(id, sequence); err != nil {
+	if err := n.services.Purge.NotInBackup(id, sequence); err != nil {
 		return nil, fmt.Errorf("%w: %w", err, rpc.ErrDenied)
 	}
 	d.mu.Lock()
@@ -83,11 +83,11 @@ func (d *resticDoor) open(ctx context.Context, id string) (http.Handler, error) 
 	if d.repository == id && d.sequence == sequence {
 		return d.view, nil
 	}
-	store, err := n.holdings.Store(id, false)
+	store, err := n.base.Holdings.Store(id, false)
 	if err != nil {
 		return nil, err
 	}
-	set, gap, err := n.repos.SetAt(ctx, id, sequence)
+	set, gap, err := n.base.Repos.SetAt(ctx, id, sequence)
 	if err := errors.Join(err, gap); err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ func TestIndependentClientReadsTheLog(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
 	c.BeginLog(t)
-	p := c.checkpoint.NewPublisher()
+	p := c.services.Checkpoint.NewPublisher()
 	server := httptest.NewServer(c.webHandler())
 	defer server.Close()
 	fetcher, err := torchwood.NewTileFetcher(server.URL+"/log/", torchwood.WithHTTPClient(server.Client()))

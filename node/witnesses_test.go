@@ -43,7 +43,7 @@ func TestAnotherNetworkWitnessesTheLog(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
 	c.BeginLog(t)
-	p := c.checkpoint.NewPublisher()
+	p := c.services.Checkpoint.NewPublisher()
 	w := witnessFor(t, c)
 	web := httptest.NewServer(c.webHandler())
 	defer web.Close()
@@ -74,7 +74,7 @@ func TestAnotherNetworkWitnessesTheLog(t *testing.T) {
 		if err := p.Publish(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if done, err = c.checkpoint.Witnesses.Ask(t.Context(), done, said); err != nil || done != size {
+		if done, err = c.services.Checkpoint.Witnesses.Ask(t.Context(), done, said); err != nil || done != size {
 			t.Fatalf("ask = %d, %v; want %d", done, err, size)
 		}
 		status, signed := witnessed()
@@ -90,7 +90,7 @@ func TestWitnessOfAnotherHistoryRaisesAnAlarm(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
 	c.BeginLog(t)
-	skey, err := c.cluster.LogKeys()
+	skey, err := c.services.Cluster.LogKeys()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -107,19 +107,19 @@ func TestWitnessOfAnotherHistoryRaisesAnAlarm(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Grow(t, 2)
-	if err := c.checkpoint.NewPublisher().Publish(t.Context()); err != nil {
+	if err := c.services.Checkpoint.NewPublisher().Publish(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	said := make([]string, 1)
 	for range 2 {
-		if done, err := c.checkpoint.Witnesses.Ask(t.Context(), 0, said); err != nil || done != 0 {
+		if done, err := c.services.Checkpoint.Witnesses.Ask(t.Context(), 0, said); err != nil || done != 0 {
 			t.Errorf("ask = %d, %v; want it asked again", done, err)
 		}
 	}
 	if got := c.incidentTexts(); len(got) != 1 || !strings.Contains(got[0], "another log under this name") {
 		t.Errorf("alarms are %q; want one", got)
 	}
-	if signed, err := c.checkpoint.Witnesses.Newest(); signed != nil || err != nil {
+	if signed, err := c.services.Checkpoint.Witnesses.Newest(); signed != nil || err != nil {
 		t.Errorf("witnessed is %q, %v; want nothing", signed, err)
 	}
 }

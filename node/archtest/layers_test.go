@@ -18,7 +18,7 @@ func nodeLayers() []string {
 		"suspect", "volumes", "objectstore",
 		"storage", "payload", "checkpoint", "itemlist", "cluster", "integrity", "offsite", "browserkey", "records", "itemindex", "search",
 		"papercheck", "retrieval", "series", "ingest", "viewer", "conversion", "preservation", "recovery", "transfer", "opening", "offline",
-		"setup", "rollback", "replica", "purge", "dualcontrol", "settings", "reinstate", "centres", "dossier",
+		"setup", "rollback", "replica", "purge", "dualcontrol", "settings", "reinstate", "centres", "dossier", "wiring/base", "wiring",
 		"fixture", "fixture/storagetest", "fixture/servicetest", "integration", // last, for only tests use them
 	}
 }

@@ -5,11 +5,8 @@ import (
 	"testing"
 
 	"dengbei/node/config"
-	"dengbei/node/internal/conversion"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/render"
-	"dengbei/node/internal/viewer"
 )
 
 func TestMain(m *testing.M) { fixture.Main(m) }
@@ -21,35 +18,12 @@ func must(t *testing.T, errs ...error) {
 	}
 }
 
-// testCentre is a centre with a renderer and what depends on it.
-type testCentre struct {
-	*servicetest.Centre
-	viewer     *viewer.Server
-	conversion *conversion.Service
-	reopen     func() // the conversion service, as after a restart
-}
+// testCentre is a centre with the helpers of these tests.
+type testCentre struct{ *servicetest.Centre }
 
 func newTestCentre(t testing.TB, change ...func(*config.Config)) *testCentre {
 	t.Helper()
-	c := &testCentre{Centre: servicetest.NewCentre(t, change...)}
-	audit := c.OpenAuditLog(t)
-	renderer := render.New(render.Config(c.Config.Viewer))
-	fixture.CloseWith(t)(renderer.Close)
-	c.viewer = viewer.New(viewer.Config{
-		Node: c.Config, Quarantine: c.Quarantine, Repositories: c.Repos, Renderer: renderer, Records: c.Records, Retrieval: c.Retrieval,
-		Ingest: c.Ingest, Lists: c.Lists, Audit: audit,
-	})
-	c.reopen = func() {
-		var err error
-		c.conversion, err = conversion.Open(conversion.Config{
-			Node: c.Config, Log: c.Log, Ledger: c.Ledger, Repositories: c.Repos, Catalogue: c.Catalogue, Lists: c.Lists, Records: c.Records,
-			Renderer: renderer, Quarantine: c.Quarantine, Pipeline: c.Pipeline, Ingest: c.Ingest, Audit: audit,
-			Outbox: c.Outbox, Keys: c.Keys, Incidents: c.Incidents,
-		})
-		fixture.Must(t, err)
-	}
-	c.reopen()
-	return c
+	return &testCentre{servicetest.NewCentre(t, change...)}
 }
 
 // errorOf drops the reply of a call.

@@ -59,15 +59,15 @@ func TestEarlierConversionsAreComparedAgain(t *testing.T) {
 	ctx := c.Caller(t, "custodian", identity.Custodian)
 	recheck := func(converted uint64, want *nodepb.ConversionRecheck) {
 		t.Helper()
-		_, err := c.conversion.Jobs()[2].Run(t.Context())
+		_, err := c.Conversion.Jobs()[2].Run(t.Context())
 		fixture.Must(t, err)
-		risk, err := conversion.Server{Service: c.conversion}.Risk(ctx, &nodepb.FormatRiskRequest{})
+		risk, err := conversion.Server{Service: c.Conversion}.Risk(ctx, &nodepb.FormatRiskRequest{})
 		if err != nil || !proto.Equal(risk.GetRecheck(), want) || risk.GetConverted() != converted {
 			t.Fatalf("Risk = %v, %v; want %d converted and %v", risk, err, converted, want)
 		}
 	}
 	c.FailProposals(errors.New("the leader refuses"))
-	if _, err := c.conversion.Jobs()[2].Run(t.Context()); err == nil {
+	if _, err := c.Conversion.Jobs()[2].Run(t.Context()); err == nil {
 		t.Fatal("the job succeeds without its mark; want it to fail, so that it is retried")
 	}
 	c.FailProposals(nil)
@@ -80,7 +80,7 @@ func TestEarlierConversionsAreComparedAgain(t *testing.T) {
 
 	// A recovery loses the progress file, and not the marks.
 	fixture.Must(t, os.RemoveAll(c.Config.Path("conversion")))
-	c.reopen()
+	c.RewireServices(t)
 	c.Certify(t)
 	unit := c.Caller(t, "unit", identity.Registrant)
 	for number, want := range map[string]bool{changed: true, faithful: false, original: false} {
@@ -91,7 +91,7 @@ func TestEarlierConversionsAreComparedAgain(t *testing.T) {
 		proof, errProof := c.Items().Proof(ctx, first)
 		fixture.Must(t, errors.Join(errShown, errCertificate, errItem, errProof))
 		use := c.Approved(t, unit, c.Asks("330000/unit", &nodepb.Selection{Numbers: []string{number}}))
-		page, err := c.viewer.RecordPage(unit, &nodepb.RecordPageRequest{Number: number, Path: it.GetFiles()[0].GetPath(), Use: use})
+		page, err := c.Viewer.RecordPage(unit, &nodepb.RecordPageRequest{Number: number, Path: it.GetFiles()[0].GetPath(), Use: use})
 		fixture.Must(t, err)
 		for place, got := range map[string]bool{
 			"record": shown.GetConversionDiffers(), "certificate": certificate.GetConversionDiffers(), "item": it.GetConversionDiffers(),

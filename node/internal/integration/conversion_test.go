@@ -104,7 +104,7 @@ func TestCentresOwnConversion(t *testing.T) {
 	})
 	original := item.ID{Record: c.RegisteredRecords(t, "an old format\n")[0].GetNumber(), Ordinal: 1}
 	registrar := c.Caller(t, "registrar", identity.Registrar)
-	err := c.conversion.CheckStart(registrar, &nodepb.StartConversionRequest{All: true})
+	err := c.Conversion.CheckStart(registrar, &nodepb.StartConversionRequest{All: true})
 	if err == nil || !strings.Contains(err.Error(), "`apt install ghostscript libreoffice-writer`") {
 		t.Errorf("convert without converters: %v; want what to install", err)
 	}
@@ -120,7 +120,7 @@ func TestCentresOwnConversion(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.viewer.SubmissionPage(registrar, &nodepb.SubmissionPageRequest{Id: id.Hex(), Path: sub.Records[0].Files[0].Path}); !errors.Is(err, rpc.ErrDenied) {
+	if _, err := c.Viewer.SubmissionPage(registrar, &nodepb.SubmissionPageRequest{Id: id.Hex(), Path: sub.Records[0].Files[0].Path}); !errors.Is(err, rpc.ErrDenied) {
 		t.Errorf("a registrar views a conversion in the quarantine: %v; want it denied, as its original is", err)
 	}
 	c.Accept(t, id)
@@ -135,7 +135,7 @@ func TestCentresOwnConversion(t *testing.T) {
 		err = errors.Join(c.Pipeline.Inspect(t.Context(), id), c.Pipeline.Decide(id, "refuse", c.Officer("registrar"), []string{"illegible"}))
 	}
 	if err == nil {
-		_, err = c.conversion.Jobs()[1].Run(t.Context())
+		_, err = c.Conversion.Jobs()[1].Run(t.Context())
 	}
 	if _, left := c.Quarantine.Summary(id); err != nil || left {
 		t.Errorf("a refused conversion stays in the quarantine: %t, %v", left, err)
@@ -145,7 +145,7 @@ func TestCentresOwnConversion(t *testing.T) {
 func TestConversionStops(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t, func(cfg *config.Config) { cfg.Conversion.Ghostscript = os.Args[0] }) // any program: it never runs
-	s, ctx, all := conversion.Server{Service: c.conversion}, c.Caller(t, "registrar", identity.Registrar), &nodepb.StartConversionRequest{All: true}
+	s, ctx, all := conversion.Server{Service: c.Conversion}, c.Caller(t, "registrar", identity.Registrar), &nodepb.StartConversionRequest{All: true}
 	run, err := s.Start(ctx, all)
 	if err != nil {
 		t.Fatal(err)
@@ -190,12 +190,12 @@ func TestConversionOfAMemberDoesNotNameItsContainer(t *testing.T) {
 	c.ListItems(t)
 	c.Catalogued(t)
 
-	_, err = conversion.Server{Service: c.conversion}.Start(c.Caller(t, "registrar", identity.Registrar), &nodepb.StartConversionRequest{All: true})
+	_, err = conversion.Server{Service: c.Conversion}.Start(c.Caller(t, "registrar", identity.Registrar), &nodepb.StartConversionRequest{All: true})
 	fixture.Must(t, err)
 	ctx, stop := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer stop()
 	done := make(chan error, 1)
-	go func() { _, err := c.conversion.Jobs()[0].Run(ctx); stop(); done <- err }()
+	go func() { _, err := c.Conversion.Jobs()[0].Run(ctx); stop(); done <- err }()
 	results := func() []intake.Summary {
 		return c.Quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Received}})
 	}
@@ -204,7 +204,7 @@ func TestConversionOfAMemberDoesNotNameItsContainer(t *testing.T) {
 	}
 	stop()
 	if err := <-done; len(results()) != 1 {
-		run, _ := conversion.Server{Service: c.conversion}.Show(c.Caller(t, "registrar", identity.Registrar), &nodepb.ShowConversionRequest{})
+		run, _ := conversion.Server{Service: c.Conversion}.Show(c.Caller(t, "registrar", identity.Registrar), &nodepb.ShowConversionRequest{})
 		t.Fatalf("no result: %v, %v", run, err)
 	}
 	result, _, err := c.Quarantine.Submission(results()[0].ID)

@@ -142,7 +142,7 @@ func TestTheDesksSeeFilesUntilTheDecision(t *testing.T) {
 	registrar := c.Caller(t, "zhao", identity.Registrar)
 	list := func(ctx context.Context, req *nodepb.SubmissionFilesRequest) string {
 		req.Id = id.Hex()
-		r, err := c.viewer.SubmissionFiles(ctx, req)
+		r, err := c.Viewer.SubmissionFiles(ctx, req)
 		if err != nil {
 			return rpc.ReasonOf(err)
 		}
@@ -153,7 +153,7 @@ func TestTheDesksSeeFilesUntilTheDecision(t *testing.T) {
 		return fmt.Sprint(paths, r.GetTotal(), r.GetNextOffset())
 	}
 	page := func(ctx context.Context, record uint32, path string, page uint32) string {
-		return outcomeOf(c.viewer.SubmissionPage(ctx, &nodepb.SubmissionPageRequest{Id: id.Hex(), Record: record, Path: path, Page: page}))
+		return outcomeOf(c.Viewer.SubmissionPage(ctx, &nodepb.SubmissionPageRequest{Id: id.Hex(), Record: record, Path: path, Page: page}))
 	}
 	limited := rpc.CallerOf(registrar)
 	limited.Limits.Units = []string{"330000/other"}
@@ -218,7 +218,7 @@ func TestARecordIsSeenByWhoeverMayRestoreIt(t *testing.T) {
 	}
 	check := func(what string, ctx context.Context, number, path, use, want string) {
 		t.Helper()
-		if got := outcomeOf(c.viewer.RecordPage(ctx, &nodepb.RecordPageRequest{Number: number, Path: path, Use: use})); got != want {
+		if got := outcomeOf(c.Viewer.RecordPage(ctx, &nodepb.RecordPageRequest{Number: number, Path: path, Use: use})); got != want {
 			t.Errorf("%s: %s; want %s", what, got, want)
 		}
 	}
@@ -242,7 +242,7 @@ func TestARecordIsSeenByWhoeverMayRestoreIt(t *testing.T) {
 	decide(some, false)
 	check("after the withdrawal", unit, folder, "a.tif", "", "DENIED")
 
-	list, err := c.viewer.RecordFiles(registrar, &nodepb.RecordFilesRequest{Number: folder})
+	list, err := c.Viewer.RecordFiles(registrar, &nodepb.RecordFilesRequest{Number: folder})
 	if err != nil || list.GetTotal() != 2 {
 		t.Fatalf("RecordFiles = %v, %v", list, err)
 	}
@@ -250,7 +250,7 @@ func TestARecordIsSeenByWhoeverMayRestoreIt(t *testing.T) {
 		t.Errorf("the audit log has %q; want four, beginning with %q", got, want)
 	}
 	for want, ctx := range map[error]context.Context{rpc.ErrNotFound: c.Caller(t, "other", identity.Registrant), rpc.ErrDenied: visitor(t, "340000")} {
-		if _, err := c.viewer.RecordFiles(ctx, &nodepb.RecordFilesRequest{Number: folder}); !errors.Is(err, want) {
+		if _, err := c.Viewer.RecordFiles(ctx, &nodepb.RecordFilesRequest{Number: folder}); !errors.Is(err, want) {
 			t.Errorf("RecordFiles for a stranger = %v; want %v", err, want)
 		}
 	}
@@ -299,7 +299,7 @@ func TestItemsAreSeenUnderTheirOwnRules(t *testing.T) {
 		{"a trade secret for its unit", unit, "/Z109-WS·2024·D10-0003.txt", "1/1"},
 		{"a trade secret for a custodian", custodian, "/Z109-WS·2024·D10-0003.txt", "DENIED"},
 	} {
-		if got := outcomeOf(c.viewer.RecordPage(tt.ctx, &nodepb.RecordPageRequest{Number: rec.GetNumber(), Path: container + tt.member, Use: use})); got != tt.want {
+		if got := outcomeOf(c.Viewer.RecordPage(tt.ctx, &nodepb.RecordPageRequest{Number: rec.GetNumber(), Path: container + tt.member, Use: use})); got != tt.want {
 			t.Errorf("%s: %s; want %s", tt.name, got, tt.want)
 		}
 	}
@@ -318,7 +318,7 @@ func TestAMarkedMemberOfAnArchiveIsShown(t *testing.T) {
 	}
 	c := newTestCentre(t)
 	id := c.viewable(t, nil, []string{"a.txt", "text", "b.zip", archive.String()})
-	page, err := c.viewer.SubmissionPage(c.Caller(t, "registrar", identity.Registrar), &nodepb.SubmissionPageRequest{Id: id.Hex(), Path: "b.zip/通知.txt"})
+	page, err := c.Viewer.SubmissionPage(c.Caller(t, "registrar", identity.Registrar), &nodepb.SubmissionPageRequest{Id: id.Hex(), Path: "b.zip/通知.txt"})
 	if err != nil || len(page.GetJpeg()) == 0 {
 		t.Errorf("no page: %s, %v", page.GetProblem(), err)
 	}

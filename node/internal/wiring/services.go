@@ -1,0 +1,281 @@
+package wiring
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"dengbei/node/alarm"
+	"dengbei/node/config"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/conversion"
+	"dengbei/node/internal/dossier"
+	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/inspection"
+	"dengbei/node/internal/integrity"
+	"dengbei/node/internal/itemindex"
+	"dengbei/node/internal/itemlist"
+	"dengbei/node/internal/offline"
+	"dengbei/node/internal/offsite"
+	"dengbei/node/internal/opening"
+	"dengbei/node/internal/preservation"
+	"dengbei/node/internal/purge"
+	"dengbei/node/internal/reach"
+	"dengbei/node/internal/records"
+	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/reinstate"
+	"dengbei/node/internal/render"
+	"dengbei/node/internal/replica"
+	"dengbei/node/internal/retrieval"
+	"dengbei/node/internal/rollback"
+	"dengbei/node/internal/search"
+	"dengbei/node/internal/settings"
+	"dengbei/node/internal/setup"
+	"dengbei/node/internal/sso"
+	"dengbei/node/internal/syslog"
+	"dengbei/node/internal/transfer"
+	"dengbei/node/internal/viewer"
+	"dengbei/node/internal/volumes"
+	"dengbei/node/links"
+	"dengbei/node/message"
+	"dengbei/registry"
+	"dengbei/registry/catalogue"
+	"dengbei/registry/registrypb"
+	"dengbei/replication"
+)
+
+// OpenStores opens the files that only services use. The registry's state and the ledger must be open.
+func (s *Services) OpenStores(p *Parts, onClose func(func() error)) (err error) {
+	c := p.Core
+	if err := inspection.Check(c.Config.Inspection); err != nil {
+		return fmt.Errorf("%w: inspection: %w", config.ErrInvalid, err)
+	}
+	if _, _, err := inspection.OfKept(c.Config); err != nil {
+		return fmt.Errorf("%w: preservation: %w", config.ErrInvalid, err)
+	}
+	if s.Cosigner, err = checkpoint.OpenCosigner(checkpoint.PromisePath(c.Config), c.Keys.Cosigner, c.FSM.State); err != nil {
+		return err
+	}
+	looked := func(rec *registrypb.Record) (catalogue.Look, bool) {
+		return preservation.LastLook(c.Config.Centre, c.Ledger.State(), c.Keys, c.Log, rec)
+	}
+	opts := records.CatalogueOptions(c.FSM.State, c.Config.Centre, c.Keys, looked, preservation.HasUnreadTerms)
+	opts.Size = func() uint64 { return c.FSM.State().Size() }
+	opts.Damaged = func(err error) {
+		c.Incidents.Raise(alarm.Healed, message.New("catalogue.rebuilt"), err)
+	}
+	if s.Catalogue, err = catalogue.Open(c.Config.Path("catalogue.db"), opts); err != nil {
+		return err
+	}
+	onClose(s.Catalogue.Close)
+	s.ItemIndex = itemindex.Open(c.Config.Path("items"), search.IndexOptions(c.Config, c.Ledger, func(err error) {
+		c.Incidents.Raise(alarm.Healed, message.New("catalogue.item_index_rebuilt"), err)
+	}))
+	onClose(s.ItemIndex.Close)
+	s.Renderer = render.New(render.Config(c.Config.Viewer))
+	onClose(s.Renderer.Close)
+	s.Links, err = links.Open(c.Config.Path("paused-links.json"), c.Config.Links)
+	return err
+}
+
+// Build builds everything that is only in memory, after [Services.OpenStores].
+func (s *Services) Build(ctx context.Context, p *Parts, onClose func(func() error)) error {
+	if err := s.BuildParts(p); err != nil {
+		return err
+	}
+	if err := s.Base.VolumeSet.Load(ctx, p.Network.GetOrigin(), p.OpenBucket, p.Core.Log); err != nil {
+		return err
+	}
+	p.Quarantine.Guard(s.Pipeline.Gate())
+	return s.BuildServices(p, onClose)
+}
+
+// BuildParts builds the parts that several services share.
+func (s *Services) BuildParts(p *Parts) error {
+	err := s.Base.BuildRepositories(p.Core, replication.Config{
+		BytesPerSecond: p.Core.Config.PullBytesPerSecond, RetryMin: 500 * time.Millisecond, RetryMax: 30 * time.Second,
+		Observer: p.Observer,
+		Flow: func(ctx context.Context, serverID string, bytes int) error {
+			return offsite.FetchFlow(ctx, s.Links, serverID, bytes)
+		},
+	})
+	if err != nil {
+		return err
+	}
+	s.BuildPipeline(p)
+	return nil
+}
+
+// BuildPipeline builds those of the shared parts that lie above the repositories.
+func (s *Services) BuildPipeline(p *Parts) {
+	c, l := p.Core, s.Base
+	s.Lists = itemlist.New(c.Config, c.Ledger, l.Repos)
+	s.FileLists = records.NewFileLists(c.Config.Centre, s.Catalogue, c.Ledger, l.Repos, s.Lists, c.Log)
+	s.Pipeline = ingest.NewPipeline(ingest.PipelineConfig{
+		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses,
+		Repositories: l.Repos, Documents: c.Docs, Files: s.FileLists, Quarantine: p.Quarantine, Restricted: p.Rollback.Restricted,
+		OCR: s.Renderer.RecogniseFirstPage, Audit: p.Oversight.Note,
+	})
+	s.asks = call.NewLimiter(records.AsksAtOnce, records.AsksPerSec)
+}
+
+// BuildServices builds the services from the bottom up: each knows only those before it.
+func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err error) {
+	c, l := p.Core, s.Base
+	s.Comparer = replica.NewComparer(replica.Config{
+		ServerID: c.ServerID, Every: c.Config.CompareEvery, Level: cluster.BuildLevel(c.Config), Raft: c.Raft, State: c.Ledger.State,
+		Peers: p.Peers, Incidents: c.Incidents,
+	})
+	l.BuildStorage(c, s.Pipeline)
+	s.Volumes = volumes.NewService(l.VolumeSet, l.Storage)
+	s.Checkpoint, err = checkpoint.Open(checkpoint.Config{
+		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Network: p.Network, Keys: c.Keys, Peers: p.Peers,
+		Raft: c.Raft, Ledger: c.Ledger, Cosigner: s.Cosigner, Repositories: l.Repos,
+	})
+	if err != nil {
+		return err
+	}
+	onClose(s.Checkpoint.Close)
+	s.Lister = itemlist.NewLister(s.Lists, c.Keys, l.Storage, s.Checkpoint.Signer, c.Log)
+	s.Cluster = cluster.New(cluster.Config{
+		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Network: p.Network, Keys: c.Keys, CA: p.CA,
+		Credential: p.Cred, Trust: p.Trust, Accounts: p.Accounts, Members: p.Members, Mux: p.Mux, Peers: p.Peers, Gossip: p.Gossip,
+		Raft: c.Raft, Ledger: c.Ledger, Cosigner: s.Cosigner,
+	})
+	s.Reach, s.Syslog = reach.New(s.ReachConfig(p)), syslog.New(c.Config, p.Logbook)
+	s.Integrity = integrity.New(integrity.Config{
+		Node: c.Config, Incidents: c.Incidents, ServerID: c.ServerID, Network: p.Network, Keys: c.Keys, CA: p.CA, Accounts: p.Accounts,
+		Log: c.Log, Raft: c.Raft, Ledger: c.Ledger, Repositories: l.Repos,
+	})
+	s.Offsite, err = offsite.New(offsite.Config{
+		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Network: p.Network, Keys: c.Keys, Raft: c.Raft,
+		Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos, Holdings: l.Holdings, Replicator: l.Replicator, Links: s.Links,
+		Catalogue: s.Catalogue, Storage: l.Storage, Cluster: s.Cluster,
+	})
+	if err != nil {
+		return err
+	}
+	s.Records = records.New(records.Config{
+		Node: c.Config, Incidents: c.Incidents, ServerID: c.ServerID, Keys: c.Keys, Accounts: p.Accounts, Peers: p.Peers,
+		Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos, Catalogue: s.Catalogue, Files: s.FileLists, Asks: s.asks,
+		Quarantine: p.Quarantine, Cluster: s.Cluster, Offsite: s.Offsite,
+	})
+	s.Retrieval = retrieval.New(retrieval.Config{
+		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses, Repositories: l.Repos,
+		Holdings: l.Holdings, Catalogue: s.Catalogue, Asks: s.asks, Offsite: s.Offsite, Records: s.Records, Lists: s.Lists,
+		Peers: p.Peers,
+	})
+	s.Search = search.New(s.SearchConfig(p))
+	s.Ingest = ingest.New(ingest.Config{
+		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses,
+		Repositories: l.Repos, Quarantine: p.Quarantine, Pipeline: s.Pipeline, Records: s.Records, FreeBytes: p.FreeBytes,
+		NoteReceipt: p.noteReceipt,
+	})
+	s.Viewer = viewer.New(viewer.Config{
+		Node: c.Config, Quarantine: p.Quarantine, Repositories: l.Repos, Renderer: s.Renderer, Records: s.Records,
+		Retrieval: s.Retrieval, Ingest: s.Ingest, Lists: s.Lists, Audit: p.Oversight.Note,
+	})
+	s.Conversion, err = conversion.Open(conversion.Config{
+		Node: c.Config, Log: c.Log, Ledger: c.Ledger, Repositories: l.Repos, Catalogue: s.Catalogue, Lists: s.Lists, Records: s.Records,
+		Renderer: s.Renderer, Quarantine: p.Quarantine, Pipeline: s.Pipeline, Ingest: s.Ingest, Audit: p.Oversight.Note,
+		Outbox: l.Outbox, Keys: c.Keys, Incidents: c.Incidents,
+	})
+	if err != nil {
+		return err
+	}
+	s.Rollbacks = rollback.New(rollback.Config{
+		Centre: c.Config.Centre, ServerID: c.ServerID, Log: c.Log, Alarms: c.Alarms, Store: p.Rollback, Accounts: p.Accounts,
+		Logbook: p.Logbook, Oversight: p.Oversight, Ledger: c.Ledger, Pipeline: s.Pipeline, Digest: p.Digest,
+		ReadCopy: p.ReadLogbookCopy, Members: func() ([]string, error) { return MemberIDs(c.Ledger.State()) },
+	})
+	s.Preservation = preservation.New(preservation.Config{
+		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses,
+		Repositories: l.Repos, Catalogue: s.Catalogue, Pipeline: s.Pipeline, Storage: l.Storage, Offsite: s.Offsite, Records: s.Records,
+		Lists: s.Lists,
+	})
+	s.Purge = purge.New(purge.Config{
+		Node: c.Config, Log: c.Log, ServerID: c.ServerID, Keys: c.Keys, Raft: c.Raft, Ledger: c.Ledger, Outbox: l.Outbox,
+		Losses: p.Losses, Repositories: l.Repos, Storage: l.Storage, Catalogue: s.Catalogue, Index: s.ItemIndex, Lists: s.Lists,
+		Files: s.FileLists, Quarantine: p.Quarantine, Reviews: p.Reviews, Alarms: c.Alarms, Logbook: p.Logbook, Records: s.Records,
+		Preservation: s.Preservation,
+	})
+	s.Settings = &settings.Server{Config: c.Config, Keys: c.Keys.Deciding, Notify: p.UseNotifications, Restart: p.RestartWith}
+	s.Administration = settings.Administration{File: s.Settings, Ledger: c.Ledger, Records: s.Records, Volumes: s.Volumes}
+	s.Reinstate, err = reinstate.Open(reinstate.Config{
+		Node: c.Config, ServerID: c.ServerID, Log: c.Log, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos,
+		Volumes: s.Volumes, Pipeline: s.Pipeline, Ingest: s.Ingest, Conversion: s.Conversion, Settings: s.Settings,
+		Restricted: p.Rollback.Restricted, Audit: p.Oversight.Note, ReadCopy: p.ReadLogbookCopy,
+	})
+	if err != nil {
+		return err
+	}
+	s.Recovery = recovery.New(recovery.Config{
+		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Network: p.Network, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger,
+		Outbox: l.Outbox, Losses: p.Losses, Documents: c.Docs, Repositories: l.Repos, Holdings: l.Holdings, Catalogue: s.Catalogue,
+		Pipeline: s.Pipeline, Cluster: s.Cluster, Integrity: s.Integrity, Offsite: s.Offsite, Records: s.Records,
+		Preservation: s.Preservation, Reinstate: s.Reinstate.Restore,
+	})
+	if err := s.Recovery.LoadShares(); err != nil {
+		return err
+	}
+	s.Transfers = transfer.New(transfer.Config{
+		Node: c.Config, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses, Repositories: l.Repos,
+		Catalogue: s.Catalogue, Lists: s.Lists, Records: s.Records, Retrieval: s.Retrieval, Preservation: s.Preservation,
+	})
+	s.SingleSignOn = sso.New(c.Config, p.Accounts, c.Log)
+	s.Openings = opening.New(opening.Config{
+		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos, Lists: s.Lists,
+		Records: s.Records, Transfers: s.Transfers, Text: s.ItemIndex.TextOf,
+	})
+	s.Offline = offline.New(offline.Config{
+		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses, Repositories: l.Repos, Lists: s.Lists,
+		Offsite: s.Offsite, Retrieval: s.Retrieval, Recovery: s.Recovery, Audit: p.Oversight.Note, Export: p.Export,
+	})
+	s.Setup, err = setup.Open(setup.Config{
+		Node: c.Config, Log: c.Log, Network: p.Network, Credential: p.Cred, Accounts: p.Accounts, Ledger: c.Ledger,
+		Repositories: l.Repos, Cluster: s.Cluster, Offsite: s.Offsite, Records: s.Records, Recovery: s.Recovery, Audit: p.Oversight.Note,
+		Rename: s.Administration.Rename, Notifies: p.Notifies,
+	})
+	s.Dossiers = &dossier.Server{
+		Centre: c.Config.Centre, ServerID: c.ServerID, Keys: c.Keys, Accounts: p.Accounts, Logbook: p.Logbook, Ledger: c.Ledger,
+		Offsite: s.Offsite, Records: s.Records, Recovery: s.Recovery, Repositories: l.Repos, Preservation: s.Preservation,
+		Transfers: s.Transfers, Offline: s.Offline, Openings: s.Openings,
+	}
+	return err
+}
+
+// SearchConfig returns the configuration of the item search.
+func (s *Services) SearchConfig(p *Parts) search.Config {
+	c, l := p.Core, s.Base
+	return search.Config{
+		Centre: c.Config.Centre, Log: c.Log, Keys: c.Keys, Peers: p.Peers, Ledger: c.Ledger, Repositories: l.Repos, Lists: s.Lists,
+		Index: s.ItemIndex, Text: s.Renderer.Extract,
+	}
+}
+
+// ReachConfig returns the configuration of the service that tracks other centres' addresses.
+func (s *Services) ReachConfig(p *Parts) reach.Config {
+	c := p.Core
+	return reach.Config{
+		Node: c.Config, Log: c.Log, ServerID: c.ServerID, Keys: c.Keys, Credential: p.Cred, Trust: p.Trust, Members: p.Members,
+		Peers: p.Peers, Gossip: p.Gossip, Raft: c.Raft, Ledger: c.Ledger, HasQuorum: s.Cluster.HasQuorum, Audit: p.Oversight.Note,
+	}
+}
+
+// RecordIsBack has a record that was lost listed and inspected again.
+func (s *Services) RecordIsBack(number string) {
+	s.FileLists.Again(number)
+	s.Lists.Again(number)
+	s.Preservation.LookAgain(number)
+}
+
+// MemberIDs returns the server IDs of all members.
+func MemberIDs(state *registry.State) (ids []string, err error) {
+	members, err := state.Members()
+	for _, m := range members {
+		ids = append(ids, registry.MemberID(m))
+	}
+	return ids, err
+}

@@ -1,0 +1,141 @@
+// Package wiring builds the services of a centre from one set of shared parts, for the node and for the tests of the services. It opens
+// no port and starts no job.
+package wiring
+
+import (
+	"context"
+
+	"dengbei/node/account"
+	"dengbei/node/config"
+	"dengbei/node/gossip"
+	"dengbei/node/identity"
+	"dengbei/node/internal/call"
+	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/cluster"
+	"dengbei/node/internal/conversion"
+	"dengbei/node/internal/dossier"
+	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/integrity"
+	"dengbei/node/internal/itemindex"
+	"dengbei/node/internal/itemlist"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/offline"
+	"dengbei/node/internal/offsite"
+	"dengbei/node/internal/opening"
+	"dengbei/node/internal/preservation"
+	"dengbei/node/internal/purge"
+	"dengbei/node/internal/reach"
+	"dengbei/node/internal/records"
+	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/reinstate"
+	"dengbei/node/internal/render"
+	"dengbei/node/internal/replica"
+	"dengbei/node/internal/retrieval"
+	"dengbei/node/internal/rollback"
+	"dengbei/node/internal/search"
+	"dengbei/node/internal/settings"
+	"dengbei/node/internal/setup"
+	"dengbei/node/internal/sso"
+	"dengbei/node/internal/syslog"
+	"dengbei/node/internal/transfer"
+	"dengbei/node/internal/viewer"
+	"dengbei/node/internal/volumes"
+	"dengbei/node/internal/wiring/base"
+	"dengbei/node/links"
+	"dengbei/node/logbook"
+	"dengbei/node/nodepb"
+	"dengbei/node/oversight"
+	"dengbei/node/review"
+	"dengbei/node/rpc"
+	"dengbei/registry/catalogue"
+	"dengbei/registry/intake"
+	"dengbei/replication"
+)
+
+// Parts are what the caller opens and closes, and the calls that go up to it.
+type Parts struct {
+	Core *base.Core
+
+	Network *nodepb.EnrolReply
+	CA      *cluster.LocalCA
+	Cred    *identity.Current
+	Trust   *identity.Trust
+	Members *cluster.Membership
+	Mux     *identity.Mux
+	Peers   *rpc.Peers
+	Gossip  *gossip.Gossip
+
+	Accounts   *account.Store
+	Reviews    *review.Store
+	Losses     *ledger.Losses
+	Quarantine *intake.Quarantine
+	Logbook    *logbook.Book
+	Oversight  *oversight.Oversight
+	Rollback   *rollback.Store
+
+	Observer         replication.Observer                         // may be nil
+	OpenBucket       volumes.OpenBucket                           // needed only for a volume in an object store
+	FreeBytes        func() (int64, error)                        // for new submissions
+	Digest           func(kind, id string) string                 // of an object, for the audit log
+	Export           func(dir string) (logSize uint64, err error) // writes a registry snapshot
+	ReadLogbookCopy  func(ctx context.Context, at, serverID string, after, last uint64, f func([]byte) error) error
+	Notifies         func() bool // whether any notification rule is in force
+	UseNotifications func(config.Notifications)
+	RestartWith      func(config.Config)
+}
+
+// Services are the services of a centre and the parts that only they use. The zero value needs a Base.
+type Services struct {
+	Base *base.Layer
+
+	// Set by OpenStores.
+	Cosigner  *checkpoint.Cosigner
+	Catalogue *catalogue.Catalogue
+	ItemIndex *itemindex.Index
+	Renderer  *render.Renderer
+	Links     *links.Links
+
+	// Set by BuildPipeline.
+	Lists     *itemlist.Lists
+	FileLists *records.FileLists
+	Pipeline  *ingest.Pipeline
+	asks      *call.Limiter
+
+	// Set by BuildServices, in this order.
+	Comparer       *replica.Comparer
+	Volumes        *volumes.Service
+	Checkpoint     *checkpoint.Service
+	Lister         *itemlist.Lister
+	Cluster        *cluster.Service
+	Reach          *reach.Service
+	Syslog         *syslog.Sender
+	Integrity      *integrity.Checker
+	Offsite        *offsite.Service
+	Records        *records.Service
+	Retrieval      *retrieval.Service
+	Search         *search.Service
+	Ingest         *ingest.Service
+	Viewer         *viewer.Server
+	Conversion     *conversion.Service
+	Rollbacks      *rollback.Service
+	Preservation   *preservation.Service
+	Purge          *purge.Service
+	Settings       *settings.Server
+	Administration settings.Administration
+	Reinstate      *reinstate.Service
+	Recovery       *recovery.Service
+	Transfers      *transfer.Service
+	SingleSignOn   *sso.Server
+	Openings       *opening.Service
+	Offline        *offline.Service
+	Setup          *setup.Service
+	Dossiers       *dossier.Server
+}
+
+// noteReceipt writes a receipt into the audit log, whose copies name it after a rollback. The end of the call syncs it.
+func (p *Parts) noteReceipt(submission, registrant string) {
+	e := logbook.Entry{Action: rollback.ActionReceipt, Outcome: logbook.Done, Actor: registrant, Object: submission}
+	if _, err := p.Logbook.Append(e); err != nil {
+		p.Core.Log.Warn("a receipt is not in the audit log", "submission", submission, "err", err)
+	}
+}
