@@ -35,7 +35,7 @@ func (s *State) Apply(entries []LogEntry) [][]Result {
 	defer s.gate.leave()
 	s.applying.Lock()
 	defer s.applying.Unlock()
-	t := s.begin()
+	t := newTx(s)
 	defer func() {
 		if t.seeker != nil { // after a panic: the state could not be closed with it open
 			_ = t.seeker.Close()
@@ -53,7 +53,7 @@ func (s *State) Apply(entries []LogEntry) [][]Result {
 		if t.bytes > maxBatchBytes || s.pinned(e.Index) {
 			t.commit()
 			s.servePins()
-			t = s.begin()
+			t = newTx(s)
 		}
 	}
 	t.commit()

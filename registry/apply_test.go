@@ -231,7 +231,7 @@ func TestApplyKeepsPublicKeys(t *testing.T) {
 	l := newLog(t, testNetwork()...)
 	for _, code := range []string{hangzhou, shangcheng, wenzhou} {
 		for _, purpose := range []string{"authority", "cosigner"} {
-			if v, err := read(l.s.pebble, key(keyPublicKey, publicKey(testKey(purpose, code)))); err != nil || string(v) != code+"/"+purpose {
+			if v, err := read(liveOf(l.s).DB, key(keyPublicKey, publicKey(testKey(purpose, code)))); err != nil || string(v) != code+"/"+purpose {
 				t.Errorf("%s key of %s serves %q, %v", purpose, code, v, err)
 			}
 		}

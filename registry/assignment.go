@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/cockroachdb/pebble/v2"
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/registry/life"
@@ -137,7 +136,7 @@ func (s *State) admitAssignment(c *registrypb.AssignRecords) error {
 // Assigned lets an index follow assignments, which have no leaf in the log. It returns at most limit records that were assigned after a
 // place (0 = the start), and the place to go on from. That is 0 if this registry never had the given one.
 func (r *Reader) Assigned(after uint64, limit int) (records []*registrypb.Record, next uint64, err error) {
-	err = r.at(func(db pebble.Reader) error {
+	err = r.at(func(db keyReader) error {
 		return scan(db, key(keyAssigned), seqKey(keyAssigned, after), func(k, v []byte) (bool, error) {
 			place := decodeCount(k[1:])
 			if next < after && place != after {
@@ -157,7 +156,7 @@ func (r *Reader) Assigned(after uint64, limit int) (records []*registrypb.Record
 // Origins returns the registrants of the records that were ever assigned to a unit.
 func (r *Reader) Origins(unit string) (ids []string, err error) {
 	prefix := key(keyOrigin, unit, byte(0))
-	err = r.at(func(db pebble.Reader) error {
+	err = r.at(func(db keyReader) error {
 		return scan(db, prefix, nil, func(k, _ []byte) (bool, error) {
 			ids = append(ids, string(k[len(prefix):]))
 			return true, nil

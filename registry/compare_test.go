@@ -53,9 +53,9 @@ func TestReplicasAreComparedInsideABatch(t *testing.T) {
 		if got := rangeDigests(t, must(a.ViewFrom(t.Context(), index))(t)); len(got) < 3 || differing(got, want) != 0 {
 			t.Errorf("%d of %d ranges differ at one index; want none of several", differing(got, want), len(got))
 		}
-		value := must(read(a.pebble, seqKey(keyRecord, a.Size()-1)))(t)
+		value := must(read(liveOf(a).DB, seqKey(keyRecord, a.Size()-1)))(t)
 		value[len(value)-1] ^= 1
-		if err := a.pebble.Set(seqKey(keyRecord, a.Size()-1), value, pebble.NoSync); err != nil {
+		if err := liveOf(a).Set(seqKey(keyRecord, a.Size()-1), value, pebble.NoSync); err != nil {
 			t.Fatal(err)
 		}
 		if n := differing(rangeDigests(t, must(a.ViewFrom(t.Context(), index))(t)), want); n != 1 {

@@ -56,8 +56,8 @@ func (w *watch) report(path string, err error) {
 	}
 }
 
-// install has Pebble report damage here. By default it ends the process.
-func (w *watch) install(o *pebble.Options) {
+// installWatch has Pebble report damage to w. By default it ends the process.
+func installWatch(o *pebble.Options, w *watch) {
 	o.FS = watchedFS{o.FS, w}
 	o.EventListener = &pebble.EventListener{DataCorruption: func(info pebble.DataCorruptionInfo) { w.report(info.Path, info.Details) }}
 }
@@ -263,7 +263,7 @@ func checkCopy(dir string, applied uint64) error {
 	}
 	o := pebbleOptions(vfs.Default, nil)
 	o.ReadOnly = true
-	new(watch).install(o)
+	installWatch(o, new(watch))
 	db, err := openChecked(dir, o)
 	if err != nil {
 		return err

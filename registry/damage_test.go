@@ -27,7 +27,7 @@ func storedState(t *testing.T) (dir string, digests map[uint64][32]byte) {
 	for i := range 7 {
 		digests[l.s.Applied()] = must(l.s.Digest())(t)
 		if i == 2 || i == 4 {
-			if err := l.s.pebble.Flush(); err != nil {
+			if err := liveOf(l.s).Flush(); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -114,7 +114,7 @@ func TestDamageIsFoundWhileRunning(t *testing.T) {
 				t.Errorf("Apply = %v; want no result", got)
 			}
 		},
-		"compaction": func(t *testing.T, f *FSM) { _ = f.State().pebble.Compact(t.Context(), []byte{0}, []byte{0xff}, false) },
+		"compaction": func(t *testing.T, f *FSM) { _ = liveOf(f.State()).Compact(t.Context(), []byte{0}, []byte{0xff}, false) },
 		"snapshot": func(t *testing.T, f *FSM) {
 			s, to := must(f.Snapshot())(t), &sink{}
 			defer s.Release()
@@ -133,7 +133,7 @@ func TestDamageIsFoundWhileRunning(t *testing.T) {
 				f := must(NewFSM(dir, Options{Damaged: func(d *DamageError) { found <- d }}))(t)
 				defer closeFSM(t, f)
 				applied := f.AppliedIndex()
-				awaitIdle(t, f.State().pebble)
+				awaitIdle(t, liveOf(f.State()).DB)
 				for _, table := range must(filepath.Glob(filepath.Join(dir, "state-*", "*.sst")))(t) {
 					spoil(t, table, how, rand.New(nearStart{}))
 				}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/registry/life"
@@ -337,7 +336,7 @@ func track(r *registrypb.Record, get func(k []byte) ([]byte, error)) error {
 }
 
 // trackAll is track for a list, most of whose repositories have no such snapshot.
-func trackAll(db pebble.Reader, records []*registrypb.Record) error {
+func trackAll(db keyReader, records []*registrypb.Record) error {
 	moved := map[string]bool{}
 	for _, r := range records {
 		some, known := moved[r.GetRepository()]

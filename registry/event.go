@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )
@@ -78,7 +76,7 @@ func (r *Reader) Events(record *registrypb.Record, limit int) ([]*registrypb.Eve
 		}
 		return true, err
 	}
-	err := r.at(func(db pebble.Reader) error {
+	err := r.at(func(db keyReader) error {
 		if err := scan(db, seqKey(keyRecordEvent, record.GetSeq()), nil, add); err != nil || !validID(record.GetRepository()) {
 			return err
 		}
@@ -87,7 +85,7 @@ func (r *Reader) Events(record *registrypb.Record, limit int) ([]*registrypb.Eve
 	if err == nil {
 		slices.SortStableFunc(out, byTime)
 		out = out[max(0, len(out)-limit):]
-		err = r.at(func(db pebble.Reader) error { return answered(db, out) })
+		err = r.at(func(db keyReader) error { return answered(db, out) })
 	}
 	if err != nil {
 		return nil, fmt.Errorf("events of record %s: %w", record.GetNumber(), err)
@@ -124,7 +122,7 @@ func (r *Reader) RecordEvents(seq uint64, kinds []life.Event, f func(*registrypb
 // RepositoryEvents calls f with the events of some kinds that happened to everything in a repository, oldest first, until f returns
 // false. f must not call the reader.
 func (r *Reader) RepositoryEvents(repository string, kinds []life.Event, f func(*registrypb.Event) bool) error {
-	err := r.at(func(db pebble.Reader) error {
+	err := r.at(func(db keyReader) error {
 		if !validID(repository) {
 			return ErrNotFound
 		}

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
@@ -115,7 +113,7 @@ func itemsLeaf(origin string, rec *registrypb.Record, x *registrypb.ItemRoot) []
 }
 
 // decodeItemRoot decodes a stored root and points it to the snapshot that has its list now.
-func decodeItemRoot(db pebble.Reader, v []byte) (*registrypb.ItemRoot, error) {
+func decodeItemRoot(db keyReader, v []byte) (*registrypb.ItemRoot, error) {
 	x, err := decode("item root", v, &registrypb.ItemRoot{})
 	if err != nil {
 		return nil, err
@@ -129,7 +127,7 @@ func decodeItemRoot(db pebble.Reader, v []byte) (*registrypb.ItemRoot, error) {
 	return x, err
 }
 
-func itemRootAt(db pebble.Reader, seq uint64) (*registrypb.ItemRoot, error) {
+func itemRootAt(db keyReader, seq uint64) (*registrypb.ItemRoot, error) {
 	v, err := read(db, seqKey(keyItemRoot, seq))
 	if err != nil {
 		return nil, err
@@ -139,7 +137,7 @@ func itemRootAt(db pebble.Reader, seq uint64) (*registrypb.ItemRoot, error) {
 
 // ItemRootOf returns the newest item root of the record at a position, or an error matching [ErrNotFound].
 func (r *Reader) ItemRootOf(record uint64) (x *registrypb.ItemRoot, err error) {
-	err = r.at(func(db pebble.Reader) error {
+	err = r.at(func(db keyReader) error {
 		at, err := read(db, seqKey(keyItemRootOf, record))
 		if err == nil {
 			x, err = itemRootAt(db, decodeCount(at))
@@ -157,7 +155,7 @@ func (r *Reader) ItemRoots(seq uint64, limit int) (out []*registrypb.ItemRoot, e
 	if limit <= 0 {
 		return nil, nil
 	}
-	err = r.at(func(db pebble.Reader) error {
+	err = r.at(func(db keyReader) error {
 		return scan(db, []byte{keyItemRoot}, seqKey(keyItemRoot, seq), func(_, v []byte) (bool, error) {
 			x, err := decodeItemRoot(db, v)
 			out = append(out, x)
@@ -172,7 +170,7 @@ func (r *Reader) ItemRoots(seq uint64, limit int) (out []*registrypb.ItemRoot, e
 
 // ItemsLeaf returns the leaf that the item root at a position gives, or an error matching [ErrNotFound] if none stands there.
 func (r *Reader) ItemsLeaf(origin string, seq uint64) (leaf []byte, err error) {
-	err = r.at(func(db pebble.Reader) error {
+	err = r.at(func(db keyReader) error {
 		x, err := itemRootAt(db, seq)
 		if err != nil {
 			return err
@@ -193,7 +191,7 @@ func (r *Reader) ItemsLeaf(origin string, seq uint64) (leaf []byte, err error) {
 // zero number is before the first. It also returns the last number that it looked at.
 func (r *Reader) WithoutItemRoot(authority string, after Number) (records []uint64, last Number, err error) {
 	last = after
-	err = r.at(func(db pebble.Reader) error {
+	err = r.at(func(db keyReader) error {
 		next := Number{Authority: authority, Year: after.Year, Serial: after.Serial + 1}
 		return scan(db, key(keyNumber, authority), numberKey(next), func(k, v []byte) (bool, error) {
 			const yearAt = 1 + 6

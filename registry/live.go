@@ -9,6 +9,19 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
+// keyReader is a [pebble.Reader] under a type that names none of Pebble's. No field or method of an exported type may name one: the
+// compiler would instantiate Pebble's generic types again in each package that uses it, which takes longer than most of their own code.
+type keyReader interface {
+	Get(key []byte) ([]byte, io.Closer, error)
+}
+
+func newIter(db keyReader, o *pebble.IterOptions) (*pebble.Iterator, error) {
+	return db.(pebble.Reader).NewIter(o)
+}
+
+// liveOf returns the database of a state.
+func liveOf(s *State) *live { return s.db.(*live) }
+
 // live is the database as those read it who do not apply. It has in memory what nearly every call asks for, and tells whether a batch was
 // written while somebody read.
 type live struct {
@@ -63,7 +76,7 @@ func (l *live) sync() error {
 	return err
 }
 
-// Get implements [pebble.Reader].
+// Get implements [keyReader].
 func (l *live) Get(k []byte) ([]byte, io.Closer, error) {
 	known := l.known.Load() // before the read: what is older than a batch goes into memory that the batch has given up
 	if known == nil || !often(k[0]) {
@@ -96,8 +109,10 @@ func (c *knownValues) put(k, v []byte) {
 	c.values[string(k)] = v
 }
 
-// at runs f on one moment of the state.
-func (r *Reader) at(f func(db pebble.Reader) error) error {
+// at runs f on one moment of the state. Inlined, it would bring Pebble's types into other packages: see [keyReader].
+//
+//go:noinline
+func (r *Reader) at(f func(db keyReader) error) error {
 	return r.reading(func() error {
 		l, ok := r.db.(*live)
 		if !ok {
@@ -113,7 +128,7 @@ func (r *Reader) at(f func(db pebble.Reader) error) error {
 }
 
 // glance is [Reader.at] for a few keys, which cost less than a snapshot. It runs f a second time if a batch came between, and then only that one counts.
-func (r *Reader) glance(f func(db pebble.Reader) error) error {
+func (r *Reader) glance(f func(db keyReader) error) error {
 	if l, ok := r.db.(*live); ok {
 		if before := l.writes.Load(); before%2 == 0 {
 			if err := r.reading(func() error { return f(l) }); l.writes.Load() == before {

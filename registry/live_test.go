@@ -6,12 +6,10 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-
-	"github.com/cockroachdb/pebble/v2"
 )
 
 func (l *log) put(value string, keys ...[]byte) {
-	tx := l.s.begin()
+	tx := newTx(l.s)
 	for _, k := range keys {
 		tx.set(k, []byte(value))
 	}
@@ -60,7 +58,7 @@ func TestGlanceSeesOneMoment(t *testing.T) {
 	l.put("0", a, b)
 	var first, second []byte
 	runs := 0
-	err := l.s.glance(func(db pebble.Reader) error {
+	err := l.s.glance(func(db keyReader) error {
 		runs++
 		first = must(read(db, a))(t)
 		l.put(strconv.Itoa(runs), a, b)
@@ -80,7 +78,7 @@ func TestQuestionsForNobodyFillNoMemory(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if n := len(l.s.live.known.Load().values); n > maxKnownBytes/each {
+	if n := len(liveOf(l.s).known.Load().values); n > maxKnownBytes/each {
 		t.Errorf("%d keys of %d bytes are kept; want %d bytes at most", n, each, maxKnownBytes)
 	}
 }

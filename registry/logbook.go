@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/cockroachdb/pebble/v2"
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/registry/registrypb"
@@ -71,7 +70,7 @@ func (r *Reader) PublishedLogbookHeads(serverID string) ([]*registrypb.LogbookHe
 
 // LogbookLeaf returns the leaf that the head of a logbook at a position gives, or an error matching [ErrNotFound] if none stands there.
 func (r *Reader) LogbookLeaf(seq uint64) (leaf []byte, err error) {
-	err = r.at(func(db pebble.Reader) error {
+	err = r.at(func(db keyReader) error {
 		place, err := read(db, seqKey(keyLogbookLeaf, seq))
 		if err != nil {
 			return err

@@ -156,7 +156,7 @@ func TestAdmitOrdersAboutMembers(t *testing.T) {
 	quorum := func(n uint32) func(*log) {
 		return func(l *log) { // as if it had been founded so
 			l.apply(cmd(at, testRegistrant(shangcheng+"/y")))
-			tx := l.s.begin()
+			tx := newTx(l.s)
 			tx.changeNetwork(func(x *registrypb.Network) { x.Quorum = n })
 			tx.commit()
 		}

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/cockroachdb/pebble/v2"
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/registry/life"
@@ -114,7 +113,7 @@ func (r *Reader) Registrations() (uint64, error) {
 // Ended returns the records that notices ended, at most limit, in the order of the notices from position seq on.
 func (r *Reader) Ended(seq uint64, limit int) ([]*registrypb.Record, error) {
 	var out []*registrypb.Record
-	err := r.at(func(db pebble.Reader) error {
+	err := r.at(func(db keyReader) error {
 		if limit <= 0 {
 			return nil
 		}

@@ -252,7 +252,7 @@ func (s *State) CheckOrder(c *registrypb.ReleaseRecords, atMillis int64) (err er
 			err = first(err, t.seeker.Close())
 		}
 	}()
-	t = s.begin()
+	t = newTx(s)
 	t.meta.now = max(t.meta.now, atMillis)
 	_, refused := t.checkOrder(proto.CloneOf(c))
 	return refused.Err()

@@ -5,14 +5,12 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )
 
 // readKeyring reads what policies are made of, and the newest one, nil if there is none.
-func readKeyring(db pebble.Reader) (keyring, *registrypb.PolicyNote, error) {
+func readKeyring(db keyReader) (keyring, *registrypb.PolicyNote, error) {
 	second := map[string]*registrypb.SM2Key{}
 	k := keyring{net: &registrypb.Network{}, beside: func(vkey string) tlog.AuthorityKey { return besideKey(vkey, second[string(sm2Place(vkey))]) }}
 	v, err := read(db, key(keyNetwork))
@@ -47,7 +45,7 @@ func readKeyring(db pebble.Reader) (keyring, *registrypb.PolicyNote, error) {
 	return k, newest, err
 }
 
-func policyNoteAt(db pebble.Reader, seq uint64) (*registrypb.PolicyNote, error) {
+func policyNoteAt(db keyReader, seq uint64) (*registrypb.PolicyNote, error) {
 	v, err := read(db, seqKey(keyPolicy, seq))
 	if err != nil {
 		return nil, err
@@ -57,7 +55,7 @@ func policyNoteAt(db pebble.Reader, seq uint64) (*registrypb.PolicyNote, error) 
 
 // KeysToNote reports whether the log lacks something of the network's keys: then the leader proposes a NoteKeys.
 func (r *Reader) KeysToNote() (due bool, err error) {
-	err = r.at(func(db pebble.Reader) error {
+	err = r.at(func(db keyReader) error {
 		k, newest, err := readKeyring(db)
 		if err != nil {
 			return err
@@ -80,7 +78,7 @@ func (r *Reader) KeysToNote() (due bool, err error) {
 // Authorities returns what a policy says of authorities, and nothing else: every key that one has or had, also those that the log will know
 // in a moment.
 func (r *Reader) Authorities() (all tlog.PolicySpec, err error) {
-	err = r.at(func(db pebble.Reader) error {
+	err = r.at(func(db keyReader) error {
 		k, _, err := readKeyring(db)
 		all.Authorities, all.SM2 = policyAuthorities(append(k.authorities, k.unknown(r.Size())...)), k.sm2()
 		return err
@@ -94,7 +92,7 @@ func (r *Reader) Authorities() (all tlog.PolicySpec, err error) {
 // Policy returns the policy under which the next checkpoint is countersigned, with all authority keys that there are. Before the log
 // has one it is the policy that the members make.
 func (r *Reader) Policy() (*tlog.Policy, error) {
-	return r.policy(func(db pebble.Reader, k keyring) (*registrypb.PolicyNote, error) {
+	return r.policy(func(db keyReader, k keyring) (*registrypb.PolicyNote, error) {
 		if at := k.net.GetPolicy(); at != 0 {
 			return policyNoteAt(db, at-1)
 		}
@@ -105,7 +103,7 @@ func (r *Reader) Policy() (*tlog.Policy, error) {
 // PolicyOf returns the policy under which a published checkpoint is countersigned, with all authority keys that there are. The error
 // matches [ErrNotFound] for a checkpoint from before the log had a policy.
 func (r *Reader) PolicyOf(cp *registrypb.Checkpoint) (*tlog.Policy, error) {
-	return r.policy(func(db pebble.Reader, _ keyring) (*registrypb.PolicyNote, error) {
+	return r.policy(func(db keyReader, _ keyring) (*registrypb.PolicyNote, error) {
 		if cp.GetPolicy() == 0 {
 			return nil, ErrNotFound
 		}
@@ -113,8 +111,8 @@ func (r *Reader) PolicyOf(cp *registrypb.Checkpoint) (*tlog.Policy, error) {
 	})
 }
 
-func (r *Reader) policy(which func(pebble.Reader, keyring) (*registrypb.PolicyNote, error)) (p *tlog.Policy, err error) {
-	err = r.at(func(db pebble.Reader) error {
+func (r *Reader) policy(which func(keyReader, keyring) (*registrypb.PolicyNote, error)) (p *tlog.Policy, err error) {
+	err = r.at(func(db keyReader) error {
 		k, _, err := readKeyring(db)
 		if err != nil {
 			return err
@@ -136,7 +134,7 @@ func (r *Reader) policy(which func(pebble.Reader, keyring) (*registrypb.PolicyNo
 
 // LogKeys returns the verifier keys that the log signs with or has signed with, and the one that it will next.
 func (r *Reader) LogKeys() (keys []string, err error) {
-	err = r.at(func(db pebble.Reader) error {
+	err = r.at(func(db keyReader) error {
 		k, _, err := readKeyring(db)
 		if err != nil {
 			return err
@@ -168,7 +166,7 @@ func (r *Reader) LogKeys() (keys []string, err error) {
 
 // PolicyLeaf returns the leaf that the policy at a position gives, or an error matching [ErrNotFound] if none stands there.
 func (r *Reader) PolicyLeaf(seq uint64) (leaf []byte, err error) {
-	err = r.at(func(db pebble.Reader) error {
+	err = r.at(func(db keyReader) error {
 		note, err := policyNoteAt(db, seq)
 		if err != nil {
 			return err
@@ -192,7 +190,7 @@ func (r *Reader) PolicyLeaf(seq uint64) (leaf []byte, err error) {
 // PolicyHistory returns the policies that were in force, each proven by the checkpoint that brought it in force: one for each change of
 // the log's key or of the voters and their keys, and the last one, which has all authority keys that are proven so far.
 func (r *Reader) PolicyHistory() (links []tlog.PolicyLink, err error) {
-	err = r.at(func(db pebble.Reader) error {
+	err = r.at(func(db keyReader) error {
 		k, _, err := readKeyring(db)
 		if err != nil {
 			return err
@@ -225,7 +223,7 @@ func (r *Reader) PolicyHistory() (links []tlog.PolicyLink, err error) {
 	return links, nil
 }
 
-func policyLink(db pebble.Reader, k keyring, note *registrypb.PolicyNote) (l tlog.PolicyLink, err error) {
+func policyLink(db keyReader, k keyring, note *registrypb.PolicyNote) (l tlog.PolicyLink, err error) {
 	v, err := read(db, key(keyCheckpoint, note.GetCheckpoint()))
 	if err != nil {
 		return l, err

@@ -63,26 +63,26 @@ func (s *State) blankedPrefixes(seqs []uint64) (prefixes [][]byte, _ error) {
 
 func (s *State) erase(ctx context.Context, prefixes [][]byte) error {
 	// A compaction keeps an old value for as long as a snapshot can see it.
-	now, err := s.touch(prefixes)
+	now, err := touch(s, prefixes)
 	if err != nil {
 		return err
 	}
 	err = s.poll(ctx, func() (bool, error) {
-		open := s.pebble.Metrics().Snapshots
+		open := liveOf(s).Metrics().Snapshots
 		return open.Count == 0 || open.EarliestSeqNum > now, nil
 	})
 	if err != nil {
 		return err
 	}
-	if _, err := s.touch(prefixes); err != nil { // the first writes may have been compacted under such a snapshot
+	if _, err := touch(s, prefixes); err != nil { // the first writes may have been compacted under such a snapshot
 		return err
 	}
 	logs, err := filepath.Glob(filepath.Join(s.dir, "*.log"))
-	if err = errors.Join(err, s.pebble.Flush()); err != nil {
+	if err = errors.Join(err, liveOf(s).Flush()); err != nil {
 		return err
 	}
 	for _, prefix := range prefixes {
-		if err := s.pebble.Compact(ctx, prefix, prefixEnd(prefix), false); err != nil {
+		if err := liveOf(s).Compact(ctx, prefix, prefixEnd(prefix), false); err != nil {
 			return err
 		}
 	}
@@ -98,13 +98,13 @@ func (s *State) erase(ctx context.Context, prefixes [][]byte) error {
 
 // touch writes keys again as they are, so that a compaction rewrites every table that has a version of them. It returns a sequence
 // number that no earlier snapshot exceeds.
-func (s *State) touch(prefixes [][]byte) (pebble.SeqNum, error) {
+func touch(s *State, prefixes [][]byte) (pebble.SeqNum, error) {
 	s.applying.Lock()
 	defer s.applying.Unlock()
-	b := s.pebble.NewBatch()
+	b := liveOf(s).NewBatch()
 	defer b.Close()
 	for _, prefix := range prefixes {
-		if err := scan(s.pebble, prefix, nil, func(k, v []byte) (bool, error) { return true, b.Set(k, v, nil) }); err != nil {
+		if err := scan(liveOf(s).DB, prefix, nil, func(k, v []byte) (bool, error) { return true, b.Set(k, v, nil) }); err != nil {
 			return 0, err
 		}
 	}
@@ -115,7 +115,7 @@ func (s *State) touch(prefixes [][]byte) (pebble.SeqNum, error) {
 // awaitDeletion waits until each file is a live table or gone. Pebble deletes in the background, once no iterator uses a file.
 func (s *State) awaitDeletion(ctx context.Context, files []string) error {
 	return s.poll(ctx, func() (bool, error) {
-		levels, err := s.pebble.SSTables()
+		levels, err := liveOf(s).SSTables()
 		live := map[string]bool{}
 		for _, table := range slices.Concat(levels...) {
 			live[table.BackingSSTNum.String()+".sst"] = true

@@ -132,7 +132,7 @@ func TestEraseLeavesNothingInTablesAndLogs(t *testing.T) {
 	submission.Records[0].Sealed = secrets[0]
 	use := &registrypb.Use{Id: digestOf("use")[:UseIDBytes], Centre: shangcheng, Request: secrets[1], RequestedBy: digestOf("a"), ExpiresAtMillis: started + day}
 	l.done(append(testNetwork(), cmd(started+1, submission), cmd(started+1, use))...)
-	if err := l.s.pebble.Flush(); err != nil {
+	if err := liveOf(l.s).Flush(); err != nil {
 		t.Fatal(err)
 	}
 	count := func() (found int) {
@@ -150,7 +150,7 @@ func TestEraseLeavesNothingInTablesAndLogs(t *testing.T) {
 	view := must(l.s.View())(t)
 	texts := must(l.s.SealedTexts(shangcheng, func(sealed [][]byte) bool { return bytes.Equal(sealed[0], secrets[1]) }))(t)
 	l.done(cmd(started+2, testPurgeOrder(l, started+2, b, texts...)))
-	synced := l.s.pebble.LogData(nil, pebble.Sync)
+	synced := liveOf(l.s).LogData(nil, pebble.Sync)
 	if found := count(); found < 3 || synced != nil {
 		t.Errorf("the files have the values %d times before (%v); want them in a table and in the log", found, synced)
 	}
@@ -162,7 +162,7 @@ func TestEraseLeavesNothingInTablesAndLogs(t *testing.T) {
 		t.Errorf("Erase under a view of the old values: %v; want it to wait", err)
 	}
 	// A compaction under that view puts old and new values into one table.
-	if err := errors.Join(l.s.pebble.Compact(t.Context(), []byte{0}, []byte{0xff}, false), view.Close()); err != nil {
+	if err := errors.Join(liveOf(l.s).Compact(t.Context(), []byte{0}, []byte{0xff}, false), view.Close()); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

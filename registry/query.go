@@ -3,8 +3,6 @@ package registry
 import (
 	"fmt"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"dengbei/registry/registrypb"
 )
 
@@ -63,14 +61,14 @@ func (r *Reader) members(keep func(*registrypb.Member) bool) ([]*registrypb.Memb
 // Member returns the active member of a code.
 func (r *Reader) Member(code string) (*registrypb.Member, error) {
 	m := &registrypb.Member{}
-	err := r.glance(func(db pebble.Reader) error { return activeMember(db, code, m) })
+	err := r.glance(func(db keyReader) error { return activeMember(db, code, m) })
 	if err != nil {
 		return nil, fmt.Errorf("active member of %q: %w", code, err)
 	}
 	return m, nil
 }
 
-func activeMember(db pebble.Reader, code string, into *registrypb.Member) error {
+func activeMember(db keyReader, code string, into *registrypb.Member) error {
 	if !validCode(code) {
 		return ErrNotFound
 	}
@@ -148,7 +146,7 @@ func (r *Reader) Manifest(repository string, sequence uint64) (*registrypb.Manif
 // ManifestByDigest returns a manifest by the digest of its document.
 func (r *Reader) ManifestByDigest(digest []byte) (*registrypb.Manifest, error) {
 	m := &registrypb.Manifest{}
-	err := r.at(func(db pebble.Reader) error {
+	err := r.at(func(db keyReader) error {
 		at, err := read(db, key(keyDocument, digest))
 		if err != nil {
 			return err
@@ -169,7 +167,7 @@ func (r *Reader) ManifestByDigest(digest []byte) (*registrypb.Manifest, error) {
 // Head returns the newest manifest of a repository.
 func (r *Reader) Head(repository string) (*registrypb.Manifest, error) {
 	m := &registrypb.Manifest{}
-	err := r.at(func(db pebble.Reader) error {
+	err := r.at(func(db keyReader) error {
 		head, err := read(db, key(keyHead, repository))
 		if err != nil {
 			return err
@@ -228,7 +226,7 @@ func (r *Reader) OffsiteCopies(record *registrypb.Record) ([]*registrypb.Receipt
 		return nil, nil
 	}
 	var out []*registrypb.Receipt
-	err := r.glance(func(db pebble.Reader) error {
+	err := r.glance(func(db keyReader) error {
 		out = nil
 		return scan(db, key(keyReceipt, record.GetRepository(), byte(0)), nil, func(_, v []byte) (bool, error) {
 			c, err := decode("receipt", v, &registrypb.Receipt{})

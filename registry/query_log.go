@@ -18,7 +18,7 @@ import (
 // RecordBySeq returns the record at a position of the log.
 func (r *Reader) RecordBySeq(seq uint64) (*registrypb.Record, error) {
 	var rec *registrypb.Record
-	err := r.glance(func(db pebble.Reader) (err error) {
+	err := r.glance(func(db keyReader) (err error) {
 		rec, err = recordAt(db, seq)
 		return err
 	})
@@ -28,7 +28,7 @@ func (r *Reader) RecordBySeq(seq uint64) (*registrypb.Record, error) {
 	return rec, nil
 }
 
-func recordAt(db pebble.Reader, seq uint64) (*registrypb.Record, error) {
+func recordAt(db keyReader, seq uint64) (*registrypb.Record, error) {
 	v, err := read(db, seqKey(keyRecord, seq))
 	if err != nil {
 		return nil, err
@@ -67,7 +67,7 @@ func (r *Reader) RecordByNumber(number string) (*registrypb.Record, error) {
 		return nil, err
 	}
 	var rec *registrypb.Record
-	err = r.glance(func(db pebble.Reader) error {
+	err = r.glance(func(db keyReader) error {
 		seq, err := read(db, numberKey(n))
 		if err != nil {
 			return err
@@ -112,7 +112,7 @@ func (r *Reader) RecordsBySubmission(authority string, submission []byte) ([]*re
 // AuthoritiesOf returns which authorities have registered records under a submission's ID, by code. An ID is the digest of
 // a description that names one authority, but only that one can hold it to this: any other may have used it too.
 func (r *Reader) AuthoritiesOf(submission []byte) (codes []string, err error) {
-	err = r.at(func(db pebble.Reader) error {
+	err = r.at(func(db keyReader) error {
 		return scan(db, key(keySubmission, submission), nil, func(k, _ []byte) (bool, error) {
 			codes = append(codes, string(k[1+len(submission):]))
 			return true, nil
@@ -127,7 +127,7 @@ func (r *Reader) AuthoritiesOf(submission []byte) (codes []string, err error) {
 // Records returns at most limit records from position seq on.
 func (r *Reader) Records(seq uint64, limit int) ([]*registrypb.Record, error) {
 	var out []*registrypb.Record
-	err := r.at(func(db pebble.Reader) error {
+	err := r.at(func(db keyReader) error {
 		if limit <= 0 {
 			return nil
 		}
@@ -170,7 +170,7 @@ func (r *Reader) Unsigned(authority string, seq uint64, limit int) ([]*registryp
 		return nil, nil
 	}
 	var out []*registrypb.Record
-	err := r.at(func(db pebble.Reader) error {
+	err := r.at(func(db keyReader) error {
 		if limit <= 0 {
 			return nil
 		}
@@ -192,8 +192,8 @@ func (r *Reader) Unsigned(authority string, seq uint64, limit int) ([]*registryp
 // LatestCheckpoint returns the last published checkpoint.
 func (r *Reader) LatestCheckpoint() (*registrypb.Checkpoint, error) {
 	var c *registrypb.Checkpoint
-	err := r.at(func(db pebble.Reader) error {
-		it, err := db.NewIter(&pebble.IterOptions{LowerBound: []byte{keyCheckpoint}, UpperBound: []byte{keyCheckpoint + 1}})
+	err := r.at(func(db keyReader) error {
+		it, err := newIter(db, &pebble.IterOptions{LowerBound: []byte{keyCheckpoint}, UpperBound: []byte{keyCheckpoint + 1}})
 		if err != nil {
 			return err
 		}
@@ -260,7 +260,7 @@ func (r *Reader) Published(seq uint64) bool { return seq < r.head().checkpoint }
 
 // tree runs f on the log's tree if it holds size leaves.
 func (r *Reader) tree(size uint64, f func(tlog.Store) error) error {
-	return r.at(func(db pebble.Reader) error {
+	return r.at(func(db keyReader) error {
 		if size > r.Size() {
 			return fmt.Errorf("log of size %d has no size %d: %w", r.Size(), size, tlog.ErrOutOfRange)
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/cockroachdb/pebble/v2"
 	xtlog "golang.org/x/mod/sumdb/tlog"
 
 	"dengbei/registry/registrypb"
@@ -41,7 +40,7 @@ type Timeline struct {
 // Timeline returns the timeline with the checkpoints that were published since the last time-stamp.
 func (r *Reader) Timeline() (Timeline, error) {
 	var out Timeline
-	err := r.at(func(db pebble.Reader) error {
+	err := r.at(func(db keyReader) error {
 		l, err := openTimeline(func(k []byte) ([]byte, error) { return read(db, k) })
 		if err != nil {
 			return err
@@ -78,7 +77,7 @@ func (r *Reader) Timeline() (Timeline, error) {
 }
 
 // timestampFrom returns the first time-stamp that covers size leaves or more.
-func timestampFrom(db pebble.Reader, size uint64) (c *registrypb.Timestamp, err error) {
+func timestampFrom(db keyReader, size uint64) (c *registrypb.Timestamp, err error) {
 	err = scan(db, []byte{keyTimestamp}, key(keyTimestamp, size), func(_, v []byte) (_ bool, err error) {
 		c, err = decode("time-stamp", v, &registrypb.Timestamp{})
 		return false, err
@@ -102,7 +101,7 @@ type Stamped struct {
 func (r *Reader) Timestamps(logSize uint64, holds func(*registrypb.Timestamp) bool) ([]Stamped, error) {
 	var out []Stamped
 	now := r.NowMillis()
-	err := r.at(func(db pebble.Reader) error {
+	err := r.at(func(db keyReader) error {
 		v, err := read(db, key(keyStamped, logSize))
 		if errors.Is(err, ErrNotFound) {
 			return nil
@@ -143,7 +142,7 @@ func (r *Reader) Timestamps(logSize uint64, holds func(*registrypb.Timestamp) bo
 }
 
 // timestampAfter returns the first time-stamp over a position of the timeline that lasts longer than until and holds, nil if there is none.
-func timestampAfter(db pebble.Reader, index uint64, until int64, holds func(*registrypb.Timestamp) bool) (found *registrypb.Timestamp, err error) {
+func timestampAfter(db keyReader, index uint64, until int64, holds func(*registrypb.Timestamp) bool) (found *registrypb.Timestamp, err error) {
 	err = scan(db, []byte{keyTimestampEnd}, key(keyTimestampEnd, index+1), func(k, v []byte) (bool, error) {
 		if len(k) != 9 || len(v) != 8 {
 			return false, ErrCorrupt

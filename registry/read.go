@@ -3,6 +3,7 @@ package registry
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"sync/atomic"
 
@@ -16,7 +17,7 @@ import (
 // Every method is consistent in itself, and returns an error matching [ErrNotFound] for what is not registered and
 // [ErrClosed] once the state was closed.
 type Reader struct {
-	db   pebble.Reader
+	db   keyReader
 	gate *gate
 	head func() meta
 
@@ -27,7 +28,7 @@ type Reader struct {
 // for its views before it closes.
 type View struct {
 	Reader
-	snapshot *pebble.Snapshot
+	snapshot io.Closer
 }
 
 // View returns a reader of the state as it is now.
@@ -35,7 +36,7 @@ func (s *State) View() (*View, error) {
 	if err := s.gate.enter(); err != nil {
 		return nil, err
 	}
-	snap := s.pebble.NewSnapshot()
+	snap := liveOf(s).NewSnapshot()
 	v := &View{snapshot: snap}
 	m := meta{}
 	b, err := read(snap, key(keyMeta))
@@ -72,7 +73,7 @@ func (r *Reader) reading(f func() error) error {
 }
 
 // read returns a copy of the value at k, or an error matching ErrNotFound.
-func read(db pebble.Reader, k []byte) ([]byte, error) {
+func read(db keyReader, k []byte) ([]byte, error) {
 	v, closer, err := db.Get(k)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, ErrNotFound
@@ -88,7 +89,7 @@ func read(db pebble.Reader, k []byte) ([]byte, error) {
 }
 
 // scan calls f for the keys that begin with prefix, from the key from on (nil = the first), until f returns false.
-func scan(db pebble.Reader, prefix, from []byte, f func(k, v []byte) (bool, error)) (err error) {
+func scan(db keyReader, prefix, from []byte, f func(k, v []byte) (bool, error)) (err error) {
 	o := &pebble.IterOptions{LowerBound: prefix}
 	if len(prefix) > 0 {
 		o.UpperBound = prefixEnd(prefix)
@@ -96,7 +97,7 @@ func scan(db pebble.Reader, prefix, from []byte, f func(k, v []byte) (bool, erro
 	if from != nil {
 		o.LowerBound = from
 	}
-	it, err := db.NewIter(o)
+	it, err := newIter(db, o)
 	if err != nil {
 		return fmt.Errorf("scan %q: %w", prefix, err)
 	}
@@ -151,7 +152,7 @@ func list[T proto.Message](r *Reader, what string, prefix []byte, fresh func() T
 }
 
 // treeStore reads the log's tree for package tlog.
-type treeStore struct{ db pebble.Reader }
+type treeStore struct{ db keyReader }
 
 // Tile implements [tlog.Store].
 func (s treeStore) Tile(level int, n int64) ([]byte, error) {

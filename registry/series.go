@@ -6,8 +6,6 @@ import (
 	"encoding/hex"
 	"fmt"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"dengbei/registry/registrypb"
 )
 
@@ -89,7 +87,7 @@ func (r *Reader) SeriesOf(unit string) ([]*registrypb.Series, error) {
 
 // Versions returns the versions of a series whose numbers are above after, oldest first, destroyed ones too. A limit of 0 means all.
 func (r *Reader) Versions(unit, name string, after uint64, limit int) (versions []*registrypb.Record, err error) {
-	err = r.at(func(db pebble.Reader) error {
+	err = r.at(func(db keyReader) error {
 		prefix, from := key(keyVersion, unit, byte(0), name, byte(0)), append(versionKey(unit, name, after), 0)
 		return scan(db, prefix, from, func(_, v []byte) (bool, error) {
 			rec, err := recordAt(db, decodeCount(v))

@@ -38,7 +38,7 @@ const (
 func (s *State) Checkpoint(dir string) (applied uint64, err error) {
 	err = s.reading(func() error {
 		applied = s.Applied()
-		err := s.pebble.Checkpoint(dir, pebble.WithFlushedWAL())
+		err := liveOf(s).Checkpoint(dir, pebble.WithFlushedWAL())
 		if missing, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(err, fs.ErrNotExist) && filepath.Dir(missing.Path) == filepath.Clean(s.dir) {
 			s.gate.watch.report(missing.Path, err)
 		}

@@ -57,12 +57,10 @@ type Options struct {
 type State struct {
 	Reader
 
-	pebble *pebble.DB
-	live   *live // of pebble
-	dir    string
-	level  uint32 // of this build
-	wait   time.Duration
-	check  func(*registrypb.PublishCheckpoint) error
+	dir   string
+	level uint32 // of this build
+	wait  time.Duration
+	check func(*registrypb.PublishCheckpoint) error
 
 	damaged   func(*DamageError)
 	checkTime func(*registrypb.Timestamp) error
@@ -133,13 +131,13 @@ func openOn(fs vfs.FS, dir string, opts Options) (*State, error) {
 	}
 	o, gate := pebbleOptions(fs, cache), newGate()
 	watch := &gate.watch
-	watch.install(o)
+	installWatch(o, watch)
 	db, err := openChecked(dir, o)
 	if err != nil {
 		return nil, fmt.Errorf("open registry state %s: %w", dir, err)
 	}
-	s := &State{pebble: db, live: newLive(db), dir: dir, level: cmp.Or(opts.Level, BuildLevel), wait: opts.DisposalWait, check: opts.CheckNote, checkTime: opts.CheckTimestamp, damaged: opts.Damaged, changed: make(chan struct{})}
-	s.Reader = Reader{db: s.live, gate: gate, head: func() meta { return *s.latest.Load() }, divisions: new(atomic.Pointer[divisionState])}
+	s := &State{dir: dir, level: cmp.Or(opts.Level, BuildLevel), wait: opts.DisposalWait, check: opts.CheckNote, checkTime: opts.CheckTimestamp, damaged: opts.Damaged, changed: make(chan struct{})}
+	s.Reader = Reader{db: newLive(db), gate: gate, head: func() meta { return *s.latest.Load() }, divisions: new(atomic.Pointer[divisionState])}
 	if err = s.load(); err == nil {
 		watch.state.Store(s)
 	}
@@ -203,7 +201,7 @@ func halt(what string, err error) {
 
 func (s *State) load() error {
 	m := meta{}
-	b, err := read(s.pebble, key(keyMeta))
+	b, err := read(liveOf(s).DB, key(keyMeta))
 	switch {
 	case errors.Is(err, ErrNotFound):
 	case err != nil:
@@ -228,7 +226,7 @@ func (s *State) load() error {
 			s.apply.edges[level][slot].index = -1
 		}
 	}
-	return scan(s.pebble, key(keyEdge), nil, func(k, v []byte) (bool, error) {
+	return scan(liveOf(s).DB, key(keyEdge), nil, func(k, v []byte) (bool, error) {
 		e, err := decodeEdge(v)
 		if err != nil || len(k) != 3 || int(k[1]) >= treeLevels {
 			return false, fmt.Errorf("edge of the log %x: %w", k, ErrCorrupt)
@@ -263,7 +261,7 @@ func (s *State) Close() error {
 	close(s.changed) // and leave it: whoever asks from now on must look for another state
 	s.mu.Unlock()
 	<-s.gate.empty
-	if err := s.pebble.Close(); err != nil {
+	if err := liveOf(s).Close(); err != nil {
 		return fmt.Errorf("close registry state %s: %w", s.dir, err)
 	}
 	return nil
@@ -273,7 +271,7 @@ func (s *State) Close() error {
 // state in a crash gets it again from the Raft log. An index calls it before it stores how far it has read: one that is
 // ahead of the state after a crash would be taken for that of another log, and filled again.
 func (s *State) Sync() error {
-	if err := s.reading(s.live.sync); err != nil {
+	if err := s.reading(liveOf(s).sync); err != nil {
 		return fmt.Errorf("sync registry state %s: %w", s.dir, err)
 	}
 	return nil

@@ -474,7 +474,7 @@ func TestReadersBesideApply(t *testing.T) {
 func TestOpenRefusesDamage(t *testing.T) {
 	newer := filepath.Join(t.TempDir(), "newer")
 	s := openState(t, newer)
-	if err := s.pebble.Set(key(keyMeta), slices.Insert(meta{}.encode()[1:], 0, stateFormat+1), nil); err != nil {
+	if err := liveOf(s).Set(key(keyMeta), slices.Insert(meta{}.encode()[1:], 0, stateFormat+1), nil); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Close(); err != nil {
@@ -484,13 +484,13 @@ func TestOpenRefusesDamage(t *testing.T) {
 		t.Errorf("Open of a newer format: %v; want ErrCorrupt", err)
 	}
 	l := newLog(t, testNetwork()...)
-	if err := l.s.pebble.Set(key(keyNetwork), []byte{0xff}, nil); err != nil {
+	if err := liveOf(l.s).Set(key(keyNetwork), []byte{0xff}, nil); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := l.s.Network(); !errors.Is(err, ErrCorrupt) {
 		t.Errorf("Network() with damaged bytes: %v; want ErrCorrupt", err)
 	}
-	if err := l.s.pebble.Set(edgeKey(0, 0), []byte{1}, nil); err != nil {
+	if err := liveOf(l.s).Set(edgeKey(0, 0), []byte{1}, nil); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := l.s.Root(0); err != nil {
@@ -501,11 +501,11 @@ func TestOpenRefusesDamage(t *testing.T) {
 // A table with records and with keys that come in no order would be written anew with each of those.
 func TestRecordsHaveTablesOfTheirOwn(t *testing.T) {
 	l := newLog(t, append(testNetwork(), cmd(started, testSubmission("one", 3, 1)))...)
-	if err := l.s.pebble.Flush(); err != nil {
+	if err := liveOf(l.s).Flush(); err != nil {
 		t.Fatal(err)
 	}
 	var alone []byte
-	for _, table := range slices.Concat(must(l.s.pebble.SSTables())(t)...) {
+	for _, table := range slices.Concat(must(liveOf(l.s).SSTables())(t)...) {
 		if kind := table.Smallest.UserKey[0]; kind == table.Largest.UserKey[0] {
 			alone = append(alone, kind)
 		}

@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/registry/life"
@@ -309,7 +308,7 @@ func (r *Reader) Transfers(centre string, after []byte, open bool, f func(*regis
 	if open {
 		kind = keyTransferOpen
 	}
-	return r.behind(kind, centre, inverted(after), func(db pebble.Reader, id, b []byte) (more bool, err error) {
+	return r.behind(kind, centre, inverted(after), func(db keyReader, id, b []byte) (more bool, err error) {
 		if open {
 			if b, err = read(db, key(keyTransfer, centre, id)); err != nil {
 				return false, err

@@ -38,7 +38,7 @@ type keyValue struct{ key, value []byte }
 
 func byKey(a, b keyValue) int { return bytes.Compare(a.key, b.key) }
 
-func (s *State) begin() *tx {
+func newTx(s *State) *tx {
 	if len(s.apply.objects)+len(s.apply.values) > maxCached {
 		s.apply.reset()
 	}
@@ -62,7 +62,7 @@ func (t *tx) commit() {
 		halt("write a batch of entries", damage)
 	}
 	batch := t.batch()
-	if err := t.s.live.write(batch, t.often); err != nil {
+	if err := liveOf(t.s).write(batch, t.often); err != nil {
 		halt("write a batch of entries", err)
 	}
 	if err := batch.Close(); err != nil {
@@ -82,7 +82,7 @@ func (t *tx) commit() {
 func (t *tx) batch() *pebble.Batch {
 	t.s.apply.written = min(len(t.writes), maxCached)
 	const each = 8 // bytes of a write beside its key and value, about
-	b := t.s.pebble.NewBatchWithSize(t.bytes + each*(len(t.writes)+2))
+	b := liveOf(t.s).NewBatchWithSize(t.bytes + each*(len(t.writes)+2))
 	for _, w := range sorted(t.writes) {
 		err := error(nil)
 		if w.value == nil {
@@ -143,7 +143,7 @@ func (t *tx) get(k []byte) ([]byte, bool) {
 	if at, ok := t.fresh[string(k)]; ok {
 		return t.writes[at].value, t.writes[at].value != nil
 	}
-	v, err := read(t.s.pebble, k)
+	v, err := read(liveOf(t.s).DB, k)
 	if errors.Is(err, ErrNotFound) {
 		return nil, false
 	}
@@ -160,7 +160,7 @@ func (t *tx) seek(k []byte) ([]byte, bool) {
 		return t.get(k)
 	}
 	if t.seeker == nil {
-		i, err := t.s.pebble.NewIter(&pebble.IterOptions{UseL6Filters: true})
+		i, err := liveOf(t.s).NewIter(&pebble.IterOptions{UseL6Filters: true})
 		if err != nil {
 			halt("read the state", err)
 		}
@@ -197,7 +197,7 @@ func (t *tx) scan(prefix, from []byte, f func(k, v []byte) (more bool, err error
 		}
 		return err
 	}
-	err := scan(t.s.pebble, prefix, from, func(k, v []byte) (bool, error) {
+	err := scan(liveOf(t.s).DB, prefix, from, func(k, v []byte) (bool, error) {
 		err := upTo(k)
 		if _, replaced := t.fresh[string(k)]; more && err == nil && !replaced {
 			more, err = f(k, v)

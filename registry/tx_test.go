@@ -21,7 +21,7 @@ func TestEveryReadSeesEveryWrite(t *testing.T) {
 	s := openFSM(t, t.TempDir()).State()
 	model := map[string][]byte{}
 	draw := func() []byte { return []byte{prefix + byte(random.IntN(2)), byte(random.IntN(6))} }
-	tx := s.begin()
+	tx := newTx(s)
 	steps := 20_000
 	if testing.Short() {
 		steps = 2_000
@@ -42,11 +42,11 @@ func TestEveryReadSeesEveryWrite(t *testing.T) {
 		}
 		if random.IntN(8) == 0 {
 			tx.commit()
-			tx = s.begin()
+			tx = newTx(s)
 		}
 
 		if step%1000 == 999 { // a scan steps over every old version in the memtable
-			if err := s.pebble.Flush(); err != nil {
+			if err := liveOf(s).Flush(); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"dengbei/registry/internal/beijing"
 	"dengbei/registry/registrypb"
 )
@@ -66,7 +64,7 @@ func unitOf(g *registrypb.Registrant) *registrypb.Unit {
 // among them.
 func (r *Reader) Units(codes []string) ([]*registrypb.Unit, error) {
 	var out []*registrypb.Unit
-	err := r.at(func(db pebble.Reader) error {
+	err := r.at(func(db keyReader) error {
 		for _, code := range codes {
 			entered := map[string]bool{}
 			err := scan(db, key(keyUnit, code, "/"), nil, func(_, v []byte) (bool, error) {
@@ -106,7 +104,7 @@ func (r *Reader) UnitVersions(id string) ([]*registrypb.Unit, error) {
 // Report returns the annual report of a registrant for a year that is in force, or an error matching [ErrNotFound].
 func (r *Reader) Report(year uint32, registrant string) (*registrypb.Record, error) {
 	var rec *registrypb.Record
-	err := r.at(func(db pebble.Reader) error {
+	err := r.at(func(db keyReader) error {
 		seq, err := read(db, reportKey(year, registrant))
 		if err == nil && len(seq) != 8 {
 			err = ErrCorrupt

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 
-	"github.com/cockroachdb/pebble/v2"
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/registry/life"
@@ -223,7 +222,7 @@ func (r *Reader) Uses(centre string, after []byte, waiting bool, f func(*registr
 	if waiting {
 		kind = keyUseWaiting
 	}
-	return r.behind(kind, centre, after, func(db pebble.Reader, id, b []byte) (more bool, err error) {
+	return r.behind(kind, centre, after, func(db keyReader, id, b []byte) (more bool, err error) {
 		if waiting {
 			if b, err = read(db, useKey(centre, id)); err != nil {
 				return false, err
@@ -236,14 +235,14 @@ func (r *Reader) Uses(centre string, after []byte, waiting bool, f func(*registr
 
 // Restores is [Reader.Uses] for restores.
 func (r *Reader) Restores(centre string, after []byte, f func(*registrypb.Restore) bool) error {
-	return r.behind(keyRestore, centre, after, func(_ pebble.Reader, _, b []byte) (bool, error) {
+	return r.behind(keyRestore, centre, after, func(_ keyReader, _, b []byte) (bool, error) {
 		x, err := decode("restore", b, &registrypb.Restore{})
 		return err == nil && f(x), err
 	})
 }
 
 // behind scans what a centre has under one kind of key, which ends with an ID.
-func (r *Reader) behind(kind byte, centre string, after []byte, f func(db pebble.Reader, id, v []byte) (bool, error)) error {
+func (r *Reader) behind(kind byte, centre string, after []byte, f func(db keyReader, id, v []byte) (bool, error)) error {
 	if !validCode(centre) {
 		return nil
 	}
@@ -251,7 +250,7 @@ func (r *Reader) behind(kind byte, centre string, after []byte, f func(db pebble
 	if after != nil {
 		from = append(key(kind, centre, after), 0)
 	}
-	err := r.at(func(db pebble.Reader) error {
+	err := r.at(func(db keyReader) error {
 		return scan(db, key(kind, centre), from, func(k, v []byte) (bool, error) { return f(db, bytes.Clone(k[1+len(centre):]), v) })
 	})
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/cockroachdb/pebble/v2"
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/registry/life"
@@ -101,7 +100,7 @@ func (r *Reader) Verifications(authority string, after []byte, waiting bool, f f
 	if after != nil {
 		from = append(key(kind, authority, after), 0)
 	}
-	err := r.at(func(db pebble.Reader) error {
+	err := r.at(func(db keyReader) error {
 		return scan(db, key(kind, authority), from, func(k, b []byte) (bool, error) {
 			if waiting {
 				var err error
@@ -128,7 +127,7 @@ func VerificationsSince(millis int64) []byte {
 
 // answered gives events that a verification or a restore left behind what is sealed with it: it stands once in the state, however many
 // records it was about.
-func answered(db pebble.Reader, events []*registrypb.Event) error {
+func answered(db keyReader, events []*registrypb.Event) error {
 	for _, e := range events {
 		if len(e.GetSealed()) > 0 || e.GetRepository() != "" {
 			continue
@@ -154,7 +153,7 @@ func answered(db pebble.Reader, events []*registrypb.Event) error {
 }
 
 // at returns the message at k, or an error matching [ErrNotFound] and none.
-func at[M proto.Message](db pebble.Reader, k []byte, into M) (none M, err error) {
+func at[M proto.Message](db keyReader, k []byte, into M) (none M, err error) {
 	b, err := read(db, k)
 	if err != nil {
 		return none, err
