@@ -54,62 +54,53 @@ func closureOf(ctx context.Context, c *rpc.Client, code string) (*nodepb.CentreC
 }
 
 func divisionCentresCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsOperator, &cobra.Command{
 		Use: "centres", Short: "list the centres of merged divisions, and how far their closing is",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				list, err := c.Closures.List(cmd.Context(), &nodepb.ListClosuresRequest{})
-				if err != nil {
-					return fmt.Errorf("list merged centres: %w", err)
-				}
-				return printClosures(a, list.GetClosures()...)
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		list, err := c.Closures.List(ctx, &nodepb.ListClosuresRequest{})
+		if err != nil {
+			return fmt.Errorf("list merged centres: %w", err)
+		}
+		return printClosures(a, list.GetClosures()...)
 	})
 }
 
 func divisionCloseCommand(a *cli.App) *cobra.Command {
 	var withdraw bool
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsOperator, &cobra.Command{
 		Use: "close", Short: "agree to close this centre, and to pass its records to the successor",
 		Long: `Agree to close this centre, whose division was merged. A second officer approves. It takes no more submissions, and is closed when
 the successor runs "network division take-over".`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				x, err := closureOf(cmd.Context(), c, c.Subject.Code)
-				if err != nil {
-					return fmt.Errorf("find the successor: %w", err)
-				}
-				list, err := c.Closures.Offer(cmd.Context(), &nodepb.OfferClosureRequest{Successor: x.GetSuccessor(), Withdraw: withdraw})
-				if err != nil {
-					return fmt.Errorf("close this centre: %w", err)
-				}
-				return printClosures(a, list.GetClosures()...)
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		x, err := closureOf(ctx, c, c.Subject.Code)
+		if err != nil {
+			return fmt.Errorf("find the successor: %w", err)
+		}
+		list, err := c.Closures.Offer(ctx, &nodepb.OfferClosureRequest{Successor: x.GetSuccessor(), Withdraw: withdraw})
+		if err != nil {
+			return fmt.Errorf("close this centre: %w", err)
+		}
+		return printClosures(a, list.GetClosures()...)
 	})
 	cmd.Flags().BoolVar(&withdraw, "withdraw", false, "withdraw the offer, and take submissions again")
 	return cmd
 }
 
 func divisionTakeOverCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsOperator, &cobra.Command{
 		Use: "take-over CODE", Short: "close a merged centre, and take over its records", Args: cobra.ExactArgs(1),
 		Long: `Close a centre that has run "network division close", once its shares were presented here with "escrow present". A second officer
 approves, and it cannot be undone. The command waits until the node has fetched the records and compared them with their certificates.
 The node goes on if the command is interrupted. The exit status is 1 if anything is lost or differs.`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				x, err := takeOver(cmd.Context(), c, args[0])
-				if err != nil {
-					return fmt.Errorf("take over centre %s: %w", term.Safe(args[0]), err)
-				}
-				if err := printClosures(a, x); err != nil || x.GetFaults() == 0 {
-					return err
-				}
-				return term.Falsef("%d losses or mismatches: keep the closed centre's disks; `dengbei recover` names them", x.GetFaults())
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		x, err := takeOver(ctx, c, args[0])
+		if err != nil {
+			return fmt.Errorf("take over centre %s: %w", term.Safe(args[0]), err)
+		}
+		if err := printClosures(a, x); err != nil || x.GetFaults() == 0 {
+			return err
+		}
+		return term.Falsef("%d losses or mismatches: keep the closed centre's disks; `dengbei recover` names them", x.GetFaults())
 	})
 }
 

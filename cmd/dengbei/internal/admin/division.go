@@ -81,28 +81,25 @@ func printMoves(w io.Writer, moves []moveView) {
 
 func divisionListCommand(a *cli.App) *cobra.Command {
 	var area string
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsOperator, &cobra.Command{
 		Use: "list [--area CODE]", Short: "list the divisions, and the change that waits for consent",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				r, err := c.Divisions.List(cmd.Context(), &nodepb.ListDivisionsRequest{Area: area})
-				if err != nil {
-					return fmt.Errorf("list divisions: %w", err)
-				}
-				v := struct {
-					Divisions []divisionView `json:"divisions"`
-					Waiting   []divisionView `json:"waiting"`
-					Moves     []moveView     `json:"moves"`
-				}{divisionViews(r.GetDivisions()), divisionViews(r.GetWaiting()), moveViews(r.GetMoves())}
-				return a.Print(v, func(w io.Writer) {
-					fmt.Fprintln(w, "CODE\tLEVEL\tPARENT\tNAME")
-					for _, d := range v.Divisions {
-						fmt.Fprintln(w, d)
-					}
-					printMoves(w, v.Moves)
-				})
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		r, err := c.Divisions.List(ctx, &nodepb.ListDivisionsRequest{Area: area})
+		if err != nil {
+			return fmt.Errorf("list divisions: %w", err)
+		}
+		v := struct {
+			Divisions []divisionView `json:"divisions"`
+			Waiting   []divisionView `json:"waiting"`
+			Moves     []moveView     `json:"moves"`
+		}{divisionViews(r.GetDivisions()), divisionViews(r.GetWaiting()), moveViews(r.GetMoves())}
+		return a.Print(v, func(w io.Writer) {
+			fmt.Fprintln(w, "CODE\tLEVEL\tPARENT\tNAME")
+			for _, d := range v.Divisions {
+				fmt.Fprintln(w, d)
+			}
+			printMoves(w, v.Moves)
+		})
 	})
 	cmd.Flags().StringVar(&area, "area", "", "only the division with this `CODE` and all below it")
 	return cmd
@@ -208,43 +205,37 @@ func changeDivisions(ctx context.Context, a *cli.App, req *nodepb.PreviewDivisio
 }
 
 func divisionConsentCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsOperator, &cobra.Command{
 		Use: "consent", Short: "consent to the change that moves this centre",
 		Long: `Consent to the place that the waiting change gives this centre; "network division list" shows it. The new superiors gain rights over
 this centre's records, so a second officer approves.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				list, err := c.Divisions.List(cmd.Context(), &nodepb.ListDivisionsRequest{RegisteredOnly: true})
-				if err != nil {
-					return fmt.Errorf("list divisions: %w", err)
-				}
-				r := &nodepb.DivisionChangeReply{Moves: list.GetMoves()}
-				for _, m := range list.GetMoves() {
-					if m.GetCode() != c.Subject.Code || m.GetConsented() {
-						continue
-					}
-					if r, err = c.Divisions.Consent(cmd.Context(), &nodepb.ConsentDivisionsRequest{Sequence: list.GetSequence(), Place: m.GetTo()}); err != nil {
-						return fmt.Errorf("consent to the move to %s: %w", term.Safe(m.GetTo()), err)
-					}
-				}
-				return printWaiting(a, r)
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		list, err := c.Divisions.List(ctx, &nodepb.ListDivisionsRequest{RegisteredOnly: true})
+		if err != nil {
+			return fmt.Errorf("list divisions: %w", err)
+		}
+		r := &nodepb.DivisionChangeReply{Moves: list.GetMoves()}
+		for _, m := range list.GetMoves() {
+			if m.GetCode() != c.Subject.Code || m.GetConsented() {
+				continue
+			}
+			if r, err = c.Divisions.Consent(ctx, &nodepb.ConsentDivisionsRequest{Sequence: list.GetSequence(), Place: m.GetTo()}); err != nil {
+				return fmt.Errorf("consent to the move to %s: %w", term.Safe(m.GetTo()), err)
+			}
+		}
+		return printWaiting(a, r)
 	})
 }
 
 func divisionWithdrawCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsOperator, &cobra.Command{
 		Use: "withdraw", Short: "withdraw the change that waits for consent",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				r, err := c.Divisions.Import(cmd.Context(), &nodepb.ImportDivisionsRequest{Withdraw: true})
-				if err != nil {
-					return fmt.Errorf("withdraw the change: %w", err)
-				}
-				return printWaiting(a, r)
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		r, err := c.Divisions.Import(ctx, &nodepb.ImportDivisionsRequest{Withdraw: true})
+		if err != nil {
+			return fmt.Errorf("withdraw the change: %w", err)
+		}
+		return printWaiting(a, r)
 	})
 }
 

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"text/tabwriter"
@@ -26,7 +27,7 @@ type dueView struct {
 
 func dueCommand(a *cli.App) *cobra.Command {
 	var days uint32
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "due",
 		Short: "what waits for a person at this centre, and what ends soon (待办)",
 		Long: `List what nobody but a person can do: submissions that wait for an officer or for their registrant, applications of voluntary units,
@@ -35,21 +36,18 @@ credentials, the time for archiving cases (办件), for transfer to the archive,
 list for a year after their day, for the node does not know whether it was done; nothing is deleted by any of it. What is wrong with the
 node itself says "network status".`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				r, err := c.Network.Due(cmd.Context(), &nodepb.DueRequest{Days: days})
-				if err != nil {
-					return err
-				}
-				v := struct {
-					Items []dueView `json:"items"`
-				}{[]dueView{}}
-				for _, i := range r.GetItems() {
-					v.Items = append(v.Items, dueView{i.GetKind(), i.GetSubject(), i.GetCount(), term.Instant(i.GetSinceMillis()), term.Instant(i.GetUntilMillis()), i.GetText()})
-				}
-				return a.Print(v, func(w io.Writer) { printDue(w, v.Items) })
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		r, err := c.Network.Due(ctx, &nodepb.DueRequest{Days: days})
+		if err != nil {
+			return err
+		}
+		v := struct {
+			Items []dueView `json:"items"`
+		}{[]dueView{}}
+		for _, i := range r.GetItems() {
+			v.Items = append(v.Items, dueView{i.GetKind(), i.GetSubject(), i.GetCount(), term.Instant(i.GetSinceMillis()), term.Instant(i.GetUntilMillis()), i.GetText()})
+		}
+		return a.Print(v, func(w io.Writer) { printDue(w, v.Items) })
 	})
 	cmd.Flags().Uint32Var(&days, "days", 60, "list what ends within so many `DAYS`")
 	return cmd

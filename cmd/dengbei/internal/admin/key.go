@@ -79,7 +79,7 @@ would take the thief for a centre.`,
 }
 
 func keyRotateCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "rotate",
 		Short: "give this centre new authority, cosigner and receipt keys",
 		Long: `Give this centre new keys to sign with, while its node runs. What was signed before stays good: receipts, decisions, certificates,
@@ -89,44 +89,38 @@ of the data directory that still have them. Interrupted, the command may be give
 
 If somebody may have had the whole disk, this is not enough, for the node's credential was on it too: have the centre enrolled again with
 "network invite --replace".`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				r, err := c.Network.RotateKeys(cmd.Context(), &nodepb.RotateKeysRequest{})
-				if err != nil {
-					return fmt.Errorf("new keys: %w", err)
-				}
-				v := struct {
-					Cosigner  string `json:"cosigner"`
-					Authority string `json:"authority"`
-				}{r.GetCosignerVkey(), r.GetAuthorityVkey()}
-				return a.Print(v, func(w io.Writer) {
-					fmt.Fprintf(w, "this centre signs with new keys\ncosigner\t%s\nauthority\t%s\n", v.Cosigner, v.Authority)
-				})
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		r, err := c.Network.RotateKeys(ctx, &nodepb.RotateKeysRequest{})
+		if err != nil {
+			return fmt.Errorf("new keys: %w", err)
+		}
+		v := struct {
+			Cosigner  string `json:"cosigner"`
+			Authority string `json:"authority"`
+		}{r.GetCosignerVkey(), r.GetAuthorityVkey()}
+		return a.Print(v, func(w io.Writer) {
+			fmt.Fprintf(w, "this centre signs with new keys\ncosigner\t%s\nauthority\t%s\n", v.Cosigner, v.Authority)
+		})
 	})
 }
 
 func keyRotateLogCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "rotate-log",
 		Short: "give the network's log a new key; at a voter",
 		Long: `Give the log that all certificates stand on a new key, sealed to every present voter. The log signs with it once all of them have it;
 "network status" names who keeps it waiting. When a voter leaves this happens by itself. Centres of other networks that countersign the log
 need the new key, from "policy get", in their configuration.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				r, err := c.Network.RotateLogKey(cmd.Context(), &nodepb.RotateLogKeyRequest{})
-				if err != nil {
-					return fmt.Errorf("new key of the log: %w", err)
-				}
-				v := struct {
-					Next string `json:"next_log_key"`
-				}{r.GetVkey()}
-				return a.Print(v, func(w io.Writer) {
-					fmt.Fprintf(w, "the log signs with this key once every voter has it:\n%s\n", v.Next)
-				})
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		r, err := c.Network.RotateLogKey(ctx, &nodepb.RotateLogKeyRequest{})
+		if err != nil {
+			return fmt.Errorf("new key of the log: %w", err)
+		}
+		v := struct {
+			Next string `json:"next_log_key"`
+		}{r.GetVkey()}
+		return a.Print(v, func(w io.Writer) {
+			fmt.Fprintf(w, "the log signs with this key once every voter has it:\n%s\n", v.Next)
+		})
 	})
 }

@@ -266,24 +266,21 @@ type comparedCopy struct {
 func logbookVerifyCommand(a *cli.App) *cobra.Command {
 	var id, file string
 	var copies []string
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsAuditor, &cobra.Command{
 		Use:   "verify",
 		Short: "see whether a logbook is as it was written",
 		Long: `Look for entries of a logbook that were changed, cut out, put elsewhere or cut off at the end, and name the place. The logbook is
 held against its own chain, the heads in the registry, and the copies at other centres, which are asked for what they know of the registry
 too: a machine that was broken into may lie about both.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsAuditor, func(c *rpc.Client) error {
-				v, err := verifyLogbook(cmd.Context(), a, c, id, file, copies)
-				if err != nil {
-					return err
-				}
-				if err := a.Print(v, v.text); err != nil {
-					return err
-				}
-				return v.wrong()
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		v, err := verifyLogbook(ctx, a, c, id, file, copies)
+		if err != nil {
+			return err
+		}
+		if err := a.Print(v, v.text); err != nil {
+			return err
+		}
+		return v.wrong()
 	})
 	f := cmd.Flags()
 	f.StringVar(&id, "logbook", "", "`ID` of the node whose logbook is meant, such as 330102-3 (default: the newest of this centre)")

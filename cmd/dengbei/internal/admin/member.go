@@ -147,7 +147,7 @@ func (r *removalView) text(w io.Writer) {
 }
 
 func networkApproveRemovalCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use:   "approve-removal CODE",
 		Short: "decide on a prepared removal: the centre is a member no more",
 		Long: `Decide on the removal that another officer has prepared; "network remove CODE" tells the reason and what depends on the centre, whose
@@ -155,19 +155,16 @@ credentials end at once.
 Who prepared it cannot decide: add a second registrar with "account add". Should the centre come back, invite it as a
 new one; with its officers' shares it recovers what it had.`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
-				r, err := approveRemoval(cmd.Context(), c, args[0])
-				if err != nil {
-					return fmt.Errorf("remove %s: %w", args[0], err)
-				}
-				v := memberOf(r)
-				return a.Print(v, func(w io.Writer) {
-					fmt.Fprintf(w, "%s is removed since %s\n", v.ServerID, v.Revoked)
-					v.Removal.text(w)
-				})
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		r, err := approveRemoval(ctx, c, args[0])
+		if err != nil {
+			return fmt.Errorf("remove %s: %w", args[0], err)
+		}
+		v := memberOf(r)
+		return a.Print(v, func(w io.Writer) {
+			fmt.Fprintf(w, "%s is removed since %s\n", v.ServerID, v.Revoked)
+			v.Removal.text(w)
+		})
 	})
 }
 
@@ -188,47 +185,44 @@ func approveRemoval(ctx context.Context, c *rpc.Client, code string) (*nodepb.Me
 
 func networkDrainCommand(a *cli.App) *cobra.Command {
 	var undo bool
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "drain CODE",
 		Short: "prepare this centre's node for being switched off, or for leaving",
 		Long: `Have the centre CODE, whose node this is, take nothing new on: no deliveries, no agreements to hold copies. Leadership goes to another
 voter, and what was received is registered. What still depends on the node is listed; run the command again to see how far it is. The exit
 status is 0 once the node may be switched off, and 1 until then. --undo ends it.`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				r, err := c.Network.Drain(cmd.Context(), &nodepb.DrainRequest{Code: args[0], Undo: undo})
-				if err != nil {
-					return fmt.Errorf("drain %s: %w", args[0], err)
-				}
-				v := struct {
-					Draining string   `json:"draining_since,omitempty"`
-					Off      bool     `json:"may_be_switched_off"`
-					Waits    []string `json:"waits"`
-					Notes    []string `json:"notes"`
-				}{term.Instant(r.GetSinceMillis()), r.GetSinceMillis() != 0 && len(r.GetWaits()) == 0, term.OrEmpty(r.GetWaits()), term.OrEmpty(r.GetNotes())}
-				err = a.Print(v, func(w io.Writer) {
-					if v.Draining == "" {
-						fmt.Fprintf(w, "%s takes new things on\n", args[0])
-						return
-					}
-					fmt.Fprintf(w, "draining\tsince %s\n", v.Draining)
-					for _, text := range v.Waits {
-						fmt.Fprintf(w, "waits\t%s\n", term.Safe(text))
-					}
-					for _, text := range v.Notes {
-						fmt.Fprintf(w, "note\t%s\n", term.Safe(text))
-					}
-					if v.Off {
-						fmt.Fprintln(w, "the node may be switched off")
-					}
-				})
-				if err == nil && !undo && !v.Off {
-					err = term.Falsef("the node of %s may not be switched off yet", args[0])
-				}
-				return err
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		r, err := c.Network.Drain(ctx, &nodepb.DrainRequest{Code: args[0], Undo: undo})
+		if err != nil {
+			return fmt.Errorf("drain %s: %w", args[0], err)
+		}
+		v := struct {
+			Draining string   `json:"draining_since,omitempty"`
+			Off      bool     `json:"may_be_switched_off"`
+			Waits    []string `json:"waits"`
+			Notes    []string `json:"notes"`
+		}{term.Instant(r.GetSinceMillis()), r.GetSinceMillis() != 0 && len(r.GetWaits()) == 0, term.OrEmpty(r.GetWaits()), term.OrEmpty(r.GetNotes())}
+		err = a.Print(v, func(w io.Writer) {
+			if v.Draining == "" {
+				fmt.Fprintf(w, "%s takes new things on\n", args[0])
+				return
+			}
+			fmt.Fprintf(w, "draining\tsince %s\n", v.Draining)
+			for _, text := range v.Waits {
+				fmt.Fprintf(w, "waits\t%s\n", term.Safe(text))
+			}
+			for _, text := range v.Notes {
+				fmt.Fprintf(w, "note\t%s\n", term.Safe(text))
+			}
+			if v.Off {
+				fmt.Fprintln(w, "the node may be switched off")
+			}
+		})
+		if err == nil && !undo && !v.Off {
+			err = term.Falsef("the node of %s may not be switched off yet", args[0])
+		}
+		return err
 	})
 	cmd.Flags().BoolVar(&undo, "undo", false, "take new things on again")
 	return cmd
@@ -236,23 +230,20 @@ status is 0 once the node may be switched off, and 1 until then. --undo ends it.
 
 func networkTransferLeadershipCommand(a *cli.App) *cobra.Command {
 	var to string
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "transfer-leadership [--to CODE]",
 		Short: "have another voter lead",
 		Long: `Have another voter lead, before the leader's machine or its line is worked on. Registration goes on after a moment. A node hands
 leadership over by itself when it is stopped or drained. Ask any voter's node.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				r, err := c.Network.TransferLeadership(cmd.Context(), &nodepb.TransferLeadershipRequest{Code: to})
-				if err != nil {
-					return fmt.Errorf("transfer leadership: %w", err)
-				}
-				v := struct {
-					Leader string `json:"leader"`
-				}{r.GetLeader()}
-				return a.Print(v, func(w io.Writer) { fmt.Fprintf(w, "%s leads\n", v.Leader) })
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		r, err := c.Network.TransferLeadership(ctx, &nodepb.TransferLeadershipRequest{Code: to})
+		if err != nil {
+			return fmt.Errorf("transfer leadership: %w", err)
+		}
+		v := struct {
+			Leader string `json:"leader"`
+		}{r.GetLeader()}
+		return a.Print(v, func(w io.Writer) { fmt.Fprintf(w, "%s leads\n", v.Leader) })
 	})
 	cmd.Flags().StringVar(&to, "to", "", "`CODE` of the centre that is to lead (default: any voter that is healthy)")
 	return cmd

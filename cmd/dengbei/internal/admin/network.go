@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"encoding/hex"
 	"fmt"
 	"io"
@@ -310,27 +311,24 @@ func since(instant string) string {
 }
 
 func networkStatusCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "status",
 		Short: "show how this node, what it holds and the other members are",
 		Long: `Show this node's state, and how the leader finds the members: one is healthy that hears from the leader and keeps up. The exit status is 1 if the node has no quorum, is recovering, lacks files of a copy it must hold or could not
 bring one up to date, or raises an alarm.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				r, err := c.Network.Status(cmd.Context(), &nodepb.StatusRequest{})
-				if err != nil {
-					return fmt.Errorf("node status: %w", err)
-				}
-				v := statusOf(r)
-				if v.Health, err = healthOf(cmd.Context(), c); err != nil {
-					return err
-				}
-				if err := a.Print(v, v.text); err != nil {
-					return err
-				}
-				return v.wrong()
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		r, err := c.Network.Status(ctx, &nodepb.StatusRequest{})
+		if err != nil {
+			return fmt.Errorf("node status: %w", err)
+		}
+		v := statusOf(r)
+		if v.Health, err = healthOf(ctx, c); err != nil {
+			return err
+		}
+		if err := a.Print(v, v.text); err != nil {
+			return err
+		}
+		return v.wrong()
 	})
 }
 

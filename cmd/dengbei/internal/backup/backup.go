@@ -46,39 +46,36 @@ func repositoryOf(r *nodepb.Repository) repositoryView {
 }
 
 func backupListCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "list",
 		Short: "list repositories on this node's disk",
 		Long: `List the repositories on this node's disk: its own, and the copies it holds for others. Its own can be read with stock restic and
 the password file; a held one only with the owner's password. READ is when the node had last read every byte of it (scrub_every in its configuration).`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				r, err := c.Backups.List(cmd.Context(), &nodepb.ListBackupsRequest{})
-				if err != nil {
-					return fmt.Errorf("list backups: %w", err)
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		r, err := c.Backups.List(ctx, &nodepb.ListBackupsRequest{})
+		if err != nil {
+			return fmt.Errorf("list backups: %w", err)
+		}
+		v := struct {
+			Repositories []repositoryView `json:"repositories"`
+		}{[]repositoryView{}}
+		for _, x := range r.GetRepositories() {
+			v.Repositories = append(v.Repositories, repositoryOf(x))
+		}
+		return a.Print(v, func(w io.Writer) {
+			fmt.Fprintln(w, "REPOSITORY\tOWNER\tHELD\tFILES\tSIZE\tSEQUENCE\tSNAPSHOTS\tREAD\tPATH")
+			for _, x := range v.Repositories {
+				fmt.Fprintf(w, "%s\t%s\t%v\t%d\t%s\t%d\t%d\t%s\t%s\n", x.ID, x.Owner, x.Held, x.Files, term.ByteCount(x.Bytes), x.Sequence, x.Snapshots, cmp.Or(x.Read, "not yet"), term.Safe(x.Path))
+			}
+			for _, x := range v.Repositories {
+				if x.Closed != "" {
+					fmt.Fprintf(w, "%s is read and written no more: %s\n", x.ID, term.Safe(x.Closed))
 				}
-				v := struct {
-					Repositories []repositoryView `json:"repositories"`
-				}{[]repositoryView{}}
-				for _, x := range r.GetRepositories() {
-					v.Repositories = append(v.Repositories, repositoryOf(x))
+				if x.Unreachable != "" {
+					fmt.Fprintf(w, "%s cannot be read; its files and size are the registered ones: %s\n", x.ID, term.Safe(x.Unreachable))
 				}
-				return a.Print(v, func(w io.Writer) {
-					fmt.Fprintln(w, "REPOSITORY\tOWNER\tHELD\tFILES\tSIZE\tSEQUENCE\tSNAPSHOTS\tREAD\tPATH")
-					for _, x := range v.Repositories {
-						fmt.Fprintf(w, "%s\t%s\t%v\t%d\t%s\t%d\t%d\t%s\t%s\n", x.ID, x.Owner, x.Held, x.Files, term.ByteCount(x.Bytes), x.Sequence, x.Snapshots, cmp.Or(x.Read, "not yet"), term.Safe(x.Path))
-					}
-					for _, x := range v.Repositories {
-						if x.Closed != "" {
-							fmt.Fprintf(w, "%s is read and written no more: %s\n", x.ID, term.Safe(x.Closed))
-						}
-						if x.Unreachable != "" {
-							fmt.Fprintf(w, "%s cannot be read; its files and size are the registered ones: %s\n", x.ID, term.Safe(x.Unreachable))
-						}
-					}
-				})
-			})
-		},
+			}
+		})
 	})
 }
 
@@ -97,52 +94,49 @@ type holderView struct {
 }
 
 func backupHoldersCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "holders",
 		Short: "list the copies of this centre's repositories at other centres",
 		Long: `List which centres keep copies of this centre's repositories ("backup plan" says why these), up to which backup, and when each had last
 shown that it still has them: every day it is asked for a few pieces that nobody could foresee (audit_every in the configuration). DRILLED is
 when a record was last got back from it alone, as if everything here were gone, and compared with its certificate (drill_every). Below stands
 what copies lack of what is registered, and how their centres get on with it; also those that have confirmed nothing yet.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				r, err := c.Backups.Holders(cmd.Context(), &nodepb.ListHoldersRequest{})
-				if err != nil {
-					return fmt.Errorf("list holders: %w", err)
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		r, err := c.Backups.Holders(ctx, &nodepb.ListHoldersRequest{})
+		if err != nil {
+			return fmt.Errorf("list holders: %w", err)
+		}
+		copies, err := c.Transport.Copies(ctx, &nodepb.CopiesRequest{})
+		if err != nil {
+			return fmt.Errorf("list copies: %w", err)
+		}
+		v := struct {
+			Holders []holderView `json:"holders"`
+			Copies  []lagView    `json:"copies"`
+		}{[]holderView{}, []lagView{}}
+		for _, x := range copies.GetCopies() {
+			v.Copies = append(v.Copies, lagOf(x, time.Now()))
+		}
+		for _, h := range r.GetHolders() {
+			v.Holders = append(v.Holders, holderView{h.GetRepository(), h.GetCentre(), h.GetSequence(), h.GetNewest(),
+				term.Instant(h.GetConfirmedAtMillis()), term.Instant(h.GetProvenAtMillis()), h.GetFault(),
+				term.Instant(h.GetDrilledAtMillis()), h.GetDrillSeconds(), h.GetDrillProblem()})
+		}
+		return a.Print(v, func(w io.Writer) {
+			fmt.Fprintln(w, "REPOSITORY\tCENTRE\tBACKUPS\tCONFIRMED\tPROVEN\tDRILLED")
+			for _, h := range v.Holders {
+				fmt.Fprintf(w, "%s\t%s\t%d of %d\t%s\t%s\t%s\n", h.Repository, h.Centre, h.Sequence, h.Newest, h.Confirmed, cmp.Or(h.Proven, "not yet"), cmp.Or(h.Drilled, "not yet"))
+			}
+			printCopies(w, v.Copies)
+			for _, h := range v.Holders {
+				if h.Fault != "" {
+					fmt.Fprintf(w, "%s cannot show what it has confirmed: %s\n", h.Centre, term.Safe(h.Fault))
 				}
-				copies, err := c.Transport.Copies(cmd.Context(), &nodepb.CopiesRequest{})
-				if err != nil {
-					return fmt.Errorf("list copies: %w", err)
+				if h.Problem != "" {
+					fmt.Fprintf(w, "nothing could be got back from %s: %s\n", h.Centre, term.Safe(h.Problem))
 				}
-				v := struct {
-					Holders []holderView `json:"holders"`
-					Copies  []lagView    `json:"copies"`
-				}{[]holderView{}, []lagView{}}
-				for _, x := range copies.GetCopies() {
-					v.Copies = append(v.Copies, lagOf(x, time.Now()))
-				}
-				for _, h := range r.GetHolders() {
-					v.Holders = append(v.Holders, holderView{h.GetRepository(), h.GetCentre(), h.GetSequence(), h.GetNewest(),
-						term.Instant(h.GetConfirmedAtMillis()), term.Instant(h.GetProvenAtMillis()), h.GetFault(),
-						term.Instant(h.GetDrilledAtMillis()), h.GetDrillSeconds(), h.GetDrillProblem()})
-				}
-				return a.Print(v, func(w io.Writer) {
-					fmt.Fprintln(w, "REPOSITORY\tCENTRE\tBACKUPS\tCONFIRMED\tPROVEN\tDRILLED")
-					for _, h := range v.Holders {
-						fmt.Fprintf(w, "%s\t%s\t%d of %d\t%s\t%s\t%s\n", h.Repository, h.Centre, h.Sequence, h.Newest, h.Confirmed, cmp.Or(h.Proven, "not yet"), cmp.Or(h.Drilled, "not yet"))
-					}
-					printCopies(w, v.Copies)
-					for _, h := range v.Holders {
-						if h.Fault != "" {
-							fmt.Fprintf(w, "%s cannot show what it has confirmed: %s\n", h.Centre, term.Safe(h.Fault))
-						}
-						if h.Problem != "" {
-							fmt.Fprintf(w, "nothing could be got back from %s: %s\n", h.Centre, term.Safe(h.Problem))
-						}
-					}
-				})
-			})
-		},
+			}
+		})
 	})
 }
 

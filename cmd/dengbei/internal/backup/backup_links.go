@@ -2,6 +2,7 @@ package backup
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -41,42 +42,36 @@ func printPauses(a *cli.App, r *nodepb.PausesReply) error {
 
 func backupPauseCommand(a *cli.App) *cobra.Command {
 	var reason string
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "pause CENTRE",
 		Short: "copy nothing between this centre and another one for now",
 		Long: `Stop off-site copying to and from the centre of this code, also after a restart of the node, until "backup resume". What has come
 stays. Restores and recoveries go on. "dengbei due" reminds of it.`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				r, err := c.Transport.Pause(cmd.Context(), &nodepb.PauseRequest{Centre: args[0], Reason: reason})
-				if err != nil {
-					return fmt.Errorf("pause copying with %s: %w", args[0], err)
-				}
-				return printPauses(a, r)
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		r, err := c.Transport.Pause(ctx, &nodepb.PauseRequest{Centre: args[0], Reason: reason})
+		if err != nil {
+			return fmt.Errorf("pause copying with %s: %w", args[0], err)
+		}
+		return printPauses(a, r)
 	})
 	cmd.Flags().StringVar(&reason, "reason", "", "`TEXT` for whoever wonders")
 	return cmd
 }
 
 func backupResumeCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "resume CENTRE",
 		Short: "copy again between this centre and another one",
 		Long: `End what "backup pause" began. Copies go on where they stopped: at once if this centre holds them, within half a minute if the other
 one does.`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				r, err := c.Transport.Resume(cmd.Context(), &nodepb.ResumeRequest{Centre: args[0]})
-				if err != nil {
-					return fmt.Errorf("resume copying with %s: %w", args[0], err)
-				}
-				return printPauses(a, r)
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		r, err := c.Transport.Resume(ctx, &nodepb.ResumeRequest{Centre: args[0]})
+		if err != nil {
+			return fmt.Errorf("resume copying with %s: %w", args[0], err)
+		}
+		return printPauses(a, r)
 	})
 }
 

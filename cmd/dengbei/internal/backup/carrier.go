@@ -277,15 +277,14 @@ func (c *loadedContent) Read(b []byte) (int, error) {
 
 func carrierCheckCommand(a *cli.App) *cobra.Command {
 	var place string
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "check DIR",
 		Short: "read every byte of a carrier and register what was found",
 		Long: `Read every byte of the carrier in DIR, compare it with its list, and register the result. Which carriers are to be read says "dengbei
 due": a sample of those that were written in one year, and all of them if one is damaged. The exit status is 1 if anything is damaged or missing.`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error { return checkCarrier(cmd.Context(), a, c, args[0], place, 0) })
-		},
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		return checkCarrier(ctx, a, c, args[0], place, 0)
 	})
 	cmd.Flags().StringVar(&place, "place", "", "`WHERE` it lies from now on (default: where it was)")
 	return cmd
@@ -353,61 +352,58 @@ A disposal or purge lists it until "dengbei carrier destroy".`,
 }
 
 func carrierListCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "list",
 		Short: "list carriers, where they lie, and what is on none",
 		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				r, err := c.Carriers.List(cmd.Context(), &nodepb.ListCarriersRequest{})
-				if err != nil {
-					return fmt.Errorf("list carriers: %w", err)
-				}
-				type unwritten struct {
-					Repository string `json:"repository"`
-					Set        string `json:"set"`
-					Bytes      uint64 `json:"bytes"`
-				}
-				type sampling struct {
-					Medium   string   `json:"medium"`
-					Year     uint32   `json:"year"`
-					Due      string   `json:"due_at"`
-					Of       uint32   `json:"of"`
-					Carriers []string `json:"carriers"`
-					Failed   string   `json:"failed,omitempty"`
-				}
-				v := struct {
-					Carriers  []carrierView `json:"carriers"`
-					Unwritten []unwritten   `json:"unwritten"`
-					Samplings []sampling    `json:"samplings"`
-				}{[]carrierView{}, []unwritten{}, []sampling{}}
-				plain := slices.DeleteFunc(r.GetCarriers(), func(c *nodepb.Carrier) bool { return c.GetPartOf() != "" })
-				for _, x := range append(plain, r.GetMedia()...) {
-					one, err := carrierOf(x)
-					if err != nil {
-						return err
-					}
-					v.Carriers = append(v.Carriers, one)
-				}
-				for _, x := range r.GetUnwritten() {
-					v.Unwritten = append(v.Unwritten, unwritten{x.GetRepository(), x.GetSet(), x.GetSizeBytes()})
-				}
-				for _, x := range r.GetSamplings() {
-					v.Samplings = append(v.Samplings, sampling{x.GetMedium(), x.GetYear(), term.Instant(x.GetDueAtMillis()), x.GetOf(), x.GetCarriers(), x.GetFailed()})
-				}
-				return a.Print(v, func(w io.Writer) {
-					fmt.Fprintln(w, "NUMBER\tSTATE\tMEDIUM\tSET\tREPOSITORY\tSIZE\tWRITTEN\tREAD\tPLACE")
-					for _, x := range v.Carriers {
-						fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", x.Number, x.State, x.Medium, x.Set, x.Repository, term.ByteCount(x.Bytes), x.Written, x.Read, term.Safe(x.Place))
-					}
-					for _, x := range v.Unwritten {
-						fmt.Fprintf(w, "about %s of %s are on no carrier of set %s\n", term.ByteCount(x.Bytes), x.Repository, x.Set)
-					}
-					for _, x := range v.Samplings {
-						fmt.Fprintf(w, "to read since %s, of %d carriers (%s, %d): %s\n", x.Due, x.Of, x.Medium, x.Year, strings.Join(x.Carriers, ", "))
-					}
-				})
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		r, err := c.Carriers.List(ctx, &nodepb.ListCarriersRequest{})
+		if err != nil {
+			return fmt.Errorf("list carriers: %w", err)
+		}
+		type unwritten struct {
+			Repository string `json:"repository"`
+			Set        string `json:"set"`
+			Bytes      uint64 `json:"bytes"`
+		}
+		type sampling struct {
+			Medium   string   `json:"medium"`
+			Year     uint32   `json:"year"`
+			Due      string   `json:"due_at"`
+			Of       uint32   `json:"of"`
+			Carriers []string `json:"carriers"`
+			Failed   string   `json:"failed,omitempty"`
+		}
+		v := struct {
+			Carriers  []carrierView `json:"carriers"`
+			Unwritten []unwritten   `json:"unwritten"`
+			Samplings []sampling    `json:"samplings"`
+		}{[]carrierView{}, []unwritten{}, []sampling{}}
+		plain := slices.DeleteFunc(r.GetCarriers(), func(c *nodepb.Carrier) bool { return c.GetPartOf() != "" })
+		for _, x := range append(plain, r.GetMedia()...) {
+			one, err := carrierOf(x)
+			if err != nil {
+				return err
+			}
+			v.Carriers = append(v.Carriers, one)
+		}
+		for _, x := range r.GetUnwritten() {
+			v.Unwritten = append(v.Unwritten, unwritten{x.GetRepository(), x.GetSet(), x.GetSizeBytes()})
+		}
+		for _, x := range r.GetSamplings() {
+			v.Samplings = append(v.Samplings, sampling{x.GetMedium(), x.GetYear(), term.Instant(x.GetDueAtMillis()), x.GetOf(), x.GetCarriers(), x.GetFailed()})
+		}
+		return a.Print(v, func(w io.Writer) {
+			fmt.Fprintln(w, "NUMBER\tSTATE\tMEDIUM\tSET\tREPOSITORY\tSIZE\tWRITTEN\tREAD\tPLACE")
+			for _, x := range v.Carriers {
+				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", x.Number, x.State, x.Medium, x.Set, x.Repository, term.ByteCount(x.Bytes), x.Written, x.Read, term.Safe(x.Place))
+			}
+			for _, x := range v.Unwritten {
+				fmt.Fprintf(w, "about %s of %s are on no carrier of set %s\n", term.ByteCount(x.Bytes), x.Repository, x.Set)
+			}
+			for _, x := range v.Samplings {
+				fmt.Fprintf(w, "to read since %s, of %d carriers (%s, %d): %s\n", x.Due, x.Of, x.Medium, x.Year, strings.Join(x.Carriers, ", "))
+			}
+		})
 	})
 }

@@ -32,7 +32,7 @@ import (
 )
 
 func carrierRecoverCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "recover DIR…",
 		Short: "put what carriers have back into this centre's repositories, before dengbei recover",
 		Long: `Read carriers of this centre into a node that was enrolled again, in any order, all at once or one after the other through one drive. What is
@@ -41,28 +41,25 @@ brought, and for nothing if there is nothing left to ask for.
 
 The exit status is 1 if files of a carrier could not be read; another carrier or centre may have them.`,
 		Args: cobra.MinimumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				v := broughtView{Carriers: []broughtCarrier{}}
-				p := a.NewProgress("reading", 0, true)
-				defer p.End()
-				for _, dir := range carrier.WithParts(args...) {
-					one, err := bringCarrier(cmd.Context(), c, dir, func(n int) { p.Add(int64(n)) })
-					if err != nil {
-						return fmt.Errorf("carrier in %s: %w", dir, err)
-					}
-					v.Carriers = append(v.Carriers, one)
-				}
-				p.End()
-				if err := a.Print(v, func(w io.Writer) {
-					v.text(w)
-					fmt.Fprintln(w, "next\tmore carriers, in any order; after the last one `dengbei recover`")
-				}); err != nil {
-					return err
-				}
-				return v.wrong()
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		v := broughtView{Carriers: []broughtCarrier{}}
+		p := a.NewProgress("reading", 0, true)
+		defer p.End()
+		for _, dir := range carrier.WithParts(args...) {
+			one, err := bringCarrier(ctx, c, dir, func(n int) { p.Add(int64(n)) })
+			if err != nil {
+				return fmt.Errorf("carrier in %s: %w", dir, err)
+			}
+			v.Carriers = append(v.Carriers, one)
+		}
+		p.End()
+		if err := a.Print(v, func(w io.Writer) {
+			v.text(w)
+			fmt.Fprintln(w, "next\tmore carriers, in any order; after the last one `dengbei recover`")
+		}); err != nil {
+			return err
+		}
+		return v.wrong()
 	})
 }
 

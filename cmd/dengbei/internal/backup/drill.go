@@ -127,45 +127,42 @@ func networkPolicy(ctx context.Context, c *rpc.Client) (*tlog.Policy, error) {
 
 func drillListCommand(a *cli.App) *cobra.Command {
 	req := &nodepb.ListDrillsRequest{}
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "list",
 		Short: "list drills, the newest first",
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				policy, err := networkPolicy(cmd.Context(), c)
-				if err != nil {
-					return err
-				}
-				r, err := c.Drills.List(cmd.Context(), req)
-				if err != nil {
-					return fmt.Errorf("list drills: %w", err)
-				}
-				v := struct {
-					Drills []drillView `json:"drills"`
-				}{[]drillView{}}
-				for _, d := range r.GetDrills() {
-					one, err := drillOf(d, policy)
-					if err != nil { // the others may be good
-						one.Problem = err.Error()
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		policy, err := networkPolicy(ctx, c)
+		if err != nil {
+			return err
+		}
+		r, err := c.Drills.List(ctx, req)
+		if err != nil {
+			return fmt.Errorf("list drills: %w", err)
+		}
+		v := struct {
+			Drills []drillView `json:"drills"`
+		}{[]drillView{}}
+		for _, d := range r.GetDrills() {
+			one, err := drillOf(d, policy)
+			if err != nil { // the others may be good
+				one.Problem = err.Error()
+			}
+			v.Drills = append(v.Drills, one)
+		}
+		return a.Print(v, func(w io.Writer) {
+			fmt.Fprintln(w, "DRILL\tREGISTERED\tOF\tRESULT\tTRIALS")
+			for _, d := range v.Drills {
+				if d.Report == nil {
+					state := "sealed"
+					if d.Problem != "" {
+						state = "NOT GOOD: " + term.Safe(d.Problem)
 					}
-					v.Drills = append(v.Drills, one)
+					fmt.Fprintf(w, "%s\t%s\t\t%s\t\n", d.ID, d.Registered, state)
+					continue
 				}
-				return a.Print(v, func(w io.Writer) {
-					fmt.Fprintln(w, "DRILL\tREGISTERED\tOF\tRESULT\tTRIALS")
-					for _, d := range v.Drills {
-						if d.Report == nil {
-							state := "sealed"
-							if d.Problem != "" {
-								state = "NOT GOOD: " + term.Safe(d.Problem)
-							}
-							fmt.Fprintf(w, "%s\t%s\t\t%s\t\n", d.ID, d.Registered, state)
-							continue
-						}
-						fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\n", d.ID, d.Registered, d.Report.Kind, d.Result, len(d.Report.Trials))
-					}
-				})
-			})
-		},
+				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\n", d.ID, d.Registered, d.Report.Kind, d.Result, len(d.Report.Trials))
+			}
+		})
 	})
 	cmd.Flags().StringVar(&req.Centre, "centre", "", "`CODE` of a centre below this one (default: this one)")
 	cmd.Flags().Uint32Var(&req.Limit, "limit", 100, "list at most so many")
@@ -263,7 +260,7 @@ func drillPrintCommand(a *cli.App) *cobra.Command {
 func drillRunCommand(a *cli.App) *cobra.Command {
 	req := &nodepb.RunDrillRequest{}
 	var out string
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "run",
 		Short: "get records back from all centres with copies now",
 		Long: `Get one record back from each centre with copies, as if everything here were gone, compare it with its certificate, and register a signed
@@ -271,32 +268,29 @@ report. With --whole all records come back, which measures how long a recovery w
 repository has, and the lines of the centres for as long. Nothing of it is kept.
 
 The exit status is 1 if something did not come back, and 3 if a centre did not answer.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				stream, err := c.Drills.Run(cmd.Context(), req)
-				if err != nil {
-					return err
-				}
-				p := a.NewProgress("drilling", 0, false)
-				defer p.End()
-				for {
-					r, err := stream.Recv()
-					if errors.Is(err, io.EOF) {
-						err = errors.New("the node ended without a report: look at `dengbei drill list`")
-					}
-					if err != nil {
-						return fmt.Errorf("drill: %w", err)
-					}
-					if r.GetDrill() == nil {
-						p.Phase("drilling: "+term.Safe(r.GetTrying()), 0, 0)
-						continue
-					}
-					p.End()
-					verdict, err := showDrill(cmd.Context(), a, c, r.GetDrill(), out)
-					return errors.Join(err, verdict)
-				}
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		stream, err := c.Drills.Run(ctx, req)
+		if err != nil {
+			return err
+		}
+		p := a.NewProgress("drilling", 0, false)
+		defer p.End()
+		for {
+			r, err := stream.Recv()
+			if errors.Is(err, io.EOF) {
+				err = errors.New("the node ended without a report: look at `dengbei drill list`")
+			}
+			if err != nil {
+				return fmt.Errorf("drill: %w", err)
+			}
+			if r.GetDrill() == nil {
+				p.Phase("drilling: "+term.Safe(r.GetTrying()), 0, 0)
+				continue
+			}
+			p.End()
+			verdict, err := showDrill(ctx, a, c, r.GetDrill(), out)
+			return errors.Join(err, verdict)
+		}
 	})
 	cmd.Flags().BoolVar(&req.Whole, "whole", false, "get everything back, not one drawn record from each")
 	cmd.Flags().StringVarP(&out, "output", "o", "", "`FILE` to write the signed report to")

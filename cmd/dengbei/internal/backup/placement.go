@@ -107,43 +107,40 @@ func (v planView) text(w io.Writer) {
 }
 
 func backupPlanCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "plan",
 		Short: "say which centres keep the copies of this centre's repositories, and why",
 		Long: `Say for each of this centre's repositories which of the centres with an agreement keep it, and why; what its class (保护等级) misses, and
 with whom an agreement would help. Who holds fetches what is new; who stays has a copy that counts until others make up for it; a spare one is
 not needed, or cannot be. Every centre computes the same plan from the registry, so that copies come back by themselves when a holder is lost.
 The exit status is 1 if something is missing.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				r, err := c.Placement.Plan(cmd.Context(), &nodepb.PlanRequest{})
-				if err != nil {
-					return fmt.Errorf("plan: %w", err)
-				}
-				v := struct {
-					Repositories []planView `json:"repositories"`
-				}{[]planView{}}
-				short := 0
-				for _, x := range r.GetRepositories() {
-					v.Repositories = append(v.Repositories, planOf(x))
-					if len(x.GetShortfalls()) > 0 {
-						short++
-					}
-				}
-				err = a.Print(v, func(w io.Writer) {
-					for _, x := range v.Repositories {
-						x.text(w)
-					}
-					if len(v.Repositories) == 0 {
-						fmt.Fprintln(w, "nothing has been backed up yet")
-					}
-				})
-				if err == nil && short > 0 {
-					err = term.Falsef("%d repositories miss something of their class", short)
-				}
-				return err
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		r, err := c.Placement.Plan(ctx, &nodepb.PlanRequest{})
+		if err != nil {
+			return fmt.Errorf("plan: %w", err)
+		}
+		v := struct {
+			Repositories []planView `json:"repositories"`
+		}{[]planView{}}
+		short := 0
+		for _, x := range r.GetRepositories() {
+			v.Repositories = append(v.Repositories, planOf(x))
+			if len(x.GetShortfalls()) > 0 {
+				short++
+			}
+		}
+		err = a.Print(v, func(w io.Writer) {
+			for _, x := range v.Repositories {
+				x.text(w)
+			}
+			if len(v.Repositories) == 0 {
+				fmt.Fprintln(w, "nothing has been backed up yet")
+			}
+		})
+		if err == nil && short > 0 {
+			err = term.Falsef("%d repositories miss something of their class", short)
+		}
+		return err
 	})
 }
 

@@ -90,19 +90,16 @@ func planPrintCommand(a *cli.App) *cobra.Command {
 }
 
 func planShowCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "show [CODE]",
 		Short: "show the plan of this centre, or of any other",
 		Args:  cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {
-				p, err := fetchPlan(cmd.Context(), c, strings.Join(args, ""))
-				if err != nil {
-					return err
-				}
-				return a.Print(p, func(w io.Writer) { printPlan(w, p) })
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		p, err := fetchPlan(ctx, c, strings.Join(args, ""))
+		if err != nil {
+			return err
+		}
+		return a.Print(p, func(w io.Writer) { printPlan(w, p) })
 	})
 }
 

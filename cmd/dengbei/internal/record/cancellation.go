@@ -1,6 +1,7 @@
 package record
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -67,26 +68,23 @@ the authority and those above it. A cancelled record stays readable, with its by
 }
 
 func recordApproveCancellationCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use:   "approve-cancellation NUMBER",
 		Short: "decide on a prepared cancellation: the record ends, and its certificate is revoked",
 		Long: `Decide on the cancellation that another officer has prepared; "record show" tells the reason. This is final. Who prepared it
 cannot decide: add a second registrar with "account add".`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
-				seen, err := c.Records.Show(cmd.Context(), &nodepb.ShowRecordRequest{Number: args[0], Level: nodepb.ReadLevel_LINEARIZABLE})
-				if err != nil {
-					return fmt.Errorf("cancel %s: %w", args[0], err)
-				}
-				r, err := c.Records.Cancel(cmd.Context(), &nodepb.CancelRequest{Number: args[0], Seed: seen.GetRecord().GetCancellation().GetSeed()})
-				if err != nil {
-					return fmt.Errorf("cancel %s: %w", args[0], err)
-				}
-				v := recordOf(r)
-				return a.Print(v, v.text)
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		seen, err := c.Records.Show(ctx, &nodepb.ShowRecordRequest{Number: args[0], Level: nodepb.ReadLevel_LINEARIZABLE})
+		if err != nil {
+			return fmt.Errorf("cancel %s: %w", args[0], err)
+		}
+		r, err := c.Records.Cancel(ctx, &nodepb.CancelRequest{Number: args[0], Seed: seen.GetRecord().GetCancellation().GetSeed()})
+		if err != nil {
+			return fmt.Errorf("cancel %s: %w", args[0], err)
+		}
+		v := recordOf(r)
+		return a.Print(v, v.text)
 	})
 }
 
@@ -103,38 +101,35 @@ type recordStatusView struct {
 
 func certificateStatusCommand(a *cli.App) *cobra.Command {
 	var out string
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use:   "status NUMBER [-o FILE]",
 		Short: "say whether a record still counts, and get the proof if it does not",
 		Long: `Ask whether a record is in force. If it was cancelled, superseded or destroyed, -o writes its status file, which proves that to anybody:
 dengbei-verify CERTIFICATE --status FILE. While the record is in force there is no file. Any centre gives the same one.
 Exit status 0: the node has answered, whatever the answer is.`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
-				r, err := c.Records.Status(cmd.Context(), &nodepb.ShowRecordRequest{Number: args[0], Level: nodepb.ReadLevel_LINEARIZABLE})
-				if err != nil {
-					return fmt.Errorf("status of %s: %w", args[0], err)
-				}
-				v := recordStatusView{Number: r.GetNumber(), State: r.GetState(), Ended: term.Instant(r.GetEndedAtMillis()), Successor: r.GetSuccessor(),
-					LogSize: r.GetLogSize(), Proof: string(r.GetFile())}
-				if out != "" && v.Proof != "" {
-					if err := cli.WriteFileDurable(out, r.GetFile(), 0o644, true); err != nil {
-						return err
-					}
-					v.File = out
-				}
-				return a.Print(v, func(w io.Writer) {
-					fmt.Fprintf(w, "%s\t%s\n", v.Number, standing(v.State, v.Ended, v.Successor))
-					switch {
-					case v.Proof == "":
-						fmt.Fprintf(w, "\tas of a log of %d entries\n", v.LogSize)
-					case v.File != "":
-						fmt.Fprintf(w, "proof\twritten to %s\n", v.File)
-					}
-				})
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		r, err := c.Records.Status(ctx, &nodepb.ShowRecordRequest{Number: args[0], Level: nodepb.ReadLevel_LINEARIZABLE})
+		if err != nil {
+			return fmt.Errorf("status of %s: %w", args[0], err)
+		}
+		v := recordStatusView{Number: r.GetNumber(), State: r.GetState(), Ended: term.Instant(r.GetEndedAtMillis()), Successor: r.GetSuccessor(),
+			LogSize: r.GetLogSize(), Proof: string(r.GetFile())}
+		if out != "" && v.Proof != "" {
+			if err := cli.WriteFileDurable(out, r.GetFile(), 0o644, true); err != nil {
+				return err
+			}
+			v.File = out
+		}
+		return a.Print(v, func(w io.Writer) {
+			fmt.Fprintf(w, "%s\t%s\n", v.Number, standing(v.State, v.Ended, v.Successor))
+			switch {
+			case v.Proof == "":
+				fmt.Fprintf(w, "\tas of a log of %d entries\n", v.LogSize)
+			case v.File != "":
+				fmt.Fprintf(w, "proof\twritten to %s\n", v.File)
+			}
+		})
 	})
 	cmd.Flags().StringVarP(&out, "output", "o", "", "`FILE` to write the proof to")
 	return cmd

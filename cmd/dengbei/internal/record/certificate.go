@@ -34,7 +34,7 @@ func certificateCommand(a *cli.App) *cobra.Command {
 
 func certificateGetCommand(a *cli.App) *cobra.Command {
 	var out string
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use:   "get NUMBER [-o FILE]",
 		Short: "get the certificate of a record",
 		Long: `Get the certificate of a record. There is one as soon as a countersigned checkpoint covers the record, which takes about a second;
@@ -42,38 +42,35 @@ until then the exit status is 1. The certificate of a record that was cancelled 
 was registered; that the record counts no longer is said beside it, and proven by "certificate status". If the network has its log
 time-stamped, that comes up to an hour later: the certificate is then the same with the time-stamp at its end.`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
-				r, err := c.Records.Certificate(cmd.Context(), &nodepb.ShowRecordRequest{Number: args[0]})
-				if err != nil {
-					return fmt.Errorf("certificate %s: %w", args[0], err)
-				}
-				if out != "" {
-					if err := cli.WriteFileDurable(out, r.GetCertificate(), 0o644, true); err != nil {
-						return err
-					}
-				}
-				status := r.GetStatus()
-				v := struct {
-					Number      string `json:"number"`
-					File        string `json:"file,omitempty"`
-					Certificate string `json:"certificate"`
-					State       string `json:"state"`
-					Ended       string `json:"ended_at,omitempty"`
-					Successor   string `json:"superseded_by,omitempty"`
-				}{r.GetNumber(), out, string(r.GetCertificate()), status.GetState(), term.Instant(status.GetEndedAtMillis()), status.GetSuccessor()}
-				if v.Ended != "" && !a.JSON {
-					a.Note("record %s is %s", v.Number, standing(v.State, v.Ended, v.Successor))
-				}
-				return a.Print(v, func(w io.Writer) {
-					if out != "" {
-						fmt.Fprintf(w, "certificate %s written to %s\n", v.Number, out)
-						return
-					}
-					_, _ = io.WriteString(w, v.Certificate)
-				})
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		r, err := c.Records.Certificate(ctx, &nodepb.ShowRecordRequest{Number: args[0]})
+		if err != nil {
+			return fmt.Errorf("certificate %s: %w", args[0], err)
+		}
+		if out != "" {
+			if err := cli.WriteFileDurable(out, r.GetCertificate(), 0o644, true); err != nil {
+				return err
+			}
+		}
+		status := r.GetStatus()
+		v := struct {
+			Number      string `json:"number"`
+			File        string `json:"file,omitempty"`
+			Certificate string `json:"certificate"`
+			State       string `json:"state"`
+			Ended       string `json:"ended_at,omitempty"`
+			Successor   string `json:"superseded_by,omitempty"`
+		}{r.GetNumber(), out, string(r.GetCertificate()), status.GetState(), term.Instant(status.GetEndedAtMillis()), status.GetSuccessor()}
+		if v.Ended != "" && !a.JSON {
+			a.Note("record %s is %s", v.Number, standing(v.State, v.Ended, v.Successor))
+		}
+		return a.Print(v, func(w io.Writer) {
+			if out != "" {
+				fmt.Fprintf(w, "certificate %s written to %s\n", v.Number, out)
+				return
+			}
+			_, _ = io.WriteString(w, v.Certificate)
+		})
 	})
 	cmd.Flags().StringVarP(&out, "output", "o", "", "`FILE` to write (default: standard output)")
 	return cmd
@@ -81,21 +78,18 @@ time-stamped, that comes up to an hour later: the certificate is then the same w
 
 func certificatePDFCommand(a *cli.App) *cobra.Command {
 	var out, lang string
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use:   "pdf NUMBER [-o FILE.pdf]",
 		Short: "get the certificate of a record as a PDF, to print and seal",
 		Long: `Write the certificate as one A4 page in the name of its authority, with the technical proof as an annex and the certificate file
 attached. This machine needs a Chinese TrueType font.`,
 		Args: cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
-				held, page, err := c.PrintableCertificate(cmd.Context(), args[0], lang)
-				if err != nil {
-					return fmt.Errorf("certificate %s: %w", args[0], err)
-				}
-				return writeCertificate(a, held, page, cmp.Or(out, held.Number+".pdf"), true)
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		held, page, err := c.PrintableCertificate(ctx, args[0], lang)
+		if err != nil {
+			return fmt.Errorf("certificate %s: %w", args[0], err)
+		}
+		return writeCertificate(a, held, page, cmp.Or(out, held.Number+".pdf"), true)
 	})
 	cmd.Flags().StringVarP(&out, "output", "o", "", "`FILE.pdf` to write (default: NUMBER.pdf)")
 	cmd.Flags().StringVar(&lang, "lang", certificate.DefaultLanguage, "`LANGUAGE`: zh-CN or en")

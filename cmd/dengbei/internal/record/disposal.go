@@ -253,48 +253,42 @@ func showDisposal(a *cli.App, d *nodepb.Disposal, err error) error {
 
 func disposalListCommand(a *cli.App) *cobra.Command {
 	req := &nodepb.ListDisposalsRequest{}
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use:   "list",
 		Short: "the appraisals of this centre",
 		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
-				r, err := c.Disposals.List(cmd.Context(), req)
-				if err != nil {
-					return err
-				}
-				v := struct {
-					Disposals []disposalView `json:"disposals"`
-				}{[]disposalView{}}
-				for _, d := range r.GetDisposals() {
-					v.Disposals = append(v.Disposals, disposalOf(d))
-				}
-				return a.Print(v, func(w io.Writer) {
-					fmt.Fprintln(w, "APPRAISAL\tSTATE\tPREPARED\tBY\tTO DESTROY\tDESTROYED\tFROM")
-					for _, d := range v.Disposals {
-						fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%d\t%s\n", d.ID[:min(12, len(d.ID))], d.State, d.Prepared, term.Safe(d.PreparedBy),
-							d.Destroy+d.DestroyItems, d.Destroyed+d.DestroyedItems, d.Releasable)
-					}
-				})
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		r, err := c.Disposals.List(ctx, req)
+		if err != nil {
+			return err
+		}
+		v := struct {
+			Disposals []disposalView `json:"disposals"`
+		}{[]disposalView{}}
+		for _, d := range r.GetDisposals() {
+			v.Disposals = append(v.Disposals, disposalOf(d))
+		}
+		return a.Print(v, func(w io.Writer) {
+			fmt.Fprintln(w, "APPRAISAL\tSTATE\tPREPARED\tBY\tTO DESTROY\tDESTROYED\tFROM")
+			for _, d := range v.Disposals {
+				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%d\t%s\n", d.ID[:min(12, len(d.ID))], d.State, d.Prepared, term.Safe(d.PreparedBy),
+					d.Destroy+d.DestroyItems, d.Destroyed+d.DestroyedItems, d.Releasable)
+			}
+		})
 	})
 	cmd.Flags().BoolVar(&req.Open, "open", false, "only those that wait for somebody")
 	return cmd
 }
 
 func disposalShowCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use:   "show ID",
 		Short: "everything about one appraisal: verdicts, officers, orders, and which copies are gone",
 		Long:  "Show an appraisal. The beginning of its ID is enough.",
 		Args:  cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
-				reply, err := c.Disposals.Show(cmd.Context(), &nodepb.ShowDisposalRequest{Id: args[0]})
-				return showDisposal(a, reply, err)
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		reply, err := c.Disposals.Show(ctx, &nodepb.ShowDisposalRequest{Id: args[0]})
+		return showDisposal(a, reply, err)
 	})
 }
 

@@ -22,7 +22,7 @@ import (
 func disposalDueCommand(a *cli.App) *cobra.Command {
 	var out string
 	req := &nodepb.DueRecordsRequest{WithItems: true}
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use:   "due [-o LIST.csv]",
 		Short: "list the records and items whose retention term (保管期限) has ended",
 		Long: `List the records of this centre whose retention term has ended and that no appraisal has dealt with, older versions and
@@ -30,18 +30,15 @@ cancelled records among them. Of a record that is kept longer, the items (件) t
 ZIP file, is kept until its last item is due. With -o the list becomes a table to fill in: 销毁, 永久 or a number of years in the second
 column, for "disposal appraise".`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
-				v, err := listDue(cmd.Context(), c, req)
-				if v.File = out; err == nil && out != "" {
-					err = cli.WritePage(out, v.writeTable)
-				}
-				if err != nil {
-					return err
-				}
-				return a.Print(v, v.text)
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		v, err := listDue(ctx, c, req)
+		if v.File = out; err == nil && out != "" {
+			err = cli.WritePage(out, v.writeTable)
+		}
+		if err != nil {
+			return err
+		}
+		return a.Print(v, v.text)
 	})
 	cmd.Flags().StringVarP(&out, "output", "o", "", "`LIST.csv` to write")
 	cmd.Flags().StringVar(&req.Registrant, "registrant", "", "only records of the unit with this `ID`")

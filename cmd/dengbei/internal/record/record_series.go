@@ -28,28 +28,25 @@ type seriesVersionView struct {
 
 func recordSeriesCommand(a *cli.App) *cobra.Command {
 	var registrant string
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use:   "series [NAME]",
 		Short: "list series (数据系列), or the versions of one",
 		Long: `Without NAME, list the series with the newest version of each. With NAME, list the registered versions of that series, newest first.
 A unit sees its own series; an officer names the unit of a series with --registrant. Each version is a record, which "record show" and
 "restore" take by its number.`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
-				var all []*nodepb.Record
-				var err error
-				if len(args) == 0 {
-					all, err = newestVersions(cmd.Context(), c, registrant)
-				} else {
-					all, err = versionsOf(cmd.Context(), c, registrant, args[0])
-				}
-				if err != nil {
-					return fmt.Errorf("list series: %w", err)
-				}
-				return printVersions(a, all)
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		var all []*nodepb.Record
+		var err error
+		if len(args) == 0 {
+			all, err = newestVersions(ctx, c, registrant)
+		} else {
+			all, err = versionsOf(ctx, c, registrant, args[0])
+		}
+		if err != nil {
+			return fmt.Errorf("list series: %w", err)
+		}
+		return printVersions(a, all)
 	})
 	cmd.Flags().StringVar(&registrant, "registrant", "", "`ID` of the unit, such as 330102/shebao")
 	return cmd

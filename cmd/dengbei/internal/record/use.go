@@ -221,53 +221,47 @@ func useRefuseCommand(a *cli.App) *cobra.Command {
 
 func useListCommand(a *cli.App) *cobra.Command {
 	q := &nodepb.ListUsesRequest{}
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use:   "list",
 		Short: "who asked for which records, and what was decided",
 		Args:  cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
-				v := struct {
-					Uses []useView `json:"uses"`
-				}{[]useView{}}
-				for first := true; first || q.After != ""; first = false {
-					r, err := c.Uses.List(cmd.Context(), q)
-					if err != nil {
-						return fmt.Errorf("list requests for use: %w", err)
-					}
-					for _, u := range r.GetUses() {
-						v.Uses = append(v.Uses, useOf(u))
-					}
-					q.After = r.GetNextAfter()
-				}
-				return a.Print(v, func(w io.Writer) {
-					fmt.Fprintln(w, "REQUEST\tSTATE\tREQUESTED\tBY\tRECIPIENT\tPURPOSE\tFOR")
-					for _, u := range v.Uses {
-						fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", u.ID, u.State, u.Requested, term.Safe(u.By), term.Safe(u.Recipient),
-							term.Safe(u.Purpose), term.Safe(u.What))
-					}
-				})
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		v := struct {
+			Uses []useView `json:"uses"`
+		}{[]useView{}}
+		for first := true; first || q.After != ""; first = false {
+			r, err := c.Uses.List(ctx, q)
+			if err != nil {
+				return fmt.Errorf("list requests for use: %w", err)
+			}
+			for _, u := range r.GetUses() {
+				v.Uses = append(v.Uses, useOf(u))
+			}
+			q.After = r.GetNextAfter()
+		}
+		return a.Print(v, func(w io.Writer) {
+			fmt.Fprintln(w, "REQUEST\tSTATE\tREQUESTED\tBY\tRECIPIENT\tPURPOSE\tFOR")
+			for _, u := range v.Uses {
+				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", u.ID, u.State, u.Requested, term.Safe(u.By), term.Safe(u.Recipient),
+					term.Safe(u.Purpose), term.Safe(u.What))
+			}
+		})
 	})
 	cmd.Flags().BoolVar(&q.Waiting, "waiting", false, "only those that wait for a decision")
 	return cmd
 }
 
 func useShowCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use:   "show ID",
 		Short: "a request for use, with what was restored under it",
 		Args:  cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
-				u, err := c.Uses.Show(cmd.Context(), &nodepb.ShowUseRequest{Id: args[0]})
-				if err != nil {
-					return err
-				}
-				return showUse(a, u)
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		u, err := c.Uses.Show(ctx, &nodepb.ShowUseRequest{Id: args[0]})
+		if err != nil {
+			return err
+		}
+		return showUse(a, u)
 	})
 }
 

@@ -252,19 +252,16 @@ func verificationListCommand(a *cli.App) *cobra.Command {
 
 func verificationShowCommand(a *cli.App) *cobra.Command {
 	var o reportOutput
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use:   "show ID [-o FILE]",
 		Short: "what came of a question, and the report again",
 		Args:  cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
-				v, err := c.Verifications.Show(cmd.Context(), &nodepb.ShowVerificationRequest{Id: args[0]})
-				if err != nil {
-					return err
-				}
-				return errors.Join(showVerification(cmd.Context(), a, c, v, o))
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		v, err := c.Verifications.Show(ctx, &nodepb.ShowVerificationRequest{Id: args[0]})
+		if err != nil {
+			return err
+		}
+		return errors.Join(showVerification(ctx, a, c, v, o))
 	})
 	o.flags(cmd)
 	return cmd

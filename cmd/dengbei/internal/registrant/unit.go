@@ -1,6 +1,7 @@
 package registrant
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"strings"
@@ -149,35 +150,32 @@ func (v unitView) text(w io.Writer) {
 
 func registrantListCommand(a *cli.App) *cobra.Command {
 	var q nodepb.ListUnitsRequest
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use:   "list",
 		Short: "list the units of this centre, or of an area",
 		Long: `List units. PRIORITY is the place in every queue: inspection, decisions, backups, off-site copies, recovery. A unit is found by any
 name that it had.`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
-				v := struct {
-					Units []unitView `json:"units"`
-				}{[]unitView{}}
-				for first := true; first || q.After != ""; first = false {
-					r, err := c.Registrants.List(cmd.Context(), &q)
-					if err != nil {
-						return fmt.Errorf("list units: %w", err)
-					}
-					for _, e := range r.GetUnits() {
-						v.Units = append(v.Units, unitViewOf(e))
-					}
-					q.After = r.GetNextAfter()
-				}
-				return a.Print(v, func(w io.Writer) {
-					fmt.Fprintln(w, "UNIT\tNAME\tSCOPE\tPRIORITY\tFONDS\tCREDIT CODE\tSTATE")
-					for _, u := range v.Units {
-						fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%s\t%s\t%s\n", term.Safe(u.ID), term.Safe(u.called()), u.Scope, u.Priority, term.Safe(u.Fonds), u.CreditCode, u.standing())
-					}
-				})
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		v := struct {
+			Units []unitView `json:"units"`
+		}{[]unitView{}}
+		for first := true; first || q.After != ""; first = false {
+			r, err := c.Registrants.List(ctx, &q)
+			if err != nil {
+				return fmt.Errorf("list units: %w", err)
+			}
+			for _, e := range r.GetUnits() {
+				v.Units = append(v.Units, unitViewOf(e))
+			}
+			q.After = r.GetNextAfter()
+		}
+		return a.Print(v, func(w io.Writer) {
+			fmt.Fprintln(w, "UNIT\tNAME\tSCOPE\tPRIORITY\tFONDS\tCREDIT CODE\tSTATE")
+			for _, u := range v.Units {
+				fmt.Fprintf(w, "%s\t%s\t%s\t%d\t%s\t%s\t%s\n", term.Safe(u.ID), term.Safe(u.called()), u.Scope, u.Priority, term.Safe(u.Fonds), u.CreditCode, u.standing())
+			}
+		})
 	})
 	f := cmd.Flags()
 	f.StringVar(&q.Area, "area", "", "the division with this `CODE` and all below it")

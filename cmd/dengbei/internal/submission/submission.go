@@ -134,17 +134,14 @@ func (v View) text(w io.Writer) {
 
 func submissionListCommand(a *cli.App) *cobra.Command {
 	var q nodepb.ListSubmissionsRequest
-	cmd := a.WithTargetFlags(&cobra.Command{
+	cmd := a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use:   "list",
 		Short: "list submissions",
 		Long: `List submissions, oldest first. With a --state in which they wait they stand in the order of the work instead, as in every queue of the
 node: livelihood units, government units, major projects, volunteers, each a day before the next. So what has waited long comes before
 what came later, whatever it is.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
-				return listSubmissions(cmd.Context(), a, c.Submissions, &q)
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		return listSubmissions(ctx, a, c.Submissions, &q)
 	})
 	cmd.Flags().StringVar(&q.State, "state", "", "only `STATE`: announced, received, inspected, accepted, returned, refused, snapshotted, registered")
 	cmd.Flags().StringVar(&q.Registrant, "registrant", "", "only this registrant's")
@@ -218,27 +215,24 @@ func ResolveID(ctx context.Context, c nodepb.SubmissionsClient, given string) (s
 }
 
 func submissionShowCommand(a *cli.App) *cobra.Command {
-	return a.WithTargetFlags(&cobra.Command{
+	return a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use:   "show ID",
 		Short: "show one submission",
 		Args:  cobra.ExactArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
-				id, err := ResolveID(cmd.Context(), c.Submissions, args[0])
-				if err != nil {
-					return err
-				}
-				s, err := c.Submissions.Show(cmd.Context(), &nodepb.ShowSubmissionRequest{Id: id})
-				if err != nil {
-					return fmt.Errorf("show submission %s: %w", args[0], err)
-				}
-				v := ViewOf(s)
-				return a.Print(v, func(w io.Writer) {
-					fmt.Fprintf(w, "submission\t%s\nregistrant\t%s\nreceived\t%s at %s: %d records, %d files, %s\n", v.ID, term.Safe(v.Registrant), v.Received, v.Centre, v.Records, v.Files, term.ByteCount(v.Bytes))
-					v.text(w)
-				})
-			})
-		},
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		id, err := ResolveID(ctx, c.Submissions, args[0])
+		if err != nil {
+			return err
+		}
+		s, err := c.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: id})
+		if err != nil {
+			return fmt.Errorf("show submission %s: %w", args[0], err)
+		}
+		v := ViewOf(s)
+		return a.Print(v, func(w io.Writer) {
+			fmt.Fprintf(w, "submission\t%s\nregistrant\t%s\nreceived\t%s at %s: %d records, %d files, %s\n", v.ID, term.Safe(v.Registrant), v.Received, v.Centre, v.Records, v.Files, term.ByteCount(v.Bytes))
+			v.text(w)
+		})
 	})
 }
 
