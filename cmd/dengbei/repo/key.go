@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/cmd/dengbei/term"
@@ -54,7 +55,9 @@ func (r *commands) keyCommand() *cobra.Command {
 		Long: `Each key file holds the repository's master key under a password of its own. Removing a key makes its password useless for
 whoever comes later; who has read the master key before keeps it: then copy what matters into a new repository.`,
 	}
-	cmd.AddCommand(r.keyListCommand(), r.keyAddCommand(), r.keyRemoveCommand(), r.keyPasswdCommand())
+	add := r.keySaveCommand("add", "let another password open the repository too", appending, (*opened).AddKey)
+	passwd := r.keySaveCommand("passwd", "replace the key in use by one with another password", removing, (*opened).ChangePassword)
+	cmd.AddCommand(r.keyListCommand(), add, r.keyRemoveCommand(), passwd)
 	return cmd
 }
 
@@ -89,18 +92,21 @@ func (r *commands) keyListCommand() *cobra.Command {
 	}
 }
 
-func (r *commands) keyAddCommand() *cobra.Command {
+// saveKey is a method of a repository that writes a key for a password.
+type saveKey func(*opened, context.Context, string, repository.KeyOptions) (chunkstore.Entry, error)
+
+func (r *commands) keySaveCommand(name, short string, u use, save saveKey) *cobra.Command {
 	var key newKey
 	cmd := &cobra.Command{
-		Use:   "add",
-		Short: "let another password open the repository too",
+		Use:   name,
+		Short: short,
 		Args:  cobra.NoArgs,
-		RunE: r.run(r.withKeys(appending, func(ctx context.Context, repo *opened, _ []string) error {
+		RunE: r.run(r.withKeys(u, func(ctx context.Context, repo *opened, _ []string) error {
 			password, err := key.password()
 			if err != nil {
 				return err
 			}
-			e, err := repo.AddKey(ctx, password, key.options())
+			e, err := save(repo, ctx, password, key.options())
 			if err != nil {
 				return err
 			}
@@ -127,28 +133,6 @@ func (r *commands) keyRemoveCommand() *cobra.Command {
 			return r.printKey("removed", id)
 		})),
 	}
-}
-
-func (r *commands) keyPasswdCommand() *cobra.Command {
-	var key newKey
-	cmd := &cobra.Command{
-		Use:   "passwd",
-		Short: "replace the key in use by one with another password",
-		Args:  cobra.NoArgs,
-		RunE: r.run(r.withKeys(removing, func(ctx context.Context, repo *opened, _ []string) error {
-			password, err := key.password()
-			if err != nil {
-				return err
-			}
-			e, err := repo.ChangePassword(ctx, password, key.options())
-			if err != nil {
-				return err
-			}
-			return r.printKey("saved", e.Name.ID)
-		})),
-	}
-	key.flags(cmd)
-	return cmd
 }
 
 // withKeys opens the repository for a command.

@@ -32,9 +32,7 @@ func keyChainCommand(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.Print(struct {
-				File string `json:"file"`
-			}{out}, func(w io.Writer) { fmt.Fprintln(w, "send this to the CA:", out) })
+			return a.PrintFile(out, "send this to the CA: "+out)
 		})
 	request.Flags().StringVar(&name, "name", "", "`NAME` of the institution (required)")
 	request.Flags().StringVarP(&out, "output", "o", "", "new `FILE` for the request (required)")

@@ -97,7 +97,12 @@ func (a *App) SaveFile(path string, write func(io.Writer) error) error {
 	if err := StreamFileDurable(path, 0o644, true, write); err != nil {
 		return err
 	}
+	return a.PrintFile(path, path)
+}
+
+// PrintFile reports that a file was written: its name as JSON, or else a line of text.
+func (a *App) PrintFile(path, text string) error {
 	return a.Print(struct {
 		File string `json:"file"`
-	}{path}, func(w io.Writer) { fmt.Fprintln(w, path) })
+	}{path}, func(w io.Writer) { fmt.Fprintln(w, text) })
 }

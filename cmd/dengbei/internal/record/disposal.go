@@ -472,9 +472,7 @@ that is not confirmed to be gone, and the carriers that people have to destroy; 
 				case err != nil:
 					return err
 				}
-				return a.Print(struct {
-					File string `json:"file"`
-				}{out}, func(w io.Writer) { fmt.Fprintf(w, "%s is to be printed, signed and stamped\n", out) })
+				return a.PrintFile(out, out+" is to be printed, signed and stamped")
 			})
 		},
 	})

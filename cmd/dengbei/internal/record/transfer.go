@@ -92,21 +92,14 @@ func transferDueCommand(a *cli.App) *cobra.Command {
 func transferListCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "list transfers, the newest first", Args: cobra.NoArgs}
 	return a.WithClient(cli.AsRegistrar, cmd, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		req := &nodepb.ListTransfersRequest{}
+		all, err := cli.ListAll(ctx, c.Custody.List, req, &req.After, (*nodepb.ListTransfersReply).GetTransfers, transferViewOf)
+		if err != nil {
+			return err
+		}
 		v := struct {
 			Transfers []transferView `json:"transfers"`
-		}{[]transferView{}}
-		for req := (&nodepb.ListTransfersRequest{}); ; {
-			page, err := c.Custody.List(ctx, req)
-			if err != nil {
-				return err
-			}
-			for _, x := range page.GetTransfers() {
-				v.Transfers = append(v.Transfers, transferViewOf(x))
-			}
-			if req.After = page.GetNextAfter(); req.GetAfter() == "" {
-				break
-			}
-		}
+		}{all}
 		return a.Print(v, func(w io.Writer) {
 			fmt.Fprintln(w, "ID\tSTATE\tRECORDS\tUNIT")
 			for _, x := range v.Transfers {
@@ -231,9 +224,7 @@ func transferFormCommand(a *cli.App) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.Print(struct {
-			File string `json:"file"`
-		}{*out}, func(w io.Writer) { fmt.Fprintf(w, "written to %s\n", *out) })
+		return a.PrintFile(*out, "written to "+*out)
 	})
 }
 

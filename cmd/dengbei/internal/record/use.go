@@ -226,19 +226,13 @@ func useListCommand(a *cli.App) *cobra.Command {
 		Short: "who asked for which records, and what was decided",
 		Args:  cobra.NoArgs,
 	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		all, err := cli.ListAll(ctx, c.Uses.List, q, &q.After, (*nodepb.ListUsesReply).GetUses, useOf)
+		if err != nil {
+			return fmt.Errorf("list requests for use: %w", err)
+		}
 		v := struct {
 			Uses []useView `json:"uses"`
-		}{[]useView{}}
-		for first := true; first || q.After != ""; first = false {
-			r, err := c.Uses.List(ctx, q)
-			if err != nil {
-				return fmt.Errorf("list requests for use: %w", err)
-			}
-			for _, u := range r.GetUses() {
-				v.Uses = append(v.Uses, useOf(u))
-			}
-			q.After = r.GetNextAfter()
-		}
+		}{all}
 		return a.Print(v, func(w io.Writer) {
 			fmt.Fprintln(w, "REQUEST\tSTATE\tREQUESTED\tBY\tRECIPIENT\tPURPOSE\tFOR")
 			for _, u := range v.Uses {
@@ -278,19 +272,13 @@ func useRestoresCommand(a *cli.App) *cobra.Command {
 				return err
 			}
 			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
+				all, err := cli.ListAll(cmd.Context(), c.Uses.Restores, q, &q.After, (*nodepb.ListRestoresReply).GetRestores, restoredUseOf)
+				if err != nil {
+					return fmt.Errorf("list restores: %w", err)
+				}
 				v := struct {
 					Restores []restoredUseView `json:"restores"`
-				}{[]restoredUseView{}}
-				for first := true; first || q.After != ""; first = false {
-					r, err := c.Uses.Restores(cmd.Context(), q)
-					if err != nil {
-						return fmt.Errorf("list restores: %w", err)
-					}
-					for _, x := range r.GetRestores() {
-						v.Restores = append(v.Restores, restoredUseOf(x))
-					}
-					q.After = r.GetNextAfter()
-				}
+				}{all}
 				return a.Print(v, func(w io.Writer) {
 					fmt.Fprintln(w, "RESTORE\tBEGAN\tBY\tOUTCOME\tWHAT")
 					for _, x := range v.Restores {

@@ -215,19 +215,14 @@ func verificationListCommand(a *cli.App) *cobra.Command {
 				return err
 			}
 			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
+				all, err := cli.ListAll(cmd.Context(), c.Verifications.List, q, &q.After,
+					(*nodepb.ListVerificationsReply).GetVerifications, verificationOf)
+				if err != nil {
+					return fmt.Errorf("list verifications: %w", err)
+				}
 				v := struct {
 					Verifications []verificationView `json:"verifications"`
-				}{[]verificationView{}}
-				for first := true; first || q.After != ""; first = false {
-					r, err := c.Verifications.List(cmd.Context(), q)
-					if err != nil {
-						return fmt.Errorf("list verifications: %w", err)
-					}
-					for _, x := range r.GetVerifications() {
-						v.Verifications = append(v.Verifications, verificationOf(x))
-					}
-					q.After = r.GetNextAfter()
-				}
+				}{all}
 				return a.Print(v, func(w io.Writer) {
 					fmt.Fprintln(w, "VERIFICATION\tASKED\tBY\tFOR\tPURPOSE\tANSWERED\tRECORDS\tASKED ABOUT")
 					for _, x := range v.Verifications {

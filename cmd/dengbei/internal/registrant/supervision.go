@@ -121,16 +121,10 @@ func printMatter(a *cli.App, m *nodepb.Matter, err error) error {
 }
 
 func listMatters(ctx context.Context, a *cli.App, c *rpc.Client) error {
-	all := []matterView{}
-	for req, more := (&nodepb.ListMattersRequest{}), true; more; more = req.GetAfter() != "" {
-		r, err := c.Supervision.List(ctx, req)
-		if err != nil {
-			return err
-		}
-		for _, m := range r.GetMatters() {
-			all = append(all, matterOf(m))
-		}
-		req.After = r.GetNextAfter()
+	req := &nodepb.ListMattersRequest{}
+	all, err := cli.ListAll(ctx, c.Supervision.List, req, &req.After, (*nodepb.ListMattersReply).GetMatters, matterOf)
+	if err != nil {
+		return err
 	}
 	return a.Print(map[string]any{"matters": all}, func(w io.Writer) {
 		if len(all) == 0 {

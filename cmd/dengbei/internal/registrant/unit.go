@@ -157,19 +157,13 @@ func registrantListCommand(a *cli.App) *cobra.Command {
 name that it had.`,
 		Args: cobra.NoArgs,
 	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		all, err := cli.ListAll(ctx, c.Registrants.List, &q, &q.After, (*nodepb.ListUnitsReply).GetUnits, unitViewOf)
+		if err != nil {
+			return fmt.Errorf("list units: %w", err)
+		}
 		v := struct {
 			Units []unitView `json:"units"`
-		}{[]unitView{}}
-		for first := true; first || q.After != ""; first = false {
-			r, err := c.Registrants.List(ctx, &q)
-			if err != nil {
-				return fmt.Errorf("list units: %w", err)
-			}
-			for _, e := range r.GetUnits() {
-				v.Units = append(v.Units, unitViewOf(e))
-			}
-			q.After = r.GetNextAfter()
-		}
+		}{all}
 		return a.Print(v, func(w io.Writer) {
 			fmt.Fprintln(w, "UNIT\tNAME\tSCOPE\tPRIORITY\tFONDS\tCREDIT CODE\tSTATE")
 			for _, u := range v.Units {

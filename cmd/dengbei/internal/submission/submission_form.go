@@ -56,9 +56,7 @@ node does not know stays blank.`,
 				if err := cli.WritePage(out, func(w io.Writer) error { return form.Render(w, h, texts.Lang(), forms...) }); err != nil {
 					return err
 				}
-				return a.Print(struct {
-					File string `json:"file"`
-				}{out}, func(w io.Writer) { fmt.Fprintf(w, "%s is to be printed, signed and stamped\n", out) })
+				return a.PrintFile(out, out+" is to be printed, signed and stamped")
 			})
 		},
 	})
