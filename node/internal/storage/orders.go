@@ -94,15 +94,6 @@ func (s *Service) askCountersignature(ctx context.Context, serverID string, orde
 	return reply.GetSignature(), err
 }
 
-// ReleaseUnused orders registered files deleted that no record needs any more, and deletes them here. What takes their place is
-// registered, and [Service.Behind] names no holder that lacks it.
-func (w *Rewriter) ReleaseUnused(ctx context.Context, names []string) error {
-	return w.ReleaseAndDelete(ctx, names, func(m *registrypb.Manifest) error {
-		return w.service.Issue(ctx, &registrypb.ReleaseRecords{Id: NewOrderID(), Manifest: m,
-			Terms: &registrypb.OrderTerms{Reason: registrypb.OrderReason_ORDER_REASON_UNUSED_FILES}})
-	})
-}
-
 // Has reports whether the repository's registered set has a file.
 func (w *Rewriter) Has(name string) bool {
 	_, ok := w.own.set.File(name)
