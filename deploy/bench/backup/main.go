@@ -26,6 +26,7 @@ import (
 
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
+	"dengbei/deploy/internal/startup"
 )
 
 type flags struct {
@@ -50,30 +51,12 @@ func main() {
 	flag.Int64Var(&f.mib, "size", 0, "`MiB` of each corpus; by default 1024, with --quick 16")
 	flag.BoolVar(&f.copy, "copy", false, "compare with cp too, which neither cuts, hashes nor encrypts anything: the limit of this machine and its disk")
 	flag.StringVar(&f.only, "corpus", "", "only the corpus whose `name` begins so")
-	process.Main("backup", func(ctx context.Context) error {
-		flag.Parse()
-		return run(ctx, &f)
-	}, nil)
+	process.Main("backup", startup.InTempDir(&f, &f.dir, run), nil)
 }
 
-func run(ctx context.Context, f *flags) (err error) {
-	if f.rounds == 0 {
-		f.rounds = 3
-		if f.Quick {
-			f.rounds = 1
-		}
-	}
-	if f.mib == 0 {
-		f.mib = 1024
-		if f.Quick {
-			f.mib = 16
-		}
-	}
-	dir, err := os.MkdirTemp(f.dir, "dengbei-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
+func run(ctx context.Context, f *flags, dir string) (err error) {
+	startup.Default(&f.rounds, f.Quick, 3, 1)
+	startup.Default(&f.mib, f.Quick, 1024, 16)
 	if f.ours, err = process.Dengbei(ctx, f.ours, dir); err != nil {
 		return err
 	}

@@ -8,7 +8,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -27,6 +26,7 @@ import (
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
 	"dengbei/deploy/e2e/network"
+	"dengbei/deploy/internal/startup"
 	"dengbei/node/access"
 	"dengbei/node/console"
 	"dengbei/node/identity"
@@ -46,21 +46,14 @@ func main() {
 	flag.IntVar(&f.times, "times", 40, "how many `times` each page is asked for")
 	flag.StringVar(&f.dengbei, "dengbei", "", "the `program`; by default it is built")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for the data; by default a temporary one")
-	process.Main("console", func(ctx context.Context) error {
-		if flag.Parse(); f.submissions < 1 || f.times < 1 || f.records < 0 {
-			return errors.New("--records, --submissions and --times: want 1 at least")
-		}
-		f.records = cmp.Or(f.records, map[bool]int{false: 1_000_000, true: 50_000}[f.Quick])
-		return run(ctx, &f)
-	}, nil)
+	process.Main("console", startup.InTempDir(&f, &f.dir, run), nil)
 }
 
-func run(ctx context.Context, f *flags) (err error) {
-	dir, err := os.MkdirTemp(f.dir, "dengbei-bench-")
-	if err != nil {
-		return err
+func run(ctx context.Context, f *flags, dir string) (err error) {
+	if f.submissions < 1 || f.times < 1 || f.records < 0 {
+		return errors.New("--records, --submissions and --times: want 1 at least")
 	}
-	defer os.RemoveAll(dir)
+	startup.Default(&f.records, f.Quick, 1_000_000, 50_000)
 	data, err := os.MkdirTemp(dir, "network-")
 	if err != nil {
 		return err

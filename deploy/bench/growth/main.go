@@ -28,6 +28,7 @@ import (
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
 	"dengbei/deploy/e2e/network"
+	"dengbei/deploy/internal/startup"
 )
 
 type flags struct {
@@ -48,13 +49,7 @@ func main() {
 	flag.BoolVar(&f.sets, "sets", false, "write offline sets at the last size")
 	flag.StringVar(&f.dengbei, "dengbei", "", "the `program`; by default it is built")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for the data; by default a temporary one")
-	process.Main("growth", func(ctx context.Context) error {
-		flag.Parse()
-		if err := f.complete(); err != nil {
-			return err
-		}
-		return run(ctx, &f)
-	}, nil)
+	process.Main("growth", startup.InTempDir(&f, &f.dir, run), nil)
 }
 
 func (f *flags) complete() error {
@@ -76,12 +71,10 @@ func (f *flags) complete() error {
 	return nil
 }
 
-func run(ctx context.Context, f *flags) (err error) {
-	dir, err := os.MkdirTemp(f.dir, "dengbei-bench-")
-	if err != nil {
+func run(ctx context.Context, f *flags, dir string) (err error) {
+	if err := f.complete(); err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
 	data, err := os.MkdirTemp(dir, "network-")
 	if err != nil {
 		return err

@@ -22,6 +22,7 @@ import (
 
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
+	"dengbei/deploy/internal/startup"
 )
 
 const (
@@ -49,24 +50,11 @@ func main() {
 	flag.IntVar(&f.lookups, "lookups", million, "how many `look-ups` of each kind")
 	flag.StringVar(&f.restic, "restic", "restic", "restic's `program`")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for repository and table; by default a temporary one")
-	process.Main("index", func(ctx context.Context) error {
-		flag.Parse()
-		return run(ctx, &f)
-	}, children)
+	process.Main("index", startup.InTempDir(&f, &f.dir, run), children)
 }
 
-func run(ctx context.Context, f *flags) error {
-	if f.blobs == 0 {
-		f.blobs = 10_000_000
-		if f.Quick {
-			f.blobs = 1_000_000
-		}
-	}
-	dir, err := os.MkdirTemp(f.dir, "dengbei-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
+func run(ctx context.Context, f *flags, dir string) error {
+	startup.Default(&f.blobs, f.Quick, 10_000_000, 1_000_000)
 	r := report.New("index")
 	r.SetQuick(f.Quick)
 	s := setup{Repo: filepath.Join(dir, "repository"), Cache: filepath.Join(dir, "cache"), Blobs: f.blobs, Lookups: max(1, f.lookups)}

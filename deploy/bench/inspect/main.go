@@ -22,6 +22,7 @@ import (
 
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
+	"dengbei/deploy/internal/startup"
 )
 
 // limitMB is what an office's machine can spare.
@@ -50,18 +51,8 @@ func main() {
 }
 
 func run(ctx context.Context, f *flags) (err error) {
-	if f.files == 0 {
-		f.files = 100_000
-		if f.Quick {
-			f.files = 2000
-		}
-	}
-	if f.mb == 0 {
-		f.mb = 5000
-		if f.Quick {
-			f.mb = 100
-		}
-	}
+	startup.Default(&f.files, f.Quick, 100_000, 2000)
+	startup.Default(&f.mb, f.Quick, 5000, 100)
 	dir, err := os.MkdirTemp(f.dir, "dengbei-bench-inspect-")
 	if err != nil {
 		return err

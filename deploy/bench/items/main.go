@@ -22,6 +22,7 @@ import (
 
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
+	"dengbei/deploy/internal/startup"
 )
 
 type flags struct {
@@ -39,24 +40,11 @@ func main() {
 	flag.IntVar(&f.record, "record", 0, "measure the first page of an item in a record of so many `megabytes`")
 	flag.StringVar(&f.dengbei, "dengbei", "", "the `program` for --record; by default it is built")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for the index; by default a temporary one")
-	process.Main("items", func(ctx context.Context) error {
-		flag.Parse()
-		return run(ctx, &f)
-	}, nil)
+	process.Main("items", startup.InTempDir(&f, &f.dir, run), nil)
 }
 
-func run(ctx context.Context, f *flags) error {
-	if f.items == 0 {
-		f.items = 1_000_000
-		if f.Quick {
-			f.items = 100_000
-		}
-	}
-	dir, err := os.MkdirTemp(f.dir, "dengbei-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
+func run(ctx context.Context, f *flags, dir string) error {
+	startup.Default(&f.items, f.Quick, 1_000_000, 100_000)
 	r := report.New("items")
 	r.SetQuick(f.Quick)
 	measure := index

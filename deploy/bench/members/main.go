@@ -18,6 +18,7 @@ import (
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
 	"dengbei/deploy/e2e/network"
+	"dengbei/deploy/internal/startup"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 )
@@ -41,34 +42,16 @@ func main() {
 	flag.IntVar(&f.seconds, "seconds", 0, "how many `seconds` the idle leader is watched; by default 20, with --quick 3")
 	flag.StringVar(&f.timing, "timing", "wan", "`timing` of the nodes, wan or lan")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for the nodes' data; by default a temporary one")
-	process.Main("members", func(ctx context.Context) error {
-		flag.Parse()
-		return run(ctx, &f)
-	}, nil)
+	process.Main("members", startup.InTempDir(&f, &f.dir, run), nil)
 }
 
-func run(ctx context.Context, f *flags) (err error) {
-	if f.members == 0 {
-		f.members = 100
-		if f.Quick {
-			f.members = 8
-		}
-	}
-	if f.seconds == 0 {
-		f.seconds = 20
-		if f.Quick {
-			f.seconds = 3
-		}
-	}
+func run(ctx context.Context, f *flags, dir string) (err error) {
+	startup.Default(&f.members, f.Quick, 100, 8)
+	startup.Default(&f.seconds, f.Quick, 20, 3)
 	specs, err := centres(f.members, f.voters, f.timing)
 	if err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp(f.dir, "dengbei-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
 	programs, err := network.Build(ctx, dir)
 	if err != nil {
 		return err

@@ -20,6 +20,7 @@ import (
 
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
+	"dengbei/deploy/internal/startup"
 )
 
 type flags struct {
@@ -40,10 +41,7 @@ func main() {
 	flag.StringVar(&f.restic, "restic", "restic", "stock restic's `program`")
 	flag.StringVar(&f.openssl, "openssl", "openssl", "OpenSSL's `program`")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for all data; by default a temporary one")
-	process.Main("path", func(ctx context.Context) error {
-		flag.Parse()
-		return run(ctx, &f)
-	}, nil)
+	process.Main("path", startup.InTempDir(&f, &f.dir, run), nil)
 }
 
 // chosen returns the workloads that the flags ask for.
@@ -82,16 +80,11 @@ func (f *flags) chosen() ([]workload, error) {
 	return all, nil
 }
 
-func run(ctx context.Context, f *flags) (err error) {
+func run(ctx context.Context, f *flags, dir string) (err error) {
 	workloads, err := f.chosen()
 	if err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp(f.dir, "dengbei-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
 	r := report.New("path")
 	r.SetQuick(f.Quick)
 	r.Note("read and written count files and connections; holder is the larger figure of the two; stored is the growth of repositories and their documents")

@@ -24,6 +24,7 @@ import (
 
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
+	"dengbei/deploy/internal/startup"
 )
 
 type flags struct {
@@ -73,12 +74,7 @@ func main() {
 }
 
 func run(ctx context.Context, f *flags) error {
-	if f.records == 0 {
-		f.records = 10_000_000
-		if f.Quick {
-			f.records = 200_000
-		}
-	}
+	startup.Default(&f.records, f.Quick, 10_000_000, 200_000)
 	if f.together < 1 || f.together > group {
 		return fmt.Errorf("--together %d: want 1 to %d", f.together, group)
 	}

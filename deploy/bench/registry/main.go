@@ -30,6 +30,7 @@ import (
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
 	"dengbei/deploy/e2e/network"
+	"dengbei/deploy/internal/startup"
 )
 
 type flags struct {
@@ -51,10 +52,7 @@ func main() {
 	flag.StringVar(&f.etcd, "etcd", "etcd", "etcd's `program`")
 	flag.StringVar(&f.against, "against", "", "compare with this dengbei `program` instead of etcd")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for the nodes' data; by default a temporary one")
-	process.Main("registry", func(ctx context.Context) error {
-		flag.Parse()
-		return run(ctx, &f)
-	}, nil)
+	process.Main("registry", startup.InTempDir(&f, &f.dir, run), nil)
 }
 
 // store is a cluster under load.
@@ -70,7 +68,7 @@ type store interface {
 	stop() error
 }
 
-func run(ctx context.Context, f *flags) (err error) {
+func run(ctx context.Context, f *flags, dir string) (err error) {
 	if f.rounds == 0 {
 		f.rounds = 3
 		if f.Quick {
@@ -80,17 +78,7 @@ func run(ctx context.Context, f *flags) (err error) {
 			f.rounds *= 10
 		}
 	}
-	if f.seconds == 0 {
-		f.seconds = 5
-		if f.Quick {
-			f.seconds = 1
-		}
-	}
-	dir, err := os.MkdirTemp(f.dir, "dengbei-bench-")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
+	startup.Default(&f.seconds, f.Quick, 5, 1)
 	r := report.New("registry")
 	r.SetQuick(f.Quick)
 	programs, err := network.Build(ctx, dir)

@@ -13,7 +13,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -24,6 +23,7 @@ import (
 
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
+	"dengbei/deploy/internal/startup"
 )
 
 const (
@@ -70,8 +70,8 @@ func run(ctx context.Context, f *flags) (err error) {
 	if f.Quick {
 		b.runs = 3
 	}
-	f.mib = cmp.Or(f.mib, map[bool]int{true: 256, false: 1024}[f.Quick])
-	f.files = cmp.Or(f.files, map[bool]int{true: 100_000, false: 1_000_000}[f.Quick])
+	startup.Default(&f.mib, f.Quick, 1024, 256)
+	startup.Default(&f.files, f.Quick, 1_000_000, 100_000)
 	if f.mib < 1 || f.files <= missing {
 		return fmt.Errorf("--size %d, --files %d: want at least 1 and more than %d", f.mib, f.files, missing)
 	}
