@@ -73,7 +73,7 @@ func TestLockedBucket(t *testing.T) {
 		}
 	}
 
-	p, purges, deputy := w.block(t, records[0].GetNumber()), purge.Server{Service: w.services.Purge}, w.Caller(t, "deputy", identity.Registrar)
+	p, purges, deputy := w.Block(t, records[0].GetNumber()), purge.Server{Service: w.services.Purge}, w.Caller(t, "deputy", identity.Registrar)
 	_, err = purges.Approve(deputy, &nodepb.ApprovePurgeRequest{Number: p.GetNumber(), Id: p.GetId()})
 	fixture.Must(t, err)
 	for range 2 {

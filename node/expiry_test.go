@@ -83,7 +83,7 @@ func TestSixtyNights(t *testing.T) {
 			}
 		}
 		if i == 5 {
-			w.indexed(t, w.services.Search)
+			w.Indexed(t, w.services.Search)
 		}
 		w.pass(t, time.Hour)
 		w.reclaim(t)
@@ -143,7 +143,7 @@ func TestSixtyNights(t *testing.T) {
 func (w *orderNetwork) takesExpiryForNoDamage(t *testing.T, kept []night, secret *identity.Secret) {
 	t.Helper()
 	repository := kept[0].record.GetRepository()
-	w.indexed(t, w.services.Search)
+	w.Indexed(t, w.services.Search)
 	found, err := search.Server{Service: w.services.Search}.List(w.Caller(t, "unit", identity.Registrant), &nodepb.ListItemsRequest{Text: "正文"})
 	if err != nil || int(found.GetCount()) != len(kept) {
 		t.Errorf("the item search finds %d versions, %v; want %d", found.GetCount(), err, len(kept))

@@ -71,10 +71,10 @@ func TestAPaperIsCheckedByItsCode(t *testing.T) {
 	c.Node.cfg.AutomaticVerification = false
 	want("with officers only", code, nil, http.StatusForbidden, false)
 	c.Node.cfg.AutomaticVerification = true
-	block := c.block(t, rec.GetNumber())
+	block := c.Block(t, rec.GetNumber())
 	want("the code after a block", code, nil, http.StatusNotFound, false)
 	want("the certificate after a block", "", raw, http.StatusNotFound, false)
-	c.finishPurge(t, block)
+	c.FinishPurge(t, block)
 	want("the code after a purge", code, nil, http.StatusNotFound, false)
 	for range 100 {
 		ask("", nil)

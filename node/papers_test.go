@@ -1,7 +1,6 @@
 package node
 
 import (
-	"crypto/ed25519"
 	"encoding/hex"
 	"regexp"
 	"slices"
@@ -58,31 +57,6 @@ func (c *testCentre) renameAll(t *testing.T, name string) {
 	fixture.Must(t, err)
 }
 
-// transferred takes records through a whole transfer, and returns its ID.
-func (c *testCentre) transferred(t *testing.T, numbers ...string) string {
-	t.Helper()
-	const id = "330000/unit"
-	officer, unit := c.Caller(t, "registrar", identity.Registrar), c.Caller(t, "unit", identity.Registrant)
-	units, s := records.RegistrantsServer{Service: c.services.Records}, transfer.Server{Service: c.services.Transfers}
-	u, err := units.Propose(officer, &nodepb.ProposeUnitAgreementRequest{Id: id, Agreement: "1", Custody: registry.CustodyAtRegistration})
-	fixture.Must(t, err)
-	_, err = units.Agree(unit, &nodepb.AgreeRequest{Signature: ed25519.Sign(c.Unit, registry.UnitAgreementStatement(id, u.GetUnit().GetProposal()))})
-	fixture.Must(t, err)
-	x, err := s.Open(officer, &nodepb.OpenTransferRequest{Unit: id, Numbers: numbers})
-	fixture.Must(t, err)
-	_, err = s.Opinion(unit, &nodepb.OpeningOpinionRequest{Id: x.GetId(), Disclosure: "依申请公开"})
-	fixture.Must(t, err)
-	_, err = s.Job().Run(t.Context())
-	fixture.Must(t, err)
-	x, err = s.Show(unit, &nodepb.ShowTransferRequest{Id: x.GetId()})
-	fixture.Must(t, err)
-	_, err = s.Sign(unit, &nodepb.SignTransferRequest{Id: x.GetId(), Signature: ed25519.Sign(c.Unit, registry.TransferStatement(x.GetRegistered()))})
-	fixture.Must(t, err)
-	_, err = s.Accept(officer, &nodepb.AcceptTransferRequest{Id: x.GetId(), Unit: id, Count: x.GetCount(), Statement: x.GetStatement()})
-	fixture.Must(t, err)
-	return x.GetId()
-}
-
 // handoverForms prints the forms of a submission as the command line does.
 func (c *testCentre) handoverForms(t *testing.T, rec *registrypb.Record) string {
 	t.Helper()
@@ -115,7 +89,7 @@ func TestFormsPrintAsTheyWereSigned(t *testing.T) {
 	c.renameAll(t, "原")
 	kept := c.Delivered(t, intake.Record{Title: "收文", Metadata: []intake.Element{{Name: "年度", Value: "2020"}}}, map[string]string{"甲.txt": "一", "乙.txt": "二"})
 	gone := c.Delivered(t, intake.Record{Title: "不宜公开"}, map[string]string{"丙.txt": "三"})
-	id := c.transferred(t, kept.GetNumber(), gone.GetNumber())
+	id := c.Transferred(t, kept.GetNumber(), gone.GetNumber())
 	transferForm := func() string {
 		r, err := transfer.Server{Service: c.services.Transfers}.Form(officer, &nodepb.TransferFormRequest{Id: id})
 		fixture.Must(t, err)
@@ -134,9 +108,9 @@ func TestFormsPrintAsTheyWereSigned(t *testing.T) {
 
 	hidden := regexp.MustCompile(`( · )?不宜公开|<div>.*</div>`)        // the title and the package's digests
 	ofGone = strings.Replace(ofGone, "<td>公开</td>", "<td></td>", 1) // the declared secrecy level
-	block := c.block(t, gone.GetNumber())
+	block := c.Block(t, gone.GetNumber())
 	wantPaper(t, transferForm(), hidden.ReplaceAllString(signed, ""), "blocked")
-	report := c.finishPurge(t, block)
+	report := c.FinishPurge(t, block)
 	wantPaper(t, transferForm(), hidden.ReplaceAllString(signed, ""), "purged")
 	wantPaper(t, c.handoverForms(t, gone), hidden.ReplaceAllString(ofGone, ""), "purged")
 
@@ -185,27 +159,12 @@ func TestDisposalPapersNameWhatKeepsTheSameFilesAndStayAsSigned(t *testing.T) {
 	n.renameAll(t, "新")
 	wantPaper(t, papers(first), signed, "destroyed", "renamed")
 
-	n.finishPurge(t, n.block(t, a.GetNumber()))
+	n.FinishPurge(t, n.Block(t, a.GetNumber()))
 	after := papers(first)
 	for text, want := range map[string]bool{"A号通知": false, b.GetNumber(): true, `"purged"`: true, `"report_removed"`: true} {
 		if strings.Contains(after, text) != want {
 			t.Errorf("after the purge the papers have %s: %t", text, !want)
 		}
-	}
-}
-
-func TestPurgeReportNamesARepositoryThatCannotBeSearched(t *testing.T) {
-	t.Parallel()
-	c := newTestCentre(t)
-	all := []*registrypb.Record{c.Delivered(t, intake.Record{Title: "一"}, map[string]string{"a.txt": "一"}),
-		c.Delivered(t, intake.Record{Title: "二"}, map[string]string{"a.txt": "二"})}
-	_, err := c.services.Catalogue.CatchUp(t.Context(), c.ledger.State())
-	fixture.Must(t, err)
-	_, err = purge.Server{Service: c.services.Purge}.Block(c.Caller(t, "registrar", identity.Registrar), &nodepb.BlockRecordRequest{Number: all[0].GetNumber(), Reason: "涉密"})
-	fixture.Must(t, err) // its files cannot be listed any more
-	report := c.finishPurge(t, c.block(t, all[1].GetNumber()))
-	if want := all[0].GetRepository(); !slices.Equal(report.GetPurge().GetUnsearchedRepositories(), []string{want}) || !strings.Contains(string(report.GetFile()), want) {
-		t.Errorf("the purge is %v; want %s named as not searched, also in the report", report.GetPurge(), want)
 	}
 }
 

@@ -74,7 +74,7 @@ func TestRecordsFollowTheirUnitsSuccessors(t *testing.T) {
 	sees := func(unit string, want seen) {
 		t.Helper()
 		c.Catalogued(t)
-		c.indexed(t, c.services.Search)
+		c.Indexed(t, c.services.Search)
 		listed := func(text string) int {
 			r, err := c.RecordsServer().List(as(unit), &nodepb.ListRecordsRequest{Text: text})
 			is(err, nil)

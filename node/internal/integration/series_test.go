@@ -11,22 +11,18 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
-	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/series"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
-	"dengbei/registry/registrypb"
 )
 
 // The tests of ingest cover how versions are sent.
 func TestSeries(t *testing.T) {
 	t.Parallel()
 	c := servicetest.NewCentre(t)
-	c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_ReportLevel{ReportLevel: &registrypb.ReportLevel{
-		Code: "330000", Serial: 1, Level: cluster.BuildLevel(c.Config),
-	}}})
+	reportLevel(t, c)
 	s, q := c.Ingest.SeriesServer(), series.NewQuarantine(c.Quarantine, c.Repos)
 	unit, other := c.Caller(t, "unit", identity.Registrant), c.Caller(t, "other", identity.Registrant)
 	officer := c.Caller(t, "registrar", identity.Registrar)

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"google.golang.org/grpc/status"
-
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/ingest"
@@ -29,11 +27,7 @@ func wantRefused(t *testing.T, c *servicetest.Centre, d *servicetest.SubmitStrea
 	if err == nil || rpc.ReasonOf(err) != reason {
 		t.Fatalf("Submit = %v; want the reason %s", err, reason)
 	}
-	for _, text := range says {
-		if answer := status.Convert(rpc.ToStatus(err)).Message(); !strings.Contains(answer, text) {
-			t.Errorf("the answer %q does not say %q", answer, text)
-		}
-	}
+	wantSaid(t, err, says...)
 	if now := remains(); now != before {
 		t.Errorf("entries of the quarantine, submissions and log size are %v; before they were %v", now, before)
 	}

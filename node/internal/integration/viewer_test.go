@@ -125,13 +125,6 @@ func (c *testCentre) views(t *testing.T) (all []string) {
 	return all
 }
 
-// visitor is a custodian of another centre.
-func visitor(t *testing.T, code string) context.Context {
-	return rpc.WithCaller(t.Context(), identity.Peer{Verified: true, Subject: identity.Subject{
-		Network: "test", Code: code, Serial: 1, Account: "li", Roles: []identity.Role{identity.Custodian},
-	}})
-}
-
 func TestTheDesksSeeFilesUntilTheDecision(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
@@ -163,7 +156,7 @@ func TestTheDesksSeeFilesUntilTheDecision(t *testing.T) {
 		{"with findings", list(registrar, &nodepb.SubmissionFilesRequest{Text: "png", WithFindings: true}), "[cut.png] 1 0"},
 		{"without findings", list(registrar, &nodepb.SubmissionFilesRequest{Text: "说明", WithFindings: true}), "[] 0 0"},
 		{"another unit's list", list(c.Caller(t, "other", identity.Registrant), &nodepb.SubmissionFilesRequest{}), "NOT_FOUND"},
-		{"another centre's list", list(visitor(t, "340000"), &nodepb.SubmissionFilesRequest{}), "DENIED"},
+		{"another centre's list", list(officerOf(t, "340000"), &nodepb.SubmissionFilesRequest{}), "DENIED"},
 		{"in a ZIP file", page(registrar, 1, "a.zip/卷1.0/扫描件.tif", 2), "2/2"},
 		{"in a TAR file", page(c.Caller(t, "wang", identity.Custodian), 2, "a.tar/卷1.0/扫描件.tif", 0), "1/2"},
 		{"in an encapsulated package", page(registrar, 3, "a.eep/1", 1), "1/1"},
@@ -172,7 +165,7 @@ func TestTheDesksSeeFilesUntilTheDecision(t *testing.T) {
 		{"cut off", page(registrar, 0, "cut.png", 1), "damaged"},
 		{"of another record", page(registrar, 0, "a.zip", 1), "NOT_FOUND"},
 		{"outside the record", page(registrar, 0, "../../state.json", 1), "NOT_FOUND"},
-		{"another centre", page(visitor(t, "340000"), 0, "cut.png", 1), "DENIED"},
+		{"another centre", page(officerOf(t, "340000"), 0, "cut.png", 1), "DENIED"},
 		{"outside an account's limits", page(rpc.WithCaller(t.Context(), limited), 0, "cut.png", 1), "DENIED"},
 	} {
 		if tt[1] != tt[2] {
@@ -238,7 +231,7 @@ func TestARecordIsSeenByWhoeverMayRestoreIt(t *testing.T) {
 	check("a custodian under the unit's request", custodian, folder, "a.tif", some, "1/2")
 	check("a registrar under the unit's request", registrar, folder, "a.tif", some, "DENIED")
 	check("another unit", c.Caller(t, "other", identity.Registrant), folder, "a.tif", some, "NOT_FOUND")
-	check("another centre", visitor(t, "340000"), folder, "a.tif", some, "DENIED")
+	check("another centre", officerOf(t, "340000"), folder, "a.tif", some, "DENIED")
 	decide(some, false)
 	check("after the withdrawal", unit, folder, "a.tif", "", "DENIED")
 
@@ -249,7 +242,7 @@ func TestARecordIsSeenByWhoeverMayRestoreIt(t *testing.T) {
 	if got, want := c.views(t), fmt.Sprintf("unit %s file %s page 1 use %s", folder, list.GetFiles()[0].GetReference(), some); len(got) != 4 || got[0] != want {
 		t.Errorf("the audit log has %q; want four, beginning with %q", got, want)
 	}
-	for want, ctx := range map[error]context.Context{rpc.ErrNotFound: c.Caller(t, "other", identity.Registrant), rpc.ErrDenied: visitor(t, "340000")} {
+	for want, ctx := range map[error]context.Context{rpc.ErrNotFound: c.Caller(t, "other", identity.Registrant), rpc.ErrDenied: officerOf(t, "340000")} {
 		if _, err := c.Viewer.RecordFiles(ctx, &nodepb.RecordFilesRequest{Number: folder}); !errors.Is(err, want) {
 			t.Errorf("RecordFiles for a stranger = %v; want %v", err, want)
 		}

@@ -1,10 +1,12 @@
-package node
+package integration
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +15,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/search"
 	"dengbei/node/nodepb"
@@ -20,25 +23,9 @@ import (
 	"dengbei/registry/intake"
 )
 
-// indexed has a service index all that is due.
-func (c *testCentre) indexed(t *testing.T, s *search.Service) {
-	t.Helper()
-	for range 20 {
-		lists, errLists := s.IndexLists(t.Context())
-		texts, errTexts := s.IndexText(t.Context())
-		if err := errors.Join(errLists, errTexts); err != nil {
-			t.Fatal(err)
-		}
-		if lists+texts == 0 {
-			return
-		}
-	}
-	t.Fatal("indexing does not come to an end")
-}
-
 func TestItemSearch(t *testing.T) {
 	t.Parallel()
-	c := newTestCentre(t)
+	c := servicetest.NewCentre(t)
 	contents := []string{"公开的预算", "限制的预算", "秘方的预算"}
 	sub := fixture.Submission(contents...)
 	sub.Records[1].Secrecy = intake.SecrecyRestricted
@@ -47,8 +34,8 @@ func TestItemSearch(t *testing.T) {
 	c.Accept(t, id)
 	c.Register(t)
 	c.ListItems(t)
-	c.indexed(t, c.services.Search)
-	numbers, server := c.State(t, id).Numbers, search.Server{Service: c.services.Search}
+	c.Indexed(t, c.Search)
+	numbers, server := c.State(t, id).Numbers, search.Server{Service: c.Search}
 
 	as := func(code, account string, role identity.Role, limits identity.Limits) context.Context {
 		subject := identity.Subject{Network: "test", Code: code, Serial: 1, Account: account, Roles: []identity.Role{role}}
@@ -99,7 +86,7 @@ func TestItemSearch(t *testing.T) {
 			}
 		}
 		c.ListItems(t)
-		c.indexed(t, c.services.Search)
+		c.Indexed(t, c.Search)
 	})
 
 	t.Run("refusals", func(t *testing.T) {
@@ -127,10 +114,10 @@ func TestItemSearch(t *testing.T) {
 	t.Run("the same after the index is deleted", func(t *testing.T) {
 		req := &nodepb.ListItemsRequest{Text: "预算", Limit: 2}
 		before := list(unit, req)
-		if err := os.RemoveAll(c.cfg.Path("items")); err != nil {
+		if err := os.RemoveAll(c.Config.Path("items")); err != nil {
 			t.Fatal(err)
 		}
-		c.indexed(t, c.services.Search)
+		c.Indexed(t, c.Search)
 		if after := list(unit, req); !proto.Equal(before, after) || after.GetNext() == "" {
 			t.Errorf("after: %v; before: %v", after, before)
 		}
@@ -140,13 +127,13 @@ func TestItemSearch(t *testing.T) {
 		c.Accepted(t, "damaged", "slow", "sound")
 		c.Register(t)
 		c.ListItems(t)
-		cfg := c.services.SearchConfig(c.parts())
+		cfg := c.SearchConfig(&c.Services.Parts)
 		cfg.Text = func(_ context.Context, _ string, content io.ReaderAt, size int64) (render.Extract, error) {
 			b, err := io.ReadAll(io.NewSectionReader(content, 0, size))
 			return render.Extract{Text: string(b), Partial: true}, errors.Join(err, map[string]error{"damaged": render.ErrDamaged, "slow": render.ErrLimit}[string(b)])
 		}
 		failing := search.New(cfg)
-		c.indexed(t, failing)
+		c.Indexed(t, failing)
 		check := func(pending, without uint64) {
 			t.Helper()
 			r := list(unit, &nodepb.ListItemsRequest{})
@@ -156,19 +143,65 @@ func TestItemSearch(t *testing.T) {
 		}
 		check(1, 2)
 		for range 2 { // as if the time to try again had come
-			pending, err := c.services.ItemIndex.Pending(t.Context(), time.Now().Add(time.Hour), 10)
+			pending, err := c.ItemIndex.Pending(t.Context(), time.Now().Add(time.Hour), 10)
 			if err != nil || len(pending) != 1 {
 				t.Fatalf("pending: %v, %v; want the slow one", pending, err)
 			}
 			pending[0].RetryAt = time.Now()
-			if err := c.services.ItemIndex.PutText(t.Context(), pending); err != nil {
+			if err := c.ItemIndex.PutText(t.Context(), pending); err != nil {
 				t.Fatal(err)
 			}
-			c.indexed(t, failing)
+			c.Indexed(t, failing)
 		}
 		check(0, 3)
 		if hits := list(unit, &nodepb.ListItemsRequest{Text: "sound"}).GetHits(); len(hits) != 1 || !strings.Contains(hits[0].GetHighlights()[0].GetText(), "sound") {
 			t.Errorf("the sound file is found as %v", hits)
 		}
 	})
+}
+
+func TestItemsAreFoundByCatalogueAndText(t *testing.T) {
+	t.Parallel()
+	c := servicetest.NewCentre(t)
+	rec := c.Delivered(t, intake.Record{Title: "文书", Form: "table"}, map[string]string{
+		"目录.csv": "档号,题名,文件名,日期,保管期限\n" +
+			"J012-WS·2023-Y-0001,关于欧阳明任职的通知,1.txt,2023-03-15,永久\nJ012-WS·2023-D30-0002,防汛简报,2.txt,2023-07-01,30年\n",
+		"1.txt": "任命为预算科科长。", "2.txt": "钱塘江水位超警戒。",
+	})
+	c.ListItems(t)
+	s, unit := search.Server{Service: c.Search}, c.Caller(t, "unit", identity.Registrant)
+	first := map[*nodepb.ListItemsRequest]*nodepb.ListItemsReply{}
+	searches := map[*nodepb.ListItemsRequest][]int{ // the ordinals of the items found
+		{Text: "阳明"}: {1}, {Text: "钱塘江"}: {2}, {Text: "ｗｓ·２０２３"}: {1, 2}, {Text: "没有"}: nil,
+		{Retention: "永久"}: {1}, {DateFrom: "2023-04"}: {2},
+	}
+	for range 2 { // the second time after the index was deleted
+		c.Indexed(t, c.Search)
+		for req, ordinals := range searches {
+			r, err := s.List(unit, req)
+			must(t, err)
+			same := func(hit *nodepb.ItemHit, ordinal int) bool {
+				return hit.GetItem().GetId() == servicetest.ItemID(rec, ordinal)
+			}
+			if !slices.EqualFunc(r.GetHits(), ordinals, same) || int(r.GetCount()) != len(ordinals) || first[req] != nil && !proto.Equal(r, first[req]) {
+				t.Errorf("List(%v) = %v; want the items %v, as at first", req, r, ordinals)
+			}
+			first[req] = r
+		}
+		must(t, os.RemoveAll(c.Config.Path("items")))
+	}
+
+	// An unrelated centre is refused in the same words, whatever exists.
+	for _, centre := range []string{"", "330102"} {
+		refusals := map[string]bool{}
+		for _, req := range []*nodepb.ListItemsRequest{{Text: "阳明"}, {Text: "没有"}, {Record: rec.GetNumber()}} {
+			req.Centre = centre
+			_, err := s.List(officerOf(t, "330200"), req)
+			wantSaid(t, err, "has no right to search")
+			refusals[fmt.Sprint(err)] = true
+		}
+		if len(refusals) > 1 {
+			t.Errorf("the refusals differ: %v", refusals)
+		}
+	}
 }

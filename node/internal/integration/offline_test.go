@@ -1,4 +1,4 @@
-package node
+package integration
 
 import (
 	"bytes"
@@ -33,7 +33,7 @@ import (
 
 // vault is a centre with a folder for media.
 type vault struct {
-	*testCentre
+	*servicetest.Centre
 	offline.Server
 	t   *testing.T
 	ctx context.Context
@@ -42,9 +42,20 @@ type vault struct {
 
 func newVault(t *testing.T) *vault {
 	dir := t.TempDir()
-	c := newTestCentre(t, servicetest.Waiting(0), func(c *config.Config) { c.Carriers.Folders = []string{dir} })
-	fixture.RunUntilEnd(t, func(ctx context.Context) { _, _ = c.services.Offline.Job().Run(ctx) })
-	return &vault{c, offline.Server{Service: c.services.Offline}, t, c.Caller(t, "custodian", identity.Custodian), dir}
+	c := servicetest.NewCentre(t, servicetest.Waiting(0), func(c *config.Config) { c.Carriers.Folders = []string{dir} })
+	c.Export = func(to string) (uint64, error) { // like a node's snapshot of the registry, it has the titles in plain text
+		all, err := c.Ledger.State().Records(0, 100)
+		var titles []byte
+		for _, rec := range all {
+			hidden, _ := c.Keys.OpenRecord(rec) // a purged record has none
+			title, _, _ := hidden.Title()
+			titles = append(titles, title...)
+		}
+		return c.Ledger.State().Size(), errors.Join(err, os.WriteFile(filepath.Join(to, "titles"), titles, 0o600))
+	}
+	c.RewireServices(t)
+	fixture.RunUntilEnd(t, func(ctx context.Context) { _, _ = c.Offline.Job().Run(ctx) })
+	return &vault{c, offline.Server{Service: c.Offline}, t, c.Caller(t, "custodian", identity.Custodian), dir}
 }
 
 func (v *vault) await(run *nodepb.OfflineRun, err error) *nodepb.OfflineRun {
@@ -144,7 +155,7 @@ func TestReadableSetLeavesOutSecretsAndSpansMedia(t *testing.T) {
 	v.Delivered(t, intake.Record{Title: "采购", Form: "table"}, servicetest.CataloguedDelivery())
 	blocked := v.Delivered(t, intake.Record{Title: "不宜公开"}, map[string]string{"甲.txt": "封存的正文"})
 	v.ListItems(t)
-	v.block(t, blocked.GetNumber())
+	v.Block(t, blocked.GetNumber())
 	v.Delivered(t, intake.Record{Title: "刚登记"}, map[string]string{"乙.txt": "新的正文"})
 
 	media, omitted := v.fill("r", 4<<20)
@@ -182,7 +193,7 @@ func TestDamagedMediumIsWrittenAgain(t *testing.T) {
 	for name, change := range map[string]func(*nodepb.WriteSetRequest){
 		"not all in escrow": func(r *nodepb.WriteSetRequest) { r.WithoutEscrow = false },
 		"own disk":          func(r *nodepb.WriteSetRequest) { r.OwnDisk = false },
-		"carriers.folders":  func(r *nodepb.WriteSetRequest) { r.Folder = v.cfg.DataDir },
+		"carriers.folders":  func(r *nodepb.WriteSetRequest) { r.Folder = v.Config.DataDir },
 		"want a set":        func(r *nodepb.WriteSetRequest) { r.Set = "../a" },
 	} {
 		req := v.request("a")
@@ -191,6 +202,14 @@ func TestDamagedMediumIsWrittenAgain(t *testing.T) {
 			t.Errorf("%v; want a refusal with %q", err, name)
 		}
 	}
+	unknown := &nodepb.DestroyCarrierRequest{Number: "A-20260101-001", Witnesses: []string{"甲", "乙"}, Method: "粉碎"}
+	wantErrors(t, []refusal{
+		{"an unknown medium", errorOf(v.Plan(v.ctx, &nodepb.WriteSetRequest{Set: "a", Medium: "floppy", Folder: v.dir})), rpc.ErrInvalid},
+		{"trade secrets on an encrypted set", errorOf(v.WriteTradeSecrets(v.ctx, v.request("a"))), rpc.ErrInvalid},
+		{"a set for another centre's officer", errorOf(v.Write(officerOf(t, "330100"), v.request("a"))), rpc.ErrDenied},
+		{"the check of a folder without a medium", errorOf(v.Check(v.ctx, &nodepb.CheckMediumRequest{Folder: v.dir})), rpc.ErrNotFound},
+		{"the destruction of an unknown medium", errorOf(v.Destroy(v.ctx, unknown)), rpc.ErrNotFound},
+	})
 	for _, pattern := range []string{"*.1/data/*/data/*/*", "data/proofs/*/*.age", "policy.txt", "manifest-sha256.txt"} {
 		media, _ := v.fill("a", 0)
 		v.wantSet("a", 1)
@@ -228,7 +247,7 @@ func TestDestructionReachesMedia(t *testing.T) {
 			t.Errorf("%s has no replacement: %v", number, err)
 		}
 	}
-	_, err := offsite.CarriersServer{Service: v.services.Offsite}.Report(v.ctx, &nodepb.ReportCarrierRequest{Number: r1[0], GivenUp: "不再使用"})
+	_, err := offsite.CarriersServer{Service: v.Offsite}.Report(v.ctx, &nodepb.ReportCarrierRequest{Number: r1[0], GivenUp: "不再使用"})
 	fixture.Must(t, err)
 	a3, _ := v.fill("a", 0)
 	r3, _ := v.fill("r", 0)
@@ -244,11 +263,11 @@ func TestDestructionReachesMedia(t *testing.T) {
 		t.Errorf("one witness: %v", err)
 	}
 	fixture.Must(t, errors.Join(destroy(a1[0], "甲", "乙"), destroy(r1[0], "甲", "乙")))
-	if due, err := v.services.Preservation.DueDisposals(time.Now(), time.Now()); err != nil || len(due) > 0 {
+	if due, err := v.Preservation.DueDisposals(time.Now(), time.Now()); err != nil || len(due) > 0 {
 		t.Errorf("still due: %v, %v", due, err)
 	}
 
-	report := v.finishPurge(t, v.block(t, other.GetNumber())) // the later media have its title in their registry export
+	report := v.FinishPurge(t, v.Block(t, other.GetNumber())) // the later media have its title in their registry export
 	if got, want := report.GetPurge().GetCarriers(), slices.Concat(a2, a3, r2, r3); !slices.Equal(got, want) || !bytes.Contains(report.GetFile(), []byte("离线副本尚未销毁")) {
 		t.Errorf("the purge lists %v; want %v, and a report that says so", got, want)
 	}
@@ -269,7 +288,7 @@ func TestInterruptedMediumIsFinishedOrRemoved(t *testing.T) {
 	media, _ := v.fill("r", 0) // and now as if the power had failed before its rename
 	source, target := filepath.Join(v.dir, ".dengbei-unfinished-330000"), filepath.Join(v.dir, media[0])
 	fixture.Must(t, os.Rename(target, source))
-	fixture.Must(t, datadir.WriteFile(v.cfg.Path("offline-scratch", "unfinished.json"), fmt.Appendf(nil, `{"number":%q,"source":%q,"target":%q}`, media[0], source, target)))
+	fixture.Must(t, datadir.WriteFile(v.Config.Path("offline-scratch", "unfinished.json"), fmt.Appendf(nil, `{"number":%q,"source":%q,"target":%q}`, media[0], source, target)))
 	v.fill("r", 0)
 	wantIn(t, target, true, "名册的正文")
 }
@@ -280,7 +299,7 @@ func TestCarrierPassesOverFilesThatAnOrderDeletesMeanwhile(t *testing.T) {
 	expired := v.Expired(t, "one", "two")
 	destroy := sync.OnceFunc(func() { v.Destroyed(t, expired[0]) })
 	first := carrier.Mark{Manifest: 1}
-	end, err := v.services.Offsite.Fill(v.ctx, fixture.Owned, carrier.Gap{From: first}, offsite.Target{
+	end, err := v.Offsite.Fill(v.ctx, fixture.Owned, carrier.Gap{From: first}, offsite.Target{
 		Fits: func(carrier.Mark, manifest.File) (bool, error) { destroy(); return true, nil },
 		Add:  func(manifest.File, io.Reader) error { return nil },
 	})

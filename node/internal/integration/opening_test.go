@@ -1,4 +1,4 @@
-package node
+package integration
 
 import (
 	"archive/zip"
@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -20,13 +19,11 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/opening"
-	"dengbei/node/internal/transfer"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/structure/structuretest"
 )
 
 type receivedFile struct {
@@ -42,54 +39,10 @@ func (r *receivedFile) Send(p *nodepb.FilePiece) error {
 	return err
 }
 
-type receivedExport struct{ receivedFile }
-
-func (r *receivedExport) Send(p *nodepb.ExportTransferReply) error {
-	return r.receivedFile.Send(&nodepb.FilePiece{Data: p.GetData()})
-}
-
-func TestTransferCarriesWhatArticle21Asks(t *testing.T) {
-	t.Parallel()
-	c := newTestCentre(t)
-	officer, s := c.Caller(t, "custodian", identity.Custodian), transfer.Server{Service: c.services.Transfers}
-	ofd, _, err := structuretest.SealedOFD("某局", nil)
-	fixture.Must(t, err)
-	c.RealReports = true
-	listed := c.Delivered(t, intake.Record{Title: "文书", Form: "table"}, map[string]string{
-		"目录.csv": "档号,题名,责任者,日期,保管期限,政府信息公开情况,密级变更情况,文件名\nA,章程,某局,20010305,永久,主动公开,从未定密,甲.txt\nB,纪要,某局,20010305,永久,,2011年已解密,乙.txt\n", "甲.txt": "一", "乙.txt": "二",
-	})
-	sealed := c.Delivered(t, intake.Record{Title: "公文"}, map[string]string{"公文.ofd": string(ofd)})
-	c.ListItems(t)
-	x, err := s.Show(officer, &nodepb.ShowTransferRequest{Id: c.transferred(t, listed.GetNumber(), sealed.GetNumber())})
-	fixture.Must(t, err)
-	for i, want := range []string{"", "undeclared seal_signature"} {
-		var codes []string
-		for _, f := range x.GetRecords()[i].GetFindings() {
-			if strings.Contains(f.GetChinese(), "第二十一条") {
-				codes = append(codes, f.GetCode())
-			}
-		}
-		if strings.Join(codes, " ") != want {
-			t.Errorf("record %d has %v; want %q", i, codes, want)
-		}
-	}
-	export := &receivedExport{receivedFile{ctx: officer}}
-	fixture.Must(t, s.Export(&nodepb.ExportTransferRequest{Id: x.GetId(), Layout: "bag"}, export))
-	for _, want := range []string{"政府信息公开情况,密级变更情况\n", ",主动公开,从未定密\n", ",依申请公开,2011年已解密\n", "<政府信息公开情况>主动公开<", "2001,永久,,", "2001,永久,限制,控制,", string(ofd)} {
-		if !strings.Contains(export.String(), want) {
-			t.Errorf("the export lacks %.40q", want)
-		}
-	}
-	// A has no opening opinion, and the sealed file no 密级变更情况. B was declassified, which makes its opinion CONTROLLED.
-	if n, err := s.Count(officer, func(int64) bool { return true }); err != nil || n != (transfer.Counts{Items: 3, Undeclared: 2, Sealed: 1}) {
-		t.Errorf("without an opening opinion: %+v, %v", n, err)
-	}
-}
-
 func TestOnlyOpenedItemsArePublished(t *testing.T) {
 	t.Parallel()
-	c := newTestCentre(t)
-	officer, s := c.Caller(t, "registrar", identity.Registrar), opening.Server{Service: c.services.Openings}
+	c := servicetest.NewCentre(t)
+	officer, s := c.Caller(t, "registrar", identity.Registrar), opening.Server{Service: c.Openings}
 	const number = "11010519491231002X"
 	aged := time.Now().In(beijing.Zone).AddDate(-25, 0, 0)
 	rec := c.Delivered(t, intake.Record{Title: "文书", Form: "table"}, map[string]string{
@@ -132,7 +85,7 @@ func TestOnlyOpenedItemsArePublished(t *testing.T) {
 		return err
 	}
 	list("", 0)
-	c.transferred(t, rec.GetNumber())
+	c.Transferred(t, rec.GetNumber())
 	due := list("due", 2)
 	list("early", 1)
 	published()
@@ -144,8 +97,19 @@ func TestOnlyOpenedItemsArePublished(t *testing.T) {
 			t.Errorf("opening %v: %v", blind, err)
 		}
 	}
+	decide := func(ctx context.Context, decision, reason string) error {
+		return errorOf(s.Decide(ctx, &nodepb.DecideOpeningRequest{Items: due, Decision: decision, Reason: reason}))
+	}
+	withdrawal := &nodepb.WithdrawOpeningRequest{Ids: []string{due[0].GetId()}, Reason: "涉及隐私"}
+	wantErrors(t, []refusal{
+		{"an unknown decision", decide(officer, "maybe", "期满"), rpc.ErrInvalid},
+		{"a decision without a reason", decide(officer, "opened", " "), rpc.ErrInvalid},
+		{"a decision on no item", open(), rpc.ErrInvalid},
+		{"a decision by another centre", decide(officerOf(t, "330100"), "opened", "期满"), rpc.ErrDenied},
+		{"the withdrawal of what is not open", errorOf(s.Withdraw(officer, withdrawal)), rpc.ErrState},
+	})
 	unsigned := ledger.AboutRecord(rec)
-	fixture.Must(t, c.base.Outbox.Fill(unsigned, life.OpeningDecided, map[string]string{"decision": `{"state":"opened","items":[3]}`}))
+	fixture.Must(t, c.Outbox.Fill(unsigned, life.OpeningDecided, map[string]string{"decision": `{"state":"opened","items":[3]}`}))
 	c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutEvent{PutEvent: unsigned}})
 	fixture.Must(t, open(due...))
 	c.Rotate(t)
@@ -158,6 +122,6 @@ func TestOnlyOpenedItemsArePublished(t *testing.T) {
 		t.Errorf("a decision that was prepared before the withdrawal: %v", err)
 	}
 	published("=章程<b>")
-	c.block(t, rec.GetNumber())
+	c.Block(t, rec.GetNumber())
 	published()
 }

@@ -1,0 +1,97 @@
+package integration
+
+import (
+	"bytes"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"dengbei/node/account"
+	"dengbei/node/identity"
+	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/logbook"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry/supervision"
+)
+
+func TestDossier(t *testing.T) {
+	t.Parallel()
+	c := servicetest.NewCentre(t)
+	officer := c.Caller(t, "registrar", identity.Registrar)
+	// want takes the verdicts by requirement.
+	want := func(t *testing.T, req *nodepb.WriteDossierRequest, verdicts map[string]string) *nodepb.Dossier {
+		t.Helper()
+		for now := time.Now().UnixMilli(); time.Now().UnixMilli() == now; { // the period ends before the present millisecond
+			time.Sleep(time.Millisecond)
+		}
+		d, err := c.Dossiers.Write(officer, req)
+		must(t, err)
+		for _, row := range d.GetRows() {
+			if verdict, ok := verdicts[row.GetId()]; ok && row.GetVerdict() != verdict {
+				t.Errorf("%s is %s (%s); want %s", row.GetId(), row.GetVerdict(), row.GetEvidence(), verdict)
+			}
+			delete(verdicts, row.GetId())
+		}
+		if len(verdicts) > 0 {
+			t.Errorf("the dossier lacks %v", verdicts)
+		}
+		return d
+	}
+	c.RegisteredRecords(t, "one")
+	for _, action := range []string{"start", "stop"} {
+		must(t, c.Oversight.Note(logbook.Entry{Action: action, Outcome: logbook.Done}))
+	}
+	signed := want(t, nil, map[string]string{
+		"registration": "met", "article-3": "met", "article-18": "met", "log": "met",
+		"offsite": "not_met", "escrow": "not_met", "plan": "not_met", "duties": "not_met", "article-26": "not_met",
+		"drill": "not_measured", "notices": "not_measured", "site": "not_measured", "article-21": "not_measured",
+	}).GetFile()
+
+	t.Run("a period that has ended", func(t *testing.T) {
+		want(t, &nodepb.WriteDossierRequest{UntilMillis: time.Date(2021, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()}, map[string]string{
+			"registration": "not_measured", "offsite": "not_measured", "fixity": "not_measured", "notices": "not_measured",
+			"log": "not_measured", "duties": "not_measured",
+		})
+	})
+
+	t.Run("any change breaks the signature", func(t *testing.T) {
+		policy, err := c.Ledger.State().Policy()
+		must(t, err, errorOf(supervision.VerifyDossier(signed, policy)))
+		for what, changed := range map[string][]byte{
+			"a better verdict": bytes.Replace(signed, []byte("<b>不符合</b>"), []byte("符合"), 1),
+			"text at its end":  append(bytes.Clone(signed), "<p>已通过认证</p>"...),
+			"another centre":   bytes.Replace(signed, []byte("\n330000\n"), []byte("\n330100\n"), 1),
+			"nothing":          nil,
+		} {
+			if _, err := supervision.VerifyDossier(changed, policy); !errors.Is(err, supervision.ErrDossier) {
+				t.Errorf("a dossier with %s: %v; want it refused", what, err)
+			}
+		}
+	})
+
+	t.Run("refusals", func(t *testing.T) {
+		tomorrow := time.Now().AddDate(0, 0, 1).UnixMilli()
+		wantErrors(t, []refusal{
+			{"a period in the future", errorOf(c.Dossiers.Write(officer, &nodepb.WriteDossierRequest{FromMillis: tomorrow})), rpc.ErrInvalid},
+			{"an unknown language", errorOf(c.Dossiers.Write(officer, &nodepb.WriteDossierRequest{Lang: "fr"})), rpc.ErrInvalid},
+			{"an officer of another centre", errorOf(c.Dossiers.Write(officerOf(t, "330100"), nil)), rpc.ErrDenied},
+		})
+	})
+
+	t.Run("verdicts follow the centre", func(t *testing.T) {
+		for _, role := range []identity.Role{identity.Operator, identity.Security, identity.Auditor} {
+			must(t, errorOf(c.Accounts.Assign(account.Assignment{Name: "the-" + string(role), Role: role}, time.Now())))
+		}
+		must(t, c.Recovery.Escrow(t.Context(), identity.Secret{1}, 2, 3))
+		c.Accepted(t, "not signed yet")
+		c.Register(t)
+		segments, err := filepath.Glob(filepath.Join(c.Logbook.Dir(), "*.jsonl"))
+		must(t, err)
+		log, err := os.ReadFile(segments[0])
+		must(t, err, os.WriteFile(segments[0], bytes.Replace(log, []byte(`"start"`), []byte(`"stark"`), 1), 0o600))
+		want(t, nil, map[string]string{"duties": "met", "escrow": "met", "registration": "not_met", "log": "not_met"})
+	})
+}
