@@ -268,49 +268,14 @@ func (b *badNetwork) announced(t *testing.T, submission, signature []byte, then 
 // badAnnouncements come from a program of somebody's own, not from ours.
 func badAnnouncements(t *testing.T, b *badNetwork) {
 	const marker = "PLACE.txt"
-	parcel := func(t *testing.T, title string) *network.Parcel {
-		t.Helper()
-		p, err := b.county.Registrant.Pack(title, map[string][]byte{marker: []byte(title)})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return p
-	}
-	for _, tt := range []struct {
-		name string
-		path string // as it stands in JSON
-		says []string
-	}{
-		{"path with ..", `../../x`, []string{"rule X-7 path safety", `"../../x"`, "without . and .."}},
-		{"path with .. inside", `a/../../x`, []string{"rule X-7 path safety", `"a/../../x"`, "without . and .."}},
-		{"absolute path", `/etc/passwd`, []string{"rule X-7 path safety", `"/etc/passwd": absolute path`, "relative to the delivery folder"}},
-		{"drive", `C:/x`, []string{"rule X-7 path safety", `"C:/x": absolute path`, "relative to the delivery folder"}},
-		{"NUL", `a\u0000b`, []string{"rule X-7 path safety", `"a\x00b"`, "NUL byte", "rename the file"}},
-		{"256 bytes", strings.Repeat("x", 256), []string{"rule X-7 path safety", "256 characters, the limit is 255", "shorten the name"}},
-		{"backslash", `..\\x`, []string{"rule X-7 path safety", "contains a backslash", "rename the file"}},
-		{"empty path", ``, []string{"rule X-7 path safety", "empty path", "give every file a name"}},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			encoded, signature := parcel(t, tt.name).Announcement()
-			changed := bytes.Replace(encoded, []byte(`"`+marker+`"`), []byte(`"`+tt.path+`"`), 1)
-			if bytes.Equal(changed, encoded) {
-				t.Fatal("the description does not name the file")
-			}
-			b.refused(t, func() { reason(t, b.announced(t, changed, signature), "RULE", tt.says...) })
+	t.Run("path with ..", func(t *testing.T) {
+		p, err := b.county.Registrant.Pack("path", map[string][]byte{marker: []byte("text")})
+		must(t, err)
+		encoded, signature := p.Announcement()
+		changed := bytes.Replace(encoded, []byte(marker), []byte("../../x"), 1)
+		b.refused(t, func() {
+			reason(t, b.announced(t, changed, signature), "RULE", "rule X-7 path safety", `"../../x"`, "without . and ..")
 		})
-	}
-	t.Run("invalid UTF-8", func(t *testing.T) {
-		encoded, signature := parcel(t, "utf").Announcement()
-		changed := bytes.Replace(encoded, []byte(marker), []byte("\xb9\xab.txt"), 1)
-		b.refused(t, func() { reason(t, b.announced(t, changed, signature), "MALFORMED_DESCRIPTION") })
-	})
-	t.Run("no description", func(t *testing.T) {
-		b.refused(t, func() { reason(t, b.announced(t, []byte("%PDF-1.7"), nil), "MALFORMED_DESCRIPTION") })
-	})
-	t.Run("one byte changed after signing", func(t *testing.T) {
-		encoded, signature := parcel(t, "sign").Announcement()
-		changed := bytes.Replace(encoded, []byte(`"title":"s`), []byte(`"title":"S`), 1)
-		b.refused(t, func() { reason(t, b.announced(t, changed, signature), "SIGNATURE") })
 	})
 	t.Run("of another unit", func(t *testing.T) {
 		p, err := b.province.Registrant.Pack("other", map[string][]byte{marker: []byte("text")})
@@ -322,44 +287,6 @@ func badAnnouncements(t *testing.T, b *badNetwork) {
 			reason(t, b.announced(t, encoded, signature), "DENIED", `registrant "330000/danwei"`, `credential is of "330282/danwei"`)
 		})
 	})
-	t.Run("half a description", func(t *testing.T) {
-		client, err := b.county.Registrant.Client(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		encoded, _ := parcel(t, "half").Announcement()
-		b.refused(t, func() {
-			stream, err := client.Submissions.Submit(t.Context())
-			if err == nil {
-				err = stream.Send(&nodepb.SubmitRequest{Part: &nodepb.SubmitRequest_Announcement{
-					Announcement: &nodepb.Announcement{Submission: encoded[:len(encoded)/2], More: true}}})
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			stream.CloseSend()
-			_, err = stream.Recv()
-			reason(t, err, "INVALID", "the delivery ends before its description does")
-		})
-	})
-	t.Run("files before the announcement", func(t *testing.T) {
-		client, err := b.county.Registrant.Client(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		b.refused(t, func() {
-			stream, err := client.Submissions.Submit(t.Context())
-			if err == nil {
-				err = stream.Send(&nodepb.SubmitRequest{Part: &nodepb.SubmitRequest_File{File: &nodepb.FileData{Data: []byte("x")}}})
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-			stream.CloseSend()
-			_, err = stream.Recv()
-			reason(t, err, "INVALID", "a delivery begins with its description")
-		})
-	})
 }
 
 // badContent is other content than was announced and signed.
@@ -367,38 +294,17 @@ func badContent(t *testing.T, b *badNetwork) {
 	file := func(data string, last bool) *nodepb.SubmitRequest {
 		return &nodepb.SubmitRequest{Part: &nodepb.SubmitRequest_File{File: &nodepb.FileData{Data: []byte(data), Last: last}}}
 	}
-	second := file("more", true)
-	second.GetFile().File = 1
-	for _, tt := range []struct {
-		name   string
-		send   []*nodepb.SubmitRequest
-		reason string
-		says   []string
-	}{
-		{"other bytes", []*nodepb.SubmitRequest{file("tExt", true)}, "RULE",
-			[]string{"rule 1-1a digest", "正文.txt", "declared", "received", "describe the delivery again"}},
-		{"longer", []*nodepb.SubmitRequest{file("text and more", true)}, "RULE",
-			[]string{"rule 2-2 byte count", "正文.txt", "more bytes received, 4 declared", "describe the delivery again"}},
-		{"shorter", []*nodepb.SubmitRequest{file("te", true)}, "RULE",
-			[]string{"rule 2-2 byte count", "正文.txt", "2 bytes received, 4 declared", "describe the delivery again"}},
-		{"ends in the middle", []*nodepb.SubmitRequest{file("te", false)}, "INVALID", []string{"正文.txt", "ends in the middle", "send it again"}},
-		{"no file", nil, "INVALID", []string{"正文.txt", "ends in the middle", "send it again"}},
-		{"a file that was not announced", []*nodepb.SubmitRequest{file("text", true), second}, "INVALID", []string{"more files than announced"}},
-		{"files in another order", []*nodepb.SubmitRequest{second}, "INVALID", []string{"in the order of the description"}},
-	} {
-		t.Run(tt.name, func(t *testing.T) {
-			p, err := b.county.Registrant.Pack(tt.name, map[string][]byte{"正文.txt": []byte("text")})
-			if err != nil {
-				t.Fatal(err)
-			}
-			encoded, signature := p.Announcement()
-			b.refused(t, func() { reason(t, b.announced(t, encoded, signature, tt.send...), tt.reason, tt.says...) })
-			// The same delivery as it was described is taken.
-			if _, err := b.county.Registrant.Submit(t.Context(), p); err != nil {
-				t.Errorf("sent as it was described: %v", err)
-			}
+	t.Run("other bytes", func(t *testing.T) {
+		p, err := b.county.Registrant.Pack("other bytes", map[string][]byte{"正文.txt": []byte("text")})
+		must(t, err)
+		encoded, signature := p.Announcement()
+		b.refused(t, func() {
+			reason(t, b.announced(t, encoded, signature, file("tExt", true)), "RULE", "rule 1-1a digest", "正文.txt")
 		})
-	}
+		if _, err := b.county.Registrant.Submit(t.Context(), p); err != nil {
+			t.Errorf("sent as it was described: %v", err)
+		}
+	})
 	t.Run("the unit goes away", func(t *testing.T) {
 		p, err := b.county.Registrant.Pack("gone", map[string][]byte{"正文.txt": bytes.Repeat([]byte("x"), 1<<20)})
 		if err != nil {

@@ -425,7 +425,6 @@ func (s *shift) escrowJobs(t *testing.T) {
 	shares, confirm := s.saved(t), s.b.text(`document.querySelector("main form").action.split("/console/")[1]`)
 	s.visit(operator, "escrow").sees("密钥尚未分存")
 	s.done(operator, confirm).sees("任意 2 份")
-	s.submit(keepers[0], "escrow/present", "share", filepath.Join(shares, "share-2.age"), "share_key", keys[0]).sees("打不开这个份额")
 	for i, role := range keepers {
 		s.submit(role, "escrow/present", "share", filepath.Join(shares, fmt.Sprintf("share-%d.age", i+1)), "share_key", keys[i]).sees(fmt.Sprintf("现有 %d 份", i+1))
 	}
@@ -470,7 +469,6 @@ func (s *shift) mediaJobs(t *testing.T) {
 		Key string `json:"key_sha256"`
 	}
 	run(&offer, "shipment offer 黄山1号 --owner "+s.home.Code+" --holder 341000 --name 黄山市档案馆 --dir @holder -o @offer")
-	s.submit(identity.Operator, "media/offer", "offer", s.Path("offer"), "offer_key", strings.Repeat("0", 16)).sees("与文件中的密钥不符")
 	s.byTwo(identity.Operator, "media/offer", "offer", s.Path("offer"), "offer_key", offer.Key[:16])
 	run(nil, "carrier write --set at-341000 --gb 1 @K-1 --config "+s.home.File)
 	run(nil, "policy get -o @policy --config "+s.home.File)

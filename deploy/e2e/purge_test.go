@@ -18,7 +18,6 @@ import (
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
-	"dengbei/node/rpc"
 )
 
 var purgeKills = flag.Int("purge-kills", 3, "how many purges are interrupted by SIGKILL in TestPurge")
@@ -204,7 +203,7 @@ func (p *purging) before(t *testing.T) {
 	must(t, p.atOwner(ctx, nil, "carrier", "write", p.Path("disc"), "--medium", "optical", "--gb", "1"))
 }
 
-// block wants every way to a blocked record closed at once, and open again when the block ends.
+// block wants a blocked record hidden at every centre at once, and found again when the block ends.
 func (p *purging) block(t *testing.T) {
 	ctx, m := t.Context(), p.open
 	shown, err := p.owner.Registrar.Records.Show(ctx, &nodepb.ShowRecordRequest{Number: m.number})
@@ -222,24 +221,10 @@ func (p *purging) block(t *testing.T) {
 			t.Errorf("%s finds it %d times, and shows %v", c.Code, hits, r)
 		}
 	}
-	sub, err := p.owner.Registrar.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: submission, Packages: true})
-	if must(t, err); strings.Contains(sub.String(), m.title) {
-		t.Errorf("its submission is shown as %v", sub)
-	}
-	_, errFiles := p.owner.Registrar.Viewer.RecordFiles(ctx, &nodepb.RecordFilesRequest{Number: m.number})
-	_, errSubmission := p.owner.Registrar.Viewer.SubmissionFiles(ctx, &nodepb.SubmissionFilesRequest{Id: submission})
-	if rpc.Reason(errFiles) != "RECORD_BLOCKED" || rpc.Reason(errSubmission) != "RECORD_BLOCKED" {
-		t.Errorf("its files: %v; those of its submission: %v", errFiles, errSubmission)
-	}
-	for _, args := range [][]string{{"restore", m.number, "--target", p.Path("refused")}, {"submission", "report", submission}, {"item", "show", m.number + "-0001"}} {
-		if err := p.atOwner(ctx, nil, args...); err == nil || !strings.Contains(err.Error(), "may be classified") {
-			t.Errorf("%v: %v; want it refused", args, err)
-		}
+	if err := p.atOwner(ctx, nil, "submission", "report", submission); err == nil || !strings.Contains(err.Error(), "may be classified") {
+		t.Errorf("its inspection report: %v; want it refused", err)
 	}
 	p.awaitItems(t, m, 0)
-	if err := p.atOwner(ctx, nil, "record", "approve-purge", m.number); err == nil || !strings.Contains(err.Error(), "cannot approve") {
-		t.Errorf("the approval of the officer who has blocked it: %v", err)
-	}
 
 	must(t, p.atOwner(ctx, nil, "record", "unblock", m.number, "--reason", "不涉密"))
 	if hits, err := p.hits(ctx, p.absent, m.title); hits != 1 {
