@@ -1,13 +1,15 @@
+//go:build e2e
+
 package compat
 
 import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 )
 
@@ -35,21 +37,15 @@ var (
 	refusedFlag = regexp.MustCompile(`invalid argument ".*" for "(?:-\w, )?--([a-z0-9-]+)" flag`)
 )
 
-// answers holds what each command line printed: this tree is asked the same for every release.
-var answers sync.Map
-
 // ask returns all that a program prints. Thousands of starts are most of this test's cost, so they run without garbage collection.
 func ask(program string, args ...string) (string, error) {
-	answer, _ := answers.LoadOrStore(fmt.Sprintf("%s %q", program, args), sync.OnceValues(func() (string, error) {
-		cmd := exec.Command(program, args...)
-		cmd.Env = append(os.Environ(), "GOGC=off", "GOMAXPROCS=1")
-		out, err := cmd.CombinedOutput()
-		if err != nil {
-			err = fmt.Errorf("%s: %w\n%s", cmd, err, out)
-		}
-		return string(out), err
-	}))
-	return answer.(func() (string, error))()
+	cmd := exec.Command(program, args...)
+	cmd.Env = append(os.Environ(), "GOGC=off", "GOMAXPROCS=1")
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("%s: %w\n%s", cmd, err, out)
+	}
+	return string(out), err
 }
 
 func readHelp(program string, path []string) (help, error) {
@@ -196,61 +192,61 @@ func (c *commandChecker) acceptedLine(path []string, flags []flag) (args, repeat
 }
 
 func TestCommands(t *testing.T) {
-	eachRelease(t, func(t *testing.T, old build) {
-		for _, name := range []string{"dengbei", "dengbei-pack"} {
-			c := commandChecker{old: old.program(name), current: current.program(name)}
-			check(t, c.walk(nil))
-			for _, f := range c.findings {
-				t.Errorf("%s %s", name, f)
-			}
-			if c.flags == 0 {
-				t.Errorf("no flag was read from the help of %s", name)
-			}
-			t.Logf("%s: %d commands, %d flags", name, c.commands, c.flags)
+	t.Parallel()
+	pack := filepath.Join(t.TempDir(), "dengbei-pack")
+	mustOutput(t, current.src, "go", "build", "-o", pack, "./cmd/dengbei-pack")
+	for _, program := range []string{current.program("dengbei"), pack} {
+		name := filepath.Base(program)
+		c := commandChecker{old: newest.program(name), current: program}
+		check(t, c.walk(nil))
+		for _, f := range c.findings {
+			t.Errorf("%s %s", name, f)
 		}
-	})
+		if c.flags == 0 {
+			t.Errorf("no flag was read from the help of %s", name)
+		}
+		t.Logf("%s: %d commands, %d flags", name, c.commands, c.flags)
+	}
 }
 
 // TestVerifierFlags is apart because dengbei-verify does not use cobra. It reads flags in order and stops at --help.
 func TestVerifierFlags(t *testing.T) {
-	eachRelease(t, func(t *testing.T, old build) {
-		flags := parseFlags(mustOutput(t, "", old.program("dengbei-verify"), "--help"))
-		if len(flags) == 0 {
-			t.Fatal("no flag was read from the help")
+	t.Parallel()
+	flags := parseFlags(mustOutput(t, "", newest.program("dengbei-verify"), "--help"))
+	if len(flags) == 0 {
+		t.Fatal("no flag was read from the help")
+	}
+	for _, f := range flags {
+		args := []string{"--" + f.name}
+		if f.takesValue {
+			args = append(args, "en") // a language, and a file name
 		}
-		for _, f := range flags {
-			args := []string{"--" + f.name}
-			if f.takesValue {
-				args = append(args, "en") // a language, and a file name
-			}
-			if _, err := output("", current.program("dengbei-verify"), append(args, "--help")...); err != nil {
-				t.Error(err)
-			}
+		if _, err := output("", current.program("dengbei-verify"), append(args, "--help")...); err != nil {
+			t.Error(err)
 		}
-		if _, err := output("", current.program("dengbei-verify"), "--never-released", "--help"); err == nil {
-			t.Error("an unknown flag is accepted, so this test shows nothing")
-		}
-	})
+	}
+	if _, err := output("", current.program("dengbei-verify"), "--never-released", "--help"); err == nil {
+		t.Error("an unknown flag is accepted, so this test shows nothing")
+	}
 }
 
 func TestCommandCheckerFindsBreaks(t *testing.T) {
-	eachReleaseFrom(t, releases[len(releases)-1].version, func(t *testing.T, _ build) { // once
-		dir := t.TempDir()
-		mustOutput(t, "", "go", "build", "-o", dir+"/", "./testdata/before", "./testdata/after")
-		c := commandChecker{old: dir + "/before", current: dir + "/after"}
-		check(t, c.walk(nil))
-		want := []string{
-			"alias: alias other removed",
-			"command: command removed",
-			"flag: unknown flag: --x",
-			`narrower: invalid argument "9000000000"`,
-			`number: invalid argument "a\"b"`,
-			"repeated: --x can no longer be repeated",
-			"shorthand: -x is no longer short for --x",
-			"switch: --x changed in whether it takes a value",
-		}
-		if !slices.EqualFunc(c.findings, want, strings.HasPrefix) {
-			t.Errorf("findings:\n%s\nwant:\n%s", strings.Join(c.findings, "\n"), strings.Join(want, "\n"))
-		}
-	})
+	t.Parallel()
+	dir := t.TempDir()
+	mustOutput(t, "", "go", "build", "-o", dir+"/", "./testdata/before", "./testdata/after")
+	c := commandChecker{old: dir + "/before", current: dir + "/after"}
+	check(t, c.walk(nil))
+	want := []string{
+		"alias: alias other removed",
+		"command: command removed",
+		"flag: unknown flag: --x",
+		`narrower: invalid argument "9000000000"`,
+		`number: invalid argument "a\"b"`,
+		"repeated: --x can no longer be repeated",
+		"shorthand: -x is no longer short for --x",
+		"switch: --x changed in whether it takes a value",
+	}
+	if !slices.EqualFunc(c.findings, want, strings.HasPrefix) {
+		t.Errorf("findings:\n%s\nwant:\n%s", strings.Join(c.findings, "\n"), strings.Join(want, "\n"))
+	}
 }

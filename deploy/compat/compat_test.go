@@ -1,8 +1,11 @@
+//go:build e2e
+
 package compat
 
 import (
 	"bytes"
-	"errors"
+	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,23 +15,16 @@ import (
 	"testing"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/deploy/internal/release"
 	"dengbei/node/version"
-)
-
-// releases are listed oldest first.
-var releases = []struct{ version, commit string }{{"0.1", "9db7279"}, {"0.2", "e2a0b149"}}
-
-const (
-	envRun = "DENGBEI_COMPAT"
-	// envBuilds names a directory that keeps the sources and programs of releases between runs.
-	envBuilds = "DENGBEI_COMPAT_BUILDS"
 )
 
 // build is one version of the product.
 type build struct {
-	name string
-	src  string // directory of its sources
-	bin  string // directory of its programs
+	name  string
+	level int    // format level of a release
+	src   string // directory of its sources
+	bin   string // directory of its programs
 }
 
 func (b build) program(name string) string { return filepath.Join(b.bin, name) }
@@ -40,14 +36,12 @@ func (b build) programs() network.Programs {
 // Made once by TestMain.
 var (
 	current  build
-	released []build
+	released []build // oldest first
+	newest   build   // has the names and commands of all releases before it
 )
 
 func TestMain(m *testing.M) {
 	os.Setenv("LC_ALL", "C.UTF-8") // the tests read English help
-	if os.Getenv(envRun) != "1" {
-		os.Exit(m.Run())
-	}
 	if err := buildAndRun(m); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
@@ -59,70 +53,51 @@ func buildAndRun(m *testing.M) error {
 	if err != nil {
 		return err
 	}
-	dir := os.Getenv(envBuilds)
-	if dir == "" {
-		if dir, err = os.MkdirTemp("", "dengbei-compat-"); err != nil {
-			return err
-		}
-		defer os.RemoveAll(dir)
-	}
-	if dir, err = filepath.Abs(dir); err != nil {
+	dir, err := os.MkdirTemp("", "dengbei-compat-")
+	if err != nil {
 		return err
 	}
-	for _, r := range releases {
-		b := build{name: r.version, src: filepath.Join(dir, r.commit, "src"), bin: filepath.Join(dir, r.commit)}
-		if err := export(root, r.commit, b.src); err != nil {
-			return err
-		}
-		if b.src, err = filepath.EvalSymlinks(b.src); err != nil { // go list wants the real directory
-			return err
-		}
-		released = append(released, b)
+	defer os.RemoveAll(dir)
+	programs, err := network.Build(context.Background(), dir)
+	if err != nil {
+		return err
 	}
-	current = build{name: "this tree", src: root, bin: filepath.Join(dir, "current")}
-	for _, b := range append(released, current) {
-		if _, err := output(b.src, "go", "build", "-buildvcs=false", "-o", b.bin+string(filepath.Separator), "./cmd/dengbei", "./cmd/dengbei-verify", "./cmd/dengbei-pack"); err != nil {
-			return fmt.Errorf("build %s: %w", b.name, err)
+	current = build{name: "this tree", src: root, bin: filepath.Dir(programs.Dengbei)}
+	for _, r := range release.All() {
+		src, bin, err := r.Build(root, cmp.Or(os.Getenv(release.EnvBuilds), dir))
+		if err != nil {
+			return err
 		}
+		newest = build{name: r.Version, level: r.Level, src: src, bin: bin}
+		released = append(released, newest)
 	}
 	m.Run() // its result is the exit status when TestMain returns
 	return nil
 }
 
-// export writes the files of a commit to dir, unless an earlier run has.
-func export(repository, commit, dir string) error {
-	if _, err := os.Stat(dir); err == nil {
-		return nil
-	}
-	partial := dir + ".partial"
-	if err := os.MkdirAll(partial, 0o700); err != nil {
-		return err
-	}
-	archive := dir + ".tar"
-	if _, err := output(repository, "git", "archive", "--output", archive, commit); err != nil {
-		return fmt.Errorf("release %s must be in the git history (in a shallow clone run git fetch --unshallow): %w", commit, err)
-	}
-	if _, err := output(partial, "tar", "-xf", archive); err != nil {
-		return err
-	}
-	return errors.Join(os.Remove(archive), os.Rename(partial, dir))
+// since reports whether b is the release with a version, or a later one.
+func (b build) since(version string) bool {
+	first := slices.IndexFunc(released, func(r build) bool { return r.name == version })
+	return slices.Contains(released[first:], b)
 }
 
-// eachRelease runs a check against every release, or skips the test.
+// eachRelease runs a check against every release.
 func eachRelease(t *testing.T, check func(t *testing.T, old build)) {
 	t.Helper()
-	eachReleaseFrom(t, releases[0].version, check)
+	eachReleaseIf(t, func(build) bool { return true }, check)
 }
 
-// eachReleaseFrom is eachRelease without the releases before a version.
-func eachReleaseFrom(t *testing.T, first string, check func(t *testing.T, old build)) {
+// eachReleaseIf is eachRelease for the releases to which a check applies.
+func eachReleaseIf(t *testing.T, applies func(build) bool, check func(t *testing.T, old build)) {
 	t.Helper()
-	if os.Getenv(envRun) != "1" {
-		t.Skipf("builds the releases from git history: set %s=1 to run it", envRun)
-	}
 	t.Parallel()
-	for _, old := range released[slices.IndexFunc(released, func(b build) bool { return b.name == first }):] {
-		t.Run(old.name, func(t *testing.T) { check(t, old) })
+	for _, old := range released {
+		if applies(old) {
+			t.Run(old.name, func(t *testing.T) {
+				t.Parallel()
+				check(t, old)
+			})
+		}
 	}
 }
 
@@ -153,15 +128,15 @@ func check(t *testing.T, err error) {
 
 func TestVersionIsAfterTheReleases(t *testing.T) {
 	var is, last [2]int
-	_, err := fmt.Sscanf(version.String()+" "+releases[len(releases)-1].version, "%d.%d %d.%d", &is[0], &is[1], &last[0], &last[1])
+	_, err := fmt.Sscanf(version.String()+" "+newest.name, "%d.%d %d.%d", &is[0], &is[1], &last[0], &last[1])
 	if err != nil || slices.Compare(is[:], last[:]) <= 0 {
 		t.Errorf("version = %s (%v); want a number above %d.%d", version.String(), err, last[0], last[1])
 	}
 }
 
 func TestMissingHistoryIsNamed(t *testing.T) {
-	err := export(t.TempDir(), releases[0].commit, filepath.Join(t.TempDir(), "src"))
+	_, _, err := release.Newest().Build(t.TempDir(), t.TempDir())
 	if err == nil || !strings.Contains(err.Error(), "git fetch --unshallow") {
-		t.Errorf("export outside a repository = %v; want the remedy", err)
+		t.Errorf("Build outside a repository = %v; want the remedy", err)
 	}
 }

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package compat
 
 import (
@@ -50,6 +52,12 @@ func (n *testNetwork) addFile(title, name string, content []byte) {
 // submit submits a folder of two files as the centre's unit, and returns the submission's ID and its registration numbers.
 func (n *testNetwork) submit(c *network.Centre, title string, flags ...string) (id string, numbers []string) {
 	n.t.Helper()
+	return n.submitAs(c, n.Path("registrants", c.Code), title, flags...)
+}
+
+// submitAs is submit for the unit whose credential is in a directory.
+func (n *testNetwork) submitAs(c *network.Centre, credential, title string, flags ...string) (id string, numbers []string) {
+	n.t.Helper()
 	dir := n.Path("in", title)
 	n.addFile(title, "正文.txt", []byte(strings.Repeat(title+"\n", 5000)))
 	n.addFile(title, "附件/1.txt", []byte(title))
@@ -59,7 +67,7 @@ func (n *testNetwork) submit(c *network.Centre, title string, flags ...string) (
 			Submission struct{ Numbers []string }
 		}
 	}
-	n.run(c, &out, append([]string{"submit", dir, "--credential", n.Path("registrants", c.Code)}, flags...)...)
+	n.run(c, &out, append([]string{"submit", dir, "--credential", credential}, flags...)...)
 	return out.Submissions[0].ID, out.Submissions[0].Submission.Numbers
 }
 

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package compat
 
 import (
@@ -36,7 +38,7 @@ import (
 // TestStartedCentre sets a centre up on the pages of a release's `dengbei start`, and kills it. Under this tree its web certificate,
 // officers, escrow shares, browser keys and enrolment codes must work.
 func TestStartedCentre(t *testing.T) {
-	eachReleaseFrom(t, "0.2", func(t *testing.T, old build) {
+	eachReleaseIf(t, func(b build) bool { return b.since("0.2") }, func(t *testing.T, old build) {
 		ports, err := launch.FreePorts(3)
 		check(t, err)
 		c := &startedCentre{t: t, dir: filepath.Join(t.TempDir(), "centre"), listen: fmt.Sprint("127.0.0.1:", ports[0])}

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package compat
 
 import (
@@ -17,68 +19,35 @@ import (
 	"dengbei/registry/structure/structuretest"
 )
 
-// TestStoredKinds has a release store each kind of data that 0.2 added, kills its nodes, and has this tree read the data and continue.
-func TestStoredKinds(t *testing.T) {
-	eachReleaseFrom(t, "0.2", func(t *testing.T, old build) {
-		c := &county{old: old, testNetwork: startReleased(t, old, []network.Spec{
-			{Code: "330100", Name: "杭州市", Voter: true, Timing: "wan", Bare: true, Longitude: 120.209, Latitude: 30.246},
-			{Code: "330102", Name: "上城区", Voter: true, Timing: "wan", Longitude: 120.170, Latitude: 30.250, Holders: []string{"330100"}},
-		})}
-		c.home = c.Centres[1]
-		kinds := []struct {
-			name  string
-			store func() (check func())
-		}{
-			{"items", c.items}, {"series", c.series}, {"conversions", c.conversions}, {"purges", c.purges}, {"volumes", c.volumes},
-			{"transfers", c.transfers},
-		}
-		step := func(name string, run func()) bool {
-			return t.Run(name, func(sub *testing.T) {
-				c.t = sub
-				defer func() { c.t = t }()
-				run()
-			})
-		}
-		checks := make([]func(), len(kinds))
-		for i, k := range kinds {
-			if !step("store "+k.name, func() { checks[i] = k.store() }) {
-				return
-			}
-		}
-
-		c.KillAll(t)
-		c.Programs = current.programs()
-		for _, centre := range c.Centres {
-			centre.Program = c.Programs.Dengbei
-		}
-		c.StartAll(t)
-
-		for i, k := range kinds {
-			if checks[i] != nil { // else storing was skipped
-				step("read "+k.name, checks[i])
-			}
-		}
-		for _, centre := range c.Centres {
-			c.run(centre, nil, "backup", "check", "--read-data")
-			c.run(centre, nil, "logbook", "verify")
-		}
-	})
-}
-
-// county is a centre whose city holds its copies. Each method for a kind of data stores some, and returns the check for after the upgrade.
-type county struct {
+// storedNetwork is the network of [TestReopen]. Each method for a kind of data stores some, and returns the check for after the upgrade.
+type storedNetwork struct {
 	*testNetwork
-	home *network.Centre
-	old  build
+	old build
+
+	home   *network.Centre // a voter, where commands run unless they name another centre
+	city   *network.Centre // a voter, which holds the copies of home
+	county *network.Centre // has no vote
+
+	device      *device   // has the authority keys of home
+	provider    *provider // signs the officers of home in
+	drives      string    // directory for the offline sets of city
+	transferred string    // number of a record in the archive's custody
 }
 
-func (c *county) asUnit(args ...string) {
+// at returns a copy whose commands run at another centre.
+func (c *storedNetwork) at(centre *network.Centre) *storedNetwork {
+	other := *c
+	other.home = centre
+	return &other
+}
+
+func (c *storedNetwork) asUnit(args ...string) {
 	c.t.Helper()
 	c.run(c.home, nil, append(args, "--credential", c.Path("registrants", c.home.Code))...)
 }
 
 // register submits a folder, and returns its number once it is certified and its items are listed.
-func (c *county) register(title string, flags ...string) string {
+func (c *storedNetwork) register(title string, flags ...string) string {
 	c.t.Helper()
 	_, numbers := c.submit(c.home, title, append(flags, "--wait", "registered")...)
 	c.await(`{"state": "certified"}`, "item", "show", numbers[0]+"-0001")
@@ -86,7 +55,7 @@ func (c *county) register(title string, flags ...string) string {
 }
 
 // await repeats a command until its output includes the JSON document want, and returns that output.
-func (c *county) await(want string, args ...string) string {
+func (c *storedNetwork) await(want string, args ...string) string {
 	c.t.Helper()
 	var got json.RawMessage
 	network.Until(c.t, 2*time.Minute, strings.Join(args, " "), func(ctx context.Context) error {
@@ -100,7 +69,7 @@ func (c *county) await(want string, args ...string) string {
 }
 
 // restored compares a record with the folder that it was submitted from.
-func (c *county) restored(number, title string) {
+func (c *storedNetwork) restored(number, title string) {
 	c.t.Helper()
 	target := filepath.Join(c.t.TempDir(), "restored")
 	c.run(c.home, nil, "restore", number, "--reason", "upgrade", "--target", target)
@@ -108,21 +77,21 @@ func (c *county) restored(number, title string) {
 }
 
 // prove gets an item with its proof, and has a build's verifier compare them.
-func (c *county) prove(id, proof string, b build) {
+func (c *storedNetwork) prove(id, proof string, b build) {
 	c.t.Helper()
 	target := filepath.Join(c.t.TempDir(), "item")
 	c.run(c.home, nil, "item", "get", id, "--reason", "verifier of "+b.name, "--target", target)
 	mustOutput(c.t, "", b.program("dengbei-verify"), proof, "--policy", c.policy, "--files", target)
 }
 
-func (c *county) proof(id, name string) (file string) {
+func (c *storedNetwork) proof(id, name string) (file string) {
 	c.t.Helper()
 	file = c.Path(name + ".item-proof")
 	c.await(`{}`, "item", "proof", id, "-o", file)
 	return file
 }
 
-func (c *county) items() func() {
+func (c *storedNetwork) items() func() {
 	id := c.register("退休审批") + "-0001"
 	found := fmt.Sprintf(`{"items": [{"id": %q}]}`, id)
 	c.await(found, "item", "list", "--text", "退休审批")
@@ -135,7 +104,7 @@ func (c *county) items() func() {
 	}
 }
 
-func (c *county) series() func() {
+func (c *storedNetwork) series() func() {
 	numbers := map[string]string{}
 	add := func(title string) string {
 		c.addFile(title, "unchanged.txt", []byte(strings.Repeat("各版本共有的内容\n", 5000)))
@@ -155,7 +124,7 @@ func (c *county) series() func() {
 	}
 }
 
-func (c *county) conversions() func() {
+func (c *storedNetwork) conversions() func() {
 	if _, err := exec.LookPath("gs"); err != nil {
 		c.t.Skip("needs Ghostscript")
 	}
@@ -170,7 +139,9 @@ func (c *county) conversions() func() {
 	converted, proof := c.await(fmt.Sprintf(`{"converts": %q, "state": "certified"}`, original), "item", "show", result), c.proof(result, "converted")
 	return func() {
 		c.await(run, "record", "conversions")
-		c.await(`{"recheck": {"equal": 1, "differing": 0, "uncompared": 0}}`, "record", "conversions")
+		if !c.old.since("0.3") { // later releases compare exactly, so their conversions are not compared again
+			c.await(`{"recheck": {"equal": 1, "differing": 0, "uncompared": 0}}`, "record", "conversions")
+		}
 		c.await(shown, "item", "show", original)
 		c.await(converted, "item", "show", result)
 		c.prove(result, proof, current)
@@ -178,7 +149,7 @@ func (c *county) conversions() func() {
 }
 
 // purges leaves one record purged and one blocked.
-func (c *county) purges() func() {
+func (c *storedNetwork) purges() func() {
 	deputy := c.Path("deputy")
 	c.home.AddOfficer(c.t, "deputy", identity.Registrar, deputy)
 	approve := func(number string) (report string) {
@@ -203,10 +174,11 @@ func (c *county) purges() func() {
 	}
 }
 
-// volumes moves the county's repositories and the city's copies of them out of the data directories.
-func (c *county) volumes() func() {
+// volumes moves the repositories of home and the city's copies of them out of the data directories.
+func (c *storedNetwork) volumes() func() {
 	_, before := c.submit(c.home, "moved", "--wait", "offsite=1")
-	for _, centre := range c.Centres {
+	both := []*network.Centre{c.city, c.home}
+	for _, centre := range both {
 		disk := c.Path("disk-" + centre.Code)
 		check(c.t, os.Mkdir(disk, 0o700))
 		centre.Configure(c.t, fmt.Sprintf("volumes: [{name: disk2, path: %q}]\n", disk))
@@ -214,9 +186,8 @@ func (c *county) volumes() func() {
 		c.run(centre, nil, "backup", "volume", "drain", "data")
 	}
 	drained := func() {
-		for _, centre := range c.Centres {
-			at := county{testNetwork: c.testNetwork, home: centre}
-			at.await(`{"volumes": [{"name": "data", "state": "drained", "repositories": 0}, {"name": "disk2", "state": "ready"}],
+		for _, centre := range both {
+			c.at(centre).await(`{"volumes": [{"name": "data", "state": "drained", "repositories": 0}, {"name": "disk2", "state": "ready"}],
 				"repositories": [{"id": "330102-standard-1", "volume": "disk2"}]}`, "backup", "volume", "list")
 		}
 	}
@@ -229,13 +200,13 @@ func (c *county) volumes() func() {
 }
 
 // transfers leaves one transfer complete, and one that only the unit has signed.
-func (c *county) transfers() func() {
+func (c *storedNetwork) transfers() func() {
 	unit := c.home.Registrant.ID
 	c.run(c.home, nil, "registrant", "agreement", "propose", unit, "2", "--use", "--custody", "central-at-registration")
 	c.asUnit("registrant", "agreement", "sign", "2", "--use", "--custody", "central-at-registration")
-	sign := func(title string) string {
+	sign := func(number string) string {
 		var opened struct{ ID string }
-		c.run(c.home, &opened, "record", "transfer", "open", unit, c.register(title))
+		c.run(c.home, &opened, "record", "transfer", "open", unit, number)
 		c.asUnit("record", "transfer", "opinion", opened.ID, "open", "--wait")
 		c.asUnit("record", "transfer", "sign", opened.ID)
 		return opened.ID
@@ -244,7 +215,8 @@ func (c *county) transfers() func() {
 		c.run(c.home, nil, "record", "transfer", "accept", id)
 		return c.await(`{"state": "transferred"}`, "record", "transfer", "show", id)
 	}
-	complete, signed := sign("transferred"), sign("signed")
+	c.transferred = c.register("transferred")
+	complete, signed := sign(c.transferred), sign(c.register("signed"))
 	shown := accept(complete)
 	return func() {
 		c.await(shown, "record", "transfer", "show", complete)

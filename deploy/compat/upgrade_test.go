@@ -1,3 +1,5 @@
+//go:build e2e
+
 package compat
 
 import (
@@ -78,7 +80,7 @@ type load struct {
 }
 
 const (
-	loadInterval = 500 * time.Millisecond
+	loadInterval = time.Second
 	// loadEach keeps the records of four centres on one page of a list.
 	loadEach = 240
 )
