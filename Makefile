@@ -3,12 +3,13 @@
 TAGS ?= hashicorpmetrics
 FUZZ_SECONDS ?= 30
 BENCH_FLAGS ?= --quick
+PLATFORMS ?=
 
-.PHONY: all packages screenshots vuln build release test race fuzz lint generate reference docs e2e bench ci quick demo clean
+.PHONY: all packages all-packages screenshots vuln build release test race fuzz lint generate reference docs e2e bench ci quick demo clean
 
 all: build
 
-# build puts the two programs into bin/ as plain "go build" makes them.
+# build puts the four programs into bin/ as plain "go build" makes them. Without cgo, dengbei-signer only says that it needs it.
 build:
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
 
@@ -16,10 +17,15 @@ build:
 release:
 	CGO_ENABLED=0 go build -trimpath -tags $(TAGS) -o bin/ ./cmd/...
 
-# packages puts those for Debian, RPM and Windows into dist/, screenshots a picture of every page of the console.
+# packages puts a Debian package and an RPM into dist/, for this machine or for PLATFORMS.
 packages:
-	deploy/packages/build dist
+	deploy/packages/build dist $(PLATFORMS)
 
+# all-packages is for a release: every platform, and the archive for Windows.
+all-packages:
+	deploy/packages/build dist amd64 arm64 loong64 windows
+
+# screenshots puts a picture of every page of the console into dist/.
 screenshots:
 	DENGBEI_E2E=1 DENGBEI_SCREENSHOTS=$(CURDIR)/dist/screenshots go test -count=1 -timeout 30m ./deploy/e2e -run '^(TestConsole|TestStart)$$'
 	for f in docs/zh/images/*.png; do cp "dist/screenshots/zh-CN-1280-$${f##*/}" "$$f" || exit; done

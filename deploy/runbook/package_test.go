@@ -1,21 +1,23 @@
+//go:build e2e
+
 package runbook
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/deploy/internal/release"
 	"dengbei/node/account"
 	"dengbei/registry"
 )
-
-// released is what the package is upgraded from: release 0.2.
-const released = "e2a0b149"
 
 // borrowed makes a root with this machine's programs and none of its services, which saves installing LibreOffice again.
 const borrowed = `mkdir -p debian/{usr,etc,var/lib/dpkg,var/cache,var/log,srv,root}; cp -a /{bin,sbin,lib*} debian/
@@ -33,15 +35,19 @@ func TestPackage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	_, released, err := release.Newest().Build(source, cmp.Or(os.Getenv(release.EnvBuilds), t.TempDir()))
+	if err != nil {
+		t.Fatal(err)
+	}
 	s := newSite(t, borrowed)
-	s.host(`git clone -q --shared %q old; git -C old checkout -q %s; build=%[1]q/deploy/packages/build; arch=$(go env GOARCH)
-		export GNUPGHOME=$(mktemp -d) TAGS=; trap 'gpgconf --kill all; rm -rf $GNUPGHOME' EXIT
+	s.host(`git clone -q --shared %q old; git -C old checkout -q %s; build=%[1]q/deploy/packages/build
+		export GNUPGHOME=$(mktemp -d); trap 'gpgconf --kill all; rm -rf $GNUPGHOME' EXIT
 		gpg -q --batch --passphrase '' --quick-generate-key builder rsa2048; gpg -a --export-secret-keys >key.asc; gpg -a --export >safe/builder.asc
-		DENGBEI_SOURCE=$PWD/old KINDS=deb $build safe/old $arch; DENGBEI_SIGNING_KEY=$PWD/key.asc $build safe $arch
+		DENGBEI_SOURCE=$PWD/old DENGBEI_PROGRAMS=%[3]q KINDS=deb $build safe/old; DENGBEI_SIGNING_KEY=$PWD/key.asc $build safe
 		cd safe; gpg --verify SHA256SUMS.asc; sha256sum --check SHA256SUMS
 		mkdir record; printf '{\\rtf1 Minutes of the pension committee}' >record/minutes.rtf
 		convert -size 1400x400 xc:white -font /usr/share/fonts/truetype/wqy/wqy-microhei.ttc -pointsize 64 -annotate +100+200 '关于发放养老保险的通知' record/scan.png`,
-		source, released)
+		source, release.Newest().Commit, released)
 	m := s.boot()
 	number := m.upgradeFromRelease()
 	m.viewAndConvert(number)
@@ -64,8 +70,10 @@ func (m *machine) upgradeFromRelease() string {
 	m.signIn()
 	m.addUnit()
 	number := regexp.MustCompile(`330102-\d{4}-\d+-\w`).FindString(m.run(asUnit("submit record --wait published")))
-	m.says("dengbei --version", "level 4")
+	m.says("dengbei --version", fmt.Sprintf(" %s, level %d", release.Newest().Version, release.Newest().Level))
 	m.follow("Install 1", "")
+	// The level may be that of the release, so it does not show that the node runs the new program.
+	m.run("cmp " + runtime.GOARCH + "/dengbei /proc/$(systemctl show --property MainPID --value dengbei)/exe")
 	m.says(dengbei("network members --json"), fmt.Sprint(`"level": `, registry.BuildLevel))
 	m.run(`for unit in dengbei dengbei-agent; do test -z "$(systemd-analyze verify $unit.service 2>&1 | tee /dev/stderr)"; done`)
 	return number

@@ -1,3 +1,5 @@
+//go:build e2e
+
 package runbook
 
 import (
@@ -15,7 +17,7 @@ const (
 	envRoot = "DENGBEI_DEBIAN_ROOT" // what debootstrap has made before
 )
 
-// previous is what is upgraded from: the last commit of level 2, until there is a release.
+// previous is what is upgraded from: the last commit of level 2. It cannot read an assessment, which the downgrade test relies on.
 const previous = "9ea3737"
 
 const password = "Dang-an-2027-runbook"
