@@ -25,7 +25,7 @@ func (n *Node) guard() rpc.ServerConfig {
 func (n *Node) admit(ctx context.Context, a rpc.Arrival) (p identity.Peer, err error) {
 	bare := access.Of(a.Method).Has(access.Bare)
 	if session, ok := browserkey.ParseSession(a.Secret); ok && !a.Caller.Verified {
-		p, err = n.services.Records.AdmitBrowser(session, a, time.Now())
+		p, err = n.services.Units.AdmitBrowser(session, a, time.Now())
 	} else if a.Caller.Verified && a.Caller.Subject.ServerID() != n.serverID {
 		p, err = n.askHome(ctx, a, bare)
 	} else {

@@ -15,7 +15,7 @@ import (
 	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/browserkey"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/units"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -23,7 +23,7 @@ import (
 func TestBrowserSessionIsBoundToKeyUnitAddressAndTime(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	browsers, registrar := records.BrowsersServer{Service: c.services.Records}, c.Caller(t, "registrar", identity.Registrar)
+	browsers, registrar := units.BrowsersServer{Service: c.services.Units}, c.Caller(t, "registrar", identity.Registrar)
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)

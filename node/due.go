@@ -8,7 +8,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/scheduling"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -28,7 +28,7 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 	items := sv.Ingest.DueSubmissions()
 	suspects := n.orFailure(sv.Preservation.DueSuspects(ctx))
 	if caller := rpc.CallerOf(ctx).Subject; caller.Has(identity.Registrant) {
-		notices, err := sv.Records.DueNotices(ctx)
+		notices, err := sv.Matters.DueNotices(ctx)
 		items = slices.DeleteFunc(items, func(i *nodepb.DueItem) bool {
 			return i.GetSubject() != call.RegistrantOf(caller) || i.GetKind() == "decision"
 		})
@@ -41,29 +41,29 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 	}
 	items = append(items, suspects...)
 	items = append(items, n.orFailure(sv.Reinstate.Due(ctx))...)
-	deliveries := func(now, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Records.DueDeliveries(ctx, now) }
+	deliveries := func(now, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Units.DueDeliveries(ctx, now) }
 	terms := func(now, horizon time.Time) ([]*nodepb.DueItem, error) {
 		return sv.Transfers.DueTerms(ctx, now, horizon)
 	}
 	transfers := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Transfers.DueSteps(ctx) }
-	notices := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Records.DueNotices(ctx) }
+	notices := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Matters.DueNotices(ctx) }
 	inspections := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Preservation.DueInspections(ctx) }
 	dueItems := func(_, horizon time.Time) ([]*nodepb.DueItem, error) { return sv.Preservation.DueItems(ctx, horizon) }
 	dueRecords := func(_, horizon time.Time) ([]*nodepb.DueItem, error) {
 		return sv.Preservation.DueRetention(ctx, horizon)
 	}
 	for _, more := range []func(now, horizon time.Time) ([]*nodepb.DueItem, error){
-		n.dualControl.Due, sv.Records.DueVerifications, sv.Retrieval.DueUses, sv.Cluster.DueAgreements, sv.Offsite.DueCopies,
+		n.dualControl.Due, sv.Verifications.DueVerifications, sv.Retrieval.DueUses, sv.Cluster.DueAgreements, sv.Offsite.DueCopies,
 		sv.Offsite.DuePauses, sv.Offsite.DueCarriers, sv.Recovery.DueKeys, sv.Cluster.DuePolicy, sv.Cluster.DueRemovals,
-		sv.Cluster.DueMoves, sv.Recovery.DueClosures, sv.Offsite.DueProtection, sv.Preservation.DueDisposals, sv.Records.DueUnits,
-		deliveries, sv.Records.DueCases, terms, sv.Checkpoint.DueTimestamps, inspections, sv.Offsite.DueShipments,
-		sv.Records.DueUnitAgreements, sv.Records.DueMatters, notices, transfers, dueRecords, dueItems, sv.Purge.Due,
+		sv.Cluster.DueMoves, sv.Recovery.DueClosures, sv.Offsite.DueProtection, sv.Preservation.DueDisposals, sv.Units.DueUnits,
+		deliveries, sv.Units.DueCases, terms, sv.Checkpoint.DueTimestamps, inspections, sv.Offsite.DueShipments,
+		sv.Units.DueUnitAgreements, sv.Matters.DueMatters, notices, transfers, dueRecords, dueItems, sv.Purge.Due,
 		n.base.Storage.DueDeletions, sv.Openings.Due, n.chains().Due,
 	} {
 		items = append(items, n.orFailure(more(now, horizon))...)
 	}
 	items = append(n.orFailure(sv.Preservation.WithoutApproved(ctx, items)), sv.Recovery.DueShares()...)
-	units := records.NewPriority(n.ledger) // what is not about a unit ranks like a government unit's
+	units := scheduling.NewPriority(n.ledger) // what is not about a unit ranks like a government unit's
 	waits := func(i *nodepb.DueItem) int64 {
 		if i.GetUntilMillis() != 0 || i.GetSinceMillis() == 0 {
 			return cmp.Or(i.GetSinceMillis(), i.GetUntilMillis())

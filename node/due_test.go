@@ -9,7 +9,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/approval"
 	"dengbei/node/internal/fixture"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/units"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/intake"
@@ -109,7 +109,7 @@ func TestDueGoesByPriority(t *testing.T) {
 	registrar := c.Caller(t, "registrar", identity.Registrar)
 	for _, scope := range []string{"major-project", "gov-unit", "livelihood"} {
 		unit := &nodepb.ChangeUnitRequest{Id: "330000/" + scope, Change: registry.UnitEntered, Name: &scope, Scope: &scope}
-		if _, err := (records.RegistrantsServer{Service: c.services.Records}).Change(registrar, unit); err != nil {
+		if _, err := (units.RegistrantsServer{Service: c.services.Units}).Change(registrar, unit); err != nil {
 			t.Fatal(err)
 		}
 		if err := c.services.Pipeline.Inspect(t.Context(), c.Hand(t, unit.GetId(), intake.Record{Title: scope}, "正文.txt", scope, time.Now())); err != nil {

@@ -15,9 +15,9 @@ import (
 	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/preservation"
-	"dengbei/node/internal/records"
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/search"
+	"dengbei/node/internal/units"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/drill"
@@ -58,7 +58,7 @@ func TestSixtyNights(t *testing.T) {
 		t.Fatal(err)
 	}
 	signed := w.Offer(t, &nodepb.ProposeUnitAgreementRequest{Use: true, Retention: &registrypb.RetentionRule{Daily: 7, Weekly: 4}})
-	if _, err := (records.RegistrantsServer{Service: w.services.Records}).Agree(w.Caller(t, "unit", identity.Registrant), signed); err != nil {
+	if _, err := (units.RegistrantsServer{Service: w.services.Units}).Agree(w.Caller(t, "unit", identity.Registrant), signed); err != nil {
 		t.Fatal(err)
 	}
 
@@ -68,7 +68,7 @@ func TestSixtyNights(t *testing.T) {
 	for i := range nights {
 		copy(dump[i*changedBytes%(dumpBytes/2):], noise(byte(i+1), changedBytes)) // the second half never changes
 		v := w.Version(t, "db", string(dump))
-		if err := w.services.Ingest.SeriesServer().Submit(v); err != nil {
+		if err := w.services.Series.Submit(v); err != nil {
 			t.Fatal(err)
 		}
 		id := servicetest.IDOf(t, v.Reply)

@@ -11,7 +11,7 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/itemlist"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/verification"
 	"dengbei/node/nodepb"
 	"dengbei/registry/certificate"
 	"dengbei/registry/intake"
@@ -83,7 +83,7 @@ func TestFilesInsideAContainerAreFound(t *testing.T) {
 		}
 	}
 	question := &nodepb.Question{Files: []string{fixture.SHA256("乙"), fixture.SHA256("丙")}, Purpose: "诉讼"}
-	v, err := records.VerificationsServer{Service: c.services.Records}.Ask(c.Caller(t, "registrar", identity.Registrar), &nodepb.AskRequest{Question: question})
+	v, err := verification.VerificationsServer{Service: c.services.Verifications}.Ask(c.Caller(t, "registrar", identity.Registrar), &nodepb.AskRequest{Question: question})
 	if err != nil {
 		t.Fatal(err)
 	}

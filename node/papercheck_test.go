@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"dengbei/node/identity"
-	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/certificates"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/papercheck"
@@ -53,7 +53,7 @@ func TestAPaperIsCheckedByItsCode(t *testing.T) {
 	code, raw := printed.GetCheck().GetCode(), printed.GetCertificate()
 	rec, err = c.ledger.State().RecordBySeq(rec.GetSeq())
 	fixture.Must(t, err)
-	redacted, _, err := checkpoint.CertificateOf(c.ledger.State(), nil, rec)
+	redacted, _, err := certificates.CertificateOf(c.ledger.State(), nil, rec)
 	fixture.Must(t, err)
 	changed := c.ledger.State().Changed()
 	want("the code", code, nil, http.StatusOK, true)

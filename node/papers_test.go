@@ -16,8 +16,8 @@ import (
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/purge"
-	"dengbei/node/internal/records"
 	"dengbei/node/internal/transfer"
+	"dengbei/node/internal/units"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/appraisal"
@@ -51,7 +51,7 @@ func wantPaper(t *testing.T, got, want string, later ...string) {
 func (c *testCentre) renameAll(t *testing.T, name string) {
 	t.Helper()
 	ctx := c.Caller(t, "registrar", identity.Registrar)
-	_, err := records.RegistrantsServer{Service: c.services.Records}.Change(ctx, &nodepb.ChangeUnitRequest{Id: "330000/unit", Change: registry.UnitRenamed, Name: new(name + "局")})
+	_, err := units.RegistrantsServer{Service: c.services.Units}.Change(ctx, &nodepb.ChangeUnitRequest{Id: "330000/unit", Change: registry.UnitRenamed, Name: new(name + "局")})
 	fixture.Must(t, err)
 	_, err = cluster.DivisionsServer{Service: c.services.Cluster}.Import(ctx, &nodepb.ImportDivisionsRequest{Rows: []*registrypb.Division{{Code: "330000", Name: name + "省", Level: 1}}})
 	fixture.Must(t, err)
@@ -63,7 +63,7 @@ func (c *testCentre) handoverForms(t *testing.T, rec *registrypb.Record) string 
 	ctx := c.Caller(t, "registrar", identity.Registrar)
 	s, err := ingest.SubmissionsServer{Service: c.services.Ingest}.Show(ctx, &nodepb.ShowSubmissionRequest{Id: hex.EncodeToString(rec.GetSubmission()), Packages: true})
 	fixture.Must(t, err)
-	unit, err := records.RegistrantsServer{Service: c.services.Records}.Show(ctx, &nodepb.ShowUnitRequest{Id: s.GetRegistrant()})
+	unit, err := units.RegistrantsServer{Service: c.services.Units}.Show(ctx, &nodepb.ShowUnitRequest{Id: s.GetRegistrant()})
 	fixture.Must(t, err)
 	var report *fournature.Report
 	if len(s.GetPackages()) > 0 {
@@ -175,7 +175,7 @@ func TestCertificateKeepsItsIssuer(t *testing.T) {
 	c.ListItems(t)
 	c.cfg.AuthorityName = "新档案局"
 	c.rewire(t)
-	r, err := records.RecordsServer{Service: c.services.Records}.Certificate(c.Caller(t, "registrar", identity.Registrar), &nodepb.ShowRecordRequest{Number: rec.GetNumber()})
+	r, err := c.Certificates.Certificate(c.Caller(t, "registrar", identity.Registrar), &nodepb.ShowRecordRequest{Number: rec.GetNumber()})
 	if err != nil || r.GetAuthorityName() != "原档案局" {
 		t.Errorf("the certificate is issued by %q, %v; want the name at its registration", r.GetAuthorityName(), err)
 	}

@@ -28,8 +28,8 @@ func (n *Node) wireDualControl() {
 func (n *Node) preconditions() call.Checks {
 	all, sv := call.Checks{}, &n.services
 	for _, s := range []interface{ Preconditions() call.Checks }{
-		accountsService{n: n}, sv.Cluster, sv.Records, sv.Retrieval, sv.Conversion, sv.Purge, sv.Recovery, sv.Transfers, sv.Rollbacks,
-		sv.Reinstate, sv.Volumes, sv.Administration, sv.Offline, sv.Openings, n.chains(), sv.SingleSignOn,
+		accountsService{n: n}, sv.Cluster, sv.Units, sv.Successions, sv.Retrieval, sv.Conversion, sv.Purge, sv.Recovery, sv.Transfers,
+		sv.Rollbacks, sv.Reinstate, sv.Volumes, sv.Administration, sv.Offline, sv.Openings, n.chains(), sv.SingleSignOn,
 	} {
 		maps.Copy(all, s.Preconditions())
 	}

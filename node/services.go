@@ -6,11 +6,13 @@ import (
 	"google.golang.org/grpc"
 
 	"dengbei/node/internal/centres"
+	"dengbei/node/internal/certificates"
 	"dengbei/node/internal/chain"
 	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/conversion"
 	"dengbei/node/internal/dualcontrol"
 	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/matters"
 	"dengbei/node/internal/offline"
 	"dengbei/node/internal/offsite"
 	"dengbei/node/internal/opening"
@@ -25,7 +27,10 @@ import (
 	"dengbei/node/internal/search"
 	"dengbei/node/internal/setup"
 	"dengbei/node/internal/storage"
+	"dengbei/node/internal/succession"
 	"dengbei/node/internal/transfer"
+	"dengbei/node/internal/units"
+	"dengbei/node/internal/verification"
 	"dengbei/node/internal/volumes"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -39,7 +44,7 @@ import (
 // networkService is about members, agreements and registrants, and asks every part for Status, Due and Drain.
 type networkService struct {
 	cluster.NetworkServer
-	records.RegistrationServer
+	units.RegistrationServer
 	unimplementedNetwork
 	n *Node
 }
@@ -51,7 +56,7 @@ type unimplementedNetwork struct {
 func (n *Node) networkService() networkService {
 	return networkService{
 		NetworkServer:      cluster.NetworkServer{Service: n.services.Cluster},
-		RegistrationServer: records.RegistrationServer{Service: n.services.Records}, n: n,
+		RegistrationServer: units.RegistrationServer{Service: n.services.Units}, n: n,
 	}
 }
 
@@ -76,6 +81,7 @@ func (n *Node) backupsService() backupsService {
 // recordsService answers about registered records.
 type recordsService struct {
 	records.RecordsServer
+	*certificates.Server
 	preservation.InspectionServer
 	unimplementedRecords
 }
@@ -86,7 +92,7 @@ type unimplementedRecords struct {
 
 func (n *Node) recordsService() recordsService {
 	return recordsService{
-		RecordsServer:    records.RecordsServer{Service: n.services.Records},
+		RecordsServer: records.RecordsServer{Service: n.services.Records}, Server: n.services.Certificates,
 		InspectionServer: preservation.InspectionServer{Service: n.services.Preservation},
 	}
 }
@@ -116,13 +122,13 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterDivisionsServer(s, cluster.DivisionsServer{Service: n.services.Cluster})
 	nodepb.RegisterClosuresServer(s, recovery.ClosuresServer{Service: n.services.Recovery})
 	nodepb.RegisterSubmissionsServer(s, ingest.SubmissionsServer{Service: n.services.Ingest})
-	nodepb.RegisterSeriesServer(s, n.services.Ingest.SeriesServer())
+	nodepb.RegisterSeriesServer(s, n.services.Series)
 	nodepb.RegisterSuspectVersionsServer(s, preservation.SuspectsServer{Service: n.services.Preservation})
 	nodepb.RegisterViewerServer(s, n.services.Viewer)
 	nodepb.RegisterConversionsServer(s, conversion.Server{Service: n.services.Conversion})
 	nodepb.RegisterRecordsServer(s, n.recordsService())
 	nodepb.RegisterItemSearchServer(s, search.Server{Service: n.services.Search})
-	nodepb.RegisterVerificationsServer(s, records.VerificationsServer{Service: n.services.Records})
+	nodepb.RegisterVerificationsServer(s, verification.VerificationsServer{Service: n.services.Verifications})
 	nodepb.RegisterUsesServer(s, retrieval.UsesServer{Service: n.services.Retrieval})
 	nodepb.RegisterItemsServer(s, retrieval.ItemsServer{Service: n.services.Retrieval})
 	nodepb.RegisterItemOrdersServer(s, retrieval.ItemsServer{Service: n.services.Retrieval})
@@ -132,13 +138,13 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterOpeningsServer(s, opening.Server{Service: n.services.Openings})
 	nodepb.RegisterPlacementServer(s, offsite.PlacementServer{Service: n.services.Offsite})
 	nodepb.RegisterPeeringServer(s, cluster.PeeringServer{Service: n.services.Cluster})
-	nodepb.RegisterRegistrantsServer(s, records.RegistrantsServer{Service: n.services.Records})
-	nodepb.RegisterBrowsersServer(s, records.BrowsersServer{Service: n.services.Records})
+	nodepb.RegisterRegistrantsServer(s, units.RegistrantsServer{Service: n.services.Units})
+	nodepb.RegisterBrowsersServer(s, units.BrowsersServer{Service: n.services.Units})
 	nodepb.RegisterTransportServer(s, offsite.TransportServer{Service: n.services.Offsite})
 	nodepb.RegisterVolumesServer(s, volumes.Server{Service: n.services.Volumes})
 	nodepb.RegisterDisposalsServer(s, preservation.DisposalsServer{Service: n.services.Preservation})
 	nodepb.RegisterPurgesServer(s, purge.Server{Service: n.services.Purge})
-	nodepb.RegisterSuccessionsServer(s, records.SuccessionsServer{Service: n.services.Records})
+	nodepb.RegisterSuccessionsServer(s, succession.SuccessionsServer{Service: n.services.Successions})
 	nodepb.RegisterCustodyServer(s, transfer.Server{Service: n.services.Transfers})
 	nodepb.RegisterDrillsServer(s, recovery.DrillsServer{Service: n.services.Recovery})
 	nodepb.RegisterRecoveryServer(s, recovery.RecoveryServer{Service: n.services.Recovery})
@@ -160,9 +166,9 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterReplicasServer(s, n.services.Comparer)
 	nodepb.RegisterOrdersServer(s, storage.OrdersServer{Service: n.base.Storage})
 	nodepb.RegisterCAEscrowServer(s, recovery.CAEscrowServer{Service: n.services.Recovery})
-	nodepb.RegisterSupervisionServer(s, records.SupervisionServer{Service: n.services.Records})
+	nodepb.RegisterSupervisionServer(s, matters.SupervisionServer{Service: n.services.Matters})
 	nodepb.RegisterCentresServer(s, &centres.Server{
-		Centre: n.cfg.Centre, Keys: n.keys, Ledger: n.ledger, Peers: n.peers, Records: n.services.Records,
+		Centre: n.cfg.Centre, Keys: n.keys, Ledger: n.ledger, Peers: n.peers, Records: n.services.Records, Matters: n.services.Matters,
 		Offsite: n.services.Offsite, OpenAlarms: n.allAlarms,
 	})
 	nodepb.RegisterDossiersServer(s, n.services.Dossiers)

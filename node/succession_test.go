@@ -13,10 +13,11 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/ingest"
-	"dengbei/node/internal/records"
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/search"
+	"dengbei/node/internal/succession"
 	"dengbei/node/internal/transfer"
+	"dengbei/node/internal/units"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -31,7 +32,7 @@ func TestRecordsFollowTheirUnitsSuccessors(t *testing.T) {
 	type request = nodepb.AssignRecordsRequest
 	c := newTestCentre(t)
 	registrar := c.Caller(t, "registrar", identity.Registrar)
-	units, custody := records.RegistrantsServer{Service: c.services.Records}, transfer.Server{Service: c.services.Transfers}
+	registrants, custody := units.RegistrantsServer{Service: c.services.Units}, transfer.Server{Service: c.services.Transfers}
 	as := func(unit string) context.Context { return c.Caller(t, unit[len("330000/"):], identity.Registrant) }
 	is := func(err, want error) {
 		t.Helper()
@@ -50,7 +51,7 @@ func TestRecordsFollowTheirUnitsSuccessors(t *testing.T) {
 	var versions []digest.Digest
 	for _, content := range []string{"周一", "周二"} {
 		v := c.Version(t, "db", content)
-		is(c.services.Ingest.SeriesServer().Submit(v), nil)
+		is(c.services.Series.Submit(v), nil)
 		versions = append(versions, servicetest.IDOf(t, v.Reply))
 		c.Accept(t, versions[len(versions)-1])
 		c.Register(t)
@@ -62,12 +63,12 @@ func TestRecordsFollowTheirUnitsSuccessors(t *testing.T) {
 
 	end := func(unit string, successors ...string) {
 		t.Helper()
-		_, err := units.Change(registrar, &nodepb.ChangeUnitRequest{Id: unit, Change: registry.UnitEnded, Successors: successors})
+		_, err := registrants.Change(registrar, &nodepb.ChangeUnitRequest{Id: unit, Change: registry.UnitEnded, Successors: successors})
 		is(err, nil)
 	}
 	assign := func(req *request) error {
 		c.Catalogued(t)
-		_, err := records.SuccessionsServer{Service: c.services.Records}.Assign(registrar, req)
+		_, err := succession.SuccessionsServer{Service: c.services.Successions}.Assign(registrar, req)
 		return err
 	}
 	type seen struct{ records, titled, items, browsed, texts, secrets, series int }
@@ -87,7 +88,7 @@ func TestRecordsFollowTheirUnitsSuccessors(t *testing.T) {
 			}
 			return len(r.GetHits())
 		}
-		series, err := c.services.Ingest.SeriesServer().List(as(unit), &nodepb.ListSeriesRequest{})
+		series, err := c.services.Series.List(as(unit), &nodepb.ListSeriesRequest{})
 		is(err, nil)
 		groups, err := search.Server{Service: c.services.Search}.Browse(as(unit), &nodepb.BrowseItemsRequest{})
 		is(err, nil)
@@ -154,7 +155,7 @@ func TestRecordsFollowTheirUnitsSuccessors(t *testing.T) {
 	sees(d, seen{3, 1, 5, 5, 1, 0, 1})
 	restores(d, false)
 
-	_, err = units.Agree(as(d), c.Offer(t, &nodepb.ProposeUnitAgreementRequest{Id: d, Custody: registry.CustodyAtRegistration}))
+	_, err = registrants.Agree(as(d), c.Offer(t, &nodepb.ProposeUnitAgreementRequest{Id: d, Custody: registry.CustodyAtRegistration}))
 	is(err, nil)
 	x, err := custody.Open(registrar, &nodepb.OpenTransferRequest{Unit: d})
 	if is(err, nil); x.GetCount() != 1 || x.GetWithoutUnit() {

@@ -14,7 +14,7 @@ import (
 	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/preservation"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/units"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
@@ -35,13 +35,13 @@ func TestExpiryKeepsTheLastGoodVersion(t *testing.T) {
 	do(w.services.Recovery.Escrow(t.Context(), secret, 2, 3))
 	unit, registrar := w.Caller(t, "unit", identity.Registrant), w.Caller(t, "registrar", identity.Registrar)
 	signed := w.Offer(t, &nodepb.ProposeUnitAgreementRequest{Retention: &registrypb.RetentionRule{Daily: 3}})
-	_, err := records.RegistrantsServer{Service: w.services.Records}.Agree(unit, signed)
+	_, err := units.RegistrantsServer{Service: w.services.Units}.Agree(unit, signed)
 	do(err)
 	var all []*nodepb.MarkVersionRequest
 	submit := func(sizes ...int) {
 		for _, size := range sizes {
 			v := w.Version(t, "db", strings.Repeat(string(rune('a'+len(all))), size))
-			do(w.services.Ingest.SeriesServer().Submit(v))
+			do(w.services.Series.Submit(v))
 			id := servicetest.IDOf(t, v.Reply)
 			w.Accept(t, id)
 			w.Register(t)

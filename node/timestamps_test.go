@@ -102,7 +102,7 @@ func TestSubmissionGetsAStampedCertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Certify(t)
-	if s, err := records.Status(c.Caller(t, "registrar", identity.Registrar), show); err != nil || !strings.Contains(c.RecordsOf(t, id)[1].GetEnded().GetSignature(), " ") || len(s.GetFile()) == 0 {
+	if s, err := c.Certificates.Status(c.Caller(t, "registrar", identity.Registrar), show); err != nil || !strings.Contains(c.RecordsOf(t, id)[1].GetEnded().GetSignature(), " ") || len(s.GetFile()) == 0 {
 		t.Errorf("Status = %v, %v; want a file signed with both keys", s, err)
 	}
 }

@@ -14,7 +14,8 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
+	"dengbei/node/internal/units"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -25,7 +26,7 @@ import (
 func TestAYearInTheLifeOfAUnit(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	s := records.RegistrantsServer{Service: c.Node.services.Records}
+	s := units.RegistrantsServer{Service: c.Node.services.Units}
 	registrar, unit := c.Caller(t, "registrar", identity.Registrar), c.Caller(t, "unit", identity.Registrant)
 	do := func(e *nodepb.UnitEntry, err error) *nodepb.UnitEntry {
 		t.Helper()
@@ -116,7 +117,7 @@ func TestAYearInTheLifeOfAUnit(t *testing.T) {
 		t.Errorf("report %s registered, and still missing", number)
 	}
 	again := &intake.Submission{Registrant: "330000/unit", Authority: "330000", Records: []intake.Record{{Title: "x", Report: int(last)}}}
-	if err := records.MayReport(c.ledger.State(), again, digest.Of(nil)); !errors.Is(err, registry.ErrReported) || !strings.Contains(err.Error(), number) {
+	if err := recordinfo.MayReport(c.ledger.State(), again, digest.Of(nil)); !errors.Is(err, registry.ErrReported) || !strings.Contains(err.Error(), number) {
 		t.Errorf("a second report: %v; want the number of the first", err)
 	}
 	form.Items = 41
@@ -175,7 +176,7 @@ func (c *testCentre) credential(t *testing.T, req *nodepb.AddRegistrantRequest) 
 func TestVoluntaryPerson(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	s, registrar, person := records.RegistrantsServer{Service: c.Node.services.Records}, c.Caller(t, "registrar", identity.Registrar), c.Caller(t, "p0001", identity.Registrant)
+	s, registrar, person := units.RegistrantsServer{Service: c.Node.services.Units}, c.Caller(t, "registrar", identity.Registrar), c.Caller(t, "p0001", identity.Registrant)
 	c.credential(t, &nodepb.AddRegistrantRequest{Id: "330000/p0001", Person: "登记人甲", Contact: "某街道1号"})
 	state := c.ledger.State()
 	u, err := state.Unit("330000/p0001")
@@ -247,7 +248,7 @@ func TestVoluntaryPerson(t *testing.T) {
 	mayHandIn(registry.ErrNotApproved)
 	decide(true, "", registry.ErrUnitState)
 	apply()
-	if all, err := c.services.Records.DueUnits(time.Now(), time.Now()); err != nil || len(all) != 1 || all[0].GetKind() != "application" {
+	if all, err := c.services.Units.DueUnits(time.Now(), time.Now()); err != nil || len(all) != 1 || all[0].GetKind() != "application" {
 		t.Errorf("due: %v, %v; want the application", all, err)
 	}
 	decide(false, " ", rpc.ErrInvalid)

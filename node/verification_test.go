@@ -15,7 +15,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/verification"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
@@ -29,7 +29,7 @@ func TestVerificationForARegistrant(t *testing.T) {
 	c.Register(t)
 	c.Catalogued(t)
 	number := c.RecordsOf(t, id)[0].GetNumber()
-	service := records.VerificationsServer{Service: c.Node.services.Records}
+	service := verification.VerificationsServer{Service: c.Node.services.Verifications}
 	unit, other, officer := c.Caller(t, "unit", identity.Registrant), c.Caller(t, "registrar", identity.Registrant), c.Caller(t, "registrar", identity.Registrar)
 
 	v, err := service.Ask(unit, &nodepb.AskRequest{Question: &nodepb.Question{Files: []string{fixture.SHA256("own")}}})
@@ -189,12 +189,12 @@ func TestVerificationForTheHolderOfACertificate(t *testing.T) {
 	if err != nil || len(shown.GetEvents()) != 3 || !strings.HasPrefix(shown.GetEvents()[0].GetBy(), "the holder of a certificate, from 127.0.0.1") {
 		t.Errorf("events = %v, %v; want the three verifications", shown.GetEvents(), err)
 	}
-	if r, err := (records.VerificationsServer{Service: c.Node.services.Records}).List(officer, &nodepb.ListVerificationsRequest{}); err != nil || len(r.GetVerifications()) != 4 {
+	if r, err := (verification.VerificationsServer{Service: c.Node.services.Verifications}).List(officer, &nodepb.ListVerificationsRequest{}); err != nil || len(r.GetVerifications()) != 4 {
 		t.Errorf("%d verifications, %v; want 4", len(r.GetVerifications()), err)
 	}
 
 	// From an officer's credential a forged one is noted with the record that it was to pass for.
-	v, err := records.VerificationsServer{Service: c.Node.services.Records}.Ask(officer, &nodepb.AskRequest{Question: &nodepb.Question{Purpose: "柜台查验"}, Certificate: wrong})
+	v, err := verification.VerificationsServer{Service: c.Node.services.Verifications}.Ask(officer, &nodepb.AskRequest{Question: &nodepb.Question{Purpose: "柜台查验"}, Certificate: wrong})
 	if err != nil || servicetest.Found(c.Held(t, v.GetReport())) != "no: certificate no" || len(v.GetNumbers()) != 1 || v.GetQuestion().GetCertificate() != digest.Of(wrong).String() {
 		t.Errorf("a forged one at the desk: %v, %v", v, err)
 	}

@@ -40,7 +40,8 @@ func (n *Node) wire(ctx context.Context, onClose func(func() error)) error {
 // wirePapers builds the public page that checks a printed certificate.
 func (n *Node) wirePapers() {
 	checker := papercheck.New(papercheck.Config{
-		Node: &n.cfg, Keys: n.keys, Ledger: n.ledger, Repositories: n.base.Repos, Lists: n.services.Lists, Records: n.services.Records,
+		Node: &n.cfg, Keys: n.keys, Ledger: n.ledger, Repositories: n.base.Repos, Lists: n.services.Lists,
+		Certificates: n.services.Certificates, Info: n.services.Info, Verifications: n.services.Verifications,
 	})
 	n.papers = papercheck.NewHandler(checker, n.log, n.centreName, console.Policy)
 }

@@ -148,7 +148,6 @@ func arrows() map[string][]string {
 		"node":            {"node/...", "chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/..."},
 		"node/launch":     {},
 		"node/assignment": {"registry", "registry/registrypb", "replication/placement"}, // asks the one with what the other knows
-		"node/nodetest":   {"node", "node/config"},
 
 		"cmd/dengbei/term":     {},
 		"cmd/dengbei/loopback": {},
@@ -406,6 +405,7 @@ func TestRulesFindBreaches(t *testing.T) {
 		{"the wiring", give("node", "node/rpc", "registry/intake", "chunkstore"), 0, 0},
 		{"a service to one below it", give("node/internal/ingest", "node/internal/storage", "node/rpc"), 0, 0},
 		{"a service to one above it", give("node/internal/storage", "node/internal/ingest"), 1, 0},
+		{"ingest to the query service", give("node/internal/ingest", "node/internal/records"), 1, 0},
 		{"a service to the wiring", give("node/internal/recovery", "node"), 1, 0},
 		{"a service to the fixtures of tests", give("node/internal/recovery", "node/internal/fixture"), 1, 0},
 		{"an unknown package", give("registry/magic"), 1, 0},

@@ -16,8 +16,9 @@ func nodeLayers() []string {
 		"declaration", "incident", "job", "datadir", "call", "inspection", "render", "reserve", "signer", "keyring", "approval", "ledger",
 		"programs", "forwarded", "webcert", "syslog", "reach", "chain", "sso",
 		"suspect", "volumes", "objectstore",
-		"storage", "payload", "checkpoint", "itemlist", "cluster", "integrity", "offsite", "browserkey", "records", "itemindex", "search",
-		"papercheck", "retrieval", "series", "ingest", "viewer", "conversion", "preservation", "recovery", "transfer", "opening", "offline",
+		"storage", "payload", "scheduling", "checkpoint", "recordinfo", "certificates", "itemlist", "filelist", "series", "ingest",
+		"cluster", "integrity", "offsite", "browserkey", "records", "units", "matters", "verification", "succession", "itemindex", "search",
+		"papercheck", "retrieval", "viewer", "conversion", "preservation", "recovery", "transfer", "opening", "offline",
 		"setup", "rollback", "replica", "purge", "dualcontrol", "settings", "reinstate", "centres", "dossier", "wiring/base", "wiring",
 		"fixture", "fixture/storagetest", "fixture/servicetest", "integration", // last, for only tests use them
 	}

@@ -6,7 +6,6 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/rpc"
-	"dengbei/registry"
 )
 
 // AccountOf names an officer whatever credential he uses.
@@ -23,7 +22,10 @@ func RequireOwnCentre(ctx context.Context, centre string) error {
 // RegistrantOf returns the registrant that an account's credential stands for.
 func RegistrantOf(s identity.Subject) string { return s.Code + "/" + s.Account }
 
-// MayKnow reports whether a caller is an officer who may know what the node of a centre can open of an authority's records.
-func MayKnow(divisions *registry.DivisionTable, caller identity.Subject, centre, authority string) bool {
-	return !caller.Has(identity.Registrant) && (caller.Code == centre || divisions.Reads(caller.Code, authority))
+// AskerOf names who asks. A registrant and an officer may have the same account.
+func AskerOf(caller identity.Subject) string {
+	if caller.Has(identity.Registrant) {
+		return RegistrantOf(caller)
+	}
+	return AccountOf(caller)
 }

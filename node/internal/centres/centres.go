@@ -16,6 +16,7 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/matters"
 	"dengbei/node/internal/offsite"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
@@ -39,6 +40,7 @@ type Server struct {
 	Ledger     *ledger.Ledger
 	Peers      *rpc.Peers
 	Records    *records.Service
+	Matters    *matters.Service
 	Offsite    *offsite.Service
 	OpenAlarms func(now time.Time) []alarm.Alarm
 }
@@ -59,7 +61,7 @@ func (s *Server) List(ctx context.Context, _ *nodepb.ListCentresRequest) (*nodep
 	if err != nil {
 		return nil, err
 	}
-	checks, err := s.Records.CentreChecks()
+	checks, err := s.Matters.CentreChecks()
 	if err != nil {
 		return nil, err
 	}
@@ -168,5 +170,5 @@ func (s *Server) Alarms(ctx context.Context, _ *nodepb.CountAlarmsRequest) (*nod
 
 // Reply implements [nodepb.CentresServer].
 func (s *Server) Reply(ctx context.Context, req *nodepb.AddStepRequest) (*nodepb.Matter, error) {
-	return s.Records.ReplyOfCentre(ctx, req)
+	return s.Matters.ReplyOfCentre(ctx, req)
 }

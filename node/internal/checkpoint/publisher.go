@@ -258,3 +258,22 @@ func CheckNote(state *registry.State, c *registrypb.PublishCheckpoint) error {
 	}
 	return nil
 }
+
+// CoveredBy returns the checkpoint on which the proof of a position in the log stands, and its policy: the first published one that
+// covers the position since the log has a policy.
+func CoveredBy(state *registry.State, seq uint64) (*registrypb.Checkpoint, *tlog.Policy, error) {
+	for at := seq; ; {
+		cp, err := state.CheckpointCovering(at)
+		if errors.Is(err, registry.ErrNotFound) {
+			return nil, nil, fmt.Errorf("position %d of the log: %w", seq, rpc.ErrNotPublished)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		policy, err := state.PolicyOf(cp)
+		if !errors.Is(err, registry.ErrNotFound) {
+			return cp, policy, err
+		}
+		at = cp.GetSize() // the first position that it does not cover
+	}
+}

@@ -299,9 +299,9 @@ func tokenOf(origin string, c *registrypb.Timestamp) (*timestamp.Token, error) {
 	return token, token.Covers(tlog.TimelineStatement(origin, c.GetLogSize(), c.GetSize(), tlog.Hash(c.GetRoot())))
 }
 
-// timesOf returns the time-stamps that stand in certificates on a published checkpoint. What a leader has registered without a look at it
+// TimesOf returns the time-stamps that stand in certificates on a published checkpoint. What a leader has registered without a look at it
 // takes no certificate with it.
-func timesOf(state *registry.State, origin string, cp *registrypb.Checkpoint) ([]certificate.TimeStamp, error) {
+func TimesOf(state *registry.State, origin string, cp *registrypb.Checkpoint) ([]certificate.TimeStamp, error) {
 	chain, err := state.Timestamps(cp.GetSize(), func(c *registrypb.Timestamp) bool {
 		_, err := tokenOf(origin, c)
 		return err == nil

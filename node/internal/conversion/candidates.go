@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/filelist"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/render"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
@@ -50,7 +51,7 @@ func convertible(rec *registrypb.Record, id item.ID) bool {
 func (s *Service) recordsAtRisk(ctx context.Context) ([]uint64, error) {
 	const page, maxUnlisted = 1000, 1 << 30
 	// Those whose formats are not entered yet come first: one that is entered meanwhile is then found below.
-	seqs, err := s.c.Catalogue.Unlisted(ctx, time.Now().Add(2*records.ListPause), maxUnlisted)
+	seqs, err := s.c.Catalogue.Unlisted(ctx, time.Now().Add(2*filelist.ListPause), maxUnlisted)
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +88,7 @@ func (s *Service) formatsAtRisk(ctx context.Context, rec *registrypb.Record) (ma
 	}
 	formats := map[string]format{}
 	for _, f := range report.Files {
-		if id := cmp.Or(f.ID, records.UnknownFormat); f.Record == int(rec.GetOrdinal()) && f.Size > 0 && s.policy.atRisk(id) {
+		if id := cmp.Or(f.ID, filelist.UnknownFormat); f.Record == int(rec.GetOrdinal()) && f.Size > 0 && s.policy.atRisk(id) {
 			formats[f.Path] = format{id, strings.TrimSpace(f.Name + " " + f.Version), s.policy.tool(f.Path)}
 		}
 	}
@@ -148,7 +149,7 @@ func (s *Service) candidates(ctx context.Context, rec *registrypb.Record) ([]*ca
 func (s *Service) converted(ctx context.Context, id item.ID) (bool, error) {
 	rows, err := s.c.Records.ItemConversions(ctx, id)
 	for _, row := range rows {
-		if differs, err := records.ConversionDiffers(s.c.Ledger.State(), row.Seq); !differs {
+		if differs, err := recordinfo.ConversionDiffers(s.c.Ledger.State(), row.Seq); !differs {
 			return err == nil, err
 		}
 	}

@@ -10,11 +10,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
+	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
-
-	"dengbei/node/nodepb"
 )
 
 // countingTime is how long one request counts records. The next one goes on from there.
@@ -126,7 +125,7 @@ func (s *Service) basisOf(ctx context.Context, rec *registrypb.Record) (digest.D
 	conversions, err := s.c.Records.ConversionsOf(ctx, rec)
 	for _, row := range conversions {
 		converted, errRecord := state.RecordBySeq(row.Seq)
-		differs, errEvent := records.ConversionDiffers(state, row.Seq)
+		differs, errEvent := recordinfo.ConversionDiffers(state, row.Seq)
 		basis, err = fmt.Appendln(basis, row.Seq, differs, registry.StateOf(converted), converted.GetEnded() != nil), cmp.Or(err, errRecord, errEvent)
 	}
 	return digest.Of(basis), cmp.Or(err, errEncode)

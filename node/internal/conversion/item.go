@@ -15,7 +15,7 @@ import (
 	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/payload"
 	"dengbei/node/internal/programs"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/storage"
 	"dengbei/node/rpc"
@@ -114,7 +114,7 @@ func (s *Service) convert(ctx context.Context, rec *registrypb.Record, c *candid
 		record.Metadata = append(record.Metadata, intake.Element{Name: noteElement, Value: fmt.Sprintf("%s → %s：%s", original, name, note)})
 	}
 	sub := &intake.Submission{
-		Registrant: rec.GetRegistrant(), Authority: rec.GetAuthority(), Class: rec.GetClass(), Batch: records.ConversionBatch(c.id), Records: []intake.Record{record},
+		Registrant: rec.GetRegistrant(), Authority: rec.GetAuthority(), Class: rec.GetClass(), Batch: recordinfo.ConversionBatch(c.id), Records: []intake.Record{record},
 	}
 	return s.c.Ingest.SubmitConversion(ctx, sub, func(name string) (io.ReadCloser, error) { return os.Open(results[name]) })
 }

@@ -17,7 +17,7 @@ import (
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/render"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -129,12 +129,12 @@ func (s *Service) recheckRecord(ctx context.Context, r *recheck, seq uint64) err
 	if err != nil && r.Sealed == nil {
 		r.Sealed = &seq
 	}
-	original, ok := records.ConvertedItem(hidden.Fields[keyring.HiddenBatch])
+	original, ok := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch])
 	if !ok {
 		return ctx.Err()
 	}
 	found := differing
-	marked, err := records.ConversionDiffers(s.c.Ledger.State(), seq)
+	marked, err := recordinfo.ConversionDiffers(s.c.Ledger.State(), seq)
 	if err == nil && !marked {
 		found, err = s.compareRecord(ctx, rec, original)
 	}

@@ -10,7 +10,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
 	"dengbei/node/internal/datadir"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/logbook"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
@@ -247,7 +247,7 @@ func (s *Service) step(ctx context.Context, seq uint64, c *candidate) error {
 // submit returns the submission of an item's conversion, which it makes unless the quarantine has one. It is zero if one is registered.
 func (s *Service) submit(ctx context.Context, seq uint64, c *candidate) (id digest.Digest, err error) {
 	// In this order, for a submission moves from the quarantine to the catalogue.
-	if earlier := s.c.Quarantine.List(intake.Filter{Phases: records.WaitingPhases(), Batch: records.ConversionBatch(c.id)}); len(earlier) > 0 {
+	if earlier := s.c.Quarantine.List(intake.Filter{Phases: recordinfo.WaitingPhases(), Batch: recordinfo.ConversionBatch(c.id)}); len(earlier) > 0 {
 		return earlier[0].ID, nil
 	}
 	if err := errors.Join(s.c.Ingest.MayConvert(), s.c.Records.CatalogueCurrent(ctx)); err != nil {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/storage"
 	"dengbei/node/logbook"
 	"dengbei/registry/fournature"
@@ -141,7 +141,7 @@ func (s *Service) conclude(p pending, f *failure, number string) error {
 // that may be purged or destroyed.
 func (s *Service) eraseUnwanted(context.Context) error {
 	for _, sub := range s.c.Quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Inspected, intake.Returned, intake.Refused}}) {
-		id, ok := records.ConvertedItem(sub.Batch)
+		id, ok := recordinfo.ConvertedItem(sub.Batch)
 		if !ok {
 			continue
 		}

@@ -14,14 +14,15 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/matters"
 	"dengbei/node/internal/offline"
 	"dengbei/node/internal/offsite"
 	"dengbei/node/internal/opening"
 	"dengbei/node/internal/preservation"
-	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
 	"dengbei/node/internal/storage"
 	"dengbei/node/internal/transfer"
+	"dengbei/node/internal/units"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -46,7 +47,8 @@ type Server struct {
 	Logbook          *logbook.Book
 	Ledger           *ledger.Ledger
 	Offsite          *offsite.Service
-	Records          *records.Service
+	Matters          *matters.Service
+	Units            *units.Service
 	Recovery         *recovery.Service
 	Offline          *offline.Service
 	Repositories     *storage.Repositories

@@ -301,7 +301,7 @@ func (r *report) logHeads(serverID string) (heads []logbook.Head, _ error) {
 
 // notices leaves out one whose term is still running without a reply.
 func (r *report) notices(context.Context) (measurement, error) {
-	checks, err := r.s.Records.CentreChecks()
+	checks, err := r.s.Matters.CentreChecks()
 	var notices, late int
 	for _, steps := range checks[r.s.Centre] {
 		for i, step := range steps {

@@ -12,7 +12,7 @@ import (
 
 	"dengbei/node/access"
 	"dengbei/node/internal/declaration"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/units"
 	"dengbei/node/message"
 	"dengbei/node/review"
 	"dengbei/node/rpc"
@@ -59,7 +59,7 @@ func (s *Service) Review(c rpc.Call) (func(error), error) {
 func (s *Service) draft(c rpc.Call) (r review.Review, err error) {
 	caller := c.Caller.Subject
 	if !caller.Officer() { // a registrant calls nothing else that is reviewed
-		return r, records.ErrNoUse
+		return r, units.ErrNoUse
 	}
 	if caller.ServerID() != s.cfg.ServerID {
 		return r, fmt.Errorf("%s belongs to centre %s, this is %s: %w", caller, caller.Code, s.cfg.Centre, rpc.ErrDenied)

@@ -14,7 +14,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/ingest"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
@@ -80,11 +80,11 @@ func TestJointCase(t *testing.T) {
 			t.Errorf("the registry shows the case, or who takes part, %v", err)
 		}
 		plain, err := c.Keys.Unseal(rec.GetSealedCase())
-		if err != nil || len(plain)%records.CasePadding != 0 {
-			t.Errorf("%d sealed bytes, %v; want a multiple of %d", len(plain), err, records.CasePadding)
+		if err != nil || len(plain)%recordinfo.CasePadding != 0 {
+			t.Errorf("%d sealed bytes, %v; want a multiple of %d", len(plain), err, recordinfo.CasePadding)
 		}
 		stranger := identity.Subject{Network: "test", Code: "330282", Serial: 1, Account: "registrar", Roles: []identity.Role{identity.Registrar}}
-		p, err := records.OpenCase(c.Keys, rec)
+		p, err := recordinfo.OpenCase(c.Keys, rec)
 		if err != nil || !slices.Contains(p.Agencies, "330000/gongan") || c.Records.Names(stranger, p) {
 			t.Errorf("%+v, %v; want it hidden from another centre's officer", p, err)
 		}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/filelist"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 )
@@ -43,7 +43,7 @@ func (d *Pipeline) keepCodes(id digest.Digest, codes [][]string) error {
 
 // codesAgain stores the codes of a submission that is not inspected again, for its records were registered before.
 func (d *Pipeline) codesAgain(ctx context.Context, id digest.Digest, sub *intake.Submission) error {
-	ctx, cancel := context.WithTimeout(ctx, records.CodesTime)
+	ctx, cancel := context.WithTimeout(ctx, filelist.CodesTime)
 	defer cancel()
 	p, codes, err := d.read(ctx, id, sub)
 	for record := range sub.Records {

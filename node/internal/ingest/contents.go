@@ -6,7 +6,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/itemlist"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
@@ -33,13 +33,13 @@ func (s *Service) EachItem(ctx context.Context, id digest.Digest, visit func(rec
 
 // contentsOf describes the items of a submission; nil if they cannot be read. Nothing is parsed before the inspection has passed it.
 func (s *Service) contentsOf(ctx context.Context, id digest.Digest, v *nodepb.Submission) *item.Contents {
-	if all, err := records.RecordsOf(s.ledger.State(), v.GetCentre(), id); err == nil {
-		return s.records.Contents(ctx, all...)
+	if all, err := recordinfo.RecordsOf(s.ledger.State(), v.GetCentre(), id); err == nil {
+		return s.info.Contents(ctx, all...)
 	}
 	c := &item.Contents{}
 	add := func(_ int, it *item.Item) {
 		c.Add(it)
-		c.AddRow(it, records.TitleWithheld(ctx, it))
+		c.AddRow(it, recordinfo.TitleWithheld(ctx, it))
 	}
 	if !Readable(v) || s.EachItem(ctx, id, add) != nil {
 		return nil

@@ -11,7 +11,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -127,7 +127,7 @@ func (d *Pipeline) decisionOf(a *Accepted) intake.Decision {
 // addDecision adds the terms of the decision: from the quarantine, or else as they were sealed.
 func (s *Service) addDecision(v *nodepb.Submission, id digest.Digest) {
 	d := s.quarantine.Decision(id, v.GetDecidedBy())
-	all, _ := records.RecordsOf(s.ledger.State(), v.GetCentre(), id)
+	all, _ := recordinfo.RecordsOf(s.ledger.State(), v.GetCentre(), id)
 	if len(all) > 0 && (d.By == "" || slices.ContainsFunc(all, registry.Blocked)) {
 		d = s.historyOf(all[0]).Decision
 	}

@@ -13,7 +13,7 @@ import (
 
 // DueSubmissions has one item for each registrant and kind: a list of thousands helps nobody.
 func (s *Service) DueSubmissions() []*nodepb.DueItem {
-	all := s.records.Unsettled()
+	all := s.info.Unsettled()
 	items := map[[2]string]*nodepb.DueItem{}
 	for _, sub := range all {
 		var kind string

@@ -9,9 +9,8 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/handover"
-	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/keyring"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -23,7 +22,7 @@ import (
 
 // addHandover adds what has happened to a submission's records. If its description is withheld or gone, the forms are filled from the records.
 func (s *Service) addHandover(ctx context.Context, v *nodepb.Submission, id digest.Digest) error {
-	all, err := records.RecordsOf(s.ledger.State(), v.GetCentre(), id)
+	all, err := recordinfo.RecordsOf(s.ledger.State(), v.GetCentre(), id)
 	if errors.Is(err, registry.ErrNotFound) { // this replica is behind
 		return nil
 	} else if err != nil {
@@ -31,19 +30,19 @@ func (s *Service) addHandover(ctx context.Context, v *nodepb.Submission, id dige
 	}
 	h := &nodepb.RegisteredHandover{}
 	for _, rec := range all {
-		h.Later = append(h.Later, records.LaterEvents(rec, 0)...)
+		h.Later = append(h.Later, recordinfo.LaterEvents(rec, 0)...)
 	}
 	if v.Handover = h; len(v.GetPackages()) > 0 {
 		return nil
 	}
-	h.Checks = s.records.Checks(ctx, all[0])
+	h.Checks = s.info.Checks(ctx, all[0])
 	var size uint64
 	sized := true
 	for _, rec := range all {
 		p := &nodepb.SubmittedPackage{}
-		p.Title, p.Files, p.SizeBytes = checkpoint.TitleOf(s.keys, rec)
+		p.Title, p.Files, p.SizeBytes = recordinfo.TitleOf(s.keys, rec)
 		if registry.Blocked(rec) {
-			kept := s.records.KeptFigures(rec.GetSeq())
+			kept := s.info.KeptFigures(rec.GetSeq())
 			v.DeciderName = cmp.Or(v.GetDeciderName(), kept.Decider)
 			if p.Files, p.SizeBytes = kept.Files, kept.SizeBytes; h.Checks == nil {
 				h.Checks = kept.Checks
@@ -101,7 +100,7 @@ func (a *Accepted) sealPackage(rec *intake.Record, contents *item.Contents, into
 			return err
 		}
 		if len(text) <= min(maxSealedPackageBytes, maxSealedPackagesBytes/len(a.Sub.Records)) {
-			into.Fields[records.SealedHandover] = string(text)
+			into.Fields[recordinfo.SealedHandover] = string(text)
 			break
 		}
 	}
@@ -112,7 +111,7 @@ func (a *Accepted) sealPackage(rec *intake.Record, contents *item.Contents, into
 func (s *Service) unsealPackage(rec *registrypb.Record, p *nodepb.SubmittedPackage) bool {
 	var sealed nodepb.SubmittedPackage
 	hidden, err := s.keys.OpenRecord(rec)
-	if err != nil || protojson.Unmarshal([]byte(hidden.Fields[records.SealedHandover]), &sealed) != nil {
+	if err != nil || protojson.Unmarshal([]byte(hidden.Fields[recordinfo.SealedHandover]), &sealed) != nil {
 		return false
 	}
 	p.Sha256 = cmp.Or(sealed.GetSha256(), hidden.Fields[tlog.FieldManifestSHA256.String()])

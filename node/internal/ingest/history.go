@@ -9,7 +9,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/keyring"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
 	"dengbei/registry/fournature"
@@ -22,7 +22,7 @@ import (
 const ActionTurnedDown = "turned-down"
 
 // sealedHistory is the sealed value of a submission's first record that holds a [history], as JSON. A purge blanks it with the others.
-const sealedHistory = records.SealedHistory
+const sealedHistory = recordinfo.SealedHistory
 
 const maxSealedNoteBytes = 2 << 10
 
@@ -56,7 +56,7 @@ func (s *Service) historyOf(first *registrypb.Record) (h history) {
 }
 
 func (s *Service) sealedNote(id digest.Digest) string {
-	all, err := records.RecordsOf(s.ledger.State(), s.cfg.Centre, id)
+	all, err := recordinfo.RecordsOf(s.ledger.State(), s.cfg.Centre, id)
 	if err != nil {
 		return ""
 	}

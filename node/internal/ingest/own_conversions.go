@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -68,7 +68,7 @@ func (s *Service) SubmitConversion(ctx context.Context, sub *intake.Submission, 
 
 // signConversion has the centre's present key take the place of the registrant's, if a submission is the centre's own conversion.
 func (d *Pipeline) signConversion(c *registrypb.RegisterSubmission, batch string) error {
-	original, ok := records.ConvertedItem(batch)
+	original, ok := recordinfo.ConvertedItem(batch)
 	if !ok {
 		return nil
 	}
@@ -82,6 +82,6 @@ func (d *Pipeline) signConversion(c *registrypb.RegisterSubmission, batch string
 }
 
 func isOwnConversion(sub *intake.Submission) bool {
-	original, ok := records.ConvertedItem(sub.Batch)
+	original, ok := recordinfo.ConvertedItem(sub.Batch)
 	return ok && len(sub.Records) == 1 && sub.Records[0].Converts == original.Record
 }

@@ -19,11 +19,13 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/config"
 	"dengbei/node/internal/approval"
+	"dengbei/node/internal/filelist"
 	"dengbei/node/internal/incident"
 	"dengbei/node/internal/inspection"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
+	"dengbei/node/internal/scheduling"
 	"dengbei/node/internal/series"
 	"dengbei/node/internal/storage"
 	"dengbei/node/logbook"
@@ -63,7 +65,7 @@ type Pipeline struct {
 
 	incidents  *incident.Reporter
 	outbox     *ledger.Outbox
-	files      *records.FileLists
+	files      *filelist.Lists
 	restricted func() bool
 
 	formats  atomic.Pointer[fournature.Formats] // loaded with the first inspection, dropped when there are none for a while
@@ -122,7 +124,7 @@ type PipelineConfig struct {
 	Losses       *ledger.Losses
 	Repositories *storage.Repositories
 	Documents    *storage.Documents
-	Files        *records.FileLists
+	Files        *filelist.Lists
 	Quarantine   *intake.Quarantine
 	Restricted   func() bool // reports that the auto-approval policy must not decide; nil: never
 	OCR          OCR         // used if the configuration names Tesseract
@@ -273,7 +275,7 @@ func (d *Pipeline) setBack(id digest.Digest, err error) {
 func (d *Pipeline) Due(f intake.Filter) []intake.Summary {
 	now := time.Now()
 	all := d.quarantine.List(f)
-	records.NewPriority(d.ledger).Sort(all)
+	scheduling.NewPriority(d.ledger).Sort(all)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.DeleteFunc(all, func(s intake.Summary) bool {
@@ -625,12 +627,12 @@ func numbersOf(r registry.Result) []string {
 
 // Waiting counts what was received and is neither registered nor closed.
 func (d *Pipeline) Waiting() int {
-	return len(d.quarantine.List(intake.Filter{Phases: records.WaitingPhases()}))
+	return len(d.quarantine.List(intake.Filter{Phases: recordinfo.WaitingPhases()}))
 }
 
 // Queues says for each scope how many submissions wait to be registered, since when, and how many of the last day's are.
 func (d *Pipeline) Queues(now time.Time) []*nodepb.QueueStatus {
-	units, byScope := records.NewPriority(d.ledger), map[registry.Scope]*nodepb.QueueStatus{}
+	units, byScope := scheduling.NewPriority(d.ledger), map[registry.Scope]*nodepb.QueueStatus{}
 	var out []*nodepb.QueueStatus
 	for _, scope := range registry.Scopes() {
 		byScope[scope] = &nodepb.QueueStatus{Scope: string(scope)}
@@ -644,7 +646,7 @@ func (d *Pipeline) Queues(now time.Time) []*nodepb.QueueStatus {
 		}
 		return byScope[scope]
 	}
-	for _, s := range d.quarantine.List(intake.Filter{Phases: records.WaitingPhases()}) {
+	for _, s := range d.quarantine.List(intake.Filter{Phases: recordinfo.WaitingPhases()}) {
 		q := queue(s.Registrant)
 		if q.Waiting++; q.OldestMillis == 0 { // the list is oldest first
 			q.OldestMillis = s.ReceivedAt.UnixMilli()

@@ -16,7 +16,7 @@ import (
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/scheduling"
 	"dengbei/node/internal/storage"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -236,7 +236,7 @@ func (d *Pipeline) backUp(ctx context.Context, w *storage.Writer, own *storage.R
 
 // ScopeOf returns the most urgent scope of the units that some submissions are of.
 func (d *Pipeline) ScopeOf(all []Accepted) registry.Scope {
-	units := records.NewPriority(d.ledger)
+	units := scheduling.NewPriority(d.ledger)
 	first := slices.MinFunc(all, func(a, b Accepted) int {
 		return units.Scope(a.Sub.Registrant).Priority() - units.Scope(b.Sub.Registrant).Priority()
 	})

@@ -23,7 +23,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
 	"dengbei/node/internal/keyring"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/storage"
 	"dengbei/node/message"
 	"dengbei/registry"
@@ -96,7 +96,7 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 		Series: a.Sub.Series,
 	}
 	var bags []storage.Bag
-	if command.SealedCase, err = records.SealCase(state, a.Sub); err != nil {
+	if command.SealedCase, err = recordinfo.SealCase(state, a.Sub); err != nil {
 		return nil, err
 	}
 	for i := range a.Sub.Records {
@@ -156,7 +156,7 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 		tlog.FieldReport.String():         a.State.Report.Hex(),
 		tlog.FieldMetadata.String():       description.Hex(),
 		keyring.HiddenBatch:               a.Sub.Batch,
-		records.SealedIssuer:              d.cfg.Current().AuthorityName,
+		recordinfo.SealedIssuer:           d.cfg.Current().AuthorityName,
 	}}
 	terms := rec.Terms()
 	if rec.Form != "" {
@@ -182,7 +182,7 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 		if err != nil {
 			return nil, bag, err
 		}
-		hidden.Fields[records.SealedForm] = string(form.Encode())
+		hidden.Fields[recordinfo.SealedForm] = string(form.Encode())
 	}
 	n := &registrypb.NewRecord{OpenSeed: openSeed, Path: BagPath(a.ID, ordinal)[1:], ReportYear: uint32(rec.Report)}
 	if rec.Open() {
@@ -258,7 +258,7 @@ func fitting(sub *intake.Submission, registrantName, issuer string, recipients [
 	if err != nil {
 		return 0, err
 	}
-	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{records.SealedIssuer: issuer}}
+	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{recordinfo.SealedIssuer: issuer}}
 	sum := strings.Repeat("0", 2*sha256.Size)
 	for _, id := range keyring.HiddenFields() {
 		hidden.Fields[id.String()] = sum

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
@@ -68,7 +68,7 @@ func (d *Pipeline) needsRecheck(id digest.Digest) bool {
 		return outdated
 	}
 	state, _ := d.quarantine.Load(id) // registration stops at a state or report that cannot be read
-	_, conversion := records.ConvertedItem(state.Batch)
+	_, conversion := recordinfo.ConvertedItem(state.Batch)
 	report := d.storedReport(id)
 	outdated = report != nil && len(state.Numbers) == 0 && !report.SoughtMarks(d.OCR != nil && !conversion)
 	d.mu.Lock()

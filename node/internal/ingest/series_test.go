@@ -31,7 +31,7 @@ import (
 func (c *testCentre) sendVersion(t *testing.T, series, content string) (digest.Digest, int) {
 	t.Helper()
 	v := c.Version(t, series, content)
-	if err := c.Ingest.SeriesServer().Submit(v); err != nil || v.Reply.GetReceipt() == nil {
+	if err := c.Series.Submit(v); err != nil || v.Reply.GetReceipt() == nil {
 		t.Fatalf("Submit = %v, %v; want a receipt", v.Reply, err)
 	}
 	return servicetest.IDOf(t, v.Reply), v.Sent
@@ -125,7 +125,7 @@ func TestVersionsAreSentAsChanges(t *testing.T) {
 	}
 
 	list := func(ctx context.Context, before uint64) ([]uint64, uint64, error) {
-		r, err := c.Ingest.SeriesServer().Versions(ctx, &nodepb.ListVersionsRequest{Registrant: "330000/unit", Name: "db", Before: before, Limit: 2})
+		r, err := c.Series.Versions(ctx, &nodepb.ListVersionsRequest{Registrant: "330000/unit", Name: "db", Before: before, Limit: 2})
 		var numbers []uint64
 		for _, v := range r.GetVersions() {
 			numbers = append(numbers, v.GetRecord().GetVersion())
@@ -169,7 +169,7 @@ func TestBadVersionsAreRefused(t *testing.T) {
 	} {
 		v := c.Version(t, fmt.Sprint("db", i), tt.content, tt.describe)
 		v.Change = tt.change
-		if err := c.Ingest.SeriesServer().Submit(v); !errors.Is(err, tt.want) {
+		if err := c.Series.Submit(v); !errors.Is(err, tt.want) {
 			t.Errorf("%s: %v; want %v", tt.name, err, tt.want)
 		}
 	}
@@ -191,7 +191,7 @@ func TestVersionResumes(t *testing.T) {
 		}
 		return m
 	}
-	if err := c.Ingest.SeriesServer().Submit(v); err == nil {
+	if err := c.Series.Submit(v); err == nil {
 		t.Fatal("a version without its last chunk has a receipt")
 	}
 	for _, chunk := range v.Chunks[:len(v.Chunks)-2] {

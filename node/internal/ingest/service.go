@@ -10,7 +10,7 @@ import (
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/storage"
 	"dengbei/registry/intake"
 )
@@ -27,7 +27,7 @@ type Config struct {
 	Repositories *storage.Repositories
 	Quarantine   *intake.Quarantine
 	Pipeline     *Pipeline
-	Records      *records.Service
+	Info         *recordinfo.Reader
 	FreeBytes    func() (int64, error)               // on the disk of the quarantine
 	NoteReceipt  func(submission, registrant string) // is told of each receipt; may be nil
 }
@@ -44,7 +44,7 @@ type Service struct {
 	repos      *storage.Repositories
 	quarantine *intake.Quarantine
 	pipeline   *Pipeline
-	records    *records.Service
+	info       *recordinfo.Reader
 
 	noteReceipt func(submission, registrant string)
 	admission   *Admission
@@ -55,7 +55,7 @@ type Service struct {
 func New(c Config) *Service {
 	return &Service{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, serverID: c.ServerID, keys: c.Keys, ledger: c.Ledger, losses: c.Losses,
-		repos: c.Repositories, quarantine: c.Quarantine, pipeline: c.Pipeline, records: c.Records, noteReceipt: c.NoteReceipt,
+		repos: c.Repositories, quarantine: c.Quarantine, pipeline: c.Pipeline, info: c.Info, noteReceipt: c.NoteReceipt,
 		admission: NewAdmission(c.Node.ReserveBytes, c.FreeBytes, c.Quarantine.WaitingBytes),
 	}
 }

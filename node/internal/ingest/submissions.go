@@ -14,7 +14,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/series"
 	"dengbei/node/internal/storage"
 	"dengbei/node/message"
@@ -286,7 +286,7 @@ func (s *Service) Admit(ctx context.Context, sub *intake.Submission, signature [
 	if sub.Authority != s.cfg.Centre {
 		return id, fmt.Errorf("records of authority %s are handed in at that centre's node, this is %s: %w", sub.Authority, s.cfg.Centre, rpc.ErrElsewhere)
 	}
-	if _, reserved := records.ConvertedItem(sub.Batch); reserved {
+	if _, reserved := recordinfo.ConvertedItem(sub.Batch); reserved {
 		return id, &intake.RuleError{Rule: intake.RuleForm, Item: "batch", What: "is kept for the centre's own conversions", Way: "give another name"}
 	}
 	if sub.Class != "" && !registry.ValidClass(sub.Class) {
@@ -314,10 +314,10 @@ func (s *Service) Admit(ctx context.Context, sub *intake.Submission, signature [
 			return id, err
 		}
 	}
-	if err := records.MayReport(s.ledger.State(), sub, id); err != nil {
+	if err := recordinfo.MayReport(s.ledger.State(), sub, id); err != nil {
 		return id, err
 	}
-	sealedCase, err := records.SealCase(s.ledger.State(), sub)
+	sealedCase, err := recordinfo.SealCase(s.ledger.State(), sub)
 	if err != nil {
 		return id, err
 	}
@@ -589,7 +589,7 @@ func (s SubmissionsServer) Decide(ctx context.Context, req *nodepb.DecideRequest
 	if _, err := s.shown(ctx, id); err != nil {
 		return nil, err
 	}
-	terms := Terms{s.records.OfficerName(ctx), req.GetAcknowledgement(), req.GetRequireAcknowledgement()}
+	terms := Terms{s.info.OfficerName(ctx), req.GetAcknowledgement(), req.GetRequireAcknowledgement()}
 	if err := s.pipeline.DecideOn(terms, id, req.GetVerdict(), caller, req.GetReasons()); err != nil {
 		return nil, err
 	}

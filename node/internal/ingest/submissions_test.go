@@ -13,7 +13,8 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/ingest"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/scheduling"
+	"dengbei/node/internal/units"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -261,7 +262,7 @@ func TestDamagedReportIsNotShown(t *testing.T) {
 func TestQueuesGoByPriority(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	s, registrar := records.RegistrantsServer{Service: c.Records}, c.Caller(t, "registrar", identity.Registrar)
+	s, registrar := units.RegistrantsServer{Service: c.Units}, c.Caller(t, "registrar", identity.Registrar)
 	now := time.Now()
 	ids, names := map[string]digest.Digest{}, map[string]string{}
 	for _, x := range []struct {
@@ -317,7 +318,7 @@ func TestQueuesGoByPriority(t *testing.T) {
 	if len(ready) != 3 || ready[0].ID != ids["pensions"] || c.Pipeline.ScopeOf(ready) != registry.Livelihood {
 		t.Errorf("the next backup has %d submissions; want the pensions first", len(ready))
 	}
-	if got := records.MostUrgent([]*registrypb.Manifest{{Scope: "voluntary"}, {}, {Scope: "gov-unit"}}); got != registry.GovUnit {
+	if got := scheduling.MostUrgent([]*registrypb.Manifest{{Scope: "voluntary"}, {}, {Scope: "gov-unit"}}); got != registry.GovUnit {
 		t.Errorf("most urgent of three backups: %q", got)
 	}
 }

@@ -23,10 +23,8 @@ type SeriesServer struct {
 	service *Service
 }
 
-// SeriesServer returns the handlers of the Series service.
-func (s *Service) SeriesServer() SeriesServer {
-	return SeriesServer{series.Server{Ledger: s.ledger, Records: s.records, Quarantine: s.quarantine}, s}
-}
+// SeriesServer returns the handlers of the Series service, given those that only read.
+func (s *Service) SeriesServer(queries series.Server) SeriesServer { return SeriesServer{queries, s} }
 
 // Submit receives one version as its changes. It is admitted and acknowledged like any other delivery.
 func (h SeriesServer) Submit(unattended nodepb.Series_SubmitServer) error {

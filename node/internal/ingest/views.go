@@ -15,11 +15,11 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
-	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
+	"dengbei/node/internal/scheduling"
 	"dengbei/node/internal/storage"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -43,7 +43,7 @@ func (s *Service) view(id digest.Digest) (*nodepb.Submission, error) {
 		return nil, err
 	}
 	v := &nodepb.Submission{
-		Id: id.Hex(), Registrant: st.Registrant, Centre: s.cfg.Centre, State: records.PhaseName(st.Phase), Records: uint64(st.Records),
+		Id: id.Hex(), Registrant: st.Registrant, Centre: s.cfg.Centre, State: recordinfo.PhaseName(st.Phase), Records: uint64(st.Records),
 		Files: uint64(st.Files), SizeBytes: uint64(st.SizeBytes), ReceivedAtMillis: st.ReceivedAt.UnixMilli(),
 		Inspection: st.Inspection, DecidedBy: st.DecidedBy, Numbers: st.Numbers, Batch: st.Batch, Series: st.Series,
 		LastError: trouble.Text, LastErrorParts: rpc.PartsOf(trouble), ReceiptNumber: intake.ReceiptNumber(id.Hex()),
@@ -114,7 +114,7 @@ func ReasonText(r intake.Reason) string {
 // promises fills in how far the promises S2 and S3 hold for a registered submission.
 func (s *Service) promises(v *nodepb.Submission, id digest.Digest) error {
 	state := s.ledger.State()
-	records, err := records.RecordsOf(state, s.cfg.Centre, id)
+	records, err := recordinfo.RecordsOf(state, s.cfg.Centre, id)
 	if errors.Is(err, registry.ErrNotFound) {
 		return nil
 	}
@@ -129,7 +129,7 @@ func (s *Service) promises(v *nodepb.Submission, id digest.Digest) error {
 		if registry.Blocked(rec) && i == 0 {
 			v.Title = ""
 		} else if v.GetTitle() == "" && i == 0 { // a recovery brings no description back
-			v.Title, _, _ = checkpoint.TitleOf(s.keys, rec)
+			v.Title, _, _ = recordinfo.TitleOf(s.keys, rec)
 		}
 		copies, err := state.OffsiteCopies(rec)
 		if err != nil {
@@ -147,20 +147,20 @@ func (s *Service) promises(v *nodepb.Submission, id digest.Digest) error {
 
 // RegisteredView describes a submission that only the registry knows: after this centre was lost and came back.
 func (s *Service) RegisteredView(id digest.Digest) (*nodepb.Submission, error) {
-	registered, err := records.RecordsOf(s.ledger.State(), s.cfg.Centre, id)
+	registered, err := recordinfo.RecordsOf(s.ledger.State(), s.cfg.Centre, id)
 	if errors.Is(err, registry.ErrNotFound) {
 		return nil, message.New("about.submission", "id", id.Hex()).Wrap(rpc.ErrNotFound)
 	}
 	if err != nil {
 		return nil, err
 	}
-	v := &nodepb.Submission{Id: id.Hex(), State: records.PhaseName(intake.Registered), Records: uint64(len(registered)), ReceiptNumber: intake.ReceiptNumber(id.Hex())}
+	v := &nodepb.Submission{Id: id.Hex(), State: recordinfo.PhaseName(intake.Registered), Records: uint64(len(registered)), ReceiptNumber: intake.ReceiptNumber(id.Hex())}
 	for _, rec := range registered {
 		v.Registrant, v.Centre, v.ReceivedAtMillis = rec.GetRegistrant(), rec.GetAuthority(), rec.GetReceivedAtMillis()
 		v.Repository, v.Snapshot, v.Series = rec.GetRepository(), rec.GetSnapshot(), rec.GetSeries()
 		v.Numbers = append(v.Numbers, rec.GetNumber())
 		v.Paths = append(v.Paths, rec.GetContent().GetPath())
-		title, files, size := checkpoint.TitleOf(s.keys, rec)
+		title, files, size := recordinfo.TitleOf(s.keys, rec)
 		if v.GetTitle() == "" {
 			v.Title = title
 		}
@@ -194,7 +194,7 @@ func (s *Service) keeperOf(id digest.Digest, registrant string) string {
 	if !s.hasEnded(registrant) {
 		return registrant
 	}
-	all, err := records.RecordsOf(s.ledger.State(), s.cfg.Centre, id)
+	all, err := recordinfo.RecordsOf(s.ledger.State(), s.cfg.Centre, id)
 	if errors.Is(err, registry.ErrNotFound) {
 		return registrant
 	}
@@ -212,7 +212,7 @@ func (s *Service) shown(ctx context.Context, id digest.Digest) (*nodepb.Submissi
 		keeper = s.keeperOf(id, v.GetRegistrant())
 		err = mayRead(s.ledger.State().Divisions(), rpc.CallerOf(ctx).Subject, &nodepb.Submission{Id: v.GetId(), Centre: v.GetCentre(), Registrant: keeper})
 	}
-	if err == nil && !s.records.SubmissionWithin(ctx, id, keeper) {
+	if err == nil && !s.info.SubmissionWithin(ctx, id, keeper) {
 		err = fmt.Errorf("submission %s is outside the limits of this account: %w", id.Hex(), rpc.ErrDenied)
 	}
 	if err != nil {
@@ -246,10 +246,10 @@ func (s SubmissionsServer) List(ctx context.Context, req *nodepb.ListSubmissions
 	if filter.After, err = parsePlace(req.GetAfter()); err != nil {
 		return nil, err
 	}
-	place, units := (*intake.Summary).Place, records.NewPriority(s.ledger)
+	place, units := (*intake.Summary).Place, scheduling.NewPriority(s.ledger)
 	limit := int(cmp.Or(req.GetLimit(), call.DefaultPageSize))
 	var all []intake.Summary
-	if after := filter.After; len(filter.Phases) == 1 && slices.Contains(records.WaitingPhases(), filter.Phases[0]) {
+	if after := filter.After; len(filter.Phases) == 1 && slices.Contains(recordinfo.WaitingPhases(), filter.Phases[0]) {
 		place, filter.After = units.Place, intake.Place{}
 		all = slices.DeleteFunc(s.quarantine.List(filter), func(x intake.Summary) bool { return place(&x).Compare(after) <= 0 })
 		slices.SortFunc(all, func(a, b intake.Summary) int { return place(&a).Compare(place(&b)) })
@@ -262,7 +262,7 @@ func (s SubmissionsServer) List(ctx context.Context, req *nodepb.ListSubmissions
 	reply := &nodepb.ListSubmissionsReply{}
 	for i, room := 0, call.MaxPageBytes; i < len(all); i++ {
 		keeper := s.keeperOf(all[i].ID, all[i].Registrant)
-		if caller.Has(identity.Registrant) && keeper != filter.Registrant || !s.records.SubmissionWithin(ctx, all[i].ID, keeper) {
+		if caller.Has(identity.Registrant) && keeper != filter.Registrant || !s.info.SubmissionWithin(ctx, all[i].ID, keeper) {
 			continue
 		}
 		v, err := s.view(all[i].ID)
@@ -323,7 +323,7 @@ func (s SubmissionsServer) Show(ctx context.Context, req *nodepb.ShowSubmissionR
 		v.Outstanding.First, _ = lackingFiles(gaps)
 	}
 	if s.addDecision(v, id); req.GetForPrinting() {
-		v.Contents, v.ArchiveName = rpc.ContentsMessage(s.contentsOf(ctx, id, v)), s.records.ArchiveAt(v.GetCentre(), v.GetReceivedAtMillis())
+		v.Contents, v.ArchiveName = rpc.ContentsMessage(s.contentsOf(ctx, id, v)), s.info.ArchiveAt(v.GetCentre(), v.GetReceivedAtMillis())
 	}
 	if !req.GetPackages() {
 		return v, nil
@@ -426,7 +426,7 @@ func (s *Service) checkedReport(ctx context.Context, id digest.Digest) ([]byte, 
 
 // RegisteredReport returns the inspection report that a submission was registered with.
 func (s *Service) RegisteredReport(ctx context.Context, id digest.Digest) ([]byte, error) {
-	records, err := records.RecordsOf(s.ledger.State(), s.cfg.Centre, id)
+	records, err := recordinfo.RecordsOf(s.ledger.State(), s.cfg.Centre, id)
 	if err != nil {
 		return nil, fmt.Errorf("report of submission %s: %w", id.Hex(), rpc.ErrNotFound)
 	}

@@ -17,7 +17,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/conversion"
 	"dengbei/node/internal/fixture"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
@@ -29,7 +29,7 @@ func (c *testCentre) convertedAs(t *testing.T, original, source, text, validatio
 	t.Helper()
 	pdf := string(structuretest.TextPDF(text))
 	sub := fixture.Submission(pdf)
-	sub.Batch = records.ConversionBatch(item.ID{Record: original, Ordinal: 1})
+	sub.Batch = recordinfo.ConversionBatch(item.ID{Record: original, Ordinal: 1})
 	r := &sub.Records[0]
 	r.Converts, r.Files[0].Path = original, "通知.pdf"
 	r.Metadata = []intake.Element{{Name: "转换记录", Value: "通知.rtf → 通知.pdf：文字保留 99.4%；原件 SHA-256 " + digest.Of([]byte(source)).Hex() + validation}}
@@ -86,7 +86,7 @@ func TestEarlierConversionsAreComparedAgain(t *testing.T) {
 	for number, want := range map[string]bool{changed: true, faithful: false, original: false} {
 		record, first := &nodepb.ShowRecordRequest{Number: number}, &nodepb.ShowItemRequest{Id: number + "-0001"}
 		shown, errShown := c.RecordsServer().Show(ctx, record)
-		certificate, errCertificate := c.RecordsServer().Certificate(ctx, record)
+		certificate, errCertificate := c.Certificates.Certificate(ctx, record)
 		it, errItem := c.Items().Show(ctx, first)
 		proof, errProof := c.Items().Proof(ctx, first)
 		fixture.Must(t, errors.Join(errShown, errCertificate, errItem, errProof))

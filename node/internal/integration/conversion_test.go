@@ -21,7 +21,7 @@ import (
 	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -111,7 +111,7 @@ func TestCentresOwnConversion(t *testing.T) {
 
 	const content = "a new format\n"
 	sub := fixture.Submission(content)
-	sub.Batch, sub.Records[0].Converts = records.ConversionBatch(original), original.Record
+	sub.Batch, sub.Records[0].Converts = recordinfo.ConversionBatch(original), original.Record
 	_, signature := c.Sign(t, sub)
 	if _, err := c.Ingest.Admit(c.Caller(t, "unit", identity.Registrant), sub, signature); !errors.Is(err, intake.ErrRule) {
 		t.Errorf("a unit submits as the centre: %v; want it refused", err)

@@ -23,7 +23,7 @@ func TestSeries(t *testing.T) {
 	t.Parallel()
 	c := servicetest.NewCentre(t)
 	reportLevel(t, c)
-	s, q := c.Ingest.SeriesServer(), series.NewQuarantine(c.Quarantine, c.Repos)
+	s, q := c.Series, series.NewQuarantine(c.Quarantine, c.Repos)
 	unit, other := c.Caller(t, "unit", identity.Registrant), c.Caller(t, "other", identity.Registrant)
 	officer := c.Caller(t, "registrar", identity.Registrar)
 	send := func(name, content string) digest.Digest {

@@ -14,7 +14,7 @@ import (
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
 	"dengbei/node/config"
-	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/certificates"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/storage"
 	"dengbei/node/message"
@@ -105,7 +105,7 @@ func (l *Lists) Find(ctx context.Context, rec *registrypb.Record, ordinals ...in
 
 // Prove renders the proof of an item and returns the policy of its checkpoint beside it, or returns an error matching [rpc.ErrNotPublished].
 func (l *Lists) Prove(e *Entry) ([]byte, *tlog.Policy, error) {
-	return checkpoint.ItemProofOf(l.ledger.State(), e.Record, e.root, item.Proved(e.line), e.tree.Prove(e.ID.Ordinal))
+	return certificates.ItemProofOf(l.ledger.State(), e.Record, e.root, item.Proved(e.line), e.tree.Prove(e.ID.Ordinal))
 }
 
 // EachProof gives visit the proof of every item of a record, in order.

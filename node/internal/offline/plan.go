@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -136,7 +136,7 @@ func (s *Service) plan(ctx context.Context, o order, v stock) (_ *nodepb.Offline
 			return nil
 		}
 		if p.Records, files = p.Records+1, files+2; o.GetReadable() {
-			_, payload, size := checkpoint.TitleOf(s.c.Keys, rec)
+			_, payload, size := recordinfo.TitleOf(s.c.Keys, rec)
 			files, p.SizeBytes = files+payload+tagFiles, p.SizeBytes+size
 		}
 		return nil

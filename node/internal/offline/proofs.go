@@ -12,7 +12,7 @@ import (
 	"filippo.io/age"
 	"github.com/klauspost/compress/gzip"
 
-	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/certificates"
 	"dengbei/node/internal/storage"
 	"dengbei/registry/certificate"
 	"dengbei/registry/intake"
@@ -63,7 +63,7 @@ func (s *Service) encrypt(plain []byte) ([]byte, error) {
 
 // proofs returns a record's certificate, and an archive with it, its place in its repository and, if wanted, the proofs of its items.
 func (s *Service) proofs(ctx context.Context, rec *registrypb.Record, items bool) (certificate, archive []byte, err error) {
-	if certificate, _, err = checkpoint.CertificateOf(s.c.Ledger.State(), s.c.Keys, rec); err != nil {
+	if certificate, _, err = certificates.CertificateOf(s.c.Ledger.State(), s.c.Keys, rec); err != nil {
 		return nil, nil, err
 	}
 	var b bytes.Buffer
@@ -89,7 +89,7 @@ func (s *Service) sealedProofs(ctx context.Context, rec *registrypb.Record, item
 	if err != nil {
 		return nil, err
 	}
-	public, _, err := checkpoint.CertificateOf(s.c.Ledger.State(), nil, rec)
+	public, _, err := certificates.CertificateOf(s.c.Ledger.State(), nil, rec)
 	if err != nil {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ import (
 	"filippo.io/age"
 
 	"dengbei/node/durable"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/certificates"
 	"dengbei/node/internal/storage"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
@@ -31,7 +31,7 @@ import (
 // laterPapers returns what proves that a record has ended, and that items of it were destroyed.
 func (s *Service) laterPapers(ctx context.Context, rec *registrypb.Record) (papers []intake.TagFile, _ error) {
 	if rec.GetEnded() != nil {
-		status, err := records.StatusFile(s.c.Ledger.State(), rec)
+		status, err := certificates.StatusFile(s.c.Ledger.State(), rec)
 		if err != nil {
 			return nil, err
 		}

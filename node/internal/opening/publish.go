@@ -82,7 +82,7 @@ func (s Server) Publish(req *nodepb.PublishCatalogueRequest, stream nodepb.Openi
 	}
 	centre, now := s.c.Node.Centre, time.Now()
 	c := &catalogue{Catalogue: texts, Fields: req.GetFields(), Today: texts.Day(now), Page: 1}
-	c.Archive = cmp.Or(s.c.Records.ArchiveAt(centre, now.UnixMilli()), s.c.Ledger.State().Divisions().FullName(centre))
+	c.Archive = cmp.Or(s.c.Info.ArchiveAt(centre, now.UnixMilli()), s.c.Ledger.State().Divisions().FullName(centre))
 	unknown := func(field string) bool { _, ok := c.value(&item.Item{}, field); return !ok }
 	if len(c.Fields) == 0 || slices.ContainsFunc(c.Fields, unknown) || len(slices.Compact(slices.Sorted(slices.Values(c.Fields)))) < len(c.Fields) {
 		return fmt.Errorf("want some of the fields code, title, author, document_number, date, year, fonds and retention, each once: %w", rpc.ErrInvalid)

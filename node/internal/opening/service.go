@@ -13,7 +13,7 @@ import (
 	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/storage"
 	"dengbei/node/internal/transfer"
 	"dengbei/node/nodepb"
@@ -28,7 +28,7 @@ type Config struct {
 	Outbox       *ledger.Outbox
 	Repositories *storage.Repositories
 	Lists        *itemlist.Lists
-	Records      *records.Service
+	Info         *recordinfo.Reader
 	Transfers    *transfer.Service
 
 	// Text returns the text of an item's files, as far as it is known.

@@ -15,12 +15,14 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/beijing"
 	"dengbei/node/internal/call"
+	"dengbei/node/internal/certificates"
 	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/storage"
+	"dengbei/node/internal/verification"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
@@ -32,12 +34,14 @@ import (
 
 // Config is what a [Checker] works with.
 type Config struct {
-	Node         *config.Config
-	Keys         *keyring.Keys
-	Ledger       *ledger.Ledger
-	Repositories *storage.Repositories
-	Lists        *itemlist.Lists
-	Records      *records.Service
+	Node          *config.Config
+	Keys          *keyring.Keys
+	Ledger        *ledger.Ledger
+	Repositories  *storage.Repositories
+	Lists         *itemlist.Lists
+	Certificates  *certificates.Server
+	Info          *recordinfo.Reader
+	Verifications *verification.Service
 }
 
 // Checker checks papers. It is safe for concurrent use.
@@ -125,7 +129,7 @@ func (k *Checker) Check(ctx context.Context, q Question, t *certificate.Texts) (
 	if hidden, _ := k.c.Keys.OpenRecord(p.rec); len(q.Proof) == 0 && !certificate.MatchesCode(hidden.Seed, p.name, typed.Code(q.Code)) {
 		return nil, ErrNoMatch
 	}
-	authority, _ := k.c.Records.NamesOf(p.rec)
+	authority, _ := k.c.Info.NamesOf(p.rec)
 	area := k.c.Ledger.State().Divisions().FullNameAt(p.rec.GetAuthority(), p.rec.GetRegisteredAtMillis())
 	a := &Answer{Facts: []certificate.Row{
 		{Name: label, Value: p.name}, {Name: t.Text("web.authority"), Value: cmp.Or(authority, t.Text("certificate.authority_of", "area", area))},
@@ -145,7 +149,7 @@ func (k *Checker) find(ctx context.Context, number string) (*registrypb.Record, 
 	}
 	state := k.c.Ledger.State()
 	if authority, _, _ := strings.Cut(number, "-"); state.CentreOf(authority) != k.c.Node.Centre {
-		return nil, &records.ElsewhereError{Authority: authority}
+		return nil, &verification.ElsewhereError{Authority: authority}
 	}
 	rec, err := state.RecordByNumber(number)
 	if errors.Is(err, registry.ErrNotFound) || err == nil && registry.Blocked(rec) {
@@ -155,14 +159,14 @@ func (k *Checker) find(ctx context.Context, number string) (*registrypb.Record, 
 }
 
 func (k *Checker) status(p paper, a *Answer) error {
-	state, at := records.StateName(p.rec, true), p.rec.GetEnded().GetAtMillis()
+	state, at := recordinfo.StateName(p.rec, true), p.rec.GetEnded().GetAtMillis()
 	if destroyed := cmp.Or(registry.ItemDestroyedAt(p.rec, p.id.Ordinal), p.rec.GetDestroyedAtMillis()); destroyed != 0 {
 		state, at = "destroyed", destroyed
 	}
 	if a.InForce, a.Status = at == 0, p.t.Text("web.in_force"); at != 0 {
 		a.Status = p.t.Text("web.ended", "state", p.t.Text("state."+state), "day", time.UnixMilli(at).In(beijing.Zone).Format(time.DateOnly))
 	}
-	differs, err := records.ConversionDiffers(k.c.Ledger.State(), p.rec.GetSeq())
+	differs, err := recordinfo.ConversionDiffers(k.c.Ledger.State(), p.rec.GetSeq())
 	if differs {
 		a.InForce, a.Status = false, a.Status+" "+p.t.Text("certificate.conversion_differs")
 	}
@@ -171,7 +175,7 @@ func (k *Checker) status(p paper, a *Answer) error {
 
 // record describes a certificate. One that was uploaded shows only the fields that it discloses.
 func (k *Checker) record(ctx context.Context, p paper, a *Answer) error {
-	raw, policy, err := checkpoint.CertificateOf(k.c.Ledger.State(), k.c.Keys, p.rec)
+	raw, policy, err := certificates.CertificateOf(k.c.Ledger.State(), k.c.Keys, p.rec)
 	if err != nil {
 		return err
 	}
@@ -190,7 +194,7 @@ func (k *Checker) record(ctx context.Context, p paper, a *Answer) error {
 	}
 	page := certificate.Page{Lang: p.t.Lang()}
 	if len(v.Hidden()) == 0 {
-		page.Contents = k.c.Records.Summary(ctx, p.rec)
+		page.Contents = k.c.Info.Summary(ctx, p.rec)
 	}
 	sheet, err := certificate.SheetOf(v, page)
 	if err != nil {
@@ -238,7 +242,7 @@ func (k *Checker) item(ctx context.Context, p paper, a *Answer) (err error) {
 		if p.Proof, err = k.prove(ctx, p); err != nil {
 			return err
 		}
-		_, unit = k.c.Records.NamesOf(p.rec)
+		_, unit = k.c.Info.NamesOf(p.rec)
 	}
 	_, policy, err := checkpoint.CoveredBy(k.c.Ledger.State(), certificate.ItemPosition(p.Proof))
 	if err != nil {

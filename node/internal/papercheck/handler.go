@@ -14,7 +14,7 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/forwarded"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/verification"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
@@ -137,11 +137,11 @@ func (h *Handler) serveReportPage(w http.ResponseWriter, r *http.Request, raw []
 func (h *Handler) refuseHolder(w http.ResponseWriter, r *http.Request, err error) {
 	status, authority, address := http.StatusInternalServerError, "", ""
 	text := func(t *certificate.Texts) string { return t.Text("web.failed") }
-	var elsewhere *records.ElsewhereError
+	var elsewhere *verification.ElsewhereError
 	switch {
 	case errors.As(err, &elsewhere):
 		status, authority = http.StatusMisdirectedRequest, elsewhere.Authority
-		address = h.c.Records.PublicPage(authority)
+		address = h.c.Certificates.PublicPage(authority)
 		text = func(t *certificate.Texts) string {
 			return t.Text("web.elsewhere", "authority", strings.TrimSpace(authority+" "+h.c.Ledger.State().Divisions().Name(authority)), "address", address)
 		}
@@ -222,7 +222,7 @@ func (h *Handler) verifyForHolder(r *http.Request, q Question) ([]byte, error) {
 		return nil, err
 	}
 	c, err := certificate.Parse(raw)
-	if err != nil || len(raw) > records.MaxCertificate {
+	if err != nil || len(raw) > verification.MaxCertificate {
 		return nil, errors.Join(rpc.ErrInvalid, err)
 	}
 	// The answer confirms a guess at the content, so it is for one file, and for whoever was given the digest of the record's list of files.
@@ -240,7 +240,7 @@ func (h *Handler) verifyForHolder(r *http.Request, q Question) ([]byte, error) {
 	if err := h.holders.certificate.Ask(fmt.Sprintf("%x", c.Commitment()), now); err != nil {
 		return nil, err
 	}
-	v, err := h.c.Records.Verify(r.Context(), records.Inquiry{
+	v, err := h.c.Verifications.Verify(r.Context(), verification.Inquiry{
 		ID: ledger.NewDatedID(now), By: "the holder of a certificate, from " + from, Holder: true, Question: &nodepb.Question{Files: files}, Certificate: raw,
 	}, "")
 	return v.GetReport(), err

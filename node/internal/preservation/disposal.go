@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"dengbei/node/internal/call"
-	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/storage"
 	"dengbei/node/message"
@@ -72,7 +72,7 @@ func (s *Service) recordTermOf(ctx context.Context, rec *registrypb.Record) (unt
 	case t.Retention == 0 || t.Formed == 0:
 		return time.Time{}, false, nil
 	default:
-		return s.records.Deadlines().Retention(t.Formed, t.Retention), true, nil
+		return s.units.Deadlines().Retention(t.Formed, t.Retention), true, nil
 	}
 }
 
@@ -161,7 +161,7 @@ func (s *Service) dueRecord(ctx context.Context, seq uint64, horizon time.Time, 
 	}
 	return &nodepb.DueRecord{Number: rec.GetNumber(), Registrant: rec.GetRegistrant(), Title: title, Formed: uint32(t.Formed),
 		RetentionYears: int32(t.Retention),
-		UntilMillis:    call.MillisOf(until), State: records.PhaseName(registry.StateOf(rec)), Held: registry.Held(rec)}, nil
+		UntilMillis:    call.MillisOf(until), State: recordinfo.PhaseName(registry.StateOf(rec)), Held: registry.Held(rec)}, nil
 }
 
 // doomed returns the positions of records that some appraisal, which nobody has stopped, has on its list.
@@ -279,7 +279,7 @@ func (s *Service) mayEnd(ctx context.Context, rec *registrypb.Record, end time.T
 		if err != nil {
 			return err
 		}
-		until = s.records.Deadlines().Retention(cmp.Or(t.Formed, registry.Year(rec.GetRegisteredAtMillis())), 0)
+		until = s.units.Deadlines().Retention(cmp.Or(t.Formed, registry.Year(rec.GetRegisteredAtMillis())), 0)
 	}
 	switch {
 	case until.IsZero():
@@ -611,7 +611,7 @@ func (s *Service) view(ctx context.Context, d *registrypb.Disposal) (*nodepb.Dis
 		if bytes.Equal(rec.GetDisposal(), d.GetAppraisal().GetId()) {
 			r.DestroyedAtMillis = rec.GetDestroyedAtMillis()
 		}
-		r.Title, r.Files, r.SizeBytes = checkpoint.TitleOf(s.records.Opener(rpc.CallerOf(ctx).Subject, rec), rec)
+		r.Title, r.Files, r.SizeBytes = recordinfo.TitleOf(s.records.Opener(rpc.CallerOf(ctx).Subject, rec), rec)
 		if registry.Blocked(rec) {
 			r.Files = s.records.KeptFigures(rec.GetSeq()).Files
 		}

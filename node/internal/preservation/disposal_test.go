@@ -92,11 +92,11 @@ func TestOnlyWhatIsOnTheOrderIsDestroyed(t *testing.T) {
 		!slices.ContainsFunc(v.GetEvents(), func(e *nodepb.RecordEvent) bool { return e.GetKind() == string(life.Destroy) }) {
 		t.Errorf("Show = %v, %v; want it destroyed, with title and history", v, err)
 	}
-	raw, err := service.Certificate(reader, show)
+	raw, err := c.Certificates.Certificate(reader, show)
 	if err != nil {
 		t.Fatal(err)
 	}
-	status, err := service.Status(reader, show)
+	status, err := c.Certificates.Status(reader, show)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/call"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/storage"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -121,7 +121,7 @@ func (p *dueItemsPage) add(ctx context.Context, seq uint64) (full bool, err erro
 		return false, err
 	}
 	title, _, _ := hidden.Title()
-	of := &nodepb.DueRecord{Number: rec.GetNumber(), Registrant: rec.GetRegistrant(), Title: clip(title), State: records.PhaseName(registry.StateOf(rec)),
+	of := &nodepb.DueRecord{Number: rec.GetNumber(), Registrant: rec.GetRegistrant(), Title: clip(title), State: recordinfo.PhaseName(registry.StateOf(rec)),
 		Held: registry.Held(rec)}
 	isListed := among(p.listed[seq])
 	isDue := func(x *keptItem) bool { return x.hasContent() && x.end.before(p.horizon) && !isListed(x) }

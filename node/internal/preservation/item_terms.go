@@ -71,7 +71,7 @@ func (s *Service) itemsOf(ctx context.Context, rec *registrypb.Record) (keptItem
 	if err != nil {
 		return nil, err
 	}
-	own, deadlines := (&intake.Record{Metadata: metadata}).Terms(), s.records.Deadlines()
+	own, deadlines := (&intake.Record{Metadata: metadata}).Terms(), s.units.Deadlines()
 	endOf := func(year, years int) termEnd {
 		switch {
 		case years == intake.Permanent:

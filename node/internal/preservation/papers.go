@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/internal/keyring"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/appraisal"
@@ -113,7 +113,7 @@ func (s *Service) addForPapers(ctx context.Context, d *registrypb.Disposal, v *n
 	}
 	all, err := s.appraisedRecords(d.GetAppraisal())
 	for _, rec := range all {
-		v.Later = append(v.Later, slices.DeleteFunc(records.LaterEvents(rec, v.GetPreparedAtMillis()), func(e *nodepb.LaterEvent) bool {
+		v.Later = append(v.Later, slices.DeleteFunc(recordinfo.LaterEvents(rec, v.GetPreparedAtMillis()), func(e *nodepb.LaterEvent) bool {
 			return strings.HasSuffix(e.GetKind(), "destroyed") &&
 				slices.ContainsFunc(d.GetReleases(), func(x *registrypb.Release) bool { return x.GetReleasedAtMillis() == e.GetAtMillis() })
 		})...)

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"dengbei/node/config"
+	"dengbei/node/internal/filelist"
 	"dengbei/node/internal/incident"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/itemlist"
@@ -16,6 +17,7 @@ import (
 	"dengbei/node/internal/offsite"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/storage"
+	"dengbei/node/internal/units"
 	"dengbei/registry/catalogue"
 )
 
@@ -34,6 +36,8 @@ type Config struct {
 	Storage      *storage.Service
 	Offsite      *offsite.Service
 	Records      *records.Service
+	Files        *filelist.Lists
+	Units        *units.Service
 	Lists        *itemlist.Lists
 }
 
@@ -52,6 +56,8 @@ type Service struct {
 	storage   *storage.Service
 	offsite   *offsite.Service
 	records   *records.Service
+	files     *filelist.Lists
+	units     *units.Service
 	lists     *itemlist.Lists
 
 	disposing sync.Mutex // held while the content of records is taken out of this centre's repositories
@@ -62,7 +68,7 @@ func New(c Config) *Service {
 	return &Service{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, keys: c.Keys, ledger: c.Ledger, outbox: c.Outbox, losses: c.Losses,
 		repos: c.Repositories, catalogue: c.Catalogue, pipeline: c.Pipeline, storage: c.Storage, offsite: c.Offsite,
-		records: c.Records, lists: c.Lists,
+		records: c.Records, files: c.Files, units: c.Units, lists: c.Lists,
 	}
 }
 

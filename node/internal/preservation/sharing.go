@@ -35,7 +35,7 @@ func (d *Destruction) sealSharing(ctx context.Context, unsearched []string) erro
 		}
 	}
 	delete(files, digest.Of(nil))
-	seqs, unlisted, err := s.records.RegisteredWith(ctx, files, 10*maxSharing)
+	seqs, unlisted, err := s.files.RegisteredWith(ctx, files, 10*maxSharing)
 	if err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func (d *Destruction) takesWhole(rec *registrypb.Record) bool {
 // eachFile visits the files of a record that this destruction takes, or else those that stay.
 func (d *Destruction) eachFile(ctx context.Context, rec *registrypb.Record, taken bool, visit func(digest.Digest)) error {
 	if d.takesWhole(rec) {
-		all, err := d.Service.records.FilesOf(ctx, rec)
+		all, err := d.Service.files.FilesOf(ctx, rec)
 		for _, sum := range all {
 			visit(sum)
 		}

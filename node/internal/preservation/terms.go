@@ -79,7 +79,7 @@ func (s *Service) DueRetention(ctx context.Context, horizon time.Time) ([]*nodep
 		return nil, err
 	}
 	for _, t := range uncounted {
-		until := s.records.Deadlines().Retention(t.Formed, t.Retention)
+		until := s.units.Deadlines().Retention(t.Formed, t.Retention)
 		if !until.Before(horizon) {
 			continue
 		}

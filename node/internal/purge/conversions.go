@@ -10,7 +10,7 @@ import (
 
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
@@ -41,7 +41,7 @@ func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record) 
 			return err
 		}
 		hidden, _ := s.c.Keys.OpenHidden(converted.GetContent().GetSealed()) // it has nothing sealed if it is blocked already
-		if _, own := records.ConvertedItem(hidden.Fields[keyring.HiddenBatch]); !own {
+		if _, own := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch]); !own {
 			continue
 		}
 		c, err := s.block(ctx, converted, fmt.Sprintf("原件 %s 的转换件 (converted from %[1]s)", rec.GetNumber()))

@@ -15,9 +15,9 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/consensus"
 	"dengbei/node/durable"
-	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/preservation"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/replica"
 	"dengbei/node/logbook"
 	"dengbei/node/review"
@@ -193,7 +193,7 @@ func (e *eraser) restore(ctx context.Context, p *registrypb.Purge) error {
 	if err != nil {
 		return err
 	}
-	if title, _, _ := checkpoint.TitleOf(e.c.Keys, rec); len(rows) == 1 && rows[0].Title != title && !registry.Blocked(rec) {
+	if title, _, _ := recordinfo.TitleOf(e.c.Keys, rec); len(rows) == 1 && rows[0].Title != title && !registry.Blocked(rec) {
 		e.c.Catalogue.Refill() // it was entered during the block
 	}
 	if look, kept := preservation.LastLook(e.c.Node.Centre, e.c.Ledger.State(), e.c.Keys, e.c.Log, rec); kept {

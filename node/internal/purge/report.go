@@ -10,7 +10,7 @@ import (
 
 	"dengbei/node/handover"
 	"dengbei/node/internal/call"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -29,7 +29,7 @@ type report struct {
 	Purge     *nodepb.RecordPurge
 	Centres   []*nodepb.PurgeCentre // that may have had the record
 	Later     page.Later
-	Figures   records.Figures
+	Figures   recordinfo.Figures
 	Authority string // of the record; a successor may sign this copy
 
 	divisions *registry.DivisionTable

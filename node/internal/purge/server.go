@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"dengbei/node/internal/call"
-	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/records"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -94,7 +94,7 @@ func (s Server) Block(ctx context.Context, req *nodepb.BlockRecordRequest) (*nod
 
 // block returns the caller's block of a record.
 func (s *Service) block(ctx context.Context, rec *registrypb.Record, reason string) (_ *registrypb.BlockRecord, err error) {
-	if title, _, _ := checkpoint.TitleOf(s.c.Keys, rec); title != "" { // the reason outlives the purge
+	if title, _, _ := recordinfo.TitleOf(s.c.Keys, rec); title != "" { // the reason outlives the purge
 		reason = strings.ReplaceAll(reason, title, "……")
 	}
 	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
@@ -105,7 +105,7 @@ func (s *Service) block(ctx context.Context, rec *registrypb.Record, reason stri
 	if err != nil {
 		return nil, err
 	}
-	hidden.Fields[records.SealedFigures] = string(figures)
+	hidden.Fields[recordinfo.SealedFigures] = string(figures)
 	c := &registrypb.BlockRecord{Authority: s.c.Node.Centre, Seq: rec.GetSeq(), Id: make([]byte, tlog.SeedSize)}
 	rand.Read(hidden.Seed)
 	rand.Read(c.Id)

@@ -13,6 +13,7 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/consensus"
+	"dengbei/node/internal/filelist"
 	"dengbei/node/internal/itemindex"
 	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/job"
@@ -44,7 +45,7 @@ type Config struct {
 	Catalogue    *catalogue.Catalogue
 	Index        *itemindex.Index
 	Lists        *itemlist.Lists
-	Files        *records.FileLists
+	Files        *filelist.Lists
 	Quarantine   *intake.Quarantine
 	Reviews      *review.Store
 	Alarms       *alarm.Board

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/storage"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -157,7 +157,7 @@ func (s *Service) quotingTexts(ctx context.Context, rec *registrypb.Record) ([]*
 	if err := s.c.Repositories.CatchUp(ctx); err != nil {
 		return nil, err
 	}
-	title, _, _ := checkpoint.TitleOf(s.c.Keys, rec)
+	title, _, _ := recordinfo.TitleOf(s.c.Keys, rec)
 	names := map[string]bool{title: true}
 	unread := s.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error {
 		names[it.Title] = true

@@ -9,13 +9,11 @@ import (
 	"time"
 
 	"dengbei/node/internal/call"
-	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/certificate"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
@@ -42,8 +40,8 @@ func (s RecordsServer) PrepareCancellation(ctx context.Context, req *nodepb.Prep
 	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{keyring.HiddenReason: reason, keyring.HiddenPreparedBy: by}}
 	rand.Read(hidden.Seed)
 	c := &registrypb.PrepareCancellation{
-		Authority: s.cfg.Centre, Number: rec.GetNumber(), Seq: rec.GetSeq(), Seed: make([]byte, tlog.SeedSize),
-		ExpiresAtMillis: time.Now().Add(s.cfg.CancellationValid).UnixMilli(),
+		Authority: s.c.Node.Centre, Number: rec.GetNumber(), Seq: rec.GetSeq(), Seed: make([]byte, tlog.SeedSize),
+		ExpiresAtMillis: time.Now().Add(s.c.Node.CancellationValid).UnixMilli(),
 	}
 	rand.Read(c.Seed)
 	if c.Reason, err = hidden.NoticeDigest(tlog.NoticeReason, reason); err != nil {
@@ -52,7 +50,7 @@ func (s RecordsServer) PrepareCancellation(ctx context.Context, req *nodepb.Prep
 	if c.PreparedBy, err = hidden.NoticeDigest(tlog.NoticePreparedBy, by); err != nil {
 		return nil, err
 	}
-	if c.Sealed, err = s.keys.SealHidden(s.ledger.State(), hidden); err != nil {
+	if c.Sealed, err = s.c.Keys.SealHidden(s.c.Ledger.State(), hidden); err != nil {
 		return nil, err
 	}
 	return s.proposeAbout(ctx, rec, &registrypb.Command{Kind: &registrypb.Command_PrepareCancellation{PrepareCancellation: c}})
@@ -68,7 +66,7 @@ func (s RecordsServer) Cancel(ctx context.Context, req *nodepb.CancelRequest) (*
 	if prepared == nil || !bytes.Equal(prepared.GetSeed(), req.GetSeed()) {
 		return nil, message.New("about.record", "record", rec.GetNumber()).Wrap(registry.ErrNotPrepared)
 	}
-	hidden, err := s.keys.OpenHidden(prepared.GetSealed())
+	hidden, err := s.c.Keys.OpenHidden(prepared.GetSealed())
 	if err != nil {
 		return nil, fmt.Errorf("%w: the prepared cancellation cannot be read here, prepare it again: %w: %w",
 			message.New("about.record", "record", rec.GetNumber()), rpc.ErrState, err)
@@ -80,22 +78,22 @@ func (s RecordsServer) Cancel(ctx context.Context, req *nodepb.CancelRequest) (*
 	}
 	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
 	hidden.Fields[keyring.HiddenDecidedBy] = by
-	c := &registrypb.CancelRecord{Authority: s.cfg.Centre, Seq: rec.GetSeq(), Seed: prepared.GetSeed()}
+	c := &registrypb.CancelRecord{Authority: s.c.Node.Centre, Seq: rec.GetSeq(), Seed: prepared.GetSeed()}
 	if c.Officer, err = hidden.NoticeDigest(tlog.NoticePreparedBy, by); err != nil {
 		return nil, err
 	}
 	if c.DecidedBy, err = hidden.NoticeDigest(tlog.NoticeDecidedBy, by); err != nil {
 		return nil, err
 	}
-	if c.Sealed, err = s.keys.SealHidden(s.ledger.State(), hidden); err != nil {
+	if c.Sealed, err = s.c.Keys.SealHidden(s.c.Ledger.State(), hidden); err != nil {
 		return nil, err
 	}
-	state := s.ledger.State()
+	state := s.c.Ledger.State()
 	network, err := state.Network()
 	if err != nil {
 		return nil, err
 	}
-	now, err := s.keys.Signing()
+	now, err := s.c.Keys.Signing()
 	if err != nil {
 		return nil, err
 	}
@@ -107,16 +105,16 @@ func (s RecordsServer) Cancel(ctx context.Context, req *nodepb.CancelRequest) (*
 
 // cancellable returns a record for an officer of the authority that answers for it, as fresh as the registry has it.
 func (s *Service) cancellable(ctx context.Context, number string) (*registrypb.Record, error) {
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
 		return nil, err
 	}
 	rec, err := s.FindRecord(ctx, &nodepb.ShowRecordRequest{Number: number, Level: nodepb.ReadLevel_LINEARIZABLE})
 	if err != nil {
 		return nil, err
 	}
-	if answers, err := s.answersFor(rec.GetAuthority()); err != nil {
+	if answers, err := s.AnswersFor(rec.GetAuthority()); err != nil {
 		return nil, err
-	} else if answers != s.cfg.Centre {
+	} else if answers != s.c.Node.Centre {
 		return nil, fmt.Errorf("record %s is cancelled by authority %s, at its node: %w", rec.GetNumber(), answers, rpc.ErrElsewhere)
 	}
 	return rec, nil
@@ -124,10 +122,10 @@ func (s *Service) cancellable(ctx context.Context, number string) (*registrypb.R
 
 // proposeAbout proposes a command about a record and returns the record after it.
 func (s *Service) proposeAbout(ctx context.Context, rec *registrypb.Record, c *registrypb.Command) (*nodepb.Record, error) {
-	if _, err := s.ledger.ProposeOne(ctx, c); err != nil {
+	if _, err := s.c.Ledger.ProposeOne(ctx, c); err != nil {
 		return nil, err
 	}
-	rec, err := s.ledger.State().RecordBySeq(rec.GetSeq())
+	rec, err := s.c.Ledger.State().RecordBySeq(rec.GetSeq())
 	if err != nil {
 		return nil, err
 	}
@@ -152,62 +150,4 @@ func CancellationOf(k *keyring.Keys, rec *registrypb.Record) *nodepb.Cancellatio
 		Reason: hidden.Fields[keyring.HiddenReason], PreparedBy: hidden.Fields[keyring.HiddenPreparedBy], DecidedBy: hidden.Fields[keyring.HiddenDecidedBy],
 		PreparedAtMillis: prepared.GetPreparedAtMillis(), ExpiresAtMillis: prepared.GetExpiresAtMillis(),
 	}
-}
-
-// Status says whether a record counts. If it does not, the answer holds the file that proves it, rendered from the state: the
-// same at every centre.
-func (s RecordsServer) Status(ctx context.Context, req *nodepb.ShowRecordRequest) (*nodepb.RecordStatus, error) {
-	rec, err := s.FindRecord(ctx, req)
-	if err != nil {
-		return nil, err
-	}
-	out := s.statusFor(rec, s.ledger.State().Published(rec.GetSeq()))
-	if rec.GetEnded() == nil {
-		return out, nil
-	}
-	out.File, err = StatusFile(s.ledger.State(), rec)
-	return out, err
-}
-
-// statusFor says how far a record got, given whether a published checkpoint covers it.
-func (s *Service) statusFor(rec *registrypb.Record, published bool) *nodepb.RecordStatus {
-	return &nodepb.RecordStatus{
-		Number: rec.GetNumber(), State: PhaseName(stateReached(rec, published)), LogSize: s.ledger.State().Size(),
-		EndedAtMillis: rec.GetEnded().GetAtMillis(), Successor: rec.GetEnded().GetSuccessor(),
-	}
-}
-
-// StateName is how the state of a record is called in answers. published says whether a checkpoint covers it.
-func StateName(rec *registrypb.Record, published bool) string {
-	return PhaseName(stateReached(rec, published))
-}
-
-// stateReached is [registry.StateOf], and knows of the certificate.
-func stateReached(rec *registrypb.Record, published bool) life.State {
-	state := registry.StateOf(rec)
-	if next, err := life.Next(state, life.Certify, nil); err == nil && published && rec.GetStatementSignature() != "" {
-		return next
-	}
-	return state
-}
-
-// StatusFile renders the status file of a record that has ended.
-func StatusFile(state *registry.State, rec *registrypb.Record) ([]byte, error) {
-	ended := rec.GetEnded()
-	cp, policy, err := checkpoint.CoveredBy(state, ended.GetSeq())
-	if err != nil {
-		return nil, fmt.Errorf("notice about record %s: %w", rec.GetNumber(), err)
-	}
-	network, err := state.Network()
-	if err != nil {
-		return nil, err
-	}
-	proof, err := state.ProveRecord(cp.GetSize(), ended.GetSeq())
-	if err != nil {
-		return nil, err
-	}
-	return certificate.BuildStatus(certificate.StatusInput{
-		Policy: policy, Kind: tlog.LeafKind(ended.GetKind()), Values: registry.NoticeValues(network.GetOrigin(), rec), Seed: ended.GetSeed(),
-		Hidden: ended.GetHidden(), Index: ended.GetSeq(), Hashes: proof, Checkpoint: cp.GetNote(),
-	})
 }

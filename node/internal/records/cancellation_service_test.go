@@ -27,7 +27,7 @@ func TestCancellationTakesTwoOfficers(t *testing.T) {
 	first, second := c.Caller(t, "registrar", identity.Registrar), c.Caller(t, "deputy", identity.Registrar)
 	show := &nodepb.ShowRecordRequest{Number: number}
 
-	if s, err := service.Status(first, show); err != nil || s.GetState() != "certified" || len(s.GetFile()) > 0 {
+	if s, err := c.Certificates.Status(first, show); err != nil || s.GetState() != "certified" || len(s.GetFile()) > 0 {
 		t.Fatalf("Status = %v, %v; want it certified, and no file", s, err)
 	}
 	if _, err := service.PrepareCancellation(first, &nodepb.PrepareCancellationRequest{Number: number, Reason: " "}); !errors.Is(err, rpc.ErrState) {
@@ -72,15 +72,15 @@ func TestCancellationTakesTwoOfficers(t *testing.T) {
 	}
 
 	// The certificate is still given out, and says what it is worth; the proof follows the next checkpoint.
-	if _, err := service.Status(first, show); !errors.Is(err, rpc.ErrNotPublished) {
+	if _, err := c.Certificates.Status(first, show); !errors.Is(err, rpc.ErrNotPublished) {
 		t.Errorf("Status before a checkpoint = %v; want ErrNotPublished", err)
 	}
 	c.Certify(t)
-	raw, err := service.Certificate(first, show)
+	raw, err := c.Certificates.Certificate(first, show)
 	if err != nil || raw.GetStatus().GetState() != "cancelled" || raw.GetStatus().GetEndedAtMillis() != rec.GetEnded().GetAtMillis() {
 		t.Fatalf("Certificate = %v, %v; want it to say that the record is cancelled", raw.GetStatus(), err)
 	}
-	s, err := service.Status(first, show)
+	s, err := c.Certificates.Status(first, show)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -114,7 +114,7 @@ func TestStatusOfASupersededRecord(t *testing.T) {
 	second := c.Amending(t, old, "two")
 	c.Register(t)
 	c.Certify(t)
-	s, err := c.RecordsServer().Status(c.Caller(t, "unit", identity.Registrant), &nodepb.ShowRecordRequest{Number: old})
+	s, err := c.Certificates.Status(c.Caller(t, "unit", identity.Registrant), &nodepb.ShowRecordRequest{Number: old})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"testing"
 
+	"dengbei/node/internal/certificates"
 	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/rpc"
@@ -69,7 +70,7 @@ func TestProofsOutliveChangesOfVoters(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		file, err := StatusFile(state, rec)
+		file, err := certificates.StatusFile(state, rec)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,11 +1,8 @@
 package records
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,65 +10,17 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
-	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )
 
-// CasePart is what a submission says of the case that its records are from. It is sealed to the centres of the agencies that it names, and to
-// those above them. The IDs of cases can be guessed, so not even a digest of one is in the registry: others see that a submission is part
-// of some case.
-type CasePart struct {
-	Case     string   `json:"case"`
-	Agencies []string `json:"agencies"`
-}
-
-// CasePadding is what the sealed text is filled up to a multiple of: its length tells little about how many take part.
-const CasePadding = 1 << 10
-
-// SealCase returns what the registry keeps of a submission's case, nil if there is none.
-func SealCase(state *registry.State, sub *intake.Submission) ([]byte, error) {
-	if sub.Case == "" {
-		return nil, nil
-	}
-	var codes []string
-	for _, agency := range sub.Agencies {
-		r, err := state.Registrant(agency)
-		if errors.Is(err, registry.ErrNotFound) {
-			return nil, &intake.RuleError{Rule: intake.RuleForm, Item: "agencies", What: fmt.Sprintf("%.80q is no registrant of this network", agency),
-				Way: "give the ID under which its centre has registered it, such as 330102/minzheng"}
-		}
-		if err != nil {
-			return nil, err
-		}
-		codes = append(codes, r.GetAuthority())
-	}
-	recipients, err := keyring.Readers(state, codes...)
-	if err != nil {
-		return nil, err
-	}
-	plain, err := json.Marshal(CasePart{sub.Case, sub.Agencies})
-	if err != nil {
-		return nil, fmt.Errorf("case: %w", err)
-	}
-	return identity.Seal(append(plain, bytes.Repeat([]byte(" "), CasePadding-len(plain)%CasePadding)...), recipients...)
-}
-
-// OpenCase returns what a record says of its case, if this centre may know it.
-func OpenCase(k *keyring.Keys, rec *registrypb.Record) (p CasePart, err error) {
-	plain, err := k.Unseal(rec.GetSealedCase())
-	if err == nil {
-		err = json.Unmarshal(plain, &p)
-	}
-	return p, err
-}
-
 // caseOf lets the catalogue find the records of a case.
 func caseOf(k *keyring.Keys, rec *registrypb.Record) string {
-	p, err := OpenCase(k, rec)
+	p, err := recordinfo.OpenCase(k, rec)
 	if err != nil {
 		return "" // sealed to others
 	}
@@ -79,10 +28,10 @@ func caseOf(k *keyring.Keys, rec *registrypb.Record) string {
 }
 
 // Names reports whether a part was handed in for a caller to see: it names his unit, or one whose records he may read.
-func (s *Service) Names(caller identity.Subject, p CasePart) bool {
+func (s *Service) Names(caller identity.Subject, p recordinfo.CasePart) bool {
 	return slices.ContainsFunc(p.Agencies, func(agency string) bool {
 		code, _, _ := strings.Cut(agency, "/")
-		return caller.Has(identity.Registrant) && agency == call.RegistrantOf(caller) || call.MayKnow(s.ledger.State().Divisions(), caller, s.cfg.Centre, code)
+		return caller.Has(identity.Registrant) && agency == call.RegistrantOf(caller) || recordinfo.MayKnow(s.c.Ledger.State().Divisions(), caller, s.c.Node.Centre, code)
 	})
 }
 
@@ -94,7 +43,7 @@ const (
 
 // part is a registered record with what it says of its case.
 type part struct {
-	CasePart
+	recordinfo.CasePart
 	rec *registrypb.Record
 }
 
@@ -109,16 +58,16 @@ func (s RecordsServer) Case(ctx context.Context, req *nodepb.CaseRequest) (*node
 	}
 	var parts []part
 	for filter := (catalogue.Filter{Case: req.GetId(), Limit: call.MaxPageSize}); len(parts) < maxCaseRecords; {
-		rows, _, err := s.catalogue.List(ctx, filter)
+		rows, _, err := s.c.Catalogue.List(ctx, filter)
 		if err != nil {
 			return nil, err
 		}
 		for _, row := range rows {
-			rec, err := s.ledger.State().RecordBySeq(row.Seq)
+			rec, err := s.c.Ledger.State().RecordBySeq(row.Seq)
 			if err != nil {
 				return nil, err
 			}
-			if p, err := OpenCase(s.keys, rec); err == nil && p.Case == req.GetId() && (s.Names(caller, p) || registry.CurrentUnit(rec) == AskerOf(caller)) {
+			if p, err := recordinfo.OpenCase(s.c.Keys, rec); err == nil && p.Case == req.GetId() && (s.Names(caller, p) || registry.CurrentUnit(rec) == call.AskerOf(caller)) {
 				parts = append(parts, part{p, rec})
 			}
 			filter.BeforeSeq = row.Seq
@@ -186,7 +135,7 @@ func jointCase(parts []part) *nodepb.JointCase {
 			continue
 		}
 		if a.More = len(a.GetParts()) == maxCaseParts; !a.GetMore() {
-			a.Parts = append(a.Parts, &nodepb.CasePart{Number: p.rec.GetNumber(), RegisteredAtMillis: p.rec.GetRegisteredAtMillis(), State: PhaseName(registry.StateOf(p.rec))})
+			a.Parts = append(a.Parts, &nodepb.CasePart{Number: p.rec.GetNumber(), RegisteredAtMillis: p.rec.GetRegisteredAtMillis(), State: recordinfo.PhaseName(registry.StateOf(p.rec))})
 		}
 	}
 	slices.SortFunc(out.Agencies, func(a, b *nodepb.Agency) int { return cmp.Compare(a.GetRegistrant(), b.GetRegistrant()) })

@@ -15,10 +15,10 @@ func TestCasesAreDue(t *testing.T) {
 	year := time.Now().Year()
 	completed := intake.Record{Title: "办件", Metadata: []intake.Element{{Name: "办结时间", Value: fmt.Sprintf("%d-10-12", year-1)}}}
 	id := c.Hand(t, "330000/unit", completed, "正文.txt", "一", time.Now())
-	deadline := c.Records.Deadlines().Case(time.Date(year-1, 10, 12, 0, 0, 0, 0, time.UTC))
+	deadline := c.Units.Deadlines().Case(time.Date(year-1, 10, 12, 0, 0, 0, 0, time.UTC))
 	due := func(horizon time.Time) int {
 		t.Helper()
-		all, err := c.Records.DueCases(time.Now(), horizon)
+		all, err := c.Units.DueCases(time.Now(), horizon)
 		if err != nil || len(all) == 1 && all[0].GetUntilMillis() != deadline.UnixMilli() {
 			t.Errorf("due: %v, %v; want %s", all, err, deadline)
 		}

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -29,14 +29,14 @@ func (s *Service) conversions(ctx context.Context, rec *registrypb.Record, hidde
 		return nil
 	}
 	v.Converts = hidden.Fields[keyring.SealedConverts]
-	if !s.ledger.State().Keeps(s.cfg.Centre, rec) {
+	if !s.c.Ledger.State().Keeps(s.c.Node.Centre, rec) {
 		return nil
 	}
-	if rebuilding, _, err := s.catalogue.Rebuilding(ctx); err != nil || rebuilding {
+	if rebuilding, _, err := s.c.Catalogue.Rebuilding(ctx); err != nil || rebuilding {
 		return err // the record itself comes from the state, and is shown without them
 	}
 	first := rec.GetSeq()
-	rows, _, err := s.catalogue.List(ctx, catalogue.Filter{Converts: rec.GetNumber(), AfterSeq: &first, Limit: maxConversions})
+	rows, _, err := s.c.Catalogue.List(ctx, catalogue.Filter{Converts: rec.GetNumber(), AfterSeq: &first, Limit: maxConversions})
 	for _, row := range rows {
 		v.Conversions = append(v.Conversions, row.Number)
 	}
@@ -45,11 +45,11 @@ func (s *Service) conversions(ctx context.Context, rec *registrypb.Record, hidde
 
 // KeptAsOriginal returns an error while a record has to stay, for a fault of its conversion may still show.
 func (s *Service) KeptAsOriginal(rec *registrypb.Record) error {
-	e, err := s.ledger.State().NewestEvent(rec.GetSeq(), life.Converted)
+	e, err := s.c.Ledger.State().NewestEvent(rec.GetSeq(), life.Converted)
 	if errors.Is(err, registry.ErrNotFound) {
 		return nil
 	}
-	if until := time.UnixMilli(e.GetAtMillis()).Add(s.cfg.KeepConverted); err == nil && until.After(time.Now()) {
+	if until := time.UnixMilli(e.GetAtMillis()).Add(s.c.Node.KeepConverted); err == nil && until.After(time.Now()) {
 		err = fmt.Errorf("record %s was converted, and stays as the original until %s (keep_converted): %w", rec.GetNumber(),
 			registry.FormatTime(until.UnixMilli()), rpc.ErrState)
 	}
@@ -58,14 +58,14 @@ func (s *Service) KeptAsOriginal(rec *registrypb.Record) error {
 
 // CatalogueCurrent returns nil once the catalogue knows every record: one that it lacks may be a conversion.
 func (s *Service) CatalogueCurrent(ctx context.Context) error {
-	if err := s.ledger.AwaitReplay(ctx); err != nil {
+	if err := s.c.Ledger.AwaitReplay(ctx); err != nil {
 		return err
 	}
-	size := s.ledger.State().Size()
+	size := s.c.Ledger.State().Size()
 	if err := s.AwaitCatalogue(ctx, size); err != nil {
 		return err
 	}
-	watermark, err := s.catalogue.Watermark(ctx)
+	watermark, err := s.c.Catalogue.Watermark(ctx)
 	if err == nil && watermark < size {
 		err = fmt.Errorf("the catalogue has read %d of %d entries: %w", watermark, size, registry.ErrRebuilding)
 	}
@@ -76,49 +76,33 @@ func (s *Service) CatalogueCurrent(ctx context.Context) error {
 func (s *Service) ConversionsOf(ctx context.Context, rec *registrypb.Record) (all []catalogue.Row, err error) {
 	const page = 1000
 	for after := rec.GetSeq(); ; after = all[len(all)-1].Seq {
-		rows, _, err := s.catalogue.List(ctx, catalogue.Filter{Converts: rec.GetNumber(), AfterSeq: &after, Limit: page})
+		rows, _, err := s.c.Catalogue.List(ctx, catalogue.Filter{Converts: rec.GetNumber(), AfterSeq: &after, Limit: page})
 		if all = append(all, rows...); err != nil || len(rows) < page {
 			return all, err
 		}
 	}
 }
 
-// conversionBatch begins the batch of what a centre has converted itself. The ID of the original item follows.
-const conversionBatch = "dengbei/conversion/"
-
-// ConversionBatch returns the batch of the centre's own conversions of an item, by which quarantine and catalogue find them.
-func ConversionBatch(original item.ID) string { return conversionBatch + original.String() }
-
-// ConvertedItem is the inverse of [ConversionBatch].
-func ConvertedItem(batch string) (original item.ID, ok bool) {
-	text, ok := strings.CutPrefix(batch, conversionBatch)
-	if !ok {
-		return original, false
-	}
-	original, err := item.ParseID(text)
-	return original, err == nil
-}
-
 // ItemConversions returns the records in force that this centre has converted an item to.
 func (s *Service) ItemConversions(ctx context.Context, id item.ID) ([]catalogue.Row, error) {
-	rows, _, err := s.catalogue.List(ctx, catalogue.Filter{Authorities: s.ledger.State().Kept(s.cfg.Centre), Batch: ConversionBatch(id), Ended: catalogue.InForce})
+	rows, _, err := s.c.Catalogue.List(ctx, catalogue.Filter{Authorities: s.c.Ledger.State().Kept(s.c.Node.Centre), Batch: recordinfo.ConversionBatch(id), Ended: catalogue.InForce})
 	return rows, err
 }
 
 // AddConversions says what an item of one of this centre's records was converted from, and to, as far as the caller may know.
 func (s *Service) AddConversions(ctx context.Context, rec *registrypb.Record, id item.ID, v *nodepb.Item) error {
-	if hidden, err := s.keys.OpenHidden(rec.GetContent().GetSealed()); err == nil {
-		if original, ok := ConvertedItem(hidden.Fields[keyring.HiddenBatch]); ok {
+	if hidden, err := s.c.Keys.OpenHidden(rec.GetContent().GetSealed()); err == nil {
+		if original, ok := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch]); ok {
 			v.Converts = original.String()
 		}
 	}
-	if rebuilding, _, err := s.catalogue.Rebuilding(ctx); err != nil || rebuilding {
+	if rebuilding, _, err := s.c.Catalogue.Rebuilding(ctx); err != nil || rebuilding {
 		return err
 	}
 	rows, err := s.ItemConversions(ctx, id)
 	for _, row := range rows {
-		if converted, err := s.ledger.State().RecordBySeq(row.Seq); err == nil && s.RecordWithin(ctx, converted) {
-			differs, err := ConversionDiffers(s.ledger.State(), row.Seq)
+		if converted, err := s.c.Ledger.State().RecordBySeq(row.Seq); err == nil && s.RecordWithin(ctx, converted) {
+			differs, err := recordinfo.ConversionDiffers(s.c.Ledger.State(), row.Seq)
 			if err != nil {
 				return err
 			}
@@ -130,21 +114,12 @@ func (s *Service) AddConversions(ctx context.Context, rec *registrypb.Record, id
 	return err
 }
 
-// ConversionDiffers reports whether a record is a conversion that was later found to differ from its original.
-func ConversionDiffers(state *registry.State, seq uint64) (bool, error) {
-	_, err := state.NewestEvent(seq, life.ConversionDiffers)
-	if errors.Is(err, registry.ErrNotFound) {
-		return false, nil
-	}
-	return err == nil, err
-}
-
 // DifferingConversions returns the numbers of those among some records for which [ConversionDiffers] holds, as many as fit into a reply.
 func (s *Service) DifferingConversions(seqs []uint64) (numbers []string, _ error) {
 	const maxNumbers = 100_000
-	state := s.ledger.State()
+	state := s.c.Ledger.State()
 	for _, seq := range seqs {
-		differs, err := ConversionDiffers(state, seq)
+		differs, err := recordinfo.ConversionDiffers(state, seq)
 		if differs && len(numbers) < maxNumbers {
 			var rec *registrypb.Record
 			rec, err = state.RecordBySeq(seq)

@@ -11,8 +11,8 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
 	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/filelist"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/records"
 	"dengbei/node/nodepb"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/certificate"
@@ -118,7 +118,7 @@ func TestFindFile(t *testing.T) {
 		}
 		rec := c.RecordsOf(t, id)[0]
 		c.Losses.Mark(rec, true)
-		if err := c.Catalogue.Postpone(t.Context(), time.Now().Add(records.ListPause), rec.GetSeq()); err != nil { // as after a failure
+		if err := c.Catalogue.Postpone(t.Context(), time.Now().Add(filelist.ListPause), rec.GetSeq()); err != nil { // as after a failure
 			t.Fatal(err)
 		}
 		c.Catalogued(t)

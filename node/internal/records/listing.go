@@ -16,6 +16,7 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -63,7 +64,7 @@ func CatalogueOptions(state func() *registry.State, centre string, k *keyring.Ke
 func (s *Service) catalogueJob() job.Job {
 	return job.Job{
 		Name: "catalogue", Every: time.Second, Failure: job.Alarm(alarm.Failure, message.New("catalogue.stale")),
-		Run: job.Plain(func(ctx context.Context) error { return s.catalogue.Follow(ctx, s.ledger.State()) }),
+		Run: job.Plain(func(ctx context.Context) error { return s.c.Catalogue.Follow(ctx, s.c.Ledger.State()) }),
 	}
 }
 
@@ -72,8 +73,8 @@ func (s *Service) AwaitCatalogue(ctx context.Context, size uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	for {
-		changed := s.catalogue.Changed()
-		w, err := s.catalogue.Watermark(ctx)
+		changed := s.c.Catalogue.Changed()
+		w, err := s.c.Catalogue.Watermark(ctx)
 		if err != nil || w >= size && s.AssignmentsCurrent(ctx) == nil {
 			return err
 		}
@@ -87,13 +88,13 @@ func (s *Service) AwaitCatalogue(ctx context.Context, size uint64) error {
 
 // readCatalogue has the catalogue be as new as a read wants it.
 func (s *Service) readCatalogue(ctx context.Context, level nodepb.ReadLevel) error {
-	if err := s.ledger.Await(ctx, level); err != nil {
+	if err := s.c.Ledger.Await(ctx, level); err != nil {
 		return err
 	}
 	if level == nodepb.ReadLevel_LOCAL {
 		return nil
 	}
-	return s.AwaitCatalogue(ctx, s.ledger.State().Size())
+	return s.AwaitCatalogue(ctx, s.c.Ledger.State().Size())
 }
 
 // List answers from the catalogue and says how far that is.
@@ -122,25 +123,25 @@ func (s RecordsServer) List(ctx context.Context, req *nodepb.ListRecordsRequest)
 // listWithin lists what is within the caller's limits. It goes on until the page is full: where a shorter one ends would tell what was left out.
 func (s *Service) listWithin(ctx context.Context, f catalogue.Filter) (rows []catalogue.Row, _ uint64, _ error) {
 	searches := f.Text+f.Case+f.Batch != "" // a hit would tell what a blocked record is about
-	purges, err := s.ledger.State().Purges()
+	purges, err := s.c.Ledger.State().Purges()
 	if err != nil {
 		return nil, 0, err
 	}
 	if rpc.CallerOf(ctx).Limits.None() && (!searches || len(purges) == 0) && s.AssignmentsCurrent(ctx) == nil {
-		return s.catalogue.List(ctx, f)
+		return s.c.Catalogue.List(ctx, f)
 	}
 	want := f.Limit
 	for f.Limit = call.MaxPageSize; ; {
-		more, watermark, err := s.catalogue.List(ctx, f)
+		more, watermark, err := s.c.Catalogue.List(ctx, f)
 		if err != nil {
 			return nil, 0, err
 		}
 		for _, row := range more {
-			rec, err := s.ledger.State().RecordBySeq(row.Seq)
+			rec, err := s.c.Ledger.State().RecordBySeq(row.Seq)
 			if err != nil {
 				return nil, 0, err
 			}
-			if f.BeforeSeq = row.Seq; len(rows) < want && MayKnowOf(ctx, rec) && s.RecordWithin(ctx, rec) && !(searches && registry.Blocked(rec)) {
+			if f.BeforeSeq = row.Seq; len(rows) < want && recordinfo.MayKnowOf(ctx, rec) && s.RecordWithin(ctx, rec) && !(searches && registry.Blocked(rec)) {
 				rows = append(rows, row)
 			}
 		}
@@ -153,7 +154,7 @@ func (s *Service) listWithin(ctx context.Context, f catalogue.Filter) (rows []ca
 // RecordPage returns what is known of the first rows, as many as have about so many bytes.
 func (s *Service) RecordPage(ctx context.Context, rows []catalogue.Row, sizeBytes int) (page []*nodepb.Record, err error) {
 	for _, row := range rows {
-		rec, err := s.ledger.State().RecordBySeq(row.Seq)
+		rec, err := s.c.Ledger.State().RecordBySeq(row.Seq)
 		if err != nil {
 			return nil, err
 		}
@@ -177,7 +178,7 @@ func (s *Service) filterOf(caller identity.Subject, req *nodepb.ListRecordsReque
 	}
 	if caller.Has(identity.Registrant) {
 		f.Registrant = call.RegistrantOf(caller)
-	} else if u, err := s.ledger.State().Unit(f.Registrant); err == nil {
+	} else if u, err := s.c.Ledger.State().Unit(f.Registrant); err == nil {
 		f.Formerly = u.GetUntilMillis() != 0
 	}
 	if err := s.MaySearch(caller, req.GetText()+req.GetCase()+req.GetBatch()+req.GetForm()+req.GetFileFormat()); err != nil {
@@ -190,7 +191,7 @@ func (s *Service) filterOf(caller identity.Subject, req *nodepb.ListRecordsReque
 	case area != "" && authority != "":
 		return f, fmt.Errorf("area %s and authority %s: name one of them: %w", area, authority, rpc.ErrInvalid)
 	case area != "":
-		codes, err := s.ledger.State().Divisions().Area(area)
+		codes, err := s.c.Ledger.State().Divisions().Area(area)
 		if err != nil {
 			return f, err
 		}
@@ -208,7 +209,7 @@ func (s *Service) filterOf(caller identity.Subject, req *nodepb.ListRecordsReque
 		f.Ended = catalogue.Destroyed
 	case life.Registered, life.Certified:
 		f.Ended = catalogue.InForce
-		covered, err := s.ledger.State().LatestCheckpoint()
+		covered, err := s.c.Ledger.State().LatestCheckpoint()
 		if err != nil && !errors.Is(err, registry.ErrNotFound) {
 			return f, err
 		}
@@ -226,10 +227,10 @@ func (s *Service) filterOf(caller identity.Subject, req *nodepb.ListRecordsReque
 // MaySearch keeps people of other centres from finding out by search what they may not read: the catalogue knows every
 // title, case and batch that this node can open.
 func (s *Service) MaySearch(caller identity.Subject, text string) error {
-	if text == "" || caller.Has(identity.Registrant) || caller.Code == s.cfg.Centre || s.ledger.State().Divisions().Supervises(caller.Code, s.cfg.Centre) {
+	if text == "" || caller.Has(identity.Registrant) || caller.Code == s.c.Node.Centre || s.c.Ledger.State().Divisions().Supervises(caller.Code, s.c.Node.Centre) {
 		return nil
 	}
-	return fmt.Errorf("%s searches titles, cases, batches and forms at centre %s, not at %s: %w", caller, caller.Code, s.cfg.Centre, rpc.ErrDenied)
+	return fmt.Errorf("%s searches titles, cases, batches and forms at centre %s, not at %s: %w", caller, caller.Code, s.c.Node.Centre, rpc.ErrDenied)
 }
 
 // PackageForm is the form of the record, whatever container it lay in.
@@ -248,4 +249,17 @@ func SealedTerms(h keyring.Hidden) catalogue.Terms {
 		return n
 	}
 	return catalogue.Terms{Formed: max(number(keyring.SealedFormed, 9999), 0), Retention: number(keyring.SealedRetention, 999), Digitised: h.Fields[keyring.SealedDigitised] != ""}
+}
+
+// AssignmentsCurrent returns nil if the catalogue knows the keeper of each of its records.
+func (s *Service) AssignmentsCurrent(ctx context.Context) error {
+	place, err := s.c.Catalogue.Assigned(ctx)
+	if err != nil {
+		return err
+	}
+	_, next, err := s.c.Ledger.State().Assigned(place, 1)
+	if err == nil && next != place {
+		err = fmt.Errorf("the catalogue is reading an assignment: %w", registry.ErrRebuilding)
+	}
+	return err
 }

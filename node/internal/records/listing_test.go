@@ -10,10 +10,12 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
+	"dengbei/registry/registrypb"
 )
 
 func TestListRecords(t *testing.T) {
@@ -87,5 +89,11 @@ func TestListRecords(t *testing.T) {
 		if _, err := service.List(officer, tt.give); !errors.Is(err, tt.want) {
 			t.Errorf("List(%v): %v; want %v", tt.give, err, tt.want)
 		}
+	}
+}
+
+func TestTitleWithoutKeysIsTheOpenOne(t *testing.T) {
+	if title, files, size := recordinfo.TitleOf(nil, &registrypb.Record{Content: &registrypb.NewRecord{Title: "open", Sealed: []byte("sealed")}}); title != "open" || files != 0 || size != 0 {
+		t.Errorf("titleOf without keys = %q, %d, %d; want the open title alone", title, files, size)
 	}
 }

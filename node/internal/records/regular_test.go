@@ -9,7 +9,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/units"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/annual"
@@ -19,14 +19,14 @@ import (
 func TestRegularDeliveries(t *testing.T) {
 	t.Parallel()
 	c := servicetest.NewCentre(t)
-	s, registrar := records.RegistrantsServer{Service: c.Records}, c.Caller(t, "registrar", identity.Registrar)
+	s, registrar := units.RegistrantsServer{Service: c.Units}, c.Caller(t, "registrar", identity.Registrar)
 	agree := func(days uint32) error {
 		_, err := s.Change(registrar, &nodepb.ChangeUnitRequest{Id: "330000/unit", Change: registry.UnitCorrected, EveryDays: &days})
 		return err
 	}
 	due := func(after int) string {
 		t.Helper()
-		items, err := c.Records.DueDeliveries(t.Context(), time.Now().AddDate(0, 0, after).Add(time.Minute))
+		items, err := c.Units.DueDeliveries(t.Context(), time.Now().AddDate(0, 0, after).Add(time.Minute))
 		if err != nil {
 			t.Fatal(err)
 		}

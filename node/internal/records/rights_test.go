@@ -9,7 +9,7 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/nodepb"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
 )
@@ -17,7 +17,11 @@ import (
 // A node opens sealed fields for those who could open them at their own centre.
 func TestOpenerAndSearchGoByTheCallersCentre(t *testing.T) {
 	replica := ledger.New(nil, fixture.OpenFSM(t), nil, "", nil, nil) // for its table of divisions
-	n := &Service{cfg: config.Config{Centre: "330102"}, keys: &keyring.Keys{}, ledger: replica}
+	serviceOf := func(centre string) *Service {
+		cfg, keys := config.Config{Centre: centre}, &keyring.Keys{}
+		return New(Config{Node: cfg, Keys: keys, Ledger: replica, Info: recordinfo.New(recordinfo.Config{Node: cfg, Keys: keys, Ledger: replica})})
+	}
+	n := serviceOf("330102")
 	rec := &registrypb.Record{Authority: "330102", Registrant: "330102/unit"}
 	who := func(code, account string, role identity.Role) identity.Subject {
 		return identity.Subject{Network: "test", Code: code, Serial: 1, Account: account, Roles: []identity.Role{role}}
@@ -48,36 +52,11 @@ func TestOpenerAndSearchGoByTheCallersCentre(t *testing.T) {
 			}
 		})
 	}
-	province := &Service{cfg: config.Config{Centre: "330000"}, keys: &keyring.Keys{}, ledger: replica}
+	province := serviceOf("330000")
 	if province.Opener(who("330282", "registrar", identity.Registrar), rec) != nil {
 		t.Error("the province's node opens a county's record for another county")
 	}
 	if province.Opener(who("330102", "registrar", identity.Registrar), rec) == nil {
 		t.Error("the province's node does not open a record for its own authority")
-	}
-}
-
-// An authority answers its own people; those of other centres ask at their own node, whatever their role.
-func TestVerificationsAreForTheCentresOwnPeople(t *testing.T) {
-	n := &Service{cfg: config.Config{Centre: "330102", AutomaticVerification: true}, keys: &keyring.Keys{}}
-	s := VerificationsServer{Service: n}
-	for _, who := range []identity.Subject{
-		{Network: "test", Code: "330100", Serial: 1, Account: "registrar", Roles: []identity.Role{identity.Registrar}}, // above it
-		{Network: "test", Code: "330282", Serial: 1, Account: "unit", Roles: []identity.Role{identity.Registrant}},
-	} {
-		ctx := rpc.WithCaller(t.Context(), identity.Peer{Subject: who, Verified: true})
-		for name, call := range map[string]func() error{
-			"Ask": func() error {
-				_, err := s.Ask(ctx, &nodepb.AskRequest{Question: &nodepb.Question{Number: "1", Purpose: "x"}})
-				return err
-			},
-			"List":   func() error { _, err := s.List(ctx, &nodepb.ListVerificationsRequest{}); return err },
-			"Show":   func() error { _, err := s.Show(ctx, &nodepb.ShowVerificationRequest{}); return err },
-			"Decide": func() error { _, err := s.Decide(ctx, &nodepb.DecideVerificationRequest{}); return err },
-		} {
-			if err := call(); !errors.Is(err, rpc.ErrDenied) {
-				t.Errorf("%s by %s = %v; want ErrDenied", name, who, err)
-			}
-		}
 	}
 }

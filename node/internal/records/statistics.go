@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"dengbei/node/coverage"
-	"dengbei/node/internal/call"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -33,23 +33,23 @@ func (s RecordsServer) Statistics(ctx context.Context, req *nodepb.StatisticsReq
 	}
 	var area []string // nil for all
 	if req.GetArea() != "" {
-		if area, err = s.ledger.State().Divisions().Area(req.GetArea()); err != nil {
+		if area, err = s.c.Ledger.State().Divisions().Area(req.GetArea()); err != nil {
 			return nil, err
 		}
 	}
-	all, watermark, err := s.catalogue.Statistics(ctx)
+	all, watermark, err := s.c.Catalogue.Statistics(ctx)
 	if err != nil {
 		return nil, err
 	}
 	reply := &nodepb.StatisticsReply{Watermark: watermark}
 	caller := rpc.CallerOf(ctx).Subject
-	divisions := s.ledger.State().Divisions()
-	known := func(authority string) bool { return call.MayKnow(divisions, caller, s.cfg.Centre, authority) }
+	divisions := s.c.Ledger.State().Divisions()
+	known := func(authority string) bool { return recordinfo.MayKnow(divisions, caller, s.c.Node.Centre, authority) }
 	if reply.Tallies, err = sumTallies(divisions, all, area, level, known); err != nil {
 		return nil, err
 	}
 	count := &census{service: s.Service, units: map[string][]*registrypb.Unit{}}
-	if count.enrolled, err = s.ledger.State().Registrants(""); err != nil {
+	if count.enrolled, err = s.c.Ledger.State().Registrants(""); err != nil {
 		return nil, err
 	}
 	for _, q := range req.GetCoverage() {
@@ -59,7 +59,7 @@ func (s RecordsServer) Statistics(ctx context.Context, req *nodepb.StatisticsReq
 		}
 		reply.Coverage = append(reply.Coverage, c)
 	}
-	if req.GetTargets() && caller.Code == s.cfg.Centre {
+	if req.GetTargets() && caller.Code == s.c.Node.Centre {
 		if reply.Targets, err = count.targets(ctx, area); err != nil { // a slip in that file takes no figure away
 			reply.TargetsProblem = strings.ToValidUTF8(err.Error(), "?")
 		}
@@ -81,18 +81,18 @@ type census struct {
 
 // coverage counts the units that the register has in an area at an instant, and those of them that had a record by then.
 func (c *census) coverage(ctx context.Context, area string, until int64) (*nodepb.Coverage, error) {
-	codes, err := c.service.ledger.State().Divisions().Area(area)
+	codes, err := c.service.c.Ledger.State().Divisions().Area(area)
 	if err != nil {
 		return nil, err
 	}
-	begun, err := c.service.catalogue.Units(ctx, codes, until)
+	begun, err := c.service.c.Catalogue.Units(ctx, codes, until)
 	if err != nil {
 		return nil, err
 	}
 	sum := &nodepb.Coverage{}
 	for _, code := range codes {
 		if _, read := c.units[code]; !read {
-			if c.units[code], err = c.service.ledger.State().Units([]string{code}); err != nil {
+			if c.units[code], err = c.service.c.Ledger.State().Units([]string{code}); err != nil {
 				return nil, err
 			}
 		}
@@ -118,7 +118,7 @@ func (c *census) coverage(ctx context.Context, area string, until int64) (*nodep
 
 // targets returns those of the configuration that lie within an area, nil for all, with what was reached.
 func (c *census) targets(ctx context.Context, area []string) (all []*nodepb.Target, err error) {
-	cfg := c.service.cfg.Current()
+	cfg := c.service.c.Node.Current()
 	if cfg.CoverageTargets != "" {
 		if all, err = coverage.Read(cfg.CoverageTargets); err != nil {
 			return nil, err

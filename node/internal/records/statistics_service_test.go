@@ -11,7 +11,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/units"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -54,7 +54,7 @@ func TestCoverageIsOfTheRegister(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "targets.yaml")
 	c := servicetest.NewCentre(t, func(cfg *config.Config) { cfg.CoverageTargets = file })
-	units, officer := records.RegistrantsServer{Service: c.Records}, c.Caller(t, "registrar", identity.Registrar)
+	registrants, officer := units.RegistrantsServer{Service: c.Units}, c.Caller(t, "registrar", identity.Registrar)
 	c.Accepted(t, "one")
 	c.Register(t)
 	c.Catalogued(t)
@@ -64,7 +64,7 @@ func TestCoverageIsOfTheRegister(t *testing.T) {
 		if what == registry.UnitEntered {
 			req.Name = &id
 		}
-		if _, err := units.Change(officer, req); err != nil {
+		if _, err := registrants.Change(officer, req); err != nil {
 			t.Fatal(err)
 		}
 	}

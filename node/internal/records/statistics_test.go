@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"dengbei/node/identity"
-	"dengbei/node/internal/call"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
 )
@@ -65,7 +65,7 @@ func TestSumsDiscloseNothingSealed(t *testing.T) {
 	} {
 		caller := identity.Subject{Network: "test", Code: tt.code, Serial: 1, Account: "registrar", Roles: []identity.Role{identity.Registrar}}
 		sums, err := sumTallies(registry.BuiltinDivisions(), all, nil, tt.level, func(authority string) bool {
-			return call.MayKnow(registry.BuiltinDivisions(), caller, "330000", authority)
+			return recordinfo.MayKnow(registry.BuiltinDivisions(), caller, "330000", authority)
 		})
 		if err != nil {
 			t.Fatal(err)

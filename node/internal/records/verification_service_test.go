@@ -13,7 +13,7 @@ import (
 	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/verification"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
@@ -29,7 +29,7 @@ func TestVerificationThroughAnOfficer(t *testing.T) {
 	c.Certify(t)
 	c.Catalogued(t)
 	deed, plan := c.RecordsOf(t, id)[0].GetNumber(), c.RecordsOf(t, id)[1].GetNumber()
-	service, officer := records.VerificationsServer{Service: c.Records}, c.Caller(t, "registrar", identity.Registrar)
+	service, officer := verification.VerificationsServer{Service: c.Verifications}, c.Caller(t, "registrar", identity.Registrar)
 	const court, purpose = "杭州市中级人民法院", "审理土地权属争议"
 	ask := func(q *nodepb.Question) *nodepb.Verification {
 		t.Helper()
@@ -173,7 +173,7 @@ func TestAnOfficerAnswersWhatWasAsked(t *testing.T) {
 	id := c.Accepted(t, "own")
 	c.Register(t)
 	c.Catalogued(t)
-	service, officer := records.VerificationsServer{Service: c.Records}, c.Caller(t, "registrar", identity.Registrar)
+	service, officer := verification.VerificationsServer{Service: c.Verifications}, c.Caller(t, "registrar", identity.Registrar)
 	for account, want := range map[string]string{"unit": "yes: file yes " + c.RecordsOf(t, id)[0].GetNumber(), "other": "no: file no"} {
 		v, err := service.Ask(c.Caller(t, account, identity.Registrant), &nodepb.AskRequest{Question: &nodepb.Question{Files: []string{fixture.SHA256("own")}}})
 		if err != nil || v.GetAnsweredAtMillis() != 0 {
@@ -191,7 +191,7 @@ func TestAnOfficerAnswersWhatWasAsked(t *testing.T) {
 // One list may be readable and the other not.
 func TestNoFileIsDeniedByHalf(t *testing.T) {
 	t.Parallel()
-	f := records.Findings{Report: &certificate.Report{Unread: 1, Records: []certificate.ReportedRecord{{Number: "1", Standing: certificate.InForce}}, Findings: []certificate.Finding{
+	f := verification.Findings{Report: &certificate.Report{Unread: 1, Records: []certificate.ReportedRecord{{Number: "1", Standing: certificate.InForce}}, Findings: []certificate.Finding{
 		{Subject: certificate.SubjectFile, More: true}, {Subject: certificate.SubjectFile, Result: certificate.Yes, Numbers: []string{"1"}},
 		{Subject: certificate.SubjectRecord, Result: certificate.No},
 	}}}

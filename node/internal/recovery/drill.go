@@ -436,7 +436,7 @@ func (s *Service) getBackFrom(
 // openDrawn opens the files of a record by their formats, as they have come from a holder, if its unit permits that. They are as certified, so one
 // that does not open is no fault of the copy.
 func (s *Service) openDrawn(ctx context.Context, rec *registrypb.Record, repo *repository.Repository, t *drill.Trial) error {
-	if ok, err := s.records.Permits(registry.CurrentUnit(rec), true); !ok && rec.GetTransferredAtMillis() == 0 || err != nil {
+	if ok, err := s.units.Permits(registry.CurrentUnit(rec), true); !ok && rec.GetTransferredAtMillis() == 0 || err != nil {
 		return err
 	}
 	scheme, err := fournature.SchemeOf(fournature.Preservation)

@@ -18,12 +18,12 @@ import (
 	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
-	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/certificates"
 	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/scheduling"
 	"dengbei/node/internal/storage"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -264,7 +264,7 @@ func byUrgency(state *registry.State, repos []*registrypb.Repository) error {
 		if err != nil {
 			return err
 		}
-		priority[repo.GetId()] = records.MostUrgent(manifests).Priority()
+		priority[repo.GetId()] = scheduling.MostUrgent(manifests).Priority()
 	}
 	slices.SortStableFunc(repos, func(a, b *registrypb.Repository) int { return priority[a.GetId()] - priority[b.GetId()] })
 	return nil
@@ -375,7 +375,7 @@ func (r *Session) Verify(ctx context.Context) error {
 	state := s.ledger.State()
 	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
 	whole := map[string]bool{} // by repository: every record is as certified
-	units, err := s.records.Units("")
+	units, err := s.units.Units("")
 	if err != nil {
 		return err
 	}
@@ -383,7 +383,7 @@ func (r *Session) Verify(ctx context.Context) error {
 	for _, u := range units {
 		priorities[registry.Scope(u.GetScope()).Priority()] = true
 	}
-	scopes := records.NewPriority(s.ledger) // one for all rounds: a unit whose scope is corrected meanwhile is passed over in none
+	scopes := scheduling.NewPriority(s.ledger) // one for all rounds: a unit whose scope is corrected meanwhile is passed over in none
 	for _, priority := range slices.Sorted(maps.Keys(priorities)) {
 		if err := r.verifyUnits(ctx, scopes, priority, by, whole); err != nil {
 			return err
@@ -403,7 +403,7 @@ func (r *Session) Verify(ctx context.Context) error {
 }
 
 // verifyUnits compares the records of the units of one priority, and notes the repositories in which all are as certified.
-func (r *Session) verifyUnits(ctx context.Context, scopes records.Priority, priority int, by string, whole map[string]bool) error {
+func (r *Session) verifyUnits(ctx context.Context, scopes scheduling.Priority, priority int, by string, whole map[string]bool) error {
 	s := r.service
 	state := s.ledger.State()
 	size := state.Size()
@@ -455,7 +455,7 @@ func (r *Session) verifyUnits(ctx context.Context, scopes records.Priority, prio
 // cannot be opened.
 func (r *Session) VerifyRecord(ctx context.Context, rec *registrypb.Record) (holds, known bool) {
 	s := r.service
-	raw, policy, err := checkpoint.CertificateOf(s.ledger.State(), s.keys, rec)
+	raw, policy, err := certificates.CertificateOf(s.ledger.State(), s.keys, rec)
 	if err != nil {
 		r.Report.Mismatches = append(r.Report.Mismatches, fmt.Sprintf("%s: no certificate: %v", rec.GetNumber(), err))
 		return false, true

@@ -20,8 +20,8 @@ import (
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/offsite"
 	"dengbei/node/internal/preservation"
-	"dengbei/node/internal/records"
 	"dengbei/node/internal/storage"
+	"dengbei/node/internal/units"
 	"dengbei/node/nodepb"
 	"dengbei/registry/catalogue"
 )
@@ -45,7 +45,7 @@ type Config struct {
 	Cluster      *cluster.Service
 	Integrity    *integrity.Checker
 	Offsite      *offsite.Service
-	Records      *records.Service
+	Units        *units.Service
 	Preservation *preservation.Service
 
 	Reinstate func(context.Context) error // brings back what the centre had beside its records; may be nil
@@ -70,7 +70,7 @@ type Service struct {
 	cluster      *cluster.Service
 	integrity    *integrity.Checker
 	offsite      *offsite.Service
-	records      *records.Service
+	units        *units.Service
 	preservation *preservation.Service
 	reinstate    func(context.Context) error
 
@@ -90,7 +90,7 @@ func New(c Config) *Service {
 	return &Service{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, network: c.Network, keys: c.Keys, accounts: c.Accounts, ledger: c.Ledger,
 		outbox: c.Outbox, losses: c.Losses, docs: c.Documents, repos: c.Repositories, holdings: c.Holdings, catalogue: c.Catalogue,
-		pipeline: c.Pipeline, cluster: c.Cluster, integrity: c.Integrity, offsite: c.Offsite, records: c.Records, preservation: c.Preservation,
+		pipeline: c.Pipeline, cluster: c.Cluster, integrity: c.Integrity, offsite: c.Offsite, units: c.Units, preservation: c.Preservation,
 		reinstate: c.Reinstate,
 	}
 }

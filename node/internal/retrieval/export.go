@@ -4,7 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -12,10 +12,10 @@ import (
 // GiveOut registers a restore of records around send, which gives their files to the caller in a form of its own and returns how much that was.
 // Two officers must have approved the call.
 func (s *Service) GiveOut(ctx context.Context, positions []uint64, note string, send func(restore string) (files, sizeBytes uint64, err error)) error {
-	if err := s.records.Permitted(positions); err != nil {
+	if err := s.units.Permitted(positions); err != nil {
 		return err
 	}
-	g := &grant{by: records.AskerOf(rpc.CallerOf(ctx).Subject), note: note}
+	g := &grant{by: call.AskerOf(rpc.CallerOf(ctx).Subject), note: note}
 	r, err := s.begin(ctx, &nodepb.RestoreRequest{}, g, &selection{records: positions}, s.ledger.State().Size())
 	if err != nil {
 		return err

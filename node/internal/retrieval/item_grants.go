@@ -10,8 +10,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/call"
 	"dengbei/node/internal/itemlist"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -126,7 +127,7 @@ func (g *grant) wantsItem(e *itemlist.Entry) bool {
 
 // approvalFor returns the ID of the caller's oldest approved request that covers an item now, or "".
 func (s *Service) approvalFor(ctx context.Context, e *itemlist.Entry) (string, error) {
-	by := records.AskerOf(rpc.CallerOf(ctx).Subject)
+	by := call.AskerOf(rpc.CallerOf(ctx).Subject)
 	own, err := s.approvedFor(ctx, by)
 	if err != nil {
 		return "", err
@@ -153,7 +154,7 @@ func (s *Service) describeItems(ctx context.Context, v *nodepb.Use) {
 		found, _ := s.entries(ctx, some...)
 		for _, e := range found {
 			x := itemlist.View(e.ID, e.Item)
-			x.ConversionDiffers, _ = records.ConversionDiffers(s.ledger.State(), e.Record.GetSeq()) // getting the item reports the error
+			x.ConversionDiffers, _ = recordinfo.ConversionDiffers(s.ledger.State(), e.Record.GetSeq()) // getting the item reports the error
 			views[e.ID.String()] = x
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/itemlist"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -140,7 +140,7 @@ func (s ItemsServer) Show(ctx context.Context, req *nodepb.ShowItemRequest) (*no
 func (s *Service) itemView(e *itemlist.Entry) (*nodepb.Item, error) {
 	state := s.ledger.State()
 	v := itemlist.View(e.ID, e.Item)
-	v.Unit, v.State = e.Record.GetRegistrant(), records.StateName(e.Record, state.Published(e.Record.GetSeq()))
+	v.Unit, v.State = e.Record.GetRegistrant(), recordinfo.StateName(e.Record, state.Published(e.Record.GetSeq()))
 	v.ProofNamesContainer = e.ProofNamesContainer()
 	itemlist.MarkDestroyed(v, e.Record, e.ID.Ordinal)
 	unit, err := state.Registrant(v.GetUnit())
@@ -148,7 +148,7 @@ func (s *Service) itemView(e *itemlist.Entry) (*nodepb.Item, error) {
 		v.UnitName, err = s.keys.NameOf(state, unit)
 	}
 	if err == nil {
-		v.ConversionDiffers, err = records.ConversionDiffers(state, e.Record.GetSeq())
+		v.ConversionDiffers, err = recordinfo.ConversionDiffers(state, e.Record.GetSeq())
 	}
 	return v, err
 }
@@ -165,7 +165,7 @@ func (s ItemsServer) Proof(ctx context.Context, req *nodepb.ShowItemRequest) (*n
 		return nil, err
 	}
 	e := found[0]
-	reply := &nodepb.ItemProofReply{State: records.StateName(e.Record, true), NamesContainer: e.ProofNamesContainer()}
+	reply := &nodepb.ItemProofReply{State: recordinfo.StateName(e.Record, true), NamesContainer: e.ProofNamesContainer()}
 	if registry.ItemDestroyedAt(e.Record, e.ID.Ordinal) != 0 {
 		reply.State = "destroyed"
 	}
@@ -173,9 +173,9 @@ func (s ItemsServer) Proof(ctx context.Context, req *nodepb.ShowItemRequest) (*n
 	if reply.Proof, policy, err = s.lists.Prove(e); err != nil {
 		return nil, err
 	}
-	reply.Policy, reply.Check = policy.Format(), s.records.PaperCheck(e.Record, e.ID.String())
+	reply.Policy, reply.Check = policy.Format(), s.certificates.PaperCheck(e.Record, e.ID.String())
 	reply.AuthorityName, reply.UnitName = s.records.NamesOf(e.Record)
-	reply.ConversionDiffers, err = records.ConversionDiffers(s.ledger.State(), e.Record.GetSeq())
+	reply.ConversionDiffers, err = recordinfo.ConversionDiffers(s.ledger.State(), e.Record.GetSeq())
 	return reply, err
 }
 

@@ -25,8 +25,8 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/records"
 	"dengbei/node/internal/storage"
+	"dengbei/node/internal/units"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -69,7 +69,7 @@ func (s *Service) anyGrant(ctx context.Context, req *nodepb.RestoreRequest) (g g
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return g, err
 	}
-	g.by = records.AskerOf(caller)
+	g.by = call.AskerOf(caller)
 	narrower := req.GetSelection()
 	if narrower != nil && !use.Empty(narrower) || req.GetUse() == "" {
 		if err := use.CheckSelection(narrower); err != nil {
@@ -79,9 +79,9 @@ func (s *Service) anyGrant(ctx context.Context, req *nodepb.RestoreRequest) (g g
 	}
 	if req.GetUse() == "" {
 		if !caller.Has(identity.Custodian) {
-			return g, records.ErrNoUse
+			return g, units.ErrNoUse
 		}
-		g.check = s.records.Permitted
+		g.check = s.units.Permitted
 		g.unit, g.note = narrower.GetUnit(), use.Words(narrower)
 		if !req.GetDrill() {
 			g.note += "; without a request for use"
@@ -200,7 +200,7 @@ func (s *Service) selectedBy(ctx context.Context, sel *nodepb.Selection, unit st
 	keeper, byFonds := cmp.Or(sel.GetUnit(), unit), sel.GetFonds() != "" // a record stays in the fonds of its registrant
 	units := []string{keeper}
 	if byFonds {
-		all, err := s.records.Units("")
+		all, err := s.units.Units("")
 		if err != nil {
 			return nil, err
 		}
@@ -308,7 +308,7 @@ func (s *Service) underway(ctx context.Context, text string) (*registrypb.Restor
 		return nil, nil, err
 	}
 	order, err := s.keys.OpenHidden(r.GetOrder())
-	if err == nil && order.Fields[ledger.EventBy] != records.AskerOf(rpc.CallerOf(ctx).Subject) {
+	if err == nil && order.Fields[ledger.EventBy] != call.AskerOf(rpc.CallerOf(ctx).Subject) {
 		err = fmt.Errorf("restore %s is somebody else's: %w", text, rpc.ErrDenied)
 	}
 	if err == nil && r.GetEndedAtMillis() != 0 {

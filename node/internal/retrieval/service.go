@@ -7,12 +7,14 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/call"
+	"dengbei/node/internal/certificates"
 	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/offsite"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/storage"
+	"dengbei/node/internal/units"
 	"dengbei/node/rpc"
 	"dengbei/registry/catalogue"
 )
@@ -31,32 +33,37 @@ type Config struct {
 	Asks         *call.Limiter // bounds the requests of one account, which stay in the registry for ever
 	Offsite      *offsite.Service
 	Records      *records.Service
+	Certificates *certificates.Server
+	Units        *units.Service
 	Lists        *itemlist.Lists
 	Peers        *rpc.Peers
 }
 
 // Service answers access requests and restores records. It is safe for concurrent use.
 type Service struct {
-	cfg       config.Config
-	log       *slog.Logger
-	keys      *keyring.Keys
-	ledger    *ledger.Ledger
-	outbox    *ledger.Outbox
-	losses    *ledger.Losses
-	repos     *storage.Repositories
-	holdings  *storage.Holdings
-	catalogue *catalogue.Catalogue
-	asks      *call.Limiter
-	offsite   *offsite.Service
-	records   *records.Service
-	lists     *itemlist.Lists
-	peers     *rpc.Peers
+	cfg          config.Config
+	log          *slog.Logger
+	keys         *keyring.Keys
+	ledger       *ledger.Ledger
+	outbox       *ledger.Outbox
+	losses       *ledger.Losses
+	repos        *storage.Repositories
+	holdings     *storage.Holdings
+	catalogue    *catalogue.Catalogue
+	asks         *call.Limiter
+	offsite      *offsite.Service
+	records      *records.Service
+	certificates *certificates.Server
+	units        *units.Service
+	lists        *itemlist.Lists
+	peers        *rpc.Peers
 }
 
 // New returns the service.
 func New(c Config) *Service {
 	return &Service{
 		cfg: c.Node, log: c.Log, keys: c.Keys, ledger: c.Ledger, outbox: c.Outbox, losses: c.Losses, repos: c.Repositories,
-		holdings: c.Holdings, catalogue: c.Catalogue, asks: c.Asks, offsite: c.Offsite, records: c.Records, lists: c.Lists, peers: c.Peers,
+		holdings: c.Holdings, catalogue: c.Catalogue, asks: c.Asks, offsite: c.Offsite, records: c.Records, certificates: c.Certificates,
+		units: c.Units, lists: c.Lists, peers: c.Peers,
 	}
 }

@@ -7,8 +7,8 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/records"
 	"dengbei/node/internal/retrieval"
+	"dengbei/node/internal/units"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -19,11 +19,11 @@ func TestArchiveOpensWhatAUnitPermits(t *testing.T) {
 	c := newTestCentre(t)
 	c.Accepted(t, "deed")
 	c.Register(t)
-	s, unit := records.RegistrantsServer{Service: c.Records}, c.Caller(t, "unit", identity.Registrant)
+	s, unit := units.RegistrantsServer{Service: c.Units}, c.Caller(t, "unit", identity.Registrant)
 	what := &nodepb.Selection{Numbers: []string{registry.Number{Authority: "330000", Year: registry.Year(time.Now().UnixMilli()), Serial: 1}.String()}}
 	opens := func(when string, drills, use bool) {
 		t.Helper()
-		if got, err := c.Records.Permits("330000/unit", true); got != drills {
+		if got, err := c.Units.Permits("330000/unit", true); got != drills {
 			t.Errorf("%s, the node's drills open files: %t, %v", when, got, err)
 		}
 		for _, drill := range []bool{true, false} { // content leaves the node, whatever it is called
@@ -47,7 +47,7 @@ func TestArchiveOpensWhatAUnitPermits(t *testing.T) {
 	opens("while an amendment waits", true, false)
 	sign(use, nil)
 	opens("amended", true, true)
-	if due, err := c.Records.DueUnitAgreements(time.Now(), time.Now().Add(2*time.Hour)); len(due) != 1 {
+	if due, err := c.Units.DueUnitAgreements(time.Now(), time.Now().Add(2*time.Hour)); len(due) != 1 {
 		t.Errorf("before its end %v is due, %v", due, err)
 	}
 	if _, err := s.Withdraw(unit, &nodepb.ApplicationRequest{}); err != nil {

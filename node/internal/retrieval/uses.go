@@ -19,7 +19,7 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/verification"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -102,7 +102,7 @@ func (s UsesServer) Request(ctx context.Context, req *nodepb.UseRequest) (*nodep
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
-	byUnit, by := caller.Has(identity.Registrant), records.AskerOf(caller)
+	byUnit, by := caller.Has(identity.Registrant), call.AskerOf(caller)
 	if err := use.Check(req, byUnit); err != nil {
 		return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
 	}
@@ -313,7 +313,7 @@ func (s UsesServer) List(ctx context.Context, req *nodepb.ListUsesRequest) (*nod
 	}
 	reply, looked := &nodepb.ListUsesReply{}, 0
 	err = s.ledger.State().Uses(s.cfg.Centre, after, req.GetWaiting(), func(u *registrypb.Use) bool {
-		if looked++; len(reply.GetUses()) == limit || looked > records.MostLookedAt || ctx.Err() != nil {
+		if looked++; len(reply.GetUses()) == limit || looked > verification.MostLookedAt || ctx.Err() != nil {
 			reply.NextAfter = hex.EncodeToString(after)
 			return false
 		}

@@ -14,7 +14,6 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/keyring"
-	"dengbei/node/internal/records"
 	"dengbei/node/internal/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -30,7 +29,7 @@ import (
 // units_view_own makes a request needless.
 func (s *Service) MayView(ctx context.Context, rec *registrypb.Record, bag *storage.RegisteredBag, path, id string) (string, error) {
 	caller := rpc.CallerOf(ctx).Subject
-	by := records.AskerOf(caller)
+	by := call.AskerOf(caller)
 	if bag.Hidden.Fields[keyring.SealedLabel] == intake.TradeSecret && !registry.ReadsTradeSecrets(by, rec) {
 		return "", fmt.Errorf("record %s is a trade secret (商业秘密), which is shown to %s alone: %w", rec.GetNumber(), secretReader(rec), rpc.ErrDenied)
 	}
@@ -70,7 +69,7 @@ func (s *Service) usable(u *registrypb.Use) bool {
 // approved returns the request with an ID if the caller can use it now. Only a custodian acts under somebody else's.
 func (s *Service) approved(ctx context.Context, caller identity.Subject, id string) ([]*asked, error) {
 	a, err := s.find(ctx, id)
-	if err != nil || !s.usable(a.Use) || !caller.Has(identity.Custodian) && !caller.Has(identity.Registrant) && a.by != records.AskerOf(caller) {
+	if err != nil || !s.usable(a.Use) || !caller.Has(identity.Custodian) && !caller.Has(identity.Registrant) && a.by != call.AskerOf(caller) {
 		return nil, err
 	}
 	return []*asked{a}, nil

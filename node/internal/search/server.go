@@ -15,7 +15,7 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/itemindex"
 	"dengbei/node/internal/itemlist"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -70,9 +70,9 @@ func (s *Service) page(scope itemindex.Scope, q itemindex.Query, result iteminde
 		if kept && (rec.GetEnded() == nil && !registry.Blocked(rec) || q.Record != nil && storage.NotDestroyed(rec) == nil) {
 			view := hitView(hit)
 			view.Item.UnitName = unitName(s.cfg.Ledger, hit.Unit)
-			view.Item.State = records.StateName(rec, s.cfg.Ledger.State().Published(rec.GetSeq()))
+			view.Item.State = recordinfo.StateName(rec, s.cfg.Ledger.State().Published(rec.GetSeq()))
 			markDestroyed(view, rec, hit.ID.Ordinal)
-			if view.Item.ConversionDiffers, err = records.ConversionDiffers(s.cfg.Ledger.State(), rec.GetSeq()); err != nil {
+			if view.Item.ConversionDiffers, err = recordinfo.ConversionDiffers(s.cfg.Ledger.State(), rec.GetSeq()); err != nil {
 				return nil, err
 			}
 			reply.Hits, sizeBytes = append(reply.Hits, view), sizeBytes+proto.Size(view)

@@ -7,7 +7,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
@@ -31,7 +31,7 @@ func (q *Quarantine) WhileDetached(ctx context.Context, repository string, f fun
 		defer q.mu.Unlock()
 		delete(q.rewriting, repository)
 	}()
-	for _, s := range q.List(intake.Filter{Phases: records.WaitingPhases()}) {
+	for _, s := range q.List(intake.Filter{Phases: recordinfo.WaitingPhases()}) {
 		if !q.HasChanges(s.ID) {
 			continue
 		}

@@ -11,7 +11,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -47,8 +47,11 @@ func Admit(state *registry.State, unit, name string) error {
 type Server struct {
 	nodepb.UnimplementedSeriesServer
 	Ledger     *ledger.Ledger
-	Records    *records.Service
+	Info       *recordinfo.Reader
 	Quarantine *intake.Quarantine
+
+	// Describe returns the records of the first rows, as many as have about so many bytes.
+	Describe func(ctx context.Context, rows []catalogue.Row, sizeBytes int) ([]*nodepb.Record, error)
 }
 
 // Latest implements [nodepb.SeriesServer].
@@ -60,7 +63,7 @@ func (s Server) Latest(ctx context.Context, req *nodepb.LatestVersionRequest) (*
 	// Those that wait come first: one of them may be registered meanwhile.
 	var latest digest.Digest
 	var receivedAt int64
-	for _, w := range s.Quarantine.List(intake.Filter{Registrant: unit, Phases: records.WaitingPhases()}) {
+	for _, w := range s.Quarantine.List(intake.Filter{Registrant: unit, Phases: recordinfo.WaitingPhases()}) {
 		if w.Series == req.GetName() {
 			latest, receivedAt = w.ID, w.ReceivedAt.UnixMilli()
 		}
@@ -103,8 +106,8 @@ func (s Server) newest(unit, name string) (*registrypb.Record, error) {
 // visible keeps officers to their centre, those below it and the limits of their account.
 func (s Server) visible(ctx context.Context, rec *registrypb.Record) bool {
 	code := rpc.CallerOf(ctx).Subject.Code
-	return s.Ledger.State().Divisions().Reads(code, rec.GetAuthority()) && s.Records.RecordWithin(ctx, rec) &&
-		records.MayKnowOf(ctx, rec)
+	return s.Ledger.State().Divisions().Reads(code, rec.GetAuthority()) && s.Info.RecordWithin(ctx, rec) &&
+		recordinfo.MayKnowOf(ctx, rec)
 }
 
 // unitsOf returns the registrants whose series a request may ask about. For a unit they are itself and those whose records it was assigned.
@@ -129,7 +132,7 @@ func pageSize(limit uint32) (int, error) {
 
 // page describes the first of rows, and returns the last that it has described if more follow.
 func (s Server) page(ctx context.Context, rows []catalogue.Row, limit int) (page []*nodepb.Record, last *registrypb.Record, err error) {
-	page, err = s.Records.RecordPage(ctx, rows[:min(len(rows), limit)], call.MaxPageBytes)
+	page, err = s.Describe(ctx, rows[:min(len(rows), limit)], call.MaxPageBytes)
 	if err == nil && len(page) < len(rows) {
 		last = page[len(page)-1].GetRecord()
 	}

@@ -16,7 +16,8 @@ import (
 	"dengbei/node/coverage"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
+	"dengbei/node/internal/units"
 	"dengbei/node/internal/volumes"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -31,7 +32,8 @@ type Administration struct {
 
 	File    *Server
 	Ledger  *ledger.Ledger
-	Records *records.Service
+	Info    *recordinfo.Reader
+	Units   *units.Service
 	Volumes *volumes.Service
 }
 
@@ -53,7 +55,7 @@ func (a Administration) view(failed error) (*nodepb.AdministeredSettings, error)
 		return nil, failed
 	}
 	c := a.File.Config.Current()
-	v := &nodepb.AdministeredSettings{Names: &nodepb.InstitutionNames{Authority: c.AuthorityName, Archive: a.Records.ArchiveName()}}
+	v := &nodepb.AdministeredSettings{Names: &nodepb.InstitutionNames{Authority: c.AuthorityName, Archive: a.Info.ArchiveName()}}
 	for _, t := range c.Coverage {
 		v.Targets = append(v.Targets, &nodepb.CoverageTarget{Name: t.Name, Area: t.Area, By: t.By, Percent: t.Percent, Units: t.Units})
 	}
@@ -110,7 +112,7 @@ func (a Administration) Rename(ctx context.Context, n *nodepb.InstitutionNames) 
 	if err := a.edit(ctx, func(f *file) error { return set(f, "authority_name", f.config.AuthorityName, n.GetAuthority()) }); err != nil {
 		return err
 	}
-	return a.Records.NameArchive(ctx, n.GetArchive())
+	return a.Units.NameArchive(ctx, n.GetArchive())
 }
 
 const maxTargets = 200

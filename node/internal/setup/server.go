@@ -102,7 +102,7 @@ func (s Server) Checklist(ctx context.Context, _ *nodepb.ChecklistRequest) (*nod
 	if Staffed(s.c.Accounts) {
 		add("sheet", p == nil)
 	}
-	units, err := s.c.Records.Units("")
+	units, err := s.c.Units.Units("")
 	if err != nil {
 		return nil, err
 	}

@@ -21,9 +21,10 @@ import (
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/offsite"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/recovery"
 	"dengbei/node/internal/storage"
+	"dengbei/node/internal/units"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -41,7 +42,8 @@ type Config struct {
 	Repositories *storage.Repositories
 	Cluster      *cluster.Service
 	Offsite      *offsite.Service
-	Records      *records.Service
+	Info         *recordinfo.Reader
+	Units        *units.Service
 	Recovery     *recovery.Service
 
 	Audit    func(logbook.Entry) error
@@ -241,7 +243,7 @@ func (s *Service) recoverCentre(ctx context.Context) error {
 }
 
 // archiveUnit is the short name of the unit as which the archive submits its own holdings.
-const archiveUnit = records.ArchiveUnit
+const archiveUnit = recordinfo.ArchiveUnit
 
 // registerArchive enters that unit, unless it is there. It gets no key here: a registrar enrols its first browser, as for any unit.
 func (s *Service) registerArchive(ctx context.Context, name string) error {
@@ -252,7 +254,7 @@ func (s *Service) registerArchive(ctx context.Context, name string) error {
 	if err := s.note("UNIT", id); err != nil {
 		return err
 	}
-	return s.c.Records.NameArchive(ctx, name)
+	return s.c.Units.NameArchive(ctx, name)
 }
 
 // threshold is how many of the officers' shares give the keys back. Of five, two may be lost.

@@ -69,7 +69,7 @@ func (s *Service) show(w http.ResponseWriter, r *http.Request, status int, name 
 	}
 	page := statusPage{
 		Centre: s.c.Ledger.State().Divisions().FullName(s.c.Node.Centre), Code: s.c.Node.Centre, Authority: s.c.Node.Current().AuthorityName,
-		Archive: cmp.Or(s.c.Records.ArchiveName(), p.Archive), Network: s.c.Network.GetNetwork(),
+		Archive: cmp.Or(s.c.Info.ArchiveName(), p.Archive), Network: s.c.Network.GetNetwork(),
 		Origin: s.c.Network.GetOrigin(), CAFingerprint: fmt.Sprintf("%x", identity.Fingerprint(s.c.Credential.Load().CA)), Node: s.c.Node,
 		HoldsCA: s.c.Cluster.CAHolder() == registry.MemberID(s.c.Network.GetMember()), Day: time.Now().In(beijing.Zone).Format(time.DateOnly), Threshold: threshold,
 		Examined: p.Examined, Lost: p.Lost, Escrowed: p.Escrowed, Recovery: s.c.Offsite.RecoveryProgress(), Recovered: p.Recovered, Complete: s.complete(p),

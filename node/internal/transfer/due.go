@@ -190,11 +190,11 @@ func (s Server) Due(ctx context.Context, req *nodepb.DueForTransferRequest) (*no
 // DueTerms is [records.Service.DueTerms], in which the transfer reminders of units that have or had central custody count only what is not
 // transferred yet.
 func (s *Service) DueTerms(ctx context.Context, now, horizon time.Time) ([]*nodepb.DueItem, error) {
-	items, err := s.c.Records.DueTerms(ctx, now, horizon)
+	items, err := s.c.Units.DueTerms(ctx, now, horizon)
 	if err != nil {
 		return nil, err
 	}
-	units, err := s.c.Records.Units("")
+	units, err := s.c.Units.Units("")
 	if err != nil {
 		return nil, err
 	}

@@ -15,7 +15,7 @@ func (s *Service) dissolved(u *registrypb.Unit) bool {
 	if u.GetUntilMillis() == 0 {
 		return false
 	}
-	successors, err := s.c.Records.Successors(u.GetId())
+	successors, err := s.c.Successions.Successors(u.GetId())
 	return err == nil && len(successors) == 0
 }
 

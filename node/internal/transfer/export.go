@@ -14,9 +14,9 @@ import (
 
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
-	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/certificates"
 	"dengbei/node/internal/keyring"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/storage"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -207,7 +207,7 @@ func (e *export) writeRecord(ctx context.Context, rec exported) (err error) {
 	}
 	defer func() { err = errors.Join(err, payload.Close()) }()
 	open := func(f item.File) (io.ReadCloser, error) { return payload.Open(f) }
-	differs, err := records.ConversionDiffers(e.c.Ledger.State(), rec.GetSeq())
+	differs, err := recordinfo.ConversionDiffers(e.c.Ledger.State(), rec.GetSeq())
 	if err != nil {
 		return err
 	}
@@ -236,7 +236,7 @@ func (e *export) writeRecord(ctx context.Context, rec exported) (err error) {
 	if err != nil {
 		return err
 	}
-	certificate, _, err := checkpoint.CertificateOf(e.c.Ledger.State(), e.c.Keys, rec.Record)
+	certificate, _, err := certificates.CertificateOf(e.c.Ledger.State(), e.c.Keys, rec.Record)
 	if err != nil {
 		return err
 	}

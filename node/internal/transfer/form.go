@@ -14,7 +14,7 @@ import (
 	"dengbei/node/handover"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -86,7 +86,7 @@ func (s *Service) renderForm(ctx context.Context, x *registrypb.Transfer, lang s
 			return nil, err
 		}
 		all = append(all, rec)
-		h.Later = append(h.Later, handover.Later(records.LaterEvents(rec, x.GetSteps()[0].GetAtMillis()))...)
+		h.Later = append(h.Later, handover.Later(recordinfo.LaterEvents(rec, x.GetSteps()[0].GetAtMillis()))...)
 		if r.GetFiles() == 0 { // totals without this record are not those that were signed
 			h.Files, h.Bytes, h.Receiver.Checks = 0, 0, nil
 			h.Later = append(h.Later, page.Event{Kind: "unknown", Subject: r.GetNumber()})

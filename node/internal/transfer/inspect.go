@@ -15,7 +15,7 @@ import (
 	"dengbei/node/internal/inspection"
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/storage"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
@@ -70,7 +70,7 @@ func (s *Service) outcomeOf(x *registrypb.Transfer, seq uint64) (o outcome, _ er
 		return s.blockedOutcome(x, e), err
 	}
 	hidden, err := s.c.Keys.OpenHidden(e.GetSealed())
-	if err != nil || json.Unmarshal([]byte(hidden.Fields[records.SealedOutcome]), &o) != nil {
+	if err != nil || json.Unmarshal([]byte(hidden.Fields[recordinfo.SealedOutcome]), &o) != nil {
 		return outcome{}, nil
 	}
 	return o, nil
@@ -175,7 +175,7 @@ func (s *Service) inspectOnce(ctx context.Context, x *registrypb.Transfer, in *r
 	if o.Result == fournature.Open { // only items that do not block are left to a person
 		note = message.New("note.transfer_inspection_passed").Text
 	}
-	if err := s.c.Outbox.Fill(e, life.TransferInspected, map[string]string{ledger.EventBy: ledger.SystemActor, ledger.EventNote: note, records.SealedOutcome: string(text)}); err != nil {
+	if err := s.c.Outbox.Fill(e, life.TransferInspected, map[string]string{ledger.EventBy: ledger.SystemActor, ledger.EventNote: note, recordinfo.SealedOutcome: string(text)}); err != nil {
 		return err
 	}
 	_, err = s.c.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutEvent{PutEvent: e}})

@@ -14,6 +14,8 @@ import (
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/storage"
+	"dengbei/node/internal/succession"
+	"dengbei/node/internal/units"
 	"dengbei/node/nodepb"
 	"dengbei/registry/catalogue"
 )
@@ -29,6 +31,8 @@ type Config struct {
 	Catalogue    *catalogue.Catalogue
 	Lists        *itemlist.Lists
 	Records      *records.Service
+	Successions  *succession.Service
+	Units        *units.Service
 	Retrieval    *retrieval.Service
 	Preservation *preservation.Service
 }

@@ -13,7 +13,6 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/records"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -62,7 +61,7 @@ func (s *Service) take(ctx context.Context, x *registrypb.Transfer, c *registryp
 
 // answer takes a step for the caller, and shows the transfer afterwards.
 func (s *Service) answer(ctx context.Context, x *registrypb.Transfer, c *registrypb.TransferStep, note string, declared ...Declared) (*nodepb.CustodyTransfer, error) {
-	err := s.take(ctx, x, c, records.AskerOf(rpc.CallerOf(ctx).Subject), strings.TrimSpace(note), declared...)
+	err := s.take(ctx, x, c, call.AskerOf(rpc.CallerOf(ctx).Subject), strings.TrimSpace(note), declared...)
 	if c.GetState() == registry.TransferInspecting { // also after an error, for the step may be registered
 		select {
 		case s.wake <- struct{}{}:

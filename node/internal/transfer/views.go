@@ -16,7 +16,7 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -61,7 +61,7 @@ func party(ctx context.Context, x *registrypb.Transfer) bool {
 func (s *Service) knowsRecords(ctx context.Context, x *registrypb.Transfer) bool {
 	return !slices.ContainsFunc(x.GetRecords(), func(in *registrypb.TransferredRecord) bool {
 		rec, _ := s.c.Ledger.State().RecordBySeq(in.GetSeq()) // no unit keeps one that cannot be read
-		return !records.MayKnowOf(ctx, rec)
+		return !recordinfo.MayKnowOf(ctx, rec)
 	})
 }
 

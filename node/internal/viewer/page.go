@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/call"
 	"dengbei/node/internal/payload"
-	"dengbei/node/internal/records"
 	"dengbei/node/internal/render"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
@@ -44,7 +44,7 @@ func (s *Server) show(ctx context.Context, files *payload.Files, req pageRequest
 	reply := &nodepb.FilePageReply{Page: max(1, req.GetPage())}
 	page, err := s.draw(ctx, files, req.GetPath(), render.View{
 		Page: int(reply.GetPage()), Large: req.GetLarge(),
-		Watermark: records.AskerOf(caller.Subject) + "  " + time.Now().In(beijing.Zone).Format(time.DateTime+" -07:00"),
+		Watermark: call.AskerOf(caller.Subject) + "  " + time.Now().In(beijing.Zone).Format(time.DateTime+" -07:00"),
 	})
 	reply.Pages = uint32(page.Pages)
 	if reply.Problem = problemOf(err); reply.GetProblem() != "" {

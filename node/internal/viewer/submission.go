@@ -10,7 +10,7 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/payload"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/storage"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -92,11 +92,11 @@ func (s *Server) SubmissionPage(ctx context.Context, req *nodepb.SubmissionPageR
 	if err != nil {
 		return nil, err
 	}
-	if state := sub.GetState(); state != records.PhaseName(intake.Received) && state != records.PhaseName(intake.Inspected) {
+	if state := sub.GetState(); state != recordinfo.PhaseName(intake.Received) && state != recordinfo.PhaseName(intake.Inspected) {
 		return nil, fmt.Errorf("submission %s is %s: the desks see its files from its receipt until the decision, and a record's under a request for use: %w",
 			id.Hex(), state, rpc.ErrState)
 	}
-	if original, ok := records.ConvertedItem(sub.GetBatch()); ok {
+	if original, ok := recordinfo.ConvertedItem(sub.GetBatch()); ok {
 		return nil, message.New("conversion.not_shown", "item", original.String()).Wrap(rpc.ErrDenied)
 	}
 	list, err := s.filesOf(ctx, id, sub)

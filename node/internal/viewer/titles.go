@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/item"
@@ -19,7 +19,7 @@ func (s *Server) addTitles(ctx context.Context, files []*nodepb.ListedFile, owne
 	titles, _ := s.lists.get(ctx, key, func() (l fileList, err error) {
 		err = each(func(record int, it *item.Item) {
 			for _, f := range it.Files {
-				if name := path.Base(f.Path); it.Title+path.Ext(name) != name && !records.TitleWithheld(ctx, it) {
+				if name := path.Base(f.Path); it.Title+path.Ext(name) != name && !recordinfo.TitleWithheld(ctx, it) {
 					l = append(l, file{record: record, path: f.FullPath(), title: fmt.Sprintf("%.200s", it.Title)})
 				}
 			}

@@ -8,21 +8,25 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/internal/call"
+	"dengbei/node/internal/certificates"
 	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/conversion"
 	"dengbei/node/internal/dossier"
+	"dengbei/node/internal/filelist"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/inspection"
 	"dengbei/node/internal/integrity"
 	"dengbei/node/internal/itemindex"
 	"dengbei/node/internal/itemlist"
+	"dengbei/node/internal/matters"
 	"dengbei/node/internal/offline"
 	"dengbei/node/internal/offsite"
 	"dengbei/node/internal/opening"
 	"dengbei/node/internal/preservation"
 	"dengbei/node/internal/purge"
 	"dengbei/node/internal/reach"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
 	"dengbei/node/internal/reinstate"
@@ -31,11 +35,15 @@ import (
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/rollback"
 	"dengbei/node/internal/search"
+	"dengbei/node/internal/series"
 	"dengbei/node/internal/settings"
 	"dengbei/node/internal/setup"
 	"dengbei/node/internal/sso"
+	"dengbei/node/internal/succession"
 	"dengbei/node/internal/syslog"
 	"dengbei/node/internal/transfer"
+	"dengbei/node/internal/units"
+	"dengbei/node/internal/verification"
 	"dengbei/node/internal/viewer"
 	"dengbei/node/internal/volumes"
 	"dengbei/node/links"
@@ -112,13 +120,13 @@ func (s *Services) BuildParts(p *Parts) error {
 func (s *Services) BuildPipeline(p *Parts) {
 	c, l := p.Core, s.Base
 	s.Lists = itemlist.New(c.Config, c.Ledger, l.Repos)
-	s.FileLists = records.NewFileLists(c.Config.Centre, s.Catalogue, c.Ledger, l.Repos, s.Lists, c.Log)
+	s.FileLists = filelist.New(c.Config.Centre, s.Catalogue, c.Ledger, l.Repos, s.Lists, c.Log)
 	s.Pipeline = ingest.NewPipeline(ingest.PipelineConfig{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses,
 		Repositories: l.Repos, Documents: c.Docs, Files: s.FileLists, Quarantine: p.Quarantine, Restricted: p.Rollback.Restricted,
 		OCR: s.Renderer.RecogniseFirstPage, Audit: p.Oversight.Note,
 	})
-	s.asks = call.NewLimiter(records.AsksAtOnce, records.AsksPerSec)
+	s.asks = call.NewLimiter(verification.AsksAtOnce, verification.AsksPerSec)
 }
 
 // BuildServices builds the services from the bottom up: each knows only those before it.
@@ -157,22 +165,41 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	if err != nil {
 		return err
 	}
+	s.Info = recordinfo.New(recordinfo.Config{
+		Node: c.Config, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos, Quarantine: p.Quarantine,
+		Items: s.Lists,
+	})
+	s.Certificates = &certificates.Server{Node: c.Config, Keys: c.Keys, Ledger: c.Ledger, Info: s.Info}
 	s.Records = records.New(records.Config{
-		Node: c.Config, Incidents: c.Incidents, ServerID: c.ServerID, Keys: c.Keys, Accounts: p.Accounts, Peers: p.Peers,
-		Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos, Catalogue: s.Catalogue, Files: s.FileLists, Asks: s.asks,
-		Quarantine: p.Quarantine, Cluster: s.Cluster, Offsite: s.Offsite,
+		Node: c.Config, Keys: c.Keys, Peers: p.Peers, Ledger: c.Ledger, Repositories: l.Repos, Catalogue: s.Catalogue, Files: s.FileLists,
+		Offsite: s.Offsite, Info: s.Info,
+	})
+	s.Units = units.New(units.Config{
+		Node: c.Config, ServerID: c.ServerID, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Catalogue: s.Catalogue, Asks: s.asks,
+		Quarantine: p.Quarantine, Cluster: s.Cluster, Info: s.Info,
+	})
+	s.Matters = matters.New(matters.Config{
+		Node: c.Config, Keys: c.Keys, Peers: p.Peers, Ledger: c.Ledger, Units: s.Units,
+	})
+	s.Verifications = verification.New(verification.Config{
+		Node: c.Config, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos,
+		Catalogue: s.Catalogue, Files: s.FileLists, Asks: s.asks, Info: s.Info, Records: s.Records,
+	})
+	s.Successions = succession.New(succession.Config{
+		Node: c.Config, Keys: c.Keys, Ledger: c.Ledger, Catalogue: s.Catalogue, Records: s.Records,
 	})
 	s.Retrieval = retrieval.New(retrieval.Config{
 		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses, Repositories: l.Repos,
-		Holdings: l.Holdings, Catalogue: s.Catalogue, Asks: s.asks, Offsite: s.Offsite, Records: s.Records, Lists: s.Lists,
-		Peers: p.Peers,
+		Holdings: l.Holdings, Catalogue: s.Catalogue, Asks: s.asks, Offsite: s.Offsite, Records: s.Records, Certificates: s.Certificates,
+		Units: s.Units, Lists: s.Lists, Peers: p.Peers,
 	})
 	s.Search = search.New(s.SearchConfig(p))
 	s.Ingest = ingest.New(ingest.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses,
-		Repositories: l.Repos, Quarantine: p.Quarantine, Pipeline: s.Pipeline, Records: s.Records, FreeBytes: p.FreeBytes,
+		Repositories: l.Repos, Quarantine: p.Quarantine, Pipeline: s.Pipeline, Info: s.Info, FreeBytes: p.FreeBytes,
 		NoteReceipt: p.noteReceipt,
 	})
+	s.Series = s.Ingest.SeriesServer(series.Server{Ledger: c.Ledger, Info: s.Info, Quarantine: p.Quarantine, Describe: s.Records.RecordPage})
 	s.Viewer = viewer.New(viewer.Config{
 		Node: c.Config, Quarantine: p.Quarantine, Repositories: l.Repos, Renderer: s.Renderer, Records: s.Records,
 		Retrieval: s.Retrieval, Ingest: s.Ingest, Lists: s.Lists, Audit: p.Oversight.Note,
@@ -193,7 +220,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Preservation = preservation.New(preservation.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses,
 		Repositories: l.Repos, Catalogue: s.Catalogue, Pipeline: s.Pipeline, Storage: l.Storage, Offsite: s.Offsite, Records: s.Records,
-		Lists: s.Lists,
+		Files: s.FileLists, Units: s.Units, Lists: s.Lists,
 	})
 	s.Purge = purge.New(purge.Config{
 		Node: c.Config, Log: c.Log, ServerID: c.ServerID, Keys: c.Keys, Raft: c.Raft, Ledger: c.Ledger, Outbox: l.Outbox,
@@ -202,7 +229,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Preservation: s.Preservation,
 	})
 	s.Settings = &settings.Server{Config: c.Config, Keys: c.Keys.Deciding, Notify: p.UseNotifications, Restart: p.RestartWith}
-	s.Administration = settings.Administration{File: s.Settings, Ledger: c.Ledger, Records: s.Records, Volumes: s.Volumes}
+	s.Administration = settings.Administration{File: s.Settings, Ledger: c.Ledger, Info: s.Info, Units: s.Units, Volumes: s.Volumes}
 	s.Reinstate, err = reinstate.Open(reinstate.Config{
 		Node: c.Config, ServerID: c.ServerID, Log: c.Log, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos,
 		Volumes: s.Volumes, Pipeline: s.Pipeline, Ingest: s.Ingest, Conversion: s.Conversion, Settings: s.Settings,
@@ -214,33 +241,34 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Recovery = recovery.New(recovery.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Network: p.Network, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger,
 		Outbox: l.Outbox, Losses: p.Losses, Documents: c.Docs, Repositories: l.Repos, Holdings: l.Holdings, Catalogue: s.Catalogue,
-		Pipeline: s.Pipeline, Cluster: s.Cluster, Integrity: s.Integrity, Offsite: s.Offsite, Records: s.Records,
+		Pipeline: s.Pipeline, Cluster: s.Cluster, Integrity: s.Integrity, Offsite: s.Offsite, Units: s.Units,
 		Preservation: s.Preservation, Reinstate: s.Reinstate.Restore,
 	})
 	if err := s.Recovery.LoadShares(); err != nil {
 		return err
 	}
 	s.Transfers = transfer.New(transfer.Config{
-		Node: c.Config, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses, Repositories: l.Repos,
-		Catalogue: s.Catalogue, Lists: s.Lists, Records: s.Records, Retrieval: s.Retrieval, Preservation: s.Preservation,
+		Node: c.Config, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses, Repositories: l.Repos, Catalogue: s.Catalogue,
+		Lists: s.Lists, Records: s.Records, Successions: s.Successions, Units: s.Units, Retrieval: s.Retrieval,
+		Preservation: s.Preservation,
 	})
 	s.SingleSignOn = sso.New(c.Config, p.Accounts, c.Log)
 	s.Openings = opening.New(opening.Config{
 		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos, Lists: s.Lists,
-		Records: s.Records, Transfers: s.Transfers, Text: s.ItemIndex.TextOf,
+		Info: s.Info, Transfers: s.Transfers, Text: s.ItemIndex.TextOf,
 	})
 	s.Offline = offline.New(offline.Config{
 		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses, Repositories: l.Repos, Lists: s.Lists,
 		Offsite: s.Offsite, Retrieval: s.Retrieval, Recovery: s.Recovery, Audit: p.Oversight.Note, Export: p.Export,
 	})
 	s.Setup, err = setup.Open(setup.Config{
-		Node: c.Config, Log: c.Log, Network: p.Network, Credential: p.Cred, Accounts: p.Accounts, Ledger: c.Ledger,
-		Repositories: l.Repos, Cluster: s.Cluster, Offsite: s.Offsite, Records: s.Records, Recovery: s.Recovery, Audit: p.Oversight.Note,
+		Node: c.Config, Log: c.Log, Network: p.Network, Credential: p.Cred, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos,
+		Cluster: s.Cluster, Offsite: s.Offsite, Info: s.Info, Units: s.Units, Recovery: s.Recovery, Audit: p.Oversight.Note,
 		Rename: s.Administration.Rename, Notifies: p.Notifies,
 	})
 	s.Dossiers = &dossier.Server{
 		Centre: c.Config.Centre, ServerID: c.ServerID, Keys: c.Keys, Accounts: p.Accounts, Logbook: p.Logbook, Ledger: c.Ledger,
-		Offsite: s.Offsite, Records: s.Records, Recovery: s.Recovery, Repositories: l.Repos, Preservation: s.Preservation,
+		Offsite: s.Offsite, Matters: s.Matters, Units: s.Units, Recovery: s.Recovery, Repositories: l.Repos, Preservation: s.Preservation,
 		Transfers: s.Transfers, Offline: s.Offline, Openings: s.Openings,
 	}
 	return err

@@ -10,21 +10,25 @@ import (
 	"dengbei/node/gossip"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
+	"dengbei/node/internal/certificates"
 	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/conversion"
 	"dengbei/node/internal/dossier"
+	"dengbei/node/internal/filelist"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/integrity"
 	"dengbei/node/internal/itemindex"
 	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/matters"
 	"dengbei/node/internal/offline"
 	"dengbei/node/internal/offsite"
 	"dengbei/node/internal/opening"
 	"dengbei/node/internal/preservation"
 	"dengbei/node/internal/purge"
 	"dengbei/node/internal/reach"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/recovery"
 	"dengbei/node/internal/reinstate"
@@ -36,8 +40,11 @@ import (
 	"dengbei/node/internal/settings"
 	"dengbei/node/internal/setup"
 	"dengbei/node/internal/sso"
+	"dengbei/node/internal/succession"
 	"dengbei/node/internal/syslog"
 	"dengbei/node/internal/transfer"
+	"dengbei/node/internal/units"
+	"dengbei/node/internal/verification"
 	"dengbei/node/internal/viewer"
 	"dengbei/node/internal/volumes"
 	"dengbei/node/internal/wiring/base"
@@ -97,7 +104,7 @@ type Services struct {
 
 	// Set by BuildPipeline.
 	Lists     *itemlist.Lists
-	FileLists *records.FileLists
+	FileLists *filelist.Lists
 	Pipeline  *ingest.Pipeline
 	asks      *call.Limiter
 
@@ -111,10 +118,17 @@ type Services struct {
 	Syslog         *syslog.Sender
 	Integrity      *integrity.Checker
 	Offsite        *offsite.Service
+	Info           *recordinfo.Reader
+	Certificates   *certificates.Server
 	Records        *records.Service
+	Units          *units.Service
+	Matters        *matters.Service
+	Verifications  *verification.Service
+	Successions    *succession.Service
 	Retrieval      *retrieval.Service
 	Search         *search.Service
 	Ingest         *ingest.Service
+	Series         ingest.SeriesServer
 	Viewer         *viewer.Server
 	Conversion     *conversion.Service
 	Rollbacks      *rollback.Service

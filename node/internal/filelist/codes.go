@@ -1,4 +1,4 @@
-package records
+package filelist
 
 import (
 	"context"
@@ -17,7 +17,7 @@ const CodesTime = 5 * time.Minute
 
 // Registered returns what looks up, for the inspection of a submission, whether an archival code is registered in the same fonds. Those of a record are
 // found some seconds after its registration.
-func (f *FileLists) Registered(ctx context.Context, sub *intake.Submission) func(record int, code string) (string, error) {
+func (f *Lists) Registered(ctx context.Context, sub *intake.Submission) func(record int, code string) (string, error) {
 	var until time.Time
 	var unread error
 	return func(record int, code string) (string, error) {
@@ -57,7 +57,7 @@ func (f *FileLists) Registered(ctx context.Context, sub *intake.Submission) func
 
 // IsBehind reports whether a registrant has records whose lists should have been entered long ago: they cannot be read, or the catalogue is being filled
 // anew.
-func (f *FileLists) IsBehind(ctx context.Context, registrant string) (bool, error) {
+func (f *Lists) IsBehind(ctx context.Context, registrant string) (bool, error) {
 	longAgo := time.Now().Add(-ListPause).UnixMilli()
 	watermark, err := f.catalogue.Watermark(ctx)
 	if err != nil {
@@ -72,7 +72,7 @@ func (f *FileLists) IsBehind(ctx context.Context, registrant string) (bool, erro
 }
 
 // numberOf returns the number of a record in force, but for the one that is amended, that has an archival code in the fonds of a registrant.
-func (f *FileLists) numberOf(ctx context.Context, registrant, code, amended string) (string, error) {
+func (f *Lists) numberOf(ctx context.Context, registrant, code, amended string) (string, error) {
 	const most = 1 << 16 // units that number their records from 1 have the same codes
 	state := f.ledger.State()
 	seqs, _, err := f.catalogue.Holding(ctx, codeKey(code), "", most)

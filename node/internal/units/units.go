@@ -1,4 +1,5 @@
-package records
+// Package units keeps the registrants of a centre: their entries, agreements and browsers, and the deadlines for what they must submit.
+package units
 
 import (
 	"cmp"
@@ -15,15 +16,43 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/account"
+	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
+	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/catalogue"
+	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )
+
+// Config is what a [Service] works with.
+type Config struct {
+	Node       config.Config
+	ServerID   string
+	Keys       *keyring.Keys
+	Accounts   *account.Store
+	Ledger     *ledger.Ledger
+	Catalogue  *catalogue.Catalogue
+	Asks       *call.Limiter // bounds the requests of one account, which stay in the registry for ever
+	Quarantine *intake.Quarantine
+	Cluster    *cluster.Service
+	Info       *recordinfo.Reader
+}
+
+// Service enters and describes units. It is safe for concurrent use.
+type Service struct {
+	c Config
+}
+
+// New returns the service.
+func New(c Config) *Service { return &Service{c: c} }
 
 // RegistrantsServer answers about the register of units, and changes the part of it that is this centre's.
 type RegistrantsServer struct {
@@ -44,21 +73,21 @@ const personName = "自然人"
 // maxUnitText bounds each text that is sealed with an entry, in bytes.
 const maxUnitText = 4 << 10
 
-// ownUnit reports whether a unit is this centre's, also when it was entered under a code that this centre's replaced.
-func (s *Service) ownUnit(u *registrypb.Unit) bool {
-	d, err := s.ledger.State().Divisions().Current(u.GetAuthority())
-	return u.GetAuthority() == s.cfg.Centre || err == nil && d.Code == s.cfg.Centre
+// IsOwn reports whether a unit is this centre's, also when it was entered under a code that this centre's replaced.
+func (s *Service) IsOwn(u *registrypb.Unit) bool {
+	d, err := s.c.Ledger.State().Divisions().Current(u.GetAuthority())
+	return u.GetAuthority() == s.c.Node.Centre || err == nil && d.Code == s.c.Node.Centre
 }
 
 // Units returns the units of an area by ID, or with no area those of this centre.
 func (s *Service) Units(area string) ([]*registrypb.Unit, error) {
-	codes, err := s.ledger.State().Divisions().Area(cmp.Or(area, s.cfg.Centre))
+	codes, err := s.c.Ledger.State().Divisions().Area(cmp.Or(area, s.c.Node.Centre))
 	if err != nil {
 		return nil, err
 	}
-	all, err := s.ledger.State().Units(codes)
+	all, err := s.c.Ledger.State().Units(codes)
 	if area == "" {
-		all = slices.DeleteFunc(all, func(u *registrypb.Unit) bool { return !s.ownUnit(u) })
+		all = slices.DeleteFunc(all, func(u *registrypb.Unit) bool { return !s.IsOwn(u) })
 	}
 	return all, err
 }
@@ -67,7 +96,7 @@ func (s *Service) Units(area string) ([]*registrypb.Unit, error) {
 func (s *Service) entryOf(caller identity.Subject, u *registrypb.Unit) *nodepb.UnitEntry {
 	shown := proto.CloneOf(u)
 	shown.Sealed = nil
-	_, err := s.ledger.State().Registrant(u.GetId())
+	_, err := s.c.Ledger.State().Registrant(u.GetId())
 	e := &nodepb.UnitEntry{Unit: shown, Registrant: err == nil, Priority: uint32(registry.Scope(u.GetScope()).Priority())}
 	if len(u.GetSealed()) == 0 {
 		return e
@@ -84,10 +113,10 @@ func (s *Service) entryOf(caller identity.Subject, u *registrypb.Unit) *nodepb.U
 // openUnit opens what is sealed with an entry, for a caller who may know it.
 func (s *Service) openUnit(caller identity.Subject, u *registrypb.Unit) (keyring.Hidden, error) {
 	own := caller.Has(identity.Registrant) && call.RegistrantOf(caller) == u.GetId()
-	if !own && !call.MayKnow(s.ledger.State().Divisions(), caller, s.cfg.Centre, u.GetAuthority()) {
+	if !own && !recordinfo.MayKnow(s.c.Ledger.State().Divisions(), caller, s.c.Node.Centre, u.GetAuthority()) {
 		return keyring.Hidden{}, rpc.ErrDenied
 	}
-	return s.keys.OpenHidden(u.GetSealed())
+	return s.c.Keys.OpenHidden(u.GetSealed())
 }
 
 // List finds units, also by names that they had before.
@@ -131,7 +160,7 @@ func (s *Service) matches(caller identity.Subject, u *registrypb.Unit, text stri
 	if text == "" || strings.Contains(u.GetId(), text) {
 		return true, nil
 	}
-	versions, err := s.ledger.State().UnitVersions(u.GetId())
+	versions, err := s.c.Ledger.State().UnitVersions(u.GetId())
 	if err != nil {
 		return false, err
 	}
@@ -159,7 +188,7 @@ func (s RegistrantsServer) Show(ctx context.Context, req *nodepb.ShowUnitRequest
 }
 
 func (s *Service) showUnit(caller identity.Subject, id string) (*nodepb.UnitEntry, error) {
-	state := s.ledger.State()
+	state := s.c.Ledger.State()
 	u, err := state.Unit(id)
 	if err != nil {
 		return nil, err
@@ -183,13 +212,13 @@ type draft struct {
 
 // draft begins the next version of the entry of a unit of this centre.
 func (s *Service) draft(ctx context.Context, id, change, reason string) (*draft, error) {
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
 		return nil, err
 	}
-	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return nil, err
 	}
-	known, err := s.ledger.State().Unit(id)
+	known, err := s.c.Ledger.State().Unit(id)
 	if errors.Is(err, registry.ErrNotFound) {
 		known, err = &registrypb.Unit{Id: id}, nil // the leader says what can become of it
 	}
@@ -198,8 +227,8 @@ func (s *Service) draft(ctx context.Context, id, change, reason string) (*draft,
 	}
 	d := &draft{unit: proto.CloneOf(known), hidden: keyring.Hidden{Fields: map[string]string{}}}
 	if len(known.GetSealed()) > 0 {
-		opened, err := s.keys.OpenHidden(known.GetSealed())
-		if err != nil && known.GetAuthority() == s.cfg.Centre { // else it was sealed to the centre whose place this one took
+		opened, err := s.c.Keys.OpenHidden(known.GetSealed())
+		if err != nil && known.GetAuthority() == s.c.Node.Centre { // else it was sealed to the centre whose place this one took
 			return nil, fmt.Errorf("%w: the contact in its entry cannot be read here, recover this centre's keys first: %w: %w",
 				message.New("about.unit", "name", id), rpc.ErrState, err)
 		}
@@ -208,10 +237,10 @@ func (s *Service) draft(ctx context.Context, id, change, reason string) (*draft,
 		}
 	}
 	_, short, _ := strings.Cut(id, "/")
-	if err := s.cluster.AccountSubject(s.serverID, short, identity.Registrant).Validate(); err != nil { // or it could never have a credential
+	if err := s.c.Cluster.AccountSubject(s.c.ServerID, short, identity.Registrant).Validate(); err != nil { // or it could never have a credential
 		return nil, fmt.Errorf("unit %q: %w: %w", id, rpc.ErrInvalid, err)
 	}
-	d.unit.Version, d.unit.Change, d.unit.Authority, d.unit.RegisteredAtMillis = known.GetVersion()+1, change, s.cfg.Centre, 0
+	d.unit.Version, d.unit.Change, d.unit.Authority, d.unit.RegisteredAtMillis = known.GetVersion()+1, change, s.c.Node.Centre, 0
 	d.hidden.Fields[sealedReason] = strings.TrimSpace(reason)
 	return d, nil
 }
@@ -222,7 +251,7 @@ func (s *Service) putUnit(ctx context.Context, d *draft) (*nodepb.UnitEntry, err
 	if err != nil {
 		return nil, err
 	}
-	if _, err = s.ledger.ProposeOne(ctx, c); err != nil {
+	if _, err = s.c.Ledger.ProposeOne(ctx, c); err != nil {
 		return nil, err
 	}
 	return s.showUnit(rpc.CallerOf(ctx).Subject, d.unit.GetId())
@@ -236,7 +265,7 @@ func (s *Service) unitCommand(ctx context.Context, d *draft) (*registrypb.Comman
 		}
 	}
 	var err error
-	if d.unit.Sealed, err = s.keys.SealHidden(s.ledger.State(), d.hidden); err != nil {
+	if d.unit.Sealed, err = s.c.Keys.SealHidden(s.c.Ledger.State(), d.hidden); err != nil {
 		return nil, err
 	}
 	return &registrypb.Command{Kind: &registrypb.Command_PutUnit{PutUnit: &registrypb.PutUnit{Unit: d.unit}}}, nil
@@ -353,7 +382,7 @@ func (s *Service) enter(ctx context.Context, req *nodepb.AddRegistrantRequest) (
 
 // entryFor returns the entry of a registrant's unit, or the change that makes one.
 func (s *Service) entryFor(req *nodepb.AddRegistrantRequest) (*registrypb.Unit, *nodepb.ChangeUnitRequest, error) {
-	state := s.ledger.State()
+	state := s.c.Ledger.State()
 	u, err := state.Unit(req.GetId())
 	switch {
 	case err != nil && !errors.Is(err, registry.ErrNotFound):
@@ -404,7 +433,7 @@ func (s RegistrationServer) AddRegistrant(ctx context.Context, req *nodepb.AddRe
 	if err != nil {
 		return nil, err
 	}
-	issued, err := s.cluster.Issue(ctx, req.GetCsr(), short, identity.Registrant)
+	issued, err := s.c.Cluster.Issue(ctx, req.GetCsr(), short, identity.Registrant)
 	if err != nil {
 		return nil, err
 	}
@@ -412,9 +441,9 @@ func (s RegistrationServer) AddRegistrant(ctx context.Context, req *nodepb.AddRe
 	if err != nil {
 		return nil, fmt.Errorf("credential of %s: %w", req.GetId(), err)
 	}
-	_, err = s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutRegistrant{PutRegistrant: &registrypb.PutRegistrant{
+	_, err = s.c.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutRegistrant{PutRegistrant: &registrypb.PutRegistrant{
 		Registrant: &registrypb.Registrant{
-			Id: req.GetId(), Authority: s.cfg.Centre, Name: cmp.Or(unit.GetName(), personName), Fonds: unit.GetFonds(), PublicKey: req.GetPublicKey(), CredentialSha256: key[:],
+			Id: req.GetId(), Authority: s.c.Node.Centre, Name: cmp.Or(unit.GetName(), personName), Fonds: unit.GetFonds(), PublicKey: req.GetPublicKey(), CredentialSha256: key[:],
 			Succeeds: append(succeeds, req.GetSucceeds()...), CredentialUntilMillis: certificate.NotAfter.UnixMilli(),
 		},
 		Replace: req.GetReplace(),
@@ -427,22 +456,38 @@ func (s RegistrationServer) AddRegistrant(ctx context.Context, req *nodepb.AddRe
 
 // credentialOf returns the account name and the key's digest of a registrant's new credential, unless it may not have them.
 func (s *Service) credentialOf(ctx context.Context, req *nodepb.AddRegistrantRequest) (short string, key [sha256.Size]byte, err error) {
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
 		return "", key, err
 	}
 	code, short, ok := strings.Cut(req.GetId(), "/")
-	if !ok || code != s.cfg.Centre {
-		return "", key, fmt.Errorf("registrant %q: want %s/<short name>, the registrants of another centre are added there: %w", req.GetId(), s.cfg.Centre, rpc.ErrInvalid)
+	if !ok || code != s.c.Node.Centre {
+		return "", key, fmt.Errorf("registrant %q: want %s/<short name>, the registrants of another centre are added there: %w", req.GetId(), s.c.Node.Centre, rpc.ErrInvalid)
 	}
-	if err := s.ledger.AwaitFounded(ctx); err != nil {
+	if err := s.c.Ledger.AwaitFounded(ctx); err != nil {
 		return "", key, err
 	}
 	key, err = identity.RequestKeySHA256(req.GetCsr())
 	if err != nil {
 		return "", key, fmt.Errorf("registrant %s: %w: %w", req.GetId(), rpc.ErrInvalid, err)
 	}
-	if slices.ContainsFunc(s.accounts.List(), func(a account.Account) bool { return a.Name == short || a.Key == hex.EncodeToString(key[:]) }) {
+	if slices.ContainsFunc(s.c.Accounts.List(), func(a account.Account) bool { return a.Name == short || a.Key == hex.EncodeToString(key[:]) }) {
 		return "", key, fmt.Errorf("registrant %s has the name or the key of an officer, and who decides hands nothing in: %w", req.GetId(), account.ErrConflict)
 	}
 	return short, key, nil
 }
+
+// NameArchive enters this centre's archive as a unit, or corrects its name. It gets no key: a registrar enrols its first browser.
+func (s *Service) NameArchive(ctx context.Context, name string) error {
+	req := &nodepb.ChangeUnitRequest{Id: s.c.Node.Centre + "/" + recordinfo.ArchiveUnit, Change: registry.UnitRenamed, Name: &name}
+	switch s.c.Info.ArchiveName() {
+	case name:
+		return nil
+	case "":
+		req.Change = registry.UnitEntered
+	}
+	_, err := RegistrantsServer{Service: s}.Change(ctx, req)
+	return err
+}
+
+// RegistrationServer answers the call of the Network service that adds a registrant.
+type RegistrationServer struct{ *Service }

@@ -1,4 +1,5 @@
-package records
+// Package scheduling orders a centre's work by the scope of the registrant that it is for.
+package scheduling
 
 import (
 	"slices"

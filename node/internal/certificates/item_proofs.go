@@ -1,9 +1,10 @@
-package checkpoint
+package certificates
 
 import (
 	"errors"
 	"fmt"
 
+	"dengbei/node/internal/checkpoint"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -20,7 +21,7 @@ func ItemProofOf(state *registry.State, rec *registrypb.Record, root *registrypb
 		return nil, nil, fmt.Errorf("%w: its authority has not signed the statement yet: %w",
 			message.New("about.record", "record", rec.GetNumber()), rpc.ErrNotPublished)
 	}
-	cp, policy, err := CoveredBy(state, root.GetSeq())
+	cp, policy, err := checkpoint.CoveredBy(state, root.GetSeq())
 	if err != nil {
 		return nil, nil, fmt.Errorf("items of record %s: %w", rec.GetNumber(), err)
 	}
@@ -36,7 +37,7 @@ func ItemProofOf(state *registry.State, rec *registrypb.Record, root *registrypb
 	if p.Hashes, err = state.ProveRecord(cp.GetSize(), root.GetSeq()); err != nil {
 		return nil, nil, err
 	}
-	if p.Times, err = timesOf(state, network.GetOrigin(), cp); err != nil {
+	if p.Times, err = checkpoint.TimesOf(state, network.GetOrigin(), cp); err != nil {
 		return nil, nil, err
 	}
 	raw, err := p.Encode(policy)

@@ -1,4 +1,4 @@
-package records
+package units
 
 import (
 	"context"
@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/call"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -53,7 +54,7 @@ func (s *Service) DueDeliveries(ctx context.Context, now time.Time) ([]*nodepb.D
 
 // agreedAt returns since when a unit has the period that it has now.
 func (s *Service) agreedAt(u *registrypb.Unit) (time.Time, error) {
-	versions, err := s.ledger.State().UnitVersions(u.GetId())
+	versions, err := s.c.Ledger.State().UnitVersions(u.GetId())
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -67,16 +68,16 @@ func (s *Service) agreedAt(u *registrypb.Unit) (time.Time, error) {
 // lastDelivery returns when the newest records of a unit came that are registered or on their way there; registered annual
 // reports are none. Zero: there are none.
 func (s *Service) lastDelivery(ctx context.Context, unit string) (last time.Time, err error) {
-	if all := s.quarantine.List(intake.Filter{Registrant: unit, Phases: append(WaitingPhases(), intake.Announced)}); len(all) > 0 {
+	if all := s.c.Quarantine.List(intake.Filter{Registrant: unit, Phases: append(recordinfo.WaitingPhases(), intake.Announced)}); len(all) > 0 {
 		return all[len(all)-1].ReceivedAt, nil
 	}
 	for filter := (catalogue.Filter{Registrant: unit, Limit: 10}); ; {
-		rows, _, err := s.catalogue.List(ctx, filter)
+		rows, _, err := s.c.Catalogue.List(ctx, filter)
 		if err != nil || len(rows) == 0 {
 			return last, err
 		}
 		for _, row := range rows {
-			rec, err := s.ledger.State().RecordBySeq(row.Seq)
+			rec, err := s.c.Ledger.State().RecordBySeq(row.Seq)
 			if err != nil {
 				return last, err
 			}

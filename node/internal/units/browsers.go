@@ -1,4 +1,4 @@
-package records
+package units
 
 import (
 	"bytes"
@@ -29,15 +29,15 @@ type BrowsersServer struct {
 
 // browserUnit returns the ID and the short name of the unit that a request is about.
 func (s *Service) browserUnit(ctx context.Context, asked string) (id, short string, err error) {
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
 		return "", "", err
 	}
 	if id, err = unitMeant(ctx, asked); err != nil {
 		return "", "", err
 	}
-	short, own := strings.CutPrefix(id, s.cfg.Centre+"/")
+	short, own := strings.CutPrefix(id, s.c.Node.Centre+"/")
 	if !own || !identity.ValidAccount(short) {
-		return "", "", fmt.Errorf("unit %.80q: want %s/<short name> with a short name of a-z and 0-9: %w", id, s.cfg.Centre, rpc.ErrInvalid)
+		return "", "", fmt.Errorf("unit %.80q: want %s/<short name> with a short name of a-z and 0-9: %w", id, s.c.Node.Centre, rpc.ErrInvalid)
 	}
 	return id, short, nil
 }
@@ -49,20 +49,20 @@ func (s *Service) CheckBrowserInvitation(ctx context.Context, req *nodepb.Invite
 	if err != nil {
 		return err
 	}
-	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return err
 	}
-	if _, taken := s.accounts.Get(short); taken {
+	if _, taken := s.c.Accounts.Get(short); taken {
 		return fmt.Errorf("unit %s has the name of an officer, choose another short name: %w", id, account.ErrConflict)
 	}
 	officer := rpc.CallerOf(ctx).Subject.Officer()
 	if !officer && (req.GetAdditional() || req.GetName() != "") {
 		return fmt.Errorf("name and additional are for officers, leave them out: %w", rpc.ErrInvalid)
 	}
-	if _, err := s.ledger.State().Registrant(id); err == nil && officer && !req.GetAdditional() {
+	if _, err := s.c.Ledger.State().Registrant(id); err == nil && officer && !req.GetAdditional() {
 		return fmt.Errorf("unit %s has had a key, so a second officer has to approve an additional browser: %w", id, rpc.ErrState)
 	}
-	u, err := s.ledger.State().Unit(id)
+	u, err := s.c.Ledger.State().Unit(id)
 	switch {
 	case u.GetUntilMillis() != 0:
 		return message.New("about.unit", "name", id).Wrap(registry.ErrUnitEnded)
@@ -82,7 +82,7 @@ func (s BrowsersServer) Invite(ctx context.Context, req *nodepb.InviteBrowserReq
 		return nil, err
 	}
 	caller := rpc.CallerOf(ctx).Subject
-	if err := s.asks.Ask(caller.String(), time.Now()); err != nil {
+	if err := s.c.Asks.Ask(caller.String(), time.Now()); err != nil {
 		return nil, err
 	}
 	if req.GetName() != "" {
@@ -100,31 +100,31 @@ func (s BrowsersServer) Invite(ctx context.Context, req *nodepb.InviteBrowserReq
 }
 
 func (s *Service) changeBrowsers(ctx context.Context, c *registrypb.ChangeBrowsers) error {
-	c.Authority = s.cfg.Centre
-	_, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_ChangeBrowsers{ChangeBrowsers: c}})
+	c.Authority = s.c.Node.Centre
+	_, err := s.c.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_ChangeBrowsers{ChangeBrowsers: c}})
 	return err
 }
 
 // Enrol registers a browser's key. Anybody may call it, so a wrong code reaches no log and says nothing about units.
 func (s BrowsersServer) Enrol(ctx context.Context, req *nodepb.EnrolBrowserRequest) (*nodepb.UnitBrowsers, error) {
 	short, sum, ok := browserkey.ParseCode(req.GetCode())
-	id := s.cfg.Centre + "/" + short
+	id := s.c.Node.Centre + "/" + short
 	if !ok {
 		return nil, registry.ErrInvitation
 	}
-	if r, err := s.ledger.State().Registrant(id); err == nil && slices.ContainsFunc(r.GetBrowsers(), func(b *registrypb.Browser) bool {
+	if r, err := s.c.Ledger.State().Registrant(id); err == nil && slices.ContainsFunc(r.GetBrowsers(), func(b *registrypb.Browser) bool {
 		return bytes.Equal(b.GetId(), sum) && bytes.Equal(b.GetPublicKey(), req.GetPublicKey())
 	}) {
 		return &nodepb.UnitBrowsers{Unit: id}, nil // the first reply was lost
 	}
-	code, err := s.ledger.State().BrowserCode(id)
+	code, err := s.c.Ledger.State().BrowserCode(id)
 	if err != nil && !errors.Is(err, registry.ErrNotFound) {
 		return nil, err
 	}
 	if !bytes.Equal(code.GetSha256(), sum) || code.GetUntilMillis() <= time.Now().UnixMilli() {
 		return nil, registry.ErrInvitation
 	}
-	if err := s.asks.Ask(id, time.Now()); err != nil {
+	if err := s.c.Asks.Ask(id, time.Now()); err != nil {
 		return nil, err
 	}
 	succeeds, err := s.predecessors(id)
@@ -133,7 +133,7 @@ func (s BrowsersServer) Enrol(ctx context.Context, req *nodepb.EnrolBrowserReque
 	}
 	// A predecessor that never had a key has no records to amend.
 	succeeds = slices.DeleteFunc(succeeds, func(old string) bool {
-		_, err := s.ledger.State().Registrant(old)
+		_, err := s.c.Ledger.State().Registrant(old)
 		return errors.Is(err, registry.ErrNotFound)
 	})
 	browser := &registrypb.Browser{Id: sum, PublicKey: req.GetPublicKey(), Name: strings.TrimSpace(req.GetName())}
@@ -153,11 +153,11 @@ func (s BrowsersServer) List(ctx context.Context, req *nodepb.ListBrowsersReques
 }
 
 func (s *Service) browsersOf(id string) (*nodepb.UnitBrowsers, error) {
-	u, err := s.ledger.State().Unit(id)
+	u, err := s.c.Ledger.State().Unit(id)
 	if err != nil {
 		return nil, err
 	}
-	r, err := s.ledger.State().Registrant(id)
+	r, err := s.c.Ledger.State().Registrant(id)
 	if err != nil && !errors.Is(err, registry.ErrNotFound) {
 		return nil, err
 	}
@@ -177,7 +177,7 @@ func (s BrowsersServer) Revoke(ctx context.Context, req *nodepb.RevokeBrowserReq
 	if err != nil {
 		return nil, err
 	}
-	r, err := s.ledger.State().Registrant(id)
+	r, err := s.c.Ledger.State().Registrant(id)
 	if err != nil {
 		return nil, err
 	}
@@ -197,7 +197,7 @@ func (s *Service) AdmitBrowser(session browserkey.Session, a rpc.Arrival, now ti
 	if left := session.Until.Sub(now); left > browserkey.SessionLife || left <= 0 && !a.Lasting {
 		return identity.Peer{}, account.ErrSession
 	}
-	r, err := s.ledger.State().Registrant(s.cfg.Centre + "/" + session.ShortName)
+	r, err := s.c.Ledger.State().Registrant(s.c.Node.Centre + "/" + session.ShortName)
 	if err != nil && !errors.Is(err, registry.ErrNotFound) {
 		return identity.Peer{}, err
 	}
@@ -205,5 +205,5 @@ func (s *Service) AdmitBrowser(session browserkey.Session, a rpc.Arrival, now ti
 	if b == nil {
 		return identity.Peer{}, account.ErrSession
 	}
-	return identity.Peer{Subject: s.cluster.AccountSubject(s.serverID, session.ShortName, identity.Registrant), Verified: true, Session: browserID(b)}, nil
+	return identity.Peer{Subject: s.c.Cluster.AccountSubject(s.c.ServerID, session.ShortName, identity.Registrant), Verified: true, Session: browserID(b)}, nil
 }

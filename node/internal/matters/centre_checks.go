@@ -1,4 +1,4 @@
-package records
+package matters
 
 import (
 	"bytes"
@@ -25,10 +25,10 @@ func isCentre(subject string) bool { return !strings.Contains(subject, "/") }
 
 // mattersInView returns the matters of this centre and of those above it whose IDs begin with prefix, oldest first.
 func (s *Service) mattersInView(prefix []byte) (all [][]*registrypb.Step, _ error) {
-	state := s.ledger.State()
-	codes := []string{s.cfg.Centre}
-	for _, d := range state.Divisions().Path(s.cfg.Centre) {
-		if d.Code != s.cfg.Centre {
+	state := s.c.Ledger.State()
+	codes := []string{s.c.Node.Centre}
+	for _, d := range state.Divisions().Path(s.c.Node.Centre) {
+		if d.Code != s.c.Node.Centre {
 			codes = append(codes, d.Code)
 		}
 	}
@@ -48,9 +48,9 @@ func (s *Service) CentreChecks() (map[string][][]*registrypb.Step, error) {
 	all, err := s.mattersInView(nil)
 	out := map[string][][]*registrypb.Step{}
 	for _, steps := range all {
-		hidden, sealed := s.keys.OpenHidden(steps[0].GetSealed())
+		hidden, sealed := s.c.Keys.OpenHidden(steps[0].GetSealed())
 		code := hidden.Fields[sealedSupervised]
-		if sealed == nil && isCentre(code) && (code == s.cfg.Centre || steps[0].GetCentre() == s.cfg.Centre) {
+		if sealed == nil && isCentre(code) && (code == s.c.Node.Centre || steps[0].GetCentre() == s.c.Node.Centre) {
 			out[code] = append(out[code], steps)
 		}
 	}
@@ -59,7 +59,7 @@ func (s *Service) CentreChecks() (map[string][][]*registrypb.Step, error) {
 
 // checkCentre is checkEvidence for a step of a check of a lower centre.
 func (s *Service) checkCentre(code string, step supervision.Step) error {
-	state := s.ledger.State()
+	state := s.c.Ledger.State()
 	if step.Kind == supervision.Assessment {
 		return fmt.Errorf("assessments are of units; a centre writes its own evidence with `dengbei supervision dossier`: %w", rpc.ErrInvalid)
 	}
@@ -68,7 +68,7 @@ func (s *Service) checkCentre(code string, step supervision.Step) error {
 		if err != nil && !errors.Is(err, registry.ErrNotFound) {
 			return err
 		}
-		if err != nil || !state.Divisions().Supervises(s.cfg.Centre, code) {
+		if err != nil || !state.Divisions().Supervises(s.c.Node.Centre, code) {
 			return fmt.Errorf("%.80q is neither a unit nor a centre below this one, see `dengbei supervision centres`: %w", code, rpc.ErrNotFound)
 		}
 	}
@@ -86,11 +86,11 @@ func (s *Service) checkCentre(code string, step supervision.Step) error {
 
 // forwardReply sends an officer's reply to the centre that checks this one.
 func (s *Service) forwardReply(ctx context.Context, authority string, req *nodepb.AddStepRequest) (*nodepb.Matter, error) {
-	m, err := s.ledger.State().Member(authority)
+	m, err := s.c.Ledger.State().Member(authority)
 	if err != nil {
 		return nil, err
 	}
-	conn, err := s.peers.Conn(registry.MemberID(m))
+	conn, err := s.c.Peers.Conn(registry.MemberID(m))
 	if err != nil {
 		return nil, err
 	}
@@ -99,7 +99,7 @@ func (s *Service) forwardReply(ctx context.Context, authority string, req *nodep
 	if _, err := nodepb.NewCentresClient(conn).Reply(ctx, req); err != nil {
 		return nil, fmt.Errorf("reply to centre %s: %w", authority, err)
 	}
-	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return nil, err
 	}
 	_, matter, _, err := s.findMatter(ctx, req.GetId())
@@ -115,14 +115,14 @@ func (s *Service) ReplyOfCentre(ctx context.Context, req *nodepb.AddStepRequest)
 	if officer == "" || len(officer) > maxAccountBytes || strings.ContainsAny(officer, "@/") {
 		return nil, fmt.Errorf("%.80q is no account: %w", officer, rpc.ErrInvalid)
 	}
-	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return nil, err
 	}
 	_, m, _, err := s.findMatter(ctx, req.GetId())
 	if err != nil {
 		return nil, err
 	}
-	if m.GetUnit() != code || m.GetAuthority() != s.cfg.Centre {
+	if m.GetUnit() != code || m.GetAuthority() != s.c.Node.Centre {
 		return nil, fmt.Errorf("matter %.40q: %w", req.GetId(), rpc.ErrNotFound)
 	}
 	return s.addStep(ctx, req, officer+"@"+code)

@@ -1,4 +1,5 @@
-package records
+// Package succession assigns the records of a unit that has ended to its successors.
+package succession
 
 import (
 	"cmp"
@@ -9,9 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/config"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/records"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -19,6 +22,23 @@ import (
 	"dengbei/registry/catalogue"
 	"dengbei/registry/registrypb"
 )
+
+// Config is what a [Service] works with.
+type Config struct {
+	Node      config.Config
+	Keys      *keyring.Keys
+	Ledger    *ledger.Ledger
+	Catalogue *catalogue.Catalogue
+	Records   *records.Service
+}
+
+// Service checks and registers assignments. It is safe for concurrent use.
+type Service struct {
+	c Config
+}
+
+// New returns the service.
+func New(c Config) *Service { return &Service{c: c} }
 
 // maxAssignmentReason is small, in bytes, because the history of each record keeps it.
 const maxAssignmentReason = 600
@@ -32,7 +52,7 @@ type SuccessionsServer struct {
 // Successors returns the existing units that succeed an ended one, directly or through others that have ended since.
 func (s *Service) Successors(unit string) (existing []string, _ error) {
 	for chain, i := []string{unit}, 0; i < len(chain); i++ {
-		u, err := s.ledger.State().Unit(chain[i])
+		u, err := s.c.Ledger.State().Unit(chain[i])
 		if err != nil {
 			return nil, err
 		}
@@ -48,19 +68,6 @@ func (s *Service) Successors(unit string) (existing []string, _ error) {
 	return existing, nil
 }
 
-// AssignmentsCurrent returns nil if the catalogue knows the keeper of each of its records.
-func (s *Service) AssignmentsCurrent(ctx context.Context) error {
-	place, err := s.catalogue.Assigned(ctx)
-	if err != nil {
-		return err
-	}
-	_, next, err := s.ledger.State().Assigned(place, 1)
-	if err == nil && next != place {
-		err = fmt.Errorf("the catalogue is reading an assignment: %w", registry.ErrRebuilding)
-	}
-	return err
-}
-
 // Assign implements [nodepb.SuccessionsServer]. If it is interrupted between two commands, the same request assigns the rest.
 func (s SuccessionsServer) Assign(ctx context.Context, req *nodepb.AssignRecordsRequest) (*nodepb.AssignRecordsReply, error) {
 	commands, err := s.assignment(ctx, req)
@@ -69,7 +76,7 @@ func (s SuccessionsServer) Assign(ctx context.Context, req *nodepb.AssignRecords
 	}
 	reply := &nodepb.AssignRecordsReply{}
 	for _, c := range commands {
-		if _, err := s.ledger.ProposeOne(ctx, c); err != nil {
+		if _, err := s.c.Ledger.ProposeOne(ctx, c); err != nil {
 			return nil, fmt.Errorf("after %d records were assigned: %w", reply.GetRecords(), err)
 		}
 		reply.Records += uint64(len(c.GetAssignRecords().GetRecords()))
@@ -83,7 +90,7 @@ func (s *Service) CheckAssignment(ctx context.Context, req *nodepb.AssignRecords
 	if err != nil {
 		return err
 	}
-	return s.ledger.Check(commands[0])
+	return s.c.Ledger.Check(commands[0])
 }
 
 // assignment returns the commands that carry out a request, at least one.
@@ -108,22 +115,22 @@ func (s *Service) assignment(ctx context.Context, req *nodepb.AssignRecordsReque
 	if reason := strings.TrimSpace(req.GetReason()); reason != "" {
 		note.Text += ": " + reason
 	}
-	sealed, err := s.keys.SealHidden(s.ledger.State(), keyring.Hidden{Fields: map[string]string{
-		ledger.EventBy: AskerOf(rpc.CallerOf(ctx).Subject), ledger.EventNote: note.Text,
+	sealed, err := s.c.Keys.SealHidden(s.c.Ledger.State(), keyring.Hidden{Fields: map[string]string{
+		ledger.EventBy: call.AskerOf(rpc.CallerOf(ctx).Subject), ledger.EventNote: note.Text,
 	}})
 	for some := range slices.Chunk(positions, registry.MaxAssignedRecords) {
 		commands = append(commands, &registrypb.Command{Kind: &registrypb.Command_AssignRecords{AssignRecords: &registrypb.AssignRecords{
-			Authority: s.cfg.Centre, Id: ledger.NewDatedID(time.Now()), Assignment: a, From: from, Records: some, Sealed: sealed,
+			Authority: s.c.Node.Centre, Id: ledger.NewDatedID(time.Now()), Assignment: a, From: from, Records: some, Sealed: sealed,
 		}}})
 	}
 	return commands, err
 }
 
 func (s *Service) checkSuccessor(ctx context.Context, unit, to string) error {
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
 		return err
 	}
-	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return err
 	}
 	successors, err := s.Successors(unit)
@@ -135,7 +142,10 @@ func (s *Service) checkSuccessor(ctx context.Context, unit, to string) error {
 
 // toAssign returns the positions of the records that an assignment changes, in order.
 func (s *Service) toAssign(ctx context.Context, a *registrypb.RecordAssignment, from string, numbers []string) ([]uint64, error) {
-	if err := cmp.Or(s.CatalogueCurrent(ctx), s.AssignmentsCurrent(ctx)); err != nil {
+	if err := s.c.Records.CatalogueCurrent(ctx); err != nil {
+		return nil, err
+	}
+	if err := s.c.Records.AssignmentsCurrent(ctx); err != nil {
 		return nil, err
 	}
 	found := map[uint64]bool{}
@@ -165,13 +175,13 @@ func (s *Service) toAssign(ctx context.Context, a *registrypb.RecordAssignment, 
 }
 
 func (s *Service) eachKept(ctx context.Context, unit string, f func(*registrypb.Record) error) error {
-	for filter := (catalogue.Filter{Authorities: s.ledger.State().Kept(s.cfg.Centre), Registrant: unit, Limit: call.MaxPageSize}); ; {
-		rows, _, err := s.catalogue.List(ctx, filter)
+	for filter := (catalogue.Filter{Authorities: s.c.Ledger.State().Kept(s.c.Node.Centre), Registrant: unit, Limit: call.MaxPageSize}); ; {
+		rows, _, err := s.c.Catalogue.List(ctx, filter)
 		if err != nil || len(rows) == 0 {
 			return err
 		}
 		for _, row := range rows {
-			rec, err := s.ledger.State().RecordBySeq(row.Seq)
+			rec, err := s.c.Ledger.State().RecordBySeq(row.Seq)
 			if err == nil {
 				err = f(rec)
 			}
@@ -185,7 +195,7 @@ func (s *Service) eachKept(ctx context.Context, unit string, f func(*registrypb.
 
 // eachRelated visits records with their amendments, conversions and series. Those share content, so a division keeps them together.
 func (s *Service) eachRelated(ctx context.Context, numbers []string, f func(*registrypb.Record) error) error {
-	state, seen, seenSeries := s.ledger.State(), map[string]bool{"": true}, map[[2]string]bool{}
+	state, seen, seenSeries := s.c.Ledger.State(), map[string]bool{"": true}, map[[2]string]bool{}
 	for queue := slices.Clone(numbers); len(queue) > 0; queue = queue[1:] {
 		if seen[queue[0]] {
 			continue
@@ -195,14 +205,17 @@ func (s *Service) eachRelated(ctx context.Context, numbers []string, f func(*reg
 		if err != nil {
 			return err
 		}
-		conversions, err := s.ConversionsOf(ctx, rec)
-		if err = cmp.Or(err, f(rec)); err != nil {
+		conversions, err := s.c.Records.ConversionsOf(ctx, rec)
+		if err != nil {
+			return err
+		}
+		if err := f(rec); err != nil {
 			return err
 		}
 		for _, row := range conversions {
 			queue = append(queue, row.Number)
 		}
-		hidden, _ := s.keys.OpenHidden(rec.GetContent().GetSealed()) // a purged record has none
+		hidden, _ := s.c.Keys.OpenHidden(rec.GetContent().GetSealed()) // a purged record has none
 		queue = append(queue, hidden.Fields[keyring.SealedConverts], rec.GetContent().GetAmendment().GetNumber(), rec.GetEnded().GetSuccessor(), rec.GetReplacedBy())
 		if series := [2]string{rec.GetRegistrant(), rec.GetSeries()}; rec.GetSeries() != "" && !seenSeries[series] {
 			seenSeries[series] = true
@@ -216,4 +229,9 @@ func (s *Service) eachRelated(ctx context.Context, numbers []string, f func(*reg
 		}
 	}
 	return nil
+}
+
+// Preconditions returns the checks of the methods that need two officers.
+func (s *Service) Preconditions() call.Checks {
+	return call.Checks{nodepb.Successions_Assign_FullMethodName: call.CheckOf(s.CheckAssignment)}
 }

@@ -1,11 +1,10 @@
-package records
+package recordinfo
 
 import (
 	"context"
 	"encoding/json"
 	"strconv"
 
-	"dengbei/node/internal/checkpoint"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/fournature"
@@ -41,35 +40,35 @@ type Figures struct {
 }
 
 // ReadFigures returns those of a record that is about to be blocked. What cannot be read is left out: nothing may hold up a block.
-func (s *Service) ReadFigures(ctx context.Context, rec *registrypb.Record) Figures {
+func (s *Reader) ReadFigures(ctx context.Context, rec *registrypb.Record) Figures {
 	f := Figures{Checks: s.Checks(ctx, rec)}
-	_, f.Files, f.SizeBytes = checkpoint.TitleOf(s.keys, rec)
+	_, f.Files, f.SizeBytes = TitleOf(s.c.Keys, rec)
 	var history struct{ Decision intake.Decision }
-	if hidden, err := s.keys.OpenRecord(rec); err == nil && json.Unmarshal([]byte(hidden.Fields[SealedHistory]), &history) == nil {
+	if hidden, err := s.c.Keys.OpenRecord(rec); err == nil && json.Unmarshal([]byte(hidden.Fields[SealedHistory]), &history) == nil {
 		f.Decider = history.Decision.Name
 	}
 	if c := s.Summary(ctx, rec); c != nil {
 		f.Items, f.Years = c.Items, [2]int{c.FirstYear, c.LastYear}
 	}
-	e, _ := s.ledger.State().NewestEvent(rec.GetSeq(), life.TransferInspected)
-	if hidden, err := s.keys.OpenHidden(e.GetSealed()); err == nil && json.Unmarshal([]byte(hidden.Fields[SealedOutcome]), &f.Transfer) == nil {
+	e, _ := s.c.Ledger.State().NewestEvent(rec.GetSeq(), life.TransferInspected)
+	if hidden, err := s.c.Keys.OpenHidden(e.GetSealed()); err == nil && json.Unmarshal([]byte(hidden.Fields[SealedOutcome]), &f.Transfer) == nil {
 		f.Inspection = e.GetId()
 	}
 	return f
 }
 
 // KeptFigures returns the figures that were sealed with a record's block, or none.
-func (s *Service) KeptFigures(seq uint64) (f Figures) {
-	p, _ := s.ledger.State().Purge(seq)
-	if hidden, err := s.keys.OpenHidden(p.GetBlock().GetSealed()); err != nil || json.Unmarshal([]byte(hidden.Fields[SealedFigures]), &f) != nil {
+func (s *Reader) KeptFigures(seq uint64) (f Figures) {
+	p, _ := s.c.Ledger.State().Purge(seq)
+	if hidden, err := s.c.Keys.OpenHidden(p.GetBlock().GetSealed()); err != nil || json.Unmarshal([]byte(hidden.Fields[SealedFigures]), &f) != nil {
 		return Figures{}
 	}
 	return f
 }
 
 // Checks returns the results of the inspection that a record was registered with, by item; nil if the report cannot be read.
-func (s *Service) Checks(ctx context.Context, rec *registrypb.Record) map[string]string {
-	text, err := s.repos.InspectionReport(ctx, rec)
+func (s *Reader) Checks(ctx context.Context, rec *registrypb.Record) map[string]string {
+	text, err := s.c.Repositories.InspectionReport(ctx, rec)
 	if err != nil {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package records
+package units
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/call"
+	"dengbei/node/internal/scheduling"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -19,7 +20,7 @@ import (
 
 // Deadlines returns the configured deadlines for records.
 func (s *Service) Deadlines() registry.Deadlines {
-	return registry.Deadlines{CaseYears: s.cfg.CaseDeadlineYears, LookBackYears: s.cfg.LookBackYears}
+	return registry.Deadlines{CaseYears: s.c.Node.CaseDeadlineYears, LookBackYears: s.c.Node.LookBackYears}
 }
 
 // tallied gathers items of which a list would be too long: one for each kind and registrant, with what is due first.
@@ -43,7 +44,7 @@ func (t tallied) items() []*nodepb.DueItem {
 
 // DueCases are cases (办件) that were handed in and are not archived yet, though they have to be soon, or had to.
 func (s *Service) DueCases(_, horizon time.Time) ([]*nodepb.DueItem, error) {
-	all := s.Unsettled()
+	all := s.c.Info.Unsettled()
 	items := tallied{}
 	for _, sub := range all {
 		if sub.Completed.IsZero() {
@@ -61,23 +62,23 @@ const remembered = 366 * 24 * time.Hour
 
 // DueTerms are records to be transferred to the archive, and records whose retention ends. Nothing is deleted for either.
 func (s *Service) DueTerms(ctx context.Context, now, horizon time.Time) ([]*nodepb.DueItem, error) {
-	codes, err := s.ledger.State().Divisions().Area(s.cfg.Centre)
+	codes, err := s.c.Ledger.State().Divisions().Area(s.c.Node.Centre)
 	if err != nil {
 		return nil, err
 	}
 	codes = slices.DeleteFunc(codes, func(code string) bool {
-		d, err := s.ledger.State().Divisions().Current(code)
-		return err != nil || d.Code != s.cfg.Centre && code != s.cfg.Centre // a merged centre keeps its duties
+		d, err := s.c.Ledger.State().Divisions().Current(code)
+		return err != nil || d.Code != s.c.Node.Centre && code != s.c.Node.Centre // a merged centre keeps its duties
 	})
-	here, err := s.ledger.State().Divisions().Of(s.cfg.Centre)
+	here, err := s.c.Ledger.State().Divisions().Of(s.c.Node.Centre)
 	if err != nil {
 		return nil, err
 	}
-	formed, err := s.catalogue.Formed(ctx, codes)
+	formed, err := s.c.Catalogue.Formed(ctx, codes)
 	if err != nil {
 		return nil, err
 	}
-	items, units := tallied{}, NewPriority(s.ledger)
+	items, units := tallied{}, scheduling.NewPriority(s.c.Ledger)
 	for _, f := range formed {
 		add := func(kind string, until time.Time, text *message.Message) {
 			if until.Before(horizon) && until.After(now.Add(-remembered)) {
@@ -109,7 +110,7 @@ func (s *Service) DueUnits(now, horizon time.Time) ([]*nodepb.DueItem, error) {
 			items = append(items, call.Remind(&nodepb.DueItem{Kind: "application", Subject: u.GetId(), SinceMillis: u.GetRegisteredAtMillis()},
 				message.New("due.application")))
 		}
-		r, err := s.ledger.State().Registrant(u.GetId())
+		r, err := s.c.Ledger.State().Registrant(u.GetId())
 		if err != nil && !errors.Is(err, registry.ErrNotFound) {
 			return nil, err
 		}
@@ -121,7 +122,7 @@ func (s *Service) DueUnits(now, horizon time.Time) ([]*nodepb.DueItem, error) {
 		if err != nil {
 			return nil, err
 		}
-		if _, err := s.ledger.State().Report(last, u.GetId()); due && errors.Is(err, registry.ErrNotFound) {
+		if _, err := s.c.Ledger.State().Report(last, u.GetId()); due && errors.Is(err, registry.ErrNotFound) {
 			missing.Count++
 		}
 	}

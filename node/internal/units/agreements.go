@@ -1,4 +1,4 @@
-package records
+package units
 
 import (
 	"context"
@@ -74,15 +74,15 @@ func (s RegistrantsServer) Withdraw(ctx context.Context, req *nodepb.Application
 // Permits reports whether a unit's agreement lets the archive open its records without a request for use: within the node for a drill, or else to
 // give them out. One that was signed with a key which was replaced since permits nothing: that may have been stolen.
 func (s *Service) Permits(unit string, drill bool) (bool, error) {
-	u, err := s.ledger.State().Unit(unit)
+	u, err := s.c.Ledger.State().Unit(unit)
 	if errors.Is(err, registry.ErrNotFound) { // the keeper is an archive
 		return false, nil
 	}
-	a := registry.Agreed(u, max(time.Now().UnixMilli(), s.ledger.State().NowMillis()))
+	a := registry.Agreed(u, max(time.Now().UnixMilli(), s.c.Ledger.State().NowMillis()))
 	if !a.GetUse() && !(drill && a.GetDrills()) {
 		return false, err
 	}
-	r, err := s.ledger.State().Registrant(unit)
+	r, err := s.c.Ledger.State().Registrant(unit)
 	return err == nil && registry.SignedBy(r, registry.UnitAgreementStatement(unit, a), a.GetSignature()), err
 }
 
@@ -90,7 +90,7 @@ func (s *Service) Permits(unit string, drill bool) (bool, error) {
 func (s *Service) Permitted(records []uint64) error {
 	asked := map[string]bool{}
 	for _, seq := range records {
-		rec, err := s.ledger.State().RecordBySeq(seq)
+		rec, err := s.c.Ledger.State().RecordBySeq(seq)
 		if err != nil {
 			return err
 		}
@@ -122,3 +122,7 @@ func (s *Service) DueUnitAgreements(now, horizon time.Time) (items []*nodepb.Due
 	}
 	return items, err
 }
+
+// ErrNoUse is returned for a restore without an approved access request.
+var ErrNoUse = fmt.Errorf("records are restored under a request for use that the archive has approved: make one with `dengbei use request`, "+
+	"and name it with --use: %w", rpc.ErrDenied)

@@ -1,4 +1,5 @@
-package records
+// Package verification answers questions about registered records, files and certificates with signed reports.
+package verification
 
 import (
 	"cmp"
@@ -12,21 +13,50 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/alarm"
+	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/filelist"
+	"dengbei/node/internal/incident"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/recordinfo"
+	"dengbei/node/internal/records"
 	"dengbei/node/internal/storage"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/catalogue"
 	"dengbei/registry/certificate"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )
+
+// Config is what a [Service] works with.
+type Config struct {
+	Node         config.Config
+	Incidents    *incident.Reporter
+	Keys         *keyring.Keys
+	Ledger       *ledger.Ledger
+	Outbox       *ledger.Outbox
+	Repositories *storage.Repositories
+	Catalogue    *catalogue.Catalogue
+	Files        *filelist.Lists
+	Asks         *call.Limiter // bounds the requests of one account, which stay in the registry for ever
+	Info         *recordinfo.Reader
+	Records      *records.Service
+}
+
+// Service registers questions and their answers. It is safe for concurrent use.
+type Service struct {
+	c Config
+}
+
+// New returns the service.
+func New(c Config) *Service { return &Service{c: c} }
 
 // VerificationsServer answers whether files, records and certificates are as this centre's authority registered them.
 type VerificationsServer struct {
@@ -107,7 +137,7 @@ func checkQuestion(caller identity.Subject, q *nodepb.Question, proof []byte) er
 
 // waits reports whether an officer of the authority has to answer: for somebody else, or about records that are not the asker's.
 func (s *Service) waits(caller identity.Subject, q *nodepb.Question) bool {
-	return !caller.Has(identity.Registrar) && (!s.cfg.Current().AutomaticVerification || caller.Has(identity.Verifier) || q.GetOthers() || q.GetAsker() != "")
+	return !caller.Has(identity.Registrar) && (!s.c.Node.Current().AutomaticVerification || caller.Has(identity.Verifier) || q.GetOthers() || q.GetAsker() != "")
 }
 
 // Ask registers a question, with its answer if that needs no officer. The report leaves the node once it is registered.
@@ -121,7 +151,7 @@ func (s VerificationsServer) Ask(ctx context.Context, req *nodepb.AskRequest) (*
 
 func (s *Service) ask(ctx context.Context, req *nodepb.AskRequest) (*nodepb.Verification, error) {
 	caller := rpc.CallerOf(ctx).Subject
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
 		return nil, err
 	}
 	q := req.GetQuestion()
@@ -131,7 +161,7 @@ func (s *Service) ask(ctx context.Context, req *nodepb.AskRequest) (*nodepb.Veri
 	if err := checkQuestion(caller, q, req.GetCertificate()); err != nil {
 		return nil, err
 	}
-	if err := s.asks.Ask(caller.String(), time.Now()); err != nil {
+	if err := s.c.Asks.Ask(caller.String(), time.Now()); err != nil {
 		return nil, err
 	}
 	if q.GetNumber() != "" {
@@ -139,7 +169,7 @@ func (s *Service) ask(ctx context.Context, req *nodepb.AskRequest) (*nodepb.Veri
 			return nil, err
 		}
 	}
-	i := Inquiry{ID: ledger.NewDatedID(time.Now()), By: AskerOf(caller), Question: q, Certificate: req.GetCertificate()}
+	i := Inquiry{ID: ledger.NewDatedID(time.Now()), By: call.AskerOf(caller), Question: q, Certificate: req.GetCertificate()}
 	if !s.waits(caller, q) {
 		if caller.Has(identity.Registrant) {
 			i.registrant = call.RegistrantOf(caller)
@@ -149,19 +179,11 @@ func (s *Service) ask(ctx context.Context, req *nodepb.AskRequest) (*nodepb.Veri
 	if len(i.Certificate) > 0 {
 		return nil, fmt.Errorf("certificates are verified at once or not at all: ask for the record by its number: %w", rpc.ErrState)
 	}
-	sealed, err := s.keys.SealHidden(s.ledger.State(), questionFields(i.By, q))
+	sealed, err := s.c.Keys.SealHidden(s.c.Ledger.State(), questionFields(i.By, q))
 	if err != nil {
 		return nil, err
 	}
-	return s.register(ctx, &registrypb.Verification{Id: i.ID, Authority: s.cfg.Centre, Question: sealed})
-}
-
-// AskerOf names who asks. A registrant and an officer may have the same account.
-func AskerOf(caller identity.Subject) string {
-	if caller.Has(identity.Registrant) {
-		return call.RegistrantOf(caller)
-	}
-	return call.AccountOf(caller)
+	return s.register(ctx, &registrypb.Verification{Id: i.ID, Authority: s.c.Node.Centre, Question: sealed})
 }
 
 // speaksFor refuses the number of a record that another authority answers for.
@@ -170,7 +192,7 @@ func (s *Service) speaksFor(number string) error {
 	if err != nil {
 		return err
 	}
-	if answers, err := s.answersFor(parsed.Authority); err != nil || answers != s.cfg.Centre {
+	if answers, err := s.c.Info.AnswersFor(parsed.Authority); err != nil || answers != s.c.Node.Centre {
 		return errors.Join(err, &ElsewhereError{answers})
 	}
 	return nil
@@ -178,10 +200,10 @@ func (s *Service) speaksFor(number string) error {
 
 // register puts a question or its answer into the registry and returns what stands there: somebody else may have been quicker.
 func (s *Service) register(ctx context.Context, v *registrypb.Verification) (*nodepb.Verification, error) {
-	if _, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutVerification{PutVerification: v}}); err != nil {
+	if _, err := s.c.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutVerification{PutVerification: v}}); err != nil {
 		return nil, err
 	}
-	now, err := s.ledger.State().Verification(v.GetAuthority(), v.GetId())
+	now, err := s.c.Ledger.State().Verification(v.GetAuthority(), v.GetId())
 	if err != nil {
 		return nil, fmt.Errorf("it is registered, and this replica does not know it yet; ask for it by its ID %x: %w: %w", v.GetId(), rpc.ErrOutcomeUnknown, err)
 	}
@@ -209,12 +231,12 @@ func (s *Service) Verify(ctx context.Context, i Inquiry, officer string) (*nodep
 	if err != nil {
 		return nil, err
 	}
-	now, err := s.keys.Signing()
+	now, err := s.c.Keys.Signing()
 	if err != nil {
 		return nil, err
 	}
 	raw, err := f.Report.Sign(now.VKey, func(position uint64, statement []byte) (string, error) {
-		return now.SignFor(s.ledger.State(), position, statement)
+		return now.SignFor(s.c.Ledger.State(), position, statement)
 	})
 	if err != nil {
 		return nil, err
@@ -233,14 +255,14 @@ func (s *Service) answer(ctx context.Context, i Inquiry, records []uint64, hidde
 	if s := i.Question.GetPurpose(); s != "" {
 		hidden.Fields[ledger.EventNote] += "; purpose: " + s
 	}
-	answer, err := s.keys.SealHidden(s.ledger.State(), hidden)
+	answer, err := s.c.Keys.SealHidden(s.c.Ledger.State(), hidden)
 	if err == nil && i.sealed == nil {
-		i.sealed, err = s.keys.SealHidden(s.ledger.State(), questionFields(i.By, i.Question))
+		i.sealed, err = s.c.Keys.SealHidden(s.c.Ledger.State(), questionFields(i.By, i.Question))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return s.register(ctx, &registrypb.Verification{Id: i.ID, Authority: s.cfg.Centre, Question: i.sealed, Answer: answer, Records: records})
+	return s.register(ctx, &registrypb.Verification{Id: i.ID, Authority: s.c.Node.Centre, Question: i.sealed, Answer: answer, Records: records})
 }
 
 // questionFields and questionOf are how a question is sealed.
@@ -262,14 +284,14 @@ func questionOf(h keyring.Hidden) *nodepb.Question {
 // verificationView shows a question and its answer as far as this centre can open them.
 func (s *Service) verificationView(v *registrypb.Verification) *nodepb.Verification {
 	out := &nodepb.Verification{Id: hex.EncodeToString(v.GetId()), AskedAtMillis: v.GetAskedAtMillis(), AnsweredAtMillis: v.GetAnsweredAtMillis()}
-	if h, err := s.keys.OpenHidden(v.GetQuestion()); err == nil {
+	if h, err := s.c.Keys.OpenHidden(v.GetQuestion()); err == nil {
 		out.By, out.Question = h.Fields[ledger.EventBy], questionOf(h)
 	}
-	if h, err := s.keys.OpenHidden(v.GetAnswer()); err == nil {
+	if h, err := s.c.Keys.OpenHidden(v.GetAnswer()); err == nil {
 		out.Report, out.Refusal, out.AnsweredBy = []byte(h.Fields[sealedReport]), h.Fields[sealedRefusal], h.Fields[sealedAnsweredBy]
 	}
 	for _, seq := range v.GetRecords() {
-		if rec, err := s.ledger.State().RecordBySeq(seq); err == nil {
+		if rec, err := s.c.Ledger.State().RecordBySeq(seq); err == nil {
 			out.Numbers = append(out.Numbers, rec.GetNumber())
 		}
 	}
@@ -281,7 +303,7 @@ func (s *Service) verificationView(v *registrypb.Verification) *nodepb.Verificat
 func (s *Service) shown(caller identity.Subject, v *registrypb.Verification) *nodepb.Verification {
 	view := s.verificationView(v)
 	if caller.Has(identity.Registrant) || caller.Has(identity.Verifier) {
-		if view.Numbers = nil; view.GetBy() != AskerOf(caller) {
+		if view.Numbers = nil; view.GetBy() != call.AskerOf(caller) {
 			return nil
 		}
 	}
@@ -289,19 +311,19 @@ func (s *Service) shown(caller identity.Subject, v *registrypb.Verification) *no
 }
 
 func (s *Service) findVerification(ctx context.Context, text string) (*registrypb.Verification, error) {
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
 		return nil, err
 	}
 	id, err := hex.DecodeString(text)
 	if err != nil || len(id) != registry.VerificationIDBytes {
 		return nil, fmt.Errorf("verification %.60q: want its %d hex digits: %w", text, 2*registry.VerificationIDBytes, rpc.ErrInvalid)
 	}
-	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LEADER); err != nil {
+	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LEADER); err != nil {
 		return nil, err
 	}
-	v, err := s.ledger.State().Verification(s.cfg.Centre, id)
+	v, err := s.c.Ledger.State().Verification(s.c.Node.Centre, id)
 	if errors.Is(err, registry.ErrNotFound) || err == nil && s.shown(rpc.CallerOf(ctx).Subject, v) == nil {
-		return nil, fmt.Errorf("verification %s at centre %s: %w", text, s.cfg.Centre, rpc.ErrNotFound)
+		return nil, fmt.Errorf("verification %s at centre %s: %w", text, s.c.Node.Centre, rpc.ErrNotFound)
 	}
 	return v, err
 }
@@ -320,7 +342,7 @@ const MostLookedAt = 1000
 
 // List returns who asked what, oldest first, a page at a time.
 func (s VerificationsServer) List(ctx context.Context, req *nodepb.ListVerificationsRequest) (*nodepb.ListVerificationsReply, error) {
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
 		return nil, err
 	}
 	limit := int(req.GetLimit())
@@ -340,11 +362,11 @@ func (s VerificationsServer) List(ctx context.Context, req *nodepb.ListVerificat
 			return nil, fmt.Errorf("after %.60q: want next_after of the page before: %w", req.GetAfter(), rpc.ErrInvalid)
 		}
 	}
-	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LEADER); err != nil {
+	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LEADER); err != nil {
 		return nil, err
 	}
 	reply, looked := &nodepb.ListVerificationsReply{}, 0
-	err := s.ledger.State().Verifications(s.cfg.Centre, after, req.GetWaiting(), func(v *registrypb.Verification) bool {
+	err := s.c.Ledger.State().Verifications(s.c.Node.Centre, after, req.GetWaiting(), func(v *registrypb.Verification) bool {
 		looked++
 		if len(reply.GetVerifications()) == limit || looked > MostLookedAt || ctx.Err() != nil {
 			reply.NextAfter = hex.EncodeToString(after)
@@ -377,7 +399,7 @@ func (s VerificationsServer) Decide(ctx context.Context, req *nodepb.DecideVerif
 	if len(req.GetRefusal()) > maxAskedText {
 		return nil, fmt.Errorf("reason of %d bytes, at most %d: %w", len(req.GetRefusal()), maxAskedText, rpc.ErrInvalid)
 	}
-	asked, err := s.keys.OpenHidden(v.GetQuestion())
+	asked, err := s.c.Keys.OpenHidden(v.GetQuestion())
 	if err != nil {
 		return nil, fmt.Errorf("verification %s cannot be read here, have it asked again: %w: %w", req.GetId(), rpc.ErrState, err)
 	}
@@ -412,10 +434,10 @@ type Findings struct {
 
 // findings answers a question from the registry as it is now, the lists of files that its leaves commit to, and the repository.
 func (s *Service) findings(ctx context.Context, i Inquiry) (*Findings, error) {
-	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return nil, err
 	}
-	state := s.ledger.State()
+	state := s.c.Ledger.State()
 	size := state.Size()
 	root, err := state.Root(size)
 	if err != nil {
@@ -426,7 +448,7 @@ func (s *Service) findings(ctx context.Context, i Inquiry) (*Findings, error) {
 		return nil, err
 	}
 	f := &Findings{service: s, Report: &certificate.Report{
-		ID: hex.EncodeToString(i.ID), Origin: network.GetOrigin(), Authority: s.cfg.Centre, IssuedAt: time.Now(), LogSize: size, Root: root, Scope: certificate.ScopeAuthority,
+		ID: hex.EncodeToString(i.ID), Origin: network.GetOrigin(), Authority: s.c.Node.Centre, IssuedAt: time.Now(), LogSize: size, Root: root, Scope: certificate.ScopeAuthority,
 	}}
 	if i.registrant != "" {
 		f.Report.Scope = certificate.ScopeAsker
@@ -483,27 +505,13 @@ func (f *Findings) name(rec *registrypb.Record) (string, error) {
 	return rec.GetNumber(), nil
 }
 
-// answersFor returns the authority that speaks for the records of a code: its own, or the one that took its division over once its centre was removed.
-func (s *Service) answersFor(code string) (string, error) {
-	code = s.ledger.State().CentreOf(code)
-	now, err := s.ledger.State().Divisions().Current(code)
-	if err != nil || now.Code == code || code == s.cfg.Centre {
-		return code, nil //nolint:nilerr // of a code that nobody knows it is nobody else
-	}
-	removed, err := s.ledger.State().Removed(code)
-	if err != nil || !removed {
-		return code, err
-	}
-	return now.Code, nil
-}
-
 // record answers about one record: that there is it, whether files belong to it, and with read whether its bytes are still there.
 func (f *Findings) record(ctx context.Context, i Inquiry) error {
 	number := i.Question.GetNumber()
 	if err := f.service.speaksFor(number); err != nil {
 		return err
 	}
-	rec, err := f.service.ledger.State().RecordByNumber(number)
+	rec, err := f.service.c.Ledger.State().RecordByNumber(number)
 	if err == nil && i.registrant != "" && registry.CurrentUnit(rec) != i.registrant {
 		f.seqs, err = append(f.seqs, rec.GetSeq()), registry.ErrNotFound
 	}
@@ -544,7 +552,7 @@ func (f *Findings) filesOf(ctx context.Context, rec *registrypb.Record, i Inquir
 			return err
 		}
 		x := certificate.Finding{Subject: certificate.SubjectFile, Asked: d.String()}
-		found, err := f.service.files.prove(ctx, rec, d)
+		found, err := f.service.c.Files.Prove(ctx, rec, d)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
@@ -561,10 +569,10 @@ func (f *Findings) filesOf(ctx context.Context, rec *registrypb.Record, i Inquir
 // files looks for files in all records, or in all of one registrant.
 func (f *Findings) files(ctx context.Context, i Inquiry) error {
 	s, size := f.service, f.Report.LogSize
-	if err := s.AwaitCatalogue(ctx, size); err != nil {
+	if err := s.c.Records.AwaitCatalogue(ctx, size); err != nil {
 		return err
 	}
-	watermark, err := s.catalogue.Watermark(ctx)
+	watermark, err := s.c.Catalogue.Watermark(ctx)
 	if err != nil {
 		return err
 	}
@@ -574,7 +582,7 @@ func (f *Findings) files(ctx context.Context, i Inquiry) error {
 		if err != nil {
 			return err
 		}
-		found, more, searched, err := s.files.find(ctx, d, i.registrant)
+		found, more, searched, err := s.c.Files.Find(ctx, d, i.registrant)
 		if err != nil {
 			return err
 		}
@@ -615,13 +623,13 @@ func (f *Findings) certificate(ctx context.Context, i Inquiry) error {
 		return fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
 	}
 	authority, _ := c.Value(tlog.FieldAuthority)
-	if answers, err := f.service.answersFor(authority); err != nil || answers != f.service.cfg.Centre {
+	if answers, err := f.service.c.Info.AnswersFor(authority); err != nil || answers != f.service.c.Node.Centre {
 		return errors.Join(err, &ElsewhereError{answers})
 	}
 	x := certificate.Finding{Subject: certificate.SubjectCertificate, Asked: digest.Of(raw).String(), Result: certificate.No}
 	i.Question.Certificate = x.Asked
 	number, _ := c.Value(tlog.FieldNumber)
-	rec, err := f.service.ledger.State().RecordByNumber(number)
+	rec, err := f.service.c.Ledger.State().RecordByNumber(number)
 	genuine := false
 	if err == nil {
 		genuine, err = f.service.genuine(raw, rec)
@@ -655,14 +663,14 @@ func (e *ElsewhereError) Unwrap() error { return rpc.ErrElsewhere }
 
 // genuine reports whether a certificate proves a record, under the voters of its time or those of now.
 func (s *Service) genuine(raw []byte, rec *registrypb.Record) (bool, error) {
-	_, then, err := checkpoint.CoveredBy(s.ledger.State(), rec.GetSeq())
+	_, then, err := checkpoint.CoveredBy(s.c.Ledger.State(), rec.GetSeq())
 	if errors.Is(err, rpc.ErrNotPublished) {
 		return false, nil
 	}
 	if err != nil {
 		return false, err
 	}
-	now, err := s.ledger.State().Policy()
+	now, err := s.c.Ledger.State().Policy()
 	if err != nil {
 		return false, err
 	}
@@ -683,22 +691,22 @@ func (s *Service) readAgain(ctx context.Context, rec *registrypb.Record, by stri
 	if len(registry.DestroyedItems(rec)) > 0 { // nobody may be told that all of it is there
 		return message.New("about.record", "record", rec.GetNumber()).Wrap(registry.ErrItemDestroyed)
 	}
-	bag, err := s.repos.OpenBag(ctx, rec)
+	bag, err := s.c.Repositories.OpenBag(ctx, rec)
 	if err == nil {
-		err = s.repos.Whole(ctx, rec, bag.Want)
+		err = s.c.Repositories.Whole(ctx, rec, bag.Want)
 	}
 	if err == nil {
-		s.outbox.Note(life.FixityOK, ledger.AboutRecord(rec), by, message.New("note.verification_read").Text)
+		s.c.Outbox.Note(life.FixityOK, ledger.AboutRecord(rec), by, message.New("note.verification_read").Text)
 	} else if ctx.Err() == nil { // which need not be the store's fault: a check of it tells
-		s.incidents.Raise(alarm.Damaged, message.New("verification.unreadable"), fmt.Errorf("%s: %w", rec.GetNumber(), err))
+		s.c.Incidents.Raise(alarm.Damaged, message.New("verification.unreadable"), fmt.Errorf("%s: %w", rec.GetNumber(), err))
 	}
 	return cmp.Or(ctx.Err(), err)
 }
 
 // DueVerifications are questions that only an officer of the authority may answer.
 func (s *Service) DueVerifications(_, _ time.Time) ([]*nodepb.DueItem, error) {
-	item := call.Remind(&nodepb.DueItem{Kind: "verification", Subject: s.cfg.Centre}, message.New("due.verification"))
-	err := s.ledger.State().Verifications(s.cfg.Centre, nil, true, func(v *registrypb.Verification) bool {
+	item := call.Remind(&nodepb.DueItem{Kind: "verification", Subject: s.c.Node.Centre}, message.New("due.verification"))
+	err := s.c.Ledger.State().Verifications(s.c.Node.Centre, nil, true, func(v *registrypb.Verification) bool {
 		if item.Count++; item.Count == 1 {
 			item.SinceMillis = v.GetAskedAtMillis()
 		}

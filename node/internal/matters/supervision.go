@@ -1,4 +1,5 @@
-package records
+// Package matters registers the steps of supervision: of units by their authority, and of centres by those above them.
+package matters
 
 import (
 	"bytes"
@@ -11,10 +12,12 @@ import (
 	"slices"
 	"time"
 
+	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/units"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -22,6 +25,23 @@ import (
 	"dengbei/registry/registrypb"
 	"dengbei/registry/supervision"
 )
+
+// Config is what a [Service] works with.
+type Config struct {
+	Node   config.Config
+	Keys   *keyring.Keys
+	Peers  *rpc.Peers
+	Ledger *ledger.Ledger
+	Units  *units.Service
+}
+
+// Service lists matters and adds steps to them. It is safe for concurrent use.
+type Service struct {
+	c Config
+}
+
+// New returns the service.
+func New(c Config) *Service { return &Service{c: c} }
 
 type SupervisionServer struct {
 	nodepb.UnimplementedSupervisionServer
@@ -32,6 +52,7 @@ type SupervisionServer struct {
 const (
 	sealedStep       = "step"
 	sealedSupervised = "unit"
+	sealedBy         = "by"
 )
 
 // openMatter returns a matter with so many of its first steps, for the caller and for the rules. It is nil if it is about another unit
@@ -42,7 +63,7 @@ func (s *Service) openMatter(ctx context.Context, steps []*registrypb.Step, firs
 	m.Next = slices.DeleteFunc(supervision.Next(last.GetKind()), func(kind string) bool { return !mayStep(caller, m.GetAuthority(), kind) })
 	for _, step := range steps[:first] {
 		var x supervision.Step
-		hidden, err := s.keys.OpenHidden(step.GetSealed())
+		hidden, err := s.c.Keys.OpenHidden(step.GetSealed())
 		if err == nil {
 			err = json.Unmarshal([]byte(hidden.Fields[sealedStep]), &x)
 		}
@@ -73,7 +94,7 @@ func mayStep(caller identity.Subject, authority, kind string) bool {
 
 // List implements [nodepb.SupervisionServer].
 func (s SupervisionServer) List(ctx context.Context, req *nodepb.ListMattersRequest) (*nodepb.ListMattersReply, error) {
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
 		return nil, err
 	}
 	all, err := s.mattersInView(nil)
@@ -95,7 +116,7 @@ func (s SupervisionServer) List(ctx context.Context, req *nodepb.ListMattersRequ
 
 // Show implements [nodepb.SupervisionServer].
 func (s SupervisionServer) Show(ctx context.Context, req *nodepb.ShowMatterRequest) (*nodepb.Matter, error) {
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
 		return nil, err
 	}
 	_, m, _, err := s.findMatter(ctx, req.GetId())
@@ -121,18 +142,18 @@ var errUnseenSteps = fmt.Errorf("the matter has steps that you have not seen: lo
 
 // Add implements [nodepb.SupervisionServer].
 func (s SupervisionServer) Add(ctx context.Context, req *nodepb.AddStepRequest) (*nodepb.Matter, error) {
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
 		return nil, err
 	}
-	return s.addStep(ctx, req, AskerOf(rpc.CallerOf(ctx).Subject))
+	return s.addStep(ctx, req, call.AskerOf(rpc.CallerOf(ctx).Subject))
 }
 
 func (s *Service) addStep(ctx context.Context, req *nodepb.AddStepRequest, by string) (_ *nodepb.Matter, err error) {
 	caller, x := rpc.CallerOf(ctx).Subject, req.GetStep()
-	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return nil, err
 	}
-	id, m, before := ledger.NewDatedID(time.Now()), &nodepb.Matter{Unit: req.GetUnit(), Authority: s.cfg.Centre}, []supervision.Step(nil)
+	id, m, before := ledger.NewDatedID(time.Now()), &nodepb.Matter{Unit: req.GetUnit(), Authority: s.c.Node.Centre}, []supervision.Step(nil)
 	if req.GetId() != "" {
 		if id, m, before, err = s.findMatter(ctx, req.GetId()); err != nil {
 			return nil, err
@@ -149,10 +170,10 @@ func (s *Service) addStep(ctx context.Context, req *nodepb.AddStepRequest, by st
 	if !mayStep(caller, m.GetAuthority(), step.Kind) {
 		return nil, fmt.Errorf("a %s is for the authority: %w", step.Kind, rpc.ErrDenied)
 	}
-	if m.GetAuthority() != s.cfg.Centre {
+	if m.GetAuthority() != s.c.Node.Centre {
 		return s.forwardReply(ctx, m.GetAuthority(), req)
 	}
-	readers, check := []string{s.cfg.Centre}, s.checkEvidence
+	readers, check := []string{s.c.Node.Centre}, s.checkEvidence
 	if isCentre(m.GetUnit()) {
 		readers, check = append(readers, m.GetUnit()), s.checkCentre
 	}
@@ -163,17 +184,17 @@ func (s *Service) addStep(ctx context.Context, req *nodepb.AddStepRequest, by st
 	if err != nil {
 		return nil, err
 	}
-	c := &registrypb.Step{Centre: s.cfg.Centre, Matter: id, Number: req.GetSeen() + 1, Kind: step.Kind, UntilMillis: x.GetUntilMillis()}
+	c := &registrypb.Step{Centre: s.c.Node.Centre, Matter: id, Number: req.GetSeen() + 1, Kind: step.Kind, UntilMillis: x.GetUntilMillis()}
 	hidden := keyring.Hidden{Fields: map[string]string{sealedStep: string(plain), sealedSupervised: m.GetUnit(), sealedBy: by}}
-	if c.Sealed, err = keyring.SealFor(s.ledger.State(), hidden, readers...); err != nil {
+	if c.Sealed, err = keyring.SealFor(s.c.Ledger.State(), hidden, readers...); err != nil {
 		return nil, err
 	}
 	return s.putStep(ctx, c)
 }
 
 func (s *Service) checkEvidence(unit string, step supervision.Step) error {
-	state := s.ledger.State()
-	if u, err := state.Unit(unit); err != nil || !s.ownUnit(u) {
+	state := s.c.Ledger.State()
+	if u, err := state.Unit(unit); err != nil || !s.c.Units.IsOwn(u) {
 		return fmt.Errorf("unit %.80q is none of this authority's, see `dengbei registrant list`: %w", unit, cmp.Or(err, rpc.ErrNotFound))
 	}
 	for _, number := range step.Evidence {
@@ -190,10 +211,10 @@ func (s *Service) checkEvidence(unit string, step supervision.Step) error {
 
 // putStep registers a step, unless somebody else's has taken its number.
 func (s *Service) putStep(ctx context.Context, c *registrypb.Step) (*nodepb.Matter, error) {
-	if _, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutStep{PutStep: c}}); err != nil {
+	if _, err := s.c.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutStep{PutStep: c}}); err != nil {
 		return nil, err
 	}
-	all, err := s.ledger.State().Matters(c.GetCentre(), c.GetMatter())
+	all, err := s.c.Ledger.State().Matters(c.GetCentre(), c.GetMatter())
 	if err != nil || len(all) == 0 || len(all[0]) < int(c.GetNumber()) {
 		return nil, fmt.Errorf("look at matter %x in a moment: %w", c.GetMatter(), cmp.Or(err, rpc.ErrOutcomeUnknown))
 	}
@@ -206,13 +227,13 @@ func (s *Service) putStep(ctx context.Context, c *registrypb.Step) (*nodepb.Matt
 
 // DueMatters are checks whose term is near, and those in which it is the authority's turn.
 func (s *Service) DueMatters(_, horizon time.Time) (items []*nodepb.DueItem, _ error) {
-	all, err := s.ledger.State().Matters(s.cfg.Centre, nil)
+	all, err := s.c.Ledger.State().Matters(s.c.Node.Centre, nil)
 	for _, steps := range all {
 		last := steps[len(steps)-1]
 		if steps[0].GetKind() != supervision.Plan || last.GetKind() == supervision.Closure || last.GetUntilMillis() > horizon.UnixMilli() {
 			continue
 		}
-		if _, lost := s.keys.OpenHidden(last.GetSealed()); lost != nil { // without its key nobody can take a step
+		if _, lost := s.c.Keys.OpenHidden(last.GetSealed()); lost != nil { // without its key nobody can take a step
 			continue
 		}
 		item := call.Remind(&nodepb.DueItem{Kind: "supervision", Subject: hex.EncodeToString(last.GetMatter()), UntilMillis: last.GetUntilMillis()},
@@ -230,7 +251,7 @@ func (s *Service) DueNotices(ctx context.Context) (items []*nodepb.DueItem, _ er
 	all, err := s.mattersInView(nil)
 	ofUnit := rpc.CallerOf(ctx).Subject.Has(identity.Registrant)
 	for _, steps := range all {
-		if last := steps[len(steps)-1]; last.GetKind() != supervision.Notice || !ofUnit && last.GetCentre() == s.cfg.Centre {
+		if last := steps[len(steps)-1]; last.GetKind() != supervision.Notice || !ofUnit && last.GetCentre() == s.c.Node.Centre {
 			continue
 		}
 		if m, _ := s.openMatter(ctx, steps, 1); m != nil {

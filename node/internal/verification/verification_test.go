@@ -1,12 +1,16 @@
-package records
+package verification
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
+	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/keyring"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 )
 
 func TestQuestionsThatCannotBeMeant(t *testing.T) {
@@ -58,9 +62,34 @@ func TestQuestionsThatCannotBeMeant(t *testing.T) {
 		{"the archive for somebody else", subject("wang", identity.Custodian), &nodepb.Question{Asker: "x"}, true, true},
 		{"the archive for itself", subject("wang", identity.Custodian), &nodepb.Question{}, true, false},
 	} {
-		n.cfg.AutomaticVerification = tt.automatic
+		n.c.Node.AutomaticVerification = tt.automatic
 		if got := n.waits(tt.who, tt.give); got != tt.want {
 			t.Errorf("%s: waits = %t; want %t", tt.name, got, tt.want)
+		}
+	}
+}
+
+// An authority answers its own people; those of other centres ask at their own node, whatever their role.
+func TestVerificationsAreForTheCentresOwnPeople(t *testing.T) {
+	n := &Service{c: Config{Node: config.Config{Centre: "330102", AutomaticVerification: true}, Keys: &keyring.Keys{}}}
+	s := VerificationsServer{Service: n}
+	for _, who := range []identity.Subject{
+		{Network: "test", Code: "330100", Serial: 1, Account: "registrar", Roles: []identity.Role{identity.Registrar}}, // above it
+		{Network: "test", Code: "330282", Serial: 1, Account: "unit", Roles: []identity.Role{identity.Registrant}},
+	} {
+		ctx := rpc.WithCaller(t.Context(), identity.Peer{Subject: who, Verified: true})
+		for name, call := range map[string]func() error{
+			"Ask": func() error {
+				_, err := s.Ask(ctx, &nodepb.AskRequest{Question: &nodepb.Question{Number: "1", Purpose: "x"}})
+				return err
+			},
+			"List":   func() error { _, err := s.List(ctx, &nodepb.ListVerificationsRequest{}); return err },
+			"Show":   func() error { _, err := s.Show(ctx, &nodepb.ShowVerificationRequest{}); return err },
+			"Decide": func() error { _, err := s.Decide(ctx, &nodepb.DecideVerificationRequest{}); return err },
+		} {
+			if err := call(); !errors.Is(err, rpc.ErrDenied) {
+				t.Errorf("%s by %s = %v; want ErrDenied", name, who, err)
+			}
 		}
 	}
 }

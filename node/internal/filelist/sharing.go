@@ -1,4 +1,4 @@
-package records
+package filelist
 
 import (
 	"cmp"
@@ -15,7 +15,7 @@ import (
 )
 
 // Sharing returns the positions of about limit other records of this centre that have one of a record's files, or of its archival codes.
-func (f *FileLists) Sharing(ctx context.Context, rec *registrypb.Record, limit int) ([]uint64, error) {
+func (f *Lists) Sharing(ctx context.Context, rec *registrypb.Record, limit int) ([]uint64, error) {
 	files, err := f.list(ctx, rec)
 	if err != nil {
 		return nil, err
@@ -37,8 +37,8 @@ func (f *FileLists) Sharing(ctx context.Context, rec *registrypb.Record, limit i
 	return slices.Sorted(maps.Keys(found)), nil
 }
 
-// Uncompared returns, up to limit, the records with content whose files [FileLists.Sharing] does not know, apart from the one at a position.
-func (f *FileLists) Uncompared(ctx context.Context, except uint64, limit int) (all []*registrypb.Record, _ error) {
+// Uncompared returns, up to limit, the records with content whose files [Lists.Sharing] does not know, apart from the one at a position.
+func (f *Lists) Uncompared(ctx context.Context, except uint64, limit int) (all []*registrypb.Record, _ error) {
 	seqs, err := f.catalogue.Unlisted(ctx, time.Now().AddDate(1, 0, 0), limit)
 	for _, seq := range seqs {
 		rec, err := f.ledger.State().RecordBySeq(seq)
@@ -57,19 +57,19 @@ const maxUnlistedRead = 100
 
 // RegisteredWith returns the positions of this centre's records that were registered with one of some files, up to limit for each file, and the
 // repositories of the records that could not be compared.
-func (s *Service) RegisteredWith(ctx context.Context, files map[digest.Digest]bool, limit int) (seqs []uint64, unsearched []string, _ error) {
-	watermark, err := s.catalogue.Watermark(ctx)
+func (f *Lists) RegisteredWith(ctx context.Context, files map[digest.Digest]bool, limit int) (seqs []uint64, unsearched []string, _ error) {
+	watermark, err := f.catalogue.Watermark(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	newer, err := s.ledger.State().Records(watermark, limit)
+	newer, err := f.ledger.State().Records(watermark, limit)
 	if err != nil || len(newer) == limit {
 		return nil, nil, cmp.Or(err, registry.ErrRebuilding)
 	}
 	newer = slices.DeleteFunc(newer, func(r *registrypb.Record) bool {
-		return s.ledger.State().Divisions().CentreOf(r.GetAuthority()) != s.cfg.Centre || registry.StateOf(r) == life.Destroyed
+		return f.ledger.State().Divisions().CentreOf(r.GetAuthority()) != f.centre || registry.StateOf(r) == life.Destroyed
 	})
-	unlisted, err := s.files.Uncompared(ctx, math.MaxUint64, math.MaxInt32) // first, or one that is listed meanwhile would be missed
+	unlisted, err := f.Uncompared(ctx, math.MaxUint64, math.MaxInt32) // first, or one that is listed meanwhile would be missed
 	if err != nil {
 		return nil, nil, err
 	}
@@ -77,7 +77,7 @@ func (s *Service) RegisteredWith(ctx context.Context, files map[digest.Digest]bo
 	for i, rec := range append(unlisted, newer...) {
 		var has []digest.Digest
 		if i < maxUnlistedRead {
-			has, err = s.files.list(ctx, rec)
+			has, err = f.list(ctx, rec)
 		}
 		if err != nil || i >= maxUnlistedRead {
 			unsearched = append(unsearched, rec.GetRepository())
@@ -86,7 +86,7 @@ func (s *Service) RegisteredWith(ctx context.Context, files map[digest.Digest]bo
 		}
 	}
 	for file := range files {
-		holding, _, err := s.catalogue.Holding(ctx, file, "", limit)
+		holding, _, err := f.catalogue.Holding(ctx, file, "", limit)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -98,7 +98,7 @@ func (s *Service) RegisteredWith(ctx context.Context, files map[digest.Digest]bo
 }
 
 // FilesOf returns the digests of a record's files, and of the members of its containers.
-func (s *Service) FilesOf(ctx context.Context, rec *registrypb.Record) ([]digest.Digest, error) {
-	_, all, err := s.files.digests(ctx, rec)
+func (f *Lists) FilesOf(ctx context.Context, rec *registrypb.Record) ([]digest.Digest, error) {
+	_, all, err := f.digests(ctx, rec)
 	return all, err
 }

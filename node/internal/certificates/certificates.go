@@ -1,9 +1,12 @@
-package checkpoint
+// Package certificates renders and serves what proves an entry of the log: certificates, item proofs and status files. It stores nothing,
+// for each is rendered from the state.
+package certificates
 
 import (
 	"errors"
 	"fmt"
 
+	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
@@ -14,7 +17,7 @@ import (
 )
 
 // CertificateOf renders the certificate of a record from the state. Rendered anywhere, at any time, it is the same: the
-// checkpoint is the one of CoveredBy, and the signatures are registered. Time-stamps are added at its end as the registry gets
+// checkpoint is the one of [checkpoint.CoveredBy], and the signatures are registered. Time-stamps are added at its end as the registry gets
 // them. A node that cannot open the hidden fields discloses none of them.
 // It returns the policy of that checkpoint beside it.
 func CertificateOf(state *registry.State, k *keyring.Keys, rec *registrypb.Record) ([]byte, *tlog.Policy, error) {
@@ -22,7 +25,7 @@ func CertificateOf(state *registry.State, k *keyring.Keys, rec *registrypb.Recor
 		return nil, nil, fmt.Errorf("%w: its authority has not signed the statement yet: %w",
 			message.New("about.record", "record", rec.GetNumber()), rpc.ErrNotPublished)
 	}
-	cp, policy, err := CoveredBy(state, rec.GetSeq())
+	cp, policy, err := checkpoint.CoveredBy(state, rec.GetSeq())
 	if err != nil {
 		return nil, nil, message.New("about.record", "record", rec.GetNumber()).Wrap(err)
 	}
@@ -34,7 +37,7 @@ func CertificateOf(state *registry.State, k *keyring.Keys, rec *registrypb.Recor
 	if err != nil {
 		return nil, nil, err
 	}
-	times, err := timesOf(state, network.GetOrigin(), cp)
+	times, err := checkpoint.TimesOf(state, network.GetOrigin(), cp)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -64,33 +67,4 @@ func CertificateOf(state *registry.State, k *keyring.Keys, rec *registrypb.Recor
 		raw, err = certificate.Build(in)
 	}
 	return raw, policy, err
-}
-
-// CoveredBy returns the checkpoint on which the proof of a position in the log stands, and its policy: the first published one that
-// covers the position since the log has a policy.
-func CoveredBy(state *registry.State, seq uint64) (*registrypb.Checkpoint, *tlog.Policy, error) {
-	for at := seq; ; {
-		cp, err := state.CheckpointCovering(at)
-		if errors.Is(err, registry.ErrNotFound) {
-			return nil, nil, fmt.Errorf("position %d of the log: %w", seq, rpc.ErrNotPublished)
-		}
-		if err != nil {
-			return nil, nil, err
-		}
-		policy, err := state.PolicyOf(cp)
-		if !errors.Is(err, registry.ErrNotFound) {
-			return cp, policy, err
-		}
-		at = cp.GetSize() // the first position that it does not cover
-	}
-}
-
-// TitleOf returns what this node may know of a record's title and totals.
-func TitleOf(k *keyring.Keys, rec *registrypb.Record) (title string, files, sizeBytes uint64) {
-	title = rec.GetContent().GetTitle()
-	hidden, err := k.OpenHidden(rec.GetContent().GetSealed())
-	if err != nil {
-		return title, 0, 0
-	}
-	return hidden.Title()
 }

@@ -1,4 +1,4 @@
-package records
+package recordinfo
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 
 // Summary describes the items that a record was registered with, without rows; nil if that is not known. Of a blocked record only their
 // number and years are.
-func (s *Service) Summary(ctx context.Context, rec *registrypb.Record) *item.Contents {
+func (s *Reader) Summary(ctx context.Context, rec *registrypb.Record) *item.Contents {
 	if registry.Blocked(rec) {
 		if f := s.KeptFigures(rec.GetSeq()); f.Items > 0 {
 			return &item.Contents{Items: f.Items, FirstYear: f.Years[0], LastYear: f.Years[1]}
@@ -23,18 +23,18 @@ func (s *Service) Summary(ctx context.Context, rec *registrypb.Record) *item.Con
 		return nil
 	}
 	var sealed nodepb.SubmittedPackage
-	if hidden, err := s.keys.OpenRecord(rec); err == nil && protojson.Unmarshal([]byte(hidden.Fields[SealedHandover]), &sealed) == nil && sealed.GetContents() != nil {
+	if hidden, err := s.c.Keys.OpenRecord(rec); err == nil && protojson.Unmarshal([]byte(hidden.Fields[SealedHandover]), &sealed) == nil && sealed.GetContents() != nil {
 		return rpc.ContentsOf(sealed.GetContents())
 	}
 	c := &item.Contents{}
-	if s.files.lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error { c.Add(it); return nil }) != nil {
+	if s.c.Items.Each(ctx, rec, func(_ item.ID, it *item.Item) error { c.Add(it); return nil }) != nil {
 		return nil
 	}
 	return c
 }
 
-// Contents is [Service.Summary] for several records, with the rows that can still be read.
-func (s *Service) Contents(ctx context.Context, all ...*registrypb.Record) *item.Contents {
+// Contents is [Reader.Summary] for several records, with the rows that can still be read.
+func (s *Reader) Contents(ctx context.Context, all ...*registrypb.Record) *item.Contents {
 	sum := &item.Contents{}
 	for _, rec := range all {
 		c := s.Summary(ctx, rec)
@@ -42,7 +42,7 @@ func (s *Service) Contents(ctx context.Context, all ...*registrypb.Record) *item
 			return nil
 		}
 		add := func(_ item.ID, it *item.Item) error { c.AddRow(it, TitleWithheld(ctx, it)); return nil }
-		if len(sum.Rows) < item.MaxRows && !registry.Blocked(rec) && s.files.lists.Each(ctx, rec, add) != nil {
+		if len(sum.Rows) < item.MaxRows && !registry.Blocked(rec) && s.c.Items.Each(ctx, rec, add) != nil {
 			c.Rows = nil
 		}
 		sum.Merge(c)

@@ -1,4 +1,4 @@
-package records
+package units
 
 import (
 	"context"
@@ -19,7 +19,6 @@ func (s *Service) Preconditions() call.Checks {
 		nodepb.Browsers_Invite_FullMethodName:       call.CheckOf(s.CheckBrowserInvitation),
 		nodepb.Registrants_Change_FullMethodName:    call.CheckOf(s.CheckChange),
 		nodepb.Registrants_Propose_FullMethodName:   call.CheckOf(s.CheckProposal),
-		nodepb.Successions_Assign_FullMethodName:    call.CheckOf(s.CheckAssignment),
 	}
 }
 
@@ -46,7 +45,7 @@ func (s *Service) checkUnit(ctx context.Context, d *draft) error {
 	if err != nil {
 		return err
 	}
-	return s.ledger.Check(c)
+	return s.c.Ledger.Check(c)
 }
 
 // CheckRegistrant checks a request for [RegistrationServer.AddRegistrant].
@@ -54,11 +53,11 @@ func (s *Service) CheckRegistrant(ctx context.Context, req *nodepb.AddRegistrant
 	if _, _, err := s.credentialOf(ctx, req); err != nil {
 		return err
 	}
-	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return err
 	}
 	for _, id := range req.GetSucceeds() {
-		if _, err := s.ledger.State().Registrant(id); errors.Is(err, registry.ErrNotFound) {
+		if _, err := s.c.Ledger.State().Registrant(id); errors.Is(err, registry.ErrNotFound) {
 			return fmt.Errorf("registrant %s cannot succeed %.64q: %w", req.GetId(), id, registry.ErrUnknownRegistrant)
 		}
 	}
