@@ -1,0 +1,36 @@
+package archtest
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// docs/architecture.md has a row for each public package, and for no other.
+func TestEveryPublicPackageIsDescribed(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join(root(t), "docs", "architecture.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(page), "\n## Public packages\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	rows := map[string]bool{}
+	for _, m := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\| [^|]").FindAllStringSubmatch(section, -1) {
+		rows[m[1]] = true
+	}
+	for _, p := range packages(t) {
+		if len(p.GoFiles) == 0 || slices.Contains(strings.Split(p.name(), "/"), "internal") {
+			continue
+		}
+		if !rows[p.name()] {
+			t.Errorf("package %s has no row under Public packages in docs/architecture.md: add one, or move it under internal", p.name())
+		}
+		delete(rows, p.name())
+	}
+	for name := range rows {
+		t.Errorf("docs/architecture.md describes %s, which is no public package", name)
+	}
+}
