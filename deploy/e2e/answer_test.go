@@ -22,7 +22,7 @@ import (
 func TestKilledBeforeTheAnswer(t *testing.T) {
 	t.Parallel()
 	const county, count, looks = "330282", 300, 1000
-	n := five(t, nil)
+	n := someOfFive(t, "330000", "330100", county)
 	c, other := n.Centre(county), n.Centre("330100")
 	all := pack(t, []*network.Centre{c}, "应答之前", count)
 	l := handIn(t.Context(), all, 16)

@@ -25,7 +25,7 @@ import (
 func TestBitFlips(t *testing.T) {
 	t.Parallel()
 	const owner, rotten, sound = "330102", "330000", "330200"
-	n := five(t, nil)
+	n := someOfFive(t, rotten, sound, owner)
 	c := n.Centre(owner)
 
 	// One after the other: each gets a snapshot of its own, and with it packs of its own.

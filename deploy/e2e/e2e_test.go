@@ -19,6 +19,7 @@ import (
 	"go.uber.org/goleak"
 	"golang.org/x/sync/errgroup"
 
+	"dengbei/chunkstore/chunktest/ramdisk"
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -36,6 +37,7 @@ func run(m *testing.M) int {
 	if os.Getenv(network.EnvRun) != "1" {
 		return m.Run()
 	}
+	ramdisk.Use() // a killed process loses the same there as on a disk
 	dir, err := os.MkdirTemp("", "dengbei-e2e-bin-")
 	if err == nil {
 		defer os.RemoveAll(dir)
@@ -65,10 +67,17 @@ func five(t *testing.T, adapt func(*network.Spec)) *network.Network {
 			adapt(&specs[i])
 		}
 	}
-	began := time.Now()
-	n := network.Start(t, programs, specs)
-	t.Logf("five centres serve after %.1f s", time.Since(began).Seconds())
-	return n
+	return network.Start(t, programs, specs)
+}
+
+// someOfFive starts only those of the five centres that have the given codes.
+func someOfFive(t *testing.T, codes ...string) *network.Network {
+	t.Helper()
+	specs := slices.DeleteFunc(network.Five(), func(s network.Spec) bool { return !slices.Contains(codes, s.Code) })
+	for i := range specs {
+		specs[i].Holders = slices.DeleteFunc(specs[i].Holders, func(code string) bool { return !slices.Contains(codes, code) })
+	}
+	return network.Start(t, programs, specs)
 }
 
 // content is n bytes that follow from seed alone.

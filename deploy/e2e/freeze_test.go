@@ -18,7 +18,7 @@ import (
 // TestFrozenLeaderSaysNothingOld stops the leader's process, as a machine that swaps or is moved does, until another centre leads and has
 // registered something. The first thing the old leader is asked when it goes on is about that: it still believes that it leads.
 func TestFrozenLeaderSaysNothingOld(t *testing.T) {
-	n := five(t, nil)
+	n := someOfFive(t, "330000", "330100", "330200")
 	leader := n.Leader(t)
 	other := n.Centres[slices.IndexFunc(n.Centres, func(c *network.Centre) bool { return c.Voter && c != leader })]
 	leader.Freeze(t)

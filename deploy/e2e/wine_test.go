@@ -28,7 +28,8 @@ func startWine(t *testing.T) *wine {
 	w := &wine{dir: t.TempDir()}
 	root, err := network.ModuleRoot()
 	must(t, err)
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", w.dir, "./cmd/dengbei")
+	// The flags are those of the step build in .ci/run, whose cache this uses.
+	build := exec.CommandContext(t.Context(), "go", "build", "-gcflags=all=-N -l -dwarf=false", "-o", w.dir, "./cmd/dengbei")
 	build.Dir, build.Env = root, append(os.Environ(), "GOOS=windows", "GOARCH=amd64", "CGO_ENABLED=0")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("build the Windows client: %v\n%s", err, out)

@@ -84,9 +84,11 @@ func Start(t testing.TB, p Programs, specs []Spec) *Network {
 	}
 	n := &Network{Programs: p, dir: dir, launcher: launch.New()}
 	t.Cleanup(func() { n.close(t) })
+	began := time.Now()
 	if err := n.found(t.Context(), specs); err != nil {
 		t.Fatalf("start the network: %v", err)
 	}
+	t.Logf("a network of %d is founded after %.1f s", len(specs), time.Since(began).Seconds())
 	return n
 }
 
