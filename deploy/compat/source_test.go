@@ -3,11 +3,16 @@
 package compat
 
 import (
+	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 )
+
+// envBuf names an installed buf. Without it buf is compiled, which takes minutes.
+const envBuf = "DENGBEI_BUF"
 
 // changeableConstants are exported constants whose value is meant to change between releases.
 var changeableConstants = []string{"registry.BuildLevel"}
@@ -24,6 +29,10 @@ func TestGoNames(t *testing.T) {
 
 func TestProtoFiles(t *testing.T) {
 	t.Parallel()
-	mustOutput(t, current.src, "go", "tool", "-modfile=.ci/tools/go.mod", "buf", "breaking",
-		"--config", ".ci/buf.yaml", "--against", newest.src, "--against-config", ".ci/buf.yaml")
+	buf := []string{"go", "tool", "-modfile=.ci/tools/go.mod", "buf"}
+	if installed, err := exec.LookPath(os.Getenv(envBuf)); err == nil {
+		buf = []string{installed}
+	}
+	mustOutput(t, current.src, buf[0], append(buf[1:], "breaking",
+		"--config", ".ci/buf.yaml", "--against", newest.src, "--against-config", ".ci/buf.yaml")...)
 }
