@@ -1,8 +1,10 @@
 package archtest
 
 import (
+	"bytes"
 	"errors"
 	"go/ast"
+	"go/doc"
 	"go/parser"
 	"go/token"
 	"io/fs"
@@ -10,6 +12,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -219,6 +222,147 @@ func TestFileRulesFindBreaches(t *testing.T) {
 				t.Errorf("breaches = %q; want %d", got, tt.want)
 			}
 		})
+	}
+}
+
+// lastName returns the identifier that an expression ends in, or "".
+func lastName(e ast.Expr) string {
+	switch e := e.(type) {
+	case *ast.Ident:
+		return e.Name
+	case *ast.SelectorExpr:
+		return e.Sel.Name
+	}
+	return ""
+}
+
+// qualified returns "import/path.Name" for a name of another package, or "".
+func qualified(e ast.Expr, imports map[string]string) string {
+	if sel, ok := e.(*ast.SelectorExpr); ok {
+		if x, ok := sel.X.(*ast.Ident); ok && imports[x.Name] != "" {
+			return imports[x.Name] + "." + sel.Sel.Name
+		}
+	}
+	return ""
+}
+
+func endsInError(f *ast.FuncType) bool {
+	return f.Results.NumFields() > 0 && lastName(f.Results.List[len(f.Results.List)-1].Type) == "error"
+}
+
+// errorFunctions maps the name of each function and method with one result to whether that is an error in all its declarations.
+func errorFunctions(all []source) map[string]bool {
+	out := map[string]bool{}
+	for _, s := range all {
+		for _, d := range s.file.Decls {
+			if f, ok := d.(*ast.FuncDecl); ok && f.Type.Results.NumFields() == 1 && !doc.IsPredeclared(f.Name.Name) {
+				soFar, seen := out[f.Name.Name]
+				out[f.Name.Name] = (soFar || !seen) && endsInError(f.Type)
+			}
+		}
+	}
+	return out
+}
+
+var errorName = regexp.MustCompile(`^[eE]rr($|[A-Z0-9])|[a-z]Err$`)
+
+// yieldsError reports whether a call of cmp.Or, below the nodes of stack, is over errors. It goes by syntax, because type information would
+// need the whole module compiled: an argument is an error by its name or its function, or the result is assigned or returned as one.
+func yieldsError(or *ast.CallExpr, stack []ast.Node, errorFuncs map[string]bool) bool {
+	isError := func(e ast.Expr) bool {
+		if call, ok := e.(*ast.CallExpr); ok {
+			return errorFuncs[lastName(call.Fun)]
+		}
+		return errorName.MatchString(lastName(e))
+	}
+	if slices.ContainsFunc(or.Args, isError) {
+		return true
+	}
+	switch parent := stack[len(stack)-1].(type) {
+	case *ast.AssignStmt:
+		return isError(parent.Lhs[slices.Index(parent.Rhs, ast.Expr(or))])
+	case *ast.ReturnStmt:
+		last := parent.Results[len(parent.Results)-1] == or
+		for _, outer := range slices.Backward(stack) {
+			switch f := outer.(type) {
+			case *ast.FuncLit:
+				return last && endsInError(f.Type)
+			case *ast.FuncDecl:
+				return last && endsInError(f.Type)
+			}
+		}
+	}
+	return false
+}
+
+// checkErrorChains finds calls in the later arguments of a cmp.Or over errors: they run although an earlier argument has failed.
+// Only errors.New, fmt.Errorf and an Err method, which have no effect, may stand there.
+func checkErrorChains(s source, errorFuncs map[string]bool) []string {
+	imports := s.imports()
+	var out []string
+	ast.PreorderStack(s.file, nil, func(n ast.Node, stack []ast.Node) bool {
+		or, ok := n.(*ast.CallExpr)
+		if !ok || qualified(or.Fun, imports) != "cmp.Or" || len(or.Args) < 2 || !yieldsError(or, stack, errorFuncs) {
+			return true
+		}
+		for _, arg := range or.Args[1:] {
+			call, ok := ast.Unparen(arg).(*ast.CallExpr)
+			if !ok || lastName(call.Fun) == "Err" || slices.Contains([]string{"errors.New", "fmt.Errorf"}, qualified(call.Fun, imports)) {
+				continue
+			}
+			out = append(out, s.fset.Position(call.Pos()).String()+" calls "+lastName(call.Fun)+" even after a failure, since cmp.Or runs "+
+				"every argument: use if, or errors.Join for clean-up")
+		}
+		return true
+	})
+	return out
+}
+
+// Tests and files with build tags are held to this rule too.
+func TestErrorsAreNotChained(t *testing.T) {
+	dir, errorFuncs, checked := root(t), errorFunctions(sources(t)), 0
+	for _, name := range files(t) {
+		if path.Ext(name) != ".go" {
+			continue
+		}
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // removed, but not yet from the index
+			t.Fatal(err)
+		}
+		if bytes.Contains(text, []byte(`"cmp"`)) {
+			checked++
+			for _, breach := range checkErrorChains(parse(t, name, string(text)), errorFuncs) {
+				t.Error(breach)
+			}
+		}
+	}
+	if checked == 0 {
+		t.Error("no file imports cmp: the rule holds for nothing")
+	}
+}
+
+func TestErrorChainsAreFound(t *testing.T) {
+	const head = `package p; import ("cmp"; "errors"; "fmt"); func save() error; func name() string; func (T) name() error; `
+	for body, want := range map[string]int{
+		`func f() error { return cmp.Or(w.Flush(), w.Sync(), w.Close()) }`:        2,
+		`func f() (int, error) { return 0, cmp.Or(failed, os.Remove(p)) }`:        1,
+		`func f() { g(func() error { return cmp.Or(a(), (b())) }) }`:              1,
+		`func f() { n, err := 1, cmp.Or(a(), b()) }`:                              1,
+		`func f() { report(cmp.Or(errRead, os.Remove(p))) }`:                      1,
+		`func f() { report(cmp.Or(failed, save())) }`:                             1,
+		`func f() error { return cmp.Or(err, errors.Join(a(), b())) }`:            1,
+		`func f() error { return cmp.Or(save(), err, io.EOF) }`:                   0,
+		`func f() error { return cmp.Or(err, ctx.Err(), errors.New("x")) }`:       0,
+		`func f() error { return cmp.Or(err, fmt.Errorf("%s", name())) }`:         0,
+		`func f() error { return errors.Join(err, w.Close()) }`:                   0,
+		`func f() (string, error) { return cmp.Or(given, name()), nil }`:          0,
+		`func f() error { g(func() int { return cmp.Or(a(), b()) }); return nil}`: 0,
+		`func f() { text, err := cmp.Or(given, name()), save() }`:                 0,
+	} {
+		s := parse(t, "node/x.go", head+body)
+		if got := checkErrorChains(s, errorFunctions([]source{s})); len(got) != want {
+			t.Errorf("%s: breaches = %q; want %d", body, got, want)
+		}
 	}
 }
 
