@@ -185,17 +185,26 @@ func (s accountsService) Preconditions() call.Checks {
 			return err
 		}),
 		nodepb.Accounts_Reset_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.AccountRequest) error {
-			return cmp.Or(notOwnAccount(ctx, req.GetAccount()), s.n.accounts.CheckOpen(req.GetAccount()))
+			if err := notOwnAccount(ctx, req.GetAccount()); err != nil {
+				return err
+			}
+			return s.n.accounts.CheckOpen(req.GetAccount())
 		}),
 		nodepb.AccountRescue_Link_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.AccountRequest) error {
 			_, err := s.n.accounts.Rescuable(req.GetAccount())
 			return cmp.Or(notOwnAccount(ctx, req.GetAccount()), err)
 		}),
 		nodepb.Accounts_Close_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.AccountRequest) error {
-			return cmp.Or(notOwnAccount(ctx, req.GetAccount()), s.n.accounts.CheckClose(req.GetAccount()))
+			if err := notOwnAccount(ctx, req.GetAccount()); err != nil {
+				return err
+			}
+			return s.n.accounts.CheckClose(req.GetAccount())
 		}),
 		nodepb.Accounts_Limit_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.LimitRequest) error {
-			return cmp.Or(notOwnAccount(ctx, req.GetAccount()), s.n.accounts.CheckLimits(req.GetAccount(), rpc.LimitsOf(req.GetLimits())))
+			if err := notOwnAccount(ctx, req.GetAccount()); err != nil {
+				return err
+			}
+			return s.n.accounts.CheckLimits(req.GetAccount(), rpc.LimitsOf(req.GetLimits()))
 		}),
 	}
 }
@@ -264,8 +273,14 @@ type rescueService struct {
 
 // Link implements [nodepb.AccountRescueServer].
 func (s rescueService) Link(ctx context.Context, req *nodepb.AccountRequest) (*nodepb.AddAccountReply, error) {
+	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
+		return nil, err
+	}
+	if err := notOwnAccount(ctx, req.GetAccount()); err != nil {
+		return nil, err
+	}
 	a, err := s.n.accounts.Rescuable(req.GetAccount())
-	if err := cmp.Or(call.RequireOwnCentre(ctx, s.n.cfg.Centre), notOwnAccount(ctx, req.GetAccount()), err); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	return s.n.assignByLink(a)

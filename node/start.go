@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -77,7 +78,7 @@ func (p *Prepared) setUp(ctx context.Context, dir, listen string, log *slog.Logg
 		p.web = l
 		return nil
 	}
-	return cmp.Or(err, l.Close())
+	return errors.Join(err, l.Close())
 }
 
 // Run is [Run] for this centre. It may be called once.

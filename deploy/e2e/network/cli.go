@@ -43,7 +43,8 @@ func (n *Network) Alone(ctx context.Context, input string, into any, args ...str
 		err = fmt.Errorf("exit status %d", status)
 	}
 	if into != nil {
-		err = cmp.Or(err, json.NewDecoder(bytes.NewReader(out.stdout)).Decode(into))
+		undecoded := json.NewDecoder(bytes.NewReader(out.stdout)).Decode(into) // a command that fails may print its result too
+		err = cmp.Or(err, undecoded)
 	}
 	if err != nil {
 		return fmt.Errorf("dengbei %s: %w: %s", strings.Join(args, " "), err, out.stderr)
