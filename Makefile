@@ -5,7 +5,7 @@ FUZZ_SECONDS ?= 30
 BENCH_FLAGS ?= --quick
 PLATFORMS ?=
 
-.PHONY: all packages all-packages screenshots vuln build release test race fuzz lint generate reference docs e2e bench ci quick demo clean
+.PHONY: all packages all-packages screenshots vuln build release test race fuzz lint generate reference names docs e2e bench ci quick demo clean
 
 all: build
 
@@ -62,6 +62,10 @@ generate:
 # reference rewrites the pages on commands, configuration and rights from what the programs print.
 reference:
 	go run ./.ci/docscheck -write
+
+# names rewrites the list of exported Go names.
+names:
+	go test ./node/archtest -run '^TestExportedNamesAreListed$$' -write-names
 
 vuln:
 	bash .ci/vuln
