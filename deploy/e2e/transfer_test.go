@@ -198,7 +198,8 @@ func (a *archive) awaitsUnit(t *testing.T, id string) {
 	if must(t, a.try(t.Context(), a.unit, &list, "record transfer list")); len(list.Transfers) != 1 || list.Transfers[0].ID != id {
 		t.Errorf("the unit lists %+v; want %s", list, id)
 	}
-	if must(t, a.try(t.Context(), a.unit, nil, "record transfer form "+id+" -o "+a.Path("form.html"))); !strings.Contains(textOf(t, a.Path("form.html")), "文书档案") {
+	must(t, a.try(t.Context(), a.unit, nil, "record transfer form "+id+" -o "+a.Path("form.html")))
+	if !strings.Contains(textOf(t, a.Path("form.html")), "文书档案") {
 		t.Error("the form lacks a record of the transfer")
 	}
 	var due json.RawMessage

@@ -49,11 +49,13 @@ func newFakeNode(role identity.Role) *fakeNode {
 		"Network/Agreements": &nodepb.AgreementsReply{Agreements: []*registrypb.Agreement{
 			{Id: "330100-330200-1", Owner: "330100", Holder: "330200", Class: "standard", OwnerApprovedAtMillis: 1},
 		}},
-		"Placement/Protection": &nodepb.ProtectionReply{Protection: &registrypb.Protection{Classes: []*registrypb.ProtectionClass{{Name: "standard"}}}},
-		"Registrants/List":     nil,
-		"Registrants/Show":     nil,
-		"Records/Show":         &nodepb.Record{Record: &registrypb.Record{Number: formRecord}},
-		"Purges/Show":          &nodepb.RecordPurge{Id: "new", State: "blocked"},
+		"Placement/Protection": &nodepb.ProtectionReply{
+			Protection: &registrypb.Protection{Classes: []*registrypb.ProtectionClass{{Name: "standard"}}},
+		},
+		"Registrants/List": nil,
+		"Registrants/Show": nil,
+		"Records/Show":     &nodepb.Record{Record: &registrypb.Record{Number: formRecord}},
+		"Purges/Show":      &nodepb.RecordPurge{Id: "new", State: "blocked"},
 		"Settings/Show": &nodepb.EditableSettings{
 			Writable: true, Revision: "7", MailServer: &nodepb.MailServer{}, Recipients: []*nodepb.AlarmRecipient{{Name: "duty"}},
 		},
@@ -235,7 +237,8 @@ func TestFormsShowWhatTheNodeAnswers(t *testing.T) {
 	n := newFakeNode(identity.Operator)
 	n.refusal = &rpc.Error{Code: codes.InvalidArgument, Reason: "INVALID", Message: "no"}
 	w := n.post("recipients/mail", fields)
-	if page := w.Body.String(); w.Code != http.StatusConflict || !strings.Contains(page, `value="mail.example.org:587"`) || strings.Contains(page, "secret-4711") {
+	page := w.Body.String()
+	if w.Code != http.StatusConflict || !strings.Contains(page, `value="mail.example.org:587"`) || strings.Contains(page, "secret-4711") {
 		t.Errorf("status %d; want the form again with what was entered, but no password:\n%s", w.Code, page)
 	}
 	n.refusal = &rpc.Error{Code: codes.FailedPrecondition, Reason: "REVIEW"}

@@ -96,7 +96,8 @@ func TestRecoveredKeyOpensWhatTheLostCentreSealed(t *testing.T) {
 	}
 	must(t, k.AddRecovered(lost.SealingSecrets()), k.AddRecovered(lost.SealingSecrets()))
 	k = loadKeys(t, cfg, nil)
-	if plain, err := k.Unseal(sealed); err != nil || string(plain) != "题名" || len(k.SealingSecrets()) != 2 || k.CheckEscrowed(escrowed) != nil {
+	plain, err := k.Unseal(sealed)
+	if err != nil || string(plain) != "题名" || len(k.SealingSecrets()) != 2 || k.CheckEscrowed(escrowed) != nil {
 		t.Errorf("after a restart: %q, %v with %d keys; want the text, and the lost key once", plain, err, len(k.SealingSecrets()))
 	}
 }
@@ -171,7 +172,8 @@ func TestKeysOfACentre(t *testing.T) {
 			t.Errorf("with another key in the registry: %+v, %v; want one fault", f, err)
 		}
 		f, err := c.Keys.Check(state, c.RegisteredMember())
-		if now, _ := os.ReadFile(path); err != nil || !slices.Equal(f.Repaired, []string{path}) || len(f.Faults) > 0 || !slices.Equal(now, sound) {
+		now, _ := os.ReadFile(path)
+		if err != nil || !slices.Equal(f.Repaired, []string{path}) || len(f.Faults) > 0 || !slices.Equal(now, sound) {
 			t.Errorf("Check = %+v, %v; want the file written again", f, err)
 		}
 	})

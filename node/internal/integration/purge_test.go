@@ -115,9 +115,8 @@ func TestBlockClosesEveryWayToARecord(t *testing.T) {
 	if err != nil || first.GetState() != "blocked" || strings.Contains(first.GetReason(), title) {
 		t.Fatalf("Block = %v, %v; want it blocked, without the title in the reason", first, err)
 	}
-	wantErrors(t, append(ways(registry.ErrBlocked), refusal{
-		"the files of its submission", errorOf(c.Viewer.SubmissionFiles(officer, &nodepb.SubmissionFilesRequest{Id: submission})), registry.ErrBlocked,
-	}))
+	_, err = c.Viewer.SubmissionFiles(officer, &nodepb.SubmissionFilesRequest{Id: submission})
+	wantErrors(t, append(ways(registry.ErrBlocked), refusal{"the files of its submission", err, registry.ErrBlocked}))
 	wantSaid(t, c.Restore(t, number), "may be classified")
 	shown, err := ingest.SubmissionsServer{Service: c.Ingest}.Show(officer, &nodepb.ShowSubmissionRequest{Id: submission, Packages: true})
 	if must(t, err); strings.Contains(shown.String(), title) {

@@ -183,7 +183,8 @@ func TestItemsAreFoundByCatalogueAndText(t *testing.T) {
 			same := func(hit *nodepb.ItemHit, ordinal int) bool {
 				return hit.GetItem().GetId() == servicetest.ItemID(rec, ordinal)
 			}
-			if !slices.EqualFunc(r.GetHits(), ordinals, same) || int(r.GetCount()) != len(ordinals) || first[req] != nil && !proto.Equal(r, first[req]) {
+			if !slices.EqualFunc(r.GetHits(), ordinals, same) || int(r.GetCount()) != len(ordinals) ||
+				first[req] != nil && !proto.Equal(r, first[req]) {
 				t.Errorf("List(%v) = %v; want the items %v, as at first", req, r, ordinals)
 			}
 			first[req] = r

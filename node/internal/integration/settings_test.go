@@ -162,7 +162,8 @@ func TestAdvertise(t *testing.T) {
 		{"192.0.2.1:1", "a.example:1", "a.example:443", "192.0.2.1:1"},
 		{"127.0.0.1:1", "gateway.example:443", "b.example:443", "127.0.0.1:1"},
 	} {
-		s, ctx, shown := openSettings(t, strings.Replace(settingsFile, `"127.0.0.1:7443"`, fmt.Sprintf("%q, advertise: %q", tt.listen, tt.advertised), 1))
+		web := fmt.Sprintf("%q, advertise: %q", tt.listen, tt.advertised)
+		s, ctx, shown := openSettings(t, strings.Replace(settingsFile, `"127.0.0.1:7443"`, web, 1))
 		e := settings.Endpoints{File: s, Certificate: &webcert.Store{}, Restart: func(config.Config) {}}
 		_, unsaved := e.Change(ctx, &nodepb.ChangeEndpointsRequest{Revision: shown.GetRevision(), Host: "127.0.0.1", WebAddress: tt.next})
 		if c, err := config.Load(s.Config.File()); c.Web != (config.Endpoint{Listen: tt.want, Advertise: tt.next}) {

@@ -59,7 +59,8 @@ func TestBacklogOutlivesARestart(t *testing.T) {
 	dueAfterStart := func() *nodepb.DueForTransferReply {
 		t.Helper()
 		c.RewireServices(t)
-		due, err := transfer.Server{Service: c.Transfers}.Due(c.Caller(t, "registrar", identity.Registrar), &nodepb.DueForTransferRequest{Unit: unitID})
+		officer := c.Caller(t, "registrar", identity.Registrar)
+		due, err := transfer.Server{Service: c.Transfers}.Due(officer, &nodepb.DueForTransferRequest{Unit: unitID})
 		must(t, err)
 		return due
 	}
