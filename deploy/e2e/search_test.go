@@ -70,7 +70,7 @@ func TestItemSearch(t *testing.T) {
 		args string
 		want string // the last digit of each code
 	}{
-		{unit, "--text 阳明", "1"}, {unit, "--text 钱塘江", "2"}, {unit, "--retention 永久", "1"},
+		{unit, "--text 阳明", "1"}, {unit, "--text 钱塘江", "2"}, {unit, "--text ｗｓ·２０２３", "12"}, {unit, "--retention 永久", "1"},
 		{officer(county), "--text 科长 --fonds J012 --year 2023", "1"}, {officer(county), "--from 2023-04 --format txt", "2"},
 		{officer(province), "--centre 330102 --text 阳明", "1"}, {officer(province), "--centre 330102 --text 钱塘江", ""}, {officer(province), "--text 阳明", ""},
 	}
