@@ -43,7 +43,7 @@ func TestStartedCentre(t *testing.T) {
 		check(t, err)
 		c := &startedCentre{t: t, dir: filepath.Join(t.TempDir(), "centre"), listen: fmt.Sprint("127.0.0.1:", ports[0])}
 		setupURL, kill := c.start(old)
-		officers := c.setUp(setupURL, ports[1], ports[2])
+		officers := c.setUp(old, setupURL, ports[1], ports[2])
 		invite := func(unit, name string) (code string) {
 			return officers[identity.Registrar].post("/console/browsers", url.Values{"unit": {"330100/" + unit}, "name": {name}}, `/unit/enrol#([\w-]+)`)
 		}
@@ -118,7 +118,7 @@ type officer struct {
 }
 
 // setUp founds a network, enrols the officers, saves their shares and confirms the recovery sheet.
-func (c *startedCentre) setUp(setupURL string, peerPort, gossipPort int) map[identity.Role]officer {
+func (c *startedCentre) setUp(old build, setupURL string, peerPort, gossipPort int) map[identity.Role]officer {
 	form := url.Values{
 		"division": {"330100"}, "authority": {"杭州市档案局"}, "archive": {"杭州市档案馆"}, "storage": {c.dir},
 		"host": {"127.0.0.1"}, "peer": {fmt.Sprint(peerPort)}, "gossip": {fmt.Sprint(gossipPort)},
@@ -142,6 +142,9 @@ func (c *startedCentre) setUp(setupURL string, peerPort, gossipPort int) map[ide
 	}
 	for _, o := range officers {
 		check(c.t, os.WriteFile(o.shareFile, []byte(o.await("/console/share/file", `(?s)^\{.*`)), 0o600))
+		if old.since("0.3") { // the sheet also waits for the shares of the CA
+			o.await("/console/share/file?ca=1", `^\{`)
+		}
 	}
 	installer.await("/setup/sheet", `name="printed"`)
 	installer.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // to the sign-in page
