@@ -1,4 +1,4 @@
-package main
+package cli
 
 import (
 	"errors"
@@ -10,12 +10,11 @@ import (
 
 	"go.uber.org/goleak"
 
-	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
 )
 
 func TestSafeShowsControlCharacters(t *testing.T) {
-	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
+	defer goleak.VerifyNone(t)
 	if got, want := term.Safe("办件·\x1b[31m\n\u202e."), `办件·\u001b[31m\u000a\u202e.`; got != want {
 		t.Errorf("safe() = %q; want %q", got, want)
 	}
@@ -29,14 +28,14 @@ func TestNewDirectoryIsWholeOrNotThere(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, ok := range map[string]bool{"new": true, "empty": true, "full": false, "full/y": false, "link": false, "nowhere/new": false} {
-		if err := cli.NewDirectory(at(name), fill); (err == nil) != ok {
+		if err := NewDirectory(at(name), fill); (err == nil) != ok {
 			t.Errorf("%s: %v; want that it works: %t", name, err, ok)
 		}
 		if _, err := os.Stat(at(name + "/x")); ok && err != nil {
 			t.Error(err)
 		}
 	}
-	if err := cli.NewDirectory(at("cut off"), func(partial string) error { return errors.Join(fill(partial), io.ErrUnexpectedEOF) }); !errors.Is(err, io.ErrUnexpectedEOF) {
+	if err := NewDirectory(at("cut off"), func(partial string) error { return errors.Join(fill(partial), io.ErrUnexpectedEOF) }); !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("newDirectory = %v; want what filling it gave", err)
 	}
 	left, err := os.ReadDir(dir)
@@ -46,18 +45,18 @@ func TestNewDirectoryIsWholeOrNotThere(t *testing.T) {
 }
 
 func TestWriteFileDurableReplacesOnlyIfAsked(t *testing.T) {
-	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
+	defer goleak.VerifyNone(t)
 	path := filepath.Join(t.TempDir(), "f")
-	if err := cli.WriteFileDurable(path, []byte("one"), 0o600, false); err != nil {
+	if err := WriteFileDurable(path, []byte("one"), 0o600, false); err != nil {
 		t.Fatal(err)
 	}
-	if err := cli.WriteFileDurable(path, []byte("two"), 0o600, false); !os.IsExist(err) && !strings.Contains(err.Error(), "exists") {
+	if err := WriteFileDurable(path, []byte("two"), 0o600, false); !os.IsExist(err) && !strings.Contains(err.Error(), "exists") {
 		t.Errorf("second write without replace: %v; want that it exists", err)
 	}
 	if b, _ := os.ReadFile(path); string(b) != "one" {
 		t.Errorf("content %q; want the first", b)
 	}
-	if err := cli.WriteFileDurable(path, []byte("three"), 0o600, true); err != nil {
+	if err := WriteFileDurable(path, []byte("three"), 0o600, true); err != nil {
 		t.Fatal(err)
 	}
 	entries, err := os.ReadDir(filepath.Dir(path))
@@ -74,7 +73,7 @@ func TestWriteFileDurableReplacesFilesOnly(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range []string{link, dir} {
-		if err := cli.WriteFileDurable(path, []byte("x"), 0o600, true); !cli.IsUsage(err) {
+		if err := WriteFileDurable(path, []byte("x"), 0o600, true); !IsUsage(err) {
 			t.Errorf("write over %s: %v; want that it is no regular file", path, err)
 		}
 	}
