@@ -36,6 +36,7 @@ type Account struct {
 	FullName            string                 `protobuf:"bytes,9,opt,name=full_name,json=fullName,proto3" json:"full_name,omitempty"`                                     // of the person; may be empty
 	Issuer              string                 `protobuf:"bytes,10,opt,name=issuer,proto3" json:"issuer,omitempty"`                                                        // of its outside identity; may be empty
 	Subject             string                 `protobuf:"bytes,11,opt,name=subject,proto3" json:"subject,omitempty"`
+	Roles               []string               `protobuf:"bytes,12,rep,name=roles,proto3" json:"roles,omitempty"` // all of them, role first
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -145,6 +146,13 @@ func (x *Account) GetSubject() string {
 		return x.Subject
 	}
 	return ""
+}
+
+func (x *Account) GetRoles() []string {
+	if x != nil {
+		return x.Roles
+	}
+	return nil
 }
 
 // Limits narrow a role down to the records that one of the lists names; to all if they are empty.
@@ -543,6 +551,8 @@ type MeReply struct {
 	Officers      []*Named               `protobuf:"bytes,10,rep,name=officers,proto3" json:"officers,omitempty"`                                                                        // if asked for by one of them: the open accounts
 	Units         []*Named               `protobuf:"bytes,11,rep,name=units,proto3" json:"units,omitempty"`                                                                              // for units_of; none for a registrant
 	AuthorityName string                 `protobuf:"bytes,12,opt,name=authority_name,json=authorityName,proto3" json:"authority_name,omitempty"`                                         // of the centre that answers
+	Roles         []string               `protobuf:"bytes,13,rep,name=roles,proto3" json:"roles,omitempty"`                                                                              // all of them, role first; empty from an earlier build
+	Staffing      string                 `protobuf:"bytes,14,opt,name=staffing,proto3" json:"staffing,omitempty"`                                                                        // of the centre that answers, for its officers: separate or small
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -661,12 +671,27 @@ func (x *MeReply) GetAuthorityName() string {
 	return ""
 }
 
+func (x *MeReply) GetRoles() []string {
+	if x != nil {
+		return x.Roles
+	}
+	return nil
+}
+
+func (x *MeReply) GetStaffing() string {
+	if x != nil {
+		return x.Staffing
+	}
+	return ""
+}
+
 // Named is an entry of a list to choose from.
 type Named struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
-	Role          string                 `protobuf:"bytes,3,opt,name=role,proto3" json:"role,omitempty"` // of an officer
+	Role          string                 `protobuf:"bytes,3,opt,name=role,proto3" json:"role,omitempty"`   // of an officer
+	Roles         []string               `protobuf:"bytes,4,rep,name=roles,proto3" json:"roles,omitempty"` // all of them, role first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -720,6 +745,13 @@ func (x *Named) GetRole() string {
 		return x.Role
 	}
 	return ""
+}
+
+func (x *Named) GetRoles() []string {
+	if x != nil {
+		return x.Roles
+	}
+	return nil
 }
 
 type SessionsRequest struct {
@@ -1830,7 +1862,7 @@ var File_node_nodepb_account_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_account_proto_rawDesc = "" +
 	"\n" +
-	"\x19node/nodepb/account.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x16node/nodepb/rule.proto\"\xe4\x02\n" +
+	"\x19node/nodepb/account.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x16node/nodepb/rule.proto\"\xfa\x02\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12/\n" +
@@ -1843,7 +1875,8 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\tfull_name\x18\t \x01(\tR\bfullName\x12\x16\n" +
 	"\x06issuer\x18\n" +
 	" \x01(\tR\x06issuer\x12\x18\n" +
-	"\asubject\x18\v \x01(\tR\asubject\"o\n" +
+	"\asubject\x18\v \x01(\tR\asubject\x12\x14\n" +
+	"\x05roles\x18\f \x03(\tR\x05roles\"o\n" +
 	"\x06Limits\x12\x18\n" +
 	"\acentres\x18\x01 \x03(\tR\acentres\x12\x14\n" +
 	"\x05units\x18\x02 \x03(\tR\x05units\x12\x14\n" +
@@ -1875,7 +1908,7 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\fwith_columns\x18\x01 \x01(\bR\vwithColumns\x12\x17\n" +
 	"\aname_of\x18\x02 \x03(\tR\x06nameOf\x12#\n" +
 	"\rwith_officers\x18\x03 \x01(\bR\fwithOfficers\x12\x19\n" +
-	"\bunits_of\x18\x04 \x03(\tR\aunitsOf\"\xc3\x04\n" +
+	"\bunits_of\x18\x04 \x03(\tR\aunitsOf\"\xf5\x04\n" +
 	"\aMeReply\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
@@ -1889,18 +1922,21 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\bofficers\x18\n" +
 	" \x03(\v2\x16.dengbei.node.v1.NamedR\bofficers\x12,\n" +
 	"\x05units\x18\v \x03(\v2\x16.dengbei.node.v1.NamedR\x05units\x12%\n" +
-	"\x0eauthority_name\x18\f \x01(\tR\rauthorityName\x1a:\n" +
+	"\x0eauthority_name\x18\f \x01(\tR\rauthorityName\x12\x14\n" +
+	"\x05roles\x18\r \x03(\tR\x05roles\x12\x1a\n" +
+	"\bstaffing\x18\x0e \x01(\tR\bstaffing\x1a:\n" +
 	"\fColumnsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +
 	"\n" +
 	"NamesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"?\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"U\n" +
 	"\x05Named\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
-	"\x04role\x18\x03 \x01(\tR\x04role\"\x11\n" +
+	"\x04role\x18\x03 \x01(\tR\x04role\x12\x14\n" +
+	"\x05roles\x18\x04 \x03(\tR\x05roles\"\x11\n" +
 	"\x0fSessionsRequest\"E\n" +
 	"\rSessionsReply\x124\n" +
 	"\bsessions\x18\x01 \x03(\v2\x18.dengbei.node.v1.SessionR\bsessions\"\x1f\n" +
