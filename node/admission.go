@@ -75,11 +75,18 @@ func (n *Node) admitOwn(a rpc.Arrival, bare bool) (identity.Peer, error) {
 		}
 		return p, err
 	}
-	p.Subject, p.Verified, p.Session, p.Limits = n.services.Cluster.AccountSubject(n.serverID, who.Name, who.Role), true, session.ID, who.Limits
+	p.Subject, p.Verified, p.Session, p.Limits = n.subjectOf(who), true, session.ID, who.Limits
 	if t := session.Token; t != nil && !opens(t, a.Method) {
 		return p, fmt.Errorf("the API token %s is not for %s: %w", t.Name, access.Short(a.Method), rpc.ErrDenied)
 	}
 	return p, nil
+}
+
+// subjectOf returns who an account of this centre is once it has signed in: with all its roles, where a credential has only the first.
+func (n *Node) subjectOf(a account.Account) identity.Subject {
+	s := n.services.Cluster.AccountSubject(n.serverID, a.Name, a.Role)
+	s.Roles = a.Roles()
+	return s
 }
 
 // opens reports whether an API token is good for a method. Any may ask whose it is.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"dengbei/node/access"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
 	"dengbei/node/nodepb"
@@ -47,7 +48,7 @@ func (n *Node) nameOf(id string) string {
 func (n *Node) officerChoices() (all []*nodepb.Named) {
 	for _, a := range n.accounts.List() {
 		if !a.Closed {
-			all = append(all, &nodepb.Named{Id: a.Name, Name: a.FullName, Role: string(a.Role)})
+			all = append(all, &nodepb.Named{Id: a.Name, Name: a.FullName, Role: string(a.Role), Roles: access.Names(a.Roles())})
 		}
 	}
 	return all

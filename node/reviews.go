@@ -4,7 +4,6 @@ import (
 	"maps"
 	"sync"
 
-	"dengbei/node/identity"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/dualcontrol"
 )
@@ -18,9 +17,7 @@ func (n *Node) wireDualControl() {
 	n.dualControl = dualcontrol.New(dualcontrol.Config{
 		Centre: n.cfg.Centre, ServerID: n.serverID, Log: n.log, Incidents: n.incidents, Stopping: n.stopping, Store: n.reviews, Accounts: n.accounts,
 		Checks: n.preconditions(), Handlers: handlers, Name: n.nameOf, Restrict: n.restrict, Oversee: n.oversee, Audit: n.oversight.Note, Digest: n.digestOf,
-		Subject: func(account string, role identity.Role) identity.Subject {
-			return n.services.Cluster.AccountSubject(n.serverID, account, role)
-		},
+		Subject: n.subjectOf,
 	})
 }
 

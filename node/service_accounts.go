@@ -72,7 +72,10 @@ func (s accountsService) Me(ctx context.Context, req *nodepb.MeRequest) (me *nod
 	me = &nodepb.MeReply{
 		Account: p.Subject.Account, Role: string(p.Subject.Roles[0]), Code: p.Subject.Code, Serial: p.Subject.Serial,
 		Limits: rpc.LimitsMessage(p.Limits), Session: p.Session, Visitor: p.Subject.Code != s.n.cfg.Centre,
-		Names: s.n.namesFor(p.Subject, req.GetNameOf()), AuthorityName: s.n.cfg.Current().AuthorityName,
+		Names: s.n.namesFor(p.Subject, req.GetNameOf()), AuthorityName: s.n.cfg.Current().AuthorityName, Roles: access.Names(p.Subject.Roles),
+	}
+	if p.Subject.Officer() && !me.GetVisitor() {
+		me.Staffing = string(s.n.accounts.Staffing())
 	}
 	if req.GetWithOfficers() && p.Subject.Officer() && !me.GetVisitor() {
 		me.Officers = s.n.officerChoices()
@@ -147,6 +150,7 @@ func (s accountsService) view(a account.Account) *nodepb.Account {
 	v := &nodepb.Account{
 		Name: a.Name, Role: string(a.Role), Limits: rpc.LimitsMessage(a.Limits), Key: a.Key, State: "active", FullName: a.FullName,
 		AddedAtMillis: call.MillisOf(a.Added), SignedInAtMillis: call.MillisOf(a.SignedIn), Issuer: a.External.Issuer, Subject: a.External.Subject,
+		Roles: access.Names(a.Roles()),
 	}
 	if !a.OneTime && !a.PasswordSince.IsZero() {
 		v.PasswordUntilMillis = a.PasswordSince.Add(s.n.cfg.Accounts.PasswordAge).UnixMilli()

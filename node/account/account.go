@@ -40,6 +40,8 @@ type Account struct {
 	Limits identity.Limits `json:"limits,omitzero"`
 	Key    string          `json:"key,omitempty"` // hex of [identity.KeySHA256] of its credential; empty: one-time codes are its second factor
 
+	Further RoleSet `json:"further_roles,omitempty"` // besides Role, in a small archive; a credential carries Role alone
+
 	FullName  string `json:"full_name,omitempty"`  // of the person
 	FromSetup bool   `json:"from_setup,omitempty"` // [Store.AssignFirst] has made it
 
@@ -70,6 +72,7 @@ const format = "dengbei/accounts/v1"
 // content is the file. Slices in it are replaced, never written to.
 type content struct {
 	Format   string             `json:"format"`
+	Staffing Staffing           `json:"staffing,omitempty"`
 	Accounts map[string]entry   `json:"accounts"`
 	Sessions map[string]Session `json:"sessions"` // by the SHA-256 of their secret, hex
 }
@@ -101,7 +104,7 @@ func Open(path string, p Policy) (*Store, error) {
 	case err != nil && !errors.Is(err, durable.ErrDamaged):
 		return nil, fmt.Errorf("accounts: %w", err)
 	case !found:
-		s.content = content{format, map[string]entry{}, map[string]Session{}}
+		s.content = content{Format: format, Accounts: map[string]entry{}, Sessions: map[string]Session{}}
 	case err != nil || c.Format != format || c.Accounts == nil || c.Sessions == nil: // err would quote from the file
 		return nil, fmt.Errorf("accounts: %s is damaged, or not of format %s: put it aside, and the node makes its first accounts anew", path, format)
 	}
@@ -124,7 +127,8 @@ func (s *Store) file() durable.JSONFile[content] {
 func (s *Store) change(f func(*content) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	next := content{format, maps.Clone(s.content.Accounts), maps.Clone(s.content.Sessions)}
+	next := s.content
+	next.Accounts, next.Sessions = maps.Clone(next.Accounts), maps.Clone(next.Sessions)
 	if err := f(&next); err != nil {
 		return err
 	}
@@ -191,7 +195,8 @@ type Assignment struct {
 	Key     string // as in [Account]
 	Replace bool   // the account may be there: its role and second factor end, with its sessions and API tokens
 
-	FullName string // empty: it stays as it is
+	FullName string  // empty: it stays as it is
+	Further  RoleSet // as in [Account]
 }
 
 // Assignable returns why [Store.Assign] would refuse, matching [ErrRule] or [ErrConflict].
@@ -211,6 +216,9 @@ func (c *content) assignable(a Assignment) error {
 	if !ValidFullName(a.FullName) {
 		return fmt.Errorf("name %.64q: want at most %d characters on one line: %w", a.FullName, maxFullName, ErrRule)
 	}
+	if a.Further != 0 && c.Staffing != Small {
+		return fmt.Errorf("under full separation (三员分立) %s has one role: %w", a.Name, ErrConflict)
+	}
 	for _, other := range c.Accounts {
 		if a.Key != "" && other.Key == a.Key && other.Name != a.Name {
 			return fmt.Errorf("that is the key of %s, and two accounts are two people: give %s a key of his own: %w", other.Name, a.Name, ErrConflict)
@@ -221,7 +229,7 @@ func (c *content) assignable(a Assignment) error {
 	case !there:
 	case had.Closed:
 		return fmt.Errorf("account %s was closed, and its name stands in decisions: take another one: %w", a.Name, ErrRule)
-	case had.Role != a.Role && (had.Role.Administers() || a.Role.Administers()):
+	case c.Staffing != Small && had.Role != a.Role && (had.Role.Administers() || a.Role.Administers()):
 		return fmt.Errorf("%s is %s, and none of the three officers (三员) has another role, before or after: make another person %s: %w",
 			a.Name, had.Role, a.Role, ErrConflict)
 	case !a.Replace && !a.repeats(had):
@@ -255,6 +263,7 @@ func (c *content) assign(a Assignment, seed string, now time.Time) error {
 		e.External = External{}
 	}
 	e.Role, e.Key, e.Seed, e.Link, e.FullName = a.Role, a.Key, seed, link{}, cmp.Or(a.FullName, e.FullName)
+	e.Further = a.Further
 	c.Accounts[a.Name] = e
 	c.endSessions(a.Name)
 	return nil

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 
 	"google.golang.org/grpc/codes"
@@ -45,11 +46,22 @@ type console struct {
 // may reports whether the person may call a method of the node's services, such as "Records/List".
 func (c *console) may(method string) bool {
 	method = access.Full(method)
-	return access.Allowed(method, []identity.Role{identity.Role(c.me.GetRole())}) &&
+	return access.Allowed(method, c.roles()) &&
 		(rpc.LimitsOf(c.me.GetLimits()).None() || access.Of(method).Has(access.Limited))
 }
 
-func (c *console) is(role identity.Role) bool { return c.me.GetRole() == string(role) }
+// roles returns all that the person holds. A node of an earlier release names only one.
+func (c *console) roles() []identity.Role {
+	roles := []identity.Role{identity.Role(c.me.GetRole())}
+	for _, r := range c.me.GetRoles() {
+		if r != c.me.GetRole() {
+			roles = append(roles, identity.Role(r))
+		}
+	}
+	return roles
+}
+
+func (c *console) is(role identity.Role) bool { return slices.Contains(c.roles(), role) }
 
 // unit returns the ID of the person, if that is a registrant.
 func (c *console) unit() string { return c.me.GetCode() + "/" + c.me.GetAccount() }

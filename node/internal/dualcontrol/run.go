@@ -31,10 +31,10 @@ var (
 func (s *Service) preparer(r review.Review) (identity.Peer, error) {
 	a, _ := s.cfg.Accounts.Get(r.By)
 	method := access.Full(r.Method)
-	if !a.Active() || !access.Allowed(method, []identity.Role{a.Role}) || !a.Limits.None() && !access.Of(method).Has(access.Limited) {
+	if !a.Active() || !access.Allowed(method, a.Roles()) || !a.Limits.None() && !access.Of(method).Has(access.Limited) {
 		return identity.Peer{}, message.New("review.preparer_inactive", "id", r.ID, "person", r.By).Wrap(review.ErrState)
 	}
-	return identity.Peer{Subject: s.cfg.Subject(a.Name, a.Role), Verified: true, Limits: a.Limits}, nil
+	return identity.Peer{Subject: s.cfg.Subject(a), Verified: true, Limits: a.Limits}, nil
 }
 
 // run carries out a running review as the call c of its preparer.

@@ -37,7 +37,7 @@ type Config struct {
 	Checks   call.Checks
 	Handlers func() Handlers
 
-	Subject  func(account string, role identity.Role) identity.Subject
+	Subject  func(account.Account) identity.Subject
 	Name     func(id string) string // of a centre, a unit or "<account>@<code>"; empty if it has none
 	Restrict func(method string, roles []identity.Role) error
 	Oversee  func(rpc.Call, error) (rpc.End, error)
@@ -80,7 +80,7 @@ func deciders(a review.Act) []identity.Role {
 
 // mayApprove reports whether an account may approve an act now.
 func mayApprove(a account.Account, act review.Act) bool {
-	return a.Active() && a.Name != act.By && a.Name != act.About && a.Limits.None() && slices.Contains(deciders(act), a.Role)
+	return a.Active() && a.Name != act.By && a.Name != act.About && a.Limits.None() && slices.ContainsFunc(deciders(act), a.Has)
 }
 
 // Due lists the reviews that wait for a decision, or for being carried out.
