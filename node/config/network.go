@@ -120,6 +120,22 @@ func ValidPublicURL(text string) bool {
 	return err == nil && u.Scheme == "https" && u.Hostname() != "" && strings.TrimSuffix(text, "/") == "https://"+u.Host && len(text) <= maxBytes
 }
 
+// LocalURL reports whether a URL leads to a host that the public cannot reach: a loopback, private, shared or link-local address, a name
+// of one label, or one in a domain that is reserved for local use.
+func LocalURL(text string) bool {
+	u, err := url.Parse(text)
+	if err != nil || u.Host == "" {
+		return false
+	}
+	host := strings.TrimSuffix(strings.ToLower(u.Hostname()), ".")
+	if ip, err := netip.ParseAddr(host); err == nil {
+		shared := netip.MustParsePrefix("100.64.0.0/10") // RFC 6598
+		return !ip.IsGlobalUnicast() || ip.IsPrivate() || shared.Contains(ip.Unmap())
+	}
+	local := func(domain string) bool { return strings.HasSuffix(host, "."+domain) }
+	return !strings.Contains(host, ".") || slices.ContainsFunc([]string{"localhost", "local", "localdomain", "lan", "internal", "home.arpa"}, local)
+}
+
 func (c Config) validatePublicURL() error {
 	if c.PublicURL != "" && !ValidPublicURL(c.PublicURL) {
 		return invalid("public_url", "public_url %.120q: want https:// and a host, without a path", c.PublicURL)
