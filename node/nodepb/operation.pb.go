@@ -112,16 +112,17 @@ func (x *AlarmsReply) GetNotifications() []*Notification {
 }
 
 type Alarm struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`         // see docs/operations/alarms.md
-	Severity      string                 `protobuf:"bytes,3,opt,name=severity,proto3" json:"severity,omitempty"` // notice, warning or critical
-	Text          string                 `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`         // in English
-	SinceMillis   int64                  `protobuf:"varint,5,opt,name=since_millis,json=sinceMillis,proto3" json:"since_millis,omitempty"`
-	Times         uint64                 `protobuf:"varint,6,opt,name=times,proto3" json:"times,omitempty"` // that an incident has happened; 0 = a condition, which ends with its cause
-	Parts         []*MessagePart         `protobuf:"bytes,7,rep,name=parts,proto3" json:"parts,omitempty"`  // of the text
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Id             string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Kind           string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`         // see docs/operations/alarms.md
+	Severity       string                 `protobuf:"bytes,3,opt,name=severity,proto3" json:"severity,omitempty"` // notice, warning or critical
+	Text           string                 `protobuf:"bytes,4,opt,name=text,proto3" json:"text,omitempty"`         // in English
+	SinceMillis    int64                  `protobuf:"varint,5,opt,name=since_millis,json=sinceMillis,proto3" json:"since_millis,omitempty"`
+	Times          uint64                 `protobuf:"varint,6,opt,name=times,proto3" json:"times,omitempty"`                                        // that an incident has happened; 0 = a condition, which ends with its cause
+	Parts          []*MessagePart         `protobuf:"bytes,7,rep,name=parts,proto3" json:"parts,omitempty"`                                         // of the text
+	AcknowledgedBy string                 `protobuf:"bytes,8,opt,name=acknowledged_by,json=acknowledgedBy,proto3" json:"acknowledged_by,omitempty"` // the account that has acknowledged it, while a second officer has to
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Alarm) Reset() {
@@ -201,6 +202,13 @@ func (x *Alarm) GetParts() []*MessagePart {
 		return x.Parts
 	}
 	return nil
+}
+
+func (x *Alarm) GetAcknowledgedBy() string {
+	if x != nil {
+		return x.AcknowledgedBy
+	}
+	return ""
 }
 
 // Notification is what came of a rule's last delivery since the node has started.
@@ -952,7 +960,7 @@ const file_node_nodepb_operation_proto_rawDesc = "" +
 	"\rAlarmsRequest\"\x82\x01\n" +
 	"\vAlarmsReply\x12.\n" +
 	"\x06alarms\x18\x01 \x03(\v2\x16.dengbei.node.v1.AlarmR\x06alarms\x12C\n" +
-	"\rnotifications\x18\x02 \x03(\v2\x1d.dengbei.node.v1.NotificationR\rnotifications\"\xc8\x01\n" +
+	"\rnotifications\x18\x02 \x03(\v2\x1d.dengbei.node.v1.NotificationR\rnotifications\"\xf1\x01\n" +
 	"\x05Alarm\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x1a\n" +
@@ -960,7 +968,8 @@ const file_node_nodepb_operation_proto_rawDesc = "" +
 	"\x04text\x18\x04 \x01(\tR\x04text\x12!\n" +
 	"\fsince_millis\x18\x05 \x01(\x03R\vsinceMillis\x12\x14\n" +
 	"\x05times\x18\x06 \x01(\x04R\x05times\x122\n" +
-	"\x05parts\x18\a \x03(\v2\x1c.dengbei.node.v1.MessagePartR\x05parts\"Y\n" +
+	"\x05parts\x18\a \x03(\v2\x1c.dengbei.node.v1.MessagePartR\x05parts\x12'\n" +
+	"\x0facknowledged_by\x18\b \x01(\tR\x0eacknowledgedBy\"Y\n" +
 	"\fNotification\x12\x12\n" +
 	"\x04rule\x18\x01 \x01(\tR\x04rule\x12\x1b\n" +
 	"\tat_millis\x18\x02 \x01(\x03R\batMillis\x12\x18\n" +

@@ -37,7 +37,7 @@ const (
 type OperationClient interface {
 	// Alarms lists what a person has to look at, the most urgent first.
 	Alarms(ctx context.Context, in *AlarmsRequest, opts ...grpc.CallOption) (*AlarmsReply, error)
-	// Acknowledge takes an incident off that list. Those about security are for the auditor, and the others are not.
+	// Acknowledge takes an incident off that list. Those about security are for the auditor, or for two officers of a small archive.
 	Acknowledge(ctx context.Context, in *AcknowledgeRequest, opts ...grpc.CallOption) (*AlarmsReply, error)
 	// Notify has every rule of the notifications deliver a test message.
 	Notify(ctx context.Context, in *NotifyRequest, opts ...grpc.CallOption) (*AlarmsReply, error)
@@ -125,7 +125,7 @@ func (c *operationClient) Metrics(ctx context.Context, in *MetricsRequest, opts 
 type OperationServer interface {
 	// Alarms lists what a person has to look at, the most urgent first.
 	Alarms(context.Context, *AlarmsRequest) (*AlarmsReply, error)
-	// Acknowledge takes an incident off that list. Those about security are for the auditor, and the others are not.
+	// Acknowledge takes an incident off that list. Those about security are for the auditor, or for two officers of a small archive.
 	Acknowledge(context.Context, *AcknowledgeRequest) (*AlarmsReply, error)
 	// Notify has every rule of the notifications deliver a test message.
 	Notify(context.Context, *NotifyRequest) (*AlarmsReply, error)
