@@ -170,7 +170,7 @@ func (n *Node) alarmsView() *nodepb.AlarmsReply {
 	for _, a := range n.allAlarms(time.Now()) {
 		reply.Alarms = append(reply.Alarms, &nodepb.Alarm{
 			Id: a.ID(), Kind: string(a.Kind), Severity: string(a.Kind.Severity()), Text: a.Text, SinceMillis: call.MillisOf(a.Since), Times: a.Times,
-			Parts: rpc.PartsOf(a.Message),
+			Parts: rpc.PartsOf(a.Message), AcknowledgedBy: a.AcknowledgedBy,
 		})
 	}
 	for _, o := range n.notifier.Load().Outcomes() {

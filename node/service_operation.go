@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/account"
 	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
@@ -33,23 +34,30 @@ func (s operationService) Alarms(ctx context.Context, _ *nodepb.AlarmsRequest) (
 	return s.n.alarmsView(), nil
 }
 
-// Acknowledge implements [nodepb.OperationServer]. Nobody silences what may be about himself: see [alarm.Security].
+// Acknowledge implements [nodepb.OperationServer]. Nobody silences what may be about himself: an alarm of [alarm.Security] takes an
+// auditor who has no other role, or two officers of a small archive.
 func (s operationService) Acknowledge(ctx context.Context, req *nodepb.AcknowledgeRequest) (*nodepb.AlarmsReply, error) {
 	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
 	all := s.n.allAlarms(time.Now())
-	switch i := slices.IndexFunc(all, func(a alarm.Alarm) bool { return a.ID() == req.GetId() }); {
-	case i < 0:
+	i := slices.IndexFunc(all, func(a alarm.Alarm) bool { return a.ID() == req.GetId() })
+	if i < 0 {
 		return nil, fmt.Errorf("alarm %.40q, see `dengbei alarm list`: %w", req.GetId(), rpc.ErrNotFound)
+	}
+	caller := rpc.CallerOf(ctx).Subject
+	security, onlyAuditor := all[i].Kind.Subject() == alarm.Security, slices.Equal(caller.Roles, []identity.Role{identity.Auditor})
+	switch {
 	case !all[i].Incident():
 		return nil, message.New("alarms.condition", "alarm", req.GetId()).Wrap(rpc.ErrState)
-	case (all[i].Kind.Subject() == alarm.Security) != rpc.CallerOf(ctx).Subject.Has(identity.Auditor):
-		return nil, message.New("alarms.wrong_role").Wrap(rpc.ErrDenied)
+	case security == onlyAuditor:
+		s.n.alarms.Acknowledge(req.GetId())
+	case security && s.n.accounts.Staffing() == account.Small:
+		s.n.alarms.AcknowledgeJointly(req.GetId(), caller.Account)
 	default:
-		s.n.log.Info("alarm acknowledged", "id", req.GetId(), "alarm", all[i].Kind, "text", all[i].Text)
+		return nil, message.New("alarms.wrong_role").Wrap(rpc.ErrDenied)
 	}
-	s.n.alarms.Acknowledge(req.GetId())
+	s.n.log.Info("alarm acknowledged", "id", req.GetId(), "alarm", all[i].Kind, "text", all[i].Text)
 	return s.n.alarmsView(), nil
 }
 

@@ -26,6 +26,8 @@ type Alarm struct {
 	Times uint64    `json:"times"` // that it did; 0 for a condition
 	Cause Cause     `json:"cause,omitempty"`
 
+	AcknowledgedBy string `json:"acknowledged_by,omitempty"` // the first account of [Board.AcknowledgeJointly] since it last happened
+
 	// Message is Text with its codes. It is nil for a text without any, such as one that an earlier release stored.
 	Message *message.Message `json:"message,omitempty"`
 }
@@ -119,7 +121,7 @@ func (b *Board) RaiseError(kind Kind, cause Cause, what error, now time.Time) {
 	if gone >= 0 {
 		b.incidents = slices.Delete(b.incidents, gone, gone+1)
 	}
-	a.Last, a.Times = now, a.Times+1
+	a.Last, a.Times, a.AcknowledgedBy = now, a.Times+1, ""
 	b.incidents, b.unsaved = append(b.incidents, a), true
 }
 
@@ -172,6 +174,20 @@ func (b *Board) Acknowledge(ids ...string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.incidents, b.unsaved = slices.DeleteFunc(b.incidents, func(a Alarm) bool { return slices.Contains(ids, a.ID()) }), true
+}
+
+// AcknowledgeJointly notes one account's acknowledgement of an incident. That of a second account takes it off the board.
+func (b *Board) AcknowledgeJointly(id, account string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	i := slices.IndexFunc(b.incidents, func(a Alarm) bool { return a.ID() == id })
+	switch {
+	case i < 0 || b.incidents[i].AcknowledgedBy == account:
+	case b.incidents[i].AcknowledgedBy == "":
+		b.incidents[i].AcknowledgedBy, b.unsaved = account, true
+	default:
+		b.incidents, b.unsaved = slices.Delete(b.incidents, i, i+1), true
+	}
 }
 
 // Save returns when the board as it was at the call survives a loss of power. It writes only if something has changed.

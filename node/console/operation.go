@@ -6,6 +6,7 @@ import (
 
 	"dengbei/node/alarm"
 	"dengbei/node/console/internal/routine"
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 )
 
@@ -30,6 +31,20 @@ func (a alarmsOfKind) Incidents() (ids []string) {
 	return ids
 }
 
+// AcknowledgedBy returns an account that has acknowledged all incidents, which wait for a second officer. It is empty if there is none.
+func (a alarmsOfKind) AcknowledgedBy() (account string) {
+	for _, x := range a.Alarms {
+		if x.GetTimes() == 0 {
+			continue
+		}
+		if x.GetAcknowledgedBy() == "" || account != "" && x.GetAcknowledgedBy() != account {
+			return ""
+		}
+		account = x.GetAcknowledgedBy()
+	}
+	return account
+}
+
 func byKind(all []*nodepb.Alarm) (kinds []alarmsOfKind) {
 	for i, a := range all {
 		if i == 0 || a.GetKind() != all[i-1].GetKind() {
@@ -43,9 +58,10 @@ func byKind(all []*nodepb.Alarm) (kinds []alarmsOfKind) {
 func (c *console) alarms(v *visit) error {
 	r, err := c.Operation.Alarms(v.ctx, &nodepb.AlarmsRequest{})
 	return c.show(v, "alarms", struct {
-		Kinds []alarmsOfKind
-		Rules []*nodepb.Notification
-	}{byKind(r.GetAlarms()), r.GetNotifications()}, err)
+		Kinds       []alarmsOfKind
+		Rules       []*nodepb.Notification
+		OnlyAuditor bool
+	}{byKind(r.GetAlarms()), r.GetNotifications(), c.is(identity.Auditor) && len(c.roles()) == 1}, err)
 }
 
 func (c *console) acknowledge(v *visit) error {

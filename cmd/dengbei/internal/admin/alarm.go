@@ -46,6 +46,8 @@ type alarmView struct {
 	Times    uint64     `json:"times,omitempty"` // of an incident
 	Text     string     `json:"text"`
 	Advice   string     `json:"advice"`
+
+	AcknowledgedBy string `json:"acknowledged_by,omitempty"` // while a second officer has to
 }
 
 func printAlarms(a *cli.App, r *nodepb.AlarmsReply, err error) error {
@@ -55,7 +57,8 @@ func printAlarms(a *cli.App, r *nodepb.AlarmsReply, err error) error {
 	all := []alarmView{}
 	for _, x := range r.GetAlarms() {
 		kind := alarm.Kind(x.GetKind())
-		all = append(all, alarmView{x.GetId(), kind, x.GetSeverity(), term.Instant(x.GetSinceMillis()), x.GetTimes(), x.GetText(), kind.Advice("en")})
+		all = append(all, alarmView{x.GetId(), kind, x.GetSeverity(), term.Instant(x.GetSinceMillis()), x.GetTimes(), x.GetText(), kind.Advice("en"),
+			x.GetAcknowledgedBy()})
 	}
 	colours := map[alarm.Severity]term.Colour{alarm.Critical: term.Red, alarm.Warning: term.Yellow}
 	return a.Print(map[string]any{"alarms": all}, func(w io.Writer) {
@@ -71,6 +74,9 @@ func printAlarms(a *cli.App, r *nodepb.AlarmsReply, err error) error {
 				how = fmt.Sprintf("%s, %d×", term.Safe(x.ID), x.Times)
 			}
 			fmt.Fprintf(w, "  %s since %s: %s\n", how, x.Since, term.Safe(x.Text))
+			if x.AcknowledgedBy != "" {
+				fmt.Fprintf(w, "    acknowledged by %s: a second officer has to, too\n", term.Safe(x.AcknowledgedBy))
+			}
 		}
 	})
 }
