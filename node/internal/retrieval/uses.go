@@ -180,6 +180,11 @@ func (s UsesServer) Decide(ctx context.Context, req *nodepb.DecideUseRequest) (*
 			if err := s.signed(u.by, u.request); err != nil {
 				return nil, err
 			}
+			if issuer, err := s.units.Issuer(u.by); err != nil {
+				return nil, err
+			} else if issuer == by {
+				return nil, message.New("use.issuer").Wrap(registry.ErrUseOwn)
+			}
 		}
 		days := time.Duration(cmp.Or(req.GetDays(), useDays)) * 24 * time.Hour
 		c.UntilMillis, c.Restores = time.Now().Add(days).UnixMilli(), cmp.Or(req.GetRestores(), uint32(len(u.request.GetSelection().GetItems())), 1)

@@ -90,6 +90,9 @@ func (s BrowsersServer) Invite(ctx context.Context, req *nodepb.InviteBrowserReq
 			return nil, err
 		}
 	}
+	if err := s.noteIssuer(ctx, id); err != nil {
+		return nil, err
+	}
 	reply := &nodepb.BrowserInvitation{Unit: id, Secret: browserkey.NewCode(short), UntilMillis: time.Now().Add(browserkey.CodeLife).UnixMilli()}
 	_, sum, _ := browserkey.ParseCode(reply.GetSecret())
 	code := &registrypb.BrowserCode{Sha256: sum, UntilMillis: reply.GetUntilMillis(), First: caller.Officer() && !req.GetAdditional()}

@@ -429,6 +429,9 @@ func (s RegistrationServer) AddRegistrant(ctx context.Context, req *nodepb.AddRe
 	if err != nil {
 		return nil, err
 	}
+	if err := s.noteIssuer(ctx, req.GetId()); err != nil {
+		return nil, err
+	}
 	succeeds, err := s.predecessors(req.GetId())
 	if err != nil {
 		return nil, err
