@@ -30,7 +30,7 @@ type RecoverOptions struct {
 	From   string   // code of a centre without a vote whose longer log may be taken over
 	Act    bool     // otherwise everything is found out and nothing is changed
 
-	// Operator and Security both answer for an Act.
+	// Operator and Security both answer for an Act. They are two people, whatever roles each has.
 	Operator, Security Presence
 
 	// Certificates are the newest that people could find: they prove how far the public log once went.
@@ -80,6 +80,10 @@ func RecoverNetwork(ctx context.Context, cfg config.Config, o RecoverOptions) (_
 	}
 	defer func() { err = errors.Join(err, s.close()) }()
 	if o.Act {
+		if o.Operator.Account == o.Security.Account {
+			return nil, fmt.Errorf("two people answer for a recovery: name another account than %.64q with --operator or --security: %w",
+				o.Operator.Account, rpc.ErrDenied)
+		}
 		err := errors.Join(s.attest(oversight.ActionRecovery, identity.Operator, o.Operator), s.attest(oversight.ActionRecovery, identity.Security, o.Security))
 		if err != nil {
 			return nil, err

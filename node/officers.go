@@ -112,7 +112,7 @@ type Presence struct{ Account, Password string }
 // attest has somebody of a role answer for an action in the logbook, or refuses him.
 func (s *stopped) attest(action string, role identity.Role, p Presence) error {
 	a, err := s.accounts.Present(p.Account, p.Password, time.Now())
-	if err == nil && a.Role != role {
+	if err == nil && !a.Has(role) {
 		err = fmt.Errorf("that is a %s: %w", a.Role, rpc.ErrDenied)
 	}
 	e := logbook.Entry{Action: action, Outcome: logbook.Done, Actor: p.Account + "@" + s.serverID, Roles: []string{string(role)}}

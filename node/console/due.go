@@ -88,6 +88,10 @@ func (c *console) ownDue(v *visit, g *gathering, due *nodepb.DueReply) (items []
 		case "review": // the preparer has something to do only after the approval
 			r := find(reviews(), func(r *nodepb.Review) bool { return r.GetId() == i.GetSubject() })
 			own = r != nil && (r.GetPreparedBy() == c.me.GetAccount()) == (r.GetState() == "approved" && r.GetCollect())
+		case "appraisal", "removal", "protection": // the second step is for a colleague of the officer whom the reminder names
+			own = own && !slices.ContainsFunc(i.GetParts(), func(p *nodepb.MessagePart) bool {
+				return p.GetParams()["name"] == c.me.GetAccount()+"@"+c.me.GetCode()
+			})
 		case "disposal": // of carriers, if it is about a repository
 			own = own || repositoryID.MatchString(i.GetSubject()) && c.may("Carriers/List")
 		case "share":

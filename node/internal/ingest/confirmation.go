@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"dengbei/chunkstore/digest"
@@ -59,7 +58,7 @@ func (d *Pipeline) confirm(id digest.Digest, req *nodepb.ConfirmRequest, officer
 		return message.New("decision.not_routine").Wrap(rpc.ErrState)
 	}
 	word := fournature.Confirmation{
-		Result: verdict, Officer: officer.String(), Role: rolesOf(officer), Reason: req.GetReason(), At: time.Now().UTC(),
+		Result: verdict, Officer: officer.String(), Role: deskOf(officer), Reason: req.GetReason(), At: time.Now().UTC(),
 	}
 	if len(req.GetFindings()) > 0 {
 		err = report.Answer(req.GetFindings(), word)
@@ -113,12 +112,12 @@ func (d *Pipeline) reinspect(id digest.Digest) error {
 	return err
 }
 
-func rolesOf(s identity.Subject) string {
-	var names []string
-	for _, r := range s.Roles {
-		names = append(names, string(r))
+// deskOf returns the role in which an officer confirms, of the several that one of a small archive has.
+func deskOf(s identity.Subject) string {
+	if s.Has(identity.Registrar) {
+		return string(identity.Registrar)
 	}
-	return strings.Join(names, " ")
+	return string(identity.Custodian)
 }
 
 func mayConfirm(s *intake.State, officer identity.Subject) error {

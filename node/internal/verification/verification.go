@@ -137,7 +137,12 @@ func checkQuestion(caller identity.Subject, q *nodepb.Question, proof []byte) er
 
 // waits reports whether an officer of the authority has to answer: for somebody else, or about records that are not the asker's.
 func (s *Service) waits(caller identity.Subject, q *nodepb.Question) bool {
-	return !caller.Has(identity.Registrar) && (!s.c.Node.Current().AutomaticVerification || caller.Has(identity.Verifier) || q.GetOthers() || q.GetAsker() != "")
+	return !caller.Has(identity.Registrar) && (!s.c.Node.Current().AutomaticVerification || onlyVerifies(caller) || q.GetOthers() || q.GetAsker() != "")
+}
+
+// onlyVerifies reports whether a caller is a verifier who works at neither desk.
+func onlyVerifies(caller identity.Subject) bool {
+	return caller.Has(identity.Verifier) && !caller.Has(identity.Registrar) && !caller.Has(identity.Custodian)
 }
 
 // Ask registers a question, with its answer if that needs no officer. The report leaves the node once it is registered.
@@ -302,7 +307,7 @@ func (s *Service) verificationView(v *registrypb.Verification) *nodepb.Verificat
 // is told by the report only, for the registry also notes which ones it was not told of.
 func (s *Service) shown(caller identity.Subject, v *registrypb.Verification) *nodepb.Verification {
 	view := s.verificationView(v)
-	if caller.Has(identity.Registrant) || caller.Has(identity.Verifier) {
+	if caller.Has(identity.Registrant) || onlyVerifies(caller) {
 		if view.Numbers = nil; view.GetBy() != call.AskerOf(caller) {
 			return nil
 		}

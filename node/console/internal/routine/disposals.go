@@ -197,6 +197,8 @@ func showDisposal(r *Request) error {
 	}
 	r.page.Title = r.Text("disposal.title", moment(d.GetPreparedAtMillis()))
 	switch own := r.KnownDivisions().CentreOf(d.GetAuthority()) == r.Me.GetCode(); {
+	case own && d.GetState() == "prepared" && d.GetPreparedBy() == r.Me.GetAccount()+"@"+r.Me.GetCode():
+		r.page.Actions = r.links(d.GetId(), "disposals/stop")
 	case own && d.GetState() == "prepared":
 		r.page.Actions = r.links(d.GetId(), "disposals/approve", "disposals/stop")
 	case own && d.GetState() == "approved":
