@@ -8,17 +8,19 @@ import (
 	"dengbei/node/internal/dualcontrol"
 )
 
-func (n *Node) wireDualControl() {
+func (n *Node) wireDualControl() { n.dualControl = dualcontrol.New(n.dualControlConfig()) }
+
+func (n *Node) dualControlConfig() dualcontrol.Config {
 	handlers := sync.OnceValue(func() dualcontrol.Handlers { // later, for they include this service's own
 		all := dualcontrol.Handlers{}
 		n.registerServices(all)
 		return all
 	})
-	n.dualControl = dualcontrol.New(dualcontrol.Config{
+	return dualcontrol.Config{
 		Centre: n.cfg.Centre, ServerID: n.serverID, Log: n.log, Incidents: n.incidents, Stopping: n.stopping, Store: n.reviews, Accounts: n.accounts,
 		Checks: n.preconditions(), Handlers: handlers, Name: n.nameOf, Restrict: n.restrict, Oversee: n.oversee, Audit: n.oversight.Note, Digest: n.digestOf,
 		Subject: n.subjectOf,
-	})
+	}
 }
 
 // preconditions joins those of the services that have two-officer methods.
