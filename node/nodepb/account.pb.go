@@ -1519,6 +1519,7 @@ type Review struct {
 	Call             []byte                 `protobuf:"bytes,17,opt,name=call,proto3" json:"call,omitempty"`                                        // for its preparer: the request message
 	Result           []byte                 `protobuf:"bytes,18,opt,name=result,proto3" json:"result,omitempty"`                                    // for its preparer: the reply message, if approving carried it out
 	FailureParts     []*MessagePart         `protobuf:"bytes,19,rep,name=failure_parts,json=failureParts,proto3" json:"failure_parts,omitempty"`
+	Code             string                 `protobuf:"bytes,20,opt,name=code,proto3" json:"code,omitempty"` // only in the reply to an approval of Staffing/Invite: for the colleague, never for the preparer
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1684,6 +1685,13 @@ func (x *Review) GetFailureParts() []*MessagePart {
 		return x.FailureParts
 	}
 	return nil
+}
+
+func (x *Review) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
 }
 
 type ListReviewsRequest struct {
@@ -1981,7 +1989,7 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x06method\x18\x06 \x01(\tR\x06method\"Y\n" +
 	"\fVisitorReply\x12/\n" +
 	"\x06limits\x18\x01 \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limits\x12\x18\n" +
-	"\asession\x18\x02 \x01(\tR\asession\"\xd7\x04\n" +
+	"\asession\x18\x02 \x01(\tR\asession\"\xf0\x04\n" +
 	"\x06Review\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x18\n" +
@@ -2006,7 +2014,8 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\afailure\x18\x10 \x01(\tR\afailure\x12\x12\n" +
 	"\x04call\x18\x11 \x01(\fR\x04call\x12\x16\n" +
 	"\x06result\x18\x12 \x01(\fR\x06result\x12A\n" +
-	"\rfailure_parts\x18\x13 \x03(\v2\x1c.dengbei.node.v1.MessagePartR\ffailureParts\"L\n" +
+	"\rfailure_parts\x18\x13 \x03(\v2\x1c.dengbei.node.v1.MessagePartR\ffailureParts\x12\x17\n" +
+	"\x04code\x18\x14 \x01(\tB\x03\x80\x01\x01R\x04code\"L\n" +
 	"\x12ListReviewsRequest\x12\x10\n" +
 	"\x03all\x18\x01 \x01(\bR\x03all\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\tR\x05after\x12\x0e\n" +

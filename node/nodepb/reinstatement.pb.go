@@ -192,10 +192,11 @@ type RecoveredProposal struct {
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`     // kind:name
 	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // setting, mail, recipient, volume or officer
 	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
-	Value         string                 `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`                                // YAML; of an officer, the full name and the limits
-	Role          string                 `protobuf:"bytes,5,opt,name=role,proto3" json:"role,omitempty"`                                  // of an officer
-	Manual        bool                   `protobuf:"varint,6,opt,name=manual,proto3" json:"manual,omitempty"`                             // it had a secret, so it has to be entered again and can only be declined
-	MissingFile   string                 `protobuf:"bytes,7,opt,name=missing_file,json=missingFile,proto3" json:"missing_file,omitempty"` // that has to be on this machine before it can be accepted
+	Value         string                 `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`                                   // YAML; of an officer, the full name and the limits
+	Role          string                 `protobuf:"bytes,5,opt,name=role,proto3" json:"role,omitempty"`                                     // of an officer
+	Manual        bool                   `protobuf:"varint,6,opt,name=manual,proto3" json:"manual,omitempty"`                                // it had a secret, so it has to be entered again and can only be declined
+	MissingFile   string                 `protobuf:"bytes,7,opt,name=missing_file,json=missingFile,proto3" json:"missing_file,omitempty"`    // that has to be on this machine before it can be accepted
+	FurtherRoles  []string               `protobuf:"bytes,8,rep,name=further_roles,json=furtherRoles,proto3" json:"further_roles,omitempty"` // of an officer of a small archive, besides role
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -279,6 +280,13 @@ func (x *RecoveredProposal) GetMissingFile() string {
 	return ""
 }
 
+func (x *RecoveredProposal) GetFurtherRoles() []string {
+	if x != nil {
+		return x.FurtherRoles
+	}
+	return nil
+}
+
 type EarlierAuditLog struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ServerId      string                 `protobuf:"bytes,1,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`
@@ -354,7 +362,7 @@ const file_node_nodepb_reinstatement_proto_rawDesc = "" +
 	"\tproposals\x18\x03 \x03(\v2\".dengbei.node.v1.RecoveredProposalR\tproposals\x12?\n" +
 	"\n" +
 	"audit_logs\x18\x04 \x03(\v2 .dengbei.node.v1.EarlierAuditLogR\tauditLogs\x126\n" +
-	"\breceipts\x18\x05 \x03(\v2\x1a.dengbei.node.v1.LostEntryR\breceipts\"\xb0\x01\n" +
+	"\breceipts\x18\x05 \x03(\v2\x1a.dengbei.node.v1.LostEntryR\breceipts\"\xd5\x01\n" +
 	"\x11RecoveredProposal\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
@@ -362,7 +370,8 @@ const file_node_nodepb_reinstatement_proto_rawDesc = "" +
 	"\x05value\x18\x04 \x01(\tR\x05value\x12\x12\n" +
 	"\x04role\x18\x05 \x01(\tR\x04role\x12\x16\n" +
 	"\x06manual\x18\x06 \x01(\bR\x06manual\x12!\n" +
-	"\fmissing_file\x18\a \x01(\tR\vmissingFile\"h\n" +
+	"\fmissing_file\x18\a \x01(\tR\vmissingFile\x12#\n" +
+	"\rfurther_roles\x18\b \x03(\tR\ffurtherRoles\"h\n" +
 	"\x0fEarlierAuditLog\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\tR\bserverId\x12\x18\n" +
 	"\aentries\x18\x02 \x01(\x04R\aentries\x12\x1e\n" +

@@ -84,6 +84,8 @@ type OpenLinkReply struct {
 	CodeSeed      string                 `protobuf:"bytes,5,opt,name=code_seed,json=codeSeed,proto3" json:"code_seed,omitempty"`                 // base32
 	NeedsPassword bool                   `protobuf:"varint,6,opt,name=needs_password,json=needsPassword,proto3" json:"needs_password,omitempty"` // the first sign-in takes the account's password; else it takes the link's secret in its place
 	Used          *Occurrence            `protobuf:"bytes,7,opt,name=used,proto3" json:"used,omitempty"`
+	Roles         []string               `protobuf:"bytes,8,rep,name=roles,proto3" json:"roles,omitempty"` // all of them, role first
+	Sets          string                 `protobuf:"bytes,9,opt,name=sets,proto3" json:"sets,omitempty"`   // in a small archive, what Staffing/Enrol sets with it: initial, both, password or phone
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -165,6 +167,20 @@ func (x *OpenLinkReply) GetUsed() *Occurrence {
 		return x.Used
 	}
 	return nil
+}
+
+func (x *OpenLinkReply) GetRoles() []string {
+	if x != nil {
+		return x.Roles
+	}
+	return nil
+}
+
+func (x *OpenLinkReply) GetSets() string {
+	if x != nil {
+		return x.Sets
+	}
+	return ""
 }
 
 type ChecklistRequest struct {
@@ -435,7 +451,7 @@ const file_node_nodepb_setup_proto_rawDesc = "" +
 	"\x17node/nodepb/setup.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\x1a\x18node/nodepb/shares.proto\"K\n" +
 	"\x0fOpenLinkRequest\x12\x1b\n" +
 	"\x06secret\x18\x01 \x01(\tB\x03\x80\x01\x01R\x06secret\x12\x1b\n" +
-	"\talso_used\x18\x02 \x01(\bR\balsoUsed\"\xe8\x01\n" +
+	"\talso_used\x18\x02 \x01(\bR\balsoUsed\"\x92\x02\n" +
 	"\rOpenLinkReply\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1b\n" +
@@ -443,7 +459,9 @@ const file_node_nodepb_setup_proto_rawDesc = "" +
 	"\x04code\x18\x04 \x01(\tR\x04code\x12 \n" +
 	"\tcode_seed\x18\x05 \x01(\tB\x03\x80\x01\x01R\bcodeSeed\x12%\n" +
 	"\x0eneeds_password\x18\x06 \x01(\bR\rneedsPassword\x12/\n" +
-	"\x04used\x18\a \x01(\v2\x1b.dengbei.node.v1.OccurrenceR\x04used\"\x12\n" +
+	"\x04used\x18\a \x01(\v2\x1b.dengbei.node.v1.OccurrenceR\x04used\x12\x14\n" +
+	"\x05roles\x18\b \x03(\tR\x05roles\x12\x12\n" +
+	"\x04sets\x18\t \x01(\tR\x04sets\"\x12\n" +
 	"\x10ChecklistRequest\"\xcc\x01\n" +
 	"\x0eChecklistReply\x124\n" +
 	"\x05steps\x18\x01 \x03(\v2\x1e.dengbei.node.v1.ChecklistStepR\x05steps\x12\x14\n" +
