@@ -65,11 +65,15 @@ type entry struct {
 	Failures  int       `json:"failures,omitempty"`
 	Link      link      `json:"link,omitzero"`
 	LinkUses  []LinkUse `json:"link_uses,omitempty"`
+
+	OwnSeed     bool              `json:"own_seed,omitempty"`     // its holder drew Seed, so no other officer has seen it
+	WrongProofs int               `json:"wrong_proofs,omitempty"` // given to [Store.Enrol] since the last sign-in
+	Approvals   map[string]string `json:"approvals,omitempty"`    // hashes of the approvers' codes, by the account that this one invites
 }
 
 const format = "dengbei/accounts/v1"
 
-// content is the file. Slices in it are replaced, never written to.
+// content is the file. Slices in it, and maps in its entries, are replaced, never written to.
 type content struct {
 	Format   string             `json:"format"`
 	Staffing Staffing           `json:"staffing,omitempty"`
@@ -263,7 +267,7 @@ func (c *content) assign(a Assignment, seed string, now time.Time) error {
 		e.External = External{}
 	}
 	e.Role, e.Key, e.Seed, e.Link, e.FullName = a.Role, a.Key, seed, link{}, cmp.Or(a.FullName, e.FullName)
-	e.Further = a.Further
+	e.Further, e.OwnSeed = a.Further, false
 	c.Accounts[a.Name] = e
 	c.endSessions(a.Name)
 	return nil
@@ -284,7 +288,7 @@ func (s *Store) Suspend(name string) error {
 		if !ok || e.Closed {
 			return fmt.Errorf("account %.64q: %w", name, ErrUnknown)
 		}
-		if e.Role == identity.Auditor && c.only(e) {
+		if e.Role == identity.Auditor && len(e.Roles()) == 1 && c.only(e) { // with more roles, a stolen account does more than read the log
 			return fmt.Errorf("%w; if his second factor was stolen, have it replaced: %w", message.New("account.last_auditor", "person", name), ErrConflict)
 		}
 		e.Suspended = true
@@ -297,7 +301,7 @@ func (s *Store) Suspend(name string) error {
 // only reports whether nobody else could do an account's duty.
 func (c *content) only(e entry) bool {
 	for _, x := range c.Accounts {
-		if x.Name != e.Name && x.Role == e.Role && x.Active() && !x.SignedIn.IsZero() {
+		if x.Name != e.Name && x.Has(e.Role) && x.Active() && !x.SignedIn.IsZero() {
 			return false
 		}
 	}
@@ -309,7 +313,7 @@ func (s *Store) Unlock(name string) error {
 	return s.alter(name, func(_ *content, e *entry) { e.Suspended, e.LockedUntil, e.Failures = false, time.Time{}, 0 })
 }
 
-// CloseAccount ends an account for good. The last one of each of the three officers stays: the error then matches [ErrConflict].
+// CloseAccount ends an account for good. Under full separation the last of each of the three officers stays: see [ErrConflict].
 func (s *Store) CloseAccount(name string) error {
 	return s.change(func(c *content) error {
 		if err := c.closable(name); err != nil {
@@ -325,3 +329,14 @@ func (s *Store) CloseAccount(name string) error {
 
 // Active reports whether a is an account that is neither suspended nor closed.
 func (a Account) Active() bool { return a.Name != "" && !a.Suspended && !a.Closed }
+
+// Enrolled reports whether the holder of an account has chosen its password.
+func (a Account) Enrolled() bool { return !a.OneTime && !a.PasswordSince.IsZero() }
+
+// unusedAfter is when an account that nobody signs in to counts as unused (GB/T 22239-2019, 8.1.4.2 c).
+const unusedAfter = 90 * 24 * time.Hour
+
+// InUse reports whether a is active and enrolled, and its holder has signed in within 90 days.
+func (a Account) InUse(now time.Time) bool {
+	return a.Active() && a.Enrolled() && now.Sub(a.SignedIn) <= unusedAfter
+}

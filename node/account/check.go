@@ -20,7 +20,9 @@ func (s *Store) CheckLimits(name string, l identity.Limits) error {
 	if !l.Valid() {
 		return fmt.Errorf("limits of %.64s: want centres as 330102, units as 330102/name and fonds as 330102/J001: %w", name, ErrRule)
 	}
-	if a, _ := s.Get(name); a.Role.Administers() && !l.None() {
+	if a, _ := s.Get(name); len(a.Roles()) > 1 && a.administers() && !l.None() {
+		return message.New("staffing.limited", "person", name).Wrap(ErrRule)
+	} else if a.Role.Administers() && !l.None() {
 		return fmt.Errorf("%s is %s and sees no records, so there is nothing to limit: %w", name, a.Role, ErrRule)
 	}
 	return s.CheckOpen(name)
@@ -38,7 +40,7 @@ func (c *content) closable(name string) error {
 	if !ok {
 		return fmt.Errorf("account %.64q: %w", name, ErrUnknown)
 	}
-	if e.Role.Administers() && c.only(e) {
+	if c.Staffing != Small && e.Role.Administers() && c.only(e) {
 		return fmt.Errorf("%w: %w: %w", message.New("account.last_of_role", "person", name, "roles", string(e.Role)),
 			message.New("account.add_successor"), ErrConflict)
 	}

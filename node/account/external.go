@@ -40,6 +40,9 @@ func (c *content) linkable(name string, x External) error {
 	if len(x.Subject) > maxSubjectBytes || strings.ContainsFunc(x.Subject, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return message.New("account.subject").Wrap(ErrRule)
 	}
+	if c.Staffing == Small && x.Subject != "" && !c.Accounts[name].OwnSeed { // or who has seen the second factor could link himself
+		return message.New("staffing.seed_seen", "person", name).Wrap(ErrConflict)
+	}
 	if other := c.linked(x); other != "" && other != name {
 		return message.New("account.linked", "person", other).Wrap(ErrConflict)
 	}

@@ -22,6 +22,8 @@ const maxFullName = 64
 type link struct {
 	Hash  string    `json:"hash"` // SHA-256 of its secret, hex
 	Until time.Time `json:"until"`
+	Sets  Factors   `json:"sets,omitempty"` // if set, the link shows no seed and is for [Store.Enrol]
+	Code  string    `json:"code,omitempty"` // hash of the approver's code
 }
 
 // ValidFullName reports whether a person's name can be stored. An empty one can.
@@ -67,6 +69,8 @@ type Enrolment struct {
 	Account
 	Seed          string // base32
 	NeedsPassword bool   // else the link's secret stands in for it
+
+	Sets Factors // in a small archive, what [Store.Enrol] sets; with any but [Initial] there is no Seed
 }
 
 // OpenLink returns whom a link is for. One that is wrong, used, replaced or expired gives the same error, which matches [ErrUnknown].
@@ -76,7 +80,14 @@ func (s *Store) OpenLink(secret string, now time.Time) (Enrolment, error) {
 	defer s.mu.Unlock()
 	for _, e := range s.content.Accounts {
 		if equal(e.Link.Hash, hash) && now.Before(e.Link.Until) && e.Active() {
-			return Enrolment{Account: e.Account, Seed: e.Seed, NeedsPassword: !equal(e.password(), hashRandom(secret))}, nil
+			x := Enrolment{Account: e.Account, Sets: e.Link.Sets}
+			if x.Sets == "" {
+				x.Seed, x.NeedsPassword = e.Seed, !equal(e.password(), hashRandom(secret))
+			}
+			if x.Sets == "" && !x.NeedsPassword && s.content.Staffing == Small {
+				x.Sets = Initial
+			}
+			return x, nil
 		}
 	}
 	return Enrolment{}, fmt.Errorf("enrolment link: %w", ErrUnknown)
@@ -115,6 +126,9 @@ func (s *Store) UseOfLink(secret string) (LinkUse, bool) {
 func (s *Store) Rescuable(name string) (Assignment, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.content.Staffing == Small {
+		return Assignment{}, message.New("staffing.use_lost").Wrap(ErrRule)
+	}
 	e := s.content.Accounts[name]
 	if e.Closed || e.Role != identity.Operator && e.Role != identity.Security || !s.content.only(e) {
 		return Assignment{}, message.New("account.not_rescuable").Wrap(ErrRule)

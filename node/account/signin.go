@@ -57,10 +57,10 @@ func (s *Store) SignIn(a Attempt, now time.Time) (secret string, _ Session, err 
 			is.Passwords, is.PasswordSince, is.OneTime = passwords, now, false
 			maps.DeleteFunc(c.Sessions, func(_ string, x Session) bool { return x.Account == e.Name && x.Token == nil })
 		}
-		if is.Link.Hash != "" {
+		if is.Link.Hash != "" && is.Link.Sets == "" {
 			is.LinkUses = append(slices.Clip(is.LinkUses), LinkUse{is.Link.Hash, now, a.From})
 		}
-		is.SignedIn, is.Failures, is.Step, is.Link = now, 0, step, link{}
+		is.SignedIn, is.Failures, is.WrongProofs, is.Step, is.Link = now, 0, 0, step, link{}
 		c.Accounts[e.Name] = is
 		secret, err = s.begin(c, &x, sessionMark, now)
 		return err
@@ -154,8 +154,10 @@ func (s *Store) fail(name string, now time.Time) error {
 // codeSeconds is the time step of RFC 6238, as every authenticator has it.
 const codeSeconds = 30
 
+const seedBytes = 20 // RFC 4226, section 4
+
 func newSeed() string {
-	b := make([]byte, 20) // RFC 4226, section 4
+	b := make([]byte, seedBytes)
 	rand.Read(b)
 	return base32.StdEncoding.EncodeToString(b)
 }

@@ -21,7 +21,8 @@ func (s *Store) Staffing() Staffing {
 	return cmp.Or(s.content.Staffing, Separate)
 }
 
-// SetStaffing changes the centre's staffing. [Separate] is refused while an open account has several roles.
+// SetStaffing changes the centre's staffing. [Separate] is refused while an open account has several roles, and ends
+// the links that only a small archive has.
 func (s *Store) SetStaffing(to Staffing) error {
 	return s.change(func(c *content) error {
 		if to != Separate && to != Small {
@@ -30,6 +31,10 @@ func (s *Store) SetStaffing(to Staffing) error {
 		for _, e := range c.Accounts {
 			if to == Separate && !e.Closed && len(e.Roles()) > 1 {
 				return fmt.Errorf("%s has several roles: %w", e.Name, ErrConflict)
+			}
+			if to == Separate && e.Link.Sets != "" {
+				e.Link = link{}
+				c.Accounts[e.Name] = e
 			}
 		}
 		c.Staffing = to

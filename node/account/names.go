@@ -1,0 +1,27 @@
+package account
+
+import (
+	"regexp"
+	"strings"
+	"unicode"
+
+	"golang.org/x/text/unicode/norm"
+)
+
+var (
+	bracketed = regexp.MustCompile(`[(\[【].*?[)\]】]`)
+	notHan    = regexp.MustCompile(`\P{Han}`)
+	notLetter = regexp.MustCompile(`\PL`)
+)
+
+// SimilarNames reports whether two full names may be one person's: they differ at most in digits, marks, blanks, case, a remark in
+// brackets, or Latin letters beside Chinese characters, as 张敏 and 张敏2 do. An empty name resembles none.
+func SimilarNames(a, b string) bool { return a != "" && b != "" && bareName(a) == bareName(b) }
+
+func bareName(name string) string {
+	name = bracketed.ReplaceAllString(norm.NFKC.String(name), "")
+	if strings.ContainsFunc(name, func(r rune) bool { return unicode.Is(unicode.Han, r) }) {
+		return notHan.ReplaceAllString(name, "")
+	}
+	return strings.ToLower(notLetter.ReplaceAllString(name, ""))
+}
