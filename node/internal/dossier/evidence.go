@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/recovery"
 	"dengbei/node/logbook"
@@ -184,14 +185,22 @@ func (r *report) plan(context.Context) (measurement, error) {
 }
 
 func (r *report) duties(context.Context) (measurement, error) {
-	active := map[identity.Role]int{}
-	for _, a := range r.s.Accounts.List() {
-		if a.Active() {
-			active[a.Role]++
+	people := slices.DeleteFunc(r.s.Accounts.List(), func(a account.Account) bool { return !a.InUse(time.Now()) })
+	if r.s.Accounts.Staffing() == account.Small {
+		return judge(false, r.T("duties.small", "people", len(people))), nil
+	}
+	inUse, alike := map[identity.Role]int{}, 0
+	for i, a := range people {
+		inUse[a.Role]++
+		for _, b := range people[:i] {
+			if a.Role != b.Role && (a.Role.Administers() || b.Role.Administers()) && account.SimilarNames(a.FullName, b.FullName) {
+				alike++
+			}
 		}
 	}
-	operator, security, auditor := active[identity.Operator], active[identity.Security], active[identity.Auditor]
-	return judge(min(operator, security, auditor) > 0, r.T("duties.is", "operator", operator, "security", security, "auditor", auditor)), nil
+	operator, security, auditor := inUse[identity.Operator], inUse[identity.Security], inUse[identity.Auditor]
+	evidence := r.T("duties.is", "operator", operator, "security", security, "auditor", auditor, "alike", alike)
+	return judge(min(operator, security, auditor) > 0 && alike == 0, evidence), nil
 }
 
 // logCount is what was found in the audit logs of a period.
