@@ -18,7 +18,19 @@ import (
 
 // guard is what stands before every door.
 func (n *Node) guard() rpc.ServerConfig {
-	return rpc.ServerConfig{Current: n.members.Current, Admit: n.admit, Review: n.dualControl.Review, Oversee: n.oversee, Logger: n.log}
+	return rpc.ServerConfig{
+		Current: n.members.Current, Roles: n.rolesOf, Admit: n.admit, Review: n.dualControl.Review, Oversee: n.oversee, Logger: n.log,
+	}
+}
+
+// rolesOf is for [rpc.ServerConfig]. A visitor has only the role in the credential.
+func (n *Node) rolesOf(p identity.Peer) []identity.Role {
+	if p.Subject.Officer() && p.Subject.ServerID() == n.serverID {
+		if a, err := n.accounts.Holder(p.Subject.Account, p.Subject.Roles[0], keyOf(p)); err == nil {
+			return a.Roles()
+		}
+	}
+	return p.Subject.Roles
 }
 
 // admit is for [rpc.ServerConfig]. Only an officer's own centre knows whether he still is one, so others ask there with every call.
@@ -64,7 +76,7 @@ func (n *Node) admitOwn(a rpc.Arrival, bare bool) (identity.Peer, error) {
 		if a.Method == nodepb.Network_Status_FullMethodName { // which says more to who has signed in
 			p.Session = n.accounts.SessionID(account.Use{Secret: a.Secret, Key: keyOf(p), From: a.From}, time.Now())
 		}
-		if p.Limits = holder.Limits; err != nil || bare {
+		if p.Limits, p.Subject.Roles = holder.Limits, n.rolesOf(p); err != nil || bare {
 			return p, err
 		}
 	}

@@ -78,7 +78,9 @@ func (n *Node) equip(name string, role identity.Role, why string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := n.accounts.Assign(account.Assignment{Name: name, Role: role, Key: hex.EncodeToString(sum[:]), Replace: true}, time.Now()); err != nil {
+	had, _ := n.accounts.Get(name)
+	a := account.Assignment{Name: name, Role: role, Further: had.Further, Key: hex.EncodeToString(sum[:]), Replace: true}
+	if _, err := n.accounts.Assign(a, time.Now()); err != nil {
 		return err
 	}
 	password := account.NewOneTimePassword()

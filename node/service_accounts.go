@@ -23,7 +23,6 @@ import (
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry"
 )
 
 // accountsService is about this centre's officers.
@@ -143,16 +142,13 @@ func (s accountsService) AddToken(ctx context.Context, req *nodepb.AddTokenReque
 	return s.newSession(secret, session), nil
 }
 
-// unusedAfter is when an account that nobody signs in to is shown as unused (GB/T 22239-2019, 8.1.4.2 c).
-const unusedAfter = 90 * 24 * time.Hour
-
 func (s accountsService) view(a account.Account) *nodepb.Account {
 	v := &nodepb.Account{
 		Name: a.Name, Role: string(a.Role), Limits: rpc.LimitsMessage(a.Limits), Key: a.Key, State: "active", FullName: a.FullName,
 		AddedAtMillis: call.MillisOf(a.Added), SignedInAtMillis: call.MillisOf(a.SignedIn), Issuer: a.External.Issuer, Subject: a.External.Subject,
 		Roles: access.Names(a.Roles()),
 	}
-	if !a.OneTime && !a.PasswordSince.IsZero() {
+	if a.Enrolled() {
 		v.PasswordUntilMillis = a.PasswordSince.Add(s.n.cfg.Accounts.PasswordAge).UnixMilli()
 	}
 	switch {
@@ -164,7 +160,7 @@ func (s accountsService) view(a account.Account) *nodepb.Account {
 		v.State = "locked"
 	case v.GetPasswordUntilMillis() == 0:
 		v.State = "new"
-	case time.Since(a.SignedIn) > unusedAfter:
+	case !a.InUse(time.Now()):
 		v.State = "unused"
 	}
 	return v
@@ -185,15 +181,15 @@ func (s accountsService) List(ctx context.Context, _ *nodepb.ListAccountsRequest
 // Preconditions returns the checks of the methods that need two officers.
 func (s accountsService) Preconditions() call.Checks {
 	return call.Checks{
-		nodepb.Accounts_Add_FullMethodName: call.CheckOf(func(_ context.Context, req *nodepb.AddAccountRequest) error {
-			_, err := s.n.assignmentOf(req)
+		nodepb.Accounts_Add_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.AddAccountRequest) error {
+			_, err := s.n.assignmentOf(ctx, req)
 			return err
 		}),
 		nodepb.Accounts_Reset_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.AccountRequest) error {
 			if err := notOwnAccount(ctx, req.GetAccount()); err != nil {
 				return err
 			}
-			return s.n.accounts.CheckOpen(req.GetAccount())
+			return s.n.resettable(req.GetAccount())
 		}),
 		nodepb.AccountRescue_Link_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.AccountRequest) error {
 			_, err := s.n.accounts.Rescuable(req.GetAccount())
@@ -209,13 +205,13 @@ func (s accountsService) Preconditions() call.Checks {
 			if err := notOwnAccount(ctx, req.GetAccount()); err != nil {
 				return err
 			}
-			return s.n.accounts.CheckLimits(req.GetAccount(), rpc.LimitsOf(req.GetLimits()))
+			return s.n.limit(req, func(string, identity.Limits) error { return nil })
 		}),
 	}
 }
 
 // assignmentOf returns what a request asks for, unless that cannot be.
-func (n *Node) assignmentOf(req *nodepb.AddAccountRequest) (account.Assignment, error) {
+func (n *Node) assignmentOf(ctx context.Context, req *nodepb.AddAccountRequest) (account.Assignment, error) {
 	a := account.Assignment{Name: req.GetAccount(), Role: identity.Role(req.GetRole()), Replace: req.GetReplace(), FullName: req.GetFullName()}
 	if req.GetLink() && len(req.GetCsr()) > 0 {
 		return a, fmt.Errorf("an account has a credential or an enrolment link, not both: %w", rpc.ErrInvalid)
@@ -227,16 +223,33 @@ func (n *Node) assignmentOf(req *nodepb.AddAccountRequest) (account.Assignment, 
 		}
 		a.Key = hex.EncodeToString(key[:])
 	}
+	if n.accounts.Staffing() == account.Small { // where the same person could call Reset too: this only gets the caller a credential
+		own, _ := n.accounts.Get(rpc.CallerOf(ctx).Subject.Account)
+		if a.Further = own.Further; a.Name != own.Name || a.Role != own.Role || a.Key == "" || a.FullName != "" {
+			return a, message.New("staffing.use_invite").Wrap(account.ErrRule)
+		}
+	}
 	if err := n.accounts.Assignable(a); err != nil {
 		return a, err
 	}
-	switch _, err := n.ledger.State().Unit(n.cfg.Centre + "/" + a.Name); {
-	case err == nil:
-		return a, fmt.Errorf("%s is a unit, and who hands in decides nothing: give the officer another name: %w", a.Name, account.ErrConflict)
-	case !errors.Is(err, registry.ErrNotFound):
-		return a, err
+	return a, n.services.Staffing.CheckName(a.Name)
+}
+
+// resettable refuses a one-time password in a small archive, where whoever gets it may have the second factor too.
+func (n *Node) resettable(name string) error {
+	if n.accounts.Staffing() == account.Small {
+		return message.New("staffing.use_lost").Wrap(account.ErrRule)
 	}
-	return a, nil
+	return n.accounts.CheckOpen(name)
+}
+
+// limit calls save unless the limits are refused.
+func (n *Node) limit(req *nodepb.LimitRequest, save func(string, identity.Limits) error) error {
+	name, limits := req.GetAccount(), rpc.LimitsOf(req.GetLimits())
+	if err := n.accounts.CheckLimits(name, limits); err != nil {
+		return err
+	}
+	return n.services.Staffing.KeepTwo(name, func(a *account.Account) { a.Limits = limits }, func() error { return save(name, limits) })
 }
 
 // Add gives an account its role and its second factor.
@@ -244,7 +257,7 @@ func (s accountsService) Add(ctx context.Context, req *nodepb.AddAccountRequest)
 	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
-	a, err := s.n.assignmentOf(req)
+	a, err := s.n.assignmentOf(ctx, req)
 	if err != nil {
 		return nil, err
 	}
@@ -316,7 +329,13 @@ func (s accountsService) change(ctx context.Context, name string, do func(name s
 // Reset gives an account a one-time password.
 func (s accountsService) Reset(ctx context.Context, req *nodepb.AccountRequest) (*nodepb.ResetReply, error) {
 	password := account.NewOneTimePassword()
-	if _, err := s.change(ctx, req.GetAccount(), func(name string) error { return s.n.accounts.Reset(name, password, time.Now()) }); err != nil {
+	reset := func(name string) error {
+		if err := s.n.resettable(name); err != nil {
+			return err
+		}
+		return s.n.accounts.Reset(name, password, time.Now())
+	}
+	if _, err := s.change(ctx, req.GetAccount(), reset); err != nil {
 		return nil, err
 	}
 	return &nodepb.ResetReply{OneTimePassword: password}, nil
@@ -324,7 +343,7 @@ func (s accountsService) Reset(ctx context.Context, req *nodepb.AccountRequest) 
 
 // Limit replaces the limits of an account.
 func (s accountsService) Limit(ctx context.Context, req *nodepb.LimitRequest) (*nodepb.Account, error) {
-	return s.change(ctx, req.GetAccount(), func(name string) error { return s.n.accounts.Limit(name, rpc.LimitsOf(req.GetLimits())) })
+	return s.change(ctx, req.GetAccount(), func(string) error { return s.n.limit(req, s.n.accounts.Limit) })
 }
 
 // Suspend refuses an account from now on.
@@ -339,5 +358,5 @@ func (s accountsService) Unlock(ctx context.Context, req *nodepb.AccountRequest)
 
 // Close ends an account for good.
 func (s accountsService) Close(ctx context.Context, req *nodepb.AccountRequest) (*nodepb.Account, error) {
-	return s.change(ctx, req.GetAccount(), s.n.accounts.CloseAccount)
+	return s.change(ctx, req.GetAccount(), func(name string) error { return s.n.services.Staffing.CloseAccount(ctx, name) })
 }

@@ -159,6 +159,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterSharesServer(s, recovery.SharesServer{Service: n.services.Recovery})
 	nodepb.RegisterAuthorityChainsServer(s, n.chains())
 	nodepb.RegisterSingleSignOnServer(s, n.services.SingleSignOn)
+	nodepb.RegisterStaffingServer(s, n.services.Staffing)
 	nodepb.RegisterAccountRescueServer(s, rescueService{n: n})
 	nodepb.RegisterReachabilityServer(s, reach.Server{Service: n.services.Reach})
 	nodepb.RegisterReinstatementServer(s, reinstate.Server{Service: n.services.Reinstate})

@@ -138,6 +138,7 @@ func arrows() map[string][]string {
 			"node/console/internal/routine", "node/internal/browserkey", "node/internal/declaration",
 		},
 		"node/console/internal/routine": {
+			"node/account", // for its test of similar names
 			"node/config", "node/rpc", "node/access", "node/handover", "node/identity", "node/nodepb", "node/recipient", "node/sheet", "registry", "registry/...", "replication/carrier",
 		},
 		"node/rpc": {

@@ -138,6 +138,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterAdministrationServer(server, nodepb.UnimplementedAdministrationServer{})
 	nodepb.RegisterAuthorityChainsServer(server, nodepb.UnimplementedAuthorityChainsServer{})
 	nodepb.RegisterSingleSignOnServer(server, nodepb.UnimplementedSingleSignOnServer{})
+	nodepb.RegisterStaffingServer(server, nodepb.UnimplementedStaffingServer{})
 	nodepb.RegisterAccountRescueServer(server, nodepb.UnimplementedAccountRescueServer{})
 	nodepb.RegisterItemSearchServer(server, nodepb.UnimplementedItemSearchServer{})
 	nodepb.RegisterSuspectVersionsServer(server, nodepb.UnimplementedSuspectVersionsServer{})

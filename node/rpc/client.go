@@ -92,6 +92,7 @@ type Client struct {
 	Reachability  nodepb.ReachabilityClient
 	Endpoints     nodepb.EndpointsClient
 	AccountRescue nodepb.AccountRescueClient
+	Staffing      nodepb.StaffingClient
 	SingleSignOn  nodepb.SingleSignOnClient
 
 	AuthorityChains nodepb.AuthorityChainsClient
@@ -217,6 +218,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Reachability:  nodepb.NewReachabilityClient(conn),
 		Endpoints:     nodepb.NewEndpointsClient(conn),
 		AccountRescue: nodepb.NewAccountRescueClient(conn),
+		Staffing:      nodepb.NewStaffingClient(conn),
 		SingleSignOn:  nodepb.NewSingleSignOnClient(conn),
 
 		AuthorityChains: nodepb.NewAuthorityChainsClient(conn),

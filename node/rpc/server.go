@@ -38,6 +38,8 @@ type ServerConfig struct {
 	// Oversee, if set, is told of every call before it is handled, with refused set if it will not be, and returns that or why else not. What
 	// it returns is told of the answer before the caller gets it, and may put an error in its place.
 	Oversee func(c Call, refused error) (end End, err error)
+	// Roles, if set, returns all roles of the officer who holds a credential, which carries only the first.
+	Roles func(identity.Peer) []identity.Role
 	// Logger gets refusals (Warn) and internal errors (Error). Required.
 	Logger *slog.Logger
 }
@@ -110,7 +112,7 @@ func denied(who, method string) error {
 
 // current refuses a credential that is not for a method, or that the network knows no more.
 func (g guard) current(caller identity.Peer, method string) error {
-	if !access.Allowed(method, caller.Subject.Roles) {
+	if !access.Allowed(method, caller.Subject.Roles) && (g.cfg.Roles == nil || !access.Allowed(method, g.cfg.Roles(caller))) {
 		g.cfg.Logger.Warn("call refused", "method", method, "centre", caller.Subject.String())
 		return denied(caller.Subject.String(), method)
 	}

@@ -16,3 +16,16 @@ type Checks map[string]Check
 func CheckOf[T proto.Message](check func(context.Context, T) error) Check {
 	return func(ctx context.Context, request proto.Message) error { return check(ctx, request.(T)) }
 }
+
+type approverKey struct{}
+
+// WithApprover returns the context of a call that an approval carries out.
+func WithApprover(ctx context.Context, decidedBy string) context.Context {
+	return context.WithValue(ctx, approverKey{}, decidedBy)
+}
+
+// Approver returns who has approved a call: an account of this centre, "<account>@<code>" for a stand-in, or nothing.
+func Approver(ctx context.Context) string {
+	name, _ := ctx.Value(approverKey{}).(string)
+	return name
+}

@@ -10,6 +10,7 @@ import (
 
 	"dengbei/node/access"
 	"dengbei/node/identity"
+	"dengbei/node/internal/call"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
 	"dengbei/node/oversight"
@@ -57,7 +58,7 @@ func (s *Service) run(r review.Review, c rpc.Call) (proto.Message, error) {
 	}
 	ctx, cancel := s.context(c, actionTimeout)
 	defer cancel()
-	reply, err := handle(ctx, request)
+	reply, err := handle(call.WithApprover(ctx, r.DecidedBy), request)
 	return reply, end(reply, err)
 }
 

@@ -101,7 +101,11 @@ func (s Server) Decide(ctx context.Context, req *nodepb.DecideReviewRequest) (*n
 	if err != nil {
 		return nil, err
 	}
-	return s.view(r), nil
+	v := s.view(r)
+	if r.State == review.Approved && r.DecidedBy == caller.Account { // approving again replaces a code that was lost
+		v.Code, err = s.cfg.Code(r.Act)
+	}
+	return v, err
 }
 
 func (s *Service) approve(ctx context.Context, r review.Review, reason string) (review.Review, error) {

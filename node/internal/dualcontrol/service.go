@@ -36,6 +36,7 @@ type Config struct {
 
 	Checks   call.Checks
 	Handlers func() Handlers
+	Code     func(review.Act) (string, error) // draws the approver's code, for an act that has one
 
 	Subject  func(account.Account) identity.Subject
 	Name     func(id string) string // of a centre, a unit or "<account>@<code>"; empty if it has none

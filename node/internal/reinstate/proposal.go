@@ -27,6 +27,12 @@ type proposal struct {
 	settings.Entry
 	Role   identity.Role   `json:"role,omitempty"`
 	Limits identity.Limits `json:"limits,omitzero"`
+
+	Further account.RoleSet `json:"further_roles,omitempty"`
+}
+
+func (p proposal) account() account.Account {
+	return account.Account{Name: p.Name, Role: p.Role, Further: p.Further, FullName: p.Value, Limits: p.Limits}
 }
 
 func (p proposal) id() string { return string(p.Kind) + ":" + p.Name }
@@ -41,7 +47,7 @@ func find(all []proposal, id string) (proposal, bool) {
 func (s *Service) officers() (all []proposal) {
 	for _, a := range s.c.Accounts.List() {
 		if a.Active() {
-			all = append(all, proposal{settings.Entry{Kind: officer, Name: a.Name, Value: a.FullName}, a.Role, a.Limits})
+			all = append(all, proposal{settings.Entry{Kind: officer, Name: a.Name, Value: a.FullName}, a.Role, a.Limits, a.Further})
 		}
 	}
 	return all
@@ -63,7 +69,7 @@ func (s *Service) lacking(all, configured []proposal) []proposal {
 	return slices.DeleteFunc(slices.Clone(all), func(p proposal) bool {
 		if p.Kind == officer {
 			a, here := s.c.Accounts.Get(p.Name)
-			return here && (!a.Active() || a.Role != p.Role || !a.Limits.None() || p.Limits.None())
+			return here && (!a.Active() || !slices.Equal(a.Roles(), p.account().Roles()) || !a.Limits.None() || p.Limits.None())
 		}
 		present, here := find(configured, p.id())
 		return here && !p.Replaces(present.Entry)
@@ -88,6 +94,8 @@ func (s *Service) accepted(req *nodepb.DecideProposalsRequest) (all []proposal, 
 		case i >= len(req.GetAccept()):
 		case p.Manual:
 			return nil, message.New("proposal.manual", "value", fmt.Sprintf("%q", id)).Wrap(rpc.ErrState)
+		case len(p.account().Roles()) > 1 && s.c.Accounts.Staffing() != account.Small:
+			return nil, message.New("proposal.several_roles", "value", fmt.Sprintf("%q", id)).Wrap(rpc.ErrState)
 		case missing != "":
 			return nil, message.New("proposal.file_missing", "path", missing).Wrap(rpc.ErrState)
 		default:
@@ -127,7 +135,7 @@ func (s *Service) decide(ctx context.Context, req *nodepb.DecideProposalsRequest
 		var err error
 		switch p.Kind {
 		case officer:
-			err = s.c.Accounts.Reinstate(account.Account{Name: p.Name, Role: p.Role, FullName: p.Value, Limits: p.Limits}, time.Now())
+			err = s.c.Accounts.Reinstate(p.account(), time.Now())
 		case settings.Volume:
 			_, err = volumes.Server{Service: s.c.Volumes}.Add(ctx, &nodepb.AddVolumeRequest{Name: p.Name})
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/access"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
 	"dengbei/node/message"
@@ -46,7 +47,7 @@ func (s *Service) view(ctx context.Context) (*nodepb.ReinstatementReply, error) 
 		}
 		v.Proposals = append(v.Proposals, &nodepb.RecoveredProposal{
 			Id: p.id(), Kind: string(p.Kind), Name: p.Name, Value: strings.TrimSpace(strings.Join(words, " ")), Role: string(p.Role), Manual: p.Manual,
-			MissingFile: s.c.Settings.MissingFile(p.Entry),
+			MissingFile: s.c.Settings.MissingFile(p.Entry), FurtherRoles: access.Names(p.account().Roles()[1:]),
 		})
 	}
 	return v, err

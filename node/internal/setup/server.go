@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"dengbei/node/access"
 	"dengbei/node/account"
 	"dengbei/node/internal/beijing"
 	"dengbei/node/internal/call"
@@ -33,6 +34,7 @@ func (s Server) OpenLink(_ context.Context, req *nodepb.OpenLinkRequest) (*nodep
 	}
 	return &nodepb.OpenLinkReply{
 		Account: e.Name, Role: string(e.Role), FullName: e.FullName, Code: s.c.Node.Centre, CodeSeed: e.Seed, NeedsPassword: e.NeedsPassword,
+		Roles: access.Names(e.Roles()), Sets: string(e.Sets),
 	}, nil
 }
 

@@ -39,6 +39,7 @@ import (
 	"dengbei/node/internal/settings"
 	"dengbei/node/internal/setup"
 	"dengbei/node/internal/sso"
+	"dengbei/node/internal/staffing"
 	"dengbei/node/internal/succession"
 	"dengbei/node/internal/syslog"
 	"dengbei/node/internal/transfer"
@@ -46,6 +47,7 @@ import (
 	"dengbei/node/internal/verification"
 	"dengbei/node/internal/viewer"
 	"dengbei/node/internal/volumes"
+	"dengbei/node/internal/weburl"
 	"dengbei/node/links"
 	"dengbei/node/message"
 	"dengbei/registry"
@@ -253,6 +255,10 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Preservation: s.Preservation,
 	})
 	s.SingleSignOn = sso.New(c.Config, p.Accounts, c.Log)
+	s.Staffing = staffing.New(staffing.Config{
+		Centre: c.Config.Centre, Accounts: p.Accounts, Ledger: c.Ledger,
+		Link: func(secret string) string { return weburl.Origin(c.Config.Web.Advertise) + setup.LinkPath(secret) },
+	})
 	s.Openings = opening.New(opening.Config{
 		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos, Lists: s.Lists,
 		Info: s.Info, Transfers: s.Transfers, Text: s.ItemIndex.TextOf,

@@ -40,6 +40,7 @@ import (
 	"dengbei/node/internal/settings"
 	"dengbei/node/internal/setup"
 	"dengbei/node/internal/sso"
+	"dengbei/node/internal/staffing"
 	"dengbei/node/internal/succession"
 	"dengbei/node/internal/syslog"
 	"dengbei/node/internal/transfer"
@@ -140,6 +141,7 @@ type Services struct {
 	Recovery       *recovery.Service
 	Transfers      *transfer.Service
 	SingleSignOn   *sso.Server
+	Staffing       *staffing.Server
 	Openings       *opening.Service
 	Offline        *offline.Service
 	Setup          *setup.Service
