@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"crypto/rand"
 	"encoding/base64"
 	"html/template"
 	"net/http"
@@ -13,6 +14,9 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry/typed"
 )
+
+// seedLength is that of 20 bytes in base32.
+const seedLength = 32
 
 type enrolPage struct {
 	*nodepb.OpenLinkReply
@@ -30,6 +34,9 @@ func (c *console) enrol(v *visit) error {
 	}
 	if err != nil {
 		return err
+	}
+	if link.GetSets() != "" { // drawn for this page, so that nobody who opened the link before has seen it
+		link.CodeSeed = cmp.Or(v.r.PostForm.Get("seed"), (rand.Text() + rand.Text())[:seedLength])
 	}
 	p, code := enrolPage{OpenLinkReply: link}, http.StatusOK
 	if v.r.Method == http.MethodPost {
@@ -55,13 +62,48 @@ func (c *console) firstSignIn(v *visit, link *nodepb.OpenLinkReply, secret strin
 	if req.GetNewPassword() != form.Get("again") {
 		return "signin.differ", nil
 	}
+	if link.GetSets() != "" {
+		return c.confirmLink(v, link, secret)
+	}
 	session, err := c.Accounts.SignIn(v.ctx, req)
 	if err == nil {
 		setSession(v, session.GetSecret(), 0)
 		c.to(v, next)
-		return "", nil
 	}
-	known := map[string]string{"SIGN_IN": wrong, "THROTTLED": "signin.throttled", "NEW_PASSWORD": "signin.weak", "WEAK_PASSWORD": "signin.weak"}
+	return enrolProblem(err, wrong)
+}
+
+// confirmLink is firstSignIn in a small archive, where the factors are set before they are used.
+func (c *console) confirmLink(v *visit, link *nodepb.OpenLinkReply, secret string) (problem string, _ error) {
+	req := &nodepb.EnrolOfficerRequest{
+		Account: link.GetAccount(), Secret: secret, Proof: v.r.PostForm.Get("proof"), NewPassword: v.r.PostForm.Get("new"),
+		CodeSeed: link.GetCodeSeed(), Code: typed.Compact(v.value("code")),
+	}
+	password, wrong, next := req.GetNewPassword(), "enrol.wrong", ""
+	switch link.GetSets() {
+	case "initial":
+		next = "share"
+	case "both":
+		wrong = "enrol.wrong_approval"
+	case "phone":
+		password, wrong = req.GetProof(), "enrol.wrong_password"
+	}
+	if _, err := c.Staffing.Enrol(v.ctx, req); err != nil {
+		return enrolProblem(err, wrong)
+	}
+	// If this fails, as for a password that is too old, the next page asks to sign in.
+	if session, err := c.Accounts.SignIn(v.ctx, &nodepb.SignInRequest{Account: req.GetAccount(), Password: password, Code: req.GetCode()}); err == nil {
+		setSession(v, session.GetSecret(), 0)
+	}
+	c.to(v, next)
+	return "", nil
+}
+
+// enrolProblem returns the key of a text for an error that the person can correct, or else the error.
+func enrolProblem(err error, wrong string) (problem string, _ error) {
+	known := map[string]string{
+		"SIGN_IN": wrong, "LOCKED": "signin.locked", "THROTTLED": "signin.throttled", "NEW_PASSWORD": "signin.weak", "WEAK_PASSWORD": "signin.weak",
+	}
 	if problem = known[rpc.Reason(err)]; problem == "" {
 		return "", err
 	}

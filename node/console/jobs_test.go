@@ -39,6 +39,8 @@ func jobKeys(t *testing.T) (keys []string) {
 		"unconverted": "not_installed disk_full cannot_start time memory unembedded pdfa validator comments unread unreadable unsupported damaged encrypted limit font converter pages text formula glyph overflow cut_off changed added appearance inspection withdrawn",
 		"closures":    "open offered closed fetching checked",
 		"connection":  "untested connected unresolved refused no_answer wrong_peer",
+		"lost":        "password phone both",
+		"staffing":    "small separate",
 		"proposal":    "setting mail recipient volume officer",
 		"severity":    "notice warning critical", "quiet": "22-7 18-8", "tls": "starttls implicit none", "verdict": "destroy 10 30 permanent",
 		"disposal": "prepared approved stopped done", "purge": "blocked approved ordered done unblocked", "purge.link": "files conversion amendment series submission",

@@ -53,7 +53,28 @@ func (c *console) allowed(paths []string) []string {
 	})
 }
 
-func (c *console) work() []string { return c.allowed(roleWork()[identity.Role(c.me.GetRole())]) }
+// maxWork keeps the open part of the menu short for a person with several roles. The other pages stay in their groups.
+const maxWork = 9
+
+// work returns the pages of the person's daily work: the first of each role, then the second of each, and so on.
+func (c *console) work() (paths []string) {
+	all, roles := roleWork(), c.rolesByWork()
+	for i := range maxWork {
+		for _, role := range roles {
+			if pages := all[role]; i < len(pages) && !slices.Contains(paths, pages[i]) {
+				paths = append(paths, pages[i])
+			}
+		}
+	}
+	paths = c.allowed(paths)
+	return paths[:min(len(paths), maxWork)]
+}
+
+// rolesByWork returns the person's roles with those of administration last, since that work is rarer.
+func (c *console) rolesByWork() []identity.Role {
+	rest := slices.DeleteFunc(c.roles(), func(r identity.Role) bool { return !r.Administers() })
+	return append(slices.DeleteFunc(c.roles(), identity.Role.Administers), rest...)
+}
 
 // menu has the pages that the person may see.
 func (c *console) menu() (menu []group) {

@@ -10,6 +10,7 @@ type peoplePage struct {
 	Accounts []*nodepb.Account
 	Sessions []*nodepb.Session
 	Me       string
+	Small    *nodepb.StaffingReply // nil under full separation
 }
 
 func (c *console) people(v *visit) error {
@@ -18,10 +19,14 @@ func (c *console) people(v *visit) error {
 	if err == nil && c.may("Accounts/List") {
 		accounts, err = c.Accounts.List(v.ctx, &nodepb.ListAccountsRequest{})
 	}
+	var small *nodepb.StaffingReply
+	if err == nil && c.me.GetStaffing() == "small" {
+		small, err = c.Staffing.Show(v.ctx, &nodepb.ShowStaffingRequest{})
+	}
 	if err != nil {
 		return err
 	}
-	c.render(v, http.StatusOK, "people", peoplePage{accounts.GetAccounts(), sessions.GetSessions(), c.me.GetAccount()})
+	c.render(v, http.StatusOK, "people", peoplePage{accounts.GetAccounts(), sessions.GetSessions(), c.me.GetAccount(), small})
 	return nil
 }
 

@@ -13,7 +13,6 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/console/internal/routine"
-	"dengbei/node/identity"
 	"dengbei/node/internal/beijing"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -79,7 +78,8 @@ func (r *renderer) functions() template.FuncMap {
 		"me":         func() *nodepb.MeReply { return r.c.me },
 		"jobs":       func(id string, paths ...string) []routine.Link { return r.c.jobLinks(r.v, id, paths) },
 		"work":       func() []string { return r.c.work() },
-		"guide":      func() string { return guideName(r.v.r.URL.Path, identity.Role(r.c.me.GetRole())) },
+		"guide":      func() string { return guideName(r.v.r.URL.Path, r.c.rolesByWork()[0]) },
+		"roles":      func(first string, all []string) string { return routine.RoleNames(jobConsole{r.c, r.v}, first, all) },
 		"icon":       icon,
 		"technician": func() bool { return r.c.technician() },
 		"plain":      func(text string) string { return r.c.plain(text) },

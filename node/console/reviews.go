@@ -46,6 +46,9 @@ func (c *console) decideReview(v *visit) error {
 	r, err := c.Reviews.Decide(v.ctx, &nodepb.DecideReviewRequest{
 		Id: v.part("id"), Approve: v.value("verdict") == "approve", Reason: v.value("reason"),
 	})
+	if r.GetCode() != "" { // which no other reply has
+		return c.show(v, "review-code", r, err)
+	}
 	if err == nil {
 		v.sending()
 		http.Redirect(v.w, v.r, c.path("reviews")+"?decided="+r.GetId(), http.StatusSeeOther)

@@ -36,10 +36,13 @@ in the directory "credentials" of its data directory: NAME.key, NAME.crt and the
 whose they are, who signs in and chooses a password. If that fails, somebody else was first.
 
 Of every other account the operator hands over the second factor ("add"), and a registrar or custodian the one-time password ("reset").
-The security administrator approves both, and sees neither.`,
+The security administrator approves both, and sees neither.
+
+In a small archive ("staffing") a person may hold several roles, and "invite", "lost" and "roles" take the place of "add" and "reset".`,
 	}
 	cmd.AddCommand(accountLinkCommand(a), signInCommand(a), signOutCommand(a), sessionsCommand(a), revokeCommand(a), tokenCommand(a), renewCommand(a),
 		accountListCommand(a), accountAddCommand(a), accountResetCommand(a), accountLimitCommand(a), accountRescueCommand(a), rightsCommand(a),
+		accountStaffingCommand(a), accountRolesCommand(a), accountInviteCommand(a), accountLostCommand(a),
 		accountChangeCommand(a, "suspend", "refuse an account from now on, at every centre", cli.AsSecurity, nodepb.AccountsClient.Suspend),
 		accountChangeCommand(a, "unlock", "end a suspension, or a lock after failed sign-ins", cli.AsSecurity, nodepb.AccountsClient.Unlock),
 		accountChangeCommand(a, "close", "end an account for good, once the security administrator has approved", cli.AsOperator, nodepb.AccountsClient.Close))
@@ -54,6 +57,7 @@ type accountView struct {
 	Key           string          `json:"key,omitempty"`
 	SignedIn      string          `json:"signed_in,omitempty"`
 	PasswordUntil string          `json:"password_until,omitempty"`
+	Roles         []string        `json:"roles,omitempty"`
 }
 
 func showAccounts(a *cli.App, all ...*nodepb.Account) error {
@@ -63,6 +67,7 @@ func showAccounts(a *cli.App, all ...*nodepb.Account) error {
 	for _, x := range all {
 		v.Accounts = append(v.Accounts, accountView{
 			x.GetName(), x.GetRole(), x.GetState(), rpc.LimitsOf(x.GetLimits()), x.GetKey(), term.Instant(x.GetSignedInAtMillis()), cli.FormatDay(x.GetPasswordUntilMillis()),
+			x.GetRoles(),
 		})
 	}
 	return a.Print(v, func(w io.Writer) {
@@ -72,7 +77,8 @@ func showAccounts(a *cli.App, all ...*nodepb.Account) error {
 			if x.Limits.PublicOnly {
 				limits = append(limits, "public records only")
 			}
-			fmt.Fprintf(w, "%s\t%s\t%s\t%.16s\t%s\t%s\t%s\n", x.Name, x.Role, x.State, cmp.Or(x.Key, "one-time codes"), x.SignedIn, x.PasswordUntil,
+			roles := cmp.Or(strings.Join(x.Roles, ","), x.Role)
+			fmt.Fprintf(w, "%s\t%s\t%s\t%.16s\t%s\t%s\t%s\n", x.Name, roles, x.State, cmp.Or(x.Key, "one-time codes"), x.SignedIn, x.PasswordUntil,
 				term.Safe(strings.Join(limits, ", ")))
 		}
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -54,6 +55,8 @@ type proposalView struct {
 	Role        string `json:"role,omitempty"`
 	Manual      bool   `json:"manual"`
 	MissingFile string `json:"missing_file,omitempty"`
+
+	FurtherRoles []string `json:"further_roles,omitempty"`
 }
 
 type earlierLogView struct {
@@ -63,14 +66,15 @@ type earlierLogView struct {
 }
 
 const afterRecovery = `receipts of the last seconds, or of a time without a quorum, may be missing from this list
-settings take effect at the next start; officers need "dengbei account add --replace" and "dengbei account reset"
+settings take effect at the next start; officers need "dengbei account add --replace" and "dengbei account reset",
+  in a small archive "dengbei account lost ACCOUNT both"
 cannot return: passwords, second factors, sessions, tokens, suspended and closed accounts, webhook URLs, the mail login, bucket keys,
   files that settings name, the auto-approval policy, open reviews, alarms, paused links, files and reasons of unregistered submissions`
 
 func printRecovered(a *cli.App, r *nodepb.ReinstatementReply) error {
 	v := recoveredView{r.GetRecovered(), r.GetProfileFound(), []proposalView{}, []earlierLogView{}, lostEntryViews(r.GetReceipts())}
 	for _, p := range r.GetProposals() {
-		v.Proposals = append(v.Proposals, proposalView{p.GetId(), p.GetValue(), p.GetRole(), p.GetManual(), p.GetMissingFile()})
+		v.Proposals = append(v.Proposals, proposalView{p.GetId(), p.GetValue(), p.GetRole(), p.GetManual(), p.GetMissingFile(), p.GetFurtherRoles()})
 	}
 	for _, l := range r.GetAuditLogs() {
 		v.AuditLogs = append(v.AuditLogs, earlierLogView{l.GetServerId(), l.GetEntries(), l.GetRegistered()})
@@ -85,7 +89,7 @@ func printRecovered(a *cli.App, r *nodepb.ReinstatementReply) error {
 		}
 		fmt.Fprintln(w, "proposals for dengbei node reinstate:", len(v.Proposals))
 		for _, p := range v.Proposals {
-			fmt.Fprintf(w, "  %s  %s %s\n", term.Safe(p.ID), term.Safe(p.Role), term.Safe(p.Value))
+			fmt.Fprintf(w, "  %s  %s %s\n", term.Safe(p.ID), term.Safe(strings.Join(append([]string{p.Role}, p.FurtherRoles...), ",")), term.Safe(p.Value))
 			if p.Manual {
 				fmt.Fprintln(w, "    had a secret: enter it again, or decline it")
 			} else if p.MissingFile != "" {

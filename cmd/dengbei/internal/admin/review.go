@@ -46,6 +46,7 @@ type reviewView struct {
 	Collect       bool   `json:"collect,omitempty"`
 	FailureReason string `json:"failure_reason,omitempty"`
 	Failure       string `json:"failure,omitempty"`
+	Code          string `json:"code,omitempty"`
 }
 
 func showReviews(a *cli.App, all ...*nodepb.Review) error {
@@ -54,7 +55,7 @@ func showReviews(a *cli.App, all ...*nodepb.Review) error {
 		views = append(views, reviewView{
 			r.GetId(), r.GetMethod(), r.GetRequest(), r.GetState(), r.GetPreparedBy(), term.Instant(r.GetPreparedAtMillis()),
 			term.Instant(r.GetUntilMillis()), r.GetRoles(), r.GetDecidedBy(), term.Instant(r.GetDecidedAtMillis()), r.GetReason(),
-			r.GetSentenceEn(), r.GetSentenceZh(), r.GetCollect(), r.GetFailureReason(), r.GetFailure(),
+			r.GetSentenceEn(), r.GetSentenceZh(), r.GetCollect(), r.GetFailureReason(), r.GetFailure(), r.GetCode(),
 		})
 	}
 	return a.Print(map[string]any{"reviews": views}, func(w io.Writer) {
@@ -70,6 +71,9 @@ func showReviews(a *cli.App, all ...*nodepb.Review) error {
 				fmt.Fprintf(w, "  decided by %s at %s %s\n", v.DecidedBy, v.Decided, term.Safe(v.Reason))
 			} else {
 				fmt.Fprintf(w, "  for the role %s, until %s\n", strings.Join(v.Roles, " or "), v.Until)
+			}
+			if v.Code != "" {
+				fmt.Fprintf(w, "  code %s: give it to the colleague herself, never to %s\n", v.Code, v.PreparedBy)
 			}
 			switch {
 			case v.Failure != "" && v.State == "approved":

@@ -10,7 +10,7 @@ import (
 )
 
 func accountJobs() []Job {
-	return []Job{
+	return append([]Job{
 		collected(form("people/add", "Accounts/Add", "account add ACCOUNT --role ROLE", addAccount), showLink),
 		collected(form("people/replace", "Accounts/Add", "account add ACCOUNT --role ROLE --replace", replaceAccount), showLink),
 		collected(form("people/reset", "Accounts/Reset", "account reset ACCOUNT", resetPassword), showPassword),
@@ -18,7 +18,7 @@ func accountJobs() []Job {
 		form("people/link", "SingleSignOn/Link", "account link ACCOUNT SUBJECT", linkIdentity),
 		form("people/limit", "Accounts/Limit", "account limit ACCOUNT", limitAccount),
 		form("people/close", "Accounts/Close", "account close ACCOUNT", closeAccount),
-	}
+	}, staffingJobs()...)
 }
 
 // account returns the one that a form is about, and names it on the page.
@@ -31,7 +31,7 @@ func (r *Request) account() (*nodepb.Account, error) {
 	s := r.section("")
 	r.fact(s, "field.full_name", a.GetFullName())
 	r.fact(s, "field.account", a.GetName())
-	r.fact(s, "field.role", r.word("role", a.GetRole()))
+	r.fact(s, "field.role", RoleNames(r.Console, a.GetRole(), a.GetRoles()))
 	return a, nil
 }
 
@@ -80,7 +80,7 @@ func (r *Request) officers(fits func(*nodepb.Named) bool) (choices []Choice, _ e
 	for _, o := range me.GetOfficers() {
 		if fits(o) {
 			name := cmp.Or(o.GetName(), r.word("role", o.GetId()))
-			choices = append(choices, Choice{Value: o.GetId(), Text: r.Text("name.visitor", name, r.word("role", o.GetRole()))})
+			choices = append(choices, Choice{Value: o.GetId(), Text: r.Text("name.visitor", name, RoleNames(r.Console, o.GetRole(), o.GetRoles()))})
 		}
 	}
 	return choices, err

@@ -21,7 +21,7 @@ func (r *Request) proposalName(p *nodepb.RecoveredProposal) string {
 func (r *Request) proposals(all []*nodepb.RecoveredProposal) *Section {
 	s := r.table("recovered.proposals", "recovered.no_proposals", "recovered.proposal", "recovered.value")
 	for _, p := range all {
-		value := text(strings.TrimSpace(r.word("role", p.GetRole()) + " " + p.GetValue()))
+		value := text(strings.TrimSpace(RoleNames(r.Console, p.GetRole(), p.GetFurtherRoles()) + " " + p.GetValue()))
 		if p.GetManual() {
 			value.Note = r.Text("recovered.manual")
 		} else if p.GetMissingFile() != "" {
