@@ -143,3 +143,34 @@ func TestSettingsAndOfficersComeBackAsProposals(t *testing.T) {
 		t.Errorf("%q is still proposed, and the configuration is:\n%s", left, text)
 	}
 }
+
+func TestPeopleOfASmallArchiveComeBackWithAllTheirRoles(t *testing.T) {
+	t.Parallel()
+	c := servicetest.NewCentre(t)
+	reportLevel(t, c)
+	subject := identity.Subject{Network: "test", Code: "330100", Serial: 1, Account: "a", Roles: []identity.Role{identity.Operator}}
+	operator, lost := rpc.WithCaller(t.Context(), identity.Peer{Subject: subject, Verified: true}), enrolCity(t, c, "", "")
+	c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutEscrow{PutEscrow: &registrypb.PutEscrow{
+		Code: "330100", Bundle: []byte{1}, Threshold: 2, Shares: 3,
+	}}})
+	roles := []identity.Role{identity.Security, identity.Registrar, identity.Custodian}
+	must(t, lost.accounts.SetStaffing(account.Small))
+	for name, fullName := range map[string]string{"li": "李明", "zhang": "张敏"} {
+		must(t, errorOf(lost.accounts.Assign(account.Assignment{Name: name, FullName: fullName, Role: roles[0]}, time.Now())))
+		must(t, lost.accounts.SetRoles(name, roles))
+	}
+	lost.Changed(nodepb.Staffing_SetRoles_FullMethodName)
+
+	n := enrolCity(t, c, lost.id, "")
+	must(t, n.keys.AddRecovered(lost.keys.SealingSecrets()), n.Restore(t.Context()))
+	accept := func(id string) error {
+		return errorOf(n.Decide(operator, &nodepb.DecideProposalsRequest{Accept: []string{id}}))
+	}
+	wantErrors(t, []refusal{{"several roles under full separation", accept("officer:li"), rpc.ErrState}})
+	again := account.Assignment{Name: "zhangmin", FullName: "张敏", Role: identity.Operator}
+	must(t, n.accounts.SetStaffing(account.Small), n.accounts.AssignFirst(again, account.NewLinkSecret(), time.Now()), accept("officer:li"))
+	wantErrors(t, []refusal{{"a second account of one person", accept("officer:zhang"), rpc.ErrState}})
+	if li, _ := n.accounts.Get("li"); !slices.Equal(li.Roles(), roles) {
+		t.Errorf("Li is back as %v; want %v", li.Roles(), roles)
+	}
+}

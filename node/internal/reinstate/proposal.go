@@ -96,6 +96,8 @@ func (s *Service) accepted(req *nodepb.DecideProposalsRequest) (all []proposal, 
 			return nil, message.New("proposal.manual", "value", fmt.Sprintf("%q", id)).Wrap(rpc.ErrState)
 		case len(p.account().Roles()) > 1 && s.c.Accounts.Staffing() != account.Small:
 			return nil, message.New("proposal.several_roles", "value", fmt.Sprintf("%q", id)).Wrap(rpc.ErrState)
+		case p.Kind == officer && s.hasOtherAccount(p):
+			return nil, message.New("proposal.same_person", "value", fmt.Sprintf("%q", id)).Wrap(rpc.ErrState)
 		case missing != "":
 			return nil, message.New("proposal.file_missing", "path", missing).Wrap(rpc.ErrState)
 		default:
@@ -106,6 +108,13 @@ func (s *Service) accepted(req *nodepb.DecideProposalsRequest) (all []proposal, 
 		}
 	}
 	return all, nil
+}
+
+// hasOtherAccount reports whether the new set-up of a small archive seems to have given a proposed officer an account of another name.
+func (s *Service) hasOtherAccount(p proposal) bool {
+	return s.c.Accounts.Staffing() == account.Small && slices.ContainsFunc(s.c.Accounts.List(), func(a account.Account) bool {
+		return a.FromSetup && !a.Closed && a.Name != p.Name && account.SimilarNames(a.FullName, p.Value)
+	})
 }
 
 // decide carries out a request. Each step can be repeated, and what has failed stays proposed.
