@@ -82,9 +82,35 @@ func TestDossier(t *testing.T) {
 	})
 
 	t.Run("verdicts follow the centre", func(t *testing.T) {
-		for _, role := range []identity.Role{identity.Operator, identity.Security, identity.Auditor} {
-			must(t, errorOf(c.Accounts.Assign(account.Assignment{Name: "the-" + string(role), Role: role}, time.Now())))
+		add := func(name, fullName string, role identity.Role) {
+			must(t, errorOf(c.Accounts.Assign(account.Assignment{Name: name, FullName: fullName, Role: role, Key: name}, time.Now())))
 		}
+		signIn := func(name string, at time.Time) {
+			must(t, c.Accounts.Reset(name, "once", at))
+			_, _, err := c.Accounts.SignIn(account.Attempt{Account: name, Key: name, Password: "once", NewPassword: "Pension-" + at.String()}, at)
+			must(t, err)
+		}
+		duties := func(verdict string) {
+			t.Helper()
+			want(t, nil, map[string]string{"duties": verdict})
+		}
+		add("zhang", "张敏", identity.Operator)
+		add("ming", "李明", identity.Security)
+		add("wang", "王芳", identity.Auditor)
+		signIn("zhang", time.Now())
+		signIn("ming", time.Now())
+		duties("not_met")
+		signIn("wang", time.Now().AddDate(0, 0, -91))
+		duties("not_met")
+		signIn("wang", time.Now())
+		duties("met")
+		must(t, c.Accounts.SetStaffing(account.Small))
+		duties("not_met")
+		must(t, c.Accounts.SetStaffing(account.Separate))
+		add("twin", "张敏2", identity.Registrar)
+		signIn("twin", time.Now())
+		duties("not_met")
+		must(t, c.Accounts.CloseAccount("twin"))
 		must(t, c.Recovery.Escrow(t.Context(), identity.Secret{1}, 2, 3))
 		c.Accepted(t, "not signed yet")
 		c.Register(t)

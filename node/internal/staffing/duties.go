@@ -13,9 +13,11 @@ import (
 // procedure needs two people: one with any of the first roles, and another with any of the second.
 type procedure struct{ first, second []identity.Role }
 
-// procedures returns those of the table of rights, after that of a submission, whose two steps are separate methods.
+// procedures returns those of the table of rights, after those whose two steps are separate methods: an access request, and all that
+// takes two registrars, such as a disposal.
 var procedures = sync.OnceValue(func() []procedure {
-	all := []procedure{{[]identity.Role{identity.Custodian}, []identity.Role{identity.Registrar}}}
+	registrar := []identity.Role{identity.Registrar}
+	all := []procedure{{registrar, []identity.Role{identity.Custodian}}, {registrar, registrar}}
 	for _, method := range access.Methods() {
 		right := access.Of(method)
 		officers := slices.DeleteFunc(slices.Clone(right.Roles), func(r identity.Role) bool { return r == identity.Registrant })
@@ -50,7 +52,7 @@ func able(all []account.Account) []account.Account {
 	return slices.DeleteFunc(slices.Clone(all), func(a account.Account) bool { return a.Closed || !a.Enrolled() || !a.Limits.None() })
 }
 
-// lacking returns roles that would make every procedure possible. Two people hardly ever have only one way to that.
+// lacking returns roles that would make every procedure possible. There may be other ways.
 func lacking(all []account.Account) (roles []*nodepb.LackingRole) {
 	people := able(all)
 	if len(people) < 2 {

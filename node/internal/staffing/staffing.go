@@ -136,7 +136,7 @@ func rolesOf(names []string) (roles []identity.Role) {
 }
 
 // KeepTwo calls save, unless a small archive could no longer finish some procedure once change is made to an account.
-// The error then matches [account.ErrConflict], and says what would be lacking.
+// The last step towards full separation is exempt. The error matches [account.ErrConflict], and says what would be lacking.
 func (s *Server) KeepTwo(name string, change func(*account.Account), save func() error) error {
 	s.changing.Lock()
 	defer s.changing.Unlock()
@@ -148,6 +148,9 @@ func (s *Server) KeepTwo(name string, change func(*account.Account), save func()
 	before := able(all)
 	change(&all[i])
 	after := able(all)
+	if several, unfilled := separation(all); len(several)+len(unfilled) == 0 { // which may do without a second registrar for a time
+		return save()
+	}
 	if !slices.ContainsFunc(procedures(), func(p procedure) bool { return p.possible(before) && !p.possible(after) }) {
 		return save()
 	}
