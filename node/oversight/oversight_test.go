@@ -126,6 +126,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterOperationServer(server, nodepb.UnimplementedOperationServer{})
 	nodepb.RegisterCentresServer(server, nodepb.UnimplementedCentresServer{})
 	nodepb.RegisterDossiersServer(server, nodepb.UnimplementedDossiersServer{})
+	nodepb.RegisterReadersServer(server, nodepb.UnimplementedReadersServer{})
 	nodepb.RegisterPurgesServer(server, nodepb.UnimplementedPurgesServer{})
 	nodepb.RegisterSupervisionServer(server, nodepb.UnimplementedSupervisionServer{})
 	nodepb.RegisterRollbacksServer(server, nodepb.UnimplementedRollbacksServer{})

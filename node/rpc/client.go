@@ -86,6 +86,7 @@ type Client struct {
 	Centres       nodepb.CentresClient
 	Dossiers      nodepb.DossiersClient
 	Purges        nodepb.PurgesClient
+	Readers       nodepb.ReadersClient
 	Rollbacks     nodepb.RollbacksClient
 	Suspects      nodepb.SuspectVersionsClient
 	Reinstatement nodepb.ReinstatementClient
@@ -211,6 +212,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Custody:       nodepb.NewCustodyClient(conn),
 		Centres:       nodepb.NewCentresClient(conn),
 		Dossiers:      nodepb.NewDossiersClient(conn),
+		Readers:       nodepb.NewReadersClient(conn),
 		Purges:        nodepb.NewPurgesClient(conn),
 		Suspects:      nodepb.NewSuspectVersionsClient(conn),
 		Rollbacks:     nodepb.NewRollbacksClient(conn),
