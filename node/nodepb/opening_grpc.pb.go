@@ -31,7 +31,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Openings is about the items in the archive's custody. A decision changes the public catalogue, and nobody's right to files.
+// Openings is about the items in the archive's custody. An opened item is in the public catalogue, and a reader gets it without an approval.
 type OpeningsClient interface {
 	// List gives a page of items, in the order of their registration. Trade secrets are never listed.
 	List(ctx context.Context, in *ListOpeningsRequest, opts ...grpc.CallOption) (*ListOpeningsReply, error)
@@ -104,7 +104,7 @@ type Openings_PublishClient = grpc.ServerStreamingClient[FilePiece]
 // All implementations must embed UnimplementedOpeningsServer
 // for forward compatibility.
 //
-// Openings is about the items in the archive's custody. A decision changes the public catalogue, and nobody's right to files.
+// Openings is about the items in the archive's custody. An opened item is in the public catalogue, and a reader gets it without an approval.
 type OpeningsServer interface {
 	// List gives a page of items, in the order of their registration. Trade secrets are never listed.
 	List(context.Context, *ListOpeningsRequest) (*ListOpeningsReply, error)

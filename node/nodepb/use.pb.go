@@ -23,6 +23,178 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type CheckReaderRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Items         []string               `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"` // IDs or archival codes (档号), at most 200
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckReaderRequest) Reset() {
+	*x = CheckReaderRequest{}
+	mi := &file_node_nodepb_use_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckReaderRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckReaderRequest) ProtoMessage() {}
+
+func (x *CheckReaderRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_use_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckReaderRequest.ProtoReflect.Descriptor instead.
+func (*CheckReaderRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *CheckReaderRequest) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+type CheckReaderReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Items         []*Item                `protobuf:"bytes,1,rep,name=items,proto3" json:"items,omitempty"`         // without their files
+	Approvers     []string               `protobuf:"bytes,2,rep,name=approvers,proto3" json:"approvers,omitempty"` // as in Use
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CheckReaderReply) Reset() {
+	*x = CheckReaderReply{}
+	mi := &file_node_nodepb_use_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CheckReaderReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CheckReaderReply) ProtoMessage() {}
+
+func (x *CheckReaderReply) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_use_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CheckReaderReply.ProtoReflect.Descriptor instead.
+func (*CheckReaderReply) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *CheckReaderReply) GetItems() []*Item {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+func (x *CheckReaderReply) GetApprovers() []string {
+	if x != nil {
+		return x.Approvers
+	}
+	return nil
+}
+
+type ServeReaderRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`               // as in UseRequest
+	Items         []string               `protobuf:"bytes,2,rep,name=items,proto3" json:"items,omitempty"`         // as in CheckReaderRequest
+	Recipient     string                 `protobuf:"bytes,3,opt,name=recipient,proto3" json:"recipient,omitempty"` // the reader
+	Purpose       string                 `protobuf:"bytes,4,opt,name=purpose,proto3" json:"purpose,omitempty"`
+	Basis         string                 `protobuf:"bytes,5,opt,name=basis,proto3" json:"basis,omitempty"` // such as a letter of introduction; empty = 到馆查阅
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ServeReaderRequest) Reset() {
+	*x = ServeReaderRequest{}
+	mi := &file_node_nodepb_use_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ServeReaderRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ServeReaderRequest) ProtoMessage() {}
+
+func (x *ServeReaderRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_use_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ServeReaderRequest.ProtoReflect.Descriptor instead.
+func (*ServeReaderRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ServeReaderRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ServeReaderRequest) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+func (x *ServeReaderRequest) GetRecipient() string {
+	if x != nil {
+		return x.Recipient
+	}
+	return ""
+}
+
+func (x *ServeReaderRequest) GetPurpose() string {
+	if x != nil {
+		return x.Purpose
+	}
+	return ""
+}
+
+func (x *ServeReaderRequest) GetBasis() string {
+	if x != nil {
+		return x.Basis
+	}
+	return ""
+}
+
 // Selection says which records of this centre are meant: those that everything given here is true for.
 type Selection struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -39,7 +211,7 @@ type Selection struct {
 
 func (x *Selection) Reset() {
 	*x = Selection{}
-	mi := &file_node_nodepb_use_proto_msgTypes[0]
+	mi := &file_node_nodepb_use_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -51,7 +223,7 @@ func (x *Selection) String() string {
 func (*Selection) ProtoMessage() {}
 
 func (x *Selection) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[0]
+	mi := &file_node_nodepb_use_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -64,7 +236,7 @@ func (x *Selection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Selection.ProtoReflect.Descriptor instead.
 func (*Selection) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{0}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Selection) GetNumbers() []string {
@@ -130,7 +302,7 @@ type UseRequest struct {
 
 func (x *UseRequest) Reset() {
 	*x = UseRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[1]
+	mi := &file_node_nodepb_use_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -142,7 +314,7 @@ func (x *UseRequest) String() string {
 func (*UseRequest) ProtoMessage() {}
 
 func (x *UseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[1]
+	mi := &file_node_nodepb_use_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -155,7 +327,7 @@ func (x *UseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseRequest.ProtoReflect.Descriptor instead.
 func (*UseRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{1}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *UseRequest) GetId() string {
@@ -211,18 +383,21 @@ type Use struct {
 	DecidedBy         string                 `protobuf:"bytes,7,opt,name=decided_by,json=decidedBy,proto3" json:"decided_by,omitempty"`
 	Reason            string                 `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
 	DecidedAtMillis   int64                  `protobuf:"varint,9,opt,name=decided_at_millis,json=decidedAtMillis,proto3" json:"decided_at_millis,omitempty"`
-	UntilMillis       int64                  `protobuf:"varint,10,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"`    // an approval ends then
-	MostRestores      uint32                 `protobuf:"varint,11,opt,name=most_restores,json=mostRestores,proto3" json:"most_restores,omitempty"` // and after so many
-	Begun             uint32                 `protobuf:"varint,12,opt,name=begun,proto3" json:"begun,omitempty"`                                   // restores so far
-	Restores          []*Restored            `protobuf:"bytes,13,rep,name=restores,proto3" json:"restores,omitempty"`                              // Show only
-	Items             []*Item                `protobuf:"bytes,14,rep,name=items,proto3" json:"items,omitempty"`                                    // Show only: those that the request names, without their files
+	UntilMillis       int64                  `protobuf:"varint,10,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"`                                             // an approval ends then
+	MostRestores      uint32                 `protobuf:"varint,11,opt,name=most_restores,json=mostRestores,proto3" json:"most_restores,omitempty"`                                          // and after so many
+	Begun             uint32                 `protobuf:"varint,12,opt,name=begun,proto3" json:"begun,omitempty"`                                                                            // restores so far
+	Restores          []*Restored            `protobuf:"bytes,13,rep,name=restores,proto3" json:"restores,omitempty"`                                                                       // Show only
+	Items             []*Item                `protobuf:"bytes,14,rep,name=items,proto3" json:"items,omitempty"`                                                                             // Show only: those that the request names, without their files
+	Approvers         []string               `protobuf:"bytes,15,rep,name=approvers,proto3" json:"approvers,omitempty"`                                                                     // while it is open or approved: the accounts that may decide on it, without the requester
+	Opened            bool                   `protobuf:"varint,16,opt,name=opened,proto3" json:"opened,omitempty"`                                                                          // nobody approved it: it is for opened items, and holds only while they are
+	Titles            map[string]string      `protobuf:"bytes,17,rep,name=titles,proto3" json:"titles,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // Show only: of the records that the request names, by number
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Use) Reset() {
 	*x = Use{}
-	mi := &file_node_nodepb_use_proto_msgTypes[2]
+	mi := &file_node_nodepb_use_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -234,7 +409,7 @@ func (x *Use) String() string {
 func (*Use) ProtoMessage() {}
 
 func (x *Use) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[2]
+	mi := &file_node_nodepb_use_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -247,7 +422,7 @@ func (x *Use) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Use.ProtoReflect.Descriptor instead.
 func (*Use) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{2}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Use) GetId() string {
@@ -348,6 +523,27 @@ func (x *Use) GetItems() []*Item {
 	return nil
 }
 
+func (x *Use) GetApprovers() []string {
+	if x != nil {
+		return x.Approvers
+	}
+	return nil
+}
+
+func (x *Use) GetOpened() bool {
+	if x != nil {
+		return x.Opened
+	}
+	return false
+}
+
+func (x *Use) GetTitles() map[string]string {
+	if x != nil {
+		return x.Titles
+	}
+	return nil
+}
+
 // Restored is what is registered of one restore.
 type Restored struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -367,7 +563,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_node_nodepb_use_proto_msgTypes[3]
+	mi := &file_node_nodepb_use_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -379,7 +575,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[3]
+	mi := &file_node_nodepb_use_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -392,7 +588,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{3}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *Restored) GetId() string {
@@ -478,7 +674,7 @@ type DecideUseRequest struct {
 
 func (x *DecideUseRequest) Reset() {
 	*x = DecideUseRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[4]
+	mi := &file_node_nodepb_use_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -490,7 +686,7 @@ func (x *DecideUseRequest) String() string {
 func (*DecideUseRequest) ProtoMessage() {}
 
 func (x *DecideUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[4]
+	mi := &file_node_nodepb_use_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -503,7 +699,7 @@ func (x *DecideUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideUseRequest.ProtoReflect.Descriptor instead.
 func (*DecideUseRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *DecideUseRequest) GetId() string {
@@ -553,7 +749,7 @@ type ListUsesRequest struct {
 
 func (x *ListUsesRequest) Reset() {
 	*x = ListUsesRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[5]
+	mi := &file_node_nodepb_use_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -565,7 +761,7 @@ func (x *ListUsesRequest) String() string {
 func (*ListUsesRequest) ProtoMessage() {}
 
 func (x *ListUsesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[5]
+	mi := &file_node_nodepb_use_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -578,7 +774,7 @@ func (x *ListUsesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUsesRequest.ProtoReflect.Descriptor instead.
 func (*ListUsesRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListUsesRequest) GetWaiting() bool {
@@ -613,13 +809,14 @@ type ListUsesReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Uses          []*Use                 `protobuf:"bytes,1,rep,name=uses,proto3" json:"uses,omitempty"`
 	NextAfter     string                 `protobuf:"bytes,2,opt,name=next_after,json=nextAfter,proto3" json:"next_after,omitempty"` // empty = this was the last page
+	Approvers     []string               `protobuf:"bytes,3,rep,name=approvers,proto3" json:"approvers,omitempty"`                  // the accounts that could approve a request of the caller
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListUsesReply) Reset() {
 	*x = ListUsesReply{}
-	mi := &file_node_nodepb_use_proto_msgTypes[6]
+	mi := &file_node_nodepb_use_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -631,7 +828,7 @@ func (x *ListUsesReply) String() string {
 func (*ListUsesReply) ProtoMessage() {}
 
 func (x *ListUsesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[6]
+	mi := &file_node_nodepb_use_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -644,7 +841,7 @@ func (x *ListUsesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUsesReply.ProtoReflect.Descriptor instead.
 func (*ListUsesReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListUsesReply) GetUses() []*Use {
@@ -661,6 +858,13 @@ func (x *ListUsesReply) GetNextAfter() string {
 	return ""
 }
 
+func (x *ListUsesReply) GetApprovers() []string {
+	if x != nil {
+		return x.Approvers
+	}
+	return nil
+}
+
 type ShowUseRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -670,7 +874,7 @@ type ShowUseRequest struct {
 
 func (x *ShowUseRequest) Reset() {
 	*x = ShowUseRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[7]
+	mi := &file_node_nodepb_use_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -682,7 +886,7 @@ func (x *ShowUseRequest) String() string {
 func (*ShowUseRequest) ProtoMessage() {}
 
 func (x *ShowUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[7]
+	mi := &file_node_nodepb_use_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -695,7 +899,7 @@ func (x *ShowUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowUseRequest.ProtoReflect.Descriptor instead.
 func (*ShowUseRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ShowUseRequest) GetId() string {
@@ -716,7 +920,7 @@ type ListRestoresRequest struct {
 
 func (x *ListRestoresRequest) Reset() {
 	*x = ListRestoresRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[8]
+	mi := &file_node_nodepb_use_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -728,7 +932,7 @@ func (x *ListRestoresRequest) String() string {
 func (*ListRestoresRequest) ProtoMessage() {}
 
 func (x *ListRestoresRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[8]
+	mi := &file_node_nodepb_use_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -741,7 +945,7 @@ func (x *ListRestoresRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRestoresRequest.ProtoReflect.Descriptor instead.
 func (*ListRestoresRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ListRestoresRequest) GetSinceMillis() int64 {
@@ -775,7 +979,7 @@ type ListRestoresReply struct {
 
 func (x *ListRestoresReply) Reset() {
 	*x = ListRestoresReply{}
-	mi := &file_node_nodepb_use_proto_msgTypes[9]
+	mi := &file_node_nodepb_use_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -787,7 +991,7 @@ func (x *ListRestoresReply) String() string {
 func (*ListRestoresReply) ProtoMessage() {}
 
 func (x *ListRestoresReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[9]
+	mi := &file_node_nodepb_use_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -800,7 +1004,7 @@ func (x *ListRestoresReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRestoresReply.ProtoReflect.Descriptor instead.
 func (*ListRestoresReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListRestoresReply) GetRestores() []*Restored {
@@ -832,7 +1036,7 @@ type RestoreRequest struct {
 
 func (x *RestoreRequest) Reset() {
 	*x = RestoreRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[10]
+	mi := &file_node_nodepb_use_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -844,7 +1048,7 @@ func (x *RestoreRequest) String() string {
 func (*RestoreRequest) ProtoMessage() {}
 
 func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[10]
+	mi := &file_node_nodepb_use_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -857,7 +1061,7 @@ func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreRequest.ProtoReflect.Descriptor instead.
 func (*RestoreRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RestoreRequest) GetUse() string {
@@ -921,7 +1125,7 @@ type RestorePlace struct {
 
 func (x *RestorePlace) Reset() {
 	*x = RestorePlace{}
-	mi := &file_node_nodepb_use_proto_msgTypes[11]
+	mi := &file_node_nodepb_use_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -933,7 +1137,7 @@ func (x *RestorePlace) String() string {
 func (*RestorePlace) ProtoMessage() {}
 
 func (x *RestorePlace) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[11]
+	mi := &file_node_nodepb_use_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -946,7 +1150,7 @@ func (x *RestorePlace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestorePlace.ProtoReflect.Descriptor instead.
 func (*RestorePlace) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RestorePlace) GetNumber() string {
@@ -986,7 +1190,7 @@ type RestorePlan struct {
 
 func (x *RestorePlan) Reset() {
 	*x = RestorePlan{}
-	mi := &file_node_nodepb_use_proto_msgTypes[12]
+	mi := &file_node_nodepb_use_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -998,7 +1202,7 @@ func (x *RestorePlan) String() string {
 func (*RestorePlan) ProtoMessage() {}
 
 func (x *RestorePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[12]
+	mi := &file_node_nodepb_use_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1011,7 +1215,7 @@ func (x *RestorePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestorePlan.ProtoReflect.Descriptor instead.
 func (*RestorePlan) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RestorePlan) GetRecords() uint64 {
@@ -1086,7 +1290,7 @@ type RestoreReply struct {
 
 func (x *RestoreReply) Reset() {
 	*x = RestoreReply{}
-	mi := &file_node_nodepb_use_proto_msgTypes[13]
+	mi := &file_node_nodepb_use_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1098,7 +1302,7 @@ func (x *RestoreReply) String() string {
 func (*RestoreReply) ProtoMessage() {}
 
 func (x *RestoreReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[13]
+	mi := &file_node_nodepb_use_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1111,7 +1315,7 @@ func (x *RestoreReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreReply.ProtoReflect.Descriptor instead.
 func (*RestoreReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RestoreReply) GetPart() isRestoreReply_Part {
@@ -1213,7 +1417,7 @@ type RestoreStart struct {
 
 func (x *RestoreStart) Reset() {
 	*x = RestoreStart{}
-	mi := &file_node_nodepb_use_proto_msgTypes[14]
+	mi := &file_node_nodepb_use_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1225,7 +1429,7 @@ func (x *RestoreStart) String() string {
 func (*RestoreStart) ProtoMessage() {}
 
 func (x *RestoreStart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[14]
+	mi := &file_node_nodepb_use_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1238,7 +1442,7 @@ func (x *RestoreStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreStart.ProtoReflect.Descriptor instead.
 func (*RestoreStart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{14}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RestoreStart) GetRestore() string {
@@ -1292,7 +1496,7 @@ type RestoredFile struct {
 
 func (x *RestoredFile) Reset() {
 	*x = RestoredFile{}
-	mi := &file_node_nodepb_use_proto_msgTypes[15]
+	mi := &file_node_nodepb_use_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1304,7 +1508,7 @@ func (x *RestoredFile) String() string {
 func (*RestoredFile) ProtoMessage() {}
 
 func (x *RestoredFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[15]
+	mi := &file_node_nodepb_use_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1317,7 +1521,7 @@ func (x *RestoredFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredFile.ProtoReflect.Descriptor instead.
 func (*RestoredFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RestoredFile) GetNumber() string {
@@ -1390,7 +1594,7 @@ type MissingFile struct {
 
 func (x *MissingFile) Reset() {
 	*x = MissingFile{}
-	mi := &file_node_nodepb_use_proto_msgTypes[16]
+	mi := &file_node_nodepb_use_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1402,7 +1606,7 @@ func (x *MissingFile) String() string {
 func (*MissingFile) ProtoMessage() {}
 
 func (x *MissingFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[16]
+	mi := &file_node_nodepb_use_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1415,7 +1619,7 @@ func (x *MissingFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MissingFile.ProtoReflect.Descriptor instead.
 func (*MissingFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{16}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *MissingFile) GetNumber() string {
@@ -1462,7 +1666,7 @@ type RestoreEnd struct {
 
 func (x *RestoreEnd) Reset() {
 	*x = RestoreEnd{}
-	mi := &file_node_nodepb_use_proto_msgTypes[17]
+	mi := &file_node_nodepb_use_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1474,7 +1678,7 @@ func (x *RestoreEnd) String() string {
 func (*RestoreEnd) ProtoMessage() {}
 
 func (x *RestoreEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[17]
+	mi := &file_node_nodepb_use_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1487,7 +1691,7 @@ func (x *RestoreEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreEnd.ProtoReflect.Descriptor instead.
 func (*RestoreEnd) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{17}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RestoreEnd) GetHealed() []*Healed {
@@ -1511,7 +1715,7 @@ type ConfirmRestoreRequest struct {
 
 func (x *ConfirmRestoreRequest) Reset() {
 	*x = ConfirmRestoreRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[18]
+	mi := &file_node_nodepb_use_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1523,7 +1727,7 @@ func (x *ConfirmRestoreRequest) String() string {
 func (*ConfirmRestoreRequest) ProtoMessage() {}
 
 func (x *ConfirmRestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[18]
+	mi := &file_node_nodepb_use_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1536,7 +1740,7 @@ func (x *ConfirmRestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmRestoreRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmRestoreRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{18}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ConfirmRestoreRequest) GetRestore() string {
@@ -1585,7 +1789,18 @@ var File_node_nodepb_use_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_use_proto_rawDesc = "" +
 	"\n" +
-	"\x15node/nodepb/use.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/item.proto\x1a\x16node/nodepb/node.proto\x1a\x16node/nodepb/rule.proto\"\xa1\x01\n" +
+	"\x15node/nodepb/use.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/item.proto\x1a\x16node/nodepb/node.proto\x1a\x16node/nodepb/rule.proto\"*\n" +
+	"\x12CheckReaderRequest\x12\x14\n" +
+	"\x05items\x18\x01 \x03(\tR\x05items\"]\n" +
+	"\x10CheckReaderReply\x12+\n" +
+	"\x05items\x18\x01 \x03(\v2\x15.dengbei.node.v1.ItemR\x05items\x12\x1c\n" +
+	"\tapprovers\x18\x02 \x03(\tR\tapprovers\"\x88\x01\n" +
+	"\x12ServeReaderRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
+	"\x05items\x18\x02 \x03(\tR\x05items\x12\x1c\n" +
+	"\trecipient\x18\x03 \x01(\tR\trecipient\x12\x18\n" +
+	"\apurpose\x18\x04 \x01(\tR\apurpose\x12\x14\n" +
+	"\x05basis\x18\x05 \x01(\tR\x05basis\"\xa1\x01\n" +
 	"\tSelection\x12\x18\n" +
 	"\anumbers\x18\x01 \x03(\tR\anumbers\x12\x14\n" +
 	"\x05files\x18\x02 \x03(\tR\x05files\x12\x12\n" +
@@ -1601,7 +1816,7 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\trecipient\x18\x03 \x01(\tR\trecipient\x12\x18\n" +
 	"\apurpose\x18\x04 \x01(\tR\apurpose\x12\x14\n" +
 	"\x05basis\x18\x05 \x01(\tR\x05basis\x12\x1c\n" +
-	"\tsignature\x18\x06 \x01(\fR\tsignature\"\xf3\x03\n" +
+	"\tsignature\x18\x06 \x01(\fR\tsignature\"\x9e\x05\n" +
 	"\x03Use\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x125\n" +
 	"\arequest\x18\x02 \x01(\v2\x1b.dengbei.node.v1.UseRequestR\arequest\x12\x0e\n" +
@@ -1618,7 +1833,13 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\rmost_restores\x18\v \x01(\rR\fmostRestores\x12\x14\n" +
 	"\x05begun\x18\f \x01(\rR\x05begun\x125\n" +
 	"\brestores\x18\r \x03(\v2\x19.dengbei.node.v1.RestoredR\brestores\x12+\n" +
-	"\x05items\x18\x0e \x03(\v2\x15.dengbei.node.v1.ItemR\x05items\"\xfe\x01\n" +
+	"\x05items\x18\x0e \x03(\v2\x15.dengbei.node.v1.ItemR\x05items\x12\x1c\n" +
+	"\tapprovers\x18\x0f \x03(\tR\tapprovers\x12\x16\n" +
+	"\x06opened\x18\x10 \x01(\bR\x06opened\x128\n" +
+	"\x06titles\x18\x11 \x03(\v2 .dengbei.node.v1.Use.TitlesEntryR\x06titles\x1a9\n" +
+	"\vTitlesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xfe\x01\n" +
 	"\bRestored\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03use\x18\x02 \x01(\tR\x03use\x12\x14\n" +
@@ -1641,11 +1862,12 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\awaiting\x18\x01 \x01(\bR\awaiting\x12!\n" +
 	"\fsince_millis\x18\x04 \x01(\x03R\vsinceMillis\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +
-	"\x05after\x18\x03 \x01(\tR\x05after\"X\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\"v\n" +
 	"\rListUsesReply\x12(\n" +
 	"\x04uses\x18\x01 \x03(\v2\x14.dengbei.node.v1.UseR\x04uses\x12\x1d\n" +
 	"\n" +
-	"next_after\x18\x02 \x01(\tR\tnextAfter\" \n" +
+	"next_after\x18\x02 \x01(\tR\tnextAfter\x12\x1c\n" +
+	"\tapprovers\x18\x03 \x03(\tR\tapprovers\" \n" +
 	"\x0eShowUseRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"d\n" +
 	"\x13ListRestoresRequest\x12!\n" +
@@ -1719,13 +1941,14 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x04 \x01(\x04R\tsizeBytes\x12\x18\n" +
 	"\amissing\x18\x05 \x01(\x04R\amissing\x12\x1a\n" +
-	"\bverified\x18\x06 \x01(\bR\bverified2\x9d\x06\n" +
+	"\bverified\x18\x06 \x01(\bR\bverified2\x9e\x06\n" +
 	"\x04Uses\x12P\n" +
 	"\aRequest\x12\x1b.dengbei.node.v1.UseRequest\x1a\x14.dengbei.node.v1.Use\"\x12\u0083\x1c\x0e\n" +
 	"\x03\x06\a\n" +
-	"\x12\x01\x04\x18\x03\"\x02id\x12P\n" +
-	"\x06Decide\x12!.dengbei.node.v1.DecideUseRequest\x1a\x14.dengbei.node.v1.Use\"\r\u0083\x1c\t\n" +
-	"\x01\a\x18\x03\"\x02id\x12[\n" +
+	"\x12\x01\x04\x18\x03\"\x02id\x12Q\n" +
+	"\x06Decide\x12!.dengbei.node.v1.DecideUseRequest\x1a\x14.dengbei.node.v1.Use\"\x0e\u0083\x1c\n" +
+	"\n" +
+	"\x02\x06\a\x18\x03\"\x02id\x12[\n" +
 	"\x04List\x12 .dengbei.node.v1.ListUsesRequest\x1a\x1e.dengbei.node.v1.ListUsesReply\"\x11\u0083\x1c\n" +
 	"\n" +
 	"\x03\x06\a\n" +
@@ -1744,7 +1967,12 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\x02\x06\a*\x03use*\arestore2\x1eif there is no request for use0\x01\x12d\n" +
 	"\aConfirm\x12&.dengbei.node.v1.ConfirmRestoreRequest\x1a\x19.dengbei.node.v1.Restored\"\x16\u0083\x1c\x12\n" +
 	"\x02\a\n" +
-	"\x12\x01\x03\x18\x03\"\arestoreB\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\x12\x01\x03\x18\x03\"\arestore2\xc3\x01\n" +
+	"\aReaders\x12`\n" +
+	"\x05Check\x12#.dengbei.node.v1.CheckReaderRequest\x1a!.dengbei.node.v1.CheckReaderReply\"\x0f\u0083\x1c\v\n" +
+	"\x02\x06\a\x12\x03\x04\x03\x05\x18\x02\x12V\n" +
+	"\x05Serve\x12#.dengbei.node.v1.ServeReaderRequest\x1a\x14.dengbei.node.v1.Use\"\x12\u0083\x1c\x0e\n" +
+	"\x02\x06\a\x12\x02\x04\x03\x18\x03\"\x02idB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_use_proto_rawDescOnce sync.Once
@@ -1758,65 +1986,75 @@ func file_node_nodepb_use_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_use_proto_rawDescData
 }
 
-var file_node_nodepb_use_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_node_nodepb_use_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_node_nodepb_use_proto_goTypes = []any{
-	(*Selection)(nil),             // 0: dengbei.node.v1.Selection
-	(*UseRequest)(nil),            // 1: dengbei.node.v1.UseRequest
-	(*Use)(nil),                   // 2: dengbei.node.v1.Use
-	(*Restored)(nil),              // 3: dengbei.node.v1.Restored
-	(*DecideUseRequest)(nil),      // 4: dengbei.node.v1.DecideUseRequest
-	(*ListUsesRequest)(nil),       // 5: dengbei.node.v1.ListUsesRequest
-	(*ListUsesReply)(nil),         // 6: dengbei.node.v1.ListUsesReply
-	(*ShowUseRequest)(nil),        // 7: dengbei.node.v1.ShowUseRequest
-	(*ListRestoresRequest)(nil),   // 8: dengbei.node.v1.ListRestoresRequest
-	(*ListRestoresReply)(nil),     // 9: dengbei.node.v1.ListRestoresReply
-	(*RestoreRequest)(nil),        // 10: dengbei.node.v1.RestoreRequest
-	(*RestorePlace)(nil),          // 11: dengbei.node.v1.RestorePlace
-	(*RestorePlan)(nil),           // 12: dengbei.node.v1.RestorePlan
-	(*RestoreReply)(nil),          // 13: dengbei.node.v1.RestoreReply
-	(*RestoreStart)(nil),          // 14: dengbei.node.v1.RestoreStart
-	(*RestoredFile)(nil),          // 15: dengbei.node.v1.RestoredFile
-	(*MissingFile)(nil),           // 16: dengbei.node.v1.MissingFile
-	(*RestoreEnd)(nil),            // 17: dengbei.node.v1.RestoreEnd
-	(*ConfirmRestoreRequest)(nil), // 18: dengbei.node.v1.ConfirmRestoreRequest
-	(*Item)(nil),                  // 19: dengbei.node.v1.Item
-	(*Healed)(nil),                // 20: dengbei.node.v1.Healed
+	(*CheckReaderRequest)(nil),    // 0: dengbei.node.v1.CheckReaderRequest
+	(*CheckReaderReply)(nil),      // 1: dengbei.node.v1.CheckReaderReply
+	(*ServeReaderRequest)(nil),    // 2: dengbei.node.v1.ServeReaderRequest
+	(*Selection)(nil),             // 3: dengbei.node.v1.Selection
+	(*UseRequest)(nil),            // 4: dengbei.node.v1.UseRequest
+	(*Use)(nil),                   // 5: dengbei.node.v1.Use
+	(*Restored)(nil),              // 6: dengbei.node.v1.Restored
+	(*DecideUseRequest)(nil),      // 7: dengbei.node.v1.DecideUseRequest
+	(*ListUsesRequest)(nil),       // 8: dengbei.node.v1.ListUsesRequest
+	(*ListUsesReply)(nil),         // 9: dengbei.node.v1.ListUsesReply
+	(*ShowUseRequest)(nil),        // 10: dengbei.node.v1.ShowUseRequest
+	(*ListRestoresRequest)(nil),   // 11: dengbei.node.v1.ListRestoresRequest
+	(*ListRestoresReply)(nil),     // 12: dengbei.node.v1.ListRestoresReply
+	(*RestoreRequest)(nil),        // 13: dengbei.node.v1.RestoreRequest
+	(*RestorePlace)(nil),          // 14: dengbei.node.v1.RestorePlace
+	(*RestorePlan)(nil),           // 15: dengbei.node.v1.RestorePlan
+	(*RestoreReply)(nil),          // 16: dengbei.node.v1.RestoreReply
+	(*RestoreStart)(nil),          // 17: dengbei.node.v1.RestoreStart
+	(*RestoredFile)(nil),          // 18: dengbei.node.v1.RestoredFile
+	(*MissingFile)(nil),           // 19: dengbei.node.v1.MissingFile
+	(*RestoreEnd)(nil),            // 20: dengbei.node.v1.RestoreEnd
+	(*ConfirmRestoreRequest)(nil), // 21: dengbei.node.v1.ConfirmRestoreRequest
+	nil,                           // 22: dengbei.node.v1.Use.TitlesEntry
+	(*Item)(nil),                  // 23: dengbei.node.v1.Item
+	(*Healed)(nil),                // 24: dengbei.node.v1.Healed
 }
 var file_node_nodepb_use_proto_depIdxs = []int32{
-	0,  // 0: dengbei.node.v1.UseRequest.selection:type_name -> dengbei.node.v1.Selection
-	1,  // 1: dengbei.node.v1.Use.request:type_name -> dengbei.node.v1.UseRequest
-	3,  // 2: dengbei.node.v1.Use.restores:type_name -> dengbei.node.v1.Restored
-	19, // 3: dengbei.node.v1.Use.items:type_name -> dengbei.node.v1.Item
-	2,  // 4: dengbei.node.v1.ListUsesReply.uses:type_name -> dengbei.node.v1.Use
-	3,  // 5: dengbei.node.v1.ListRestoresReply.restores:type_name -> dengbei.node.v1.Restored
-	0,  // 6: dengbei.node.v1.RestoreRequest.selection:type_name -> dengbei.node.v1.Selection
-	11, // 7: dengbei.node.v1.RestoreRequest.behind:type_name -> dengbei.node.v1.RestorePlace
-	14, // 8: dengbei.node.v1.RestoreReply.start:type_name -> dengbei.node.v1.RestoreStart
-	15, // 9: dengbei.node.v1.RestoreReply.file:type_name -> dengbei.node.v1.RestoredFile
-	16, // 10: dengbei.node.v1.RestoreReply.missing:type_name -> dengbei.node.v1.MissingFile
-	17, // 11: dengbei.node.v1.RestoreReply.end:type_name -> dengbei.node.v1.RestoreEnd
-	20, // 12: dengbei.node.v1.RestoreEnd.healed:type_name -> dengbei.node.v1.Healed
-	1,  // 13: dengbei.node.v1.Uses.Request:input_type -> dengbei.node.v1.UseRequest
-	4,  // 14: dengbei.node.v1.Uses.Decide:input_type -> dengbei.node.v1.DecideUseRequest
-	5,  // 15: dengbei.node.v1.Uses.List:input_type -> dengbei.node.v1.ListUsesRequest
-	7,  // 16: dengbei.node.v1.Uses.Show:input_type -> dengbei.node.v1.ShowUseRequest
-	8,  // 17: dengbei.node.v1.Uses.Restores:input_type -> dengbei.node.v1.ListRestoresRequest
-	10, // 18: dengbei.node.v1.Uses.Plan:input_type -> dengbei.node.v1.RestoreRequest
-	10, // 19: dengbei.node.v1.Uses.Restore:input_type -> dengbei.node.v1.RestoreRequest
-	18, // 20: dengbei.node.v1.Uses.Confirm:input_type -> dengbei.node.v1.ConfirmRestoreRequest
-	2,  // 21: dengbei.node.v1.Uses.Request:output_type -> dengbei.node.v1.Use
-	2,  // 22: dengbei.node.v1.Uses.Decide:output_type -> dengbei.node.v1.Use
-	6,  // 23: dengbei.node.v1.Uses.List:output_type -> dengbei.node.v1.ListUsesReply
-	2,  // 24: dengbei.node.v1.Uses.Show:output_type -> dengbei.node.v1.Use
-	9,  // 25: dengbei.node.v1.Uses.Restores:output_type -> dengbei.node.v1.ListRestoresReply
-	12, // 26: dengbei.node.v1.Uses.Plan:output_type -> dengbei.node.v1.RestorePlan
-	13, // 27: dengbei.node.v1.Uses.Restore:output_type -> dengbei.node.v1.RestoreReply
-	3,  // 28: dengbei.node.v1.Uses.Confirm:output_type -> dengbei.node.v1.Restored
-	21, // [21:29] is the sub-list for method output_type
-	13, // [13:21] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	23, // 0: dengbei.node.v1.CheckReaderReply.items:type_name -> dengbei.node.v1.Item
+	3,  // 1: dengbei.node.v1.UseRequest.selection:type_name -> dengbei.node.v1.Selection
+	4,  // 2: dengbei.node.v1.Use.request:type_name -> dengbei.node.v1.UseRequest
+	6,  // 3: dengbei.node.v1.Use.restores:type_name -> dengbei.node.v1.Restored
+	23, // 4: dengbei.node.v1.Use.items:type_name -> dengbei.node.v1.Item
+	22, // 5: dengbei.node.v1.Use.titles:type_name -> dengbei.node.v1.Use.TitlesEntry
+	5,  // 6: dengbei.node.v1.ListUsesReply.uses:type_name -> dengbei.node.v1.Use
+	6,  // 7: dengbei.node.v1.ListRestoresReply.restores:type_name -> dengbei.node.v1.Restored
+	3,  // 8: dengbei.node.v1.RestoreRequest.selection:type_name -> dengbei.node.v1.Selection
+	14, // 9: dengbei.node.v1.RestoreRequest.behind:type_name -> dengbei.node.v1.RestorePlace
+	17, // 10: dengbei.node.v1.RestoreReply.start:type_name -> dengbei.node.v1.RestoreStart
+	18, // 11: dengbei.node.v1.RestoreReply.file:type_name -> dengbei.node.v1.RestoredFile
+	19, // 12: dengbei.node.v1.RestoreReply.missing:type_name -> dengbei.node.v1.MissingFile
+	20, // 13: dengbei.node.v1.RestoreReply.end:type_name -> dengbei.node.v1.RestoreEnd
+	24, // 14: dengbei.node.v1.RestoreEnd.healed:type_name -> dengbei.node.v1.Healed
+	4,  // 15: dengbei.node.v1.Uses.Request:input_type -> dengbei.node.v1.UseRequest
+	7,  // 16: dengbei.node.v1.Uses.Decide:input_type -> dengbei.node.v1.DecideUseRequest
+	8,  // 17: dengbei.node.v1.Uses.List:input_type -> dengbei.node.v1.ListUsesRequest
+	10, // 18: dengbei.node.v1.Uses.Show:input_type -> dengbei.node.v1.ShowUseRequest
+	11, // 19: dengbei.node.v1.Uses.Restores:input_type -> dengbei.node.v1.ListRestoresRequest
+	13, // 20: dengbei.node.v1.Uses.Plan:input_type -> dengbei.node.v1.RestoreRequest
+	13, // 21: dengbei.node.v1.Uses.Restore:input_type -> dengbei.node.v1.RestoreRequest
+	21, // 22: dengbei.node.v1.Uses.Confirm:input_type -> dengbei.node.v1.ConfirmRestoreRequest
+	0,  // 23: dengbei.node.v1.Readers.Check:input_type -> dengbei.node.v1.CheckReaderRequest
+	2,  // 24: dengbei.node.v1.Readers.Serve:input_type -> dengbei.node.v1.ServeReaderRequest
+	5,  // 25: dengbei.node.v1.Uses.Request:output_type -> dengbei.node.v1.Use
+	5,  // 26: dengbei.node.v1.Uses.Decide:output_type -> dengbei.node.v1.Use
+	9,  // 27: dengbei.node.v1.Uses.List:output_type -> dengbei.node.v1.ListUsesReply
+	5,  // 28: dengbei.node.v1.Uses.Show:output_type -> dengbei.node.v1.Use
+	12, // 29: dengbei.node.v1.Uses.Restores:output_type -> dengbei.node.v1.ListRestoresReply
+	15, // 30: dengbei.node.v1.Uses.Plan:output_type -> dengbei.node.v1.RestorePlan
+	16, // 31: dengbei.node.v1.Uses.Restore:output_type -> dengbei.node.v1.RestoreReply
+	6,  // 32: dengbei.node.v1.Uses.Confirm:output_type -> dengbei.node.v1.Restored
+	1,  // 33: dengbei.node.v1.Readers.Check:output_type -> dengbei.node.v1.CheckReaderReply
+	5,  // 34: dengbei.node.v1.Readers.Serve:output_type -> dengbei.node.v1.Use
+	25, // [25:35] is the sub-list for method output_type
+	15, // [15:25] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_use_proto_init() }
@@ -1827,7 +2065,7 @@ func file_node_nodepb_use_proto_init() {
 	file_node_nodepb_item_proto_init()
 	file_node_nodepb_node_proto_init()
 	file_node_nodepb_rule_proto_init()
-	file_node_nodepb_use_proto_msgTypes[13].OneofWrappers = []any{
+	file_node_nodepb_use_proto_msgTypes[16].OneofWrappers = []any{
 		(*RestoreReply_Start)(nil),
 		(*RestoreReply_File)(nil),
 		(*RestoreReply_Data)(nil),
@@ -1840,9 +2078,9 @@ func file_node_nodepb_use_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_use_proto_rawDesc), len(file_node_nodepb_use_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   19,
+			NumMessages:   23,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_node_nodepb_use_proto_goTypes,
 		DependencyIndexes: file_node_nodepb_use_proto_depIdxs,

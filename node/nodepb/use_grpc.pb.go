@@ -40,6 +40,7 @@ type UsesClient interface {
 	// Request registers a request. The archive decides on it.
 	Request(ctx context.Context, in *UseRequest, opts ...grpc.CallOption) (*Use, error)
 	// Decide approves a request of somebody else, or refuses it; refusing an approved one withdraws the approval.
+	// A registrar decides only on the request of a custodian.
 	Decide(ctx context.Context, in *DecideUseRequest, opts ...grpc.CallOption) (*Use, error)
 	List(ctx context.Context, in *ListUsesRequest, opts ...grpc.CallOption) (*ListUsesReply, error)
 	// Show returns a request with the restores under it.
@@ -161,6 +162,7 @@ type UsesServer interface {
 	// Request registers a request. The archive decides on it.
 	Request(context.Context, *UseRequest) (*Use, error)
 	// Decide approves a request of somebody else, or refuses it; refusing an approved one withdraws the approval.
+	// A registrar decides only on the request of a custodian.
 	Decide(context.Context, *DecideUseRequest) (*Use, error)
 	List(context.Context, *ListUsesRequest) (*ListUsesReply, error)
 	// Show returns a request with the restores under it.
@@ -409,5 +411,153 @@ var Uses_ServiceDesc = grpc.ServiceDesc{
 			ServerStreams: true,
 		},
 	},
+	Metadata: "node/nodepb/use.proto",
+}
+
+const (
+	Readers_Check_FullMethodName = "/dengbei.node.v1.Readers/Check"
+	Readers_Serve_FullMethodName = "/dengbei.node.v1.Readers/Serve"
+)
+
+// ReadersClient is the client API for Readers service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// Readers serves a reader at the counter (到馆查阅).
+type ReadersClient interface {
+	// Check finds the items, and says whether they are opened and who could approve a request for them. It registers nothing.
+	Check(ctx context.Context, in *CheckReaderRequest, opts ...grpc.CallOption) (*CheckReaderReply, error)
+	// Serve registers a request for items, which Items.Get then gives out. If all are opened, the request needs no approval.
+	Serve(ctx context.Context, in *ServeReaderRequest, opts ...grpc.CallOption) (*Use, error)
+}
+
+type readersClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewReadersClient(cc grpc.ClientConnInterface) ReadersClient {
+	return &readersClient{cc}
+}
+
+func (c *readersClient) Check(ctx context.Context, in *CheckReaderRequest, opts ...grpc.CallOption) (*CheckReaderReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CheckReaderReply)
+	err := c.cc.Invoke(ctx, Readers_Check_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *readersClient) Serve(ctx context.Context, in *ServeReaderRequest, opts ...grpc.CallOption) (*Use, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(Use)
+	err := c.cc.Invoke(ctx, Readers_Serve_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// ReadersServer is the server API for Readers service.
+// All implementations must embed UnimplementedReadersServer
+// for forward compatibility.
+//
+// Readers serves a reader at the counter (到馆查阅).
+type ReadersServer interface {
+	// Check finds the items, and says whether they are opened and who could approve a request for them. It registers nothing.
+	Check(context.Context, *CheckReaderRequest) (*CheckReaderReply, error)
+	// Serve registers a request for items, which Items.Get then gives out. If all are opened, the request needs no approval.
+	Serve(context.Context, *ServeReaderRequest) (*Use, error)
+	mustEmbedUnimplementedReadersServer()
+}
+
+// UnimplementedReadersServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedReadersServer struct{}
+
+func (UnimplementedReadersServer) Check(context.Context, *CheckReaderRequest) (*CheckReaderReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Check not implemented")
+}
+func (UnimplementedReadersServer) Serve(context.Context, *ServeReaderRequest) (*Use, error) {
+	return nil, status.Error(codes.Unimplemented, "method Serve not implemented")
+}
+func (UnimplementedReadersServer) mustEmbedUnimplementedReadersServer() {}
+func (UnimplementedReadersServer) testEmbeddedByValue()                 {}
+
+// UnsafeReadersServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to ReadersServer will
+// result in compilation errors.
+type UnsafeReadersServer interface {
+	mustEmbedUnimplementedReadersServer()
+}
+
+func RegisterReadersServer(s grpc.ServiceRegistrar, srv ReadersServer) {
+	// If the following call panics, it indicates UnimplementedReadersServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&Readers_ServiceDesc, srv)
+}
+
+func _Readers_Check_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CheckReaderRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ReadersServer).Check(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Readers_Check_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ReadersServer).Check(ctx, req.(*CheckReaderRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Readers_Serve_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ServeReaderRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ReadersServer).Serve(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Readers_Serve_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ReadersServer).Serve(ctx, req.(*ServeReaderRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// Readers_ServiceDesc is the grpc.ServiceDesc for Readers service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var Readers_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "dengbei.node.v1.Readers",
+	HandlerType: (*ReadersServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Check",
+			Handler:    _Readers_Check_Handler,
+		},
+		{
+			MethodName: "Serve",
+			Handler:    _Readers_Serve_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
 	Metadata: "node/nodepb/use.proto",
 }

@@ -270,6 +270,7 @@ type ListedFile struct {
 	Reference     string                 `protobuf:"bytes,7,opt,name=reference,proto3" json:"reference,omitempty"`   // how the audit log names the file
 	Destroyed     bool                   `protobuf:"varint,75,opt,name=destroyed,proto3" json:"destroyed,omitempty"` // by order, with its item
 	Title         string                 `protobuf:"bytes,8,opt,name=title,proto3" json:"title,omitempty"`           // of its item, if a catalogue gives one
+	Closed        string                 `protobuf:"bytes,9,opt,name=closed,proto3" json:"closed,omitempty"`         // of a record: why the caller cannot view it now: request, trade-secret, limits or unavailable
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -363,6 +364,13 @@ func (x *ListedFile) GetDestroyed() bool {
 func (x *ListedFile) GetTitle() string {
 	if x != nil {
 		return x.Title
+	}
+	return ""
+}
+
+func (x *ListedFile) GetClosed() string {
+	if x != nil {
+		return x.Closed
 	}
 	return ""
 }
@@ -703,7 +711,7 @@ const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\x05files\x18\x01 \x03(\v2\x1b.dengbei.node.v1.ListedFileR\x05files\x12\x14\n" +
 	"\x05total\x18\x02 \x01(\rR\x05total\x12\x1f\n" +
 	"\vnext_offset\x18\x03 \x01(\rR\n" +
-	"nextOffset\"\xa0\x02\n" +
+	"nextOffset\"\xb8\x02\n" +
 	"\n" +
 	"ListedFile\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\rR\x06record\x12\x12\n" +
@@ -715,7 +723,8 @@ const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\rmore_findings\x18\x06 \x01(\rR\fmoreFindings\x12\x1c\n" +
 	"\treference\x18\a \x01(\tR\treference\x12\x1c\n" +
 	"\tdestroyed\x18K \x01(\bR\tdestroyed\x12\x14\n" +
-	"\x05title\x18\b \x01(\tR\x05title\"\x8b\x01\n" +
+	"\x05title\x18\b \x01(\tR\x05title\x12\x16\n" +
+	"\x06closed\x18\t \x01(\tR\x06closed\"\x8b\x01\n" +
 	"\vFileFinding\x12\x12\n" +
 	"\x04item\x18\x01 \x01(\tR\x04item\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\tR\x04code\x12\x16\n" +

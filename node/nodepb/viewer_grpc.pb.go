@@ -40,6 +40,7 @@ type ViewerClient interface {
 	// SubmissionPage draws a page of a file of a submission that waits for its decision.
 	SubmissionPage(ctx context.Context, in *SubmissionPageRequest, opts ...grpc.CallOption) (*FilePageReply, error)
 	// RecordPage draws a page of a file of a record, under an approved request for use. It does not count as one of its restores.
+	// Registrars and custodians need no request for what is in the archive's custody.
 	RecordPage(ctx context.Context, in *RecordPageRequest, opts ...grpc.CallOption) (*FilePageReply, error)
 }
 
@@ -104,6 +105,7 @@ type ViewerServer interface {
 	// SubmissionPage draws a page of a file of a submission that waits for its decision.
 	SubmissionPage(context.Context, *SubmissionPageRequest) (*FilePageReply, error)
 	// RecordPage draws a page of a file of a record, under an approved request for use. It does not count as one of its restores.
+	// Registrars and custodians need no request for what is in the archive's custody.
 	RecordPage(context.Context, *RecordPageRequest) (*FilePageReply, error)
 	mustEmbedUnimplementedViewerServer()
 }
