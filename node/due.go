@@ -45,6 +45,7 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 	terms := func(now, horizon time.Time) ([]*nodepb.DueItem, error) {
 		return sv.Transfers.DueTerms(ctx, now, horizon)
 	}
+	uses := func(now, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Retrieval.DueUses(ctx, now) }
 	transfers := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Transfers.DueSteps(ctx) }
 	notices := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Matters.DueNotices(ctx) }
 	inspections := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Preservation.DueInspections(ctx) }
@@ -53,7 +54,7 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 		return sv.Preservation.DueRetention(ctx, horizon)
 	}
 	for _, more := range []func(now, horizon time.Time) ([]*nodepb.DueItem, error){
-		n.dualControl.Due, sv.Verifications.DueVerifications, sv.Retrieval.DueUses, sv.Cluster.DueAgreements, sv.Offsite.DueCopies,
+		n.dualControl.Due, sv.Verifications.DueVerifications, uses, sv.Cluster.DueAgreements, sv.Offsite.DueCopies,
 		sv.Offsite.DuePauses, sv.Offsite.DueCarriers, sv.Recovery.DueKeys, sv.Cluster.DuePolicy, sv.Cluster.DueRemovals,
 		sv.Cluster.DueMoves, sv.Recovery.DueClosures, sv.Offsite.DueProtection, sv.Preservation.DueDisposals, sv.Units.DueUnits,
 		deliveries, sv.Units.DueCases, terms, sv.Checkpoint.DueTimestamps, inspections, sv.Offsite.DueShipments,

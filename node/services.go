@@ -130,6 +130,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterItemSearchServer(s, search.Server{Service: n.services.Search})
 	nodepb.RegisterVerificationsServer(s, verification.VerificationsServer{Service: n.services.Verifications})
 	nodepb.RegisterUsesServer(s, retrieval.UsesServer{Service: n.services.Retrieval})
+	nodepb.RegisterReadersServer(s, retrieval.ReadersServer{Service: n.services.Retrieval})
 	nodepb.RegisterItemsServer(s, retrieval.ItemsServer{Service: n.services.Retrieval})
 	nodepb.RegisterItemOrdersServer(s, retrieval.ItemsServer{Service: n.services.Retrieval})
 	nodepb.RegisterBackupsServer(s, n.backupsService())

@@ -8,9 +8,11 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
+	"dengbei/node/identity"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/keyring"
+	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
@@ -83,6 +85,7 @@ func TestALostItemListIsMadeAgain(t *testing.T) {
 	c := newTestCentre(t)
 	rec := c.WithoutLists(t, intake.Record{Title: "2024年文书档案", Form: "table"}, servicetest.CataloguedDelivery())
 	c.ListItems(t)
+	c.Transferred(t, rec.GetNumber())
 	before := c.itemsOf(t, rec)
 	root, err := c.Ledger.State().ItemRootOf(rec.GetSeq())
 	if err != nil {
@@ -99,6 +102,10 @@ func TestALostItemListIsMadeAgain(t *testing.T) {
 	c.Repos.Forget(own.ID)
 	if _, err := c.Lists.Find(t.Context(), rec, 1); !errors.Is(err, rpc.ErrLost) {
 		t.Fatalf("Find = %v; want ErrLost", err)
+	}
+	secret := &nodepb.RecordPageRequest{Number: rec.GetNumber(), Path: "Z109-WS·2024·D10-0003.txt"}
+	if _, err := c.Viewer.RecordPage(c.Caller(t, "wang", identity.Custodian), secret); !errors.Is(err, rpc.ErrLost) {
+		t.Errorf("a custodian views a trade secret of the holdings meanwhile: %v; want ErrLost", err)
 	}
 	c.ListItems(t)
 	if after := c.itemsOf(t, rec); !slices.Equal(after, before) {

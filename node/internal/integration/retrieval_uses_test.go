@@ -74,7 +74,7 @@ func TestUseOfAUnitsOwnRecords(t *testing.T) {
 	if err := s.Restore(under(), &servicetest.Received{Ctx: unit}); !errors.Is(err, registry.ErrUseNotApproved) {
 		t.Errorf("before the approval: %v; want ErrUseNotApproved", err)
 	}
-	if due, err := c.Retrieval.DueUses(time.Now(), time.Time{}); err != nil || len(due) != 1 || due[0].GetCount() != 1 {
+	if due, err := c.Retrieval.DueUses(archive, time.Now()); err != nil || len(due) != 1 || due[0].GetCount() != 1 {
 		t.Errorf("due are %v, %v; want the request", due, err)
 	}
 	if v, err := s.Decide(archive, &nodepb.DecideUseRequest{Id: asked.GetId(), Approve: true, Restores: 2}); err != nil ||

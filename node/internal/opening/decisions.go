@@ -14,9 +14,11 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/storage"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/item"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
@@ -62,6 +64,21 @@ func (s *Service) decisions(seq uint64) (last map[int]*decision, atMillis int64,
 		}
 	}
 	return last, events[len(events)-1].GetAtMillis(), nil
+}
+
+// Opened returns the ordinals of a record's items that are opened and not withdrawn. A record that is not in force has none.
+func (s *Service) Opened(rec *registrypb.Record) (map[int]bool, error) {
+	if rec.GetEnded() != nil || storage.NotDestroyed(rec) != nil {
+		return nil, nil
+	}
+	last, _, err := s.decisions(rec.GetSeq())
+	opened := map[int]bool{}
+	for ordinal, d := range last {
+		if d.State == stateOpened && registry.ItemDestroyedAt(rec, ordinal) == 0 {
+			opened[ordinal] = true
+		}
+	}
+	return opened, err
 }
 
 func checkBatch(ids []string, reason string) error {

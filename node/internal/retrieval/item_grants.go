@@ -67,7 +67,10 @@ func (s *Service) covers(ctx context.Context, g *grant, items []*itemlist.Entry)
 			return errTradeSecret(e.ID, secretReader(e.Record))
 		}
 	}
-	return nil
+	if g.use == nil {
+		return nil
+	}
+	return s.stillOpened(ctx, g.use, items)
 }
 
 // secretReader says in a refusal who gets a record's trade secrets.
@@ -162,6 +165,17 @@ func (s *Service) describeItems(ctx context.Context, v *nodepb.Use) {
 		if x := views[id]; x != nil {
 			x.Files = nil // many items with many files would not fit into the answer
 			v.Items = append(v.Items, x)
+		}
+	}
+}
+
+// describeRecords does the same for the records that a request names.
+func (s *Service) describeRecords(ctx context.Context, v *nodepb.Use) {
+	v.Titles = map[string]string{}
+	for _, number := range v.GetRequest().GetSelection().GetNumbers() {
+		if rec, err := s.recordWithItems(ctx, number); err == nil && !registry.Blocked(rec) {
+			title, _, _ := recordinfo.TitleOf(s.keys, rec)
+			v.Titles[number] = call.Clip(title, 600)
 		}
 	}
 }

@@ -131,9 +131,21 @@ func (s ItemsServer) Show(ctx context.Context, req *nodepb.ShowItemRequest) (*no
 	if err := s.records.AddConversions(ctx, e.Record, e.ID, v); err != nil {
 		return nil, err
 	}
-	if call.RequireOwnCentre(ctx, s.cfg.Centre) == nil {
-		v.Use, err = s.approvalFor(ctx, e)
+	if call.RequireOwnCentre(ctx, s.cfg.Centre) != nil {
+		return v, nil
 	}
+	opened, err := s.opened(e.Record)
+	if err != nil {
+		return nil, err
+	}
+	v.Opened = opened[e.ID.Ordinal]
+	check := s.Viewing(ctx, e.Record, "", nodepb.ReadLevel_LOCAL)
+	for _, f := range e.Item.Files {
+		if _, err := check(f.FullPath()); err != nil {
+			v.Closed = WhyClosed(err)
+		}
+	}
+	v.Use, err = s.approvalFor(ctx, e)
 	return v, err
 }
 

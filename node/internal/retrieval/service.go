@@ -5,6 +5,7 @@ package retrieval
 import (
 	"log/slog"
 
+	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/certificates"
@@ -13,10 +14,12 @@ import (
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/offsite"
 	"dengbei/node/internal/records"
+	"dengbei/node/internal/search"
 	"dengbei/node/internal/storage"
 	"dengbei/node/internal/units"
 	"dengbei/node/rpc"
 	"dengbei/registry/catalogue"
+	"dengbei/registry/registrypb"
 )
 
 // Config is what a [Service] works with.
@@ -37,6 +40,11 @@ type Config struct {
 	Units        *units.Service
 	Lists        *itemlist.Lists
 	Peers        *rpc.Peers
+	Accounts     *account.Store
+	Search       *search.Service
+
+	// Opened returns the ordinals of a record's items that are opened (开放) now.
+	Opened func(*registrypb.Record) (map[int]bool, error)
 }
 
 // Service answers access requests and restores records. It is safe for concurrent use.
@@ -57,6 +65,9 @@ type Service struct {
 	units        *units.Service
 	lists        *itemlist.Lists
 	peers        *rpc.Peers
+	accounts     *account.Store
+	search       *search.Service
+	opened       func(*registrypb.Record) (map[int]bool, error)
 }
 
 // New returns the service.
@@ -64,6 +75,6 @@ func New(c Config) *Service {
 	return &Service{
 		cfg: c.Node, log: c.Log, keys: c.Keys, ledger: c.Ledger, outbox: c.Outbox, losses: c.Losses, repos: c.Repositories,
 		holdings: c.Holdings, catalogue: c.Catalogue, asks: c.Asks, offsite: c.Offsite, records: c.Records, certificates: c.Certificates,
-		units: c.Units, lists: c.Lists, peers: c.Peers,
+		units: c.Units, lists: c.Lists, peers: c.Peers, accounts: c.Accounts, search: c.Search, opened: c.Opened,
 	}
 }

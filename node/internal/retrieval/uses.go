@@ -165,6 +165,8 @@ func (s UsesServer) Decide(ctx context.Context, req *nodepb.DecideUseRequest) (*
 	}
 	reason := strings.TrimSpace(req.GetReason())
 	switch {
+	case !s.decides(rpc.CallerOf(ctx).Subject.Has, u.by):
+		return nil, message.New("use.custodian_decides").Wrap(rpc.ErrDenied)
 	case reason == "" && !req.GetApprove():
 		return nil, fmt.Errorf("a refusal needs its reason: who asked is told why: %w", rpc.ErrInvalid)
 	case len(reason) > use.MaxText:
@@ -191,13 +193,18 @@ func (s UsesServer) Decide(ctx context.Context, req *nodepb.DecideUseRequest) (*
 	} else if u.GetDecision().GetApproved() {
 		fields[sealedWithdrawn] = "yes"
 	}
-	if c.Sealed, err = s.keys.SealHidden(s.ledger.State(), keyring.Hidden{Fields: fields}); err != nil {
+	return s.decide(ctx, c, keyring.Hidden{Fields: fields})
+}
+
+// decide seals and registers a decision.
+func (s *Service) decide(ctx context.Context, c *registrypb.DecideUse, hidden keyring.Hidden) (_ *nodepb.Use, err error) {
+	if c.Sealed, err = s.keys.SealHidden(s.ledger.State(), hidden); err != nil {
 		return nil, err
 	}
 	if _, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_DecideUse{DecideUse: c}}); err != nil {
 		return nil, err
 	}
-	return s.view(ctx, u.GetId())
+	return s.view(ctx, c.GetId())
 }
 
 func useID(text string) ([]byte, error) {
@@ -281,9 +288,12 @@ func (s *Service) shownUse(caller identity.Subject, u *registrypb.Use) (*nodepb.
 	}
 	if hidden, err := s.keys.OpenHidden(d.GetSealed()); err == nil {
 		v.DecidedBy, v.Reason = hidden.Fields[ledger.EventBy], hidden.Fields[ledger.EventNote]
-		if hidden.Fields[sealedWithdrawn] != "" {
+		if v.Opened = hidden.Fields[sealedOpened] != ""; hidden.Fields[sealedWithdrawn] != "" {
 			v.State = "withdrawn"
 		}
+	}
+	if !v.GetOpened() && (v.GetState() == "open" || v.GetState() == "approved") {
+		v.Approvers = s.approvers(a.by)
 	}
 	return v, true
 }
@@ -316,7 +326,7 @@ func (s UsesServer) List(ctx context.Context, req *nodepb.ListUsesRequest) (*nod
 	if err != nil {
 		return nil, err
 	}
-	reply, looked := &nodepb.ListUsesReply{}, 0
+	reply, looked := &nodepb.ListUsesReply{Approvers: s.approvers(call.AskerOf(caller))}, 0
 	err = s.ledger.State().Uses(s.cfg.Centre, after, req.GetWaiting(), func(u *registrypb.Use) bool {
 		if looked++; len(reply.GetUses()) == limit || looked > verification.MostLookedAt || ctx.Err() != nil {
 			reply.NextAfter = hex.EncodeToString(after)
@@ -339,6 +349,7 @@ func (s UsesServer) Show(ctx context.Context, req *nodepb.ShowUseRequest) (*node
 	}
 	v, _ := s.shownUse(rpc.CallerOf(ctx).Subject, u.Use)
 	s.describeItems(ctx, v)
+	s.describeRecords(ctx, v)
 	refunds, err := s.ledger.State().Refunds(u.Use)
 	if err != nil {
 		return nil, err
@@ -393,23 +404,4 @@ func (s *Service) restoredOf(r *registrypb.Restore) *nodepb.Restored {
 		}
 	}
 	return v
-}
-
-// DueUses are requests for use that the archive has not decided on.
-func (s *Service) DueUses(now, _ time.Time) ([]*nodepb.DueItem, error) {
-	item := call.Remind(&nodepb.DueItem{Kind: "use", Subject: s.cfg.Centre},
-		message.New("due.use"))
-	err := s.ledger.State().Uses(s.cfg.Centre, nil, true, func(u *registrypb.Use) bool {
-		if now.UnixMilli() >= u.GetExpiresAtMillis() {
-			return true
-		}
-		if item.Count++; item.GetCount() == 1 {
-			item.SinceMillis = u.GetRequestedAtMillis()
-		}
-		return true
-	})
-	if err != nil || item.GetCount() == 0 {
-		return nil, err
-	}
-	return []*nodepb.DueItem{item}, nil
 }

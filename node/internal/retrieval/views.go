@@ -7,12 +7,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
-	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/storage"
 	"dengbei/node/nodepb"
@@ -24,41 +25,81 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// MayView returns the ID of an approved request under which the caller could restore a file now, and so may look at it. Without an ID it
-// tries the caller's own requests. The caller belongs to this centre and may know of the record. The ID is empty if
-// units_view_own makes a request needless.
-func (s *Service) MayView(ctx context.Context, rec *registrypb.Record, bag *storage.RegisteredBag, path, id string) (string, error) {
+// Refusals that a list of files tells apart.
+var (
+	errSecret    = fmt.Errorf("%w", rpc.ErrDenied)
+	errNoRequest = fmt.Errorf("%w", rpc.ErrDenied)
+)
+
+// WhyClosed returns the API's word for an error of a [ViewCheck].
+func WhyClosed(err error) string {
+	switch {
+	case err == nil:
+		return ""
+	case errors.Is(err, errSecret):
+		return "trade-secret"
+	case errors.Is(err, errNoRequest):
+		return "request"
+	case errors.Is(err, rpc.ErrDenied):
+		return "limits"
+	}
+	return "unavailable"
+}
+
+// Permit is what the audit log says of the right to a view. It is empty if units_view_own gives that.
+type Permit struct {
+	Use  string // ID of the approved request
+	Item string // ID of the item, if it is viewed as one of the archive's holdings
+}
+
+// ViewCheck says whether the caller may look at a file now.
+type ViewCheck func(path string) (Permit, error)
+
+// Viewing returns the check for the files of a record, which reads what it needs once. The caller belongs to this centre and may know of
+// the record. Staff view the archive's holdings. Anything else takes an approved request under which the caller could restore the file:
+// the one with an ID, or else one of the caller's own, which are read at a level.
+func (s *Service) Viewing(ctx context.Context, rec *registrypb.Record, id string, level nodepb.ReadLevel) ViewCheck {
 	caller := rpc.CallerOf(ctx).Subject
 	by := call.AskerOf(caller)
-	if bag.Hidden.Fields[keyring.SealedLabel] == intake.TradeSecret && !registry.ReadsTradeSecrets(by, rec) {
-		return "", fmt.Errorf("record %s is a trade secret (商业秘密), which is shown to %s alone: %w", rec.GetNumber(), secretReader(rec), rpc.ErrDenied)
-	}
-	var candidates []*asked
-	var err error
-	if id != "" {
-		candidates, err = s.approved(ctx, caller, id)
-	} else if err = s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err == nil { // an approval may just have been withdrawn
-		candidates, err = s.approvedFor(ctx, by)
+	own := registry.ReadsTradeSecrets(by, rec)
+	hidden, err := s.keys.OpenRecord(rec)
+	if hidden.Fields[keyring.SealedLabel] == intake.TradeSecret && !own {
+		err = fmt.Errorf("record %s is a trade secret (商业秘密), which is shown to %s alone: %w", rec.GetNumber(), secretReader(rec), errSecret)
 	}
 	if err != nil {
-		return "", err
+		return func(string) (Permit, error) { return Permit{}, err }
 	}
-	file := &viewed{rec: rec, bag: bag, path: path}
-	if s.cfg.Current().UnitsViewOwn && caller.Has(identity.Registrant) && registry.CurrentUnit(rec) == call.RegistrantOf(caller) &&
-		rec.GetTransferredAtMillis() == 0 && rec.GetEnded() == nil {
-		return "", s.checkLabels(ctx, by, file)
+	l := &labels{}
+	if !own || rpc.CallerOf(ctx).Limits.PublicOnly {
+		l = s.readLabels(ctx, by, rec)
 	}
-	for _, a := range candidates {
-		ok, err := s.coversView(ctx, a, file)
+	holding := s.isStaff(caller) && s.inCustody(rec)
+	officersKey := s.isArchive(by) && s.accounts.Staffing() == account.Small // one of them enrols it alone
+	unitsOwn := s.cfg.Current().UnitsViewOwn && registry.CurrentUnit(rec) == by && !officersKey &&
+		rec.GetTransferredAtMillis() == 0 && rec.GetEnded() == nil
+	requests := sync.OnceValues(func() ([]cover, error) { return s.coversOf(ctx, rec, id, level) })
+	return func(path string) (Permit, error) {
+		refusal := fmt.Errorf("no approved request for use of %s covers this file of record %s; make one with `dengbei use request`: %w",
+			by, rec.GetNumber(), errNoRequest)
+		if holding {
+			var item string
+			if item, refusal = l.held(path); refusal == nil {
+				return Permit{Item: item}, nil
+			}
+		}
+		closed := l.check(path)
+		if unitsOwn || errors.Is(closed, rpc.ErrDenied) {
+			return Permit{}, closed
+		}
+		covers, err := requests()
 		if err != nil {
-			return "", err
+			return Permit{}, err
 		}
-		if ok {
-			return hex.EncodeToString(a.GetId()), s.checkLabels(ctx, by, file)
+		if i := slices.IndexFunc(covers, func(c cover) bool { return c.has(path) }); i >= 0 {
+			return Permit{Use: covers[i].use}, closed
 		}
+		return Permit{}, refusal
 	}
-	return "", fmt.Errorf("no approved request for use of %s covers this file of record %s; make one with `dengbei use request`: %w", by, rec.GetNumber(),
-		rpc.ErrDenied)
 }
 
 // usable reports whether a new restore could begin under a request.
@@ -96,50 +137,42 @@ func (s *Service) approvedFor(ctx context.Context, by string) (own []*asked, _ e
 	return own, ctx.Err()
 }
 
-// viewed is a file that somebody wants to look at.
-type viewed struct {
-	rec  *registrypb.Record
-	bag  *storage.RegisteredBag
-	path string
+// cover is the files of one record that an approved request is about.
+type cover struct {
+	use   string
+	all   bool
+	named []string        // without what lies inside them: a folder's name selects nothing
+	files map[string]bool // with what lies inside them
 }
 
-// within reports whether the file is that of a path, or a member of it.
-func (v *viewed) within(path string) bool {
-	return v.path == path || strings.HasPrefix(v.path, path+"/")
+func (c cover) has(path string) bool {
+	found, _ := enclosing(c.files, path)
+	return c.all || found || slices.Contains(c.named, path)
 }
 
-// checkLabels refuses a file of an item that is a trade secret or beyond the account's clearance, and a container that holds one.
-func (s *Service) checkLabels(ctx context.Context, by string, v *viewed) error {
-	own := registry.ReadsTradeSecrets(by, v.rec)
-	if own && !rpc.CallerOf(ctx).Limits.PublicOnly {
-		return nil
+// coversOf returns what the request with an ID, or else each of the caller's own, covers of a record.
+func (s *Service) coversOf(ctx context.Context, rec *registrypb.Record, id string, level nodepb.ReadLevel) (all []cover, err error) {
+	var candidates []*asked
+	if caller := rpc.CallerOf(ctx).Subject; id != "" {
+		candidates, err = s.approved(ctx, caller, id)
+	} else if err = s.ledger.Await(ctx, level); err == nil {
+		candidates, err = s.approvedFor(ctx, call.AskerOf(caller))
 	}
-	err := s.lists.Each(ctx, v.rec, func(id item.ID, it *item.Item) error {
-		shows := func(f item.File) bool { return v.within(f.FullPath()) || strings.HasPrefix(f.FullPath(), v.path+"/") }
-		switch {
-		case !slices.ContainsFunc(it.Files, shows):
-			return nil
-		case it.TradeSecret && !own:
-			return fmt.Errorf("item %s is a trade secret (商业秘密), which is shown to %s alone: %w", id, secretReader(v.rec), rpc.ErrDenied)
+	for _, a := range candidates {
+		sel := a.request.GetSelection()
+		selected, err := s.selects(ctx, sel, a.unit(), rec)
+		c := cover{hex.EncodeToString(a.GetId()), len(sel.GetItems())+len(sel.GetFiles()) == 0, sel.GetFiles(), map[string]bool{}}
+		if selected && !c.all {
+			err = s.selectFiles(ctx, sel, rec, c.files)
 		}
-		return withinClearance(ctx, id, it.Restricted)
-	})
-	if errors.Is(err, rpc.ErrNotPublished) { // without a list the record's own label counts, as for a restore
-		return nil
+		if err != nil {
+			return nil, err
+		}
+		if selected {
+			all = append(all, c)
+		}
 	}
-	return err
-}
-
-// coversItemView reports whether a file belongs to one of some items.
-func (s *Service) coversItemView(ctx context.Context, ids []string, v *viewed) (bool, error) {
-	ids = slices.DeleteFunc(slices.Clone(ids), func(text string) bool {
-		id, err := item.ParseID(text)
-		return err != nil || !s.isNumberOf(id.Record, v.rec)
-	})
-	found, err := s.entries(ctx, ids...)
-	return slices.ContainsFunc(found, func(e *itemlist.Entry) bool {
-		return slices.ContainsFunc(e.Item.Files, func(f item.File) bool { return v.within(f.FullPath()) })
-	}), err
+	return all, err
 }
 
 func (s *Service) isNumberOf(number string, rec *registrypb.Record) bool {
@@ -147,29 +180,35 @@ func (s *Service) isNumberOf(number string, rec *registrypb.Record) bool {
 	return err == nil && named.GetSeq() == rec.GetSeq()
 }
 
-func (s *Service) coversView(ctx context.Context, a *asked, v *viewed) (bool, error) {
-	sel := a.request.GetSelection()
-	if ok, err := s.selects(ctx, sel, a.unit(), v.rec); !ok || err != nil {
-		return false, err
-	}
+// selectFiles adds the files of a record that a selection names by their items, digests or paths.
+func (s *Service) selectFiles(ctx context.Context, sel *nodepb.Selection, rec *registrypb.Record, files map[string]bool) error {
 	if len(sel.GetItems()) > 0 {
-		return s.coversItemView(ctx, sel.GetItems(), v)
+		found, err := s.entries(ctx, slices.DeleteFunc(slices.Clone(sel.GetItems()), func(text string) bool {
+			id, err := item.ParseID(text)
+			return err != nil || !s.isNumberOf(id.Record, rec)
+		})...)
+		for _, e := range found {
+			for _, f := range e.Item.Files {
+				files[f.FullPath()] = true
+			}
+		}
+		return err
 	}
-	if len(sel.GetFiles()) == 0 || slices.Contains(sel.GetFiles(), v.path) {
-		return true, nil
+	bag, err := s.repos.OpenReadableBag(ctx, rec)
+	if err != nil {
+		return err
 	}
-	// The request may name the file by a digest, or name its container. A folder's name selects nothing.
-	g, wanted := grant{selections: []*nodepb.Selection{sel}}, false
 	for _, alg := range []digest.Algorithm{digest.SHA256, digest.SM3} {
-		err := v.bag.Each(ctx, alg, func(_ []byte, sum digest.Digest, name string) {
-			name = strings.TrimPrefix(name, BagPayload)
-			wanted = wanted || v.within(name) && g.wants(name, sum)
+		err := bag.Each(ctx, alg, func(_ []byte, sum digest.Digest, name string) {
+			if name = strings.TrimPrefix(name, BagPayload); use.Wanted(sel, name, sum) {
+				files[name] = true
+			}
 		})
 		if err != nil {
-			return false, storage.Unreadable(err)
+			return storage.Unreadable(err)
 		}
 	}
-	return wanted, nil
+	return nil
 }
 
 // selects reports whether [Service.selectedBy] would give a record, without listing all that a unit or a fonds has.

@@ -12,6 +12,7 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/payload"
 	"dengbei/node/internal/render"
+	"dengbei/node/internal/retrieval"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -34,7 +35,7 @@ type pageRequest interface {
 type subject struct {
 	owner     string // the submission's ID or the record's number
 	reference string
-	use       string // the request that permits the view, if it takes one
+	permit    retrieval.Permit
 }
 
 // show draws a page of a file that the caller may see, and closes files.
@@ -58,8 +59,11 @@ func (s *Server) show(ctx context.Context, files *payload.Files, req pageRequest
 		Action: ActionView, Outcome: logbook.Done, Actor: caller.Subject.String(), Credential: caller.Serial, Session: caller.Session,
 		Object: fmt.Sprintf("%s file %s page %d", of.owner, of.reference, reply.GetPage()),
 	}
-	if of.use != "" {
-		entry.Object += " use " + of.use
+	if of.permit.Use != "" {
+		entry.Object += " use " + of.permit.Use
+	}
+	if of.permit.Item != "" {
+		entry.Object += " item " + of.permit.Item
 	}
 	if err := s.c.Audit(entry); err != nil {
 		return nil, err

@@ -15,6 +15,7 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/payload"
+	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -62,6 +63,20 @@ func (s *Server) RecordFiles(ctx context.Context, req *nodepb.RecordFilesRequest
 	if err != nil {
 		return nil, err
 	}
+	reply, err := s.listRecord(ctx, rec, hidden, req)
+	if err == nil && req.GetAround() == "" && call.RequireOwnCentre(ctx, s.c.Node.Centre) == nil {
+		check := s.c.Retrieval.Viewing(ctx, rec, "", nodepb.ReadLevel_LOCAL)
+		for _, f := range reply.GetFiles() {
+			_, refusal := check(f.GetPath())
+			f.Closed = retrieval.WhyClosed(refusal)
+		}
+	}
+	return reply, err
+}
+
+func (s *Server) listRecord(
+	ctx context.Context, rec *registrypb.Record, hidden keyring.Hidden, req *nodepb.RecordFilesRequest,
+) (*nodepb.FileListReply, error) {
 	reference := func(f *file) string { return recordReference(hidden, f.path) }
 	if rec.GetReportPurged() {
 		files, err := s.filesInBag(ctx, rec)
@@ -139,7 +154,8 @@ func (s *Server) RecordPage(ctx context.Context, req *nodepb.RecordPageRequest) 
 	if err != nil {
 		return nil, err
 	}
-	use, err := s.c.Retrieval.MayView(ctx, rec, bag, req.GetPath(), req.GetUse())
+	check := s.c.Retrieval.Viewing(ctx, rec, req.GetUse(), nodepb.ReadLevel_LINEARIZABLE) // an approval may just have been withdrawn
+	permit, err := check(req.GetPath())
 	if err != nil {
 		return nil, err
 	}
@@ -148,7 +164,7 @@ func (s *Server) RecordPage(ctx context.Context, req *nodepb.RecordPageRequest) 
 		return nil, err
 	}
 	files := payload.Stored(ctx, bag, s.c.Node.Path())
-	reply, err := s.show(ctx, files, req, subject{owner: rec.GetNumber(), reference: recordReference(hidden, req.GetPath()), use: use})
+	reply, err := s.show(ctx, files, req, subject{owner: rec.GetNumber(), reference: recordReference(hidden, req.GetPath()), permit: permit})
 	if err == nil && len(differing) > 0 {
 		reply.Notes = append(reply.Notes, "conversion-differs")
 	}

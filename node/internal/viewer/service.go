@@ -1,7 +1,7 @@
 // Package viewer lists the files of submissions and records, and shows them page by page.
 //
 // A list is for whoever may read the inspection report. Pages are for the two desks until a submission is decided, and afterwards for
-// whoever may restore the file. No page leaves the node before the audit log has it.
+// whoever may restore the file, and for staff if the archive has custody. No page leaves the node before the audit log has it.
 package viewer
 
 import (

@@ -190,12 +190,13 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Successions = succession.New(succession.Config{
 		Node: c.Config, Keys: c.Keys, Ledger: c.Ledger, Catalogue: s.Catalogue, Records: s.Records,
 	})
+	s.Search = search.New(s.SearchConfig(p))
 	s.Retrieval = retrieval.New(retrieval.Config{
 		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses, Repositories: l.Repos,
 		Holdings: l.Holdings, Catalogue: s.Catalogue, Asks: s.asks, Offsite: s.Offsite, Records: s.Records, Certificates: s.Certificates,
-		Units: s.Units, Lists: s.Lists, Peers: p.Peers,
+		Units: s.Units, Lists: s.Lists, Peers: p.Peers, Accounts: p.Accounts, Search: s.Search,
+		Opened: func(rec *registrypb.Record) (map[int]bool, error) { return s.Openings.Opened(rec) },
 	})
-	s.Search = search.New(s.SearchConfig(p))
 	s.Ingest = ingest.New(ingest.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses,
 		Repositories: l.Repos, Quarantine: p.Quarantine, Pipeline: s.Pipeline, Info: s.Info, FreeBytes: p.FreeBytes,

@@ -126,8 +126,8 @@ type Services struct {
 	Matters        *matters.Service
 	Verifications  *verification.Service
 	Successions    *succession.Service
-	Retrieval      *retrieval.Service
 	Search         *search.Service
+	Retrieval      *retrieval.Service
 	Ingest         *ingest.Service
 	Series         ingest.SeriesServer
 	Viewer         *viewer.Server
