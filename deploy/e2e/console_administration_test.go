@@ -34,7 +34,7 @@ func (s *shift) administrationJobs(t *testing.T) {
 	number := s.register(t)
 	s.as(registrar, "records/"+number).click("[href$=report]").sees("在“24-”处不符合规则“全宗号-年度-件号”").sees("第 2 行")
 	s.as(identity.Registrant, "records/"+number).click(linkToText).until(pageIsShown)
-	s.as(registrar, "records/"+number).click(linkToText).sees("须有经批准")
+	s.as(registrar, "records/"+number).sees("须有经批准").until(`!document.querySelector("#files td a")`)
 
 	disk := s.Path("disk2")
 	s.submit(operator, "volumes/add", "volume_name", "disk2", "volume_path", disk).sees("须是服务器上已有的空目录")

@@ -279,8 +279,8 @@ func (s *shift) wantRestored(t *testing.T, file, below string) {
 }
 
 func (s *shift) restore(t *testing.T) {
-	b := s.as(identity.Registrant, "records/"+s.number).click(linkToText).sees("须有经批准", "takes an approved").look("viewer-refused").
-		click(".main").fill("[name=purpose]", "补办证明").click(".main").
+	b := s.as(identity.Registrant, "records/"+s.number).sees("须有经批准", "takes an approved").until(`!document.querySelector("#files td a")`).
+		look("viewer-refused").click("#request").fill("[name=purpose]", "补办证明").click(".main").
 		choose("#key", filepath.Join(s.credential, "signing.key")).until(`document.querySelector("[name=signature]").value`).look("sign").click(".main")
 	id := s.here()
 	b.text(`setTimeout(() => history.back()); ""`)

@@ -229,6 +229,28 @@ func (s *shift) item(t *testing.T) {
 		t.Errorf("the order of a record without destroyed items: %s; want it refused", got)
 	}
 	b.click("[href$=proof]").sees("单件登记证明", "Proof of Registration").look("item-proof")
+	s.serveReader(t, s.number+"-0001")
+}
+
+// serveReader has the only custodian serve a reader with an item that is not opened.
+func (s *shift) serveReader(t *testing.T, id string) {
+	b := s.as(identity.Custodian, "items/"+id).until(`!document.querySelector("td a[href*=view]")`).click("#reader").sees("未开放", "not opened").
+		look("reader").fill("[name=recipient]", "王建国", "[name=purpose]", "核定工龄").click(".main").
+		until(`document.querySelector("#approvers b") && !document.querySelector("[value=approve]")`)
+	request := s.here()
+	s.as(identity.Custodian, "due").sees("等待同事审批", "waits for a colleague").sees("可由", "can approve it")
+	s.as(identity.Registrar, "uses/"+request).sees("结婚登记审查处理表").click("[value=approve]")
+	packed, err := zip.OpenReader(s.as(identity.Custodian, "uses/"+request).download("#download", "*.zip"))
+	must(t, err)
+	defer packed.Close()
+	if len(packed.File) < 2 || packed.File[0].Name != id+".item-proof" {
+		t.Errorf("the reader gets %+v; want the proof and the files", packed.File)
+	}
+	b.click("a[href*='/print']").until(`document.querySelector(".printed img")?.naturalWidth > 1000`).look("item-print")
+	var served struct{ Use string }
+	must(t, s.CLI(t.Context(), &served, "item", "serve", id, "--recipient", "王建国", "--purpose", "核定工龄", "--target", filepath.Join(t.TempDir(), "copies"),
+		"--config", s.home.File))
+	s.as(identity.Custodian, "uses/"+served.Use).fill("[name=reason]", "不再需要").click("[value=refuse]")
 }
 
 // policyFile downloads the keys that the page offers for its certificate or proof.

@@ -39,6 +39,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 		"drill": "copies keys back failed not_run", "use": "open approved refused withdrawn expired used-up", "imported": "entered known new refused",
 		"share": "none preparing ready collected wanted presented", "checklist": "officers recovery sheet escrow ca unit record copies notifications",
 		"service": "web start stop configuration credential repair alarm review equip address head receipt rollback view conversion classified",
+		"closed":  "request trade-secret limits unavailable",
 		"suspect": "empty collapsed reload-failed",
 		"target":  "reached open missed", "volume.state": "new ready draining drained unreachable",
 		"problem": "unsupported damaged encrypted limit no-page", "note": "text-only truncated font-missing incomplete",
@@ -209,7 +210,7 @@ func TestPagesInTrouble(t *testing.T) {
 		{"network", networkPage{Status: &nodepb.StatusReply{}, Verdict: wholeness(nil, nil, nil), Members: []member{{&nodepb.MemberStatus{}, nil}}}, "mood bad"},
 		{"audit", auditPage{Books: []*nodepb.Logbook{{}}}, "No such entry"},
 		{"drills", map[string]any{"Rows": []drillRow{{Drill: &nodepb.Drill{}}}}, "do not open"},
-		{"use", &nodepb.Use{State: "expired"}, "expired"},
+		{"use", usePage{Use: &nodepb.Use{State: "expired"}}, "expired"},
 	} {
 		w := httptest.NewRecorder()
 		(&console{me: &nodepb.MeReply{Role: "operator"}}).render(&visit{w: w, r: httptest.NewRequest("GET", "/", nil), l: catalogue()["en"]}, 200, tt.page, tt.data)

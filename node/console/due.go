@@ -140,6 +140,7 @@ func (c *console) dueItem(v *visit, i *nodepb.DueItem) dueItem {
 		"proposal": {"Reinstatement/Show", "due/recovered"}, "receipt": {"Reinstatement/Show", "due/recovered"},
 		"transfer": {"Custody/List", "transfers"}, "custody": {"Custody/Show", "transfers/show?id=" + i.GetSubject()},
 		"supervision": {"Supervision/Show", "matters/" + i.GetSubject()}, "purge": {"Purges/Show", "records/purge-progress?id=" + i.GetSubject()},
+		"request": {"Uses/Show", "uses/" + i.GetSubject()},
 		"secrecy": {"Submissions/Confirm", "submissions?state=inspected&registrant=" + i.GetSubject()},
 	}[i.GetKind()]
 	if i.GetKind() == "decision" && !c.may(where[0]) {

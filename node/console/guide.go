@@ -19,7 +19,7 @@ func serveGuide(w http.ResponseWriter, r *http.Request) {
 func guideName(path string, role identity.Role) string {
 	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	switch {
-	case first == "items":
+	case first == "items", first == "reader":
 		return "items"
 	case role == identity.Registrant, role == "" && first == "enrol":
 		return "clerk"

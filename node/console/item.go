@@ -18,10 +18,11 @@ import (
 
 func (c *console) item(v *visit) error {
 	x, err := c.Items.Show(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id")})
+	code, _, _ := strings.Cut(x.GetRecord(), "-")
 	return c.show(v, "item", struct {
 		Is   *nodepb.Item
 		Here bool // its files are at this centre
-	}{x, strings.HasPrefix(x.GetRecord(), c.me.GetCode())}, err)
+	}{x, err == nil && c.divisions(v).CentreOf(code) == c.me.GetCode()}, err)
 }
 
 // itemProofFile gives the proof of an item as whoever has to check it needs it.

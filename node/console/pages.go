@@ -59,6 +59,7 @@ func Pages() []Page {
 		page("GET /items/browse", "ItemSearch/Browse", (*c).browseItems),
 		page("GET /items/{id}", "Items/Show", (*c).item),
 		page("GET /records/{number}/order.txt", "ItemOrders/Order", (*c).itemOrderFile),
+		form("GET /items/{id}/print", "Viewer/RecordPage", (*c).printItem),
 		page("GET /items/{id}/proof", "Items/Proof", (*c).itemProof),
 		page("GET /items/{id}/proof.txt", "Items/Proof", (*c).itemProofFile),
 		page("GET /items/{id}/policy.txt", "Items/Proof", (*c).itemPolicyFile),
@@ -66,6 +67,8 @@ func Pages() []Page {
 
 		page("GET /uses", "Uses/List", (*c).uses),
 		form("POST /uses", "Uses/Request", (*c).requestUse),
+		form("GET /reader", "Readers/Serve", (*c).reader),
+		form("POST /reader", "Readers/Serve", (*c).serveReader),
 		page("GET /uses/{id}", "Uses/Show", (*c).use),
 		page("POST /uses/{id}", "Uses/Decide", (*c).decideUse),
 		form("GET /restore", "Uses/Plan", (*c).chooseRestore),

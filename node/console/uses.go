@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"math"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -61,9 +62,17 @@ func (c *console) requestUse(v *visit) (err error) {
 	return c.then(v, err, "uses", u.GetId())
 }
 
+// usePage is a request with what the person may do about it.
+type usePage struct {
+	*nodepb.Use
+	Approves, Refuses, GetsItems bool
+}
+
 func (c *console) use(v *visit) error {
 	u, err := c.Uses.Show(v.ctx, &nodepb.ShowUseRequest{Id: v.part("id")})
-	return c.show(v, "use", u, err)
+	me := c.me.GetAccount() + "@" + c.me.GetCode()
+	approves := !c.is(identity.Registrant) && slices.Contains(u.GetApprovers(), me)
+	return c.show(v, "use", usePage{u, approves, approves || c.is(identity.Custodian), c.may("Uses/Restore") || u.GetBy() == me}, err)
 }
 
 func (c *console) decideUse(v *visit) error {

@@ -8,6 +8,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -27,6 +28,17 @@ type fileList struct {
 	Viewer  string           // the address of the viewer; empty if the person cannot open these files
 	Records bool             // the files belong to several records
 	Offset  uint32
+	Number  string // of the record; empty for a submission
+}
+
+// Closed returns the reasons for which files of the list cannot be viewed, each once.
+func (l *fileList) Closed() (reasons []string) {
+	for _, f := range l.GetFiles() {
+		if why := f.GetClosed(); why != "" && !f.GetDestroyed() && !slices.Contains(reasons, why) {
+			reasons = append(reasons, why)
+		}
+	}
+	return reasons
 }
 
 // Previous is the offset of the page before.
@@ -89,7 +101,10 @@ func (c *console) recordFiles(v *visit, rec *nodepb.Record) *fileList {
 		Number: number, Text: v.value("name"), WithFindings: v.value("findings") != "", Offset: offset, Limit: shownRows,
 	})
 	l := newFileList(r, err, offset)
-	if l != nil && c.may("Viewer/RecordPage") {
+	if l == nil {
+		return nil
+	}
+	if l.Number = number; c.may("Viewer/RecordPage") {
 		l.Viewer = c.path("records", number, "view")
 	}
 	return l
@@ -169,6 +184,40 @@ func (c *console) viewRecord(v *visit) (err error) {
 		p.neighbours(v, around)
 	}
 	return c.show(v, "viewer", p, err)
+}
+
+// mostPrinted bounds the pages of one printout, which is made in memory.
+const mostPrinted = 50
+
+// printPage is the pages of an item's files, one after another.
+type printPage struct {
+	Item  *nodepb.Item
+	Pages []viewerPage
+	Rest  string // the query for the pages that follow, if any do
+}
+
+func (c *console) printItem(v *visit) (err error) {
+	p := printPage{}
+	if p.Item, err = c.Items.Show(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id")}); err != nil {
+		return err
+	}
+	for file, page := int(v.count("file")), max(1, v.count("page")); file < len(p.Item.GetFiles()); page++ {
+		if len(p.Pages) == mostPrinted {
+			p.Rest = "?" + url.Values{"file": {fmt.Sprint(file)}, "page": {fmt.Sprint(page)}, "use": {v.value("use")}}.Encode()
+			break
+		}
+		path := p.Item.GetFiles()[file].GetPath()
+		r, err := c.Viewer.RecordPage(v.ctx, &nodepb.RecordPageRequest{
+			Number: p.Item.GetRecord(), Path: path, Page: page, Large: true, Use: v.value("use"),
+		})
+		if err != nil {
+			return err
+		}
+		if p.Pages = append(p.Pages, viewerPage{FilePageReply: r, Path: path}); page >= r.GetPages() {
+			file, page = file+1, 0
+		}
+	}
+	return c.show(v, "print", p, nil)
 }
 
 // path is the file that is asked for. Unlike other values it keeps the spaces around it, which a file's name may have.

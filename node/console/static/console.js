@@ -71,6 +71,11 @@ for (const field of all("[data-statement]")) {
   if (input.type !== "file") input.dispatchEvent(new Event("change")); // an enrolled browser has its key already
 }
 
+for (const button of all("[data-print]")) {
+  button.hidden = false;
+  button.addEventListener("click", () => print());
+}
+
 document.querySelector("nav [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });
 
 // Going back to the answer to a form asks for its page anew. The browser would offer to send the form again, or show an error.

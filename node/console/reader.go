@@ -1,0 +1,66 @@
+package console
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+	"unicode"
+
+	"dengbei/node/nodepb"
+	"dengbei/node/use"
+)
+
+// readerPage is the form for a reader at the counter.
+type readerPage struct {
+	*nodepb.CheckReaderReply
+	ID, Names string
+	Problem   *problem
+}
+
+// itemNames returns the IDs and archival codes that were ticked or typed.
+func (v *visit) itemNames() []string {
+	all := strings.ToValidUTF8(strings.Join(v.r.Form["items"], " "), "?")
+	return strings.FieldsFunc(all, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(",;，；、", r) })
+}
+
+func (c *console) reader(v *visit) error { return c.showReader(v, nil) }
+
+// showReader shows the form with what was entered, and with the error of sending it, if any.
+func (c *console) showReader(v *visit, failed error) error {
+	p, code := readerPage{ID: use.NewID(time.Now()), Names: strings.Join(v.itemNames(), "\n")}, http.StatusOK
+	var err error
+	if p.CheckReaderReply, err = c.Readers.Check(v.ctx, &nodepb.CheckReaderRequest{Items: v.itemNames()}); failed == nil {
+		failed = err
+	}
+	if failed != nil {
+		p.Problem = new(problemOf(failed))
+		code, _ = classify(failed)
+	}
+	c.render(v, code, "reader", p)
+	return nil
+}
+
+// serveReader answers with the copies of opened items, and else leads to the request.
+func (c *console) serveReader(v *visit) error {
+	if v.value("check") != "" {
+		return c.reader(v)
+	}
+	req := &nodepb.ServeReaderRequest{Items: v.itemNames(), Recipient: v.value("recipient"), Purpose: v.value("purpose"), Basis: v.value("basis")}
+	// The form stays after a download. Sent twice it makes one request, and filled in anew another. An ID begins with the time.
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q %q", v.value("id"), req.GetItems(), req.GetRecipient(), req.GetPurpose(), req.GetBasis()))
+	req.Id = fmt.Sprintf("%.12s%x", v.value("id"), sum[:10])
+	u, err := c.Readers.Serve(v.ctx, req)
+	if err == nil && !u.GetOpened() {
+		return c.then(v, nil, "uses", u.GetId())
+	}
+	if err == nil {
+		v.r.Form.Set("as", "zip")
+		err = c.sendItems(v, &nodepb.GetItemsRequest{Use: u.GetId()})
+	}
+	if err != nil {
+		return c.showReader(v, err)
+	}
+	return nil
+}
