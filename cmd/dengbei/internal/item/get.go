@@ -69,14 +69,7 @@ It takes an approved access request (利用申请) for the item or its record: "
 		if err != nil {
 			return err
 		}
-		return a.Print(w.got, func(out io.Writer) {
-			for _, f := range w.got.Files {
-				fmt.Fprintf(out, "%s\t%d bytes\n", term.Safe(path.Join(target, f.Path)), f.SizeBytes)
-			}
-			if w.got.Differs {
-				fmt.Fprintln(out, rpc.ConversionDiffersMark)
-			}
-		})
+		return a.Print(w.got, func(out io.Writer) { w.list(out, target) })
 	})
 	f := cmd.Flags()
 	f.StringVar(&target, "target", "", "new or empty `DIR` for the files (required)")
@@ -90,6 +83,18 @@ type folder struct {
 	ctx  context.Context
 	root *os.Root
 	got  gotView
+
+	several bool   // it takes any items instead, each in a folder
+	below   string // that folder
+}
+
+func (w *folder) list(out io.Writer, target string) {
+	for _, f := range w.got.Files {
+		fmt.Fprintf(out, "%s\t%d bytes\n", term.Safe(path.Join(target, f.Path)), f.SizeBytes)
+	}
+	if w.got.Differs {
+		fmt.Fprintln(out, rpc.ConversionDiffersMark)
+	}
 }
 
 func (w *folder) receive(c *rpc.Client, req *nodepb.GetItemsRequest, dir string) (err error) {
@@ -112,6 +117,9 @@ func (w *folder) Start(start *nodepb.ItemsStart) error {
 
 // Item implements [recipient.ItemWriter].
 func (w *folder) Item(start *nodepb.ItemStart) error {
+	if w.several {
+		return w.beginItem(start)
+	}
 	if id := start.GetItem().GetId(); id != w.got.ID {
 		return fmt.Errorf("%w: item %s", recipient.ErrNode, id)
 	}
@@ -125,7 +133,7 @@ func (w *folder) File(name string, f *nodepb.ItemFile, content io.Reader) (err e
 	if err != nil {
 		return fmt.Errorf("%w: %w", recipient.ErrNode, err)
 	}
-	out, name, err := w.create(name)
+	out, name, err := w.create(path.Join(w.below, name))
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ import (
 // Command returns the command "item".
 func Command(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "item", Short: "find, get and prove single items (件) of records"}
-	cmd.AddCommand(listCommand(a), showCommand(a), getCommand(a), proofCommand(a), orderCommand(a), openingCommand(a))
+	cmd.AddCommand(listCommand(a), showCommand(a), getCommand(a), serveCommand(a), proofCommand(a), orderCommand(a), openingCommand(a))
 	return cmd
 }
 

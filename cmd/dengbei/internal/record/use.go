@@ -1,6 +1,7 @@
 package record
 
 import (
+	"cmp"
 	"context"
 	"crypto"
 	"fmt"
@@ -42,6 +43,8 @@ type useView struct {
 	Most      uint32            `json:"most_restores,omitempty"`
 	Begun     uint32            `json:"begun"` // restores so far
 	Restores  []restoredUseView `json:"restores,omitempty"`
+	Approvers []string          `json:"approvers,omitempty"`
+	Opened    bool              `json:"opened,omitempty"` // its items are, so nobody approved it
 }
 
 // restoredUseView is what is registered of one restore.
@@ -78,7 +81,7 @@ func useOf(u *nodepb.Use) useView {
 		Basis:     q.GetBasis(),
 		Requested: term.Instant(u.GetRequestedAtMillis()), Decided: term.Instant(u.GetDecidedAtMillis()), DecidedBy: u.GetDecidedBy(),
 		Reason: u.GetReason(),
-		Until:  term.Instant(u.GetUntilMillis()), Most: u.GetMostRestores(), Begun: u.GetBegun(),
+		Until:  term.Instant(u.GetUntilMillis()), Most: u.GetMostRestores(), Begun: u.GetBegun(), Approvers: u.GetApprovers(), Opened: u.GetOpened(),
 	}
 	for _, r := range u.GetRestores() {
 		v.Restores = append(v.Restores, restoredUseOf(r))
@@ -93,7 +96,12 @@ func (v useView) text(w io.Writer) {
 			fmt.Fprintf(w, "%s\t%s\n", x[0], term.Safe(x[1]))
 		}
 	}
-	if v.Decided != "" {
+	switch {
+	case v.State == "open":
+		fmt.Fprintf(w, "waits for\t%s\n", term.Safe(cmp.Or(strings.Join(v.Approvers, " or "), "nobody: no account can approve it")))
+	case v.Opened:
+		fmt.Fprintln(w, "decided\tby no officer: the items are opened (开放)")
+	case v.Decided != "":
 		fmt.Fprintf(w, "decided\t%s on %s %s\n", term.Safe(v.DecidedBy), v.Decided, term.Safe(v.Reason))
 	}
 	if v.Until != "" {
@@ -186,8 +194,9 @@ func useApproveCommand(a *cli.App) *cobra.Command {
 	cmd := a.WithTargetFlags(&cobra.Command{
 		Use:   "approve ID",
 		Short: "approve a request for use",
-		Long: `Approve a request of somebody else, as a custodian of the archive. The approval is good for one restore, or one for each item, within
-30 days, unless you say otherwise: a unit that gets its records back regularly can have one for a year and many restores.`,
+		Long: `Approve a request of somebody else, as a custodian of the archive; a registrar approves a custodian's (--as registrar). The approval is good
+for one restore, or one for each item, within 30 days, unless you say otherwise: a unit that gets its records back regularly can have
+one for a year and many restores.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			req.Id = args[0]

@@ -1,0 +1,82 @@
+package item
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/term"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/recipient"
+	"dengbei/node/rpc"
+	"dengbei/node/use"
+	"dengbei/registry/certificate"
+)
+
+// servedView is the request for a reader, and what was written under it.
+type servedView struct {
+	Use       string     `json:"use"`
+	Opened    bool       `json:"opened"` // false: it waits for one of the approvers
+	Approvers []string   `json:"approvers,omitempty"`
+	Files     []fileView `json:"files,omitempty"`
+}
+
+func serveCommand(a *cli.App) *cobra.Command {
+	var target string
+	req := &nodepb.ServeReaderRequest{}
+	cmd := a.WithClient(cli.AsCustodian, &cobra.Command{
+		Use:   "serve ITEM… --recipient READER --purpose TEXT --target DIR",
+		Short: "serve a reader at the counter: copies of items with their proofs",
+		Long: `Register who uses which items and why. Name them by ID or archival code (档号). If all are opened (开放), their files and proofs are
+written to a new directory DIR. Otherwise this makes an access request and says who can approve it; "dengbei item get" then gets them.`,
+		Args: cobra.MinimumNArgs(1),
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		if target == "" {
+			return term.Usage(message.New("usage.target"))
+		}
+		if err := recipient.CheckTarget(target); err != nil {
+			return err
+		}
+		req.Id, req.Items = use.NewID(time.Now()), args
+		u, err := c.Readers.Serve(ctx, req)
+		w := &folder{ctx: ctx, several: true}
+		if u.GetOpened() {
+			err = cli.NewDirectory(target, func(dir string) error { return w.receive(c, &nodepb.GetItemsRequest{Use: u.GetId()}, dir) })
+		}
+		if err != nil {
+			return err
+		}
+		return a.Print(servedView{u.GetId(), u.GetOpened(), u.GetApprovers(), w.got.Files}, func(out io.Writer) {
+			if !u.GetOpened() {
+				fmt.Fprintf(out, "request %s waits for %s\n", u.GetId(), term.Safe(strings.Join(u.GetApprovers(), " or ")))
+			}
+			w.list(out, target)
+		})
+	})
+	f := cmd.Flags()
+	f.StringVar(&target, "target", "", "new or empty `DIR` for the files (required)")
+	f.StringVar(&req.Recipient, "recipient", "", "the `READER` (required); sealed")
+	f.StringVar(&req.Purpose, "purpose", "", "to what end the items are used (required); sealed")
+	f.StringVar(&req.Basis, "basis", "", "`PAPER` that the reader has shown, such as a letter of introduction; sealed")
+	return cmd
+}
+
+// beginItem writes the proof of one of several items, whose files follow in a folder beside it.
+func (w *folder) beginItem(start *nodepb.ItemStart) error {
+	w.below, w.got.Differs = start.GetItem().GetId(), w.got.Differs || start.GetItem().GetConversionDiffers()
+	if len(start.GetProof()) == 0 {
+		return nil
+	}
+	name := path.Join(w.root.Name(), w.below+certificate.ItemProofExtension)
+	return cli.StreamFileDurable(name, 0o600, false, func(out io.Writer) error {
+		_, err := out.Write(start.GetProof())
+		return err
+	})
+}
