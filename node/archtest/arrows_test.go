@@ -93,8 +93,8 @@ func arrows() map[string][]string {
 		"replication/replicationpb":   {},
 		"replication/replicationtest": {"chunkstore/digest", "replication", "replication/manifest"},
 
-		"node/escrow":    {"node/identity"},       // the keys that people keep, on a node or without one
-		"node/clamd":     {"registry/fournature"}, // a scanner for it
+		"node/escrow":    {"node/identity", "registry/typed"}, // the keys that people keep, on a node or without one
+		"node/clamd":     {"registry/fournature"},             // a scanner for it
 		"node/durable":   {},
 		"node/witness":   {"node/durable", "registry/tlog"}, // it holds a key and promises of its own
 		"node/logbook":   {"node/durable", "registry/tlog"}, // the hash over its heads is the registry's
@@ -139,7 +139,7 @@ func arrows() map[string][]string {
 		},
 		"node/console/internal/routine": {
 			"node/account", // for its test of similar names
-			"node/config", "node/rpc", "node/access", "node/handover", "node/identity", "node/nodepb", "node/recipient", "node/sheet", "registry", "registry/...", "replication/carrier",
+			"node/config", "node/rpc", "node/access", "node/escrow", "node/handover", "node/identity", "node/nodepb", "node/recipient", "node/sheet", "registry", "registry/...", "replication/carrier",
 		},
 		"node/rpc": {
 			"node/access", "node/identity", "node/logbook", "node/nodepb", "chunkstore", "chunkstore/digest", "registry", "registry/...", "replication",

@@ -41,6 +41,12 @@ You need age and python3 (apt install age python3). Replace the words in capital
         age -d -i KEY SHARE >>shares.txt
     在浏览器中领取的份额（.json）没有加密，改用： / A share that was collected in the browser (.json) is not encrypted. Use this instead:
         awk 1 SHARE >>shares.txt
+    带份额口令的文件（share-中心代码-….age）改用下面的命令，照纸上的写法输入口令，含连字符：
+    A file with a passphrase (share-CODE-….age) needs this instead. Type the passphrase as it is written, with its hyphens:
+        age -d SHARE | sed -n 's/^centre //p' >>shares.txt
+    第三份在密封信封里的，先从本人的文件中取出 envelope.age，再用上面的命令打开它；其口令是第 1 张纸条、一个连字符、第 2 张纸条。
+    For the sealed envelope, take envelope.age out of your own file, and open it as above. Its passphrase is slip 1, a hyphen, slip 2.
+        age -d SHARE | sed -n '/^--/,$p' >envelope.age
 
  2. 合成份额，显示通行短语：
     Combine the shares. This prints a passphrase:
