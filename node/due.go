@@ -63,7 +63,7 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 	} {
 		items = append(items, n.orFailure(more(now, horizon))...)
 	}
-	items = append(n.orFailure(sv.Preservation.WithoutApproved(ctx, items)), sv.Recovery.DueShares()...)
+	items = append(n.orFailure(sv.Preservation.WithoutApproved(ctx, items)), sv.Recovery.DueShares(now)...)
 	units := scheduling.NewPriority(n.ledger) // what is not about a unit ranks like a government unit's
 	waits := func(i *nodepb.DueItem) int64 {
 		if i.GetUntilMillis() != 0 || i.GetSinceMillis() == 0 {

@@ -158,6 +158,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterEndpointsServer(s, n.endpoints())
 	nodepb.RegisterAdministrationServer(s, n.services.Administration)
 	nodepb.RegisterSharesServer(s, recovery.SharesServer{Service: n.services.Recovery})
+	nodepb.RegisterShareFilesServer(s, recovery.ShareFilesServer{Service: n.services.Recovery})
 	nodepb.RegisterAuthorityChainsServer(s, n.chains())
 	nodepb.RegisterSingleSignOnServer(s, n.services.SingleSignOn)
 	nodepb.RegisterStaffingServer(s, n.services.Staffing)

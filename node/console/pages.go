@@ -97,6 +97,7 @@ func Pages() []Page {
 		page("GET /statistics", "Records/Statistics", (*c).statistics),
 
 		page("GET /share", "Setup/Checklist", (*c).myShare),
+		page("GET /share/collect", "ShareFiles/Collect", (*c).collectShareFile),
 		page("GET /share/file", "Setup/CollectShare", (*c).collectShare),
 		form("POST /share", "Backups/Present", (*c).presentMyShare),
 

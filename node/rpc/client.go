@@ -100,6 +100,7 @@ type Client struct {
 
 	Administration nodepb.AdministrationClient
 	Shares         nodepb.SharesClient
+	ShareFiles     nodepb.ShareFilesClient
 	OfflineSets    nodepb.OfflineSetsClient
 	Openings       nodepb.OpeningsClient
 	ItemSearch     nodepb.ItemSearchClient
@@ -227,6 +228,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 
 		Administration: nodepb.NewAdministrationClient(conn),
 		Shares:         nodepb.NewSharesClient(conn),
+		ShareFiles:     nodepb.NewShareFilesClient(conn),
 		OfflineSets:    nodepb.NewOfflineSetsClient(conn),
 		Openings:       nodepb.NewOpeningsClient(conn),
 		ItemSearch:     nodepb.NewItemSearchClient(conn),

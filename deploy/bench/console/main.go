@@ -94,7 +94,7 @@ func run(ctx context.Context, f *flags, dir string) (err error) {
 	r.Note("%d records of a county, %d submissions of the city; of %d answers the 95th percentile", f.records, f.submissions, f.times)
 	for _, p := range console.Pages() {
 		if path, ok := strings.CutPrefix(strings.TrimSuffix(p.Pattern, "{$}"), "GET /"); ok && !strings.HasSuffix(path, "/view") && // ../items measures the viewer
-			path != "share/file" && // only a centre that is being set up has one
+			!strings.HasPrefix(path, "share/") && // only a centre that is being set up has one
 			!(p.Form && strings.Contains(path, "/")) { // the form of a routine job
 			if err := c.measure(ctx, r, p.Method, path, f.times); err != nil {
 				return err

@@ -9,7 +9,6 @@ import (
 
 	"dengbei/node/escrow"
 	"dengbei/node/identity"
-	"dengbei/node/internal/cluster"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -94,7 +93,7 @@ func (s SharesServer) ReplaceCA(ctx context.Context, req *nodepb.SplitAmongReque
 			}
 		}
 		s.caCeremony.End()
-		return s.handOut(true, req.GetHolders(), int(req.GetThreshold()), func(x cluster.Split) (string, error) { return s.cluster.EscrowSuccessor(ctx, x) })
+		return s.handOut(ctx, req.GetHolders(), int(req.GetThreshold()), ofSuccessor)
 	})
 }
 
@@ -103,7 +102,7 @@ func (s *Service) finishReplacement(ctx context.Context) error {
 	s.splitting.Lock()
 	defer s.splitting.Unlock()
 	h := s.handedOut().CA
-	if h.Successor == "" || s.collected(h) < h.Threshold {
+	if h.Successor == "" || !s.suffices(h.custody()) {
 		return nil
 	}
 	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
@@ -117,5 +116,5 @@ func (s *Service) finishReplacement(ctx context.Context) error {
 			return err
 		}
 	}
-	return s.changeHandouts(func(all *handouts) { all.CA.Successor = "" })
+	return s.changeHandouts(func(all *handouts) { all.CA.Successor, all.CA.Earlier = "", nil })
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"dengbei/node/account"
 	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
@@ -59,7 +60,7 @@ func (s CAEscrowServer) Split(ctx context.Context, req *nodepb.SplitCARequest) (
 // draw makes a secret and its shares, and keeps the secret until the caller has stored them.
 func (s *Service) draw(threshold uint32, officers []string, register registerFunc) (*nodepb.SplitReply, error) {
 	x := &split{id: rand.Text(), threshold: threshold, shares: uint32(len(officers)), register: register}
-	if err := checkShares(threshold, officers); err != nil {
+	if err := s.checkShares(threshold, officers); err != nil {
 		return nil, err
 	}
 	secret, shares, err := identity.Split(s.network.GetNetwork(), s.cfg.Centre, int(x.shares), int(x.threshold))
@@ -104,7 +105,12 @@ func (s EscrowServer) Present(ctx context.Context, req *nodepb.PresentRequest) (
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
-	share, err := identity.ParseShare(req.GetShare())
+	return s.PresentAs(ctx, rpc.CallerOf(ctx).Subject.Account, req.GetShare())
+}
+
+// PresentAs takes a share from a holder, in the place of one that she has presented before. The envelope's share counts beside her own.
+func (s *Service) PresentAs(ctx context.Context, holder string, text []byte) (*nodepb.PresentReply, error) {
+	share, err := identity.ParseShare(text)
 	if err == nil && len(s.ledger.State().Divisions().Successors(share.Code)) > 0 && share.Code != s.cfg.Centre { // its offer may be new
 		if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 			return nil, err
@@ -119,12 +125,33 @@ func (s EscrowServer) Present(ctx context.Context, req *nodepb.PresentRequest) (
 	newest, _ := s.ledger.State().Escrow(share.Code, 0)
 	reply := &nodepb.PresentReply{Outdated: outdated(share.SplitID(), newest)}
 	if err == nil {
-		reply.Accounts, err = s.ceremony.Present(rpc.CallerOf(ctx).Subject.Account, share)
+		if s.isOfEnvelope(share) {
+			holder = Envelope
+		}
+		reply.Accounts, err = s.ceremony.Present(holder, share)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
 	}
 	return reply, nil
+}
+
+// isOfEnvelope goes by the holders that the registry names. While older builds are members it names none, and a small archive's third
+// share is taken for the envelope's.
+func (s *Service) isOfEnvelope(share identity.Share) bool {
+	newest, _ := s.ledger.State().Escrow(share.Code, 0)
+	for number := newest.GetNumber(); number > 0; number-- {
+		if e, _ := s.ledger.State().Escrow(share.Code, number); e.GetSplit() == share.SplitID() {
+			return share.Index == slices.Index(e.GetHolders(), Envelope)+1
+		}
+	}
+	return newest.GetSplit() == "" && newest.GetShares() == 3 && share.Index == 3 && s.accounts.Staffing() == account.Small
+}
+
+// mayPresent reports whether a holder's presented share still counts.
+func (s *Service) mayPresent(holder string) bool {
+	a, _ := s.accounts.Get(holder)
+	return a.Active() || isOutside(holder)
 }
 
 // Presenters returns the accounts that have presented a share.
@@ -156,10 +183,7 @@ func (s *Service) ForgetShares() { s.ceremony.End() }
 
 // presented returns the secret of the shares that officers have presented.
 func (s *Service) presented() (identity.Secret, error) {
-	secret, err := s.ceremony.Secret(func(name string) bool {
-		a, _ := s.accounts.Get(name)
-		return a.Active()
-	})
+	secret, err := s.ceremony.Secret(s.mayPresent)
 	if err != nil {
 		err = fmt.Errorf("%w; each officer brings his own with `dengbei escrow present`: %w", err, rpc.ErrInvalid)
 	}

@@ -1,10 +1,9 @@
 package recovery
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
+	"iter"
 	"net/netip"
 	"reflect"
 	"slices"
@@ -14,35 +13,55 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
-	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/job"
 	"dengbei/node/message"
-	"dengbei/node/rpc"
+	"dengbei/node/nodepb"
+	"dengbei/registry/registrypb"
 )
 
-// handout is a split among accounts.
+// handout is a split among named holders.
 type handout struct {
 	Bundle    uint64   `json:"bundle"` // number of its escrow among this centre's
+	Split     string   `json:"split,omitempty"`
 	Threshold int      `json:"threshold"`
 	Holders   []holder `json:"holders"`
 	Successor string   `json:"successor,omitempty"` // fingerprint of the CA that it holds, until that has taken over
+	Earlier   *custody `json:"earlier,omitempty"`   // of the last split of the same keys that was held
 }
 
 type holder struct {
 	Account   string     `json:"account"`
-	Share     string     `json:"share,omitempty"` // until an hour after its first download
+	Digest    string     `json:"digest,omitempty"`
 	Downloads []download `json:"downloads,omitempty"`
+	Stored    string     `json:"share,omitempty"` // only release 0.3 has written it
+
+	// In memory only, until an hour after the first download.
+	share *identity.Share
+	file  *nodepb.ShareFile // never changed; the same for both shares that are in it
+	shown bool              // the file's passphrase
 }
 
 type download struct {
 	At   time.Time  `json:"at"`
 	From netip.Addr `json:"from"`
+	File bool       `json:"file,omitempty"` // not the bare share that a program gets
 }
 
-// handouts is shares.json. Its shares open nothing but what lies in the clear in the same directory.
+func (x holder) hasFile() bool {
+	return slices.ContainsFunc(x.Downloads, func(d download) bool { return d.File })
+}
+
+// custody is who has collected the shares of a split.
+type custody struct {
+	Threshold int      `json:"threshold"`
+	Holders   []string `json:"holders"`
+}
+
+// handouts is shares.json. It has no share and no passphrase.
 type handouts struct {
 	Centre handout `json:"centre,omitzero"`
 	CA     handout `json:"ca,omitzero"`
+	Trials []trial `json:"trials,omitempty"`
 }
 
 func (h *handouts) of(ca bool) *handout {
@@ -52,14 +71,71 @@ func (h *handouts) of(ca bool) *handout {
 	return &h.Centre
 }
 
-// collected counts the shares that officers have.
-func (s *Service) collected(h handout) (n int) {
-	for _, x := range h.Holders {
-		if a, _ := s.accounts.Get(x.Account); !a.Closed && len(x.Downloads) > 0 {
-			n++
+// holders yields the entries of both splits, each with whether it is of the CA.
+func (h *handouts) holders() iter.Seq2[bool, *holder] {
+	return func(yield func(bool, *holder) bool) {
+		for _, ca := range []bool{false, true} {
+			for i := range h.of(ca).Holders {
+				if !yield(ca, &h.of(ca).Holders[i]) {
+					return
+				}
+			}
 		}
 	}
-	return n
+}
+
+func (h handout) accounts() (names []string) {
+	for _, x := range h.Holders {
+		names = append(names, x.Account)
+	}
+	return names
+}
+
+// state returns a holder's downloads, and whether the share can still be collected. The envelope is collected with the files of its two people.
+func (h handout) state(x holder) (downloads []download, available bool) {
+	if x.Account != Envelope {
+		return x.Downloads, x.file != nil
+	}
+	a, b := h.Holders[0], h.Holders[1]
+	if a.hasFile() && b.hasFile() {
+		return []download{slices.MaxFunc([]download{a.Downloads[0], b.Downloads[0]}, func(p, q download) int { return p.At.Compare(q.At) })}, false
+	}
+	return nil, (a.hasFile() || a.file != nil) && (b.hasFile() || b.file != nil)
+}
+
+func (h handout) custody() *custody {
+	c := &custody{Threshold: h.Threshold}
+	for _, x := range h.Holders {
+		if downloads, _ := h.state(x); len(downloads) > 0 {
+			c.Holders = append(c.Holders, x.Account)
+		}
+	}
+	return c
+}
+
+func (s *Service) isClosed(holder string) bool {
+	a, _ := s.accounts.Get(holder)
+	return a.Closed
+}
+
+// suffices reports whether enough of those who have collected a share are still there.
+func (s *Service) suffices(c *custody) bool {
+	return c != nil && len(slices.DeleteFunc(slices.Clone(c.Holders), s.isClosed)) >= c.Threshold
+}
+
+// isLost reports whether the node was restarted before a holder collected the share.
+func (s *Service) isLost(h handout, x holder) bool {
+	downloads, available := h.state(x)
+	return len(downloads) == 0 && !available && !s.isClosed(x.Account)
+}
+
+func (s *Service) hasLost(h handout) bool {
+	return slices.ContainsFunc(h.Holders, func(x holder) bool { return s.isLost(h, x) })
+}
+
+// describes reports whether h is the split of a registered bundle.
+func (s *Service) describes(h handout, e *registrypb.Escrow) bool {
+	return e.GetCode() == s.cfg.Centre && e.GetNumber() == h.Bundle && int(e.GetShares()) == len(h.Holders)
 }
 
 type handoutStore struct {
@@ -71,16 +147,30 @@ func (s *Service) handoutFile() durable.JSONFile[handouts] {
 	return durable.JSONFile[handouts]{Path: s.cfg.Path("shares.json"), Indent: " ", Checksum: true}
 }
 
-// LoadShares reads who holds shares. A damaged file costs the shares that were not collected, and raises an alarm.
+// LoadShares reads who holds shares, and moves those that release 0.3 has stored into memory. A damaged file raises an alarm.
 func (s *Service) LoadShares() error {
 	var all handouts
 	_, err := s.handoutFile().Load(&all)
 	if errors.Is(err, durable.ErrDamaged) { // err would quote from the file
 		s.incidents.Raise(alarm.Escrow, message.New("share.file_damaged", "path", s.handoutFile().Path), message.New("share.split_again"))
 		return nil
+	} else if err != nil {
+		return err
 	}
-	s.handouts.all = all
-	return err
+	stored := false
+	for ca, x := range all.holders() {
+		if share, err := identity.ParseShare([]byte(x.Stored)); err == nil { // any other counts as lost
+			x.share, x.Digest, all.of(ca).Split = &share, digestOf(share), share.SplitID()
+		}
+		stored, x.Stored = stored || x.Stored != "", ""
+	}
+	if err := s.makeFiles(&all); err != nil {
+		return err
+	}
+	if s.handouts.all = all; stored {
+		return s.handoutFile().Save(all)
+	}
+	return nil
 }
 
 func (s *Service) handedOut() handouts {
@@ -105,76 +195,12 @@ func (s *Service) changeHandouts(f func(*handouts)) error {
 	return nil
 }
 
-// SplitAmong splits the centre's keys among accounts, and the network's CA if it is here and in use.
-func (s *Service) SplitAmong(ctx context.Context, accounts []string, threshold int) error {
-	s.splitting.Lock()
-	defer s.splitting.Unlock()
-	err := s.handOut(false, accounts, threshold, func(x cluster.Split) (string, error) { return "", s.escrowKeys(ctx, x) })
-	if err != nil || !s.cluster.HoldsCA() || s.cluster.CheckCA(ctx) != nil || s.handedOut().CA.Successor != "" {
-		return err
-	}
-	return s.handOut(true, accounts, threshold, func(x cluster.Split) (string, error) { return "", s.cluster.EscrowCA(ctx, x) })
-}
-
-// handOut registers a bundle before it stores the shares. After a crash between the two nobody has a share of it, which raises an alarm;
-// earlier shares open what they did.
-func (s *Service) handOut(ca bool, accounts []string, threshold int, register func(cluster.Split) (successor string, _ error)) error {
-	secret, shares, err := identity.Split(s.network.GetNetwork(), s.cfg.Centre, len(accounts), threshold)
-	if err != nil {
-		return err
-	}
-	h, x := handout{Threshold: threshold}, cluster.Split{Secret: secret, Threshold: uint32(threshold), Shares: uint32(len(shares))}
-	for i, name := range accounts {
-		encoded, err := shares[i].Encode()
-		if err != nil {
-			return err
-		}
-		h.Holders, x.Holders = append(h.Holders, holder{Account: name, Share: string(encoded)}), append(x.Holders, s.personOf(name))
-	}
-	if h.Successor, err = register(x); err != nil {
-		return err
-	}
-	newest, err := s.newestEscrow(ca, h.Successor)
-	if err != nil {
-		return err
-	}
-	h.Bundle = newest.GetNumber()
-	return s.changeHandouts(func(all *handouts) { *all.of(ca) = h })
-}
-
-func (s *Service) personOf(account string) string {
-	a, _ := s.accounts.Get(account)
-	return cmp.Or(a.FullName, account)
-}
-
-// maxDownloads bounds the repeats of one holder.
-const maxDownloads = 20
-
-// CollectShare returns the caller's share, after noting when and where it went.
-func (s *Service) CollectShare(ctx context.Context, ca bool) (share string, err error) {
-	name := rpc.CallerOf(ctx).Subject.Account
-	err = s.changeHandouts(func(all *handouts) {
-		for i, x := range all.of(ca).Holders {
-			if x.Account == name && x.Share != "" && len(x.Downloads) < maxDownloads {
-				share = x.Share
-				all.of(ca).Holders[i].Downloads = append(slices.Clip(x.Downloads), download{time.Now(), identity.Address(rpc.AddressOf(ctx))})
-			}
-		}
-	})
-	if err == nil && share == "" {
-		err = fmt.Errorf("no share waits for %s: %w", name, rpc.ErrNotFound)
-	}
-	return share, err
-}
-
 // DropShares deletes the node's copies of the shares that were collected before an instant, and of those of closed accounts.
 func (s *Service) DropShares(before time.Time) error {
 	return s.changeHandouts(func(all *handouts) {
-		for _, holders := range [][]holder{all.Centre.Holders, all.CA.Holders} {
-			for i, x := range holders {
-				if a, _ := s.accounts.Get(x.Account); a.Closed || len(x.Downloads) > 0 && x.Downloads[0].At.Before(before) {
-					holders[i].Share = ""
-				}
+		for _, x := range all.holders() {
+			if s.isClosed(x.Account) || len(x.Downloads) > 0 && x.Downloads[0].At.Before(before) {
+				x.share, x.file = nil, nil
 			}
 		}
 	})
@@ -182,10 +208,10 @@ func (s *Service) DropShares(before time.Time) error {
 
 func (s *Service) sharesJob() job.Job {
 	return job.Job{
-		Name: "shares", Every: time.Minute, Version: func() uint64 { return uint64(s.collected(s.handedOut().CA)) },
+		Name: "shares", Every: time.Minute, Version: func() uint64 { return uint64(len(s.handedOut().CA.custody().Holders)) },
 		Retry: job.Backoff{First: time.Second, Max: time.Minute}, Failure: job.Warn("the new shares are not in force yet"),
 		Run: job.Plain(func(ctx context.Context) error {
-			return errors.Join(s.DropShares(time.Now().Add(-time.Hour)), s.finishReplacement(ctx))
+			return errors.Join(s.DropShares(time.Now().Add(-time.Hour)), s.finishReplacement(ctx), s.splitAgain(ctx))
 		}),
 	}
 }

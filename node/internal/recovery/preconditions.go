@@ -4,8 +4,10 @@ import (
 	"context"
 	"fmt"
 
+	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -33,7 +35,7 @@ func (s *Service) Preconditions() call.Checks {
 
 // CheckSplit checks a request for [EscrowServer.Split].
 func (s *Service) CheckSplit(_ context.Context, req *nodepb.SplitRequest) error {
-	return checkShares(req.GetThreshold(), req.GetOfficers())
+	return s.checkShares(req.GetThreshold(), req.GetOfficers())
 }
 
 // CheckCASplit checks a request for [CAEscrowServer.Split].
@@ -41,7 +43,7 @@ func (s *Service) CheckCASplit(ctx context.Context, req *nodepb.SplitCARequest) 
 	if err := s.cluster.CheckCA(ctx); err != nil {
 		return err
 	}
-	return checkShares(req.GetThreshold(), req.GetOfficers())
+	return s.checkShares(req.GetThreshold(), req.GetOfficers())
 }
 
 // CheckRecovery checks a request for [EscrowServer.Recover]. The shares may still be presented after the approval.
@@ -53,7 +55,10 @@ func (s *Service) CheckRecovery(context.Context, *nodepb.RecoverRequest) error {
 	return nil
 }
 
-func checkShares(threshold uint32, officers []string) error {
+func (s *Service) checkShares(threshold uint32, officers []string) error {
+	if s.accounts.Staffing() == account.Small { // the keys could all be one person's
+		return message.New("share.not_by_keys").Wrap(rpc.ErrState)
+	}
 	if threshold < 2 || uint32(len(officers)) < threshold || len(officers) > identity.MaxShares {
 		return fmt.Errorf("%d of %d shares: want at least 2, of at most %d: %w", threshold, len(officers), identity.MaxShares, rpc.ErrInvalid)
 	}

@@ -22,6 +22,7 @@ import (
 	"dengbei/node/internal/preservation"
 	"dengbei/node/internal/storage"
 	"dengbei/node/internal/units"
+	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/registry/catalogue"
 )
@@ -49,6 +50,10 @@ type Config struct {
 	Preservation *preservation.Service
 
 	Reinstate func(context.Context) error // brings back what the centre had beside its records; may be nil
+	Audit     func(logbook.Entry) error
+
+	// Superior returns the officers of the superior centre, with IDs "account@code". It may be nil.
+	Superior func(context.Context) ([]*nodepb.Named, error)
 }
 
 // Service escrows a centre's keys, runs drills, and recovers the centre. It is safe for concurrent use.
@@ -73,6 +78,8 @@ type Service struct {
 	units        *units.Service
 	preservation *preservation.Service
 	reinstate    func(context.Context) error
+	audit        func(logbook.Entry) error
+	superior     func(context.Context) ([]*nodepb.Named, error)
 
 	split      atomic.Pointer[split]
 	ceremony   escrow.Ceremony
@@ -91,7 +98,7 @@ func New(c Config) *Service {
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, network: c.Network, keys: c.Keys, accounts: c.Accounts, ledger: c.Ledger,
 		outbox: c.Outbox, losses: c.Losses, docs: c.Documents, repos: c.Repositories, holdings: c.Holdings, catalogue: c.Catalogue,
 		pipeline: c.Pipeline, cluster: c.Cluster, integrity: c.Integrity, offsite: c.Offsite, units: c.Units, preservation: c.Preservation,
-		reinstate: c.Reinstate,
+		reinstate: c.Reinstate, audit: c.Audit, superior: c.Superior,
 	}
 }
 

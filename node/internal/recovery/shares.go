@@ -4,11 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
+	"time"
 
 	"dengbei/node/escrow"
-	"dengbei/node/identity"
 	"dengbei/node/internal/call"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -24,8 +23,15 @@ type SharesServer struct {
 }
 
 // Show implements [nodepb.SharesServer].
-func (s SharesServer) Show(ctx context.Context, _ *nodepb.ShowSharesRequest) (*nodepb.SharesReply, error) {
-	return s.after(ctx, func() error { return nil })
+func (s SharesServer) Show(ctx context.Context, req *nodepb.ShowSharesRequest) (*nodepb.SharesReply, error) {
+	reply, err := s.after(ctx, func() error { return nil })
+	if err == nil && req.GetWithSuperior() {
+		officers, _ := s.superiorOfficers(ctx) // a split does not wait for the superior
+		for _, o := range officers {
+			reply.SuperiorOfficers = append(reply.SuperiorOfficers, &nodepb.ShareHolder{Name: o.GetName(), Account: o.GetId()})
+		}
+	}
+	return reply, err
 }
 
 // Split implements [nodepb.SharesServer].
@@ -53,19 +59,6 @@ func (s *Service) checkSplitAmong(ctx context.Context, req *nodepb.SplitAmongReq
 		return message.New("share.replacing").Wrap(rpc.ErrState)
 	}
 	return s.checkHolders(ctx, req)
-}
-
-func (s *Service) checkHolders(_ context.Context, req *nodepb.SplitAmongRequest) error {
-	names := req.GetHolders()
-	if k := int(req.GetThreshold()); k < 2 || k > len(names) || len(names) > identity.MaxShares {
-		return fmt.Errorf("%d of %d shares: want at least 2, of at most %d: %w", k, len(names), identity.MaxShares, rpc.ErrInvalid)
-	}
-	for i, name := range names {
-		if a, _ := s.accounts.Get(name); !a.Active() || slices.Contains(names[:i], name) {
-			return message.New("share.bad_holder", "person", fmt.Sprintf("%.64s", name)).Wrap(rpc.ErrInvalid)
-		}
-	}
-	return nil
 }
 
 // newestEscrow returns that of the centre's keys, or of the CA: its successor's if that is named. It is nil if there is none.
@@ -96,11 +89,10 @@ func (s *Service) Shares() (*nodepb.SharesReply, error) {
 	centre, errCentre := s.newestEscrow(false, "")
 	ca, errCA := s.newestEscrow(true, all.CA.Successor)
 	own := slices.DeleteFunc(s.ceremony.List(), func(p escrow.Presented) bool {
-		a, _ := s.accounts.Get(p.Account)
-		return p.Code != s.cfg.Centre || !a.Active()
+		return p.Code != s.cfg.Centre || !s.mayPresent(p.Account)
 	})
 	reply := &nodepb.SharesReply{
-		Centre: s.statusOf(false, centre, all.Centre, own), Ca: s.statusOf(true, ca, all.CA, s.caCeremony.List()),
+		Centre: s.statusOf(false, centre, all, own), Ca: s.statusOf(true, ca, all, s.caCeremony.List()),
 		CaHere: s.cluster.HoldsCA(), CaReplacing: all.CA.Successor != "",
 	}
 	for _, p := range reply.GetCa().GetPresented() {
@@ -109,14 +101,21 @@ func (s *Service) Shares() (*nodepb.SharesReply, error) {
 	return reply, errors.Join(errCentre, errCA)
 }
 
-func (s *Service) statusOf(ca bool, e *registrypb.Escrow, h handout, presented []escrow.Presented) *nodepb.SplitStatus {
+func (s *Service) statusOf(ca bool, e *registrypb.Escrow, all handouts, presented []escrow.Presented) *nodepb.SplitStatus {
 	if e == nil {
 		return nil
 	}
 	v := &nodepb.SplitStatus{Threshold: e.GetThreshold(), Shares: e.GetShares(), MadeAtMillis: e.GetRegisteredAtMillis(), Missing: e.GetThreshold()}
-	if e.GetCode() == s.cfg.Centre && e.GetNumber() == h.Bundle {
-		for _, x := range h.Holders {
-			v.Holders = append(v.Holders, s.holderView(x))
+	h := *all.of(ca)
+	for _, t := range all.Trials {
+		if t.Split == s.splitOf(h, e) {
+			v.Trials = append(v.Trials, &nodepb.ShareTrial{Index: uint32(t.Index), By: t.By, AtMillis: t.At.UnixMilli()})
+		}
+	}
+	if s.describes(h, e) {
+		v.EarlierHeld = s.suffices(h.Earlier)
+		for i := range h.Holders {
+			v.Holders = append(v.Holders, s.holderView(h, e, i))
 		}
 	} else {
 		for _, name := range e.GetHolders() {
@@ -125,11 +124,13 @@ func (s *Service) statusOf(ca bool, e *registrypb.Escrow, h handout, presented [
 	}
 	have := map[string]int{}
 	for _, p := range presented {
-		share := &nodepb.PresentedShare{By: p.Account, Index: uint32(p.Index), Outdated: !ca && outdated(p.Split, e)} // any split of the present CA opens it
-		if v.Presented = append(v.Presented, share); share.GetOutdated() {
+		share := &nodepb.PresentedShare{By: p.Account, Index: uint32(p.Index), Outdated: outdated(p.Split, e)}
+		v.Presented = append(v.Presented, share)
+		// Outdated shares do not add to the newest, but enough of one split of the present CA open it.
+		if have[p.Split]++; share.GetOutdated() && (!ca || have[p.Split] < p.Threshold) {
 			continue
 		}
-		if have[p.Split]++; p.Split == e.GetSplit() && p.Index <= len(e.GetHolders()) {
+		if p.Split == e.GetSplit() && p.Index <= len(e.GetHolders()) {
 			share.Holder = e.GetHolders()[p.Index-1]
 		}
 		v.Missing = min(v.GetMissing(), uint32(max(0, p.Threshold-have[p.Split])))
@@ -137,10 +138,15 @@ func (s *Service) statusOf(ca bool, e *registrypb.Escrow, h handout, presented [
 	return v
 }
 
-func (s *Service) holderView(x holder) *nodepb.ShareHolder {
+func (s *Service) holderView(h handout, e *registrypb.Escrow, i int) *nodepb.ShareHolder {
+	x := h.Holders[i]
 	a, _ := s.accounts.Get(x.Account)
-	v := &nodepb.ShareHolder{Name: s.personOf(x.Account), Account: x.Account, Closed: a.Closed, Available: x.Share != ""}
-	for _, d := range x.Downloads {
+	downloads, available := h.state(x)
+	v := &nodepb.ShareHolder{Name: cmp.Or(a.FullName, x.Account), Account: x.Account, Closed: a.Closed, Available: available, Lost: s.isLost(h, x)}
+	if isOutside(x.Account) && i < len(e.GetHolders()) {
+		v.Name = e.GetHolders()[i]
+	}
+	for _, d := range downloads {
 		v.Downloads = append(v.Downloads, call.Occurrence(d.At, d.From))
 	}
 	return v
@@ -166,31 +172,43 @@ func (s *Service) ownSplits() ([]*nodepb.SplitStatus, error) {
 	return []*nodepb.SplitStatus{all.GetCentre()}, err
 }
 
-// ShareAlarms names the splits of which too few shares are in the hands of officers.
+// ShareAlarms names the splits of which too few shares are in the hands of officers, unless an earlier split of the same keys is.
 func (s *Service) ShareAlarms() (alarms []error, err error) {
 	splits, err := s.ownSplits()
 	for i, x := range splits {
-		if x != nil && !Held(x) {
+		if x != nil && !Held(x) && !x.GetEarlierHeld() {
 			alarms = append(alarms, []error{message.New("share.too_few"), message.New("share.too_few_of_ca")}[i])
 		}
 	}
 	return alarms, err
 }
 
-// DueShares reminds of the holders who have not collected a share, or whose accounts are closed.
-func (s *Service) DueShares() (items []*nodepb.DueItem) {
+// DueShares reminds of the holders whose accounts are closed, who have not collected a share, or who have not tried it for a year.
+func (s *Service) DueShares(now time.Time) (items []*nodepb.DueItem) {
 	splits, _ := s.ownSplits() // the alarms have the error
-	seen := map[string]bool{"": true}
+	seen := map[string]bool{"": true, Envelope: true}
 	for _, x := range splits {
-		for _, h := range x.GetHolders() {
-			what := message.New("share.uncollected")
-			if h.GetClosed() {
+		for i, h := range x.GetHolders() {
+			item := &nodepb.DueItem{Kind: "share", Subject: h.GetAccount(), SinceMillis: x.GetMadeAtMillis()}
+			var what error
+			switch since := untriedSince(x, i+1, now); {
+			case seen[h.GetAccount()]:
+				continue
+			case h.GetClosed():
 				what = message.New("share.holder_closed")
+			case h.GetLost():
+				what = message.New("share.lost")
+			case len(h.GetDownloads()) == 0:
+				what = message.New("share.uncollected")
+			case since > 0:
+				what, item.SinceMillis = message.New("share.untried"), since+openKeysEvery.Milliseconds()
+			default:
+				continue
 			}
-			if (h.GetClosed() || len(h.GetDownloads()) == 0) && !seen[h.GetAccount()] {
-				seen[h.GetAccount()] = true
-				items = append(items, call.Remind(&nodepb.DueItem{Kind: "share", Subject: h.GetAccount() + "@" + s.cfg.Centre, SinceMillis: x.GetMadeAtMillis()}, what))
+			if seen[h.GetAccount()] = true; !isOutside(h.GetAccount()) {
+				item.Subject += "@" + s.cfg.Centre
 			}
+			items = append(items, call.Remind(item, what))
 		}
 	}
 	return items

@@ -2,13 +2,11 @@ package setup
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"dengbei/node/access"
 	"dengbei/node/account"
-	"dengbei/node/internal/beijing"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/recovery"
 	"dengbei/node/nodepb"
@@ -36,49 +34,6 @@ func (s Server) OpenLink(_ context.Context, req *nodepb.OpenLinkRequest) (*nodep
 		Account: e.Name, Role: string(e.Role), FullName: e.FullName, Code: s.c.Node.Centre, CodeSeed: e.Seed, NeedsPassword: e.NeedsPassword,
 		Roles: access.Names(e.Roles()), Sets: string(e.Sets),
 	}, nil
-}
-
-// CollectShare gives the caller's own share.
-func (s Server) CollectShare(ctx context.Context, req *nodepb.CollectShareRequest) (*nodepb.CollectShareReply, error) {
-	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
-		return nil, err
-	}
-	name := rpc.CallerOf(ctx).Subject.Account
-	if p := s.current(); p != nil && !p.Escrowed {
-		return nil, fmt.Errorf("no share waits for %s: %w", name, rpc.ErrNotFound)
-	}
-	share, err := s.c.Recovery.CollectShare(ctx, req.GetCa())
-	if err != nil {
-		return nil, err
-	}
-	file := fmt.Sprintf("share-%s-%s-%s.json", s.c.Node.Centre, name, time.Now().In(beijing.Zone).Format("20060102"))
-	if req.GetCa() {
-		file = "ca-" + file
-	}
-	return &nodepb.CollectShareReply{Share: []byte(share + "\n"), FileName: file}, nil
-}
-
-// shareState returns what [nodepb.ChecklistReply] says of an account's share.
-func (s *Service) shareState(p *progress, name string) string {
-	switch {
-	case p == nil || p.officer(name) == nil:
-	case p.recovering() && slices.Contains(s.c.Recovery.Presenters(), name):
-		return "presented"
-	case p.recovering():
-		return "wanted"
-	case !p.Escrowed:
-		return "preparing"
-	}
-	state := "none"
-	shares, _ := s.c.Recovery.Shares() // the alarms have the error
-	for _, h := range slices.Concat(shares.GetCentre().GetHolders(), shares.GetCa().GetHolders()) {
-		if h.GetAccount() == name && len(h.GetDownloads()) == 0 {
-			return "ready"
-		} else if h.GetAccount() == name {
-			state = "collected"
-		}
-	}
-	return state
 }
 
 // Checklist says which steps are done. A centre that was set up on the command line has no recovery sheet to confirm.

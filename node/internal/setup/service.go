@@ -71,6 +71,9 @@ func Open(c Config) (*Service, error) {
 		return nil, err
 	}
 	s := &Service{c: c, gate: newGate(filepath.Dir(c.Node.File())), progress: p}
+	if p != nil && s.sharesLost(p) {
+		p.Escrowed = false
+	}
 	return s, s.issueLinks()
 }
 

@@ -245,7 +245,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Network: p.Network, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger,
 		Outbox: l.Outbox, Losses: p.Losses, Documents: c.Docs, Repositories: l.Repos, Holdings: l.Holdings, Catalogue: s.Catalogue,
 		Pipeline: s.Pipeline, Cluster: s.Cluster, Integrity: s.Integrity, Offsite: s.Offsite, Units: s.Units,
-		Preservation: s.Preservation, Reinstate: s.Reinstate.Restore,
+		Preservation: s.Preservation, Reinstate: s.Reinstate.Restore, Audit: p.Oversight.Note,
 	})
 	if err := s.Recovery.LoadShares(); err != nil {
 		return err

@@ -1,20 +1,16 @@
 package routine
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
-	"filippo.io/age"
-
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/registry/drill"
 	"dengbei/registry/plan"
-	"dengbei/registry/typed"
 )
 
 func escrowJobs() []Job {
@@ -28,6 +24,7 @@ func escrowJobs() []Job {
 		form("escrow/confirm", "Backups/Escrow", "escrow split", confirmSplit),
 		form("escrow/present", "Backups/Present", "escrow present", presentShare),
 		form("escrow/try", "Drills/Open", "escrow try", tryShares),
+		form("escrow/try-mine", "ShareFiles/Try", "escrow try", tryOwnShare),
 		form("escrow/contacts", "Recovery/ChangePlan", "plan change", changePlan),
 		view("escrow/plan", "Recovery/Plan", "plan print", printPlan),
 	}
@@ -66,12 +63,14 @@ func showEscrow(r *Request) error {
 		s.Mood, s.Text = look, append(s.Text, r.Text("escrow.ca_replacing"))
 	}
 	s = r.section("escrow.rehearsal")
-	s.Text, s.Actions = []string{r.Text("escrow.rehearsal_steps")}, r.links("", "escrow/present", "escrow/try")
+	s.Text, s.Actions = []string{r.Text("escrow.rehearsal_steps")}, r.links("", "escrow/try-mine", "escrow/present", "escrow/try")
 	if len(all.GetCentre().GetPresented()) > 0 {
 		r.page.Sections = append(r.page.Sections, PresentedShares(r.Console, r.Me.GetCode(), all.GetCentre()))
 	}
-	s = r.section("escrow.new")
-	s.Folded, s.Text, s.Actions = true, []string{r.Text("escrow.new_steps")}, r.links("", "escrow/key", "escrow/split")
+	if r.Me.GetStaffing() != "small" {
+		s = r.section("escrow.new")
+		s.Folded, s.Text, s.Actions = true, []string{r.Text("escrow.new_steps")}, r.links("", "escrow/key", "escrow/split")
+	}
 	return nil
 }
 
@@ -125,39 +124,25 @@ func confirmSplit(r *Request) error {
 	return r.done(failure(r.Backups.Escrow(r.Ctx, &nodepb.EscrowRequest{Split: r.id()})))
 }
 
-// ReadShare opens a share file, and also returns it as the node takes it. Either file may have been saved again by an editor, in another encoding.
-func ReadShare(file, key []byte) (share identity.Share, encoded []byte, err error) {
-	file, _ = typed.Decode(file) // what is no text is no share
-	key, _ = typed.Decode(key)
-	identities, _ := age.ParseIdentities(bytes.NewReader(key)) // a share in the clear needs none
-	if share, err = identity.OpenShare(file, identities...); err == nil {
-		encoded, err = share.Encode()
-	}
-	return share, encoded, err
-}
-
-// ShareProblem returns the key of the text for a share that [ReadShare] cannot open.
-func ShareProblem(key []byte) string {
-	if len(key) > 0 {
-		return "escrow.wrong_key"
-	}
-	return "escrow.unreadable"
-}
-
 func presentShare(r *Request) error {
 	f := r.form()
-	file, key := f.File("share", required), f.File("share_key", optional)
+	upload := f.shareUpload(true)
 	if !f.Accepted() {
 		return nil
 	}
-	share, encoded, err := ReadShare(file.Content, key.Content)
-	if err != nil {
-		return r.refuse(ShareProblem(key.Content))
+	shares, problem := upload.Shares(false)
+	if problem != "" {
+		return r.refuse(problem)
 	}
+	share := shares[0]
 	if share.Code != r.Me.GetCode() && !slices.Contains(r.KnownDivisions().Successors(share.Code), r.Me.GetCode()) {
 		return r.refuse("escrow.foreign", r.Centre(share.Code))
 	}
-	reply, err := r.Backups.Present(r.Ctx, &nodepb.PresentRequest{Share: encoded})
+	var reply *nodepb.PresentReply
+	err := PresentEach(shares, func(encoded []byte) (err error) {
+		reply, err = r.Backups.Present(r.Ctx, &nodepb.PresentRequest{Share: encoded})
+		return err
+	})
 	if err == nil {
 		next := "escrow/try"
 		if share.Code != r.Me.GetCode() {
@@ -186,6 +171,8 @@ func tryShares(r *Request) error {
 	mood, verdict := good, "escrow.opens"
 	if report.Result() != drill.Back {
 		mood, verdict = bad, "escrow.does_not_open"
+	} else if x := report.Split; x != nil && x.Number != x.Newest {
+		mood, verdict = look, "escrow.opens_outdated"
 	}
 	r.result(mood, r.Text(verdict)).Actions = []Link{{Text: r.Text("drills.report"), Href: "drills/" + d.GetId()}}
 	return nil

@@ -4,31 +4,63 @@ import (
 	"cmp"
 	"strings"
 
+	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 )
 
 // split adds a section that says who holds the shares of a split.
 func (r *Request) split(heading, never string, x *nodepb.SplitStatus) *Section {
-	s := r.table(heading, "", "escrow.holder", "column.state")
+	s := r.table(heading, "", "escrow.holder", "column.state", "escrow.tried_own")
 	if x == nil {
 		s.Mood, s.Text = bad, []string{r.Text(never)}
 		return s
 	}
 	s.Mood, s.Text = good, []string{r.Text("escrow.state", day(x.GetMadeAtMillis()), x.GetShares(), x.GetThreshold())}
-	for _, h := range x.GetHolders() {
+	for i, h := range x.GetHolders() {
 		var state Cell
 		switch downloads := h.GetDownloads(); {
 		case h.GetClosed():
 			s.Mood, state = look, Cell{Text: r.Text("escrow.holder_closed"), Mood: bad}
+		case h.GetLost():
+			s.Mood, state = look, Cell{Text: r.Text("escrow.lost"), Mood: bad}
 		case len(downloads) > 0:
 			state = Cell{Text: r.Text("escrow.collected"), Mood: good, Note: moment(downloads[0].GetAtMillis()) + " · " + downloads[0].GetAddress()}
 		case h.GetAccount() != "":
 			s.Mood, state = look, Cell{Text: r.Text("escrow.uncollected"), Mood: look}
 		}
-		s.row(text(r.word("role", h.GetName())), state)
+		name := text(r.word("role", holderName(r.Console, h.GetName())))
+		name.Note = outsideNote(r.Console, h.GetAccount())
+		tried := first(x.GetTrials(), func(t *nodepb.ShareTrial) bool { return int(t.GetIndex()) == i+1 })
+		s.row(name, state, text(day(tried.GetAtMillis())))
+	}
+	if len(x.GetHolders()) == 0 { // split by command
+		for _, t := range x.GetTrials() {
+			s.row(text(r.Text("escrow.numbered", t.GetIndex(), r.Name(t.GetBy()+"@"+r.Me.GetCode()))), Cell{}, text(day(t.GetAtMillis())))
+		}
+	}
+	if s.Mood == look && x.GetEarlierHeld() {
+		s.Text = append(s.Text, r.Text("escrow.earlier_held"))
 	}
 	return s
+}
+
+func holderName(c Console, name string) string {
+	if name == escrow.Envelope {
+		return c.Text("escrow.envelope")
+	}
+	return name
+}
+
+// outsideNote says what it means that a holder has no account at this centre. It is empty for any other.
+func outsideNote(c Console, holder string) string {
+	switch {
+	case holder == escrow.Envelope:
+		return c.Text("escrow.envelope_means")
+	case strings.Contains(holder, "@"):
+		return c.Text("escrow.superior_means")
+	}
+	return ""
 }
 
 // PresentedShares returns a section that says who has presented a share of a split at a centre, and how many are missing.
@@ -41,15 +73,15 @@ func PresentedShares(c Console, centre string, x *nodepb.SplitStatus) *Section {
 	}
 	var names []string
 	for _, h := range x.GetHolders() {
-		names = append(names, h.GetName())
+		names = append(names, holderName(c, h.GetName()))
 	}
 	if len(names) > 0 {
 		s.Facts = []Fact{{Name: c.Text("escrow.holder"), Value: strings.Join(names, c.Text("list.separator"))}}
 	}
 	s.Columns = []string{c.Text("escrow.share"), c.Text("column.state")}
 	for _, p := range x.GetPresented() {
-		share, state := text(c.Text("escrow.numbered", p.GetIndex(), p.GetHolder())), Cell{Text: c.Text("escrow.received"), Mood: good}
-		if p.GetBy() != "" {
+		share, state := text(c.Text("escrow.numbered", p.GetIndex(), holderName(c, p.GetHolder()))), Cell{Text: c.Text("escrow.received"), Mood: good}
+		if p.GetBy() != "" && outsideNote(c, p.GetBy()) == "" {
 			share.Note = c.Text("escrow.presented_by", c.Name(p.GetBy()+"@"+centre))
 		}
 		if p.GetOutdated() {
@@ -62,7 +94,7 @@ func PresentedShares(c Console, centre string, x *nodepb.SplitStatus) *Section {
 
 // holdersForm asks among whom to split. It proposes the holders and the threshold of the last split.
 func (r *Request) holdersForm() (*Form, *nodepb.SplitAmongRequest, error) {
-	all, err1 := r.Shares.Show(r.Ctx, &nodepb.ShowSharesRequest{})
+	all, err1 := r.Shares.Show(r.Ctx, &nodepb.ShowSharesRequest{WithSuperior: true})
 	officers, err2 := r.officers(func(*nodepb.Named) bool { return true })
 	if err := cmp.Or(err1, err2); err != nil {
 		return nil, nil, err
@@ -71,10 +103,22 @@ func (r *Request) holdersForm() (*Form, *nodepb.SplitAmongRequest, error) {
 	for _, h := range all.GetCentre().GetHolders() {
 		former = append(former, h.GetAccount())
 	}
+	note := r.Text("escrow.superior_means") // beside the first of them
+	for _, o := range all.GetSuperiorOfficers() {
+		_, code, _ := strings.Cut(o.GetAccount(), "@")
+		name := r.Text("name.visitor", cmp.Or(o.GetName(), o.GetAccount()), r.Centre(code))
+		officers, note = append(officers, Choice{Value: o.GetAccount(), Text: name, Note: note}), ""
+	}
+	threshold := uint32(3)
+	if r.Me.GetStaffing() == "small" {
+		officers = append(officers, Choice{Value: escrow.Envelope, Text: r.Text("escrow.envelope"), Note: r.Text("escrow.envelope_means")})
+		threshold = 2
+	}
 	f := r.form()
 	req := &nodepb.SplitAmongRequest{Holders: f.Several("holders", former, officers)}
-	f.Want(len(req.GetHolders()) >= 2 && len(req.GetHolders()) <= identity.MaxShares, "escrow.count", identity.MaxShares)
-	req.Threshold = uint32(f.Number("threshold", int64(cmp.Or(all.GetCentre().GetThreshold(), 3)), 2, int64(max(2, len(req.GetHolders())))))
+	n := len(req.GetHolders())
+	f.Want(n >= 3 && n <= identity.MaxShares, "escrow.holder_count", identity.MaxShares)
+	req.Threshold = uint32(f.Number("threshold", int64(cmp.Or(all.GetCentre().GetThreshold(), threshold)), 2, int64(max(2, n-1))))
 	return f, req, nil
 }
 
@@ -110,14 +154,16 @@ func presentCA(r *Request) error {
 		r.page.Actions = r.links("", "escrow/replace-ca")
 	}
 	f := r.form()
-	file, key := f.File("share", required), f.File("share_key", optional)
+	upload := f.shareUpload(true)
 	if f.Submit = r.Text("share.present"); !f.Accepted() {
 		return nil
 	}
-	_, encoded, err := ReadShare(file.Content, key.Content)
-	if err != nil {
-		return r.refuse(ShareProblem(key.Content))
+	shares, problem := upload.Shares(true)
+	if problem != "" {
+		return r.refuse(problem)
 	}
 	r.page.Redirect = r.job.Path
-	return failure(r.Shares.PresentCA(r.Ctx, &nodepb.PresentCARequest{Share: encoded}))
+	return PresentEach(shares, func(encoded []byte) error {
+		return failure(r.Shares.PresentCA(r.Ctx, &nodepb.PresentCARequest{Share: encoded}))
+	})
 }
