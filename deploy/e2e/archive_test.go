@@ -17,7 +17,7 @@ import (
 )
 
 // countyJobs are the forms that [TestArchiveWithoutAShell] submits.
-var countyJobs = []string{"escrow/among", "escrow/take-ca", "escrow/replace-ca", "people/rescue", "inspection/batch", "decision/batch"}
+var countyJobs = []string{"escrow/among", "escrow/try-mine", "escrow/take-ca", "escrow/replace-ca", "people/rescue", "inspection/batch", "decision/batch"}
 
 // TestArchiveWithoutAShell runs three centres with no command but `dengbei start`, and touches no file of theirs. The first has the CA, does
 // the daily work, replaces a share holder, and is then destroyed and recovered.
@@ -58,7 +58,7 @@ func TestArchiveWithoutAShell(t *testing.T) {
 
 	city.kill()
 	must(t, os.RemoveAll(city.dir))
-	w.takeCA(province, city)
+	w.takeCA(province, city, outdated)
 	again := w.recoverWith(city, province, outdated)
 	w.checkPaper(again, d)
 	w.wantForms(again, d)
@@ -112,13 +112,15 @@ func (w *walk) replaceHolder(c *started) (outdated string) {
 		until(`document.querySelector("[name=threshold]").value == 3`).look("split")
 	w.byTwo(c, identity.Registrar)
 	w.b.sees("王芳")
-	w.as(c, identity.Operator, "alarms").press("main summary").sees("份额不足以恢复")
+	w.as(c, identity.Operator, "escrow").sees("上一次分存的份额仍然有效")
+	w.as(c, identity.Operator, "alarms").until(`!document.body.textContent.includes("份额不足以恢复")`)
 	outdated = c.shares[identity.Auditor]
 	for _, role := range account.First() {
-		c.shares[role] = w.as(c, role, "share").download("#collect", "share-*.json")
-		c.caShares[role] = w.b.download("#collect-ca", "ca-share-*.json")
+		c.shares[role] = w.as(c, role, "share").collectShare()
 	}
-	w.as(c, identity.Custodian, "share").until(`document.querySelectorAll("#uses tbody tr").length == 3`).sees("127.0.0.1").look("my-share")
+	w.as(c, identity.Auditor, "share").click("#try").look("try-mine").chooseShare(outdated).click("#job .main").sees("已过时")
+	w.as(c, identity.Auditor, "escrow/try-mine").chooseShare(c.shares[identity.Auditor]).click("#job .main").sees("试开成功")
+	w.as(c, identity.Custodian, "share").until(`document.querySelectorAll("#uses tbody tr").length == 2`).sees("127.0.0.1").look("my-share")
 	w.as(c, identity.Operator, "escrow").until(`document.querySelectorAll("section.good").length == 2`)
 	return outdated
 }
@@ -157,19 +159,20 @@ func (w *walk) readEveryPage(c *started) {
 }
 
 // takeCA has a surviving voter take over and replace the CA of a lost centre.
-func (w *walk) takeCA(at, lost *started) {
+func (w *walk) takeCA(at, lost *started, outdated string) {
 	w.reload(at, identity.Operator, "members", `document.querySelector("main [href$=take-ca]")`)
 	w.b.look("ca-lost").click("main [href$=take-ca]").sees("还差 3 份")
-	present := func(file string) *browser { return w.b.choose("[name=share]", file).click("#job .main") }
-	present(lost.shares[identity.Custodian]).sees("这不是本网络根密钥的份额")
-	present(lost.caShares[identity.Custodian])
-	present(lost.caShares[identity.Custodian]).sees("还差 2 份").sees("份 王芳").look("take-ca")
-	present(lost.caShares[identity.Auditor])
-	present(lost.caShares[identity.Registrar]).sees("份额已经足够").click("[href$=replace-ca]").look("replace-ca")
+	present := func(file string) *browser { return w.b.chooseShare(file).click("#job .main") }
+	present(at.shares[identity.Custodian]).sees("这不是本网络根密钥的份额")
+	present(outdated).sees("已过时").sees("还差 3 份")
+	present(lost.shares[identity.Custodian])
+	present(lost.shares[identity.Custodian]).sees("还差 2 份").sees("份 王芳").look("take-ca")
+	present(lost.shares[identity.Auditor])
+	present(lost.shares[identity.Registrar]).sees("份额已经足够").click("[href$=replace-ca]").look("replace-ca")
 	w.byTwo(at, identity.Security)
 	w.as(at, identity.Operator, "escrow").sees("这是新的根密钥")
 	for _, role := range account.First() {
-		w.as(at, role, "share").download("#collect-ca", "ca-share-*.json")
+		at.caShares[role] = w.as(at, role, "share").collectShare()
 	}
 	w.reload(at, identity.Operator, "escrow", `document.querySelectorAll("section.good").length == 2`)
 }
@@ -180,9 +183,9 @@ func (w *walk) recoverWith(lost, inviter *started, outdated string) *started {
 	w.enrolOfficers(c)
 	present := func(role identity.Role, file string) *browser {
 		w.reload(c, role, "share", `document.querySelector("[name=share]")`)
-		return w.b.choose("[name=share]", file).click("#share button")
+		return w.b.chooseShare(file).click("#share button")
 	}
-	present(identity.Auditor, lost.caShares[identity.Auditor]).sees("这是网络根密钥的份额")
+	present(identity.Auditor, inviter.caShares[identity.Auditor]).sees("这是网络根密钥的份额")
 	present(identity.Auditor, outdated).sees("已过时").sees("还差 3 份")
 	present(identity.Custodian, lost.shares[identity.Custodian]).sees("份 王芳").sees("还差 2 份").look("presented")
 	w.b.open(c.site + "/setup/").sees("提交的份额已过时").sees("还差 2 份").look("setup-presented")

@@ -34,7 +34,7 @@ func (s *shelf) followInstructions(t *testing.T, discs []string) {
 	run := func(command string) string {
 		line := capitals.ReplaceAllStringFunc(command, func(word string) string { return cmp.Or(words[word], word) })
 		shell := []string{"sh", "-c", line}
-		if strings.Contains(line, "escrow.age") { // age asks a terminal
+		if strings.Contains(line, "escrow.age") || strings.Contains(command, "SHARE") { // age asks a terminal
 			shell = []string{"script", "-qec", line, os.DevNull}
 		}
 		cmd := exec.CommandContext(t.Context(), "unshare", append([]string{"--map-root-user", "--net"}, shell...)...)
@@ -56,10 +56,11 @@ func (s *shelf) followInstructions(t *testing.T, discs []string) {
 	}
 	for _, command := range commands[2:] {
 		switch {
-		case strings.Contains(command, "KEY SHARE"): // for encrypted shares: TestSheetWordForWord runs it
+		case strings.Contains(command, "KEY SHARE"), strings.Contains(command, "awk 1 SHARE"): // TestSheetWordForWord runs them
+		case strings.Contains(command, ">envelope.age"): // TestStockAgeOpensFileAndEnvelope runs it
 		case strings.Contains(command, "SHARE"):
 			for _, role := range account.First()[:3] {
-				words["SHARE"] = s.c.shares[role]
+				words["SHARE"], passphrase = s.c.shares[role], textOf(t, s.c.shares[role]+passphraseSuffix)+"\n"
 				run(command)
 			}
 		case strings.Contains(command, "python3"):
@@ -99,11 +100,8 @@ func (s *shelf) recoverAll(t *testing.T, discs []string) {
 		}
 	}
 	at := func(numbers ...string) string { return " " + s.media + "/" + strings.Join(numbers, " "+s.media+"/") }
-	var shares, caShares string
 	holders := []identity.Role{identity.Security, identity.Registrar, identity.Custodian}
-	for _, role := range holders {
-		shares, caShares = shares+" --share "+s.c.shares[role], caShares+" --ca-share "+s.c.caShares[role]
-	}
+	shares, caShares := s.c.shareFlags("--share", holders...), s.c.shareFlags("--ca-share", holders...)
 	want(1, "carrier join --to joined"+at(discs[3], discs[0], discs[2]), `MISSING\s+`+discs[1])
 	want(0, "carrier join --to joined"+at(discs[1])+shares, `certificates\s+3`)
 	if !strings.Contains(textOf(t, filepath.Join(dir, "joined/system/node.yaml")), "disposal_wait") {
@@ -133,7 +131,7 @@ func (s *shelf) recoverAll(t *testing.T, discs []string) {
 	}
 	network.Until(t, time.Minute, "the carriers", func(context.Context) error { return command("carrier recover" + at(discs...)).Run() })
 	for _, role := range holders {
-		want(0, "escrow present "+s.c.shares[role]+" --as "+string(role), "")
+		want(0, "escrow present"+s.c.shareFlags("", role)+" --as "+string(role), "")
 	}
 	want(0, "recover --json", `"records": ?3`)
 	for _, number := range s.numbers {

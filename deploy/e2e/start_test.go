@@ -91,12 +91,12 @@ func TestStart(t *testing.T) {
 	w.join(again, "recover", w.invite(city, "members/reinvite?id="+county.code, "[name=lost]", ""))
 	w.enrolOfficers(again)
 	w.reload(again, identity.Security, "share", `document.querySelector("[name=share]")`)
-	w.b.choose("[name=share]", city.shares[identity.Security])
+	w.b.chooseShare(city.shares[identity.Security])
 	w.submit("#share button")
 	w.b.sees("此份额不属于本中心").look("share-refused")
 	for _, role := range []identity.Role{identity.Security, identity.Registrar, identity.Custodian} {
 		w.reload(again, role, "share", `document.querySelector("[name=share]")`)
-		w.look("share-present").choose("[name=share]", county.shares[role])
+		w.look("share-present").chooseShare(county.shares[role])
 		w.submit("#share button")
 	}
 	w.b.open(again.site + "/setup/").sees("已恢复 1 项登记、1 个文件，全部与登记证书一致")
@@ -320,25 +320,13 @@ func (w *walk) reload(c *started, role identity.Role, page, expression string) s
 	return got.Value
 }
 
-func (w *walk) saveShares(c *started) {
-	for i, role := range account.First() {
-		w.reload(c, role, "share", `document.querySelector("#collect")`)
-		c.shares[role] = w.look("share").download("#collect", "share-*.json")
-		if w.b.text(`document.querySelector("#collect-ca")?.id ?? ""`) != "" {
-			c.caShares[role] = w.b.download("#collect-ca", "ca-share-*.json")
-		}
-		if share, err := identity.ReadShare(c.shares[role]); err != nil || share.Index != i+1 || share.Code != c.code {
-			w.t.Fatalf("%s has share %d of %s: %v", role, share.Index, share.Code, err)
-		}
-	}
-}
-
 // presentByCommand shows that accounts and shares from the set-up pages work on the command line too.
 func (w *walk) presentByCommand(c *started) {
-	factors := c.factors[identity.Custodian]
+	factors, file := c.factors[identity.Custodian], c.shares[identity.Custodian]
 	code, err := totp.GenerateCode(factors[1], time.Now().Add(30*time.Second)) // the present one may be the one that enrolled
 	must(w.t, err)
-	for _, args := range [][]string{{"account", "sign-in", "custodian"}, {"escrow", "present", c.shares[identity.Custodian]}} {
+	for _, args := range [][]string{{"account", "sign-in", "custodian"}, {"escrow", "present", file, "--passphrase-file", file + passphraseSuffix},
+		{"escrow", "try", file, "--passphrase-file", file + passphraseSuffix}} {
 		cmd := exec.Command(programs.Dengbei, append(args, "--config", filepath.Join(c.dir, "node.yaml"))...)
 		cmd.Stdin = strings.NewReader(factors[0] + "\n" + code + "\n")
 		if out, err := cmd.CombinedOutput(); err != nil {

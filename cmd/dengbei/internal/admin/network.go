@@ -120,7 +120,8 @@ token is a secret until it is used. A division that the table lacks is entered w
 
 func networkTakeCACommand(a *cli.App) *cobra.Command {
 	var file string
-	var shares, identities []string
+	var shares []string
+	var reader *backup.ShareReader
 	cmd := &cobra.Command{
 		Use:   "take-ca [DIR] --config FILE",
 		Short: "put the network's CA on this voter, from a copy of its directory or from escrow",
@@ -128,12 +129,12 @@ func networkTakeCACommand(a *cli.App) *cobra.Command {
 Restart the node then: from that moment the network has centres invited and credentials issued here. Use it when the machine with
 the CA is lost, or before it is replaced; what is left of the CA there works no more.
 
-Without DIR, stop the node and give the shares of "escrow split --ca". A CA that comes from escrow issues nothing until "key rotate-ca"
+Without DIR, stop the node and give the holders' share files. A CA that comes from escrow issues nothing until "key rotate-ca"
 has replaced it, because whoever combines the shares can read its key.`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			escrowed := len(args) == 0
-			if escrowed != (len(shares) > 0) || escrowed != (len(identities) > 0) {
+			if escrowed != (len(shares) > 0) || !escrowed && len(reader.Identities) > 0 || reader.LacksIdentity(shares) {
 				return term.Usagef("give either DIR, or --share FILE for each share and --identity FILE for each officer's key")
 			}
 			c, err := loadConfig(file)
@@ -141,7 +142,7 @@ has replaced it, because whoever combines the shares can read its key.`,
 				return err
 			}
 			if escrowed {
-				err = recoverCA(c, shares, identities)
+				err = recoverCA(c, shares, reader)
 			} else {
 				err = node.TakeCA(c, args[0])
 			}
@@ -161,13 +162,14 @@ has replaced it, because whoever combines the shares can read its key.`,
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", "configuration `FILE` of this node (required)")
-	cmd.Flags().StringArrayVar(&shares, "share", nil, "share `FILE` written by escrow split --ca; once per share")
-	cmd.Flags().StringArrayVar(&identities, "identity", nil, "`FILE` with an officer's age key; once per officer")
+	cmd.Flags().StringArrayVar(&shares, "share", nil, "share `FILE` from the console or from escrow split --ca; once per share")
+	reader = backup.NewShareReader(a, cmd)
+	cmd.Flags().StringArrayVar(&reader.Identities, "identity", nil, "`FILE` with an officer's age key; once per officer")
 	return cmd
 }
 
-func recoverCA(c config.Config, shares, identities []string) error {
-	secret, err := backup.CombineShares(shares, identities)
+func recoverCA(c config.Config, shares []string, reader *backup.ShareReader) error {
+	secret, err := reader.Combine(shares, true)
 	if err != nil {
 		return err
 	}

@@ -120,7 +120,8 @@ that every record in it is the one in the log. This needs no node and no network
 func snapshotImportCommand(a *cli.App) *cobra.Command {
 	var file, digest string
 	var allLost bool
-	var shares, caShares, identities, certificates []string
+	var shares, caShares, certificates []string
+	var reader *backup.ShareReader
 	o := node.BeginOptions{}
 	cmd := &cobra.Command{
 		Use:   "import DIR --config FILE",
@@ -130,7 +131,8 @@ others. Use it where the registry is large and the line is slow.
 
 If every centre of the network is gone, --all-lost begins the network again from the export, on an empty machine, for a centre that was a
 voter. Besides the export you need the network's CA, as a copy (--ca) or its shares (--ca-share), and shares of that centre's keys with the officers'
-keys (--share, --identity). What was registered after the export is gone. Bring the newest certificates that anybody has (--certificate):
+passphrases or keys (--share, --identity). A file from the console has both shares: name it under --share and under --ca-share.
+What was registered after the export is gone. Bring the newest certificates that anybody has (--certificate):
 if one proves that the network went on after the export, this one is refused, for its numbers would be given to other records.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -139,7 +141,7 @@ if one proves that the network went on after the export, this one is refused, fo
 				return err
 			}
 			if !allLost {
-				if len(shares)+len(caShares)+len(identities)+len(certificates) > 0 || o.CA != "" || o.Reason != "" {
+				if len(shares)+len(caShares)+len(reader.Identities)+len(certificates) > 0 || o.CA != "" || o.Reason != "" {
 					return term.Usagef("--ca, --share, --identity, --certificate and --reason go with --all-lost")
 				}
 				d, err := node.ImportSnapshot(cmd.Context(), c, args[0], digest)
@@ -148,15 +150,15 @@ if one proves that the network went on after the export, this one is refused, fo
 				}
 				return printSnapshot(a, args[0], d, "next\tstart this node")
 			}
-			if (o.CA == "") == (len(caShares) == 0) || len(shares) == 0 || len(identities) == 0 && backup.NeedIdentity(shares) || strings.TrimSpace(o.Reason) == "" {
+			if (o.CA == "") == (len(caShares) == 0) || len(shares) == 0 || reader.LacksIdentity(shares) || strings.TrimSpace(o.Reason) == "" {
 				return term.Usagef("--all-lost needs --ca DIR or --ca-share FILE, --share FILE for each share, --identity FILE for each officer's key, and --reason TEXT")
 			}
 			o.Digest = digest
-			if o.Secret, err = backup.CombineShares(shares, identities); err != nil {
+			if o.Secret, err = reader.Combine(shares, false); err != nil {
 				return err
 			}
 			if len(caShares) > 0 {
-				secret, err := backup.CombineShares(caShares, identities)
+				secret, err := reader.Combine(caShares, true)
 				if err != nil {
 					return err
 				}
@@ -185,8 +187,9 @@ if one proves that the network went on after the export, this one is refused, fo
 	f.BoolVar(&allLost, "all-lost", false, "every centre of the network is gone for good")
 	f.StringVar(&o.CA, "ca", "", "`DIR` with a copy of the network's CA")
 	f.StringArrayVar(&caShares, "ca-share", nil, "share `FILE` of the CA, in the place of --ca; once per share")
-	f.StringArrayVar(&shares, "share", nil, "share `FILE` written by escrow split; once per share")
-	f.StringArrayVar(&identities, "identity", nil, "`FILE` with an officer's age key; once per officer")
+	f.StringArrayVar(&shares, "share", nil, "share `FILE`; once per share")
+	reader = backup.NewShareReader(a, cmd)
+	f.StringArrayVar(&reader.Identities, "identity", nil, "`FILE` with an officer's age key; once per officer")
 	f.StringArrayVar(&certificates, "certificate", nil, "`FILE` with one of the newest certificates; once per certificate")
 	f.StringVar(&o.Reason, "reason", "", "what happened, `TEXT` for the registry")
 	return cmd

@@ -185,14 +185,15 @@ func sendContent(stream nodepb.Recovery_BringClient, o *carrier.Opened, f carrie
 
 func carrierJoinCommand(a *cli.App) *cobra.Command {
 	var to string
-	var shares, identities []string
+	var shares []string
+	var reader *ShareReader
 	cmd := &cobra.Command{
 		Use:   "join DIR… --to DIR",
 		Short: "put carriers together without any node: a repository that restic reads",
 		Long: `Copy what carriers hold into one directory, in any order, all at once or one after the other through one drive, and name what is
 missing. Each repository becomes a directory below --to that "dengbei repo" and stock restic read. Nothing else is needed: no node, no network.
 
-With the officers' shares and keys the password of each repository is written beside it, as REPOSITORY.password: every carrier that was
+With the officers' shares, and their passphrases or keys, the password of each repository is written beside it, as REPOSITORY.password: every carrier that was
 written after the keys were split has the bundle that the shares open. Remove these files when the work is done.
 Of a complete set they also open the certificates, into certificates/, and the configuration and the registry, into system/.
 What the deletion orders on the carriers name is deleted from --to.
@@ -200,10 +201,10 @@ What the deletion orders on the carriers name is deleted from --to.
 The exit status is 1 if something is missing or could not be read.`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if to == "" || len(shares) == 0 && len(identities) > 0 || len(identities) == 0 && NeedIdentity(shares) {
+			if to == "" || len(shares) == 0 && len(reader.Identities) > 0 || reader.LacksIdentity(shares) {
 				return term.Usagef("give --to DIR, and --share with --identity or neither")
 			}
-			v, err := joinCarriers(cmd.Context(), a, to, args, shares, identities)
+			v, err := joinCarriers(cmd.Context(), a, to, args, shares, reader)
 			if err != nil {
 				return err
 			}
@@ -215,8 +216,9 @@ The exit status is 1 if something is missing or could not be read.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&to, "to", "", "`DIR` to put the repositories into (required)")
-	f.StringArrayVar(&shares, "share", nil, "share `FILE` written by escrow split; once per share")
-	f.StringArrayVar(&identities, "identity", nil, "`FILE` with an officer's age key; once per officer")
+	f.StringArrayVar(&shares, "share", nil, "share `FILE`; once per share")
+	reader = NewShareReader(a, cmd)
+	f.StringArrayVar(&reader.Identities, "identity", nil, "`FILE` with an officer's age key; once per officer")
 	return cmd
 }
 
@@ -265,8 +267,15 @@ func (v joinedView) wrong() error {
 	return v.Set.wrong()
 }
 
-func joinCarriers(ctx context.Context, a *cli.App, to string, dirs, shares, identities []string) (joinedView, error) {
+func joinCarriers(ctx context.Context, a *cli.App, to string, dirs, shares []string, reader *ShareReader) (joinedView, error) {
 	v := joinedView{broughtView: broughtView{Carriers: []broughtCarrier{}}, Repositories: []joinedRepository{}}
+	var secret identity.Secret
+	if len(shares) > 0 { // before hours of copying, while the holders are there to be asked
+		var err error
+		if secret, err = reader.Combine(shares, false); err != nil {
+			return v, err
+		}
+	}
 	j, err := carrier.NewJoin(to)
 	if err != nil {
 		return v, err
@@ -296,7 +305,7 @@ func joinCarriers(ctx context.Context, a *cli.App, to string, dirs, shares, iden
 	}
 	var keys escrow.Bundle
 	if len(shares) > 0 {
-		if keys, err = keysOn(j.Escrow(), shares, identities); err != nil {
+		if keys, err = keysOn(j.Escrow(), secret); err != nil {
 			return v, err
 		}
 		if err := v.Set.decrypt(ctx, to, keys); err != nil {
@@ -339,13 +348,9 @@ func (f keysOnly) List(ctx context.Context, kind chunkstore.Kind) iter.Seq2[chun
 }
 
 // keysOn returns what the shares open of the bundles that lay on carriers.
-func keysOn(bundles [][]byte, shares, identities []string) (escrow.Bundle, error) {
+func keysOn(bundles [][]byte, secret identity.Secret) (escrow.Bundle, error) {
 	out := escrow.Bundle{Passwords: map[string]string{}}
-	secret, err := CombineShares(shares, identities)
-	if err != nil {
-		return out, err
-	}
-	err = identity.ErrSealed
+	err := identity.ErrSealed
 	for _, sealed := range bundles {
 		b, failed := escrow.Open(secret, sealed, "")
 		if failed != nil {

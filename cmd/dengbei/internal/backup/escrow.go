@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,9 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 
-	"filippo.io/age"
 	"github.com/spf13/cobra"
 
 	"dengbei/cmd/dengbei/internal/cli"
@@ -52,7 +49,9 @@ The shares also cover repositories that are made later. Split again after a reco
 earlier splits stay good for what they opened, so they are to be kept until the new ones are in the officers' hands.
 
 With --ca, at the centre that has the network's CA, the shares are for the CA's key alone, and the security administrator approves. Another
-voter recovers the CA from them with "network take-ca --share". Split again after "key rotate-ca".`,
+voter recovers the CA from them with "network take-ca --share". Split again after "key rotate-ca".
+
+A small archive splits only in the console, among named people.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if s.threshold < 2 || s.threshold > s.shares || s.shares > identity.MaxShares {
 				return term.Usagef("--threshold %d, --shares %d: want 2 ≤ threshold ≤ shares ≤ %d", s.threshold, s.shares, identity.MaxShares)
@@ -199,66 +198,4 @@ func writeOfficerKey(path string) (recipient string, err error) {
 		return "", fmt.Errorf("officer's key: %w", err)
 	}
 	return recipient, nil
-}
-
-// CombineShares returns the secret where there is no node to do so.
-func CombineShares(shares, identityFiles []string) (identity.Secret, error) {
-	list, err := readShares(shares, identityFiles)
-	if err != nil {
-		return identity.Secret{}, err
-	}
-	return identity.Combine(list)
-}
-
-// NeedIdentity reports whether any of the share files cannot be read without an officer's key. Those from the set-up pages can.
-func NeedIdentity(shares []string) bool {
-	return slices.ContainsFunc(shares, func(file string) bool {
-		_, err := identity.ReadShare(file)
-		return err != nil
-	})
-}
-
-// maxKeyBytes bounds a file of age identities.
-const maxKeyBytes = 1 << 20
-
-// readOfficerKey refuses a key that others may read, unless it lies on a medium without permissions, such as the officer's USB stick.
-func readOfficerKey(file string) ([]byte, error) {
-	text, err := identity.ReadPrivate(file)
-	if !errors.Is(err, identity.ErrFileMode) || !lacksPermissions(file) {
-		return text, err
-	}
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return io.ReadAll(io.LimitReader(f, maxKeyBytes))
-}
-
-// readShares opens share files with the officers' identities.
-func readShares(shares, identityFiles []string) ([]identity.Share, error) {
-	var ids []age.Identity
-	for _, file := range identityFiles {
-		text, err := readOfficerKey(file)
-		if err != nil {
-			return nil, fmt.Errorf("officer's key: %w", err)
-		}
-		more, err := age.ParseIdentities(bytes.NewReader(text))
-		if err != nil {
-			return nil, fmt.Errorf("officer's key %s: %w", file, err)
-		}
-		ids = append(ids, more...)
-	}
-	if len(ids) == 0 && NeedIdentity(shares) {
-		return nil, errors.New("no officer's key given")
-	}
-	var list []identity.Share
-	for _, file := range shares {
-		s, err := identity.ReadShare(file, ids...)
-		if err != nil {
-			return nil, err
-		}
-		list = append(list, s)
-	}
-	return list, nil
 }
