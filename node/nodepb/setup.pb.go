@@ -222,7 +222,7 @@ func (*ChecklistRequest) Descriptor() ([]byte, []int) {
 type ChecklistReply struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Steps []*ChecklistStep       `protobuf:"bytes,1,rep,name=steps,proto3" json:"steps,omitempty"`
-	// Of the caller's escrow share: none, preparing, ready or collected; while a lost centre is recovered, wanted or presented.
+	// Of the caller's escrow share: none, preparing, ready, collected or lost; while a lost centre is recovered, wanted or presented.
 	Share         string        `protobuf:"bytes,2,opt,name=share,proto3" json:"share,omitempty"`
 	Threshold     uint32        `protobuf:"varint,3,opt,name=threshold,proto3" json:"threshold,omitempty"` // shares that give the keys back
 	Shares        uint32        `protobuf:"varint,4,opt,name=shares,proto3" json:"shares,omitempty"`

@@ -36,7 +36,7 @@ type SetupClient interface {
 	OpenLink(ctx context.Context, in *OpenLinkRequest, opts ...grpc.CallOption) (*OpenLinkReply, error)
 	// Checklist says which steps of setting up this centre are done.
 	Checklist(ctx context.Context, in *ChecklistRequest, opts ...grpc.CallOption) (*ChecklistReply, error)
-	// CollectShare gives the caller's own escrow share, while the node still has it.
+	// CollectShare gives the caller's own escrow share in the clear, for programs. People use ShareFiles.
 	CollectShare(ctx context.Context, in *CollectShareRequest, opts ...grpc.CallOption) (*CollectShareReply, error)
 }
 
@@ -88,7 +88,7 @@ type SetupServer interface {
 	OpenLink(context.Context, *OpenLinkRequest) (*OpenLinkReply, error)
 	// Checklist says which steps of setting up this centre are done.
 	Checklist(context.Context, *ChecklistRequest) (*ChecklistReply, error)
-	// CollectShare gives the caller's own escrow share, while the node still has it.
+	// CollectShare gives the caller's own escrow share in the clear, for programs. People use ShareFiles.
 	CollectShare(context.Context, *CollectShareRequest) (*CollectShareReply, error)
 	mustEmbedUnimplementedSetupServer()
 }

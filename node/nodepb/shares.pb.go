@@ -23,15 +23,380 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type ListShareFilesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListShareFilesRequest) Reset() {
+	*x = ListShareFilesRequest{}
+	mi := &file_node_nodepb_shares_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListShareFilesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListShareFilesRequest) ProtoMessage() {}
+
+func (x *ListShareFilesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_shares_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListShareFilesRequest.ProtoReflect.Descriptor instead.
+func (*ListShareFilesRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{0}
+}
+
+type ListShareFilesReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Files         []*ShareFile           `protobuf:"bytes,1,rep,name=files,proto3" json:"files,omitempty"` // without content
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListShareFilesReply) Reset() {
+	*x = ListShareFilesReply{}
+	mi := &file_node_nodepb_shares_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListShareFilesReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListShareFilesReply) ProtoMessage() {}
+
+func (x *ListShareFilesReply) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_shares_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListShareFilesReply.ProtoReflect.Descriptor instead.
+func (*ListShareFilesReply) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ListShareFilesReply) GetFiles() []*ShareFile {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
+type CollectShareFileRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CollectShareFileRequest) Reset() {
+	*x = CollectShareFileRequest{}
+	mi := &file_node_nodepb_shares_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CollectShareFileRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CollectShareFileRequest) ProtoMessage() {}
+
+func (x *CollectShareFileRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_shares_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CollectShareFileRequest.ProtoReflect.Descriptor instead.
+func (*CollectShareFileRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *CollectShareFileRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type ShareFile struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Content       []byte                 `protobuf:"bytes,2,opt,name=content,proto3" json:"content,omitempty"` // an armored age file
+	Passphrase    string                 `protobuf:"bytes,3,opt,name=passphrase,proto3" json:"passphrase,omitempty"`
+	Slip          string                 `protobuf:"bytes,4,opt,name=slip,proto3" json:"slip,omitempty"`                                // this holder's half of the envelope's passphrase, if there is an envelope
+	SlipNumber    uint32                 `protobuf:"varint,5,opt,name=slip_number,json=slipNumber,proto3" json:"slip_number,omitempty"` // 1 or 2
+	Centre        bool                   `protobuf:"varint,6,opt,name=centre,proto3" json:"centre,omitempty"`                           // it has a share of the centre's keys
+	Ca            bool                   `protobuf:"varint,7,opt,name=ca,proto3" json:"ca,omitempty"`                                   // it has a share of the network's CA
+	Collected     bool                   `protobuf:"varint,8,opt,name=collected,proto3" json:"collected,omitempty"`                     // set by List
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ShareFile) Reset() {
+	*x = ShareFile{}
+	mi := &file_node_nodepb_shares_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ShareFile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ShareFile) ProtoMessage() {}
+
+func (x *ShareFile) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_shares_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ShareFile.ProtoReflect.Descriptor instead.
+func (*ShareFile) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ShareFile) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ShareFile) GetContent() []byte {
+	if x != nil {
+		return x.Content
+	}
+	return nil
+}
+
+func (x *ShareFile) GetPassphrase() string {
+	if x != nil {
+		return x.Passphrase
+	}
+	return ""
+}
+
+func (x *ShareFile) GetSlip() string {
+	if x != nil {
+		return x.Slip
+	}
+	return ""
+}
+
+func (x *ShareFile) GetSlipNumber() uint32 {
+	if x != nil {
+		return x.SlipNumber
+	}
+	return 0
+}
+
+func (x *ShareFile) GetCentre() bool {
+	if x != nil {
+		return x.Centre
+	}
+	return false
+}
+
+func (x *ShareFile) GetCa() bool {
+	if x != nil {
+		return x.Ca
+	}
+	return false
+}
+
+func (x *ShareFile) GetCollected() bool {
+	if x != nil {
+		return x.Collected
+	}
+	return false
+}
+
+type TryShareRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Shares        [][]byte               `protobuf:"bytes,1,rep,name=shares,proto3" json:"shares,omitempty"` // of one file, in the clear
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TryShareRequest) Reset() {
+	*x = TryShareRequest{}
+	mi := &file_node_nodepb_shares_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TryShareRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TryShareRequest) ProtoMessage() {}
+
+func (x *TryShareRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_shares_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TryShareRequest.ProtoReflect.Descriptor instead.
+func (*TryShareRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *TryShareRequest) GetShares() [][]byte {
+	if x != nil {
+		return x.Shares
+	}
+	return nil
+}
+
+type TryShareReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Shares        []*TriedShare          `protobuf:"bytes,1,rep,name=shares,proto3" json:"shares,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TryShareReply) Reset() {
+	*x = TryShareReply{}
+	mi := &file_node_nodepb_shares_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TryShareReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TryShareReply) ProtoMessage() {}
+
+func (x *TryShareReply) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_shares_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TryShareReply.ProtoReflect.Descriptor instead.
+func (*TryShareReply) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *TryShareReply) GetShares() []*TriedShare {
+	if x != nil {
+		return x.Shares
+	}
+	return nil
+}
+
+type TriedShare struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ca            bool                   `protobuf:"varint,1,opt,name=ca,proto3" json:"ca,omitempty"`
+	Outdated      bool                   `protobuf:"varint,2,opt,name=outdated,proto3" json:"outdated,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TriedShare) Reset() {
+	*x = TriedShare{}
+	mi := &file_node_nodepb_shares_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TriedShare) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TriedShare) ProtoMessage() {}
+
+func (x *TriedShare) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_shares_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TriedShare.ProtoReflect.Descriptor instead.
+func (*TriedShare) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *TriedShare) GetCa() bool {
+	if x != nil {
+		return x.Ca
+	}
+	return false
+}
+
+func (x *TriedShare) GetOutdated() bool {
+	if x != nil {
+		return x.Outdated
+	}
+	return false
+}
+
 type ShowSharesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	WithSuperior  bool                   `protobuf:"varint,1,opt,name=with_superior,json=withSuperior,proto3" json:"with_superior,omitempty"` // also ask the superior for its officers
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ShowSharesRequest) Reset() {
 	*x = ShowSharesRequest{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[0]
+	mi := &file_node_nodepb_shares_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -43,7 +408,7 @@ func (x *ShowSharesRequest) String() string {
 func (*ShowSharesRequest) ProtoMessage() {}
 
 func (x *ShowSharesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[0]
+	mi := &file_node_nodepb_shares_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -56,12 +421,19 @@ func (x *ShowSharesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowSharesRequest.ProtoReflect.Descriptor instead.
 func (*ShowSharesRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{0}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ShowSharesRequest) GetWithSuperior() bool {
+	if x != nil {
+		return x.WithSuperior
+	}
+	return false
 }
 
 type SplitAmongRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Holders       []string               `protobuf:"bytes,1,rep,name=holders,proto3" json:"holders,omitempty"` // accounts, one for each share
+	Holders       []string               `protobuf:"bytes,1,rep,name=holders,proto3" json:"holders,omitempty"` // one for each share: accounts, and in a small archive one "account@code" or, last of three, "密封信封"
 	Threshold     uint32                 `protobuf:"varint,2,opt,name=threshold,proto3" json:"threshold,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -69,7 +441,7 @@ type SplitAmongRequest struct {
 
 func (x *SplitAmongRequest) Reset() {
 	*x = SplitAmongRequest{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[1]
+	mi := &file_node_nodepb_shares_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -81,7 +453,7 @@ func (x *SplitAmongRequest) String() string {
 func (*SplitAmongRequest) ProtoMessage() {}
 
 func (x *SplitAmongRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[1]
+	mi := &file_node_nodepb_shares_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -94,7 +466,7 @@ func (x *SplitAmongRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitAmongRequest.ProtoReflect.Descriptor instead.
 func (*SplitAmongRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{1}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *SplitAmongRequest) GetHolders() []string {
@@ -120,7 +492,7 @@ type PresentCARequest struct {
 
 func (x *PresentCARequest) Reset() {
 	*x = PresentCARequest{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[2]
+	mi := &file_node_nodepb_shares_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -132,7 +504,7 @@ func (x *PresentCARequest) String() string {
 func (*PresentCARequest) ProtoMessage() {}
 
 func (x *PresentCARequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[2]
+	mi := &file_node_nodepb_shares_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -145,7 +517,7 @@ func (x *PresentCARequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentCARequest.ProtoReflect.Descriptor instead.
 func (*PresentCARequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{2}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PresentCARequest) GetShare() []byte {
@@ -156,18 +528,19 @@ func (x *PresentCARequest) GetShare() []byte {
 }
 
 type SharesReply struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Centre        *SplitStatus           `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"` // the newest split; not set if there is none
-	Ca            *SplitStatus           `protobuf:"bytes,2,opt,name=ca,proto3" json:"ca,omitempty"`         // of the present CA, or of a successor that waits here
-	CaHere        bool                   `protobuf:"varint,3,opt,name=ca_here,json=caHere,proto3" json:"ca_here,omitempty"`
-	CaReplacing   bool                   `protobuf:"varint,4,opt,name=ca_replacing,json=caReplacing,proto3" json:"ca_replacing,omitempty"` // a successor waits for its shares to be collected
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Centre           *SplitStatus           `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"` // the newest split; not set if there is none
+	Ca               *SplitStatus           `protobuf:"bytes,2,opt,name=ca,proto3" json:"ca,omitempty"`         // of the present CA, or of a successor that waits here
+	CaHere           bool                   `protobuf:"varint,3,opt,name=ca_here,json=caHere,proto3" json:"ca_here,omitempty"`
+	CaReplacing      bool                   `protobuf:"varint,4,opt,name=ca_replacing,json=caReplacing,proto3" json:"ca_replacing,omitempty"`               // a successor waits for its shares to be collected
+	SuperiorOfficers []*ShareHolder         `protobuf:"bytes,5,rep,name=superior_officers,json=superiorOfficers,proto3" json:"superior_officers,omitempty"` // of whom one may hold a share of a small archive
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *SharesReply) Reset() {
 	*x = SharesReply{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[3]
+	mi := &file_node_nodepb_shares_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -179,7 +552,7 @@ func (x *SharesReply) String() string {
 func (*SharesReply) ProtoMessage() {}
 
 func (x *SharesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[3]
+	mi := &file_node_nodepb_shares_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -192,7 +565,7 @@ func (x *SharesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharesReply.ProtoReflect.Descriptor instead.
 func (*SharesReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{3}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *SharesReply) GetCentre() *SplitStatus {
@@ -223,6 +596,13 @@ func (x *SharesReply) GetCaReplacing() bool {
 	return false
 }
 
+func (x *SharesReply) GetSuperiorOfficers() []*ShareHolder {
+	if x != nil {
+		return x.SuperiorOfficers
+	}
+	return nil
+}
+
 type SplitStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Threshold     uint32                 `protobuf:"varint,1,opt,name=threshold,proto3" json:"threshold,omitempty"`
@@ -230,14 +610,16 @@ type SplitStatus struct {
 	MadeAtMillis  int64                  `protobuf:"varint,3,opt,name=made_at_millis,json=madeAtMillis,proto3" json:"made_at_millis,omitempty"`
 	Holders       []*ShareHolder         `protobuf:"bytes,4,rep,name=holders,proto3" json:"holders,omitempty"` // by share; none if it was split by command
 	Presented     []*PresentedShare      `protobuf:"bytes,5,rep,name=presented,proto3" json:"presented,omitempty"`
-	Missing       uint32                 `protobuf:"varint,6,opt,name=missing,proto3" json:"missing,omitempty"` // shares that still have to be presented
+	Missing       uint32                 `protobuf:"varint,6,opt,name=missing,proto3" json:"missing,omitempty"`                            // shares that still have to be presented
+	EarlierHeld   bool                   `protobuf:"varint,7,opt,name=earlier_held,json=earlierHeld,proto3" json:"earlier_held,omitempty"` // enough holders have the shares of an earlier split of the same keys
+	Trials        []*ShareTrial          `protobuf:"bytes,8,rep,name=trials,proto3" json:"trials,omitempty"`                               // the last of each share
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SplitStatus) Reset() {
 	*x = SplitStatus{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[4]
+	mi := &file_node_nodepb_shares_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -249,7 +631,7 @@ func (x *SplitStatus) String() string {
 func (*SplitStatus) ProtoMessage() {}
 
 func (x *SplitStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[4]
+	mi := &file_node_nodepb_shares_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -262,7 +644,7 @@ func (x *SplitStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitStatus.ProtoReflect.Descriptor instead.
 func (*SplitStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SplitStatus) GetThreshold() uint32 {
@@ -307,6 +689,80 @@ func (x *SplitStatus) GetMissing() uint32 {
 	return 0
 }
 
+func (x *SplitStatus) GetEarlierHeld() bool {
+	if x != nil {
+		return x.EarlierHeld
+	}
+	return false
+}
+
+func (x *SplitStatus) GetTrials() []*ShareTrial {
+	if x != nil {
+		return x.Trials
+	}
+	return nil
+}
+
+type ShareTrial struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Index         uint32                 `protobuf:"varint,1,opt,name=index,proto3" json:"index,omitempty"` // from 1
+	By            string                 `protobuf:"bytes,2,opt,name=by,proto3" json:"by,omitempty"`
+	AtMillis      int64                  `protobuf:"varint,3,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ShareTrial) Reset() {
+	*x = ShareTrial{}
+	mi := &file_node_nodepb_shares_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ShareTrial) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ShareTrial) ProtoMessage() {}
+
+func (x *ShareTrial) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_shares_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ShareTrial.ProtoReflect.Descriptor instead.
+func (*ShareTrial) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *ShareTrial) GetIndex() uint32 {
+	if x != nil {
+		return x.Index
+	}
+	return 0
+}
+
+func (x *ShareTrial) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *ShareTrial) GetAtMillis() int64 {
+	if x != nil {
+		return x.AtMillis
+	}
+	return 0
+}
+
 type ShareHolder struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -314,13 +770,14 @@ type ShareHolder struct {
 	Closed        bool                   `protobuf:"varint,3,opt,name=closed,proto3" json:"closed,omitempty"`
 	Available     bool                   `protobuf:"varint,4,opt,name=available,proto3" json:"available,omitempty"` // the node still has the share
 	Downloads     []*Occurrence          `protobuf:"bytes,5,rep,name=downloads,proto3" json:"downloads,omitempty"`
+	Lost          bool                   `protobuf:"varint,6,opt,name=lost,proto3" json:"lost,omitempty"` // the node was restarted before the share was collected
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ShareHolder) Reset() {
 	*x = ShareHolder{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[5]
+	mi := &file_node_nodepb_shares_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -332,7 +789,7 @@ func (x *ShareHolder) String() string {
 func (*ShareHolder) ProtoMessage() {}
 
 func (x *ShareHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[5]
+	mi := &file_node_nodepb_shares_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -345,7 +802,7 @@ func (x *ShareHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareHolder.ProtoReflect.Descriptor instead.
 func (*ShareHolder) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ShareHolder) GetName() string {
@@ -383,6 +840,13 @@ func (x *ShareHolder) GetDownloads() []*Occurrence {
 	return nil
 }
 
+func (x *ShareHolder) GetLost() bool {
+	if x != nil {
+		return x.Lost
+	}
+	return false
+}
+
 type PresentedShare struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	By            string                 `protobuf:"bytes,1,opt,name=by,proto3" json:"by,omitempty"`         // account; empty for a share of the CA
@@ -395,7 +859,7 @@ type PresentedShare struct {
 
 func (x *PresentedShare) Reset() {
 	*x = PresentedShare{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[6]
+	mi := &file_node_nodepb_shares_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -407,7 +871,7 @@ func (x *PresentedShare) String() string {
 func (*PresentedShare) ProtoMessage() {}
 
 func (x *PresentedShare) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[6]
+	mi := &file_node_nodepb_shares_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -420,7 +884,7 @@ func (x *PresentedShare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentedShare.ProtoReflect.Descriptor instead.
 func (*PresentedShare) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PresentedShare) GetBy() string {
@@ -462,7 +926,7 @@ type Occurrence struct {
 
 func (x *Occurrence) Reset() {
 	*x = Occurrence{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[7]
+	mi := &file_node_nodepb_shares_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -474,7 +938,7 @@ func (x *Occurrence) String() string {
 func (*Occurrence) ProtoMessage() {}
 
 func (x *Occurrence) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[7]
+	mi := &file_node_nodepb_shares_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -487,7 +951,7 @@ func (x *Occurrence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Occurrence.ProtoReflect.Descriptor instead.
 func (*Occurrence) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Occurrence) GetAtMillis() int64 {
@@ -508,31 +972,66 @@ var File_node_nodepb_shares_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_shares_proto_rawDesc = "" +
 	"\n" +
-	"\x18node/nodepb/shares.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"\x13\n" +
-	"\x11ShowSharesRequest\"K\n" +
+	"\x18node/nodepb/shares.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"\x17\n" +
+	"\x15ListShareFilesRequest\"G\n" +
+	"\x13ListShareFilesReply\x120\n" +
+	"\x05files\x18\x01 \x03(\v2\x1a.dengbei.node.v1.ShareFileR\x05files\"-\n" +
+	"\x17CollectShareFileRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\xe3\x01\n" +
+	"\tShareFile\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1d\n" +
+	"\acontent\x18\x02 \x01(\fB\x03\x80\x01\x01R\acontent\x12#\n" +
+	"\n" +
+	"passphrase\x18\x03 \x01(\tB\x03\x80\x01\x01R\n" +
+	"passphrase\x12\x17\n" +
+	"\x04slip\x18\x04 \x01(\tB\x03\x80\x01\x01R\x04slip\x12\x1f\n" +
+	"\vslip_number\x18\x05 \x01(\rR\n" +
+	"slipNumber\x12\x16\n" +
+	"\x06centre\x18\x06 \x01(\bR\x06centre\x12\x0e\n" +
+	"\x02ca\x18\a \x01(\bR\x02ca\x12\x1c\n" +
+	"\tcollected\x18\b \x01(\bR\tcollected\".\n" +
+	"\x0fTryShareRequest\x12\x1b\n" +
+	"\x06shares\x18\x01 \x03(\fB\x03\x80\x01\x01R\x06shares\"D\n" +
+	"\rTryShareReply\x123\n" +
+	"\x06shares\x18\x01 \x03(\v2\x1b.dengbei.node.v1.TriedShareR\x06shares\"8\n" +
+	"\n" +
+	"TriedShare\x12\x0e\n" +
+	"\x02ca\x18\x01 \x01(\bR\x02ca\x12\x1a\n" +
+	"\boutdated\x18\x02 \x01(\bR\boutdated\"8\n" +
+	"\x11ShowSharesRequest\x12#\n" +
+	"\rwith_superior\x18\x01 \x01(\bR\fwithSuperior\"K\n" +
 	"\x11SplitAmongRequest\x12\x18\n" +
 	"\aholders\x18\x01 \x03(\tR\aholders\x12\x1c\n" +
 	"\tthreshold\x18\x02 \x01(\rR\tthreshold\"-\n" +
 	"\x10PresentCARequest\x12\x19\n" +
-	"\x05share\x18\x01 \x01(\fB\x03\x80\x01\x01R\x05share\"\xad\x01\n" +
+	"\x05share\x18\x01 \x01(\fB\x03\x80\x01\x01R\x05share\"\xf8\x01\n" +
 	"\vSharesReply\x124\n" +
 	"\x06centre\x18\x01 \x01(\v2\x1c.dengbei.node.v1.SplitStatusR\x06centre\x12,\n" +
 	"\x02ca\x18\x02 \x01(\v2\x1c.dengbei.node.v1.SplitStatusR\x02ca\x12\x17\n" +
 	"\aca_here\x18\x03 \x01(\bR\x06caHere\x12!\n" +
-	"\fca_replacing\x18\x04 \x01(\bR\vcaReplacing\"\xfa\x01\n" +
+	"\fca_replacing\x18\x04 \x01(\bR\vcaReplacing\x12I\n" +
+	"\x11superior_officers\x18\x05 \x03(\v2\x1c.dengbei.node.v1.ShareHolderR\x10superiorOfficers\"\xd2\x02\n" +
 	"\vSplitStatus\x12\x1c\n" +
 	"\tthreshold\x18\x01 \x01(\rR\tthreshold\x12\x16\n" +
 	"\x06shares\x18\x02 \x01(\rR\x06shares\x12$\n" +
 	"\x0emade_at_millis\x18\x03 \x01(\x03R\fmadeAtMillis\x126\n" +
 	"\aholders\x18\x04 \x03(\v2\x1c.dengbei.node.v1.ShareHolderR\aholders\x12=\n" +
 	"\tpresented\x18\x05 \x03(\v2\x1f.dengbei.node.v1.PresentedShareR\tpresented\x12\x18\n" +
-	"\amissing\x18\x06 \x01(\rR\amissing\"\xac\x01\n" +
+	"\amissing\x18\x06 \x01(\rR\amissing\x12!\n" +
+	"\fearlier_held\x18\a \x01(\bR\vearlierHeld\x123\n" +
+	"\x06trials\x18\b \x03(\v2\x1b.dengbei.node.v1.ShareTrialR\x06trials\"O\n" +
+	"\n" +
+	"ShareTrial\x12\x14\n" +
+	"\x05index\x18\x01 \x01(\rR\x05index\x12\x0e\n" +
+	"\x02by\x18\x02 \x01(\tR\x02by\x12\x1b\n" +
+	"\tat_millis\x18\x03 \x01(\x03R\batMillis\"\xc0\x01\n" +
 	"\vShareHolder\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12\x16\n" +
 	"\x06closed\x18\x03 \x01(\bR\x06closed\x12\x1c\n" +
 	"\tavailable\x18\x04 \x01(\bR\tavailable\x129\n" +
-	"\tdownloads\x18\x05 \x03(\v2\x1b.dengbei.node.v1.OccurrenceR\tdownloads\"j\n" +
+	"\tdownloads\x18\x05 \x03(\v2\x1b.dengbei.node.v1.OccurrenceR\tdownloads\x12\x12\n" +
+	"\x04lost\x18\x06 \x01(\bR\x04lost\"j\n" +
 	"\x0ePresentedShare\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\tR\x02by\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12\x16\n" +
@@ -552,7 +1051,15 @@ const file_node_nodepb_shares_proto_rawDesc = "" +
 	"\x02\x03\x04\x12\x01\x04\x18\x03\x12b\n" +
 	"\tReplaceCA\x12\".dengbei.node.v1.SplitAmongRequest\x1a\x1c.dengbei.node.v1.SharesReply\"\x13\u0083\x1c\x0f\n" +
 	"\x01\x03\x12\x01\x04\x18\x032\x05\n" +
-	"\x01\x04\x10\x00B\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\x01\x04\x10\x002\xa9\x02\n" +
+	"\n" +
+	"ShareFiles\x12c\n" +
+	"\x04List\x12&.dengbei.node.v1.ListShareFilesRequest\x1a$.dengbei.node.v1.ListShareFilesReply\"\r\u0083\x1c\t\n" +
+	"\x01\x02\x12\x02\x03\x04\x18\x03\x12^\n" +
+	"\aCollect\x12(.dengbei.node.v1.CollectShareFileRequest\x1a\x1a.dengbei.node.v1.ShareFile\"\r\u0083\x1c\t\n" +
+	"\x01\x02\x12\x02\x03\x04\x18\x03\x12V\n" +
+	"\x03Try\x12 .dengbei.node.v1.TryShareRequest\x1a\x1e.dengbei.node.v1.TryShareReply\"\r\u0083\x1c\t\n" +
+	"\x01\x02\x12\x02\x03\x04\x18\x03B\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_shares_proto_rawDescOnce sync.Once
@@ -566,36 +1073,54 @@ func file_node_nodepb_shares_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_shares_proto_rawDescData
 }
 
-var file_node_nodepb_shares_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_node_nodepb_shares_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
 var file_node_nodepb_shares_proto_goTypes = []any{
-	(*ShowSharesRequest)(nil), // 0: dengbei.node.v1.ShowSharesRequest
-	(*SplitAmongRequest)(nil), // 1: dengbei.node.v1.SplitAmongRequest
-	(*PresentCARequest)(nil),  // 2: dengbei.node.v1.PresentCARequest
-	(*SharesReply)(nil),       // 3: dengbei.node.v1.SharesReply
-	(*SplitStatus)(nil),       // 4: dengbei.node.v1.SplitStatus
-	(*ShareHolder)(nil),       // 5: dengbei.node.v1.ShareHolder
-	(*PresentedShare)(nil),    // 6: dengbei.node.v1.PresentedShare
-	(*Occurrence)(nil),        // 7: dengbei.node.v1.Occurrence
+	(*ListShareFilesRequest)(nil),   // 0: dengbei.node.v1.ListShareFilesRequest
+	(*ListShareFilesReply)(nil),     // 1: dengbei.node.v1.ListShareFilesReply
+	(*CollectShareFileRequest)(nil), // 2: dengbei.node.v1.CollectShareFileRequest
+	(*ShareFile)(nil),               // 3: dengbei.node.v1.ShareFile
+	(*TryShareRequest)(nil),         // 4: dengbei.node.v1.TryShareRequest
+	(*TryShareReply)(nil),           // 5: dengbei.node.v1.TryShareReply
+	(*TriedShare)(nil),              // 6: dengbei.node.v1.TriedShare
+	(*ShowSharesRequest)(nil),       // 7: dengbei.node.v1.ShowSharesRequest
+	(*SplitAmongRequest)(nil),       // 8: dengbei.node.v1.SplitAmongRequest
+	(*PresentCARequest)(nil),        // 9: dengbei.node.v1.PresentCARequest
+	(*SharesReply)(nil),             // 10: dengbei.node.v1.SharesReply
+	(*SplitStatus)(nil),             // 11: dengbei.node.v1.SplitStatus
+	(*ShareTrial)(nil),              // 12: dengbei.node.v1.ShareTrial
+	(*ShareHolder)(nil),             // 13: dengbei.node.v1.ShareHolder
+	(*PresentedShare)(nil),          // 14: dengbei.node.v1.PresentedShare
+	(*Occurrence)(nil),              // 15: dengbei.node.v1.Occurrence
 }
 var file_node_nodepb_shares_proto_depIdxs = []int32{
-	4, // 0: dengbei.node.v1.SharesReply.centre:type_name -> dengbei.node.v1.SplitStatus
-	4, // 1: dengbei.node.v1.SharesReply.ca:type_name -> dengbei.node.v1.SplitStatus
-	5, // 2: dengbei.node.v1.SplitStatus.holders:type_name -> dengbei.node.v1.ShareHolder
-	6, // 3: dengbei.node.v1.SplitStatus.presented:type_name -> dengbei.node.v1.PresentedShare
-	7, // 4: dengbei.node.v1.ShareHolder.downloads:type_name -> dengbei.node.v1.Occurrence
-	0, // 5: dengbei.node.v1.Shares.Show:input_type -> dengbei.node.v1.ShowSharesRequest
-	1, // 6: dengbei.node.v1.Shares.Split:input_type -> dengbei.node.v1.SplitAmongRequest
-	2, // 7: dengbei.node.v1.Shares.PresentCA:input_type -> dengbei.node.v1.PresentCARequest
-	1, // 8: dengbei.node.v1.Shares.ReplaceCA:input_type -> dengbei.node.v1.SplitAmongRequest
-	3, // 9: dengbei.node.v1.Shares.Show:output_type -> dengbei.node.v1.SharesReply
-	3, // 10: dengbei.node.v1.Shares.Split:output_type -> dengbei.node.v1.SharesReply
-	3, // 11: dengbei.node.v1.Shares.PresentCA:output_type -> dengbei.node.v1.SharesReply
-	3, // 12: dengbei.node.v1.Shares.ReplaceCA:output_type -> dengbei.node.v1.SharesReply
-	9, // [9:13] is the sub-list for method output_type
-	5, // [5:9] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	3,  // 0: dengbei.node.v1.ListShareFilesReply.files:type_name -> dengbei.node.v1.ShareFile
+	6,  // 1: dengbei.node.v1.TryShareReply.shares:type_name -> dengbei.node.v1.TriedShare
+	11, // 2: dengbei.node.v1.SharesReply.centre:type_name -> dengbei.node.v1.SplitStatus
+	11, // 3: dengbei.node.v1.SharesReply.ca:type_name -> dengbei.node.v1.SplitStatus
+	13, // 4: dengbei.node.v1.SharesReply.superior_officers:type_name -> dengbei.node.v1.ShareHolder
+	13, // 5: dengbei.node.v1.SplitStatus.holders:type_name -> dengbei.node.v1.ShareHolder
+	14, // 6: dengbei.node.v1.SplitStatus.presented:type_name -> dengbei.node.v1.PresentedShare
+	12, // 7: dengbei.node.v1.SplitStatus.trials:type_name -> dengbei.node.v1.ShareTrial
+	15, // 8: dengbei.node.v1.ShareHolder.downloads:type_name -> dengbei.node.v1.Occurrence
+	7,  // 9: dengbei.node.v1.Shares.Show:input_type -> dengbei.node.v1.ShowSharesRequest
+	8,  // 10: dengbei.node.v1.Shares.Split:input_type -> dengbei.node.v1.SplitAmongRequest
+	9,  // 11: dengbei.node.v1.Shares.PresentCA:input_type -> dengbei.node.v1.PresentCARequest
+	8,  // 12: dengbei.node.v1.Shares.ReplaceCA:input_type -> dengbei.node.v1.SplitAmongRequest
+	0,  // 13: dengbei.node.v1.ShareFiles.List:input_type -> dengbei.node.v1.ListShareFilesRequest
+	2,  // 14: dengbei.node.v1.ShareFiles.Collect:input_type -> dengbei.node.v1.CollectShareFileRequest
+	4,  // 15: dengbei.node.v1.ShareFiles.Try:input_type -> dengbei.node.v1.TryShareRequest
+	10, // 16: dengbei.node.v1.Shares.Show:output_type -> dengbei.node.v1.SharesReply
+	10, // 17: dengbei.node.v1.Shares.Split:output_type -> dengbei.node.v1.SharesReply
+	10, // 18: dengbei.node.v1.Shares.PresentCA:output_type -> dengbei.node.v1.SharesReply
+	10, // 19: dengbei.node.v1.Shares.ReplaceCA:output_type -> dengbei.node.v1.SharesReply
+	1,  // 20: dengbei.node.v1.ShareFiles.List:output_type -> dengbei.node.v1.ListShareFilesReply
+	3,  // 21: dengbei.node.v1.ShareFiles.Collect:output_type -> dengbei.node.v1.ShareFile
+	5,  // 22: dengbei.node.v1.ShareFiles.Try:output_type -> dengbei.node.v1.TryShareReply
+	16, // [16:23] is the sub-list for method output_type
+	9,  // [9:16] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_shares_proto_init() }
@@ -610,9 +1135,9 @@ func file_node_nodepb_shares_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_shares_proto_rawDesc), len(file_node_nodepb_shares_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   16,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_node_nodepb_shares_proto_goTypes,
 		DependencyIndexes: file_node_nodepb_shares_proto_depIdxs,

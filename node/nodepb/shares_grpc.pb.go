@@ -31,7 +31,7 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// Shares splits keys among accounts. Each holder collects a share with Setup/CollectShare.
+// Shares splits keys among accounts. Each holder collects a share with ShareFiles.
 type SharesClient interface {
 	// Show says who holds shares, and who has presented one.
 	Show(ctx context.Context, in *ShowSharesRequest, opts ...grpc.CallOption) (*SharesReply, error)
@@ -96,7 +96,7 @@ func (c *sharesClient) ReplaceCA(ctx context.Context, in *SplitAmongRequest, opt
 // All implementations must embed UnimplementedSharesServer
 // for forward compatibility.
 //
-// Shares splits keys among accounts. Each holder collects a share with Setup/CollectShare.
+// Shares splits keys among accounts. Each holder collects a share with ShareFiles.
 type SharesServer interface {
 	// Show says who holds shares, and who has presented one.
 	Show(context.Context, *ShowSharesRequest) (*SharesReply, error)
@@ -244,6 +244,194 @@ var Shares_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ReplaceCA",
 			Handler:    _Shares_ReplaceCA_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "node/nodepb/shares.proto",
+}
+
+const (
+	ShareFiles_List_FullMethodName    = "/dengbei.node.v1.ShareFiles/List"
+	ShareFiles_Collect_FullMethodName = "/dengbei.node.v1.ShareFiles/Collect"
+	ShareFiles_Try_FullMethodName     = "/dengbei.node.v1.ShareFiles/Try"
+)
+
+// ShareFilesClient is the client API for ShareFiles service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// ShareFiles gives a holder her own share file, and lets her try it.
+type ShareFilesClient interface {
+	// List shows the passphrases of the caller's files, while the node still has them in memory.
+	List(ctx context.Context, in *ListShareFilesRequest, opts ...grpc.CallOption) (*ListShareFilesReply, error)
+	// Collect gives a file that List has shown. It then counts as collected.
+	Collect(ctx context.Context, in *CollectShareFileRequest, opts ...grpc.CallOption) (*ShareFile, error)
+	// Try checks that the shares of the caller's file belong to the newest splits, and notes the day. No secret is rebuilt.
+	Try(ctx context.Context, in *TryShareRequest, opts ...grpc.CallOption) (*TryShareReply, error)
+}
+
+type shareFilesClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewShareFilesClient(cc grpc.ClientConnInterface) ShareFilesClient {
+	return &shareFilesClient{cc}
+}
+
+func (c *shareFilesClient) List(ctx context.Context, in *ListShareFilesRequest, opts ...grpc.CallOption) (*ListShareFilesReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListShareFilesReply)
+	err := c.cc.Invoke(ctx, ShareFiles_List_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *shareFilesClient) Collect(ctx context.Context, in *CollectShareFileRequest, opts ...grpc.CallOption) (*ShareFile, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ShareFile)
+	err := c.cc.Invoke(ctx, ShareFiles_Collect_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *shareFilesClient) Try(ctx context.Context, in *TryShareRequest, opts ...grpc.CallOption) (*TryShareReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(TryShareReply)
+	err := c.cc.Invoke(ctx, ShareFiles_Try_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// ShareFilesServer is the server API for ShareFiles service.
+// All implementations must embed UnimplementedShareFilesServer
+// for forward compatibility.
+//
+// ShareFiles gives a holder her own share file, and lets her try it.
+type ShareFilesServer interface {
+	// List shows the passphrases of the caller's files, while the node still has them in memory.
+	List(context.Context, *ListShareFilesRequest) (*ListShareFilesReply, error)
+	// Collect gives a file that List has shown. It then counts as collected.
+	Collect(context.Context, *CollectShareFileRequest) (*ShareFile, error)
+	// Try checks that the shares of the caller's file belong to the newest splits, and notes the day. No secret is rebuilt.
+	Try(context.Context, *TryShareRequest) (*TryShareReply, error)
+	mustEmbedUnimplementedShareFilesServer()
+}
+
+// UnimplementedShareFilesServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedShareFilesServer struct{}
+
+func (UnimplementedShareFilesServer) List(context.Context, *ListShareFilesRequest) (*ListShareFilesReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method List not implemented")
+}
+func (UnimplementedShareFilesServer) Collect(context.Context, *CollectShareFileRequest) (*ShareFile, error) {
+	return nil, status.Error(codes.Unimplemented, "method Collect not implemented")
+}
+func (UnimplementedShareFilesServer) Try(context.Context, *TryShareRequest) (*TryShareReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Try not implemented")
+}
+func (UnimplementedShareFilesServer) mustEmbedUnimplementedShareFilesServer() {}
+func (UnimplementedShareFilesServer) testEmbeddedByValue()                    {}
+
+// UnsafeShareFilesServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to ShareFilesServer will
+// result in compilation errors.
+type UnsafeShareFilesServer interface {
+	mustEmbedUnimplementedShareFilesServer()
+}
+
+func RegisterShareFilesServer(s grpc.ServiceRegistrar, srv ShareFilesServer) {
+	// If the following call panics, it indicates UnimplementedShareFilesServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&ShareFiles_ServiceDesc, srv)
+}
+
+func _ShareFiles_List_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListShareFilesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ShareFilesServer).List(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ShareFiles_List_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ShareFilesServer).List(ctx, req.(*ListShareFilesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ShareFiles_Collect_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CollectShareFileRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ShareFilesServer).Collect(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ShareFiles_Collect_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ShareFilesServer).Collect(ctx, req.(*CollectShareFileRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ShareFiles_Try_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TryShareRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ShareFilesServer).Try(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ShareFiles_Try_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ShareFilesServer).Try(ctx, req.(*TryShareRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// ShareFiles_ServiceDesc is the grpc.ServiceDesc for ShareFiles service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var ShareFiles_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "dengbei.node.v1.ShareFiles",
+	HandlerType: (*ShareFilesServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "List",
+			Handler:    _ShareFiles_List_Handler,
+		},
+		{
+			MethodName: "Collect",
+			Handler:    _ShareFiles_Collect_Handler,
+		},
+		{
+			MethodName: "Try",
+			Handler:    _ShareFiles_Try_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},
