@@ -13,7 +13,7 @@ import (
 // sees the node itself.
 func nodeLayers() []string {
 	return []string{
-		"declaration", "incident", "job", "datadir", "call", "inspection", "render", "reserve", "signer", "keyring", "approval", "ledger",
+		"declaration", "areacode", "incident", "job", "datadir", "call", "inspection", "render", "reserve", "signer", "keyring", "approval", "ledger",
 		"programs", "forwarded", "webcert", "syslog", "reach", "chain", "sso", "staffing",
 		"suspect", "volumes", "objectstore",
 		"storage", "payload", "scheduling", "checkpoint", "recordinfo", "certificates", "itemlist", "filelist", "series", "ingest",
@@ -39,7 +39,8 @@ func nodeArrows() map[string][]string {
 		table[name] = slices.Clone(allowed)
 		allowed = append(allowed, name)
 	}
-	table["node/internal/declaration"] = []string{"node/nodepb", "registry/locale"} // clients link it
+	table["node/internal/declaration"] = []string{"node/nodepb", "registry/locale"}                 // clients link it
+	table["node/internal/areacode"] = []string{"registry", "registry/registrypb", "registry/typed"} // the console links it
 	// The parts of the render worker read files and know nothing of the node.
 	const render = "node/internal/render"
 	table[render] = []string{render + "/document", render + "/textdiff", "registry/certificatepdf", "registry/delivery"}
