@@ -58,6 +58,7 @@ Whoever has the item's files in DIR checks it with
 			if err := cli.WritePage(page, func(w io.Writer) error { return certificate.RenderItemHTML(w, proved, options) }); err != nil {
 				return err
 			}
+			a.WarnOfLocalAddress(options.Check.URL)
 		}
 		return a.Print(v, func(w io.Writer) {
 			fmt.Fprintf(w, "the proof of item %s is in %s; its record is %s\n", v.ID, v.File, v.State)

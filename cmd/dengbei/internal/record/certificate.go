@@ -214,6 +214,7 @@ func writeCertificate(a *cli.App, held *certificate.Verified, page certificate.P
 	if err != nil {
 		return err
 	}
+	a.WarnOfLocalAddress(page.Check.URL)
 	v := struct {
 		Number string `json:"number"`
 		File   string `json:"file"`
