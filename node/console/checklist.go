@@ -26,7 +26,7 @@ func (c *console) checklist(g *gathering) checklist {
 	type target struct{ page, method string }
 	targets := map[string]target{
 		"officers": {"people", "Accounts/List"}, "escrow": {"escrow", "Backups/Split"}, "ca": {"escrow", "Shares/Split"},
-		"unit":   {"units/add", "Registrants/Change"},
+		"unit": {"units/add", "Registrants/Change"}, "address": {"settings/change", "Settings/Change"},
 		"copies": {"agreements/propose", "Network/PutAgreement"}, "notifications": {"recipients", "Settings/ChangeNotifications"},
 	}
 	l := checklist{ShareDue: reply.GetShare() == "ready" || reply.GetShare() == "wanted"}

@@ -67,7 +67,8 @@ func (c *console) itemProof(v *visit) error {
 		return err
 	}
 	area := c.divisions(v).FullNameAt(proved.Record.Authority, proved.Record.RegisteredAt.UnixMilli())
-	return certificate.RenderItemHTML(v.paper(), proved, rpc.ItemPage(r, area, v.l.lang))
+	page := rpc.ItemPage(r, area, v.l.lang)
+	return v.paperWith(page.Check, func(w io.Writer) error { return certificate.RenderItemHTML(w, proved, page) })
 }
 
 func (c *console) getItems(v *visit) error {

@@ -3,9 +3,8 @@ package console
 import (
 	"cmp"
 	"fmt"
-	"maps"
+	"net/http"
 	"slices"
-	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -68,6 +67,8 @@ type submissionPage struct {
 	Report *fournature.Report // nil before the inspection, or if it is not for the person
 	Chart  chart
 	List   *fileList
+
+	Refusal *failedPage // of the form, which is shown again as it was typed
 }
 
 // Unsettled are the items of the inspection that did not pass, and then those that nobody has looked at.
@@ -109,19 +110,22 @@ func (c *console) declared(v *visit, packages bool) (*nodepb.Submission, error) 
 	return s, err
 }
 
-func (c *console) submission(v *visit) error {
+func (c *console) submission(v *visit) error { return c.showSubmission(v, http.StatusOK, nil) }
+
+func (c *console) showSubmission(v *visit, code int, refusal *failedPage) error {
 	s, err := c.declared(v, v.live == nil)
 	if err != nil {
 		return err
 	}
-	p := submissionPage{Submission: s}
+	p := submissionPage{Submission: s, Refusal: refusal}
 	if s.GetInspection() != "" && v.live == nil { // only the state is live
 		if p.Report, err = c.inspection(v, s.GetId()); err != nil && !rpc.Refused(err) {
 			return err
 		}
 	}
 	p.Chart, p.List = results(v.l, p.Report), c.submissionFiles(v, s)
-	return c.show(v, "submission", p, nil)
+	c.render(v, code, "submission", p)
+	return nil
 }
 
 func results(l *language, r *fournature.Report) chart {
@@ -204,23 +208,4 @@ func (c *console) forms(v *visit) error {
 		return err
 	}
 	return form.Render(v.paper(), h, v.l.lang, form.Kinds()...)
-}
-
-// confirm takes an officer's word for an item that no program can judge.
-func (c *console) confirm(v *visit) error {
-	_, err := c.Submissions.Confirm(v.ctx, &nodepb.ConfirmRequest{Id: v.part("id"), Item: v.value("item"), Result: v.value("result"), Reason: v.value("reason")})
-	return c.then(v, err, "submissions", v.part("id"))
-}
-
-// decide takes a decision, with reasons item by item and others.
-func (c *console) decide(v *visit) error {
-	var reasons []string
-	for _, name := range slices.Sorted(maps.Keys(v.r.Form)) {
-		if item, ok := strings.CutPrefix(name, "item "); ok && v.value(name) != "" {
-			reasons = append(reasons, lines(item+": "+v.value(name))...)
-		}
-	}
-	_, err := c.Submissions.Decide(v.ctx, &nodepb.DecideRequest{Id: v.part("id"), Verdict: v.value("verdict"), Reasons: append(reasons, lines(v.value("reasons"))...),
-		Acknowledgement: v.value("acknowledgement"), RequireAcknowledgement: true})
-	return c.then(v, err, "submissions", v.part("id"))
 }

@@ -26,25 +26,29 @@ func divisionJobs() []Job {
 	}
 }
 
-// divisionChoices returns those in use that fit, the ones of this centre's province first.
+// divisionChoices is [Request.choicesIn] the network's table.
 func (r *Request) divisionChoices(fits func(registry.Division) bool) []Choice {
-	table := r.KnownDivisions()
-	var near, far []Choice
+	return r.choicesIn(r.KnownDivisions(), fits)
+}
+
+// choicesIn returns the divisions in use that fit: those above and below this centre, then the rest of its province, then all others.
+func (r *Request) choicesIn(table *registry.DivisionTable, fits func(registry.Division) bool) []Choice {
+	var line, near, far []Choice
 	for _, d := range table.All() {
 		switch c := (Choice{Value: d.Code, Text: table.FullName(d.Code)}); {
 		case !d.InUse() || !fits(d):
+		case table.Supervises(d.Code, r.Me.GetCode()) || table.Supervises(r.Me.GetCode(), d.Code):
+			line = append(line, c)
 		case d.Code[:2] == r.Me.GetCode()[:2]:
 			near = append(near, c)
 		default:
 			far = append(far, c)
 		}
 	}
-	return append(near, far...)
+	return slices.Concat(line, near, far)
 }
 
-func (r *Request) parentChoices() []Choice {
-	return r.divisionChoices(func(d registry.Division) bool { return d.Level != registry.LevelCounty })
-}
+func canBeParent(d registry.Division) bool { return d.Level != registry.LevelCounty }
 
 func (r *Request) showMoves(moves []*nodepb.DivisionMove) *Section {
 	s := r.table("divisions.moves", "", "column.centre", "divisions.from", "divisions.to", "column.state")
@@ -140,7 +144,7 @@ func editDivision(r *Request) error {
 	f.Submit = r.Text("divisions.preview")
 	row.Name = f.Text("division_name", d.Name, required)
 	if d.Level != registry.LevelProvince {
-		row.Parent = f.Select("parent", d.Parent, required, r.parentChoices())
+		row.Parent = f.Select("parent", d.Parent, required, r.divisionChoices(canBeParent))
 	}
 	row.Until = uint32(f.Number("retired_in", int64(d.Until), 0, int64(now().Year()+1)))
 	row.Successor = f.Select("successor", d.Successor, optional, r.divisionChoices(func(o registry.Division) bool { return o.Code != d.Code }))

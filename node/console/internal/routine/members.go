@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"dengbei/node/internal/areacode"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/typed"
@@ -128,23 +129,27 @@ func invite(r *Request) error {
 	isMember := func(code string) bool {
 		return first(all.GetMembers(), func(m *nodepb.MemberStatus) bool { return m.GetMember().GetCode() == code }) != nil
 	}
-	f := r.form()
-	listed := f.Select("division", "", optional, r.divisionChoices(func(d registry.Division) bool { return !isMember(d.Code) }))
+	f, known := r.form(), r.KnownDivisions()
+	country := areacode.Beside(known)
+	listed := f.Select("division", "", optional, r.choicesIn(country, func(d registry.Division) bool { return !isMember(d.Code) }))
 	req := &nodepb.InviteRequest{Code: listed, Voter: f.Check("voter", len(all.GetMembers()) < 3), ValidSeconds: invitationSeconds(f)}
 	f.Heading("invitation.unlisted")
 	code := typed.Code(f.Text("division_code", "", optional))
 	f.Want((listed == "") != (code == ""), "invitation.one_division")
 	name := f.Text("division_name", "", optional)
-	parent := f.Select("parent", "", optional, r.parentChoices())
+	parent := f.Select("parent", "", optional, r.choicesIn(country, canBeParent))
 	cityCode, cityName := typed.Code(f.Text("city_code", "", optional)), f.Text("city_name", "", optional)
 	if !f.Accepted() {
 		return nil
 	}
-	if listed == "" {
+	if req.Name, req.Parent, req.ParentName = areacode.Entry(known, listed); listed == "" {
 		req.Code, req.Name, req.Parent, req.ParentName = code, name, cmp.Or(cityCode, parent), cityName
-		if _, err := r.KnownDivisions().Entry(req.GetCode(), req.GetName(), req.GetParent(), req.GetParentName()); err != nil {
-			return r.refuse("invitation.bad_division")
+		if cityCode == "" && cityName == "" {
+			req.ParentName, _, _ = areacode.Entry(known, parent)
 		}
+	}
+	if _, err := known.Entry(req.GetCode(), req.GetName(), req.GetParent(), req.GetParentName()); err != nil {
+		return r.refuse("invitation.bad_division")
 	}
 	return showInvitation(r, req)
 }

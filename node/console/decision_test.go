@@ -1,0 +1,79 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc"
+
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry/fournature"
+)
+
+// deciding notes what officers say of a submission. Like a node, it refuses one that fails X-2.
+type deciding struct {
+	nodepb.SubmissionsClient
+	calls []string
+}
+
+func (d *deciding) Confirm(_ context.Context, r *nodepb.ConfirmRequest, _ ...grpc.CallOption) (*nodepb.Submission, error) {
+	d.calls = append(d.calls, fmt.Sprint(r.GetItem(), " ", r.GetResult(), " ", r.GetReason()))
+	if r.GetItem() == "X-2" && r.GetResult() == "fail" {
+		return &nodepb.Submission{State: "refused"}, nil
+	}
+	return &nodepb.Submission{State: "inspected"}, nil
+}
+
+func (d *deciding) Decide(_ context.Context, r *nodepb.DecideRequest, _ ...grpc.CallOption) (*nodepb.Submission, error) {
+	d.calls = append(d.calls, r.GetVerdict())
+	return &nodepb.Submission{}, nil
+}
+
+func TestOneFormConfirmsAllChecks(t *testing.T) {
+	const checks = "check=X-2&check=4-1&check=4-7&"
+	for query, want := range map[string]string{
+		"item=4-7&result=fail&reason=a":                                  "4-7 fail a",
+		checks + "grounds+4-1=a&grounds+4-7=b":                           "4-1 pass a, 4-7 pass b",
+		checks + "reason=all&grounds+4-1=a&failed+4-1=on":                "X-2 pass all, 4-1 fail a, 4-7 pass all",
+		checks + "reason=all&settled+4-1=yes&verdict=accept":             "X-2 pass all, 4-7 pass all, accept",
+		checks + "grounds+4-7=b&verdict=return":                          "4-7 pass b, return",
+		checks + "verdict=accept&acknowledgement=a":                      "accept",
+		checks + "reason=all&grounds+X-2=a&failed+X-2=on&verdict=accept": "X-2 fail a",
+	} {
+		form, _ := url.ParseQuery(query)
+		v, w := visitWith(form)
+		node := &deciding{}
+		c, page := &console{Client: &rpc.Client{Submissions: node}}, (*console).confirm
+		if form.Has("verdict") {
+			page = (*console).decide
+		}
+		if err := page(c, v); err != nil || w.Code != http.StatusSeeOther || strings.Join(node.calls, ", ") != want {
+			t.Errorf("%s: status %d, %v after %q; want %s", query, w.Code, err, node.calls, want)
+		}
+	}
+	v, _ := visitWith(url.Values{"check": {"X-2"}, "failed X-2": {"on"}, "reason": {"all is well"}})
+	if _, unfounded := confirmations(v); !unfounded {
+		t.Error("a check fails on the common grounds")
+	}
+}
+
+func TestRefusedDecisionKeepsWhatWasTyped(t *testing.T) {
+	report := &fournature.Report{Overall: fournature.Open}
+	for _, id := range []string{"4-1", "4-2", "4-7", "X-2"} {
+		report.Items = append(report.Items, fournature.ItemResult{ID: id, Result: fournature.Open})
+	}
+	v, w := visitWith(url.Values{"grounds 4-2": {`a"b`}, "reasons": {"<c>"}})
+	p := submissionPage{Submission: &nodepb.Submission{Id: "ab", State: "inspected"}, Report: report, Refusal: &failedPage{Key: "confirm.unfounded"}}
+	(&console{me: &nodepb.MeReply{Role: "registrar"}}).render(v, http.StatusConflict, "checks", p)
+	page := w.Body.String()
+	for _, text := range []string{`name="grounds 4-2" value="a&#34;b"`, "&lt;c&gt;</textarea>", "Confirm and accept", "which scanner", "first page"} {
+		if !strings.Contains(page, text) || strings.Count(page, "<form") != 1 {
+			t.Fatalf("want one form with %s:\n%s", text, page)
+		}
+	}
+}
