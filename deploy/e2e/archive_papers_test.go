@@ -67,7 +67,7 @@ func (w *walk) deliver(c *started) *delivered {
 		click("#files td a").sees(firstItemTitle).click("#next-file").sees("关于养老服务工作的通知").
 		until(`document.querySelector(".sheet img").getBoundingClientRect().bottom <= innerHeight`).look("viewer-titled").click("#wide").look("viewer-wide").
 		click("#previous-file").sees(firstItemTitle).click("[href$='#files']").
-		until(`document.querySelector("#decide").noValidate = true`).click("[value=accept]").sees("请先确认，或填写未确认即受理的理由")
+		click("[value=accept]").sees("请先确认，或填写未确认即受理的理由")
 	w.as(c, identity.Registrar, "submissions/"+d.submission).fill("[name=acknowledgement]", "已在移交单位查杀病毒").click("[value=accept]")
 	d.number = path.Base(w.reload(c, identity.Registrar, "submissions/"+d.submission, `document.querySelector("#state a[href*=records]")?.pathname`))
 	return d
@@ -148,15 +148,15 @@ func (w *walk) printPapers(c *started, d *delivered) {
 	w.print("forms")
 	w.as(c, identity.Registrar, "submissions/"+d.submission+"/report").sees("件数\t30").sees(deliveredUnit).until(`!document.body.innerText.includes("1 件")`)
 	w.print("report")
-	d.pdf = w.as(c, identity.Registrar, "records/"+d.number).download("[href$='certificate.pdf']", "*.pdf")
+	d.pdf = w.as(c, identity.Registrar, "records/"+d.number).click("[href$='certificate.pdf']").sees(localWarning).download("#anyway", "*.pdf")
 	d.link = w.scan(d.pdf)
-	w.b.click(".main").sees("件数\t30").sees(firstItemTitle)
+	w.as(c, identity.Registrar, "records/"+d.number).click(".main").sees(localWarning).sees("件数\t30").sees(firstItemTitle)
 	if printed := w.scan(w.print("certificate")); printed != d.link {
 		w.t.Errorf("the page leads to %s, and the PDF to %s", printed, d.link)
 	}
 	w.as(c, identity.Registrar, "items?text=养老服务工作的通知").sees("共 1 件").look("search-filled")
 	d.proof = w.as(c, identity.Registrar, "items/"+d.number+"-0001").download("[href$='proof.txt']", "*.item-proof")
-	w.b.click("[href$='/proof']").sees("武汉市档案局")
+	w.b.click("[href$='/proof']").sees(localWarning).sees("武汉市档案局")
 	d.itemLink = w.scan(w.print("item-proof"))
 }
 

@@ -326,6 +326,13 @@ func (b *browser) download(selector, pattern string) (path string) {
 	return path
 }
 
+// unwarnedPDF has the link to a certificate's PDF skip the warning about a local address, and returns its selector.
+func (b *browser) unwarnedPDF() string {
+	const link = "[href*='certificate.pdf']"
+	b.until(`document.querySelector(%q).search = "local=1"`, link)
+	return link
+}
+
 // width is that of a desk for one language and that of a phone for the other.
 func (b *browser) width() int64 { return map[string]int64{"zh-CN": 1280, "en": 390}[b.lang] }
 

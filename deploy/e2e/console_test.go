@@ -209,11 +209,11 @@ func (s *shift) handIn(t *testing.T) {
 	b.mu.Unlock()
 	first := s.here()
 
-	s.as(identity.Custodian, "inspection").look("inspection-desk").click("td a").fill("[name=reason]", "已查看").click("[value=pass]").sees(intake.ReceiptNumber(first))
+	s.as(identity.Custodian, "inspection").look("inspection-desk").click("td a").fill("[name^=grounds]", "已查看").click("[value=pass]").sees(intake.ReceiptNumber(first))
 	s.as(identity.Registrar, "decision").look("decision-desk").click("td a").sees("J001-2026").sees("第一批").sees("限制级", "restricted").
 		look("submission").
 		click(linkToText).until(pageIsShown).look("viewer").click("[href$='#files']").
-		fill("[form=decide]", "请补附身份证明").click("[value=return]").sees("请补附身份证明")
+		fill("[name^=item]", "请补附身份证明").click("[value=return]").sees("请补附身份证明")
 	s.as(identity.Registrant, "").sees("请补正后再移交", "correct it, and submit again")
 
 	s.files["附件/身份证明.txt"] = "已核对"
@@ -227,7 +227,7 @@ func (s *shift) handIn(t *testing.T) {
 	s.number = s.here()
 	s.certificate = textOf(t, b.download("[href$='certificate.txt']", "*.tlog-proof"))
 	s.policyFile(t)
-	if pdf := textOf(t, s.b.download("[href$='certificate.pdf']", "*.pdf")); !strings.HasPrefix(pdf, "%PDF-") {
+	if pdf := textOf(t, s.b.download(s.b.unwarnedPDF(), "*.pdf")); !strings.HasPrefix(pdf, "%PDF-") {
 		t.Errorf("the certificate's PDF begins with %.20q", pdf)
 	}
 	b.click(".main").sees(s.number).until(`(document.querySelector("h1").innerText == "登记证明") == %t`, b.lang != "en").look("certificate")

@@ -133,9 +133,7 @@ func (s *shift) acceptAfterLooking(t *testing.T, y *yearOfItems, path, inside st
 			click("#files td a").until(`document.querySelector(".sheet img")?.naturalWidth > 100`).look("viewer" + extension)
 	}
 	s.b.open(s.sites[identity.Registrar] + "submissions/" + id)
-	for s.b.text(`String(!!document.querySelector("[value=pass]"))`) == "true" { // what no program can judge
-		s.b.fill("[name=reason]", "已查看").click("[value=pass]")
-	}
+	s.b.fill("[name=reason]", "已查看").click("[value=pass]").until(`!document.querySelector("[value=pass]")`) // all that no program can judge
 	s.b.click("[value=accept]").click("#state a[href*=records]").sees("已发证")
 	s.number = s.here()
 }

@@ -110,7 +110,7 @@ func TestLicensedCA(t *testing.T) {
 			}
 			return err
 		})
-		save(name+".pdf", "[href$='certificate.pdf']", "*.pdf")
+		save(name+".pdf", w.b.unwarnedPDF(), "*.pdf")
 		return held
 	}
 	early := register("early")

@@ -5,7 +5,6 @@ package e2e
 import (
 	"os"
 
-	"dengbei/node/account"
 	"dengbei/node/escrow"
 	"dengbei/node/identity"
 )
@@ -31,7 +30,7 @@ func (b *browser) chooseShare(file string) *browser {
 }
 
 func (w *walk) saveShares(c *started) {
-	for i, role := range account.First() {
+	for i, role := range c.officers() {
 		w.reload(c, role, "share", `document.querySelector("#collect")`)
 		c.shares[role] = w.look("share").collectShare()
 		file, err := escrow.OpenFile([]byte(textOf(w.t, c.shares[role])), textOf(w.t, c.shares[role]+passphraseSuffix))

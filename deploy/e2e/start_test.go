@@ -31,11 +31,11 @@ import (
 )
 
 // TestStart runs one command for each centre and does everything else in a browser: one centre alone, then three in Hubei, of which
-// one is a county directly under the province, and then the loss and recovery of that county.
+// one is a county directly under the province, and then the loss and recovery of that county. A district with two people joins last.
 func TestStart(t *testing.T) {
 	t.Parallel()
 	if os.Getenv(network.EnvRun) != "1" {
-		t.Skipf("starts three nodes and a browser: set %s=1 to run it", network.EnvRun)
+		t.Skipf("starts four nodes and a browser: set %s=1 to run it", network.EnvRun)
 	}
 	needs(t, "chromium")
 	w := newWalk(t)
@@ -62,7 +62,7 @@ func TestStart(t *testing.T) {
 	w.enrolOfficers(province)
 	w.saveShares(province)
 	w.confirmSheet(province)
-	w.join(county, "join", w.invite(city, "members/invite?id=local", "[name=division_code]", county.code, "[name=division_name]", county.name, "[name=parent]", province.code))
+	w.join(county, "join", w.invite(city, "members/invite?id=local", "[name=division]", county.code))
 	w.enrolOfficers(county)
 	w.run(county) // after a power failure, the browser and the officers go on where they were
 	w.reload(county, identity.Operator, "../healthz", `document.body.innerText.includes('"quorum":true')`)
@@ -105,6 +105,7 @@ func TestStart(t *testing.T) {
 	w.confirmSheet(again)
 	t.Logf("recovery: %d form submissions", w.forms-beforeRecovery)
 	w.download(again, number, "予以登记")
+	w.joinWithTwo(city)
 
 	w.b.mu.Lock()
 	defer w.b.mu.Unlock()
@@ -113,6 +114,33 @@ func TestStart(t *testing.T) {
 	}
 	if w.b.axe == "" {
 		t.Run("Accessible", func(t *testing.T) { t.Skipf("set %s to axe.min.js", envAxe) })
+	}
+}
+
+// joinWithTwo sets up a district with two people. Their third share is meant for an officer of the city, who does not collect it.
+func (w *walk) joinWithTwo(city *started) {
+	c := w.start("420102", "江岸区")
+	c.people, c.third = 2, "superior"
+	invitation := w.invite(city, "members/invite?id=local", "[name=division]", c.code)
+	before := w.forms
+	w.join(c, "join", invitation)
+	w.enrolOfficers(c)
+	w.b.open(c.site + "/setup/").sees("湖北省武汉市江岸区").sees("小型档案馆").until(`document.querySelector("#choose-third")`)
+	w.look("setup-third").fill("select[name=third]", "registrar@"+city.code)
+	w.submit("#choose-third").sees("李静（武汉市）")
+	w.saveShares(c)
+	w.b.open(c.site + "/setup/").sees("尚未领取").until(`!document.querySelector("[href$=sheet]")`)
+	w.run(c) // which loses the uncollected share
+	w.reload(c, identity.Operator, "../setup/", `document.querySelector("#again") && document.body.innerText.includes("尚未保存份额")`)
+	w.submit("[value=envelope]").sees("保管人：王芳")
+	w.saveShares(c)
+	w.b.open(c.site + "/setup/sheet").sees("共 3 份，任意 2 份").sees("保管人：王芳").sees("两张纸条")
+	w.confirmSheet(c)
+	w.as(c, identity.Registrar, "")
+	w.follow("#checklist [href*=archive]")
+	w.register(c, "馆藏")
+	if w.t.Logf("two people: %d form submissions to the first certificate", w.forms-before); w.forms-before > 10 {
+		w.t.Error("want at most 10")
 	}
 }
 
@@ -143,6 +171,8 @@ type started struct {
 	ports      []int  // web, peer, gossip
 	address    string // with the token
 	kill       func()
+	people     int    // 5, or 2: see [started.officers]
+	third      string // with two people, "superior" in place of the envelope
 	sessions   map[identity.Role]string
 	shares     map[identity.Role]string // files
 	caShares   map[identity.Role]string
@@ -165,8 +195,17 @@ func (w *walk) newStarted(code, name string, ports []int) *started {
 	return &started{
 		code: code, name: name, dir: filepath.Join(w.t.TempDir(), code), site: fmt.Sprint("https://127.0.0.1:", ports[0]), ports: ports, kill: func() {},
 		sessions: map[identity.Role]string{}, shares: map[identity.Role]string{}, factors: map[identity.Role][2]string{},
-		caShares: map[identity.Role]string{},
+		caShares: map[identity.Role]string{}, people: len(account.First()),
 	}
+}
+
+// officers returns a role for each person, under which the walk knows them. Of two people, the first also acts as the custodian, and the
+// second as the security administrator and the auditor.
+func (c *started) officers() []identity.Role {
+	if c.people == 2 {
+		return []identity.Role{identity.Operator, identity.Registrar}
+	}
+	return account.First()
 }
 
 type setupAddress struct {
@@ -198,7 +237,7 @@ func (w *walk) run(c *started) {
 	c.address = said.URL
 }
 
-const setupRefusal = "此地址无效或已过期"
+const setupRefusal, localWarning = "此地址无效或已过期", "二维码里是内部地址"
 
 func (w *walk) replaceToken(c *started) {
 	out, err := exec.Command(programs.Dengbei, "start", "--dir", c.dir, "--new-token", "--json").Output()
@@ -237,8 +276,11 @@ func (w *walk) look(name string) *browser {
 func (w *walk) fillIn(c *started) *browser {
 	w.b.fill("[name=authority]", c.name+"档案局", "[name=archive]", c.name+"档案馆", "[name=peer]", fmt.Sprint(c.ports[1]), "[name=gossip]", fmt.Sprint(c.ports[2]))
 	place := map[string][2]string{"420000": {"114.34", "30.55"}, "420100": {"114.30", "30.59"}, "429004": {"113.44", "30.33"}}[c.code]
-	for i, name := range []string{"赵明", "钱红", "孙立", "李静", "周平"} {
+	for i, name := range []string{"赵明", "钱红", "孙立", "李静", "周平"}[:c.people] {
 		w.b.fill(fmt.Sprintf("[name=name%d]", i), name)
+	}
+	if c.people == 2 {
+		w.b.fill("[name=keeper]", "王芳").press("[name=third][value=" + cmp.Or(c.third, "envelope") + "]")
 	}
 	return w.b.fill("[name=longitude]", cmp.Or(place[0], "112.90"), "[name=latitude]", cmp.Or(place[1], "30.40"))
 }
@@ -247,24 +289,29 @@ func (w *walk) found(c *started) {
 	w.b.open(c.site + "/setup/").sees(setupRefusal).open(c.address).open(c.site + "/setup/?lang=" + w.b.lang)
 	w.look("setup-ways")
 	w.follow("[href$=found]")
-	w.look("setup-found").fill("[name=division]", "420000", "[name=code]", c.code, "[name=name]", c.name)
+	w.look("setup-found")
+	w.follow(fmt.Sprintf("[href$='people=%d']", c.people)).fill("[name=division]", c.name)
 	w.fillIn(c)
-	w.submit(".main").sees("湖北省武汉市")
+	w.submit(".main").sees(c.name + " " + c.code)
 }
 
 func (w *walk) join(c *started, way, invitation string) {
 	w.b.open(c.address).open(c.site + "/setup/?lang=" + w.b.lang)
 	w.follow("[href$=" + way + "]")
-	w.look("setup-"+way).fill("[name=invitation]", invitation)
+	w.look("setup-" + way)
+	w.follow(fmt.Sprintf("[href$='people=%d']", c.people)).fill("[name=invitation]", invitation)
 	w.fillIn(c)
 	w.submit(".main")
 }
 
 func (w *walk) enrolOfficers(c *started) {
-	w.b.until(`document.querySelectorAll(".link").length == 5`)
+	w.b.until(`document.querySelectorAll(".link").length == %d`, c.people)
 	links := strings.Fields(w.look("setup-officers").text(`[...document.querySelectorAll(".link")].map(l => l.innerText).join(" ")`))
-	for i, role := range account.First() {
+	for i, role := range c.officers() {
 		w.enrol(c, role, links[i], "").sees("我的密钥份额")
+	}
+	if first, second := c.sessions[identity.Operator], c.sessions[identity.Registrar]; c.people == 2 {
+		c.sessions[identity.Custodian], c.sessions[identity.Security], c.sessions[identity.Auditor] = first, second, second
 	}
 	w.b.open(links[0]).sees("此链接无效").sees("此链接已于")
 	w.look("enrol-used")
@@ -384,7 +431,7 @@ func (w *walk) register(c *started, content string) string {
 	w.submit(".main").until(`document.querySelector("#hand-in")`).choose("#folder", lay(w.t, map[string]string{"正文.txt": content})).sees("1 个文件").
 		fill("[name=secrecy]", "GK")
 	submission := path.Base(w.submit(".main").sees("完整检测报告").text("location.pathname"))
-	w.as(c, identity.Registrar, "submissions/"+submission).fill("[name=acknowledgement]", "已当面核对")
+	w.as(c, identity.Registrar, "submissions/"+submission).fill("[name=reason]", "已查杀病毒，并当面核对")
 	w.submit("[value=accept]")
 	number := path.Base(w.reload(c, identity.Registrar, "submissions/"+submission, `document.querySelector("#state a[href*=records]")?.pathname`))
 	w.reload(c, identity.Registrar, "records/"+number+"/certificate", fmt.Sprintf(`document.body.innerText.includes(%q) && !document.querySelector("nav")`, number))

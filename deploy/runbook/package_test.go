@@ -127,7 +127,7 @@ func (m *machine) setUpOnPort443() {
 	m.run("mkdir -p /etc/default; echo DENGBEI_LISTEN=127.0.0.1:443 >/etc/default/dengbei; systemctl enable --now dengbei")
 	const curl = "curl -sSkL --fail-with-body -b cookies -c cookies "
 	m.run(curl + `"$(journalctl -u dengbei -o cat | grep -om1 'https://127.0.0.1/setup/[!-~]*')"`)
-	form := "division=330100&authority=杭州市档案局&archive=杭州市档案馆&storage=/var/lib/dengbei&host=127.0.0.1&peer=7400&gossip=7401&longitude=120.2&latitude=30.2"
+	form := "division=330100&authority=杭州市档案局&archive=杭州市档案馆&storage=/var/lib/dengbei&host=127.0.0.1&peer=7400&gossip=7401&longitude=120.2&latitude=30.2&distinct=yes"
 	for i := range account.First() {
 		form += fmt.Sprintf("&name%d=经办人%[1]d&account%[1]d=officer%[1]d", i)
 	}

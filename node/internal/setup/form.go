@@ -3,7 +3,6 @@ package setup
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
 	"math"
 	"net"
@@ -36,30 +35,24 @@ func ways() []way { return []way{wayFound, wayJoin, wayRecover} }
 type form struct {
 	Way        way       `json:"way"`
 	Invitation string    `json:"invitation,omitempty"`
-	Division   string    `json:"division,omitempty"` // code, chosen from the list
+	Division   string    `json:"division,omitempty"` // name or code, from the list
 	Unlisted   unlisted  `json:"unlisted,omitzero"`
 	Authority  string    `json:"authority"`
 	Archive    string    `json:"archive"`
 	Storage    string    `json:"storage"`
-	Officers   []officer `json:"officers"` // one for each of [roles]
+	Officers   []officer `json:"officers"`
 	Host       string    `json:"host"`
 	PeerPort   string    `json:"peer_port"`
 	GossipPort string    `json:"gossip_port"`
 	Longitude  string    `json:"longitude,omitempty"`
 	Latitude   string    `json:"latitude,omitempty"`
 	Network    string    `json:"network,omitempty"`
-}
+	PublicURL  string    `json:"public_url,omitempty"`
 
-// unlisted is a founder's division that is not built in. It lies in the one chosen from the list, directly or through a city.
-type unlisted struct {
-	Code     string `json:"code"`
-	Name     string `json:"name"`
-	City     string `json:"city,omitempty"`
-	CityName string `json:"city_name,omitempty"`
+	Distinct bool   `json:"distinct,omitempty"` // officers with similar names are different people
+	Superior bool   `json:"superior,omitempty"` // with two people, the third share goes to an officer of the superior, not into an envelope
+	Keeper   string `json:"keeper,omitempty"`   // of the envelope
 }
-
-// roles are the rows of the form: the smallest staff, and an optional second registrar.
-func roles() []identity.Role { return append(account.First(), identity.Registrar) }
 
 // blankForm proposes the ports that lie as far below the web port as the defaults do.
 func blankForm(dir, host string, webPort int) form {
@@ -67,38 +60,36 @@ func blankForm(dir, host string, webPort int) form {
 	if peer < 1024 {
 		peer = 7400
 	}
-	f := form{Storage: dir, Host: host, PeerPort: strconv.Itoa(peer), GossipPort: strconv.Itoa(peer + 1)}
-	for _, role := range roles() {
-		f.Officers = append(f.Officers, officer{Role: role, Account: string(role)})
-	}
-	f.Officers[len(f.Officers)-1].Account += "2"
-	return f
+	return form{Storage: dir, Host: host, PeerPort: strconv.Itoa(peer), GossipPort: strconv.Itoa(peer + 1), Officers: proposal(fewestPeople)}
+}
+
+func textOf(values url.Values, name string) string {
+	return strings.TrimSpace(strings.ToValidUTF8(values.Get(name), "?"))
 }
 
 func readForm(w way, values url.Values) form {
-	text := func(name string) string { return strings.TrimSpace(strings.ToValidUTF8(values.Get(name), "?")) }
+	text := func(name string) string { return textOf(values, name) }
 	ascii := func(name string) string { return typed.Compact(text(name)) } // undoes what an input method or a chat has added
 	f := form{
 		Way: w, Invitation: ascii("invitation"), Division: ascii("division"), Authority: text("authority"), Archive: text("archive"),
 		Storage: text("storage"), Host: strings.Trim(ascii("host"), "[]"), PeerPort: ascii("peer"), GossipPort: ascii("gossip"),
 		Longitude: ascii("longitude"), Latitude: ascii("latitude"), Network: strings.ToLower(ascii("network")),
 		Unlisted: unlisted{Code: ascii("code"), Name: text("name"), City: ascii("parent"), CityName: text("parent_name")},
+		Officers: readOfficers(values), Distinct: values.Has("distinct"), PublicURL: strings.ToLower(ascii("public_url")),
+		Superior: w != wayFound && text("third") == "superior", Keeper: text("keeper"),
 	}
-	for i, role := range roles() {
-		f.Officers = append(f.Officers, officer{Role: role, FullName: text(fmt.Sprint("name", i)), Account: strings.ToLower(ascii(fmt.Sprint("account", i)))})
+	if f.PublicURL != "" && !strings.Contains(f.PublicURL, "://") {
+		f.PublicURL = "https://" + f.PublicURL
 	}
 	return f
-}
-
-// named returns the officers without the optional row, if that was left empty.
-func (f form) named() []officer {
-	return slices.DeleteFunc(slices.Clone(f.Officers), func(o officer) bool { return o.FullName == "" })
 }
 
 // problem is what a person has to correct, as a text of the catalogue.
 type problem struct {
 	Key, Value string
-	Detail     string // in English, for whoever is asked for help
+	Role       identity.Role // in place of Value
+	Candidates []string      // divisions that may be meant
+	Detail     string        // in English, for whoever is asked for help
 }
 
 // Error implements error.
@@ -111,11 +102,15 @@ func (f form) plan(dir string, listen *net.TCPAddr, used string) (plan, error) {
 	if err := p.identify(); err != nil {
 		return p, err
 	}
-	if f.Authority == "" || f.Archive == "" || !account.ValidFullName(f.Authority) || !account.ValidFullName(f.Archive) {
+	p.proposeNames()
+	if f := p.Form; f.Authority == "" || f.Archive == "" || !account.ValidFullName(f.Authority) || !account.ValidFullName(f.Archive) {
 		return p, &problem{Key: "problem.names"}
 	}
 	if err := f.checkOfficers(); err != nil {
 		return p, err
+	}
+	if f.PublicURL != "" && !config.ValidPublicURL(f.PublicURL) {
+		return p, &problem{Key: "problem.public_url", Value: f.PublicURL}
 	}
 	if err := p.place(); err != nil {
 		return p, err
@@ -136,49 +131,12 @@ func (p *plan) identify() error {
 		p.Code, p.Network = token.Code, token.Network
 		return nil
 	}
-	d, err := registry.BuiltinDivisions().Of(p.Form.Division)
-	if err != nil || !d.InUse() {
-		return &problem{Key: "problem.division"}
-	}
-	p.Code = d.Code
-	if u := p.Form.Unlisted; u != (unlisted{}) {
-		p.Code, p.Division = u.Code, config.Division{Name: u.Name, Parent: cmp.Or(u.City, d.Code), ParentName: u.CityName}
-		if _, err := registry.FoundingDivisions(u.Code, u.Name, p.Division.Parent, u.CityName); err != nil {
-			return &problem{Key: "problem.unlisted", Value: u.Code + " " + u.Name, Detail: err.Error()}
-		}
-		if (u.City == "") != (u.CityName == "") || !strings.HasPrefix(u.Code, d.Code[:2]) { // a mistyped code would stay for ever
-			return &problem{Key: "problem.unlisted", Value: u.Code + " " + u.Name}
-		}
+	if err := p.locate(); err != nil {
+		return err
 	}
 	p.Network = cmp.Or(p.Form.Network, "dengbei-"+p.Code)
 	if !validNetwork(p.Network, p.Code) {
 		return &problem{Key: "problem.network"}
-	}
-	return nil
-}
-
-func (f form) checkOfficers() error {
-	for _, o := range f.Officers[:len(account.First())] {
-		if o.FullName == "" {
-			return &problem{Key: "problem.staff"}
-		}
-	}
-	officers := f.named()
-	for i, o := range officers {
-		switch {
-		case !account.ValidFullName(o.FullName):
-			return &problem{Key: "problem.person", Value: o.FullName}
-		case !identity.ValidAccount(o.Account) || slices.Contains([]string{archiveUnit, action, "node", "ca"}, o.Account):
-			return &problem{Key: "problem.account", Value: o.Account}
-		}
-		for _, other := range officers[:i] {
-			if typed.Compact(other.FullName) == typed.Compact(o.FullName) {
-				return &problem{Key: "problem.twice", Value: o.FullName}
-			}
-			if other.Account == o.Account {
-				return &problem{Key: "problem.account", Value: o.Account}
-			}
-		}
 	}
 	return nil
 }

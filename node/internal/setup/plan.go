@@ -55,6 +55,7 @@ type configFile struct {
 	Centre         string          `yaml:"centre"`
 	Division       config.Division `yaml:"division,omitempty"`
 	AuthorityName  string          `yaml:"authority_name"`
+	PublicURL      string          `yaml:"public_url,omitempty"`
 	Peer           config.Endpoint `yaml:"peer"`
 	Gossip         config.Endpoint `yaml:"gossip"`
 	Web            config.Endpoint `yaml:"web"`
@@ -101,7 +102,9 @@ func (p plan) carryOut(ctx context.Context, dir string) error {
 	if err := removeInitialCredentials(c); err != nil {
 		return err
 	}
-	if err := progressFile(c).Save(progress{Archive: p.Form.Archive, Officers: p.Form.named()}); err != nil {
+	begun := progress{Archive: p.Form.Archive, Officers: p.Form.named(), Keeper: p.Form.Keeper}
+	begun.Superior = p.Form.Superior && len(begun.Officers) == fewestPeople
+	if err := progressFile(c).Save(begun); err != nil {
 		return err
 	}
 	if c.DataDir == dir {
@@ -109,7 +112,7 @@ func (p plan) carryOut(ctx context.Context, dir string) error {
 	}
 	text, err := yaml.Marshal(configFile{
 		DataDir: c.DataDir, Centre: c.Centre, Peer: c.Peer, Gossip: c.Gossip, Web: c.Web, WebCertificate: webCertificate, WebKey: webKey,
-		Division: c.Division, AuthorityName: c.AuthorityName, Longitude: c.Longitude, Latitude: c.Latitude,
+		Division: c.Division, AuthorityName: c.AuthorityName, Longitude: c.Longitude, Latitude: c.Latitude, PublicURL: p.Form.PublicURL,
 	})
 	if err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
@@ -17,10 +18,17 @@ type progress struct {
 	Archive  string    `json:"archive"`
 	Officers []officer `json:"officers"`
 
+	// Of the third share beside two officers.
+	Superior bool   `json:"superior,omitempty"` // it goes to an officer of the superior, not into the envelope
+	Third    string `json:"third,omitempty"`    // that officer, once chosen
+	Keeper   string `json:"keeper,omitempty"`   // of the envelope
+
 	Examined  bool       `json:"examined,omitempty"` // Lost is known
 	Lost      bool       `json:"lost,omitempty"`     // the registry has repositories of this centre that are not here
 	Recovered *recovered `json:"recovered,omitempty"`
 	Escrowed  bool       `json:"escrowed,omitempty"` // the bundle that the officers' shares open is registered
+
+	SplitAgain bool `json:"split_again,omitempty"` // shares that were saved earlier in this set-up are outdated
 }
 
 // officer is one of the people named in the form.
@@ -28,6 +36,8 @@ type officer struct {
 	FullName string        `json:"full_name"`
 	Account  string        `json:"account"`
 	Role     identity.Role `json:"role"`
+
+	Further account.RoleSet `json:"further_roles,omitempty"`
 
 	Link string `json:"link,omitempty"` // the secret of the enrolment link
 
@@ -47,8 +57,8 @@ type recovered struct {
 func (p *progress) recovering() bool { return p.Lost && p.Recovered == nil }
 
 // officer returns nil for an account that was not named in the form.
-func (p *progress) officer(account string) *officer {
-	if i := slices.IndexFunc(p.Officers, func(o officer) bool { return o.Account == account }); i >= 0 {
+func (p *progress) officer(name string) *officer {
+	if i := slices.IndexFunc(p.Officers, func(o officer) bool { return o.Account == name }); i >= 0 {
 		return &p.Officers[i]
 	}
 	return nil

@@ -37,11 +37,13 @@ var templates = sync.OnceValue(func() map[string]*template.Template {
 			}
 			return s
 		}
-		functions := template.FuncMap{"t": text, "lang": func() string { return lang }, "origin": weburl.Origin}
+		functions := template.FuncMap{"t": text, "lang": func() string { return lang }, "origin": weburl.Origin, "ordinal": ordinal}
 		all[lang] = template.Must(template.New("pages").Funcs(functions).ParseFS(files, "pages/*.html")) // they are part of the program
 	}
 	return all
 })
+
+func ordinal(index int) int { return index + 1 }
 
 func language(w http.ResponseWriter, r *http.Request) string {
 	if lang := r.URL.Query().Get("lang"); catalogue()[lang] != nil {

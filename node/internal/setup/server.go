@@ -1,14 +1,17 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"dengbei/node/access"
 	"dengbei/node/account"
+	"dengbei/node/config"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/weburl"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -51,7 +54,7 @@ func (s Server) Checklist(ctx context.Context, _ *nodepb.ChecklistRequest) (*nod
 	}
 	add("officers", s.everyRoleSignedIn())
 	if p != nil {
-		reply.Threshold, reply.Shares = threshold, uint32(len(p.Officers))
+		reply.Threshold, reply.Shares = uint32(p.threshold()), uint32(len(p.holders()))
 		if p.Lost {
 			add("recovery", p.Recovered != nil)
 		}
@@ -78,6 +81,7 @@ func (s Server) Checklist(ctx context.Context, _ *nodepb.ChecklistRequest) (*nod
 	if add("escrow", s.escrowed() && recovery.Held(shares.GetCentre())); shares.GetCaHere() {
 		add("ca", recovery.Held(shares.GetCa()) && !shares.GetCaReplacing() && s.c.Cluster.CheckCA(ctx) == nil)
 	}
+	add("address", !config.LocalURL(cmp.Or(s.c.Node.Current().PublicURL, weburl.Origin(s.c.Node.Web.Advertise))))
 	add("record", hasRecord)
 	add("unit", slices.ContainsFunc(units, func(u *registrypb.Unit) bool { return u.GetId() != s.c.Node.Centre+"/"+archiveUnit }))
 	add("copies", holders >= wantedHolders)
@@ -88,7 +92,7 @@ func (s Server) Checklist(ctx context.Context, _ *nodepb.ChecklistRequest) (*nod
 func (s *Service) everyRoleSignedIn() bool {
 	accounts := s.c.Accounts.List()
 	for _, role := range account.First() {
-		if !slices.ContainsFunc(accounts, func(a account.Account) bool { return a.Role == role && a.Active() && !a.SignedIn.IsZero() }) {
+		if !slices.ContainsFunc(accounts, func(a account.Account) bool { return a.Has(role) && a.Active() && !a.SignedIn.IsZero() }) {
 			return false
 		}
 	}

@@ -55,7 +55,8 @@ type Config struct {
 type Service struct {
 	c       Config
 	gate    *gate
-	failure atomic.Pointer[string] // of the job's last attempt
+	failure atomic.Pointer[string]             // of the job's last attempt
+	offered atomic.Pointer[nodepb.SharesReply] // with the superior's officers
 
 	mu       sync.Mutex // guards progress, and is held while it is written
 	progress *progress  // nil when no set-up is under way; replaced, never changed
@@ -72,7 +73,7 @@ func Open(c Config) (*Service, error) {
 	}
 	s := &Service{c: c, gate: newGate(filepath.Dir(c.Node.File())), progress: p}
 	if p != nil && s.sharesLost(p) {
-		p.Escrowed = false
+		p.SplitAgain, p.Escrowed = p.SplitAgain || p.Escrowed, false
 	}
 	return s, s.issueLinks()
 }
@@ -133,8 +134,14 @@ func (s *Service) issueLinks() error {
 		if err == nil { // so that the officer can sign in on the command line too
 			err = rpc.Target{CredentialDir: datadir.CredentialsDir(s.c.Node), Name: o.Account}.Pin(s.c.Node.Centre, s.c.Credential.Load().CA.Raw)
 		}
+		if exists { // its roles may have been changed since
+			o.Role, o.Further = a.Role, a.Further
+		} else if err == nil && o.Further != 0 {
+			err = s.c.Accounts.SetStaffing(account.Small)
+		}
 		if err == nil {
-			err = s.c.Accounts.AssignFirst(account.Assignment{Name: o.Account, Role: o.Role, FullName: o.FullName, Replace: true}, secret, time.Now())
+			first := account.Assignment{Name: o.Account, Role: o.Role, Further: o.Further, FullName: o.FullName, Replace: true}
+			err = s.c.Accounts.AssignFirst(first, secret, time.Now())
 		}
 		if err != nil {
 			return fmt.Errorf("account %s: %w", o.Account, err)
@@ -180,8 +187,11 @@ const (
 // advance takes the steps that are left. It returns how long to wait before the next call, or 0 when all are done.
 func (s *Service) advance(ctx context.Context) (time.Duration, error) {
 	p := s.current()
-	if p == nil || p.Escrowed {
+	if p == nil || p.Escrowed && !p.Superior {
 		return 0, nil
+	}
+	if p.Escrowed { // the envelope may yet take the place of the superior's officer
+		return soon, nil
 	}
 	if !p.Examined {
 		return soon, s.examine(ctx)
@@ -195,10 +205,13 @@ func (s *Service) advance(ctx context.Context) (time.Duration, error) {
 	if err := s.registerArchive(ctx, p.Archive); err != nil {
 		return afterFailure, fmt.Errorf("register the archive as a unit: %w", err)
 	}
-	if err := s.escrow(ctx); err != nil {
+	if p.choosing() {
+		return afterFailure, s.askSuperior(ctx)
+	}
+	if err := s.escrow(ctx, p); err != nil {
 		return afterFailure, fmt.Errorf("escrow: %w", err)
 	}
-	return 0, nil
+	return soon, nil
 }
 
 // examine asks the registry whether this centre was lost, whichever way was chosen in the form.
@@ -260,32 +273,14 @@ func (s *Service) registerArchive(ctx context.Context, name string) error {
 	return s.c.Units.NameArchive(ctx, name)
 }
 
-// threshold is how many of the officers' shares give the keys back. Of five, two may be lost.
-const threshold = 3
-
-// escrow splits again after a crash: nobody gets a share before it has ended.
-func (s *Service) escrow(ctx context.Context) error {
-	var accounts []string
-	for _, o := range s.current().Officers {
-		accounts = append(accounts, o.Account)
-	}
-	if err := s.c.Recovery.SplitAmong(ctx, accounts, threshold); err != nil {
-		return err
-	}
-	if err := s.note("ESCROW", s.c.Node.Centre); err != nil {
-		return err
-	}
-	return s.change(func(p *progress) { p.Escrowed = true })
-}
-
 // complete reports whether only the recovery sheet is left. An officer whose account was closed is not waited for.
 func (s *Service) complete(p *progress) bool {
 	shares, err := s.c.Recovery.Shares()
-	waits := func(o officer) bool {
-		a, _ := s.c.Accounts.Get(o.Account)
-		return !a.Closed && s.shareState(p, o.Account) == "ready"
+	waits := func(holder string) bool {
+		a, _ := s.c.Accounts.Get(holder)
+		return holder != recovery.Envelope && !a.Closed && s.shareState(p, holder) == "ready"
 	}
-	return err == nil && p.Escrowed && recovery.Held(shares.GetCentre()) && !slices.ContainsFunc(p.Officers, waits)
+	return err == nil && p.Escrowed && recovery.Held(shares.GetCentre()) && !slices.ContainsFunc(p.holders(), waits)
 }
 
 // finish ends the set-up, and with it the node's copy of the shares.

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/cluster"
@@ -94,7 +95,7 @@ func filledIn(t *testing.T, dir string) url.Values {
 	}
 	for i, name := range []string{"赵一", "钱二", "孙三", "李四", "周五"} {
 		v.Set(fmt.Sprint("name", i), name)
-		v.Set(fmt.Sprint("account", i), string(roles()[i]))
+		v.Set(fmt.Sprint("account", i), string(account.First()[i]))
 	}
 	return v
 }
@@ -107,7 +108,13 @@ func TestFormIsCheckedBeforeAnythingIsWritten(t *testing.T) {
 		{"division", "330103", "problem.division"}, // out of use
 		{"code", "420100", "problem.unlisted"},
 		{"name", "武汉市", "problem.unlisted"},
-		{"authority", " ", "problem.names"},
+		{"division", "朝阳区", "problem.ambiguous"},
+		{"division", "长沙", "problem.division"},
+		{"authority", strings.Repeat("局", 65), "problem.names"},
+		{"public_url", "http://dengbei.example.gov.cn", "problem.public_url"},
+		{"public_url", "dengbei.example.gov.cn/verify", "problem.public_url"},
+		{"name1", "赵一2", "problem.similar"},
+		{"people", "5", "problem.idle"},
 		{"network", "浙江", "problem.network"},
 		{"name2", "", "problem.staff"},
 		{"name4", "李　四", "problem.twice"},
@@ -144,6 +151,8 @@ func TestUnlistedDivision(t *testing.T) {
 		{"430000", unlisted{Code: "430121", Name: "长沙县", City: "430100", CityName: "长沙市"}, "430100"},
 		{"110000", unlisted{Code: "110108", Name: "海淀区"}, "110000"},
 		{"650000", unlisted{Code: "659001", Name: "石河子市", City: "660000", CityName: "新疆生产建设兵团"}, "660000"},
+		{"长沙市", unlisted{Code: "430199", Name: "新区"}, "430100"},
+		{"长沙县", unlisted{Code: "430199", Name: "新区"}, ""},
 		{"420000", unlisted{Code: "430121", Name: "长沙县"}, ""},
 		{"430000", unlisted{Code: "430121", Name: "长沙县", CityName: "长沙市"}, ""},
 		{"430000", unlisted{Code: "430121", Name: "长沙县", City: "4", CityName: "长沙市"}, ""},

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/beijing"
@@ -23,6 +24,7 @@ func (s *Service) Pages() http.Handler {
 	pages.HandleFunc("GET "+prefix+"sheet", func(w http.ResponseWriter, r *http.Request) { s.show(w, r, http.StatusOK, "sheet") })
 	pages.HandleFunc("POST "+prefix+"sheet", s.confirm)
 	pages.HandleFunc("POST "+prefix+"names", s.correctNames)
+	pages.HandleFunc("POST "+prefix+"third", s.chooseThird)
 	pages.Handle("GET "+prefix+"setup.js", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, files, "pages/setup.js") }))
 	pages.Handle(prefix+"{form}", http.RedirectHandler(prefix, http.StatusSeeOther)) // a window that still shows the form
 	guarded := s.gate.guard(http.NewCrossOriginProtection().Handler(pages))
@@ -42,10 +44,13 @@ type statusPage struct {
 	HoldsCA                          bool
 	Node                             config.Config
 	Day                              string
-	Threshold                        int
+	Shares, Threshold                int
 	Staff                            []officerRow
+	Staffing                         account.Staffing
+	Third                            *thirdRow // nil unless there are two officers
 
 	Examined, Lost, Escrowed bool
+	SplitAgain               bool
 	Recovery                 *nodepb.RecoveryProgress // nil until it has begun
 	Recovered                *recovered
 	Failure                  string
@@ -53,12 +58,36 @@ type statusPage struct {
 	Split                    *nodepb.SplitStatus
 }
 
+// thirdRow is the third holder beside two officers.
+type thirdRow struct {
+	Superior, Choosing bool
+	Offered            []*nodepb.ShareHolder
+	Name               string // of the superior's officer, or of the envelope's keeper
+	Collected          bool   // by that officer
+}
+
+func (s *Service) thirdRow(p *progress, split *nodepb.SplitStatus) *thirdRow {
+	if len(p.Officers) != fewestPeople {
+		return nil
+	} else if !p.Superior {
+		return &thirdRow{Name: p.Keeper}
+	}
+	row := &thirdRow{Superior: true, Choosing: p.choosing(), Offered: s.superiorOfficers(), Name: p.Third}
+	for _, h := range split.GetHolders() {
+		if p.Escrowed && h.GetAccount() == p.Third {
+			row.Name, row.Collected = h.GetName(), len(h.GetDownloads()) > 0
+		}
+	}
+	return row
+}
+
 type officerRow struct {
-	FullName, Account, Role string
-	Number                  int    // of the share
-	Link                    string // empty once it is used
-	State                   string // key of a text
-	Used                    string // when and from where the link was
+	FullName, Account string
+	Roles             []identity.Role
+	Number            int    // of the share
+	Link              string // empty once it is used
+	State             string // key of a text
+	Used              string // when and from where the link was
 }
 
 func (s *Service) show(w http.ResponseWriter, r *http.Request, status int, name string) {
@@ -71,8 +100,9 @@ func (s *Service) show(w http.ResponseWriter, r *http.Request, status int, name 
 	page := statusPage{
 		Centre: s.c.Ledger.State().Divisions().FullName(s.c.Node.Centre), Code: s.c.Node.Centre, Authority: s.c.Node.Current().AuthorityName,
 		Archive: cmp.Or(s.c.Info.ArchiveName(), p.Archive), Network: s.c.Network.GetNetwork(),
-		Origin: s.c.Network.GetOrigin(), CAFingerprint: fmt.Sprintf("%x", identity.Fingerprint(s.c.Credential.Load().CA)), Node: s.c.Node,
-		HoldsCA: s.c.Cluster.CAHolder() == registry.MemberID(s.c.Network.GetMember()), Day: time.Now().In(beijing.Zone).Format(time.DateOnly), Threshold: threshold,
+		Origin: s.c.Network.GetOrigin(), CAFingerprint: fmt.Sprintf("%x", identity.Fingerprint(s.c.Credential.Load().CA)), Node: s.c.Node.Current(),
+		HoldsCA: s.c.Cluster.CAHolder() == registry.MemberID(s.c.Network.GetMember()), Day: time.Now().In(beijing.Zone).Format(time.DateOnly),
+		Shares: len(p.holders()), Threshold: p.threshold(), Staffing: s.c.Accounts.Staffing(), SplitAgain: p.SplitAgain,
 		Examined: p.Examined, Lost: p.Lost, Escrowed: p.Escrowed, Recovery: s.c.Offsite.RecoveryProgress(), Recovered: p.Recovered, Complete: s.complete(p),
 	}
 	if last := s.failure.Load(); failure != nil {
@@ -81,9 +111,9 @@ func (s *Service) show(w http.ResponseWriter, r *http.Request, status int, name 
 		page.Failure = *last
 	}
 	shares, _ := s.c.Recovery.Shares() // the alarms have the error
-	page.Split = shares.GetCentre()
+	page.Split, page.Third = shares.GetCentre(), s.thirdRow(p, shares.GetCentre())
 	for i, o := range p.Officers {
-		row := officerRow{FullName: o.FullName, Account: o.Account, Role: string(o.Role), Number: i + 1, State: "share." + s.shareState(p, o.Account)}
+		row := officerRow{FullName: o.FullName, Account: o.Account, Roles: o.Roles(), Number: i + 1, State: "share." + s.shareState(p, o.Account)}
 		if _, err := s.c.Accounts.OpenLink(o.Link, time.Now()); err == nil {
 			row.Link, row.State = weburl.Origin(s.c.Node.Web.Advertise)+LinkPath(o.Link), "share.invited"
 		}

@@ -19,9 +19,9 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
+	"dengbei/node/internal/areacode"
 	"dengbei/node/internal/reach"
 	"dengbei/node/rpc"
-	"dengbei/registry"
 )
 
 // Wizard serves the set-up pages while there is no node.
@@ -154,19 +154,28 @@ func (w *Wizard) handler() http.Handler {
 // formPage is the form of one way.
 type formPage struct {
 	form
-	Divisions []registry.Division
-	Problem   *problem
-	Loopback  bool
+	Problem  *problem
+	Loopback bool
 }
 
-// NameOf returns a built-in division's name with those above it.
-func (formPage) NameOf(code string) string { return registry.BuiltinDivisions().FullName(code) }
+// Divisions returns the full names of all that are listed.
+func (formPage) Divisions() []string { return fullNames(areacode.Country().All()) }
+
+// Duties returns the roles that can be ticked.
+func (formPage) Duties() []identity.Role { return duties() }
+
+// Headcounts returns the numbers of people that can be chosen.
+func (formPage) Headcounts() (counts []int) {
+	for n := fewestPeople; n <= mostPeople; n++ {
+		counts = append(counts, n)
+	}
+	return counts
+}
 
 func (w *Wizard) listen() *net.TCPAddr { return w.Listener.Addr().(*net.TCPAddr) }
 
 func (w *Wizard) formPage(f form, p *problem) formPage {
-	divisions := slices.DeleteFunc(registry.BuiltinDivisions().All(), func(d registry.Division) bool { return !d.InUse() })
-	return formPage{form: f, Divisions: divisions, Problem: p, Loopback: w.listen().IP.IsLoopback()}
+	return formPage{form: f, Problem: p, Loopback: w.listen().IP.IsLoopback()}
 }
 
 func (w *Wizard) show(out http.ResponseWriter, r *http.Request) {
@@ -188,6 +197,9 @@ func (w *Wizard) show(out http.ResponseWriter, r *http.Request) {
 		f := blankForm(w.Dir, host, w.listen().Port)
 		if w.attempt != nil {
 			f = w.attempt.Form
+		}
+		if people := headcount(r.URL.Query()); people > 0 {
+			f.Officers = proposal(people)
 		}
 		f.Way = chosen
 		render(out, r, http.StatusOK, "form", w.formPage(f, nil))
