@@ -57,6 +57,7 @@ func (c *console) serveReader(v *visit) error {
 	}
 	if err == nil {
 		v.r.Form.Set("as", "zip")
+		v.r.Form.Del("id") // a download would take it for an item's
 		err = c.sendItems(v, &nodepb.GetItemsRequest{Use: u.GetId()})
 	}
 	if err != nil {

@@ -1,11 +1,19 @@
 package console
 
 import (
+	"archive/zip"
+	"bytes"
+	"context"
+	"io"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
+	"google.golang.org/grpc"
+
+	"dengbei/chunkstore/digest"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 )
 
 func TestPagesOfferOnlyWhatLeadsSomewhere(t *testing.T) {
@@ -39,5 +47,52 @@ func TestPagesOfferOnlyWhatLeadsSomewhere(t *testing.T) {
 		if got := w.Body.String(); w.Code != 200 || !strings.Contains(got, tt.want) || strings.Contains(got, tt.not) {
 			t.Errorf("%s: want %q and no %q:\n%s", tt.page, tt.want, tt.not, got)
 		}
+	}
+}
+
+// counterNode serves one opened item, and keeps the IDs of the requests.
+type counterNode struct {
+	nodepb.ReadersClient
+	nodepb.ItemsClient
+	grpc.ClientStream
+	ids     []string
+	replies []*nodepb.GetItemsReply
+}
+
+func (n *counterNode) Serve(_ context.Context, req *nodepb.ServeReaderRequest, _ ...grpc.CallOption) (*nodepb.Use, error) {
+	n.ids = append(n.ids, req.GetId())
+	return &nodepb.Use{Id: req.GetId(), Opened: true}, nil
+}
+
+func (n *counterNode) Get(context.Context, *nodepb.GetItemsRequest, ...grpc.CallOption) (nodepb.Items_GetClient, error) {
+	content := []byte("a")
+	f := &nodepb.ItemFile{Path: "a.txt", SizeBytes: 1, Sha256: digest.Of(content).Hex(), Sm3: digest.OfSM3(content).Hex()}
+	start := &nodepb.ItemStart{Item: &nodepb.Item{Id: formRecord + "-0001", Files: []*nodepb.ItemFile{f}}, Proof: []byte("proof")}
+	n.replies = []*nodepb.GetItemsReply{
+		{Part: &nodepb.GetItemsReply_Start{Start: &nodepb.ItemsStart{Files: 1}}}, {Part: &nodepb.GetItemsReply_Item{Item: start}},
+		{Part: &nodepb.GetItemsReply_File{File: f}}, {Part: &nodepb.GetItemsReply_Data{Data: content}},
+	}
+	return n, nil
+}
+
+func (n *counterNode) Recv() (r *nodepb.GetItemsReply, _ error) {
+	if len(n.replies) == 0 {
+		return nil, io.EOF
+	}
+	r, n.replies = n.replies[0], n.replies[1:]
+	return r, nil
+}
+
+func TestOneFormServesOneReaderAfterAnother(t *testing.T) {
+	node := &counterNode{}
+	for _, reader := range []string{"first", "first", "second"} {
+		w, c := httptest.NewRecorder(), &console{Client: &rpc.Client{Readers: node, Items: node}}
+		c.serve(w, httptest.NewRequest("POST", "/?items=Z1-1&id="+strings.Repeat("a", 32)+"&recipient="+reader, nil), (*console).serveReader)
+		if z, err := zip.NewReader(bytes.NewReader(w.Body.Bytes()), int64(w.Body.Len())); err != nil || len(z.File) != 2 {
+			t.Fatalf("the answer is %q, %v; want a ZIP file with the proof and the file", w.Body, err)
+		}
+	}
+	if ids := node.ids; ids[0] != ids[1] || ids[1] == ids[2] || len(ids[2]) != 32 {
+		t.Errorf("the requests are %q; want one for each reader", ids)
 	}
 }
