@@ -547,6 +547,7 @@ type MeReply struct {
 	Session       string                 `protobuf:"bytes,6,opt,name=session,proto3" json:"session,omitempty"`                                                                           // ID; of a registrant that of its browser, or empty
 	Visitor       bool                   `protobuf:"varint,7,opt,name=visitor,proto3" json:"visitor,omitempty"`                                                                          // of another centre than the one that answers
 	Columns       map[string]string      `protobuf:"bytes,8,rep,name=columns,proto3" json:"columns,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // if asked for: what headings of a unit's catalogues stand for, as its centre has saved it
+	Duties        []*Duty                `protobuf:"bytes,40,rep,name=duties,proto3" json:"duties,omitempty"`                                                                            // of an officer at her own centre, for centres below it
 	Names         map[string]string      `protobuf:"bytes,9,rep,name=names,proto3" json:"names,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`     // for name_of, as far as they are known and the caller may know them
 	Officers      []*Named               `protobuf:"bytes,10,rep,name=officers,proto3" json:"officers,omitempty"`                                                                        // if asked for by one of them: the open accounts
 	Units         []*Named               `protobuf:"bytes,11,rep,name=units,proto3" json:"units,omitempty"`                                                                              // for units_of; none for a registrant
@@ -643,6 +644,13 @@ func (x *MeReply) GetColumns() map[string]string {
 	return nil
 }
 
+func (x *MeReply) GetDuties() []*Duty {
+	if x != nil {
+		return x.Duties
+	}
+	return nil
+}
+
 func (x *MeReply) GetNames() map[string]string {
 	if x != nil {
 		return x.Names
@@ -685,6 +693,99 @@ func (x *MeReply) GetStaffing() string {
 	return ""
 }
 
+// Duty is what an officer does for a lower centre, by its last report.
+type Duty struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Centre        string                 `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"`
+	Auditor       bool                   `protobuf:"varint,2,opt,name=auditor,proto3" json:"auditor,omitempty"`
+	StandIn       bool                   `protobuf:"varint,3,opt,name=stand_in,json=standIn,proto3" json:"stand_in,omitempty"`
+	Reviews       uint32                 `protobuf:"varint,4,opt,name=reviews,proto3" json:"reviews,omitempty"`       // that wait for her as the stand-in
+	Alarms        uint32                 `protobuf:"varint,5,opt,name=alarms,proto3" json:"alarms,omitempty"`         // that wait for her as the auditor
+	Share         string                 `protobuf:"bytes,6,opt,name=share,proto3" json:"share,omitempty"`            // ready, collected or untried; empty: she is not known to hold one
+	Recovering    bool                   `protobuf:"varint,7,opt,name=recovering,proto3" json:"recovering,omitempty"` // the centre waits for shares
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Duty) Reset() {
+	*x = Duty{}
+	mi := &file_node_nodepb_account_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Duty) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Duty) ProtoMessage() {}
+
+func (x *Duty) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_account_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Duty.ProtoReflect.Descriptor instead.
+func (*Duty) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Duty) GetCentre() string {
+	if x != nil {
+		return x.Centre
+	}
+	return ""
+}
+
+func (x *Duty) GetAuditor() bool {
+	if x != nil {
+		return x.Auditor
+	}
+	return false
+}
+
+func (x *Duty) GetStandIn() bool {
+	if x != nil {
+		return x.StandIn
+	}
+	return false
+}
+
+func (x *Duty) GetReviews() uint32 {
+	if x != nil {
+		return x.Reviews
+	}
+	return 0
+}
+
+func (x *Duty) GetAlarms() uint32 {
+	if x != nil {
+		return x.Alarms
+	}
+	return 0
+}
+
+func (x *Duty) GetShare() string {
+	if x != nil {
+		return x.Share
+	}
+	return ""
+}
+
+func (x *Duty) GetRecovering() bool {
+	if x != nil {
+		return x.Recovering
+	}
+	return false
+}
+
 // Named is an entry of a list to choose from.
 type Named struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -698,7 +799,7 @@ type Named struct {
 
 func (x *Named) Reset() {
 	*x = Named{}
-	mi := &file_node_nodepb_account_proto_msgTypes[7]
+	mi := &file_node_nodepb_account_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -710,7 +811,7 @@ func (x *Named) String() string {
 func (*Named) ProtoMessage() {}
 
 func (x *Named) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[7]
+	mi := &file_node_nodepb_account_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -723,7 +824,7 @@ func (x *Named) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Named.ProtoReflect.Descriptor instead.
 func (*Named) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Named) GetId() string {
@@ -762,7 +863,7 @@ type SessionsRequest struct {
 
 func (x *SessionsRequest) Reset() {
 	*x = SessionsRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[8]
+	mi := &file_node_nodepb_account_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -774,7 +875,7 @@ func (x *SessionsRequest) String() string {
 func (*SessionsRequest) ProtoMessage() {}
 
 func (x *SessionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[8]
+	mi := &file_node_nodepb_account_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -787,7 +888,7 @@ func (x *SessionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionsRequest.ProtoReflect.Descriptor instead.
 func (*SessionsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{9}
 }
 
 type SessionsReply struct {
@@ -799,7 +900,7 @@ type SessionsReply struct {
 
 func (x *SessionsReply) Reset() {
 	*x = SessionsReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[9]
+	mi := &file_node_nodepb_account_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -811,7 +912,7 @@ func (x *SessionsReply) String() string {
 func (*SessionsReply) ProtoMessage() {}
 
 func (x *SessionsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[9]
+	mi := &file_node_nodepb_account_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -824,7 +925,7 @@ func (x *SessionsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionsReply.ProtoReflect.Descriptor instead.
 func (*SessionsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *SessionsReply) GetSessions() []*Session {
@@ -843,7 +944,7 @@ type RevokeRequest struct {
 
 func (x *RevokeRequest) Reset() {
 	*x = RevokeRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[10]
+	mi := &file_node_nodepb_account_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -855,7 +956,7 @@ func (x *RevokeRequest) String() string {
 func (*RevokeRequest) ProtoMessage() {}
 
 func (x *RevokeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[10]
+	mi := &file_node_nodepb_account_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -868,7 +969,7 @@ func (x *RevokeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeRequest.ProtoReflect.Descriptor instead.
 func (*RevokeRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RevokeRequest) GetId() string {
@@ -886,7 +987,7 @@ type RevokeReply struct {
 
 func (x *RevokeReply) Reset() {
 	*x = RevokeReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[11]
+	mi := &file_node_nodepb_account_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -898,7 +999,7 @@ func (x *RevokeReply) String() string {
 func (*RevokeReply) ProtoMessage() {}
 
 func (x *RevokeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[11]
+	mi := &file_node_nodepb_account_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -911,7 +1012,7 @@ func (x *RevokeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeReply.ProtoReflect.Descriptor instead.
 func (*RevokeReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{12}
 }
 
 type AddTokenRequest struct {
@@ -926,7 +1027,7 @@ type AddTokenRequest struct {
 
 func (x *AddTokenRequest) Reset() {
 	*x = AddTokenRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[12]
+	mi := &file_node_nodepb_account_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -938,7 +1039,7 @@ func (x *AddTokenRequest) String() string {
 func (*AddTokenRequest) ProtoMessage() {}
 
 func (x *AddTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[12]
+	mi := &file_node_nodepb_account_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -951,7 +1052,7 @@ func (x *AddTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTokenRequest.ProtoReflect.Descriptor instead.
 func (*AddTokenRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AddTokenRequest) GetName() string {
@@ -990,7 +1091,7 @@ type ListAccountsRequest struct {
 
 func (x *ListAccountsRequest) Reset() {
 	*x = ListAccountsRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[13]
+	mi := &file_node_nodepb_account_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1002,7 +1103,7 @@ func (x *ListAccountsRequest) String() string {
 func (*ListAccountsRequest) ProtoMessage() {}
 
 func (x *ListAccountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[13]
+	mi := &file_node_nodepb_account_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1015,7 +1116,7 @@ func (x *ListAccountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAccountsRequest.ProtoReflect.Descriptor instead.
 func (*ListAccountsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{14}
 }
 
 type ListAccountsReply struct {
@@ -1027,7 +1128,7 @@ type ListAccountsReply struct {
 
 func (x *ListAccountsReply) Reset() {
 	*x = ListAccountsReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[14]
+	mi := &file_node_nodepb_account_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1039,7 +1140,7 @@ func (x *ListAccountsReply) String() string {
 func (*ListAccountsReply) ProtoMessage() {}
 
 func (x *ListAccountsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[14]
+	mi := &file_node_nodepb_account_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1052,7 +1153,7 @@ func (x *ListAccountsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAccountsReply.ProtoReflect.Descriptor instead.
 func (*ListAccountsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{14}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListAccountsReply) GetAccounts() []*Account {
@@ -1076,7 +1177,7 @@ type AddAccountRequest struct {
 
 func (x *AddAccountRequest) Reset() {
 	*x = AddAccountRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[15]
+	mi := &file_node_nodepb_account_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1088,7 +1189,7 @@ func (x *AddAccountRequest) String() string {
 func (*AddAccountRequest) ProtoMessage() {}
 
 func (x *AddAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[15]
+	mi := &file_node_nodepb_account_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1101,7 +1202,7 @@ func (x *AddAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddAccountRequest.ProtoReflect.Descriptor instead.
 func (*AddAccountRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *AddAccountRequest) GetAccount() string {
@@ -1159,7 +1260,7 @@ type AddAccountReply struct {
 
 func (x *AddAccountReply) Reset() {
 	*x = AddAccountReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[16]
+	mi := &file_node_nodepb_account_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1171,7 +1272,7 @@ func (x *AddAccountReply) String() string {
 func (*AddAccountReply) ProtoMessage() {}
 
 func (x *AddAccountReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[16]
+	mi := &file_node_nodepb_account_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1184,7 +1285,7 @@ func (x *AddAccountReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddAccountReply.ProtoReflect.Descriptor instead.
 func (*AddAccountReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{16}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *AddAccountReply) GetCertificate() []byte {
@@ -1231,7 +1332,7 @@ type AccountRequest struct {
 
 func (x *AccountRequest) Reset() {
 	*x = AccountRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[17]
+	mi := &file_node_nodepb_account_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1243,7 +1344,7 @@ func (x *AccountRequest) String() string {
 func (*AccountRequest) ProtoMessage() {}
 
 func (x *AccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[17]
+	mi := &file_node_nodepb_account_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1256,7 +1357,7 @@ func (x *AccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountRequest.ProtoReflect.Descriptor instead.
 func (*AccountRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{17}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *AccountRequest) GetAccount() string {
@@ -1275,7 +1376,7 @@ type ResetReply struct {
 
 func (x *ResetReply) Reset() {
 	*x = ResetReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[18]
+	mi := &file_node_nodepb_account_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1287,7 +1388,7 @@ func (x *ResetReply) String() string {
 func (*ResetReply) ProtoMessage() {}
 
 func (x *ResetReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[18]
+	mi := &file_node_nodepb_account_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1300,7 +1401,7 @@ func (x *ResetReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetReply.ProtoReflect.Descriptor instead.
 func (*ResetReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{18}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ResetReply) GetOneTimePassword() string {
@@ -1320,7 +1421,7 @@ type LimitRequest struct {
 
 func (x *LimitRequest) Reset() {
 	*x = LimitRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[19]
+	mi := &file_node_nodepb_account_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1332,7 +1433,7 @@ func (x *LimitRequest) String() string {
 func (*LimitRequest) ProtoMessage() {}
 
 func (x *LimitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[19]
+	mi := &file_node_nodepb_account_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1345,7 +1446,7 @@ func (x *LimitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitRequest.ProtoReflect.Descriptor instead.
 func (*LimitRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{19}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *LimitRequest) GetAccount() string {
@@ -1376,7 +1477,7 @@ type VisitorRequest struct {
 
 func (x *VisitorRequest) Reset() {
 	*x = VisitorRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[20]
+	mi := &file_node_nodepb_account_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1388,7 +1489,7 @@ func (x *VisitorRequest) String() string {
 func (*VisitorRequest) ProtoMessage() {}
 
 func (x *VisitorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[20]
+	mi := &file_node_nodepb_account_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1401,7 +1502,7 @@ func (x *VisitorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VisitorRequest.ProtoReflect.Descriptor instead.
 func (*VisitorRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{20}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *VisitorRequest) GetAccount() string {
@@ -1456,7 +1557,7 @@ type VisitorReply struct {
 
 func (x *VisitorReply) Reset() {
 	*x = VisitorReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[21]
+	mi := &file_node_nodepb_account_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1468,7 +1569,7 @@ func (x *VisitorReply) String() string {
 func (*VisitorReply) ProtoMessage() {}
 
 func (x *VisitorReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[21]
+	mi := &file_node_nodepb_account_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1481,7 +1582,7 @@ func (x *VisitorReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VisitorReply.ProtoReflect.Descriptor instead.
 func (*VisitorReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{21}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *VisitorReply) GetLimits() *Limits {
@@ -1513,6 +1614,8 @@ type Review struct {
 	Reason           string                 `protobuf:"bytes,11,opt,name=reason,proto3" json:"reason,omitempty"`
 	SentenceZh       string                 `protobuf:"bytes,12,opt,name=sentence_zh,json=sentenceZh,proto3" json:"sentence_zh,omitempty"` // what will happen, with every value of the request; empty if an earlier build prepared it
 	SentenceEn       string                 `protobuf:"bytes,13,opt,name=sentence_en,json=sentenceEn,proto3" json:"sentence_en,omitempty"`
+	ReferredTo       string                 `protobuf:"bytes,40,opt,name=referred_to,json=referredTo,proto3" json:"referred_to,omitempty"` // the stand-in who was asked to decide, "<account>@<code>"
+	ReferralReason   string                 `protobuf:"bytes,41,opt,name=referral_reason,json=referralReason,proto3" json:"referral_reason,omitempty"`
 	Collect          bool                   `protobuf:"varint,14,opt,name=collect,proto3" json:"collect,omitempty"`                                 // approving does not carry it out: it runs when its preparer repeats the call
 	FailureReason    string                 `protobuf:"bytes,15,opt,name=failure_reason,json=failureReason,proto3" json:"failure_reason,omitempty"` // of the last attempt to carry it out, "NO_LEADER"
 	Failure          string                 `protobuf:"bytes,16,opt,name=failure,proto3" json:"failure,omitempty"`                                  // in English
@@ -1526,7 +1629,7 @@ type Review struct {
 
 func (x *Review) Reset() {
 	*x = Review{}
-	mi := &file_node_nodepb_account_proto_msgTypes[22]
+	mi := &file_node_nodepb_account_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1538,7 +1641,7 @@ func (x *Review) String() string {
 func (*Review) ProtoMessage() {}
 
 func (x *Review) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[22]
+	mi := &file_node_nodepb_account_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1551,7 +1654,7 @@ func (x *Review) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Review.ProtoReflect.Descriptor instead.
 func (*Review) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{22}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Review) GetId() string {
@@ -1645,6 +1748,20 @@ func (x *Review) GetSentenceEn() string {
 	return ""
 }
 
+func (x *Review) GetReferredTo() string {
+	if x != nil {
+		return x.ReferredTo
+	}
+	return ""
+}
+
+func (x *Review) GetReferralReason() string {
+	if x != nil {
+		return x.ReferralReason
+	}
+	return ""
+}
+
 func (x *Review) GetCollect() bool {
 	if x != nil {
 		return x.Collect
@@ -1705,7 +1822,7 @@ type ListReviewsRequest struct {
 
 func (x *ListReviewsRequest) Reset() {
 	*x = ListReviewsRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[23]
+	mi := &file_node_nodepb_account_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1717,7 +1834,7 @@ func (x *ListReviewsRequest) String() string {
 func (*ListReviewsRequest) ProtoMessage() {}
 
 func (x *ListReviewsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[23]
+	mi := &file_node_nodepb_account_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1730,7 +1847,7 @@ func (x *ListReviewsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReviewsRequest.ProtoReflect.Descriptor instead.
 func (*ListReviewsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{23}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ListReviewsRequest) GetAll() bool {
@@ -1764,7 +1881,7 @@ type ListReviewsReply struct {
 
 func (x *ListReviewsReply) Reset() {
 	*x = ListReviewsReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[24]
+	mi := &file_node_nodepb_account_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1776,7 +1893,7 @@ func (x *ListReviewsReply) String() string {
 func (*ListReviewsReply) ProtoMessage() {}
 
 func (x *ListReviewsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[24]
+	mi := &file_node_nodepb_account_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1789,7 +1906,7 @@ func (x *ListReviewsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReviewsReply.ProtoReflect.Descriptor instead.
 func (*ListReviewsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{24}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ListReviewsReply) GetReviews() []*Review {
@@ -1817,7 +1934,7 @@ type DecideReviewRequest struct {
 
 func (x *DecideReviewRequest) Reset() {
 	*x = DecideReviewRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[25]
+	mi := &file_node_nodepb_account_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1829,7 +1946,7 @@ func (x *DecideReviewRequest) String() string {
 func (*DecideReviewRequest) ProtoMessage() {}
 
 func (x *DecideReviewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[25]
+	mi := &file_node_nodepb_account_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1842,7 +1959,7 @@ func (x *DecideReviewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideReviewRequest.ProtoReflect.Descriptor instead.
 func (*DecideReviewRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{25}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *DecideReviewRequest) GetId() string {
@@ -1916,7 +2033,7 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\fwith_columns\x18\x01 \x01(\bR\vwithColumns\x12\x17\n" +
 	"\aname_of\x18\x02 \x03(\tR\x06nameOf\x12#\n" +
 	"\rwith_officers\x18\x03 \x01(\bR\fwithOfficers\x12\x19\n" +
-	"\bunits_of\x18\x04 \x03(\tR\aunitsOf\"\xf5\x04\n" +
+	"\bunits_of\x18\x04 \x03(\tR\aunitsOf\"\xa4\x05\n" +
 	"\aMeReply\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
@@ -1925,7 +2042,8 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x06limits\x18\x05 \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limits\x12\x18\n" +
 	"\asession\x18\x06 \x01(\tR\asession\x12\x18\n" +
 	"\avisitor\x18\a \x01(\bR\avisitor\x12?\n" +
-	"\acolumns\x18\b \x03(\v2%.dengbei.node.v1.MeReply.ColumnsEntryR\acolumns\x129\n" +
+	"\acolumns\x18\b \x03(\v2%.dengbei.node.v1.MeReply.ColumnsEntryR\acolumns\x12-\n" +
+	"\x06duties\x18( \x03(\v2\x15.dengbei.node.v1.DutyR\x06duties\x129\n" +
 	"\x05names\x18\t \x03(\v2#.dengbei.node.v1.MeReply.NamesEntryR\x05names\x122\n" +
 	"\bofficers\x18\n" +
 	" \x03(\v2\x16.dengbei.node.v1.NamedR\bofficers\x12,\n" +
@@ -1939,7 +2057,17 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\n" +
 	"NamesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"U\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbb\x01\n" +
+	"\x04Duty\x12\x16\n" +
+	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x18\n" +
+	"\aauditor\x18\x02 \x01(\bR\aauditor\x12\x19\n" +
+	"\bstand_in\x18\x03 \x01(\bR\astandIn\x12\x18\n" +
+	"\areviews\x18\x04 \x01(\rR\areviews\x12\x16\n" +
+	"\x06alarms\x18\x05 \x01(\rR\x06alarms\x12\x14\n" +
+	"\x05share\x18\x06 \x01(\tR\x05share\x12\x1e\n" +
+	"\n" +
+	"recovering\x18\a \x01(\bR\n" +
+	"recovering\"U\n" +
 	"\x05Named\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -1989,7 +2117,7 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x06method\x18\x06 \x01(\tR\x06method\"Y\n" +
 	"\fVisitorReply\x12/\n" +
 	"\x06limits\x18\x01 \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limits\x12\x18\n" +
-	"\asession\x18\x02 \x01(\tR\asession\"\xf0\x04\n" +
+	"\asession\x18\x02 \x01(\tR\asession\"\xba\x05\n" +
 	"\x06Review\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x18\n" +
@@ -2008,7 +2136,10 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\vsentence_zh\x18\f \x01(\tR\n" +
 	"sentenceZh\x12\x1f\n" +
 	"\vsentence_en\x18\r \x01(\tR\n" +
-	"sentenceEn\x12\x18\n" +
+	"sentenceEn\x12\x1f\n" +
+	"\vreferred_to\x18( \x01(\tR\n" +
+	"referredTo\x12'\n" +
+	"\x0freferral_reason\x18) \x01(\tR\x0ereferralReason\x12\x18\n" +
 	"\acollect\x18\x0e \x01(\bR\acollect\x12%\n" +
 	"\x0efailure_reason\x18\x0f \x01(\tR\rfailureReason\x12\x18\n" +
 	"\afailure\x18\x10 \x01(\tR\afailure\x12\x12\n" +
@@ -2084,7 +2215,7 @@ func file_node_nodepb_account_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_account_proto_rawDescData
 }
 
-var file_node_nodepb_account_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
+var file_node_nodepb_account_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_node_nodepb_account_proto_goTypes = []any{
 	(*Account)(nil),             // 0: dengbei.node.v1.Account
 	(*Limits)(nil),              // 1: dengbei.node.v1.Limits
@@ -2093,80 +2224,82 @@ var file_node_nodepb_account_proto_goTypes = []any{
 	(*NewSession)(nil),          // 4: dengbei.node.v1.NewSession
 	(*MeRequest)(nil),           // 5: dengbei.node.v1.MeRequest
 	(*MeReply)(nil),             // 6: dengbei.node.v1.MeReply
-	(*Named)(nil),               // 7: dengbei.node.v1.Named
-	(*SessionsRequest)(nil),     // 8: dengbei.node.v1.SessionsRequest
-	(*SessionsReply)(nil),       // 9: dengbei.node.v1.SessionsReply
-	(*RevokeRequest)(nil),       // 10: dengbei.node.v1.RevokeRequest
-	(*RevokeReply)(nil),         // 11: dengbei.node.v1.RevokeReply
-	(*AddTokenRequest)(nil),     // 12: dengbei.node.v1.AddTokenRequest
-	(*ListAccountsRequest)(nil), // 13: dengbei.node.v1.ListAccountsRequest
-	(*ListAccountsReply)(nil),   // 14: dengbei.node.v1.ListAccountsReply
-	(*AddAccountRequest)(nil),   // 15: dengbei.node.v1.AddAccountRequest
-	(*AddAccountReply)(nil),     // 16: dengbei.node.v1.AddAccountReply
-	(*AccountRequest)(nil),      // 17: dengbei.node.v1.AccountRequest
-	(*ResetReply)(nil),          // 18: dengbei.node.v1.ResetReply
-	(*LimitRequest)(nil),        // 19: dengbei.node.v1.LimitRequest
-	(*VisitorRequest)(nil),      // 20: dengbei.node.v1.VisitorRequest
-	(*VisitorReply)(nil),        // 21: dengbei.node.v1.VisitorReply
-	(*Review)(nil),              // 22: dengbei.node.v1.Review
-	(*ListReviewsRequest)(nil),  // 23: dengbei.node.v1.ListReviewsRequest
-	(*ListReviewsReply)(nil),    // 24: dengbei.node.v1.ListReviewsReply
-	(*DecideReviewRequest)(nil), // 25: dengbei.node.v1.DecideReviewRequest
-	nil,                         // 26: dengbei.node.v1.MeReply.ColumnsEntry
-	nil,                         // 27: dengbei.node.v1.MeReply.NamesEntry
-	(*MessagePart)(nil),         // 28: dengbei.node.v1.MessagePart
+	(*Duty)(nil),                // 7: dengbei.node.v1.Duty
+	(*Named)(nil),               // 8: dengbei.node.v1.Named
+	(*SessionsRequest)(nil),     // 9: dengbei.node.v1.SessionsRequest
+	(*SessionsReply)(nil),       // 10: dengbei.node.v1.SessionsReply
+	(*RevokeRequest)(nil),       // 11: dengbei.node.v1.RevokeRequest
+	(*RevokeReply)(nil),         // 12: dengbei.node.v1.RevokeReply
+	(*AddTokenRequest)(nil),     // 13: dengbei.node.v1.AddTokenRequest
+	(*ListAccountsRequest)(nil), // 14: dengbei.node.v1.ListAccountsRequest
+	(*ListAccountsReply)(nil),   // 15: dengbei.node.v1.ListAccountsReply
+	(*AddAccountRequest)(nil),   // 16: dengbei.node.v1.AddAccountRequest
+	(*AddAccountReply)(nil),     // 17: dengbei.node.v1.AddAccountReply
+	(*AccountRequest)(nil),      // 18: dengbei.node.v1.AccountRequest
+	(*ResetReply)(nil),          // 19: dengbei.node.v1.ResetReply
+	(*LimitRequest)(nil),        // 20: dengbei.node.v1.LimitRequest
+	(*VisitorRequest)(nil),      // 21: dengbei.node.v1.VisitorRequest
+	(*VisitorReply)(nil),        // 22: dengbei.node.v1.VisitorReply
+	(*Review)(nil),              // 23: dengbei.node.v1.Review
+	(*ListReviewsRequest)(nil),  // 24: dengbei.node.v1.ListReviewsRequest
+	(*ListReviewsReply)(nil),    // 25: dengbei.node.v1.ListReviewsReply
+	(*DecideReviewRequest)(nil), // 26: dengbei.node.v1.DecideReviewRequest
+	nil,                         // 27: dengbei.node.v1.MeReply.ColumnsEntry
+	nil,                         // 28: dengbei.node.v1.MeReply.NamesEntry
+	(*MessagePart)(nil),         // 29: dengbei.node.v1.MessagePart
 }
 var file_node_nodepb_account_proto_depIdxs = []int32{
 	1,  // 0: dengbei.node.v1.Account.limits:type_name -> dengbei.node.v1.Limits
 	2,  // 1: dengbei.node.v1.NewSession.session:type_name -> dengbei.node.v1.Session
 	1,  // 2: dengbei.node.v1.MeReply.limits:type_name -> dengbei.node.v1.Limits
-	26, // 3: dengbei.node.v1.MeReply.columns:type_name -> dengbei.node.v1.MeReply.ColumnsEntry
-	27, // 4: dengbei.node.v1.MeReply.names:type_name -> dengbei.node.v1.MeReply.NamesEntry
-	7,  // 5: dengbei.node.v1.MeReply.officers:type_name -> dengbei.node.v1.Named
-	7,  // 6: dengbei.node.v1.MeReply.units:type_name -> dengbei.node.v1.Named
-	2,  // 7: dengbei.node.v1.SessionsReply.sessions:type_name -> dengbei.node.v1.Session
-	0,  // 8: dengbei.node.v1.ListAccountsReply.accounts:type_name -> dengbei.node.v1.Account
-	1,  // 9: dengbei.node.v1.LimitRequest.limits:type_name -> dengbei.node.v1.Limits
-	1,  // 10: dengbei.node.v1.VisitorReply.limits:type_name -> dengbei.node.v1.Limits
-	28, // 11: dengbei.node.v1.Review.failure_parts:type_name -> dengbei.node.v1.MessagePart
-	22, // 12: dengbei.node.v1.ListReviewsReply.reviews:type_name -> dengbei.node.v1.Review
-	3,  // 13: dengbei.node.v1.Accounts.SignIn:input_type -> dengbei.node.v1.SignInRequest
-	5,  // 14: dengbei.node.v1.Accounts.Me:input_type -> dengbei.node.v1.MeRequest
-	8,  // 15: dengbei.node.v1.Accounts.Sessions:input_type -> dengbei.node.v1.SessionsRequest
-	10, // 16: dengbei.node.v1.Accounts.Revoke:input_type -> dengbei.node.v1.RevokeRequest
-	12, // 17: dengbei.node.v1.Accounts.AddToken:input_type -> dengbei.node.v1.AddTokenRequest
-	13, // 18: dengbei.node.v1.Accounts.List:input_type -> dengbei.node.v1.ListAccountsRequest
-	15, // 19: dengbei.node.v1.Accounts.Add:input_type -> dengbei.node.v1.AddAccountRequest
-	17, // 20: dengbei.node.v1.Accounts.Reset:input_type -> dengbei.node.v1.AccountRequest
-	19, // 21: dengbei.node.v1.Accounts.Limit:input_type -> dengbei.node.v1.LimitRequest
-	17, // 22: dengbei.node.v1.Accounts.Suspend:input_type -> dengbei.node.v1.AccountRequest
-	17, // 23: dengbei.node.v1.Accounts.Unlock:input_type -> dengbei.node.v1.AccountRequest
-	17, // 24: dengbei.node.v1.Accounts.Close:input_type -> dengbei.node.v1.AccountRequest
-	20, // 25: dengbei.node.v1.Accounts.Visitor:input_type -> dengbei.node.v1.VisitorRequest
-	17, // 26: dengbei.node.v1.AccountRescue.Link:input_type -> dengbei.node.v1.AccountRequest
-	23, // 27: dengbei.node.v1.Reviews.List:input_type -> dengbei.node.v1.ListReviewsRequest
-	25, // 28: dengbei.node.v1.Reviews.Decide:input_type -> dengbei.node.v1.DecideReviewRequest
-	4,  // 29: dengbei.node.v1.Accounts.SignIn:output_type -> dengbei.node.v1.NewSession
-	6,  // 30: dengbei.node.v1.Accounts.Me:output_type -> dengbei.node.v1.MeReply
-	9,  // 31: dengbei.node.v1.Accounts.Sessions:output_type -> dengbei.node.v1.SessionsReply
-	11, // 32: dengbei.node.v1.Accounts.Revoke:output_type -> dengbei.node.v1.RevokeReply
-	4,  // 33: dengbei.node.v1.Accounts.AddToken:output_type -> dengbei.node.v1.NewSession
-	14, // 34: dengbei.node.v1.Accounts.List:output_type -> dengbei.node.v1.ListAccountsReply
-	16, // 35: dengbei.node.v1.Accounts.Add:output_type -> dengbei.node.v1.AddAccountReply
-	18, // 36: dengbei.node.v1.Accounts.Reset:output_type -> dengbei.node.v1.ResetReply
-	0,  // 37: dengbei.node.v1.Accounts.Limit:output_type -> dengbei.node.v1.Account
-	0,  // 38: dengbei.node.v1.Accounts.Suspend:output_type -> dengbei.node.v1.Account
-	0,  // 39: dengbei.node.v1.Accounts.Unlock:output_type -> dengbei.node.v1.Account
-	0,  // 40: dengbei.node.v1.Accounts.Close:output_type -> dengbei.node.v1.Account
-	21, // 41: dengbei.node.v1.Accounts.Visitor:output_type -> dengbei.node.v1.VisitorReply
-	16, // 42: dengbei.node.v1.AccountRescue.Link:output_type -> dengbei.node.v1.AddAccountReply
-	24, // 43: dengbei.node.v1.Reviews.List:output_type -> dengbei.node.v1.ListReviewsReply
-	22, // 44: dengbei.node.v1.Reviews.Decide:output_type -> dengbei.node.v1.Review
-	29, // [29:45] is the sub-list for method output_type
-	13, // [13:29] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	27, // 3: dengbei.node.v1.MeReply.columns:type_name -> dengbei.node.v1.MeReply.ColumnsEntry
+	7,  // 4: dengbei.node.v1.MeReply.duties:type_name -> dengbei.node.v1.Duty
+	28, // 5: dengbei.node.v1.MeReply.names:type_name -> dengbei.node.v1.MeReply.NamesEntry
+	8,  // 6: dengbei.node.v1.MeReply.officers:type_name -> dengbei.node.v1.Named
+	8,  // 7: dengbei.node.v1.MeReply.units:type_name -> dengbei.node.v1.Named
+	2,  // 8: dengbei.node.v1.SessionsReply.sessions:type_name -> dengbei.node.v1.Session
+	0,  // 9: dengbei.node.v1.ListAccountsReply.accounts:type_name -> dengbei.node.v1.Account
+	1,  // 10: dengbei.node.v1.LimitRequest.limits:type_name -> dengbei.node.v1.Limits
+	1,  // 11: dengbei.node.v1.VisitorReply.limits:type_name -> dengbei.node.v1.Limits
+	29, // 12: dengbei.node.v1.Review.failure_parts:type_name -> dengbei.node.v1.MessagePart
+	23, // 13: dengbei.node.v1.ListReviewsReply.reviews:type_name -> dengbei.node.v1.Review
+	3,  // 14: dengbei.node.v1.Accounts.SignIn:input_type -> dengbei.node.v1.SignInRequest
+	5,  // 15: dengbei.node.v1.Accounts.Me:input_type -> dengbei.node.v1.MeRequest
+	9,  // 16: dengbei.node.v1.Accounts.Sessions:input_type -> dengbei.node.v1.SessionsRequest
+	11, // 17: dengbei.node.v1.Accounts.Revoke:input_type -> dengbei.node.v1.RevokeRequest
+	13, // 18: dengbei.node.v1.Accounts.AddToken:input_type -> dengbei.node.v1.AddTokenRequest
+	14, // 19: dengbei.node.v1.Accounts.List:input_type -> dengbei.node.v1.ListAccountsRequest
+	16, // 20: dengbei.node.v1.Accounts.Add:input_type -> dengbei.node.v1.AddAccountRequest
+	18, // 21: dengbei.node.v1.Accounts.Reset:input_type -> dengbei.node.v1.AccountRequest
+	20, // 22: dengbei.node.v1.Accounts.Limit:input_type -> dengbei.node.v1.LimitRequest
+	18, // 23: dengbei.node.v1.Accounts.Suspend:input_type -> dengbei.node.v1.AccountRequest
+	18, // 24: dengbei.node.v1.Accounts.Unlock:input_type -> dengbei.node.v1.AccountRequest
+	18, // 25: dengbei.node.v1.Accounts.Close:input_type -> dengbei.node.v1.AccountRequest
+	21, // 26: dengbei.node.v1.Accounts.Visitor:input_type -> dengbei.node.v1.VisitorRequest
+	18, // 27: dengbei.node.v1.AccountRescue.Link:input_type -> dengbei.node.v1.AccountRequest
+	24, // 28: dengbei.node.v1.Reviews.List:input_type -> dengbei.node.v1.ListReviewsRequest
+	26, // 29: dengbei.node.v1.Reviews.Decide:input_type -> dengbei.node.v1.DecideReviewRequest
+	4,  // 30: dengbei.node.v1.Accounts.SignIn:output_type -> dengbei.node.v1.NewSession
+	6,  // 31: dengbei.node.v1.Accounts.Me:output_type -> dengbei.node.v1.MeReply
+	10, // 32: dengbei.node.v1.Accounts.Sessions:output_type -> dengbei.node.v1.SessionsReply
+	12, // 33: dengbei.node.v1.Accounts.Revoke:output_type -> dengbei.node.v1.RevokeReply
+	4,  // 34: dengbei.node.v1.Accounts.AddToken:output_type -> dengbei.node.v1.NewSession
+	15, // 35: dengbei.node.v1.Accounts.List:output_type -> dengbei.node.v1.ListAccountsReply
+	17, // 36: dengbei.node.v1.Accounts.Add:output_type -> dengbei.node.v1.AddAccountReply
+	19, // 37: dengbei.node.v1.Accounts.Reset:output_type -> dengbei.node.v1.ResetReply
+	0,  // 38: dengbei.node.v1.Accounts.Limit:output_type -> dengbei.node.v1.Account
+	0,  // 39: dengbei.node.v1.Accounts.Suspend:output_type -> dengbei.node.v1.Account
+	0,  // 40: dengbei.node.v1.Accounts.Unlock:output_type -> dengbei.node.v1.Account
+	0,  // 41: dengbei.node.v1.Accounts.Close:output_type -> dengbei.node.v1.Account
+	22, // 42: dengbei.node.v1.Accounts.Visitor:output_type -> dengbei.node.v1.VisitorReply
+	17, // 43: dengbei.node.v1.AccountRescue.Link:output_type -> dengbei.node.v1.AddAccountReply
+	25, // 44: dengbei.node.v1.Reviews.List:output_type -> dengbei.node.v1.ListReviewsReply
+	23, // 45: dengbei.node.v1.Reviews.Decide:output_type -> dengbei.node.v1.Review
+	30, // [30:46] is the sub-list for method output_type
+	14, // [14:30] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_account_proto_init() }
@@ -2182,7 +2315,7 @@ func file_node_nodepb_account_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_account_proto_rawDesc), len(file_node_nodepb_account_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   28,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

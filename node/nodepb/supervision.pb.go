@@ -526,6 +526,7 @@ type LowerCentre struct {
 	Alarms             *AlarmCount            `protobuf:"bytes,11,opt,name=alarms,proto3" json:"alarms,omitempty"`                                                      // absent: the centre did not answer, or runs an earlier release
 	OverdueNotices     uint32                 `protobuf:"varint,12,opt,name=overdue_notices,json=overdueNotices,proto3" json:"overdue_notices,omitempty"`               // of this centre, that it has not replied to in time
 	OverdueUnitNotices uint32                 `protobuf:"varint,13,opt,name=overdue_unit_notices,json=overdueUnitNotices,proto3" json:"overdue_unit_notices,omitempty"` // of its own, that its units and lower centres have not replied to in time
+	Staffing           string                 `protobuf:"bytes,14,opt,name=staffing,proto3" json:"staffing,omitempty"`                                                  // separate or small, by its last report; empty: it has sent none
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -649,6 +650,13 @@ func (x *LowerCentre) GetOverdueUnitNotices() uint32 {
 		return x.OverdueUnitNotices
 	}
 	return 0
+}
+
+func (x *LowerCentre) GetStaffing() string {
+	if x != nil {
+		return x.Staffing
+	}
+	return ""
 }
 
 type CountAlarmsRequest struct {
@@ -958,7 +966,7 @@ const file_node_nodepb_supervision_proto_rawDesc = "" +
 	"\tat_millis\x18\b \x01(\x03R\batMillis\"\x14\n" +
 	"\x12ListCentresRequest\"J\n" +
 	"\x10ListCentresReply\x126\n" +
-	"\acentres\x18\x01 \x03(\v2\x1c.dengbei.node.v1.LowerCentreR\acentres\"\xe3\x03\n" +
+	"\acentres\x18\x01 \x03(\v2\x1c.dengbei.node.v1.LowerCentreR\acentres\"\xff\x03\n" +
 	"\vLowerCentre\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12$\n" +
@@ -974,7 +982,8 @@ const file_node_nodepb_supervision_proto_rawDesc = "" +
 	" \x01(\tR\vdrillResult\x123\n" +
 	"\x06alarms\x18\v \x01(\v2\x1b.dengbei.node.v1.AlarmCountR\x06alarms\x12'\n" +
 	"\x0foverdue_notices\x18\f \x01(\rR\x0eoverdueNotices\x120\n" +
-	"\x14overdue_unit_notices\x18\r \x01(\rR\x12overdueUnitNotices\"\x14\n" +
+	"\x14overdue_unit_notices\x18\r \x01(\rR\x12overdueUnitNotices\x12\x1a\n" +
+	"\bstaffing\x18\x0e \x01(\tR\bstaffing\"\x14\n" +
 	"\x12CountAlarmsRequest\"<\n" +
 	"\n" +
 	"AlarmCount\x12\x12\n" +
