@@ -17,7 +17,6 @@ import (
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/notify"
-	"dengbei/node/rpc"
 	"dengbei/node/space"
 	"dengbei/replication"
 )
@@ -98,6 +97,7 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 	}
 	add(alarm.Stuck, n.services.Pipeline.Stuck()...)
 	add(alarm.Secrecy, n.services.Pipeline.OverdueQuestions(now)...)
+	add(alarm.StandIn, n.services.Superior.Alarms(now)...)
 	add(alarm.Rollback, n.services.Rollbacks.Alarms()...)
 	add(alarm.Lost, n.losses.Alarms()...)
 	if suspects, err := n.services.Preservation.SuspectAlarms(); known(err) {
@@ -168,10 +168,7 @@ func (n *Node) facts(ctx context.Context) notify.Facts {
 func (n *Node) alarmsView() *nodepb.AlarmsReply {
 	reply := &nodepb.AlarmsReply{}
 	for _, a := range n.allAlarms(time.Now()) {
-		reply.Alarms = append(reply.Alarms, &nodepb.Alarm{
-			Id: a.ID(), Kind: string(a.Kind), Severity: string(a.Kind.Severity()), Text: a.Text, SinceMillis: call.MillisOf(a.Since), Times: a.Times,
-			Parts: rpc.PartsOf(a.Message), AcknowledgedBy: a.AcknowledgedBy,
-		})
+		reply.Alarms = append(reply.Alarms, call.AlarmOf(a))
 	}
 	for _, o := range n.notifier.Load().Outcomes() {
 		x := &nodepb.Notification{Rule: o.Rule, AtMillis: call.MillisOf(o.At)}

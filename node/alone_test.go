@@ -355,14 +355,17 @@ func TestNobodyTakesHerOwnSecondStep(t *testing.T) {
 // A method that is named like a second step is tested as one, unless it is known to be something else.
 func TestEverySecondStepIsTested(t *testing.T) {
 	other := map[string]string{
-		"Reviews/Decide":          "the second step of every review",
-		"Disposals/Release":       "follows Disposals/Approve, and is tried with it",
-		"Submissions/Confirm":     "one officer answers a check of what a unit has submitted",
-		"Submissions/Decide":      "one registrar decides on what a unit has submitted",
-		"Registrants/Decide":      "one registrar decides on a unit's application, or enters the unit without one",
-		"Verifications/Decide":    "one registrar answers, as she does her own questions",
-		"SuspectVersions/Confirm": "one officer says that a version is sound",
-		"Uses/Confirm":            "the recipient confirms a restore",
+		"Reviews/Decide":           "the second step of every review",
+		"Appointments/Acknowledge": "each officer confirms for herself that she has read of a decision",
+		"Duties/Acknowledge":       "the auditor at the superior is no officer of the archive",
+		"Duties/Decide":            "Reviews/Decide for the stand-in, who prepares nothing",
+		"Disposals/Release":        "follows Disposals/Approve, and is tried with it",
+		"Submissions/Confirm":      "one officer answers a check of what a unit has submitted",
+		"Submissions/Decide":       "one registrar decides on what a unit has submitted",
+		"Registrants/Decide":       "one registrar decides on a unit's application, or enters the unit without one",
+		"Verifications/Decide":     "one registrar answers, as she does her own questions",
+		"SuspectVersions/Confirm":  "one officer says that a version is sound",
+		"Uses/Confirm":             "the recipient confirms a restore",
 	}
 	second := regexp.MustCompile(`/(Accept|Acknowledge|Approve|Cancel|Confirm|Decide|Lift|Release|Remove)`)
 	for _, full := range access.Methods() {

@@ -39,7 +39,7 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 			n.orFailure(sv.Reinstate.Due(ctx)), n.orFailure(sv.Transfers.DueSteps(ctx)), suspects, items)
 		return &nodepb.DueReply{Items: items}, ctx.Err()
 	}
-	items = append(items, suspects...)
+	items = slices.Concat(items, suspects, sv.Superior.Due(ctx))
 	items = append(items, n.orFailure(sv.Reinstate.Due(ctx))...)
 	deliveries := func(now, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Units.DueDeliveries(ctx, now) }
 	terms := func(now, horizon time.Time) ([]*nodepb.DueItem, error) {

@@ -203,7 +203,7 @@ func (k *keptLogbooks) Ends() (map[string]logbook.Position, error) {
 		}
 	}
 	kept := map[string]logbook.Position{}
-	for _, id := range k.ids {
+	for _, id := range slices.Concat(k.ids, k.n.services.Superior.Audited()) {
 		h, err := state.LogbookHead(id)
 		if errors.Is(err, registry.ErrNotFound) {
 			continue
@@ -254,20 +254,25 @@ type logbooksService struct {
 
 // List tells an auditor of the logbooks of his centre that are here, also of those of earlier enrolments.
 func (s logbooksService) List(ctx context.Context, _ *nodepb.ListLogbooksRequest) (*nodepb.ListLogbooksReply, error) {
-	n := s.n
+	members, err := wiring.MemberIDs(s.n.ledger.State())
+	if err != nil {
+		return nil, err
+	}
+	return s.n.listLogbooks(func(id string) bool {
+		code, _, err := registry.ParseServerID(id)
+		return err == nil && code == rpc.CallerOf(ctx).Subject.Code
+	}, members)
+}
+
+// listLogbooks describes the wanted logbooks that are here, with those of the members that hold a copy.
+func (n *Node) listLogbooks(wanted func(serverID string) bool, members []string) (*nodepb.ListLogbooksReply, error) {
 	entries, err := os.ReadDir(n.cfg.Path("logbooks"))
 	if err != nil {
 		return nil, fmt.Errorf("logbooks: %w", err)
 	}
-	state := n.ledger.State()
-	members, err := wiring.MemberIDs(state)
-	if err != nil {
-		return nil, err
-	}
-	reply := &nodepb.ListLogbooksReply{}
+	state, reply := n.ledger.State(), &nodepb.ListLogbooksReply{}
 	for _, e := range entries {
-		code, _, err := registry.ParseServerID(e.Name())
-		if err != nil || code != rpc.CallerOf(ctx).Subject.Code {
+		if !wanted(e.Name()) {
 			continue
 		}
 		l := &nodepb.Logbook{ServerId: e.Name()}
@@ -313,13 +318,17 @@ func (s logbooksService) Read(req *nodepb.ReadLogbookRequest, stream grpc.Server
 		if err != nil {
 			return err
 		}
-		holder := id == n.serverID && slices.Contains(vouch.Holders(id, members), caller.ServerID())
+		holder := id == n.serverID && (slices.Contains(vouch.Holders(id, members), caller.ServerID()) || n.services.Superior.AuditedAt(caller.Code))
 		if !holder && code != caller.Code {
 			return fmt.Errorf("%s keeps no copy of the logbook of %s: %w", caller, id, rpc.ErrDenied)
 		}
 	} else if caller.Code != code {
 		return fmt.Errorf("%s reads the logbooks of centre %s, this is one of %s: %w", caller, caller.Code, code, rpc.ErrDenied)
 	}
+	return n.sendLogbook(id, req, stream)
+}
+
+func (n *Node) sendLogbook(id string, req *nodepb.ReadLogbookRequest, stream grpc.ServerStreamingServer[nodepb.ReadLogbookReply]) error {
 	dir, after, last := n.cfg.Path("logbooks", id), req.GetAfter(), uint64(math.MaxUint64)
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("logbook of %s: %w", id, rpc.ErrNotFound)

@@ -22,6 +22,9 @@ func (n *Node) namesFor(caller identity.Subject, ids []string) map[string]string
 		if caller.Has(identity.Registrant) && strings.Contains(id, "/") && id != call.RegistrantOf(caller) && !slices.Contains(origins, id) {
 			continue
 		}
+		if _, centre, _ := strings.Cut(id, "@"); centre != "" && centre != n.cfg.Centre && !caller.Officer() {
+			continue
+		}
 		if name := n.nameOf(id); name != "" {
 			names[id] = name
 		}
@@ -29,14 +32,14 @@ func (n *Node) namesFor(caller identity.Subject, ids []string) map[string]string
 	return names
 }
 
-// nameOf returns the name of a centre, of a unit, or of an officer "<account>@<code>" of this centre; nothing if it knows none.
+// nameOf returns the name of a centre, of a unit, or of an officer "<account>@<code>"; nothing if it knows none.
 // The name of a natural person who submits records is sealed, and not returned.
 func (n *Node) nameOf(id string) string {
 	if name, centre, ok := strings.Cut(id, "@"); ok {
 		if a, _ := n.accounts.Get(name); centre == n.cfg.Centre {
 			return a.FullName
 		}
-		return ""
+		return n.services.Superior.Name(id)
 	}
 	if strings.Contains(id, "/") {
 		u, _ := n.ledger.State().Unit(id)

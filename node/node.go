@@ -84,6 +84,8 @@ type Node struct {
 	raft    *consensus.Raft
 	ledger  *ledger.Ledger
 
+	dialPeer func(serverID string) (grpc.ClientConnInterface, error) // for short calls, which dial's files would delay
+
 	// Damage to the state.
 	sound    context.Context // ends when damage is found, which is its cause
 	damaged  context.CancelCauseFunc
@@ -136,6 +138,7 @@ func newNode(cfg config.Config, log *slog.Logger) *Node {
 	n.base.VolumeSet, n.services.Base = volumes.New(cfg), &n.base
 	n.sound, n.damaged = context.WithCancelCause(context.Background())
 	n.dial = func(serverID string) (grpc.ClientConnInterface, error) { return n.peers.Bulk(serverID) }
+	n.dialPeer = func(serverID string) (grpc.ClientConnInterface, error) { return n.peers.Conn(serverID) }
 	n.freeBytes = func() (int64, error) {
 		free, err := space.Free(n.cfg.Path("quarantine"))
 		if err != nil {

@@ -19,7 +19,7 @@ func (n *Node) dualControlConfig() dualcontrol.Config {
 	return dualcontrol.Config{
 		Centre: n.cfg.Centre, ServerID: n.serverID, Log: n.log, Incidents: n.incidents, Stopping: n.stopping, Store: n.reviews, Accounts: n.accounts,
 		Checks: n.preconditions(), Handlers: handlers, Name: n.nameOf, Restrict: n.restrict, Oversee: n.oversee, Audit: n.oversight.Note, Digest: n.digestOf,
-		Subject: n.subjectOf, Code: n.services.Staffing.ApprovalCode,
+		Subject: n.subjectOf, Code: n.services.Staffing.ApprovalCode, StandIn: n.services.Superior.StandIn, Tell: n.services.Superior.Tell,
 	}
 }
 
@@ -29,6 +29,7 @@ func (n *Node) preconditions() call.Checks {
 	for _, s := range []interface{ Preconditions() call.Checks }{
 		accountsService{n: n}, sv.Cluster, sv.Units, sv.Successions, sv.Retrieval, sv.Conversion, sv.Purge, sv.Recovery, sv.Transfers,
 		sv.Rollbacks, sv.Reinstate, sv.Volumes, sv.Administration, sv.Offline, sv.Openings, n.chains(), sv.SingleSignOn, sv.Staffing,
+		sv.Superior,
 	} {
 		maps.Copy(all, s.Preconditions())
 	}

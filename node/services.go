@@ -28,6 +28,7 @@ import (
 	"dengbei/node/internal/setup"
 	"dengbei/node/internal/storage"
 	"dengbei/node/internal/succession"
+	"dengbei/node/internal/superior"
 	"dengbei/node/internal/transfer"
 	"dengbei/node/internal/units"
 	"dengbei/node/internal/verification"
@@ -172,7 +173,13 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterSupervisionServer(s, matters.SupervisionServer{Service: n.services.Matters})
 	nodepb.RegisterCentresServer(s, &centres.Server{
 		Centre: n.cfg.Centre, Keys: n.keys, Ledger: n.ledger, Peers: n.peers, Records: n.services.Records, Matters: n.services.Matters,
-		Offsite: n.services.Offsite, OpenAlarms: n.allAlarms,
+		Offsite: n.services.Offsite, OpenAlarms: n.allAlarms, Staffing: n.services.Superior.Staffing,
 	})
+	nodepb.RegisterSuperiorsServer(s, superior.Server{Service: n.services.Superior})
+	nodepb.RegisterAppointmentsServer(s, superior.AppointmentsServer{Service: n.services.Superior, Referrals: n.dualControl})
+	nodepb.RegisterDutiesServer(s, superior.DutiesServer{
+		Service: n.services.Superior, Referrals: n.dualControl, Shares: n.services.Recovery, Oversee: n.oversee,
+	})
+	nodepb.RegisterLowerLogbooksServer(s, lowerLogbooksService{n: n})
 	nodepb.RegisterDossiersServer(s, n.services.Dossiers)
 }

@@ -22,7 +22,7 @@ func (n *Node) parts() *wiring.Parts {
 		Logbook: n.logbook, Oversight: n.oversight, Rollback: n.rollback,
 
 		Observer: observer{n}, OpenBucket: objectstore.Open, FreeBytes: n.freeBytes, Digest: n.digestOf, Export: n.exportTo,
-		ReadLogbookCopy: n.readLogbookAt, UseNotifications: n.useNotifications, RestartWith: n.restartWith,
+		ReadLogbookCopy: n.readLogbookAt, UseNotifications: n.useNotifications, RestartWith: n.restartWith, DialPeer: n.dialPeer,
 		Notifies: func() bool { return len(n.notifier.Load().Outcomes()) > 0 },
 	}
 }

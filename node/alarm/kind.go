@@ -50,6 +50,7 @@ const (
 	Collector   Kind = "collector"
 	Signer      Kind = "signer"
 	Secrecy     Kind = "secrecy"
+	StandIn     Kind = "stand-in"
 )
 
 // Severity says how soon somebody has to act.
@@ -100,6 +101,7 @@ var kinds = map[Kind]struct {
 	Collector:   {Warning, Security},
 	Signer:      {Critical, Node},
 	Secrecy:     {Critical, Security},
+	StandIn:     {Warning, Security},
 	Volume:      {Critical, Records},
 	Rollback:    {Critical, Node},
 	Interrupted: {Notice, Node},                                                                     // nothing that was acknowledged is lost by it

@@ -27,6 +27,7 @@ type auditPage struct {
 	Earlier    uint64          // the last entry of the next page; 0 if there is none
 	Unreadable int
 	Verdict    *auditVerdict
+	Alarms     []lowerAlarms
 }
 
 type auditVerdict struct {
@@ -45,14 +46,20 @@ type auditFilter struct {
 const searchedEntries = 20000
 
 func (c *console) audit(v *visit) error {
-	all, err := c.Logbooks.List(v.ctx, &nodepb.ListLogbooksRequest{})
-	p := auditPage{Books: all.GetLogbooks()}
+	g, p := c.gather(v), auditPage{Alarms: c.lowerAlarms(v)}
+	if c.hasDuty("audit") {
+		p.Books = need(g, c.LowerLogbooks.List, nil).GetLogbooks()
+	}
+	if !c.hasDuty("audit") || c.may("Logbooks/List") {
+		p.Books = append(p.Books, need(g, c.Logbooks.List, nil).GetLogbooks()...)
+	}
 	for _, b := range p.Books {
-		if b.GetEntries() > 0 && (v.value("book") == "" || v.value("book") == b.GetServerId()) {
+		if id := b.GetServerId(); b.GetEntries() > 0 && id == cmp.Or(v.value("book"), id) && strings.HasPrefix(id, v.value("centre")) {
 			p.Book = b
 		}
 	}
-	if p.Book == nil {
+	err := g.err
+	if p.Book == nil || err != nil {
 		return c.show(v, "audit", p, err)
 	}
 	last, err1 := v.number("last")
@@ -81,7 +88,11 @@ func (c *console) audit(v *visit) error {
 }
 
 func (c *console) auditLines(v *visit, req *nodepb.ReadLogbookRequest, take func(line []byte) error) error {
-	next, stop, err := c.LogbookLines(v.ctx, req)
+	from := c.Client
+	if !strings.HasPrefix(req.GetServerId(), c.me.GetCode()) {
+		from = c.ForLowerLogbooks()
+	}
+	next, stop, err := from.LogbookLines(v.ctx, req)
 	if err != nil {
 		return err
 	}

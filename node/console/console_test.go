@@ -20,6 +20,7 @@ import (
 	"dengbei/node/access"
 	"dengbei/node/alarm"
 	"dengbei/node/identity"
+	"dengbei/node/internal/declaration"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -67,7 +68,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 		if asked["service."+service] = true; catalogue()["en"].has("verb." + verb) { // only common verbs have a name
 			asked["verb."+verb] = true
 		}
-		if access.Of(method).Review != nil {
+		if access.Of(method).Review != nil || declaration.Catalogue()["en"][access.Short(method)].Label != "" { // or a second step
 			asked["act."+access.Short(method)] = true
 		}
 	}

@@ -42,7 +42,7 @@ func (c *console) dueItems(v *visit, g *gathering, alarms []*nodepb.Alarm) (item
 		items = append(items, dueItem{&nodepb.DueItem{Subject: a.Severity().In(v.l.lang), SinceMillis: a.Alarms[0].GetSinceMillis()},
 			a.What(v.l.lang), c.path("alarms"), a.Mood() == "bad"})
 	}
-	items = append(items, c.ownDue(v, g, want(g, "Network/Due", c.Network.Due, nil))...)
+	items = slices.Concat(items, c.ownDue(v, g, want(g, "Network/Due", c.Network.Due, nil)), c.dutiesDue(v))
 	slices.SortStableFunc(items, func(a, b dueItem) int { return a.rank() - b.rank() })
 	return items
 }
@@ -52,6 +52,8 @@ func (c *console) handles(k alarm.Kind) bool {
 	switch {
 	case k == alarm.Conversion, k == alarm.Version:
 		return c.is(identity.Registrar)
+	case k == alarm.StandIn: // each officer has a reminder of her own
+		return false
 	case k == alarm.Inspection:
 		return c.is(identity.Custodian)
 	case k == alarm.Secrecy:
@@ -76,7 +78,7 @@ var dueMethods = map[string]string{
 	"inspection": "Records/Inspect", "pause": "Settings/Change", "quota": "Settings/Change", "time-stamp": "Settings/Change",
 	"chain":    "AuthorityChains/Install",
 	"deletion": "Settings/Change", "share": "Shares/Split", "protection": "Placement/Decide", "opening": "Openings/Decide",
-	"secrecy": "Submissions/Confirm",
+	"secrecy": "Submissions/Confirm", "appointment": "Appointments/Appoint",
 }
 
 // ownDue keeps the reminders that the person can act on. The node has done that for a unit.
@@ -140,7 +142,8 @@ func (c *console) dueItem(v *visit, i *nodepb.DueItem) dueItem {
 		"proposal": {"Reinstatement/Show", "due/recovered"}, "receipt": {"Reinstatement/Show", "due/recovered"},
 		"transfer": {"Custody/List", "transfers"}, "custody": {"Custody/Show", "transfers/show?id=" + i.GetSubject()},
 		"supervision": {"Supervision/Show", "matters/" + i.GetSubject()}, "purge": {"Purges/Show", "records/purge-progress?id=" + i.GetSubject()},
-		"request": {"Uses/Show", "uses/" + i.GetSubject()},
+		"request":  {"Uses/Show", "uses/" + i.GetSubject()},
+		"stand-in": {"Appointments/Show", "people/superior"}, "appointment": {"Appointments/Appoint", "people/appoint"},
 		"secrecy": {"Submissions/Confirm", "submissions?state=inspected&registrant=" + i.GetSubject()},
 	}[i.GetKind()]
 	if i.GetKind() == "decision" && !c.may(where[0]) {

@@ -49,7 +49,8 @@ func roleWork() map[identity.Role][]string {
 func (c *console) allowed(paths []string) []string {
 	pages := Pages()
 	return slices.DeleteFunc(paths, func(path string) bool {
-		return !slices.ContainsFunc(pages, func(p Page) bool { return strings.TrimPrefix(p.Pattern, "GET /") == path && c.may(p.Method) })
+		return !c.hasDuty(path) &&
+			!slices.ContainsFunc(pages, func(p Page) bool { return strings.TrimPrefix(p.Pattern, "GET /") == path && c.may(p.Method) })
 	})
 }
 

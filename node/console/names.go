@@ -90,6 +90,9 @@ func (c *console) name(v *visit, id string) string {
 
 // person returns the name of an account's holder, or of the unit that signs in with it. A first account without one is called as its role.
 func (c *console) person(v *visit, account, centre string) string {
+	if own, code, ok := strings.Cut(account, "@"); ok { // of a superior centre
+		account, centre = own, code
+	}
 	name := certificate.Printable(cmp.Or(c.lookUp(v, account+"@"+centre), c.lookUp(v, centre+"/"+account)))
 	if name == "" {
 		name = v.l.word("role", account)

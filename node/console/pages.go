@@ -27,6 +27,7 @@ func Pages() []Page {
 		page("POST /alarms/test", "Operation/Notify", (*c).testNotifications),
 		page("GET /reviews", "Reviews/List", (*c).reviews),
 		page("POST /reviews/{id}", "Reviews/Decide", (*c).decideReview),
+		page("POST /reviews/lower", "Duties/Decide", (*c).decideReferred),
 		page("POST /reviews/{id}/collect", "Reviews/List", (*c).collectReview),
 
 		form("GET /hand-in", "Submissions/Submit", (*c).handIn),
@@ -102,6 +103,7 @@ func Pages() []Page {
 		form("POST /share", "Backups/Present", (*c).presentMyShare),
 
 		page("GET /audit", "Logbooks/List", (*c).audit),
+		page("POST /audit/alarms", "Duties/Acknowledge", (*c).acknowledgeLower),
 		page("GET /people", "Accounts/Sessions", (*c).people),
 		page("POST /people/{account}/suspend", "Accounts/Suspend", (*c).suspend),
 		page("POST /people/{account}/unlock", "Accounts/Unlock", (*c).unlock),

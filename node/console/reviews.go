@@ -16,10 +16,15 @@ type reviewsPage struct {
 	*nodepb.ListReviewsReply
 	All bool // no link to more is needed
 	Me  string
+
+	Referred []referredReviews
 }
 
 func (c *console) reviews(v *visit) error {
 	q := v.r.URL.Query()
+	if c.hasDuty("reviews") && !c.may("Reviews/List") {
+		return c.show(v, "reviews", reviewsPage{ListReviewsReply: &nodepb.ListReviewsReply{}, All: true, Referred: c.referred(v)}, nil)
+	}
 	r, err := c.Reviews.List(v.ctx, &nodepb.ListReviewsRequest{All: q.Has("all"), After: q.Get("after")})
 	if id := v.value("decided"); err == nil && id != "" && !q.Has("all") { // it would vanish from the list without showing its outcome
 		var decided *nodepb.Review
@@ -28,7 +33,7 @@ func (c *console) reviews(v *visit) error {
 			r.Reviews = append([]*nodepb.Review{decided}, others...)
 		}
 	}
-	return c.show(v, "reviews", reviewsPage{r, q.Has("all"), c.me.GetAccount()}, err)
+	return c.show(v, "reviews", reviewsPage{r, q.Has("all"), c.me.GetAccount(), c.referred(v)}, err)
 }
 
 func (c *console) review(v *visit, id string) (*nodepb.Review, error) {

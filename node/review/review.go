@@ -74,6 +74,19 @@ type Review struct {
 	Subject string  `json:"subject,omitempty"` // what it changes: a later act on the same subject makes its result outdated
 	Outcome Outcome `json:"outcome,omitzero"`
 	Unread  bool    `json:"unread,omitempty"` // the next repeat gets the outcome
+
+	Referral Referral `json:"referral,omitzero"`
+}
+
+// Referral asks the stand-in, an officer of a superior centre, to decide on a review.
+type Referral struct {
+	To     string `json:"to"` // "<account>@<code>"
+	By     string `json:"by"`
+	Reason string `json:"reason"`
+
+	// What was prepared, if the act is the second step of a procedure: its request has only an ID.
+	SentenceZh string `json:"sentence_zh,omitempty"`
+	SentenceEn string `json:"sentence_en,omitempty"`
 }
 
 // Open reports whether something is still to come of r.
@@ -223,6 +236,18 @@ func (s *Store) decide(id, by string, next State, reason string, now time.Time) 
 	if approve {
 		r.Until = now.Add(approvedFor)
 	}
+	return r, s.put(r)
+}
+
+// Refer adds a referral to a review that waits.
+func (s *Store) Refer(id string, to Referral, now time.Time) (Review, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.all[id].at(now)
+	if r.State != Waiting {
+		return r, fmt.Errorf("review %.12q does not wait: %w", id, ErrState)
+	}
+	r.Referral = to
 	return r, s.put(r)
 }
 

@@ -98,6 +98,10 @@ type Client struct {
 
 	AuthorityChains nodepb.AuthorityChainsClient
 
+	Appointments  nodepb.AppointmentsClient
+	Duties        nodepb.DutiesClient
+	LowerLogbooks nodepb.LowerLogbooksClient
+
 	Administration nodepb.AdministrationClient
 	Shares         nodepb.SharesClient
 	ShareFiles     nodepb.ShareFilesClient
@@ -225,6 +229,10 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		SingleSignOn:  nodepb.NewSingleSignOnClient(conn),
 
 		AuthorityChains: nodepb.NewAuthorityChainsClient(conn),
+
+		Appointments:  nodepb.NewAppointmentsClient(conn),
+		Duties:        nodepb.NewDutiesClient(conn),
+		LowerLogbooks: nodepb.NewLowerLogbooksClient(conn),
 
 		Administration: nodepb.NewAdministrationClient(conn),
 		Shares:         nodepb.NewSharesClient(conn),

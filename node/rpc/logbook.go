@@ -20,6 +20,13 @@ func (c *Client) LogbookLines(ctx context.Context, req *nodepb.ReadLogbookReques
 	return logbook.Lines(&logbookStream{stream: stream}), stop, nil
 }
 
+// ForLowerLogbooks returns a client on the same connection that lists and reads the logbooks of the lower centres that the caller audits.
+func (c *Client) ForLowerLogbooks() *Client {
+	lower := *c
+	lower.Logbooks = c.LowerLogbooks
+	return &lower
+}
+
 // logbookStream is what a node sends as one text.
 type logbookStream struct {
 	stream nodepb.Logbooks_ReadClient

@@ -3,13 +3,19 @@ package call
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"dengbei/node/identity"
 	"dengbei/node/rpc"
 )
 
-// AccountOf names an officer whatever credential he uses.
-func AccountOf(s identity.Subject) string { return s.Account + "@" + s.Code }
+// AccountOf names an officer whatever credential he uses. The account of a stand-in has her own centre in it already.
+func AccountOf(s identity.Subject) string {
+	if strings.Contains(s.Account, "@") {
+		return s.Account
+	}
+	return s.Account + "@" + s.Code
+}
 
 // RequireOwnCentre refuses callers of other centres: a node takes orders from its own people only.
 func RequireOwnCentre(ctx context.Context, centre string) error {

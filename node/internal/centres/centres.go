@@ -1,5 +1,5 @@
-// Package centres shows a province or a city how the centres below it stand. All but their alarms is read from the registry, so a centre that is
-// offline still has a row.
+// Package centres shows a province or a city how the centres below it stand. All but their alarms and staffing is read from the registry,
+// so a centre that is offline still has a row.
 package centres
 
 import (
@@ -43,6 +43,7 @@ type Server struct {
 	Matters    *matters.Service
 	Offsite    *offsite.Service
 	OpenAlarms func(now time.Time) []alarm.Alarm
+	Staffing   func(code string) string // by the centre's last report
 }
 
 // List implements [nodepb.CentresServer].
@@ -68,6 +69,7 @@ func (s *Server) List(ctx context.Context, _ *nodepb.ListCentresRequest) (*nodep
 	reply, alarms := &nodepb.ListCentresReply{}, s.askAlarms(ctx, members)
 	for i, m := range members {
 		row := &nodepb.LowerCentre{Code: m.GetCode(), Name: state.Divisions().Name(m.GetCode()), Alarms: alarms[i], OverdueNotices: overdue(checks[m.GetCode()], now)}
+		row.Staffing = s.Staffing(m.GetCode())
 		if err := s.fill(ctx, row, facts, now); err != nil {
 			return nil, message.New("about.centre", "centre", m.GetCode()).Wrap(err)
 		}

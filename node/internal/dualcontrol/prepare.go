@@ -36,7 +36,7 @@ func (s *Service) Review(c rpc.Call) (func(error), error) {
 	}
 	stands := func(name string) bool {
 		a, _ := s.cfg.Accounts.Get(name)
-		return mayApprove(a, draft.Act)
+		return mayApprove(a, draft.Act) || name != "" && name == s.cfg.StandIn()
 	}
 	r, err := s.cfg.Store.Begin(draft, unread, stands, time.Now())
 	switch {

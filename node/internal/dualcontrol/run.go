@@ -56,6 +56,9 @@ func (s *Service) run(r review.Review, c rpc.Call) (proto.Message, error) {
 	if err := s.auditUse(r, c); err != nil {
 		return nil, end(nil, err)
 	}
+	if who := &c.Caller.Subject; who.Code != s.cfg.Centre { // for this one call the stand-in is an officer here
+		who.Account, who.Code, who.Roles = s.accountOf(*who), s.cfg.Centre, deciders(r.Act)
+	}
 	ctx, cancel := s.context(c, actionTimeout)
 	defer cancel()
 	reply, err := handle(call.WithApprover(ctx, r.DecidedBy), request)
@@ -64,16 +67,20 @@ func (s *Service) run(r review.Review, c rpc.Call) (proto.Message, error) {
 
 // auditUse writes the entry that names both officers of an action.
 func (s *Service) auditUse(r review.Review, c rpc.Call) error {
+	approver := r.DecidedBy
+	if approver != r.Referral.To {
+		approver += "@" + s.cfg.ServerID
+	}
 	return s.cfg.Audit(logbook.Entry{
 		Action: oversight.ActionReview, Outcome: logbook.Done, Actor: c.Caller.Subject.String(), Session: c.Caller.Session, Address: c.Address, Via: c.Via,
-		Object: r.ID, Reason: "APPROVED_BY " + r.DecidedBy + "@" + s.cfg.ServerID, After: s.cfg.Digest(oversight.Review, r.ID),
+		Object: r.ID, Reason: "APPROVED_BY " + approver, After: s.cfg.Digest(oversight.Review, r.ID),
 	})
 }
 
 // finish records how a running review ended. unread says that its preparer was not there to see it.
 func (s *Service) finish(r review.Review, reply proto.Message, failed error, unread bool) review.Review {
 	state, o := review.Done, review.Outcome{At: time.Now()}
-	if failed == nil && reply != nil {
+	if failed == nil && reply != nil && !isSecondStep(r) { // whose reply has titles that must not outlive their records
 		o.Result, failed = encode(reply)
 	}
 	if failed != nil {

@@ -17,6 +17,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/call"
 	"dengbei/node/internal/declaration"
 	"dengbei/registry/certificate"
 	"dengbei/registry/locale"
@@ -30,6 +31,7 @@ import (
 //	KEY !FIELD     is added if the field is not set
 //
 // The formats are person, centre, unit, degrees, start (of a long ID), and the name of a family of words: {role:role} looks up "role.custodian".
+// That of a message is one of its fields: {records:number}.
 //
 //go:embed locale/*.json
 var localeFiles embed.FS
@@ -65,13 +67,7 @@ func Sentence(lang, method string, request proto.Message, centre string, name fu
 
 func (w writer) message(key string, m protoreflect.Message) string {
 	fields, said := m.Descriptor().Fields(), map[string]bool{}
-	fill := func(text string) string {
-		return place.ReplaceAllStringFunc(text, func(p string) string {
-			parts := place.FindStringSubmatch(p)
-			said[parts[1]] = true
-			return w.field(m, fields.ByName(protoreflect.Name(parts[1])), parts[2])
-		})
-	}
+	fill := func(text string) string { return w.fill(text, m, said) }
 	main := w.texts[key]
 	for i := range fields.Len() {
 		name := string(fields.Get(i).Name())
@@ -96,6 +92,15 @@ func (w writer) message(key string, m protoreflect.Message) string {
 	return strings.Join(slices.DeleteFunc(parts, func(p string) bool { return p == "" }), w.texts["space"])
 }
 
+// fill puts fields of m into the places of a text, and notes them in said.
+func (w writer) fill(text string, m protoreflect.Message, said map[string]bool) string {
+	return place.ReplaceAllStringFunc(text, func(p string) string {
+		parts := place.FindStringSubmatch(p)
+		said[parts[1]] = true
+		return w.field(m, m.Descriptor().Fields().ByName(protoreflect.Name(parts[1])), parts[2])
+	})
+}
+
 func (w writer) field(m protoreflect.Message, f protoreflect.FieldDescriptor, format string) string {
 	if !f.IsList() {
 		return w.value(f, m.Get(f), format)
@@ -110,6 +115,9 @@ func (w writer) field(m protoreflect.Message, f protoreflect.FieldDescriptor, fo
 
 func (w writer) value(f protoreflect.FieldDescriptor, v protoreflect.Value, format string) string {
 	switch name := string(f.Name()); {
+	case f.Kind() == protoreflect.MessageKind && format != "":
+		inner := f.Message().Fields().ByName(protoreflect.Name(format))
+		return w.field(v.Message(), inner, map[string]string{"prepared_by": "person"}[format])
 	case f.Kind() == protoreflect.MessageKind:
 		return w.message(string(f.Message().Name()), v.Message())
 	case f.Kind() == protoreflect.StringKind:
@@ -122,6 +130,8 @@ func (w writer) value(f protoreflect.FieldDescriptor, v protoreflect.Value, form
 		return fmt.Sprintf("%X %X %X %X", sum[0:2], sum[2:4], sum[4:6], sum[6:8])
 	case strings.HasSuffix(name, "_millis"):
 		return time.UnixMilli(v.Int()).In(beijing.Zone).Format("2006-01-02 15:04")
+	case strings.HasSuffix(name, "_seconds") && f.Kind() == protoreflect.Uint64Kind:
+		return w.duration(int64(v.Uint()))
 	case strings.HasSuffix(name, "_seconds"):
 		return w.duration(v.Int())
 	case format == "degrees":
@@ -131,7 +141,7 @@ func (w writer) value(f protoreflect.FieldDescriptor, v protoreflect.Value, form
 }
 
 // plain matches identifiers that need no quotation marks.
-var plain = regexp.MustCompile(`^[\w./-]+$`)
+var plain = regexp.MustCompile(`^[\w./@-]+$`)
 
 // text shows a name or a word for a value that has one. Anything else is quoted, so that it cannot pass for a part of the sentence.
 func (w writer) text(value, format string) string {
@@ -141,7 +151,7 @@ func (w writer) text(value, format string) string {
 	var name string
 	switch format {
 	case "person":
-		name = w.name(value + "@" + w.centre)
+		name = w.name(call.AccountOf(identity.Subject{Account: value, Code: w.centre}))
 	case "centre", "unit":
 		name = w.name(value)
 	case "start":

@@ -23,7 +23,7 @@ type Server struct {
 
 // concerns reports whether a review is the business of an officer.
 func concerns(r review.Review, s identity.Subject) bool {
-	return r.By == s.Account || s.Has(identity.Auditor) || slices.ContainsFunc(deciders(r.Act), s.Has)
+	return r.By == s.Account || r.Referral.To != "" || s.Has(identity.Auditor) || slices.ContainsFunc(deciders(r.Act), s.Has)
 }
 
 // current reports whether a review still needs somebody's attention.
@@ -36,8 +36,9 @@ func (s *Service) view(r review.Review) *nodepb.Review {
 		Id: r.ID, Method: r.Method, Request: r.Request, State: string(r.State), PreparedBy: r.By, PreparedAtMillis: call.MillisOf(r.Prepared),
 		UntilMillis: call.MillisOf(r.Until), Roles: access.Names(deciders(r.Act)), DecidedBy: r.DecidedBy, DecidedAtMillis: call.MillisOf(r.Decided), Reason: r.Reason,
 		Collect: !r.Direct(), FailureReason: r.Outcome.Reason, Failure: r.Outcome.Failure, FailureParts: rpc.PartsOf(r.Outcome.Message),
+		ReferredTo: r.Referral.To, ReferralReason: r.Referral.Reason, SentenceZh: r.Referral.SentenceZh, SentenceEn: r.Referral.SentenceEn,
 	}
-	if request, err := decode(r.Call); err == nil { // else its text stands in
+	if request, err := decode(r.Call); err == nil && !isSecondStep(r) { // else its text stands in
 		v.SentenceZh = Sentence("zh-CN", r.Method, request, s.cfg.Centre, s.cfg.Name)
 		v.SentenceEn = Sentence("en", r.Method, request, s.cfg.Centre, s.cfg.Name)
 	}
@@ -85,31 +86,40 @@ func (s Server) Decide(ctx context.Context, req *nodepb.DecideReviewRequest) (*n
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
+	return s.DecideAsCaller(ctx, req)
+}
+
+// DecideAsCaller is [Server.Decide], also for the stand-in.
+func (s *Service) DecideAsCaller(ctx context.Context, req *nodepb.DecideReviewRequest) (*nodepb.Review, error) {
 	caller, reason := rpc.CallerOf(ctx).Subject, strings.TrimSpace(req.GetReason())
 	r, err := s.cfg.Store.Get(req.GetId(), time.Now())
 	if err != nil {
 		return nil, err
 	}
-	if r.By != caller.Account && !slices.ContainsFunc(deciders(r.Act), caller.Has) {
+	if caller.Code != s.cfg.Centre {
+		if err := s.admitStandIn(r, caller, req.GetApprove()); err != nil {
+			return nil, err
+		}
+	} else if r.By != caller.Account && !slices.ContainsFunc(deciders(r.Act), caller.Has) {
 		return nil, fmt.Errorf("review %s is for the role %s: %w", r.ID, strings.Join(access.Names(deciders(r.Act)), " or "), rpc.ErrDenied)
 	}
 	if req.GetApprove() {
 		r, err = s.approve(ctx, r, reason)
 	} else {
-		r, err = s.cfg.Store.Decide(r.ID, caller.Account, false, reason, time.Now())
+		r, err = s.cfg.Store.Decide(r.ID, s.accountOf(caller), false, reason, time.Now())
 	}
 	if err != nil {
 		return nil, err
 	}
 	v := s.view(r)
-	if r.State == review.Approved && r.DecidedBy == caller.Account { // approving again replaces a code that was lost
+	if r.State == review.Approved && r.DecidedBy == s.accountOf(caller) { // approving again replaces a code that was lost
 		v.Code, err = s.cfg.Code(r.Act)
 	}
 	return v, err
 }
 
 func (s *Service) approve(ctx context.Context, r review.Review, reason string) (review.Review, error) {
-	by, method := rpc.CallerOf(ctx).Subject.Account, access.Full(r.Method)
+	by, method := s.accountOf(rpc.CallerOf(ctx).Subject), access.Full(r.Method)
 	if err := s.cfg.Restrict(method, access.Of(method).Roles); err != nil {
 		return r, err
 	}
@@ -117,6 +127,9 @@ func (s *Service) approve(ctx context.Context, r review.Review, reason string) (
 		return r, nil // the reply to this approval was lost
 	}
 	preparer, err := s.preparer(r)
+	if isSecondStep(r) {
+		preparer, err = rpc.CallerOf(ctx), nil
+	}
 	if err != nil {
 		return r, err
 	}

@@ -44,6 +44,9 @@ type Config struct {
 	Oversee  func(rpc.Call, error) (rpc.End, error)
 	Audit    func(logbook.Entry) error
 	Digest   func(kind, id string) string
+
+	StandIn func() string                              // "<account>@<code>"; empty if there is none
+	Tell    func(r review.Review, approved bool) error // the officers, of her decision
 }
 
 // Service is the reviews of a running node. It is safe for concurrent use.
@@ -71,12 +74,21 @@ func (s *Service) reportInterrupted(r review.Review) {
 	}
 }
 
-// deciders returns the roles that decide on an act.
+// deciders returns the roles that decide on an act; none for one of another build.
 func deciders(a review.Act) []identity.Role {
-	if r := access.Of(access.Full(a.Method)).Review; r != nil {
-		return r.By
+	right := access.Of(access.Full(a.Method))
+	if right.Review != nil {
+		return right.Review.By
 	}
-	return nil // of another build
+	return right.Roles // of a second step that was referred
+}
+
+// accountOf returns who a caller is in reviews: an account of this centre, or "<account>@<code>" for the stand-in.
+func (s *Service) accountOf(caller identity.Subject) string {
+	if caller.Code == s.cfg.Centre {
+		return caller.Account
+	}
+	return call.AccountOf(caller)
 }
 
 // mayApprove reports whether an account may approve an act now.

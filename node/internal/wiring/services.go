@@ -41,6 +41,7 @@ import (
 	"dengbei/node/internal/sso"
 	"dengbei/node/internal/staffing"
 	"dengbei/node/internal/succession"
+	"dengbei/node/internal/superior"
 	"dengbei/node/internal/syslog"
 	"dengbei/node/internal/transfer"
 	"dengbei/node/internal/units"
@@ -134,6 +135,9 @@ func (s *Services) BuildPipeline(p *Parts) {
 // BuildServices builds the services from the bottom up: each knows only those before it.
 func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err error) {
 	c, l := p.Core, s.Base
+	if s.Superior, err = superior.Open(s.SuperiorConfig(p)); err != nil {
+		return err
+	}
 	s.Comparer = replica.NewComparer(replica.Config{
 		ServerID: c.ServerID, Every: c.Config.CompareEvery, Level: cluster.BuildLevel(c.Config), Raft: c.Raft, State: c.Ledger.State,
 		Peers: p.Peers, Incidents: c.Incidents,
@@ -245,7 +249,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Network: p.Network, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger,
 		Outbox: l.Outbox, Losses: p.Losses, Documents: c.Docs, Repositories: l.Repos, Holdings: l.Holdings, Catalogue: s.Catalogue,
 		Pipeline: s.Pipeline, Cluster: s.Cluster, Integrity: s.Integrity, Offsite: s.Offsite, Units: s.Units,
-		Preservation: s.Preservation, Reinstate: s.Reinstate.Restore, Audit: p.Oversight.Note,
+		Preservation: s.Preservation, Reinstate: s.Reinstate.Restore, Audit: p.Oversight.Note, Superior: s.Superior.Officers,
 	})
 	if err := s.Recovery.LoadShares(); err != nil {
 		return err
@@ -287,6 +291,16 @@ func (s *Services) SearchConfig(p *Parts) search.Config {
 	return search.Config{
 		Centre: c.Config.Centre, Log: c.Log, Keys: c.Keys, Peers: p.Peers, Ledger: c.Ledger, Repositories: l.Repos, Lists: s.Lists,
 		Index: s.ItemIndex, Text: s.Renderer.Extract,
+	}
+}
+
+// SuperiorConfig returns the configuration of what officers of a superior centre do.
+func (s *Services) SuperiorConfig(p *Parts) superior.Config {
+	c := p.Core
+	return superior.Config{
+		Centre: c.Config.Centre, Serial: p.Network.GetMember().GetSerial(), Path: c.Config.Path("superior.json"), Log: c.Log,
+		Incidents: c.Incidents, Alarms: c.Alarms, Accounts: p.Accounts, Reviews: p.Reviews, Ledger: c.Ledger, Dial: p.DialPeer,
+		Shares: func() (map[string]string, bool) { return s.Recovery.AtSuperior() },
 	}
 }
 

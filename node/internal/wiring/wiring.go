@@ -5,6 +5,8 @@ package wiring
 import (
 	"context"
 
+	"google.golang.org/grpc"
+
 	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/gossip"
@@ -42,6 +44,7 @@ import (
 	"dengbei/node/internal/sso"
 	"dengbei/node/internal/staffing"
 	"dengbei/node/internal/succession"
+	"dengbei/node/internal/superior"
 	"dengbei/node/internal/syslog"
 	"dengbei/node/internal/transfer"
 	"dengbei/node/internal/units"
@@ -87,7 +90,8 @@ type Parts struct {
 	Digest           func(kind, id string) string                 // of an object, for the audit log
 	Export           func(dir string) (logSize uint64, err error) // writes a registry snapshot
 	ReadLogbookCopy  func(ctx context.Context, at, serverID string, after, last uint64, f func([]byte) error) error
-	Notifies         func() bool // whether any notification rule is in force
+	DialPeer         func(serverID string) (grpc.ClientConnInterface, error) // for short calls
+	Notifies         func() bool                                             // whether any notification rule is in force
 	UseNotifications func(config.Notifications)
 	RestartWith      func(config.Config)
 }
@@ -110,6 +114,7 @@ type Services struct {
 	asks      *call.Limiter
 
 	// Set by BuildServices, in this order.
+	Superior       *superior.Service
 	Comparer       *replica.Comparer
 	Volumes        *volumes.Service
 	Checkpoint     *checkpoint.Service

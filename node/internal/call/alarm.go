@@ -1,0 +1,15 @@
+package call
+
+import (
+	"dengbei/node/alarm"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+)
+
+// AlarmOf returns an alarm as the API has it.
+func AlarmOf(a alarm.Alarm) *nodepb.Alarm {
+	return &nodepb.Alarm{
+		Id: a.ID(), Kind: string(a.Kind), Severity: string(a.Kind.Severity()), Text: a.Text, SinceMillis: MillisOf(a.Since), Times: a.Times,
+		Parts: rpc.PartsOf(a.Message), AcknowledgedBy: a.AcknowledgedBy,
+	}
+}
