@@ -43,6 +43,7 @@ In a small archive ("staffing") a person may hold several roles, and "invite", "
 	cmd.AddCommand(accountLinkCommand(a), signInCommand(a), signOutCommand(a), sessionsCommand(a), revokeCommand(a), tokenCommand(a), renewCommand(a),
 		accountListCommand(a), accountAddCommand(a), accountResetCommand(a), accountLimitCommand(a), accountRescueCommand(a), rightsCommand(a),
 		accountStaffingCommand(a), accountRolesCommand(a), accountInviteCommand(a), accountLostCommand(a),
+		accountSuperiorCommand(a), accountAppointCommand(a),
 		accountChangeCommand(a, "suspend", "refuse an account from now on, at every centre", cli.AsSecurity, nodepb.AccountsClient.Suspend),
 		accountChangeCommand(a, "unlock", "end a suspension, or a lock after failed sign-ins", cli.AsSecurity, nodepb.AccountsClient.Unlock),
 		accountChangeCommand(a, "close", "end an account for good, once the security administrator has approved", cli.AsOperator, nodepb.AccountsClient.Close))

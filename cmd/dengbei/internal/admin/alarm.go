@@ -17,25 +17,42 @@ import (
 
 func alarmCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "alarm", Short: "what is wrong at this centre, what to do, and who is told (告警)"}
-	cmd.AddCommand(
-		a.WithClient(cli.AsOperator, &cobra.Command{Use: "list", Short: "list alarms with what to do, the most urgent first"},
-			func(ctx context.Context, c *rpc.Client, _ []string) error {
-				reply, err := c.Operation.Alarms(ctx, &nodepb.AlarmsRequest{})
-				return printAlarms(a, reply, err)
-			}),
-		a.WithClient(cli.AsOperator, &cobra.Command{
-			Use: "acknowledge ID…", Short: "take incidents off the list; those about security are for the auditor", Args: cobra.MinimumNArgs(1),
-		}, func(ctx context.Context, c *rpc.Client, ids []string) (err error) {
-			var left *nodepb.AlarmsReply
-			for i := 0; i < len(ids) && err == nil; i++ {
-				left, err = c.Operation.Acknowledge(ctx, &nodepb.AcknowledgeRequest{Id: ids[i]})
-			}
-			return printAlarms(a, left, err)
-		}),
+	cmd.AddCommand(alarmListCommand(a), alarmAcknowledgeCommand(a),
 		a.WithClient(cli.AsOperator, &cobra.Command{Use: "test", Short: "send a test message by every rule of the notifications"},
 			func(ctx context.Context, c *rpc.Client, _ []string) error { return testNotifications(ctx, a, c) }),
 	)
 	return cmd
+}
+
+func alarmListCommand(a *cli.App) *cobra.Command {
+	cmd := &cobra.Command{Use: "list", Short: "list alarms with what to do, the most urgent first"}
+	lower := cli.LowerFlag(cmd)
+	return a.WithClient(cli.AsOperator, cmd, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		if *lower != "" {
+			reply, err := c.Duties.Alarms(ctx, &nodepb.DutyRequest{Centre: *lower})
+			return printAlarms(a, reply, err)
+		}
+		reply, err := c.Operation.Alarms(ctx, &nodepb.AlarmsRequest{})
+		return printAlarms(a, reply, err)
+	})
+}
+
+func alarmAcknowledgeCommand(a *cli.App) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "acknowledge ID…", Short: "take incidents off the list; those about security are for the auditor", Args: cobra.MinimumNArgs(1),
+	}
+	lower := cli.LowerFlag(cmd)
+	return a.WithClient(cli.AsOperator, cmd, func(ctx context.Context, c *rpc.Client, ids []string) (err error) {
+		var left *nodepb.AlarmsReply
+		for i := 0; i < len(ids) && err == nil; i++ {
+			if *lower != "" {
+				left, err = c.Duties.Acknowledge(ctx, &nodepb.DutyRequest{Centre: *lower, Id: ids[i]})
+			} else {
+				left, err = c.Operation.Acknowledge(ctx, &nodepb.AcknowledgeRequest{Id: ids[i]})
+			}
+		}
+		return printAlarms(a, left, err)
+	})
 }
 
 type alarmView struct {

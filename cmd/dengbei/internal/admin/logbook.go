@@ -28,7 +28,8 @@ func logbookCommand(a *cli.App) *cobra.Command {
 		Use:     "logbook",
 		Aliases: []string{"audit"},
 		Short:   "who did what at a centre's node, and who was refused (审计日志)",
-		Long:    `Read a centre's logbook, and see whether it is as it was written. Only the centre's auditor can. That he looked stands in the logbook too.`,
+		Long: `Read a centre's logbook, and see whether it is as it was written. Only the centre's auditor can, who for a small archive may be an officer
+of its superior. That he looked stands in the logbook too.`,
 	}
 	cmd.AddCommand(logbookListCommand(a), logbookExportCommand(a), logbookVerifyCommand(a))
 	return cmd
@@ -45,7 +46,7 @@ type entrySelection struct {
 
 func (s *entrySelection) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
-	f.StringVar(&s.id, "logbook", "", "`ID` of the node whose logbook is meant, such as 330102-3 (default: the newest of this centre)")
+	f.StringVar(&s.id, "logbook", "", "`ID` of the node whose logbook is meant, such as 330102-3, or the code of a centre that you audit (default: the newest of this centre)")
 	f.StringVar(&s.actor, "actor", "", "only what `WHO` did: an account, or a part of who stands there")
 	f.StringVar(&s.action, "action", "", "only actions with this `TEXT` in their name, such as Records/ or alarm")
 	f.StringVar(&s.object, "object", "", "only what was about this `NUMBER` or ID")
@@ -84,12 +85,13 @@ func (s *entrySelection) matches(e logbook.Entry) bool {
 
 // each gives f the entries that match, with their lines.
 func (s *entrySelection) each(ctx context.Context, c *rpc.Client, f func(logbook.Entry, []byte) error) error {
+	c = clientFor(c, s.id)
 	req := &nodepb.ReadLogbookRequest{ServerId: s.id}
 	if !s.from.IsZero() {
 		req.SinceMillis = s.from.UnixMilli()
 	}
-	if s.id == "" {
-		newest, err := newestLogbook(ctx, c)
+	if !strings.Contains(s.id, "-") {
+		newest, err := logbookOf(ctx, c, s.id)
 		if err != nil {
 			return err
 		}
@@ -118,6 +120,14 @@ func (s *entrySelection) each(ctx context.Context, c *rpc.Client, f func(logbook
 			}
 		}
 	}
+}
+
+// clientFor returns the client that reads a logbook: that of another centre is read as its appointed auditor.
+func clientFor(c *rpc.Client, id string) *rpc.Client {
+	if id != "" && !strings.HasPrefix(id, c.Subject.Code) {
+		return c.ForLowerLogbooks()
+	}
+	return c
 }
 
 func newestLogbook(ctx context.Context, c *rpc.Client) (*nodepb.Logbook, error) {
@@ -283,13 +293,14 @@ too: a machine that was broken into may lie about both.`,
 		return v.wrong()
 	})
 	f := cmd.Flags()
-	f.StringVar(&id, "logbook", "", "`ID` of the node whose logbook is meant, such as 330102-3 (default: the newest of this centre)")
+	f.StringVar(&id, "logbook", "", "`ID` of the node whose logbook is meant, such as 330102-3, or the code of a centre that you audit (default: the newest of this centre)")
 	f.StringVar(&file, "file", "", "look at this `FILE`, which holds a whole logbook as JSON Lines, in place of what the node has")
 	f.StringArrayVar(&copies, "copy", nil, "peer port of a centre with a copy, `HOST:PORT`; may be repeated (default: those that the node names)")
 	return cmd
 }
 
 func verifyLogbook(ctx context.Context, a *cli.App, c *rpc.Client, id, file string, copies []string) (v *verifiedLogbook, err error) {
+	c = clientFor(c, id)
 	here, err := logbookOf(ctx, c, id)
 	if err != nil {
 		return nil, err
@@ -363,7 +374,7 @@ func verifyLogbook(ctx context.Context, a *cli.App, c *rpc.Client, id, file stri
 	return v, nil
 }
 
-// logbookOf asks a node what it knows of a logbook; an empty ID is that of the newest.
+// logbookOf asks a node what it knows of a logbook; an empty ID, or a centre's code, is that of the newest.
 func logbookOf(ctx context.Context, c *rpc.Client, id string) (*nodepb.Logbook, error) {
 	if id == "" {
 		return newestLogbook(ctx, c)
@@ -372,8 +383,8 @@ func logbookOf(ctx context.Context, c *rpc.Client, id string) (*nodepb.Logbook, 
 	if err != nil {
 		return nil, err
 	}
-	for _, l := range r.GetLogbooks() {
-		if l.GetServerId() == id {
+	for _, l := range slices.Backward(r.GetLogbooks()) {
+		if l.GetServerId() == id || strings.HasPrefix(l.GetServerId(), id+"-") {
 			return l, nil
 		}
 	}

@@ -24,7 +24,7 @@ that returns a secret or records is carried out only when it is given again. "ac
 	}
 	cmd.AddCommand(reviewListCommand(a),
 		reviewDecideCommand(a, "approve", "approve and carry out what somebody else has prepared", true),
-		reviewDecideCommand(a, "refuse", "refuse a review, or take it or its approval back", false))
+		reviewDecideCommand(a, "refuse", "refuse a review, or take it or its approval back", false), reviewReferCommand(a))
 	return cmd
 }
 
@@ -47,6 +47,7 @@ type reviewView struct {
 	FailureReason string `json:"failure_reason,omitempty"`
 	Failure       string `json:"failure,omitempty"`
 	Code          string `json:"code,omitempty"`
+	ReferredTo    string `json:"referred_to,omitempty"`
 }
 
 func showReviews(a *cli.App, all ...*nodepb.Review) error {
@@ -55,7 +56,7 @@ func showReviews(a *cli.App, all ...*nodepb.Review) error {
 		views = append(views, reviewView{
 			r.GetId(), r.GetMethod(), r.GetRequest(), r.GetState(), r.GetPreparedBy(), term.Instant(r.GetPreparedAtMillis()),
 			term.Instant(r.GetUntilMillis()), r.GetRoles(), r.GetDecidedBy(), term.Instant(r.GetDecidedAtMillis()), r.GetReason(),
-			r.GetSentenceEn(), r.GetSentenceZh(), r.GetCollect(), r.GetFailureReason(), r.GetFailure(), r.GetCode(),
+			r.GetSentenceEn(), r.GetSentenceZh(), r.GetCollect(), r.GetFailureReason(), r.GetFailure(), r.GetCode(), r.GetReferredTo(),
 		})
 	}
 	return a.Print(map[string]any{"reviews": views}, func(w io.Writer) {
@@ -66,6 +67,9 @@ func showReviews(a *cli.App, all ...*nodepb.Review) error {
 			fmt.Fprintf(w, "%s  %s  %s, prepared by %s at %s\n", v.ID, v.State, v.Method, v.PreparedBy, v.Prepared)
 			for line := range strings.Lines(strings.TrimSpace(v.SentenceZh + "\n" + v.Sentence + "\n" + v.Request)) {
 				fmt.Fprintf(w, "    %s\n", term.Safe(strings.TrimSpace(line)))
+			}
+			if v.ReferredTo != "" {
+				fmt.Fprintf(w, "  referred to the stand-in %s\n", term.Safe(v.ReferredTo))
 			}
 			if v.DecidedBy != "" {
 				fmt.Fprintf(w, "  decided by %s at %s %s\n", v.DecidedBy, v.Decided, term.Safe(v.Reason))
@@ -91,7 +95,15 @@ func reviewListCommand(a *cli.App) *cobra.Command {
 	var req nodepb.ListReviewsRequest
 	cmd := &cobra.Command{Use: "list", Short: "show what you have prepared or may decide on; as auditor everything"}
 	cmd.Flags().BoolVar(&req.All, "all", false, "also those that are over")
+	lower := cli.LowerFlag(cmd)
 	return a.WithClient(cli.AsSecurity, cmd, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		if *lower != "" {
+			r, err := c.Duties.Reviews(ctx, &nodepb.DutyRequest{Centre: *lower})
+			if err != nil {
+				return err
+			}
+			return showReviews(a, r.GetReviews()...)
+		}
 		var all []*nodepb.Review
 		for {
 			r, err := c.Reviews.List(ctx, &req)
@@ -109,8 +121,29 @@ func reviewDecideCommand(a *cli.App, verb, short string, approve bool) *cobra.Co
 	var reason string
 	cmd := &cobra.Command{Use: verb + " ID", Short: short, Args: cobra.ExactArgs(1)}
 	cmd.Flags().StringVar(&reason, "reason", "", "`WHY`")
+	lower := cli.LowerFlag(cmd)
+	return a.WithClient(cli.AsSecurity, cmd, func(ctx context.Context, c *rpc.Client, args []string) (err error) {
+		var r *nodepb.Review
+		if *lower != "" {
+			r, err = c.Duties.Decide(ctx, &nodepb.DutyRequest{Centre: *lower, Id: args[0], Approve: approve, Reason: reason})
+		} else {
+			r, err = c.Reviews.Decide(ctx, &nodepb.DecideReviewRequest{Id: args[0], Approve: approve, Reason: reason})
+		}
+		if err != nil {
+			return err
+		}
+		return showReviews(a, r)
+	})
+}
+
+func reviewReferCommand(a *cli.App) *cobra.Command {
+	var req nodepb.ReferRequest
+	cmd := &cobra.Command{Use: "refer ID", Short: "ask the stand-in at the superior centre to decide in a colleague's place", Args: cobra.ExactArgs(1)}
+	cmd.Flags().StringVar(&req.Kind, "kind", "review", "`KIND` of what waits: review, appraisal, purge, cancellation, use, protection or removal")
+	cmd.Flags().StringVar(&req.Reason, "reason", "", "`WHY` no colleague decides (required)")
 	return a.WithClient(cli.AsSecurity, cmd, func(ctx context.Context, c *rpc.Client, args []string) error {
-		r, err := c.Reviews.Decide(ctx, &nodepb.DecideReviewRequest{Id: args[0], Approve: approve, Reason: reason})
+		req.Id = args[0]
+		r, err := c.Appointments.Refer(ctx, &req)
 		if err != nil {
 			return err
 		}

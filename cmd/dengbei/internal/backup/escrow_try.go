@@ -41,7 +41,7 @@ with --envelope also that of the sealed envelope. The node puts the shares toget
 person ever has the secret. It keeps a share in memory alone, until that has succeeded, for twelve hours at most.`,
 		Args: cobra.ExactArgs(1),
 	})
-	reader := ownShareReader(a, cmd)
+	reader, lower := ownShareReader(a, cmd), cli.LowerFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		files, err := reader(args)
 		if err != nil {
@@ -53,7 +53,7 @@ person ever has the secret. It keeps a share in memory alone, until that has suc
 		}
 		return a.WithNode(cmd.Context(), cli.AsCustodian, func(c *rpc.Client) error {
 			table, _ := c.DivisionTable(cmd.Context()) // the built-in one if the node does not answer
-			if shares[0].Code != c.Subject.Code && !slices.Contains(table.Successors(shares[0].Code), c.Subject.Code) {
+			if *lower == "" && shares[0].Code != c.Subject.Code && !slices.Contains(table.Successors(shares[0].Code), c.Subject.Code) {
 				return term.Falsef("this share is of centre %s, and your account of %s: present it there", shares[0].Code, c.Subject.Code)
 			}
 			var r *nodepb.PresentReply
@@ -62,7 +62,12 @@ person ever has the secret. It keeps a share in memory alone, until that has suc
 				if err != nil {
 					return err
 				}
-				if r, err = c.Backups.Present(cmd.Context(), &nodepb.PresentRequest{Share: text}); err != nil {
+				if *lower != "" {
+					r, err = c.Duties.PresentShare(cmd.Context(), &nodepb.PresentLowerShareRequest{Centre: *lower, Share: text})
+				} else {
+					r, err = c.Backups.Present(cmd.Context(), &nodepb.PresentRequest{Share: text})
+				}
+				if err != nil {
 					return fmt.Errorf("present share: %w", err)
 				}
 			}
@@ -95,17 +100,17 @@ compares what is in it with the keys in use. The result is a signed report like 
 The exit status is 1 if the shares do not open a key that a recovery needs: split the keys again then.`,
 		Args: cobra.MaximumNArgs(1),
 	})
-	reader := ownShareReader(a, cmd)
+	reader, lower := ownShareReader(a, cmd), cli.LowerFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx := cmd.Context()
 		files, err := reader(args)
 		switch {
 		case err != nil:
 			return err
-		case files.envelope, len(args) == 1 && out != "", len(args) == 0 && len(files.Identities)+len(files.passphraseFiles) > 0:
+		case files.envelope, len(args) == 1 && out != "", len(args) == 0 && len(files.Identities)+len(files.passphraseFiles)+len(*lower) > 0:
 			return term.Usagef("give SHARE with what opens it, or --output without SHARE; --envelope goes with `escrow present`")
 		case len(args) == 1:
-			return tryOwnShare(ctx, a, files, args[0])
+			return tryOwnShare(ctx, a, files, args[0], *lower)
 		}
 		return a.WithNode(ctx, cli.AsOperator, func(c *rpc.Client) error {
 			d, err := c.Drills.Open(ctx, &nodepb.OpenKeysRequest{})
@@ -120,7 +125,7 @@ The exit status is 1 if the shares do not open a key that a recovery needs: spli
 	return cmd
 }
 
-func tryOwnShare(ctx context.Context, a *cli.App, files *ShareReader, path string) error {
+func tryOwnShare(ctx context.Context, a *cli.App, files *ShareReader, path, lower string) error {
 	file, err := files.open(path)
 	if err != nil {
 		return err
@@ -130,7 +135,12 @@ func tryOwnShare(ctx context.Context, a *cli.App, files *ShareReader, path strin
 		return err
 	}
 	return a.WithNode(ctx, cli.AsCustodian, func(c *rpc.Client) error {
-		reply, err := c.ShareFiles.Try(ctx, &nodepb.TryShareRequest{Shares: shares})
+		var reply *nodepb.TryShareReply
+		if lower != "" {
+			reply, err = c.Duties.TryShare(ctx, &nodepb.TryLowerShareRequest{Centre: lower, Shares: shares})
+		} else {
+			reply, err = c.ShareFiles.Try(ctx, &nodepb.TryShareRequest{Shares: shares})
+		}
 		if err != nil {
 			return fmt.Errorf("try share: %w", err)
 		}

@@ -33,6 +33,7 @@ type lowerCentreView struct {
 	Alarms             *alarmsView `json:"alarms"` // null: the centre did not answer
 	OverdueNotices     uint32      `json:"overdue_notices"`
 	OverdueUnitNotices uint32      `json:"overdue_unit_notices"`
+	Staffing           string      `json:"staffing,omitempty"`
 }
 
 type alarmsView struct {
@@ -44,7 +45,7 @@ func centresCommand(a *cli.App) *cobra.Command {
 	return a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use: "centres", Short: "show coverage, copies, last drill, alarms and overdue notices of the centres below this one", Args: cobra.NoArgs,
 		Long: `Copies are those of the repository that lacks the most, with the centre's own, against what its class requires. Each centre reports
-its own alarms; the other figures come from the registry. To check a centre: dengbei supervision add plan CODE.`,
+its own alarms and staffing; the other figures come from the registry. To check a centre: dengbei supervision add plan CODE.`,
 	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
 		reply, err := c.Centres.List(ctx, &nodepb.ListCentresRequest{})
 		if err != nil {
@@ -56,7 +57,7 @@ its own alarms; the other figures come from the registry. To check a centre: den
 				Code: x.GetCode(), Name: x.GetName(), UnitsInScope: x.GetUnitsInScope(), UnitsRegistered: x.GetUnitsRegistered(),
 				Repositories: x.GetRepositories(), BelowClass: x.GetBelowClass(), Copies: x.GetCopies(), CopiesWanted: x.GetCopiesWanted(),
 				DrillAt: term.Instant(x.GetDrillAtMillis()), DrillResult: x.GetDrillResult(),
-				OverdueNotices: x.GetOverdueNotices(), OverdueUnitNotices: x.GetOverdueUnitNotices(),
+				OverdueNotices: x.GetOverdueNotices(), OverdueUnitNotices: x.GetOverdueUnitNotices(), Staffing: x.GetStaffing(),
 			}
 			if alarms := x.GetAlarms(); alarms != nil {
 				row.Alarms = &alarmsView{alarms.GetOpen(), alarms.GetCritical()}
@@ -72,14 +73,14 @@ func (v centresView) print(w io.Writer) {
 		fmt.Fprintln(w, "no member of the network is below this centre")
 		return
 	}
-	fmt.Fprintln(w, "CENTRE\tUNITS\tCOPIES\tBELOW CLASS\tLAST DRILL\tALARMS\tOVERDUE\tOVERDUE BY ITS UNITS\tNAME")
+	fmt.Fprintln(w, "CENTRE\tUNITS\tCOPIES\tBELOW CLASS\tLAST DRILL\tALARMS\tOVERDUE\tOVERDUE BY ITS UNITS\tSTAFFING\tNAME")
 	for _, c := range v.Centres {
 		alarms := "unknown"
 		if c.Alarms != nil {
 			alarms = fmt.Sprintf("%d (%d critical)", c.Alarms.Open, c.Alarms.Critical)
 		}
-		fmt.Fprintf(w, "%s\t%d/%d\t%d/%d\t%d/%d\t%s\t%s\t%d\t%d\t%s\n", c.Code, c.UnitsRegistered, c.UnitsInScope, c.Copies, c.CopiesWanted,
+		fmt.Fprintf(w, "%s\t%d/%d\t%d/%d\t%d/%d\t%s\t%s\t%d\t%d\t%s\t%s\n", c.Code, c.UnitsRegistered, c.UnitsInScope, c.Copies, c.CopiesWanted,
 			c.BelowClass, c.Repositories, cmp.Or(strings.TrimSpace(c.DrillAt+" "+c.DrillResult), "never"), alarms, c.OverdueNotices,
-			c.OverdueUnitNotices, term.Safe(c.Name))
+			c.OverdueUnitNotices, cmp.Or(c.Staffing, "unknown"), term.Safe(c.Name))
 	}
 }
