@@ -200,7 +200,7 @@ func (s accountsService) Preconditions() call.Checks {
 			if err := notOwnAccount(ctx, req.GetAccount()); err != nil {
 				return err
 			}
-			return s.n.accounts.CheckClose(req.GetAccount())
+			return s.n.services.Staffing.CheckClose(req.GetAccount())
 		}),
 		nodepb.Accounts_Limit_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.LimitRequest) error {
 			if err := notOwnAccount(ctx, req.GetAccount()); err != nil {

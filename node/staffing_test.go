@@ -265,7 +265,9 @@ func TestASmallArchiveRefusesWhatOnePersonCouldAbuse(t *testing.T) {
 		{"no security administrator", roles(li, "registrar", "custodian"), "no two people"},
 		{"no role", roles(li), "every account a role"},
 		{"limits", errorOf(second.Accounts.Limit(ctx, &nodepb.LimitRequest{Account: zhang, Limits: &nodepb.Limits{PublicOnly: true}})), "limits"},
-		{"closing one of two", a.services.Staffing.CloseAccount(call.WithApprover(ctx, "third"), li), "only one person"},
+		{"no auditor", roles(zhang, "operator", "registrar", "custodian"), "has no auditor"},
+		{"closing one of two", errorOf(first.Accounts.Close(ctx, &nodepb.AccountRequest{Account: li})), "only one person"},
+		{"the same, approved by a third", a.services.Staffing.CloseAccount(call.WithApprover(ctx, "third"), li), "only one person"},
 	} {
 		if tt.got == nil || !strings.Contains(tt.got.Error(), tt.want) {
 			t.Errorf("%s: %v; want %q", tt.what, tt.got, tt.want)
@@ -276,6 +278,25 @@ func TestASmallArchiveRefusesWhatOnePersonCouldAbuse(t *testing.T) {
 	fixture.Must(t, errorOf(second.Accounts.Unlock(ctx, &nodepb.AccountRequest{Account: zhang})))
 	fixture.Must(t, a.services.Staffing.CloseAccount(call.WithApprover(ctx, "wu@330100"), zhang))
 	a.li.wantText(a.li.visit(http.StatusOK, "people"), "现在只有一个人能办事")
+}
+
+func TestTheStandInApprovesClosingTheAccountOfWhoeverHasLeft(t *testing.T) {
+	t.Parallel()
+	x, ctx := newCountyAndCity(t), t.Context()
+	for _, a := range x.accounts.List() {
+		fixture.Must(t, x.accounts.Reset(a.Name, "once", time.Now()))
+		_, _, err := x.accounts.SignIn(account.Attempt{Account: a.Name, Key: a.Key, Password: "once", NewPassword: firstPassword}, time.Now())
+		fixture.Must(t, err)
+	}
+	left := &nodepb.AccountRequest{Account: li}
+	wantError(t, "without a stand-in", errorOf(x.zhang.Accounts.Close(ctx, left)), account.ErrConflict)
+	x.appoint(t, zhao, wang)
+	id := waitingID(t, errorOf(x.zhang.Accounts.Close(ctx, left)))
+	fixture.Must(t, errorOf(x.zhang.Appointments.Refer(ctx, &nodepb.ReferRequest{Kind: "review", Id: id, Reason: "已调离"})))
+	r, err := x.wang.Duties.Decide(ctx, &nodepb.DutyRequest{Centre: countyCode, Id: id, Approve: true})
+	if a, _ := x.accounts.Get(li); err != nil || !a.Closed {
+		t.Errorf("after her approval: %v, %v; want the account closed", r, err)
+	}
 }
 
 func TestASmallArchiveGrowsIntoFullSeparation(t *testing.T) {

@@ -92,7 +92,8 @@ func (c *console) confirmLink(v *visit, link *nodepb.OpenLinkReply, secret strin
 		return enrolProblem(err, wrong)
 	}
 	// If this fails, as for a password that is too old, the next page asks to sign in.
-	if session, err := c.Accounts.SignIn(v.ctx, &nodepb.SignInRequest{Account: req.GetAccount(), Password: password, Code: req.GetCode()}); err == nil {
+	signIn := &nodepb.SignInRequest{Account: req.GetAccount(), Password: password, Code: req.GetCode()}
+	if session, err := c.Accounts.SignIn(v.ctx, signIn); err == nil {
 		setSession(v, session.GetSecret(), 0)
 	}
 	c.to(v, next)
@@ -102,7 +103,8 @@ func (c *console) confirmLink(v *visit, link *nodepb.OpenLinkReply, secret strin
 // enrolProblem returns the key of a text for an error that the person can correct, or else the error.
 func enrolProblem(err error, wrong string) (problem string, _ error) {
 	known := map[string]string{
-		"SIGN_IN": wrong, "LOCKED": "signin.locked", "THROTTLED": "signin.throttled", "NEW_PASSWORD": "signin.weak", "WEAK_PASSWORD": "signin.weak",
+		"SIGN_IN": wrong, "LOCKED": "signin.locked", "THROTTLED": "signin.throttled",
+		"NEW_PASSWORD": "signin.weak", "WEAK_PASSWORD": "signin.weak",
 	}
 	if problem = known[rpc.Reason(err)]; problem == "" {
 		return "", err

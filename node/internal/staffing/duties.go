@@ -13,11 +13,10 @@ import (
 // procedure needs two people: one with any of the first roles, and another with any of the second.
 type procedure struct{ first, second []identity.Role }
 
-// procedures returns those of the table of rights, after those whose two steps are separate methods: an access request, and all that
-// takes two registrars, such as a disposal.
+// procedures returns those of the table of rights, after one for all whose two steps are separate methods of registrars, as a disposal's.
 var procedures = sync.OnceValue(func() []procedure {
 	registrar := []identity.Role{identity.Registrar}
-	all := []procedure{{registrar, []identity.Role{identity.Custodian}}, {registrar, registrar}}
+	all := []procedure{{registrar, registrar}}
 	for _, method := range access.Methods() {
 		right := access.Of(method)
 		officers := slices.DeleteFunc(slices.Clone(right.Roles), func(r identity.Role) bool { return r == identity.Registrant })

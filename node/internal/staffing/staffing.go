@@ -24,6 +24,8 @@ type Config struct {
 	Accounts *account.Store
 	Ledger   *ledger.Ledger
 	Link     func(secret string) string // the address of an enrolment link
+
+	Auditor, StandIn func() string // the officers of a superior centre who are appointed, or nothing
 }
 
 // Server answers the calls of the Staffing service. It is safe for concurrent use.
@@ -68,10 +70,17 @@ func (s *Server) Show(ctx context.Context, _ *nodepb.ShowStaffingRequest) (*node
 	}
 	reply := &nodepb.StaffingReply{Staffing: string(s.cfg.Accounts.Staffing())}
 	if all := s.cfg.Accounts.List(); reply.GetStaffing() == string(account.Small) {
-		reply.Lacking = lacking(all)
+		if reply.Lacking = lacking(all); len(able(all)) > 1 && !s.audited(able(all)) {
+			reply.Lacking = append(reply.Lacking, &nodepb.LackingRole{Account: able(all)[0].Name, Role: string(identity.Auditor)})
+		}
 		reply.SeveralRoles, reply.UnfilledRoles = separation(all)
 	}
 	return reply, nil
+}
+
+// audited reports whether one of the people, or an officer of the superior, is the auditor.
+func (s *Server) audited(people []account.Account) bool {
+	return s.cfg.Auditor() != "" || holder(people, []identity.Role{identity.Auditor}, -1) >= 0
 }
 
 func (s *Server) checkChange(ctx context.Context, req *nodepb.ChangeStaffingRequest) error {
@@ -135,7 +144,7 @@ func rolesOf(names []string) (roles []identity.Role) {
 	return roles
 }
 
-// KeepTwo calls save, unless a small archive could no longer finish some procedure once change is made to an account.
+// KeepTwo calls save, unless a small archive would lose a procedure, or its auditor, once change is made to an account.
 // The last step towards full separation is exempt. The error matches [account.ErrConflict], and says what would be lacking.
 func (s *Server) KeepTwo(name string, change func(*account.Account), save func() error) error {
 	s.changing.Lock()
@@ -152,6 +161,9 @@ func (s *Server) KeepTwo(name string, change func(*account.Account), save func()
 		return save()
 	}
 	if !slices.ContainsFunc(procedures(), func(p procedure) bool { return p.possible(before) && !p.possible(after) }) {
+		if s.audited(before) && !s.audited(after) {
+			return message.New("account.last_of_role", "person", name, "roles", string(identity.Auditor)).Wrap(account.ErrConflict)
+		}
 		return save()
 	}
 	if l := lacking(all)[0]; l.GetAccount() != "" {
@@ -166,5 +178,16 @@ func (s *Server) CloseAccount(ctx context.Context, name string) error {
 	if strings.Contains(call.Approver(ctx), "@") {
 		return save()
 	}
-	return s.KeepTwo(name, func(a *account.Account) { a.Closed = true }, save)
+	return s.KeepTwo(name, closeIt, save)
 }
+
+// CheckClose returns why [Server.CloseAccount] would fail whoever approves.
+func (s *Server) CheckClose(name string) error {
+	check := func() error { return s.cfg.Accounts.CheckClose(name) }
+	if s.cfg.StandIn() != "" {
+		return check()
+	}
+	return s.KeepTwo(name, closeIt, check)
+}
+
+func closeIt(a *account.Account) { a.Closed = true }

@@ -261,7 +261,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	s.SingleSignOn = sso.New(c.Config, p.Accounts, c.Log)
 	s.Staffing = staffing.New(staffing.Config{
-		Centre: c.Config.Centre, Accounts: p.Accounts, Ledger: c.Ledger,
+		Centre: c.Config.Centre, Accounts: p.Accounts, Ledger: c.Ledger, Auditor: s.Superior.Auditor, StandIn: s.Superior.StandIn,
 		Link: func(secret string) string { return weburl.Origin(c.Config.Web.Advertise) + setup.LinkPath(secret) },
 	})
 	s.Openings = opening.New(opening.Config{

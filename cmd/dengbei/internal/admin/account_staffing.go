@@ -16,7 +16,7 @@ import (
 )
 
 func accountStaffingCommand(a *cli.App) *cobra.Command {
-	cmd := &cobra.Command{Use: "staffing [small|separate]", Short: "show the centre's staffing, or change it once another officer has approved"}
+	cmd := &cobra.Command{Use: "staffing [small|separate]", Short: "show the centre's staffing, or change it with another officer"}
 	cmd.Args = cobra.MaximumNArgs(1)
 	return a.WithClient(cli.AsSecurity, cmd, func(ctx context.Context, c *rpc.Client, args []string) error {
 		if len(args) == 0 {
@@ -29,7 +29,7 @@ func accountStaffingCommand(a *cli.App) *cobra.Command {
 }
 
 func accountRolesCommand(a *cli.App) *cobra.Command {
-	cmd := &cobra.Command{Use: "roles ACCOUNT ROLE...", Short: "in a small archive, replace a person's roles once another officer has approved"}
+	cmd := &cobra.Command{Use: "roles ACCOUNT ROLE...", Short: "in a small archive, change a person's roles with another officer"}
 	cmd.Args = cobra.MinimumNArgs(2)
 	return a.WithClient(cli.AsOperator, cmd, func(ctx context.Context, c *rpc.Client, args []string) error {
 		r, err := c.Staffing.SetRoles(ctx, &nodepb.SetRolesRequest{Person: args[0], Roles: args[1:]})
@@ -81,8 +81,8 @@ func accountInviteCommand(a *cli.App) *cobra.Command {
 
 func accountLostCommand(a *cli.App) *cobra.Command {
 	return a.WithClient(cli.AsOperator, &cobra.Command{
-		Use: "lost ACCOUNT password|phone|both", Short: "in a small archive, get the link with which a colleague replaces what she has lost",
-		Long: "She confirms it with the factor that she still has. If she has lost both, a third officer or the stand-in approves and gets a code.",
+		Use: "lost ACCOUNT password|phone|both", Short: "in a small archive, get a link for a colleague who has lost a factor",
+		Long: "She confirms it with the other factor. If she has lost both, a third officer or the stand-in approves and gets a code.",
 		Args: cobra.ExactArgs(2),
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
 		if args[1] == string(account.Both) {
