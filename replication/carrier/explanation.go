@@ -20,7 +20,7 @@ proofs has the policy and each record's certificate. Those with titles, and item
 用密钥份额得到口令 / From the officers' shares to the password
 --------------------------------------------------------------
 
-` + ShareSteps + ` 3. 用该短语打开载体 CARRIER 上的 escrow.age；该载体须是那次分存之后写入的。
+` + ShareFileSteps + ` 3. 用该短语打开载体 CARRIER 上的 escrow.age；该载体须是那次分存之后写入的。
     口令是 "REPOSITORY" 之后引号内的文字。用完后删除 shares.txt。
     The passphrase opens escrow.age on a CARRIER that was written after that split.
     The password stands in quotes behind "REPOSITORY". Delete shares.txt when you are done.
@@ -32,8 +32,13 @@ proofs has the policy and each record's certificate. Those with titles, and item
         echo 'import hmac; print(hmac.digest(b"SEALING", b"dengbei repository password v1 REPOSITORY", "sha256").hex())' | python3
 `
 
-// ShareSteps are the instructions from shares to the passphrase of escrow.age.
-const ShareSteps = `需要 age 和 python3（apt install age python3）。命令中的大写单词请换成实际的路径。
+// ShareFileSteps are the instructions from share files of any kind to the passphrase of escrow.age.
+const ShareFileSteps = openShares + openWithPassphrase + combineShares
+
+// ShareSteps is [ShareFileSteps] without the files that a passphrase opens.
+const ShareSteps = openShares + combineShares
+
+const openShares = `需要 age 和 python3（apt install age python3）。命令中的大写单词请换成实际的路径。
 You need age and python3 (apt install age python3). Replace the words in capitals with your paths.
 
  1. 足够人数的密钥分存人在同一目录下，各用自己的密钥 KEY 打开自己的份额 SHARE：
@@ -41,13 +46,17 @@ You need age and python3 (apt install age python3). Replace the words in capital
         age -d -i KEY SHARE >>shares.txt
     在浏览器中领取的份额（.json）没有加密，改用： / A share that was collected in the browser (.json) is not encrypted. Use this instead:
         awk 1 SHARE >>shares.txt
-    带份额口令的文件（share-中心代码-….age）改用下面的命令，照纸上的写法输入口令，含连字符：
+`
+
+const openWithPassphrase = `    带份额口令的文件（share-中心代码-….age）改用下面的命令，照纸上的写法输入口令，含连字符：
     A file with a passphrase (share-CODE-….age) needs this instead. Type the passphrase as it is written, with its hyphens:
         age -d SHARE | sed -n 's/^centre //p' >>shares.txt
     第三份在密封信封里的，先从本人的文件中取出 envelope.age，再用上面的命令打开它；其口令是第 1 张纸条、一个连字符、第 2 张纸条。
     For the sealed envelope, take envelope.age out of your own file, and open it as above. Its passphrase is slip 1, a hyphen, slip 2.
         age -d SHARE | sed -n '/^--/,$p' >envelope.age
+`
 
+const combineShares = `
  2. 合成份额，显示通行短语：
     Combine the shares. This prints a passphrase:
         echo '

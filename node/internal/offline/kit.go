@@ -23,7 +23,7 @@ func (m *medium) instructions() ([]byte, error) {
 		carrier.Carrier
 		Name, ShareSteps         string
 		Readable, Escrowed, Last bool
-	}{m.about, m.centreName(), carrier.ShareSteps, m.GetReadable(), m.contents.Escrowed, m.contents.System > 0})
+	}{m.about, m.centreName(), carrier.ShareFileSteps, m.GetReadable(), m.contents.Escrowed, m.contents.System > 0})
 	return text.Bytes(), err
 }
 
