@@ -82,7 +82,7 @@ func (n *fakeNode) serve(r *http.Request) *httptest.ResponseRecorder {
 		Accounts: nodepb.NewAccountsClient(n), Shares: nodepb.NewSharesClient(n), Network: nodepb.NewNetworkClient(n),
 		Placement: nodepb.NewPlacementClient(n), Registrants: nodepb.NewRegistrantsClient(n), Records: nodepb.NewRecordsClient(n),
 		Purges: nodepb.NewPurgesClient(n), Settings: nodepb.NewSettingsClient(n), Reinstatement: nodepb.NewReinstatementClient(n),
-		Backups: nodepb.NewBackupsClient(n),
+		Backups: nodepb.NewBackupsClient(n), Setup: nodepb.NewSetupClient(n), ShareFiles: nodepb.NewShareFilesClient(n),
 	}
 	w := httptest.NewRecorder()
 	New(client, "/").ServeHTTP(w, r)

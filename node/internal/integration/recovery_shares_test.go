@@ -20,6 +20,8 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/setup"
+	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -269,6 +271,27 @@ func TestARestartLosesUncollectedShares(t *testing.T) {
 	}
 	fixture.Must(t, c.Accounts.CloseAccount("yi"))
 	c.wantAlarms("after one of its two holders has left", 2)
+}
+
+func TestSetUpSplitsAgainAfterSharesWereLost(t *testing.T) {
+	t.Parallel()
+	c := newShareCentre(t, "jia", "yi")
+	c.split("jia", "yi", recovery.Envelope)
+	c.collect("jia")
+	const progress = `{"examined":true,"escrowed":true,"officers":[{"account":"jia","role":"custodian"},{"account":"yi","role":"custodian"}]}`
+	fixture.Must(t, os.WriteFile(c.Config.Path("setup.json"), []byte(progress), 0o600))
+	for _, want := range []string{"collected", "preparing"} {
+		s, err := setup.Open(setup.Config{
+			Node: c.Config, Credential: c.Cred, Accounts: c.Accounts, Ledger: c.Ledger, Cluster: c.Cluster, Units: c.Units, Recovery: c.Recovery,
+			Audit: func(logbook.Entry) error { return nil }, Notifies: func() bool { return false },
+		})
+		fixture.Must(t, err)
+		list, err := setup.Server{Service: s}.Checklist(c.Caller(t, "jia", identity.Custodian), nil)
+		if err != nil || list.GetShare() != want {
+			t.Errorf("the share is %q, %v; want %s", list.GetShare(), err, want)
+		}
+		c.restart()
+	}
 }
 
 func TestAReplacementOfTheCAOutlastsARestart(t *testing.T) {
