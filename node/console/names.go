@@ -112,8 +112,8 @@ func (c *console) centres(v *visit, codes []string) string {
 	return strings.Join(all, " / ")
 }
 
-// subject returns the name or number of what an entry of the audit log is about, if it has one.
-func (c *console) subject(v *visit, object string) string {
+// subject returns the name or number of what an entry of the audit log is about, if it has one. node is the log's server ID.
+func (c *console) subject(v *visit, object, node string) string {
 	id, _, _ := strings.Cut(object, " ")
 	if name := c.name(v, id); name != id || recordNumber.MatchString(id) {
 		return name
@@ -121,7 +121,8 @@ func (c *console) subject(v *visit, object string) string {
 	if !identity.ValidAccount(id) || hexID.MatchString(id) {
 		return ""
 	}
-	return certificate.Printable(c.lookUp(v, id+"@"+c.me.GetCode()))
+	centre, _, _ := strings.Cut(node, "-")
+	return certificate.Printable(c.lookUp(v, id+"@"+centre))
 }
 
 // authority returns the name in which a centre issues a report.

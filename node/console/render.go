@@ -83,7 +83,7 @@ func (r *renderer) functions() template.FuncMap {
 		"icon":       icon,
 		"technician": func() bool { return r.c.technician() },
 		"plain":      func(text string) string { return r.c.plain(text) },
-		"subject":    func(id string) string { return r.c.subject(r.v, id) },
+		"subject":    func(id, node string) string { return r.c.subject(r.v, id, node) },
 		"units":      func(chosen string) []routine.Choice { return r.c.unitChoices(r.v, chosen) },
 		"areas":      func(chosen string) []routine.Choice { return r.c.areaChoices(r.v, chosen, true) },
 		"below":      func(chosen string) []routine.Choice { return r.c.areaChoices(r.v, chosen, false) },

@@ -1,6 +1,7 @@
 package dualcontrol
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"embed"
 	"fmt"
@@ -137,7 +138,7 @@ func (w writer) value(f protoreflect.FieldDescriptor, v protoreflect.Value, form
 	case format == "degrees":
 		return strconv.FormatFloat(float64(v.Int())/1e6, 'f', -1, 64) + "°"
 	}
-	return v.String()
+	return cmp.Or(w.texts[format+"."+v.String()], v.String())
 }
 
 // plain matches identifiers that need no quotation marks.

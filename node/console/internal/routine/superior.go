@@ -93,13 +93,13 @@ func appoint(r *Request) error {
 }
 
 // referable lists what waits for a second officer, as "<kind> <ID>".
-func (r *Request) referable() (choices []Choice, _ error) {
+func (r *Request) referable(standIn string) (choices []Choice, _ error) {
 	reviews, err := r.Reviews.List(r.Ctx, &nodepb.ListReviewsRequest{})
 	if err != nil {
 		return nil, err
 	}
 	for _, x := range reviews.GetReviews() {
-		if x.GetState() == "waiting" && x.GetReferredTo() == "" {
+		if x.GetState() == "waiting" && x.GetReferredTo() != standIn {
 			sentence := map[string]string{"en": x.GetSentenceEn()}[r.Lang]
 			choices = append(choices, Choice{Value: "review " + x.GetId(), Text: cmp.Or(sentence, x.GetSentenceZh(), r.word("act", x.GetMethod()))})
 		}
@@ -123,14 +123,15 @@ func (r *Request) referable() (choices []Choice, _ error) {
 
 func refer(r *Request) error {
 	reply, err := r.Appointments.Show(r.Ctx, &nodepb.ShowAppointmentsRequest{})
-	if !reply.GetInForce() || reply.GetAppointed().GetStandIn() == nil {
+	standIn := reply.GetAppointed().GetStandIn().GetId()
+	if !reply.GetInForce() || standIn == "" {
 		return r.failOrRefuse(err, "superior.no_stand_in")
 	}
-	choices, err := r.referable()
+	choices, err := r.referable(standIn)
 	if err != nil {
 		return err
 	}
-	r.fact(r.section(""), "field.stand_in", r.Name(reply.GetAppointed().GetStandIn().GetId()))
+	r.fact(r.section(""), "field.stand_in", r.Name(standIn))
 	f := r.form()
 	kind, id, _ := strings.Cut(f.Select("matter", "review "+r.id(), optional, choices), " ")
 	number := f.Text("cancelled_number", "", optional)
