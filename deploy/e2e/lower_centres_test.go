@@ -17,10 +17,12 @@ import (
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/review"
 )
 
 type lowerCentre struct {
 	Code, Name      string
+	Staffing        string
 	UnitsRegistered int                           `json:"units_registered"`
 	BelowClass      int                           `json:"below_class"`
 	Copies          int                           `json:"copies"`
@@ -49,7 +51,7 @@ func TestLowerCentres(t *testing.T) {
 	for _, part := range []struct {
 		name string
 		run  func(*testing.T)
-	}{{"Table", s.table}, {"Check", s.overdueCheck}, {"Browser", s.inBrowser}, {"Dossier", s.dossier}} {
+	}{{"Table", s.table}, {"Check", s.overdueCheck}, {"Browser", s.inBrowser}, {"Dossier", s.dossier}, {"Duties", s.duties}} {
 		if !t.Run(part.name, part.run) {
 			return
 		}
@@ -188,5 +190,51 @@ func (s *supervised) dossier(t *testing.T) {
 	must(t, os.WriteFile(file, bytes.Replace(signed, []byte("<b>不符合</b>"), []byte("符合"), 1), 0o600))
 	if err := s.CLI(t.Context(), nil, "supervision", "verify", file, "--policy", policy); err == nil || !strings.Contains(err.Error(), "not a signed dossier") {
 		t.Errorf("a dossier with a better verdict: %v; want it refused", err)
+	}
+}
+
+// duties has officers of the city audit the county and stand in there, by commands at their own node.
+func (s *supervised) duties(t *testing.T) {
+	ctx := t.Context()
+	atCounty := func(args ...string) []string { return append(args, "--config", s.county.File) }
+	atCity := func(as string, args ...string) []string { return append(args, "--as", as, "--config", s.city.File) }
+	if got := s.rows(t, s.city)[0].Staffing; got != "separate" {
+		t.Errorf("the city's table has the staffing %q", got)
+	}
+	must(t, s.CLI(ctx, nil, atCounty("account", "staffing", "small")...))
+	must(t, s.CLI(ctx, nil, atCounty("account", "appoint", "--auditor", "custodian@330100", "--stand-in", "registrar@330100")...))
+	if got := s.rows(t, s.city)[0].Staffing; got != "small" {
+		t.Errorf("the city's table has the staffing %q", got)
+	}
+
+	waits, ok := review.PendingOf(s.Alone(ctx, "", nil, atCounty("account", "roles", "custodian", "custodian", "registrar")...))
+	if !ok {
+		t.Fatal("no review waits")
+	}
+	must(t, s.CLI(ctx, nil, atCounty("review", "refer", waits.ID, "--reason", "住院")...))
+	var v struct {
+		Reviews []struct{ ID, State, Failure string }
+	}
+	must(t, s.CLI(ctx, &v, atCity("registrar", "review", "list", "--lower", s.county.Code)...))
+	if len(v.Reviews) != 1 {
+		t.Fatalf("the stand-in sees %+v", v)
+	}
+	must(t, s.CLI(ctx, &v, atCity("registrar", "review", "approve", waits.ID, "--lower", s.county.Code)...))
+	if v.Reviews[0].State != "done" {
+		t.Errorf("after her approval: %+v", v)
+	}
+
+	read := []string{"logbook", "list", "--logbook", s.county.Code, "--actor", "registrar@330100", "--action", "Duties/Decide"}
+	network.Until(t, 3*time.Minute, "her decision in the city's copy of the log", func(ctx context.Context) error {
+		var v struct{ Entries []struct{ Object string } }
+		if err := s.CLI(ctx, &v, atCity("custodian", read...)...); err != nil || len(v.Entries) == 0 || v.Entries[0].Object != waits.ID {
+			return fmt.Errorf("entries %+v, %v", v, err)
+		}
+		return nil
+	})
+	s.county.Stop(t)
+	must(t, s.CLI(ctx, nil, atCity("custodian", "logbook", "verify", "--logbook", s.county.Code)...))
+	if err := s.CLI(ctx, nil, atCity("registrar", read...)...); err == nil {
+		t.Error("the stand-in reads the county's log")
 	}
 }
