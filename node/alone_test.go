@@ -407,6 +407,20 @@ func TestWhoIssuedAUnitsKeyDoesNotApproveItsRequests(t *testing.T) {
 	}
 }
 
+func TestOneOfTwoAsksForHerOwnOutsideIdentity(t *testing.T) {
+	t.Parallel()
+	const issuer = "https://id.example"
+	c, ctx := newTestCentre(t, func(cfg *config.Config) { cfg.OIDC.Issuer = issuer }), t.Context()
+	c.staffSmall(t)
+	first, second := c.serveTwo(t, c.guard(), c.registerServices)
+	_, err := first.SingleSignOn.Link(ctx, &nodepb.LinkIdentityRequest{Account: zhang, Issuer: issuer, Subject: "1001"})
+	id := waitingID(t, err)
+	takesTwo(t, func(by *rpc.Client) (bool, error) {
+		_, err := by.Reviews.Decide(ctx, &nodepb.DecideReviewRequest{Id: id, Approve: true})
+		return c.accounts.Linked(account.External{Issuer: issuer, Subject: "1001"}) == zhang, err
+	}, review.ErrOwn, first, second)
+}
+
 func TestAlarmsOfASmallArchive(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)

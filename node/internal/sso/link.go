@@ -21,7 +21,8 @@ func (s *Server) checkLink(ctx context.Context, req *nodepb.LinkIdentityRequest)
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return err
 	}
-	if req.GetAccount() == rpc.CallerOf(ctx).Subject.Account {
+	// Nobody approves a change of her own account, so of two people each has to ask for herself.
+	if req.GetAccount() == rpc.CallerOf(ctx).Subject.Account && s.accounts.Staffing() != account.Small {
 		return message.New("account.own", "person", req.GetAccount()).Wrap(rpc.ErrDenied)
 	}
 	if req.GetSubject() != "" && (req.GetIssuer() == "" || req.GetIssuer() != s.cfg.OIDC.Issuer) {

@@ -120,7 +120,7 @@ func resetPassword(r *Request) error { return r.forColleague(showPassword) }
 
 func linkIdentity(r *Request) error {
 	provider, errProvider := r.SingleSignOn.Provider(r.Ctx, &nodepb.ProviderRequest{})
-	others, err := r.officers(func(o *nodepb.Named) bool { return o.GetId() != r.Me.GetAccount() })
+	others, err := r.officers(func(o *nodepb.Named) bool { return o.GetId() != r.Me.GetAccount() || r.Me.GetStaffing() == "small" })
 	if err != nil || provider.GetIssuer() == "" {
 		return r.failOrRefuse(cmp.Or(errProvider, err), "account.no_provider")
 	}
