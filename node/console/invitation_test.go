@@ -29,7 +29,7 @@ func TestInvitationOffersTheWholeCountryByName(t *testing.T) {
 		"division_code=430199&division_name=新区&parent=430100": {Code: "430199", Name: "新区", Parent: "430100", ParentName: "长沙市"},
 	} {
 		n := newFakeNode(identity.Operator)
-		w := n.post("members/invite", fields+"&valid_days=1")
+		w := n.post("members/invite", fields+"&voter=off&valid_days=1")
 		if want.ValidSeconds = 24 * 3600; len(n.changes) != 1 || !proto.Equal(n.changes[0], want) {
 			t.Errorf("%s: status %d after the calls %v; want %v", fields, w.Code, n.changes, want)
 		}

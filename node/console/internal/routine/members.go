@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/hex"
 	"slices"
+	"strings"
 	"time"
 
 	"dengbei/node/internal/areacode"
@@ -132,7 +133,8 @@ func invite(r *Request) error {
 	f, known := r.form(), r.KnownDivisions()
 	country := areacode.Beside(known)
 	listed := f.Select("division", "", optional, r.choicesIn(country, func(d registry.Division) bool { return !isMember(d.Code) }))
-	req := &nodepb.InviteRequest{Code: listed, Voter: f.Check("voter", len(all.GetMembers()) < 3), ValidSeconds: invitationSeconds(f)}
+	vote := f.Select("voter", "proposed", required, words(r, "vote", "proposed", "on", "off"))
+	req := &nodepb.InviteRequest{Code: listed, ValidSeconds: invitationSeconds(f)}
 	f.Heading("invitation.unlisted")
 	code := typed.Code(f.Text("division_code", "", optional))
 	f.Want((listed == "") != (code == ""), "invitation.one_division")
@@ -151,7 +153,15 @@ func invite(r *Request) error {
 	if _, err := known.Entry(req.GetCode(), req.GetName(), req.GetParent(), req.GetParentName()); err != nil {
 		return r.refuse("invitation.bad_division")
 	}
+	req.Voter = vote == "on" || vote == "proposed" && proposesVote(all.GetMembers(), req.GetCode())
 	return showInvitation(r, req)
+}
+
+// proposesVote is true for the first three centres, but not for a county as the second voter: its loss would take the quorum that its
+// recovery needs.
+func proposesVote(members []*nodepb.MemberStatus, code string) bool {
+	third := len(members) == 2 && members[0].GetMember().GetVoter() && members[1].GetMember().GetVoter()
+	return third || len(members) < 3 && strings.HasSuffix(code, "00")
 }
 
 func invitationSeconds(f *Form) int64 { return f.Number("valid_days", 3, 1, 30) * 24 * 3600 }
