@@ -329,7 +329,13 @@ func (w *walk) enrol(c *started, role identity.Role, link, old string) *browser 
 	code, err := totp.GenerateCode(seed, at)
 	must(w.t, err)
 	w.b.until(`document.querySelector("main img").naturalWidth > 100`).fill("[name=new]", password, "[name=again]", password, "[name=code]", code)
-	return w.submit(".main").until(`document.querySelector("nav")`).do(chromedp.ActionFunc(func(ctx context.Context) error {
+	w.submit(".main")
+	return w.keepSession(c, role)
+}
+
+// keepSession waits for a sign-in, and keeps its cookie as that of a role.
+func (w *walk) keepSession(c *started, role identity.Role) *browser {
+	return w.b.until(`document.querySelector("nav")`).do(chromedp.ActionFunc(func(ctx context.Context) error {
 		cookies, err := cdpnetwork.GetCookies().Do(ctx)
 		for _, cookie := range cookies {
 			if cookie.Name == officerCookie {
