@@ -35,11 +35,12 @@ func showAppointments(r *Request) error {
 	}
 	s = r.table("superior.unread", "superior.all_read", "due.when", "due.what", "field.stand_in", "column.result")
 	for _, d := range reply.GetUnread() {
-		verdict := Cell{Text: r.Text("reviews.refuse"), Links: r.buttons(d.GetReview(), "people/read-decision")}
+		verdict := text(r.Text("reviews.refuse"))
 		if d.GetApproved() {
 			verdict.Text = r.Text("reviews.approve")
 		}
 		what := Cell{Text: r.word("act", d.GetMethod()), Note: r.Text("superior.referred_by", r.Name(d.GetReferredBy()+"@"+r.Me.GetCode()))}
+		what.Links = r.buttons(d.GetReview(), "people/read-decision")
 		if r.May("Reviews/List") {
 			what.Href = "reviews?all#review-" + d.GetReview()
 		}
