@@ -20,10 +20,6 @@ import (
 	"dengbei/node/review"
 )
 
-// superiorPages need a small archive and its superior, so they are opened where a test has both.
-var superiorPages = []string{"people/superior", "people/appoint", "people/read-decision", "reviews/refer",
-	"escrow/lower-collect", "escrow/lower-try", "escrow/lower-present"}
-
 type lowerCentre struct {
 	Code, Name      string
 	Staffing        string
