@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -13,6 +14,8 @@ import (
 
 	"dengbei/chunkstore/chunktest"
 	"dengbei/cmd/dengbei/internal/clitest"
+	"dengbei/node/escrow"
+	"dengbei/node/identity"
 )
 
 // sheetReader types the commands of a carrier's instructions into a shell that has no dengbei.
@@ -104,6 +107,29 @@ func (r *sheetReader) restore(t *testing.T, certificate string, want map[string]
 	wantFiles(t, filepath.Join(r.words["TARGET"], "records", r.words["SUBMISSION"]), "data", want)
 }
 
+// useEnvelope puts the two shares of shares.txt into a holder's file and its envelope, and gets them back by the sheet.
+func (r *sheetReader) useEnvelope(t *testing.T) {
+	t.Helper()
+	list := filepath.Join(r.dir, "shares.txt")
+	text, errRead := os.ReadFile(list)
+	first, second, _ := strings.Cut(string(text), "\n")
+	own, errOwn := identity.ParseShare([]byte(first))
+	third, errThird := identity.ParseShare([]byte(second))
+	passphrase, slips := escrow.NewPassphrase(), escrow.NewPassphrase()+"-"+escrow.NewPassphrase()
+	envelope, errEnvelope := escrow.File{Centre: &third}.Seal(slips)
+	file, err := escrow.File{Centre: &own, Envelope: envelope}.Seal(passphrase)
+	err = errors.Join(errRead, errOwn, errThird, errEnvelope, err, os.Remove(list), os.WriteFile(filepath.Join(r.dir, "own.age"), file, 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range [][3]string{{"^centre", "own.age", passphrase}, {">envelope.age", "own.age", passphrase}, {"^centre", "envelope.age", slips}} {
+		r.words["SHARE"] = step[1]
+		if out, err := r.try(t, step[0], step[2]); err != nil {
+			t.Fatalf("%s of %s: %v\n%s", step[0], step[1], err, out)
+		}
+	}
+}
+
 func match(t *testing.T, text, pattern string) string {
 	t.Helper()
 	m := regexp.MustCompile(pattern).FindStringSubmatch(text)
@@ -161,7 +187,11 @@ func TestSheetWordForWord(t *testing.T) {
 		r.words["SHARE"] = at("share.json")
 		r.do(t, "awk 1")
 	}
-	bundle, err := r.try(t, "escrow.age", strings.TrimSpace(r.do(t, "python3")))
+	phrase := r.do(t, "python3")
+	if r.useEnvelope(t); r.do(t, "python3") != phrase {
+		t.Error("a holder's file and the envelope give another passphrase")
+	}
+	bundle, err := r.try(t, "escrow.age", strings.TrimSpace(phrase))
 	if err != nil {
 		t.Fatalf("escrow.age: %v\n%s", err, bundle)
 	}

@@ -56,8 +56,8 @@ func (s *shelf) followInstructions(t *testing.T, discs []string) {
 	}
 	for _, command := range commands[2:] {
 		switch {
-		case strings.Contains(command, "KEY SHARE"), strings.Contains(command, "awk 1 SHARE"): // TestSheetWordForWord runs them
-		case strings.Contains(command, ">envelope.age"): // TestStockAgeOpensFileAndEnvelope runs it
+		case strings.Contains(command, "KEY SHARE"), strings.Contains(command, "awk 1 SHARE"), strings.Contains(command, ">envelope.age"):
+			// for other kinds of shares: TestSheetWordForWord runs them
 		case strings.Contains(command, "SHARE"):
 			for _, role := range account.First()[:3] {
 				words["SHARE"], passphrase = s.c.shares[role], textOf(t, s.c.shares[role]+passphraseSuffix)+"\n"
