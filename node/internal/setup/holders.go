@@ -55,13 +55,23 @@ func (s *Service) chooseThird(w http.ResponseWriter, r *http.Request) {
 			if p.Superior, p.Third = offered, ""; offered {
 				p.Third = third
 			}
-			p.SplitAgain, p.Escrowed = p.SplitAgain || p.Escrowed, false
+			p.outdateShares()
 		})
 	}
 	if err != nil {
 		s.failure.Store(new(err.Error()))
 	}
 	http.Redirect(w, r, prefix, http.StatusSeeOther)
+}
+
+func (p *progress) outdateShares() { p.SplitAgain, p.Escrowed = p.SplitAgain || p.Escrowed, false }
+
+// splitAgainIfLost has to be called repeatedly: after a restart, a loss shows only once the registry has caught up with the split.
+func (s *Service) splitAgainIfLost() error {
+	if p := s.current(); p == nil || !p.Escrowed || !s.sharesLost(p) {
+		return nil
+	}
+	return s.change((*progress).outdateShares)
 }
 
 // escrow splits again after a crash: nobody gets a share before it has ended.

@@ -72,8 +72,8 @@ func Open(c Config) (*Service, error) {
 		return nil, err
 	}
 	s := &Service{c: c, gate: newGate(filepath.Dir(c.Node.File())), progress: p}
-	if p != nil && s.sharesLost(p) {
-		p.SplitAgain, p.Escrowed = p.SplitAgain || p.Escrowed, false
+	if err := s.splitAgainIfLost(); err != nil {
+		return nil, err
 	}
 	return s, s.issueLinks()
 }
@@ -187,11 +187,11 @@ const (
 // advance takes the steps that are left. It returns how long to wait before the next call, or 0 when all are done.
 func (s *Service) advance(ctx context.Context) (time.Duration, error) {
 	p := s.current()
-	if p == nil || p.Escrowed && !p.Superior {
+	if p == nil {
 		return 0, nil
 	}
-	if p.Escrowed { // the envelope may yet take the place of the superior's officer
-		return soon, nil
+	if p.Escrowed { // until the sheet is confirmed, it may have to split again
+		return soon, s.splitAgainIfLost()
 	}
 	if !p.Examined {
 		return soon, s.examine(ctx)
@@ -280,7 +280,7 @@ func (s *Service) complete(p *progress) bool {
 		a, _ := s.c.Accounts.Get(holder)
 		return holder != recovery.Envelope && !a.Closed && s.shareState(p, holder) == "ready"
 	}
-	return err == nil && p.Escrowed && recovery.Held(shares.GetCentre()) && !slices.ContainsFunc(p.holders(), waits)
+	return err == nil && p.Escrowed && recovery.Held(shares.GetCentre()) && !slices.ContainsFunc(p.holders(), waits) && !s.sharesLost(p)
 }
 
 // finish ends the set-up, and with it the node's copy of the shares.
