@@ -277,7 +277,16 @@ func TestAStandIn(t *testing.T) {
 	_, err := x.zhang.Network.RotateGossipKey(ctx, &nodepb.RotateRequest{})
 	id := waitingID(t, err)
 	wantError(t, "a referral without an appointment", refer(id), rpc.ErrState)
+	wantStep := func(done bool) {
+		t.Helper()
+		list, err := x.zhang.Setup.Checklist(ctx, &nodepb.ChecklistRequest{})
+		if !slices.ContainsFunc(list.GetSteps(), func(s *nodepb.ChecklistStep) bool { return s.GetKind() == "stand_in" && s.GetDone() == done }) {
+			t.Errorf("the checklist is %v, %v; want a step for the stand-in with done = %t", list, err, done)
+		}
+	}
+	wantStep(false)
 	x.appoint(t, zhao, wang)
+	wantStep(true)
 	_, err = decide(x.wang, id)
 	wantError(t, "a review that was not referred", err, review.ErrUnknown)
 	if r, err := x.wang.Duties.Reviews(ctx, &nodepb.DutyRequest{Centre: countyCode}); err != nil || len(r.GetReviews()) > 0 {

@@ -38,7 +38,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 		"role": "registrant", "own": "supervision correction parts", "weekday": "1 2 3 4 5 6 7", "phase": "state keys files verify done failed",
 		"outcome": "begun done failed refused", "class": "standard important critical", "lack": "copies places remote medium certificates",
 		"drill": "copies keys back failed not_run", "use": "open approved refused withdrawn expired used-up", "imported": "entered known new refused",
-		"share": "none preparing ready collected lost wanted presented", "checklist": "officers recovery sheet escrow ca address unit record copies notifications",
+		"share": "none preparing ready collected lost wanted presented", "checklist": "officers recovery sheet escrow ca address unit record copies notifications stand_in",
 		"grounds": "4-1 4-2 4-7 X-2",
 		"service": "web start stop configuration credential repair alarm review equip address head receipt rollback view conversion classified",
 		"closed":  "request trade-secret limits unavailable",

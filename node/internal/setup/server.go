@@ -86,6 +86,9 @@ func (s Server) Checklist(ctx context.Context, _ *nodepb.ChecklistRequest) (*nod
 	add("unit", slices.ContainsFunc(units, func(u *registrypb.Unit) bool { return u.GetId() != s.c.Node.Centre+"/"+archiveUnit }))
 	add("copies", holders >= wantedHolders)
 	add("notifications", s.c.Notifies())
+	if s.c.Superior.NeedsStandIn() {
+		add("stand_in", s.c.Superior.StandIn() != "")
+	}
 	return reply, nil
 }
 

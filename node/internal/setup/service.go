@@ -24,6 +24,7 @@ import (
 	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/recovery"
 	"dengbei/node/internal/storage"
+	"dengbei/node/internal/superior"
 	"dengbei/node/internal/units"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
@@ -45,6 +46,7 @@ type Config struct {
 	Info         *recordinfo.Reader
 	Units        *units.Service
 	Recovery     *recovery.Service
+	Superior     *superior.Service
 
 	Audit    func(logbook.Entry) error
 	Rename   func(context.Context, *nodepb.InstitutionNames) error

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/node/access"
 	"dengbei/node/account"
 	"dengbei/node/internal/call"
 	"dengbei/node/message"
@@ -36,6 +37,14 @@ func (s *Service) Auditor() string { return s.above(s.inForce().GetAuditor()) }
 
 // StandIn returns the appointed stand-in, or nothing.
 func (s *Service) StandIn() string { return s.above(s.inForce().GetStandIn()) }
+
+// NeedsStandIn reports whether work would stop without one of a small archive's two people, and a superior is there to name a stand-in.
+func (s *Service) NeedsStandIn() bool {
+	approvers := slices.DeleteFunc(s.c.Accounts.List(), func(a account.Account) bool {
+		return a.Closed || !slices.ContainsFunc(access.Of(nodepb.Reviews_Decide_FullMethodName).Roles, a.Has)
+	})
+	return s.c.Accounts.Staffing() == account.Small && len(approvers) <= 2 && len(s.superiors()) > 0
+}
 
 // AuditedAt reports whether the auditor is an officer of a centre, which then keeps a copy of the audit log.
 func (s *Service) AuditedAt(code string) bool { return centreOf(s.Auditor()) == code }
