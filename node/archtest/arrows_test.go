@@ -189,7 +189,7 @@ func arrows() map[string][]string {
 		},
 		"cmd/dengbei/internal/item": {
 			"chunkstore/digest", "cmd/dengbei/internal/cli", "cmd/dengbei/term", "node/durable", "node/identity", "node/nodepb", "node/recipient",
-			"node/rpc", "node/sheet", "registry/...",
+			"node/rpc", "node/sheet", "node/use", "registry/...",
 		},
 		"cmd/dengbei/internal/backup": {
 			"node/recipient", "chunkstore", "cmd/dengbei/internal/cli", "cmd/dengbei/internal/record", "cmd/dengbei/internal/upload", "cmd/dengbei/term",
