@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/pquerna/otp/totp"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -49,6 +50,20 @@ func (c *testCentre) staffSmall(t *testing.T) {
 		further, err := account.RoleSetOf(roles[1:]...)
 		fixture.Must(t, err)
 		_, err = c.accounts.Assign(account.Assignment{Name: name, Role: roles[0], Further: further, Key: strings.Repeat(name, 32)[:64]}, time.Now())
+		fixture.Must(t, err)
+	}
+}
+
+const ownPassword = "Correct-horse-47-battery"
+
+// choosePasswords has both sign in for the first time.
+func (c *testCentre) choosePasswords(t *testing.T) {
+	t.Helper()
+	for _, name := range []string{zhang, li} {
+		once := account.NewOneTimePassword()
+		fixture.Must(t, c.accounts.Reset(name, once, time.Now()))
+		a, _ := c.accounts.Get(name)
+		_, _, err := c.accounts.SignIn(account.Attempt{Account: name, Key: a.Key, Password: once, NewPassword: ownPassword}, time.Now())
 		fixture.Must(t, err)
 	}
 }
@@ -410,10 +425,18 @@ func TestWhoIssuedAUnitsKeyDoesNotApproveItsRequests(t *testing.T) {
 func TestOneOfTwoAsksForHerOwnOutsideIdentity(t *testing.T) {
 	t.Parallel()
 	const issuer = "https://id.example"
-	c, ctx := newTestCentre(t, func(cfg *config.Config) { cfg.OIDC.Issuer = issuer }), t.Context()
+	c, ctx := newTestCentre(t), t.Context()
+	c.cfg.OIDC.Issuer = issuer
+	c.rewireServices(t)
 	c.staffSmall(t)
+	c.choosePasswords(t)
+	const link, seed = "link", "JBSWY3DPEHPK3PXPJBSWY3DPEHPK3PXP" // a link to an identity takes a seed that only she has seen
+	code, err := totp.GenerateCode(seed, time.Now())
+	fixture.Must(t, err)
+	fixture.Must(t, c.accounts.OfferReset(zhang, account.Phone, link, time.Now()))
+	fixture.Must(t, c.accounts.Enrol(account.Confirmation{Account: zhang, Secret: link, Proof: ownPassword, Seed: seed, Code: code}, time.Now()))
 	first, second := c.serveTwo(t, c.guard(), c.registerServices)
-	_, err := first.SingleSignOn.Link(ctx, &nodepb.LinkIdentityRequest{Account: zhang, Issuer: issuer, Subject: "1001"})
+	_, err = first.SingleSignOn.Link(ctx, &nodepb.LinkIdentityRequest{Account: zhang, Issuer: issuer, Subject: "1001"})
 	id := waitingID(t, err)
 	takesTwo(t, func(by *rpc.Client) (bool, error) {
 		_, err := by.Reviews.Decide(ctx, &nodepb.DecideReviewRequest{Id: id, Approve: true})
@@ -449,22 +472,15 @@ func TestAlarmsOfASmallArchive(t *testing.T) {
 
 func TestTwoPeopleAnswerForANetworkRecovery(t *testing.T) {
 	t.Parallel()
-	const password = "Correct-horse-47-battery"
 	cfg := stoppedCentre(t, func(t *testing.T, c *testCentre) {
 		c.staffSmall(t)
-		for _, name := range []string{zhang, li} {
-			once := account.NewOneTimePassword()
-			fixture.Must(t, c.accounts.Reset(name, once, time.Now()))
-			a, _ := c.accounts.Get(name)
-			_, _, err := c.accounts.SignIn(account.Attempt{Account: name, Key: a.Key, Password: once, NewPassword: password}, time.Now())
-			fixture.Must(t, err)
-		}
+		c.choosePasswords(t)
 	})
 	for _, tt := range []struct {
 		operator, security string
 		want               error
 	}{{zhang, zhang, rpc.ErrDenied}, {zhang, li, nil}, {li, zhang, nil}} {
-		o := RecoverOptions{Act: true, Operator: Presence{tt.operator, password}, Security: Presence{tt.security, password}}
+		o := RecoverOptions{Act: true, Operator: Presence{tt.operator, ownPassword}, Security: Presence{tt.security, ownPassword}}
 		if _, err := RecoverNetwork(t.Context(), cfg, o); !errors.Is(err, tt.want) {
 			t.Errorf("%s as operator and %s as security administrator: %v; want %v", tt.operator, tt.security, err, tt.want)
 		}

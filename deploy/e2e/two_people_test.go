@@ -147,6 +147,7 @@ func (s *smallCounty) firstCertificate(t *testing.T) {
 	s.county = c
 	const form = "members/invite?id=local"
 	named := s.reload(s.city, identity.Operator, form, `[...document.querySelectorAll("[name=division] option")].find(o => o.text.includes("长沙县"))?.value`)
+	s.shot("invitation")
 	invitation := s.invite(s.city, form, "[name=division]", named)
 	before := len(s.submitted())
 	s.setUpTwo(c, "join", invitation, "李强", "liqiang")
@@ -186,6 +187,8 @@ func (s *smallCounty) certify(title, row, text string) string {
 func (s *smallCounty) appoint(*testing.T) {
 	c := s.county
 	s.skipDisposalWait(c)
+	const incident = `[...document.querySelectorAll("section")].find(s => s.innerText.includes("没有正常停止"))` // of that restart
+	s.as(c, leaves, "alarms").until(`%s.querySelector("button").id = "acknowledge"`, incident).click("#acknowledge").until("!%s", incident)
 	s.agree(c, s.city)
 	s.as(c, stays, "people").click("[href$='people/superior']").click("[href$='people/appoint']").
 		fill("[name=auditor]", "auditor@430100", "[name=stand_in]", "registrar@430100")
@@ -317,7 +320,7 @@ func (s *smallCounty) replaceColleague(*testing.T) {
 	s.shot("due-after")
 	s.as(c, stays, "people/superior").sees("李静")
 	s.shot("decisions").click("[action*=read-decision] button").click("[action*=read-decision] button").sees("没有您未阅的决定")
-	s.reload(s.city, cityAuditor, "audit?centre="+c.code, `document.querySelector("main").innerText.includes("长沙县")`)
+	s.reload(s.city, cityAuditor, "audit?centre="+c.code, `document.querySelector("table")?.innerText.includes("张敏（长沙县）")`)
 	s.shot("audit")
 }
 
@@ -362,7 +365,7 @@ func (s *smallCounty) recover(t *testing.T) {
 	s.reload(s.city, cityHolder, "share", `document.querySelector("[href*=lower-present]")`)
 	s.b.click("[href*=lower-present]").chooseShare(s.cityShare)
 	s.shot("present-at-city").click("#job .main").sees("已收到您的份额")
-	s.b.open(c.site + "/setup/").sees("全部与登记证书一致")
+	s.b.open(c.site + "/setup/").sees("已恢复 1 项登记、2 个文件，全部与登记证书一致")
 	s.shot("recovered")
 	s.saveShares(c)
 	s.confirmSheet(c)

@@ -83,6 +83,7 @@ func (n *fakeNode) serve(r *http.Request) *httptest.ResponseRecorder {
 		Placement: nodepb.NewPlacementClient(n), Registrants: nodepb.NewRegistrantsClient(n), Records: nodepb.NewRecordsClient(n),
 		Purges: nodepb.NewPurgesClient(n), Settings: nodepb.NewSettingsClient(n), Reinstatement: nodepb.NewReinstatementClient(n),
 		Backups: nodepb.NewBackupsClient(n), Setup: nodepb.NewSetupClient(n), ShareFiles: nodepb.NewShareFilesClient(n),
+		Operation: nodepb.NewOperationClient(n),
 	}
 	w := httptest.NewRecorder()
 	New(client, "/").ServeHTTP(w, r)

@@ -42,7 +42,7 @@ func jobKeys(t *testing.T) (keys []string) {
 		"lost":        "password phone both",
 		"staffing":    "small separate",
 		"proposal":    "setting mail recipient volume officer",
-		"severity":    "notice warning critical", "quiet": "22-7 18-8", "tls": "starttls implicit none", "verdict": "destroy 10 30 permanent",
+		"severity":    "notice warning critical", "quiet": "22-7 18-8", "tls": "starttls implicit none", "vote": "proposed on off", "verdict": "destroy 10 30 permanent",
 		"disposal": "prepared approved stopped done", "purge": "blocked approved ordered done unblocked", "purge.link": "files conversion amendment series submission",
 	} {
 		for code := range strings.FieldsSeq(codes) {
