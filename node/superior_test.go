@@ -292,6 +292,10 @@ func TestAStandIn(t *testing.T) {
 	if r, err := x.wang.Duties.Reviews(ctx, &nodepb.DutyRequest{Centre: countyCode}); err != nil || len(r.GetReviews()) > 0 {
 		t.Errorf("before a referral she sees %v, %v", r, err)
 	}
+	if r, err := x.zhang.Reviews.List(ctx, &nodepb.ListReviewsRequest{Id: id}); err != nil || !slices.Equal(r.GetReviews()[0].GetApprovers(), []string{li}) {
+		t.Errorf("the waiting review is %v, %v; want it to name the colleague", r, err)
+	}
+	wantPage(t, x.zhang, "/reviews", "", "任何一人均可复核")
 	wantPage(t, x.zhang, "/reviews/refer", "matter=review+"+id+"&absence=住院", "done=")
 	_, err = decide(x.zhao, id)
 	wantError(t, "the auditor approves", err, rpc.ErrDenied)

@@ -109,13 +109,17 @@ func (s *Service) context(c rpc.Call, timeout time.Duration) (context.Context, c
 }
 
 func (s *Service) pending(r review.Review) error {
-	p := review.Pending{ID: r.ID, Roles: access.Names(deciders(r.Act)), Collect: !r.Direct()}
+	return review.Pending{ID: r.ID, Roles: access.Names(deciders(r.Act)), Accounts: s.approvers(r.Act), Collect: !r.Direct()}
+}
+
+// approvers returns the accounts that may approve an act now.
+func (s *Service) approvers(act review.Act) (names []string) {
 	for _, a := range s.cfg.Accounts.List() {
-		if mayApprove(a, r.Act) {
-			p.Accounts = append(p.Accounts, a.Name)
+		if mayApprove(a, act) {
+			names = append(names, a.Name)
 		}
 	}
-	return p
+	return names
 }
 
 // storedOutcome returns how a review has ended as the answer to its repeat.

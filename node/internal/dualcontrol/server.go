@@ -38,6 +38,9 @@ func (s *Service) view(r review.Review) *nodepb.Review {
 		Collect: !r.Direct(), FailureReason: r.Outcome.Reason, Failure: r.Outcome.Failure, FailureParts: rpc.PartsOf(r.Outcome.Message),
 		ReferredTo: r.Referral.To, ReferralReason: r.Referral.Reason, SentenceZh: r.Referral.SentenceZh, SentenceEn: r.Referral.SentenceEn,
 	}
+	if r.State == review.Waiting {
+		v.Approvers = s.approvers(r.Act)
+	}
 	if request, err := decode(r.Call); err == nil && !isSecondStep(r) { // else its text stands in
 		v.SentenceZh = Sentence("zh-CN", r.Method, request, s.cfg.Centre, s.cfg.Name)
 		v.SentenceEn = Sentence("en", r.Method, request, s.cfg.Centre, s.cfg.Name)
