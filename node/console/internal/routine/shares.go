@@ -30,7 +30,9 @@ func (r *Request) split(heading, never string, x *nodepb.SplitStatus) *Section {
 			s.Mood, state = look, Cell{Text: r.Text("escrow.uncollected"), Mood: look}
 		}
 		name := text(r.word("role", holderName(r.Console, h.GetName())))
-		name.Note = outsideNote(r.Console, h.GetAccount())
+		if note := outsideNote(r.Console, h.GetAccount()); note != "" {
+			s.Text = append(s.Text, note)
+		}
 		tried := first(x.GetTrials(), func(t *nodepb.ShareTrial) bool { return int(t.GetIndex()) == i+1 })
 		s.row(name, state, text(day(tried.GetAtMillis())))
 	}
