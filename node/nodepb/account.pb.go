@@ -1622,7 +1622,8 @@ type Review struct {
 	Call             []byte                 `protobuf:"bytes,17,opt,name=call,proto3" json:"call,omitempty"`                                        // for its preparer: the request message
 	Result           []byte                 `protobuf:"bytes,18,opt,name=result,proto3" json:"result,omitempty"`                                    // for its preparer: the reply message, if approving carried it out
 	FailureParts     []*MessagePart         `protobuf:"bytes,19,rep,name=failure_parts,json=failureParts,proto3" json:"failure_parts,omitempty"`
-	Code             string                 `protobuf:"bytes,20,opt,name=code,proto3" json:"code,omitempty"` // only in the reply to an approval of Staffing/Invite: for the colleague, never for the preparer
+	Code             string                 `protobuf:"bytes,20,opt,name=code,proto3" json:"code,omitempty"`           // only in the reply to an approval of Staffing/Invite: for the colleague, never for the preparer
+	Approvers        []string               `protobuf:"bytes,21,rep,name=approvers,proto3" json:"approvers,omitempty"` // while it waits: the accounts that may approve now
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1809,6 +1810,13 @@ func (x *Review) GetCode() string {
 		return x.Code
 	}
 	return ""
+}
+
+func (x *Review) GetApprovers() []string {
+	if x != nil {
+		return x.Approvers
+	}
+	return nil
 }
 
 type ListReviewsRequest struct {
@@ -2117,7 +2125,7 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x06method\x18\x06 \x01(\tR\x06method\"Y\n" +
 	"\fVisitorReply\x12/\n" +
 	"\x06limits\x18\x01 \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limits\x12\x18\n" +
-	"\asession\x18\x02 \x01(\tR\asession\"\xba\x05\n" +
+	"\asession\x18\x02 \x01(\tR\asession\"\xd8\x05\n" +
 	"\x06Review\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x18\n" +
@@ -2146,7 +2154,8 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x04call\x18\x11 \x01(\fR\x04call\x12\x16\n" +
 	"\x06result\x18\x12 \x01(\fR\x06result\x12A\n" +
 	"\rfailure_parts\x18\x13 \x03(\v2\x1c.dengbei.node.v1.MessagePartR\ffailureParts\x12\x17\n" +
-	"\x04code\x18\x14 \x01(\tB\x03\x80\x01\x01R\x04code\"L\n" +
+	"\x04code\x18\x14 \x01(\tB\x03\x80\x01\x01R\x04code\x12\x1c\n" +
+	"\tapprovers\x18\x15 \x03(\tR\tapprovers\"L\n" +
 	"\x12ListReviewsRequest\x12\x10\n" +
 	"\x03all\x18\x01 \x01(\bR\x03all\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\tR\x05after\x12\x0e\n" +
