@@ -102,7 +102,11 @@ func (f File) Seal(passphrase string) ([]byte, error) {
 // textOf undoes what an editor may have done to a file. What is no text is no share.
 func textOf(data []byte) []byte {
 	text, _ := typed.Decode(data[:min(len(data), maxFileBytes)])
-	return bytes.TrimSpace(bytes.TrimPrefix(text, []byte("\ufeff")))
+	lines := bytes.FieldsFunc(bytes.TrimPrefix(text, []byte("\ufeff")), func(r rune) bool { return r == '\r' || r == '\n' })
+	for i, line := range lines {
+		lines[i] = bytes.TrimSpace(line)
+	}
+	return bytes.TrimSpace(bytes.Join(lines, []byte("\n")))
 }
 
 // NeedsPassphrase reports whether data is an age file that a passphrase opens.

@@ -62,6 +62,8 @@ func TestOpenFile(t *testing.T) {
 		{"in full width with dashes", strings.ReplaceAll(width.Widen.String(passphrase), "－", "——"), sealed, nil},
 		{"saved again by an editor", passphrase, utf16, nil},
 		{"with a byte order mark", passphrase, append([]byte("\ufeff"), sealed...), nil},
+		{"with blanks around its lines", passphrase, bytes.ReplaceAll(sealed, []byte("\n"), []byte("  \n\t")), nil},
+		{"with CR alone", passphrase, bytes.ReplaceAll(sealed, []byte("\n"), []byte("\r")), nil},
 		{"no passphrase", "", sealed, ErrPassphrase},
 		{"another passphrase", NewPassphrase(), sealed, ErrPassphrase},
 		{"cut off", passphrase, sealed[:len(sealed)/2], identity.ErrSealed},
