@@ -30,24 +30,9 @@ func collectLowerShare(r *Request) error {
 }
 
 func tryLowerShare(r *Request) error {
-	f := r.lowerShareForm()
-	upload := f.shareUpload(false)
-	if !f.Accepted() {
-		return nil
-	}
-	file, problem := upload.Open()
-	if problem != "" {
-		return r.refuse(problem)
-	}
-	shares, err := file.Encode()
-	if err != nil {
-		return err
-	}
-	reply, err := r.Duties.TryShare(r.Ctx, &nodepb.TryLowerShareRequest{Centre: r.id(), Shares: shares})
-	if err == nil {
-		r.showTried(reply)
-	}
-	return err
+	return r.tryShares(r.lowerShareForm(), func(shares [][]byte) (*nodepb.TryShareReply, error) {
+		return r.Duties.TryShare(r.Ctx, &nodepb.TryLowerShareRequest{Centre: r.id(), Shares: shares})
+	})
 }
 
 func presentLowerShare(r *Request) error {

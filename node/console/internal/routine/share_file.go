@@ -83,7 +83,13 @@ func PresentEach(shares []identity.Share, present func(encoded []byte) error) er
 }
 
 func tryOwnShare(r *Request) error {
-	f := r.form()
+	return r.tryShares(r.form(), func(shares [][]byte) (*nodepb.TryShareReply, error) {
+		return r.ShareFiles.Try(r.Ctx, &nodepb.TryShareRequest{Shares: shares})
+	})
+}
+
+// tryShares asks for a holder's file, and gives try its shares.
+func (r *Request) tryShares(f *Form, try func(shares [][]byte) (*nodepb.TryShareReply, error)) error {
 	upload := f.shareUpload(false)
 	if !f.Accepted() {
 		return nil
@@ -96,7 +102,7 @@ func tryOwnShare(r *Request) error {
 	if err != nil {
 		return err
 	}
-	reply, err := r.ShareFiles.Try(r.Ctx, &nodepb.TryShareRequest{Shares: shares})
+	reply, err := try(shares)
 	if err == nil {
 		r.showTried(reply)
 	}
