@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"dengbei/node/internal/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -18,6 +19,9 @@ type lowerLogbooksService struct {
 
 // List names no other holders, for she reads nowhere else.
 func (s lowerLogbooksService) List(ctx context.Context, _ *nodepb.ListLogbooksRequest) (*nodepb.ListLogbooksReply, error) {
+	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
+		return nil, err
+	}
 	return s.n.listLogbooks(func(id string) bool { return s.n.services.Superior.Audits(rpc.CallerOf(ctx).Subject, id) }, nil)
 }
 
