@@ -67,6 +67,7 @@ func fileKinds() []fileKind {
 		{name: "state", patterns: "state/CURRENT_STATE state/*/*", inPlace: true, tolerated: allFaults(), alias: "/state/"},
 		{name: "catalogue", patterns: "catalogue.db*", inPlace: true, tolerated: allFaults()},
 		{name: "item index", patterns: "items/*", inPlace: true, tolerated: allFaults()},
+		{name: "appointments", patterns: "superior.json", tolerated: lost}, // the checklist asks again, and lower centres report again
 	}
 }
 

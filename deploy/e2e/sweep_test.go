@@ -28,7 +28,7 @@ import (
 )
 
 var (
-	sweepTrials = flag.Int("sweep.trials", 33, "how many files TestDamageSweep damages, one after the other")
+	sweepTrials = flag.Int("sweep.trials", 34, "how many files TestDamageSweep damages, one after the other")
 	sweepSeed   = flag.Uint64("sweep.seed", 1, "chooses its centres, files, faults and places")
 	sweepLanes  = flag.Int("sweep.networks", 3, "how many networks share its trials")
 	sweepKinds  = flag.String("sweep.kinds", "", "regular expression for the kinds of file that it damages")
