@@ -186,6 +186,7 @@ func (s *shift) handIn(t *testing.T) {
 		if b.firefox != nil { // WebDriver cannot drop a folder
 			return b.choose("#folder", lay(t, s.files)).sees(fmt.Sprint(len(s.files), " 个文件"), fmt.Sprint("files: ", len(s.files)))
 		}
+		b.text(`String(scrollTo(0, 0))`) // or the drop may hit a file field
 		data := &input.DragData{Items: []*input.DragDataItem{}, Files: []string{lay(t, s.files)}, DragOperationsMask: 1}
 		for _, what := range []input.DispatchDragEventType{input.DragEnter, input.DragOver, input.Drop} {
 			b.do(input.DispatchDragEvent(what, 300, 20, data))
