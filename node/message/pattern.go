@@ -51,10 +51,14 @@ func newPattern(code, text string) pattern {
 			expr, p.names = expr+"("+shape(places[i][1])+")", append(p.names, places[i][1])
 		}
 	}
-	if strings.HasSuffix(text, "{text}") { // a person's words run to the end, whatever is in them
-		expr += "$"
+	end := `: |; |$`
+	switch {
+	case slices.Contains([]string{"text.fonds", "text.case", "text.only", "text.items"}, code): // a restore's note goes on after its selection
+		end = `; for |; without a request |$`
+	case strings.HasSuffix(text, "{text}"): // a person's words run to the end, whatever is in them
+		end = `$`
 	}
-	p.english = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?s)^(` + expr + `)(?:: |; |$)`) })
+	p.english = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(?s)^(` + expr + `)(?:` + end + `)`) })
 	return p
 }
 
