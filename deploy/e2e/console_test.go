@@ -357,6 +357,7 @@ func (s *shift) pages(*testing.T) {
 	s.as(identity.Registrar, "series").sees("尚无数据系列", "no series yet").look("series")
 	s.as(identity.Operator, "records").sees("没有这项权限", "may not call").look("no-right")
 	s.as(identity.Auditor, "share/file").until(`document.querySelector(".mood.bad")`) // only set-up makes one: see TestStart
+	s.as(identity.Auditor, "share/collect").until(`document.querySelector(".mood.bad")`)
 	s.as(identity.Registrant, "decision").sees("此项业务由登记员办理", byTable)
 	s.as(identity.Registrar, "records/"+s.number).sees("宁波市 330200").look("record")
 	for _, p := range [][3]string{
