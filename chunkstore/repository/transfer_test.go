@@ -37,6 +37,8 @@ func TestTransferBetweenRepositories(t *testing.T) {
 	must(t, s.Flush(t.Context()))
 	for _, c := range contents {
 		b, env := envelope(t, from, DataBlob, IDOf(digest.Of(c)))
+		bad := bytes.Clone(env) // before OpenEnvelope decrypts it in place
+		bad[0] ^= 1
 		payload, err := from.OpenEnvelope(env, b)
 		must(t, err)
 		for i := range 2 {
@@ -45,8 +47,6 @@ func TestTransferBetweenRepositories(t *testing.T) {
 				t.Errorf("SavePayload(%d bytes) for the time %d = %v, %v", len(c), i+1, added, err)
 			}
 		}
-		bad := bytes.Clone(env)
-		bad[0] ^= 1
 		if _, err := from.OpenEnvelope(bad, b); !errors.Is(err, ErrDamaged) {
 			t.Errorf("OpenEnvelope(damaged) = %v; want ErrDamaged", err)
 		}
