@@ -87,6 +87,9 @@ func (s DisposalsServer) Due(ctx context.Context, req *nodepb.DueRecordsRequest)
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
+	if err := s.records.AwaitCatalogue(ctx, s.ledger.State().Size()); err != nil { // else the newest records would be missing
+		return nil, err
+	}
 	listed, err := s.doomed()
 	if err != nil {
 		return nil, err
