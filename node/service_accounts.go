@@ -83,6 +83,9 @@ func (s accountsService) Me(ctx context.Context, req *nodepb.MeRequest) (me *nod
 	if me.Units, err = s.n.unitChoices(p.Subject, req.GetUnitsOf()); err != nil {
 		return nil, err
 	}
+	if req.GetWithFeatures() && !me.GetVisitor() {
+		me.Features = s.n.services.Features.Used(ctx, time.Now())
+	}
 	if req.GetWithColumns() {
 		me.Columns, err = inspection.Columns(s.n.cfg.Inspection, call.RegistrantOf(p.Subject))
 	}

@@ -14,7 +14,7 @@ import (
 func nodeLayers() []string {
 	return []string{
 		"declaration", "areacode", "incident", "job", "datadir", "call", "inspection", "render", "reserve", "signer", "keyring", "approval", "ledger",
-		"programs", "forwarded", "webcert", "syslog", "reach", "chain", "sso", "staffing", "superior",
+		"programs", "forwarded", "webcert", "syslog", "reach", "chain", "sso", "features", "staffing", "superior",
 		"suspect", "volumes", "objectstore",
 		"storage", "payload", "scheduling", "checkpoint", "recordinfo", "certificates", "itemlist", "filelist", "series", "ingest",
 		"cluster", "integrity", "offsite", "browserkey", "records", "units", "matters", "verification", "succession", "itemindex", "search",

@@ -475,6 +475,7 @@ type MeRequest struct {
 	NameOf        []string               `protobuf:"bytes,2,rep,name=name_of,json=nameOf,proto3" json:"name_of,omitempty"` // at most 500 of: a centre's code, a unit's ID, "<account>@<code>"
 	WithOfficers  bool                   `protobuf:"varint,3,opt,name=with_officers,json=withOfficers,proto3" json:"with_officers,omitempty"`
 	UnitsOf       []string               `protobuf:"bytes,4,rep,name=units_of,json=unitsOf,proto3" json:"units_of,omitempty"` // codes of at most two centres
+	WithFeatures  bool                   `protobuf:"varint,5,opt,name=with_features,json=withFeatures,proto3" json:"with_features,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -537,6 +538,13 @@ func (x *MeRequest) GetUnitsOf() []string {
 	return nil
 }
 
+func (x *MeRequest) GetWithFeatures() bool {
+	if x != nil {
+		return x.WithFeatures
+	}
+	return false
+}
+
 type MeReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Account       string                 `protobuf:"bytes,1,opt,name=account,proto3" json:"account,omitempty"`
@@ -554,6 +562,9 @@ type MeReply struct {
 	AuthorityName string                 `protobuf:"bytes,12,opt,name=authority_name,json=authorityName,proto3" json:"authority_name,omitempty"`                                         // of the centre that answers
 	Roles         []string               `protobuf:"bytes,13,rep,name=roles,proto3" json:"roles,omitempty"`                                                                              // all of them, role first; empty from an earlier build
 	Staffing      string                 `protobuf:"bytes,14,opt,name=staffing,proto3" json:"staffing,omitempty"`                                                                        // of the centre that answers, for its officers: separate or small
+	// if asked for, the optional features that the centre, or the unit, uses: series, conversions, restore, verifications, supervision,
+	// assessments, centres, media, volumes
+	Features      []string `protobuf:"bytes,15,rep,name=features,proto3" json:"features,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -691,6 +702,13 @@ func (x *MeReply) GetStaffing() string {
 		return x.Staffing
 	}
 	return ""
+}
+
+func (x *MeReply) GetFeatures() []string {
+	if x != nil {
+		return x.Features
+	}
+	return nil
 }
 
 // Duty is what an officer does for a lower centre, by its last report.
@@ -2036,12 +2054,13 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"NewSession\x12\x1b\n" +
 	"\x06secret\x18\x01 \x01(\tB\x03\x80\x01\x01R\x06secret\x122\n" +
 	"\asession\x18\x02 \x01(\v2\x18.dengbei.node.v1.SessionR\asession\x12%\n" +
-	"\x0eca_certificate\x18\x03 \x01(\fR\rcaCertificate\"\x87\x01\n" +
+	"\x0eca_certificate\x18\x03 \x01(\fR\rcaCertificate\"\xac\x01\n" +
 	"\tMeRequest\x12!\n" +
 	"\fwith_columns\x18\x01 \x01(\bR\vwithColumns\x12\x17\n" +
 	"\aname_of\x18\x02 \x03(\tR\x06nameOf\x12#\n" +
 	"\rwith_officers\x18\x03 \x01(\bR\fwithOfficers\x12\x19\n" +
-	"\bunits_of\x18\x04 \x03(\tR\aunitsOf\"\xa4\x05\n" +
+	"\bunits_of\x18\x04 \x03(\tR\aunitsOf\x12#\n" +
+	"\rwith_features\x18\x05 \x01(\bR\fwithFeatures\"\xc0\x05\n" +
 	"\aMeReply\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
@@ -2058,7 +2077,8 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x05units\x18\v \x03(\v2\x16.dengbei.node.v1.NamedR\x05units\x12%\n" +
 	"\x0eauthority_name\x18\f \x01(\tR\rauthorityName\x12\x14\n" +
 	"\x05roles\x18\r \x03(\tR\x05roles\x12\x1a\n" +
-	"\bstaffing\x18\x0e \x01(\tR\bstaffing\x1a:\n" +
+	"\bstaffing\x18\x0e \x01(\tR\bstaffing\x12\x1a\n" +
+	"\bfeatures\x18\x0f \x03(\tR\bfeatures\x1a:\n" +
 	"\fColumnsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +

@@ -282,6 +282,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Offsite: s.Offsite, Matters: s.Matters, Units: s.Units, Recovery: s.Recovery, Repositories: l.Repos, Preservation: s.Preservation,
 		Transfers: s.Transfers, Offline: s.Offline, Openings: s.Openings,
 	}
+	s.Features.Probes = s.featureProbes(p)
 	return err
 }
 

@@ -17,6 +17,7 @@ import (
 	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/conversion"
 	"dengbei/node/internal/dossier"
+	"dengbei/node/internal/features"
 	"dengbei/node/internal/filelist"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/integrity"
@@ -151,6 +152,7 @@ type Services struct {
 	Offline        *offline.Service
 	Setup          *setup.Service
 	Dossiers       *dossier.Server
+	Features       features.Cache
 }
 
 // noteReceipt writes a receipt into the audit log, whose copies name it after a rollback. The end of the call syncs it.
