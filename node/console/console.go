@@ -84,7 +84,7 @@ func routes(mux *http.ServeMux, handler func(page func(*console, *visit) error) 
 	missing := Page{Pattern: "/", show: func(_ *console, v *visit) error { return status.Error(codes.NotFound, v.r.URL.Path) }}
 	for _, p := range append(Pages(), missing) {
 		mux.Handle(p.Pattern, handler(func(c *console, v *visit) (err error) {
-			if c.me, err = c.Accounts.Me(v.ctx, &nodepb.MeRequest{}); err == nil {
+			if c.me, err = c.Accounts.Me(v.ctx, &nodepb.MeRequest{WithFeatures: true}); err == nil {
 				return c.open(v, p)
 			}
 			if c.browser && rpc.Refused(err) {

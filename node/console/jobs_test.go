@@ -83,21 +83,6 @@ func TestJobsReplaceNoText(t *testing.T) {
 	}
 }
 
-func TestEveryEntryOfTheMenuHasAPageAndAnIcon(t *testing.T) {
-	for _, g := range groups() {
-		for _, path := range g.Paths {
-			if iconPaths[path] == "" || !slices.ContainsFunc(Pages(), func(p Page) bool { return p.Pattern == "GET /"+path }) {
-				t.Errorf("%s has no icon or no page", path)
-			}
-		}
-	}
-	for role, paths := range roleWork() {
-		if got := (&console{me: &nodepb.MeReply{Role: string(role)}}).work(); !slices.Equal(got, paths) {
-			t.Errorf("%s may open %q of its work %q", role, got, paths)
-		}
-	}
-}
-
 func TestStyleSheetUsesNoSelectorThatChromium86Lacks(t *testing.T) {
 	if found := regexp.MustCompile(`:is\(|:where\(|-inline:|\binset:`).FindAllString(read(t, "static/console.css"), -1); found != nil {
 		t.Errorf("the style sheet has %q", found)

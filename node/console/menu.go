@@ -7,87 +7,129 @@ import (
 	"dengbei/node/identity"
 )
 
-// group is a part of the menu. The text of a page is "menu." and its path.
-type group struct {
-	Key   string
-	Paths []string
+// section is an entry of the menu. Its pages are tabs. Its text is "section." and its name, that of a tab "menu." and its path.
+type section struct {
+	name  string
+	tabs  []tab
+	other []string // first parts of the paths of its pages that are no tab
 }
 
-// Has reports whether the page with a title's key is in the group.
-func (g group) Has(title string) bool {
-	return slices.Contains(g.Paths, strings.TrimPrefix(title, "menu."))
+// tab is one page of a section.
+type tab struct {
+	path   string
+	shown  shown
+	starts string // for whenUsed: who may call this method sets the feature up on the page, and finds it under "more" until then
 }
 
-// groups has every page of the menu. The first group is always open, and also gets the role's own work.
-func groups() []group {
-	return []group{
-		{"", []string{"due", "reviews", "alarms"}},
-		{"group.registration", []string{"hand-in", "inspection", "decision", "submissions", "records", "series", "policy", "transfers", "conversions", "disposals"}},
-		{"group.use", []string{"items", "uses", "restore", "verifications", "openings"}},
-		{"group.supervision", []string{"unit", "units", "reports", "supervision", "assessments", "centres", "dossier", "statistics", "calendar"}},
-		{"group.backup", []string{"copies", "agreements", "volumes", "media", "drills", "escrow", "recovery"}},
-		{"group.network", []string{"network", "members", "addresses", "divisions", "keys"}},
-		{"group.system", []string{"audit", "people", "recipients", "settings"}},
+// shown says when a tab stands in the row of tabs.
+type shown int
+
+const (
+	always   shown = iota
+	whenUsed       // once MeReply.features names its path
+	rarely         // never: it is under "more"
+)
+
+func sections() []section {
+	page := func(path string) tab { return tab{path: path} }
+	rare := func(path string) tab { return tab{path: path, shown: rarely} }
+	optional := func(path, starts string) tab { return tab{path, whenUsed, starts} }
+	return []section{
+		{"due", []tab{page("due"), page("calendar")}, []string{"reviews", "alarms"}},
+		{"items", []tab{page("items"), page("records"), optional("series", ""), page("disposals"), optional("conversions", "Conversions/Start")}, nil},
+		{"submissions", []tab{page("hand-in"), page("submissions"), page("transfers"), rare("policy")}, []string{"inspection", "decision"}},
+		{"uses", []tab{page("uses"), optional("restore", ""), page("openings"), optional("verifications", "Verifications/Ask")}, []string{"reader"}},
+		{"units", []tab{
+			page("unit"), page("units"), page("reports"), page("statistics"), optional("supervision", "Registrants/Change"),
+			optional("assessments", "Registrants/Change"), optional("centres", ""),
+		}, []string{"matters", "browsers"}},
+		{"copies", []tab{
+			page("copies"), page("agreements"), optional("media", "Carriers/List"), page("drills"), page("escrow"),
+			optional("volumes", "Volumes/Drain"), rare("recovery"), rare("dossier"),
+		}, []string{"share"}},
+		{"network", []tab{page("network"), rare("addresses"), rare("divisions"), rare("keys")}, []string{"members"}},
+		{"people", []tab{page("people")}, nil},
+		{"audit", []tab{page("audit")}, nil},
+		{"settings", []tab{page("settings"), page("recipients")}, nil},
 	}
 }
 
-// roleWork has the pages on which each role does its daily work. A page's description is "work." and its path.
-func roleWork() map[identity.Role][]string {
-	return map[identity.Role][]string{
-		identity.Operator:   {"copies", "agreements", "members", "escrow", "people", "recipients"},
-		identity.Security:   {"people", "escrow", "network"},
-		identity.Auditor:    {"audit", "people", "settings"},
-		identity.Registrar:  {"decision", "records", "items", "units", "reports", "disposals"},
-		identity.Custodian:  {"inspection", "uses", "items", "copies", "drills", "media"},
-		identity.Supervisor: {"statistics", "records", "units", "reports", "supervision", "copies"},
-		identity.Verifier:   {"verifications"},
-		identity.Registrant: {"hand-in", "submissions", "records", "items", "uses", "unit"},
+// paths returns the first parts of the paths of all its pages.
+func (s section) paths() []string {
+	all := slices.Clone(s.other)
+	for _, t := range s.tabs {
+		all = append(all, t.path)
 	}
+	return all
 }
 
-// allowed drops the pages that the person may not see.
-func (c *console) allowed(paths []string) []string {
-	pages := Pages()
-	return slices.DeleteFunc(paths, func(path string) bool {
-		return !c.hasDuty(path) &&
-			!slices.ContainsFunc(pages, func(p Page) bool { return strings.TrimPrefix(p.Pattern, "GET /") == path && c.may(p.Method) })
-	})
+// navigation is the menu as one person sees it on one page.
+type navigation struct {
+	Entries    []menuLink
+	Tabs, More []menuLink // of the page's section; none if it has only one page
 }
 
-// maxWork keeps the open part of the menu short for a person with several roles. The other pages stay in their groups.
-const maxWork = 9
+type menuLink struct {
+	Path, Key, Icon string
+	Waiting         int
+	Current         bool
+}
 
-// work returns the pages of the person's daily work: the first of each role, then the second of each, and so on.
-func (c *console) work() (paths []string) {
-	all, roles := roleWork(), c.rolesByWork()
-	for i := range maxWork {
-		for _, role := range roles {
-			if pages := all[role]; i < len(pages) && !slices.Contains(paths, pages[i]) {
-				paths = append(paths, pages[i])
+// navigation returns the menu for the page with a title's key. waiting has the counts by path.
+func (c *console) navigation(title string, waiting map[string]int) (n navigation) {
+	here, pages := strings.TrimPrefix(title, "menu."), Pages()
+	n.Entries = []menuLink{{Key: "menu.overview", Icon: "overview", Current: here == "overview"}}
+	for _, s := range sections() {
+		tabs, more := c.tabsOf(s, pages, here, waiting)
+		all := slices.Concat(tabs, more)
+		if len(all) == 0 {
+			continue
+		}
+		entry := menuLink{Path: all[0].Path, Key: "section." + s.name, Icon: s.name, Current: slices.Contains(s.paths(), here)}
+		if len(all) == 1 {
+			entry.Key = all[0].Key
+		} else if c.is(identity.Registrant) && s.name == "items" { // a unit has no holdings of others
+			entry.Key = "section.own_items"
+		}
+		if entry.Waiting = waiting["due"]; s.name != "due" { // that is the total
+			entry.Waiting = 0
+			for _, path := range s.paths() {
+				entry.Waiting += waiting[path]
 			}
 		}
-	}
-	paths = c.allowed(paths)
-	return paths[:min(len(paths), maxWork)]
-}
-
-// rolesByWork returns the person's roles with those of administration last, since that work is rarer.
-func (c *console) rolesByWork() []identity.Role {
-	rest := slices.DeleteFunc(c.roles(), func(r identity.Role) bool { return !r.Administers() })
-	return append(slices.DeleteFunc(c.roles(), identity.Role.Administers), rest...)
-}
-
-// menu has the pages that the person may see.
-func (c *console) menu() (menu []group) {
-	work := c.work()
-	for i, g := range groups() {
-		g.Paths = slices.DeleteFunc(c.allowed(g.Paths), func(path string) bool { return slices.Contains(work, path) })
-		if i == 0 {
-			g.Paths = append(g.Paths, work...)
-		}
-		if len(g.Paths) > 0 {
-			menu = append(menu, g)
+		if n.Entries = append(n.Entries, entry); entry.Current && len(all) > 1 {
+			n.Tabs, n.More = tabs, more
 		}
 	}
-	return menu
+	return n
+}
+
+// tabsOf returns the pages of a section that the person may open: those in the row of tabs, and those under "more".
+func (c *console) tabsOf(s section, pages []Page, here string, waiting map[string]int) (tabs, more []menuLink) {
+	for _, t := range s.tabs {
+		if !c.inMenu(t.path, pages) {
+			continue
+		}
+		link := menuLink{Path: t.path, Key: "menu." + t.path, Waiting: waiting[t.path], Current: t.path == here}
+		switch {
+		case t.shown == always, link.Current, link.Waiting > 0, slices.Contains(c.me.GetFeatures(), t.path):
+			tabs = append(tabs, link)
+		case t.shown == rarely, t.starts != "" && c.may(t.starts):
+			more = append(more, link)
+		}
+	}
+	return tabs, more
+}
+
+func (c *console) inMenu(path string, pages []Page) bool {
+	if path == "people" { // others have only their own sessions there, behind their name in the header
+		return c.may("Accounts/List")
+	}
+	return c.hasDuty(path) || slices.ContainsFunc(pages, func(p Page) bool { return p.Pattern == "GET /"+path && c.may(p.Method) })
+}
+
+// mainRole returns the role of the person's daily work: one of administration only if she has no other.
+func (c *console) mainRole() identity.Role {
+	roles := c.roles()
+	return roles[max(0, slices.IndexFunc(roles, func(r identity.Role) bool { return !r.Administers() }))]
 }

@@ -94,7 +94,7 @@ type problem struct {
 }
 
 // generalReasons say no more than the heading of a failure.
-var generalReasons = []string{"DENIED", "NOT_FOUND", "NOT_SIGNED_IN", "ROLLED_BACK", "OUTCOME_UNKNOWN"}
+var generalReasons = []string{"DENIED", "NOT_FOUND", "NOT_SIGNED_IN", "ROLLED_BACK", "OUTCOME_UNKNOWN", "STATE", "INVALID"}
 
 // messageOf returns the text of an error without its reason, and its codes.
 func messageOf(err error) *message.Message { return message.In(status.Convert(err).Message(), err) }

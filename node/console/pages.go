@@ -20,6 +20,7 @@ func Pages() []Page {
 	}
 	return append([]Page{
 		page("GET /{$}", "Accounts/Me", (*c).overview),
+		form("GET /find", "Accounts/Me", (*c).search),
 		page("GET /due", "Accounts/Me", (*c).due),
 		page("GET /calendar", "Network/Due", (*c).calendar),
 		page("GET /alarms", "Operation/Alarms", (*c).alarms),

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"fmt"
 	"io"
 	"mime"
@@ -122,7 +123,11 @@ func (v *visit) paper() io.Writer {
 	return v
 }
 
+// downloadCookie changes with each download. The page stays then, and its script learns from it that the form may be sent again.
+const downloadCookie = "dengbei-download"
+
 func (v *visit) attach(name, media string) {
+	http.SetCookie(v.w, &http.Cookie{Name: downloadCookie, Value: rand.Text(), Path: "/", Secure: v.r.TLS != nil, SameSite: http.SameSiteStrictMode})
 	v.w.Header().Set("Content-Type", media)
 	v.w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
 }

@@ -28,13 +28,19 @@ function follow() {
 document.addEventListener("visibilitychange", follow);
 follow();
 
-// A form that is on its way says so, and is not sent twice. After a download the page stays.
+// A form that is on its way says so, and is not sent twice. After a download the page stays: the answer's cookie tells that it has begun.
+const lastDownload = () => document.cookie.match(/dengbei-download=\w+/)?.[0];
 for (const form of all("form[method=post]")) {
-  const ready = () => form.removeAttribute("aria-busy");
+  let watch;
+  const ready = () => {
+    clearInterval(watch);
+    form.removeAttribute("aria-busy");
+  };
   form.addEventListener("submit", (e) => {
-    if (form.hasAttribute("aria-busy")) e.preventDefault();
+    if (form.hasAttribute("aria-busy")) return e.preventDefault();
     form.setAttribute("aria-busy", "true");
-    if ("download" in form.dataset) setTimeout(ready, 5000);
+    const before = lastDownload();
+    watch = setInterval(() => lastDownload() !== before && ready(), 200);
   });
   addEventListener("pageshow", ready);
 }
@@ -74,6 +80,12 @@ for (const field of all("[data-statement]")) {
 for (const button of all("[data-print]")) {
   button.hidden = false;
   button.addEventListener("click", () => print());
+}
+
+// Going back restores what was typed, which a link to the form would not.
+for (const button of all("[data-back]")) {
+  button.hidden = history.length < 2;
+  button.addEventListener("click", () => history.back());
 }
 
 document.querySelector("nav [aria-current]")?.scrollIntoView({ block: "nearest", inline: "center" });
