@@ -36,7 +36,8 @@ type Account struct {
 	FullName            string                 `protobuf:"bytes,9,opt,name=full_name,json=fullName,proto3" json:"full_name,omitempty"`                                     // of the person; may be empty
 	Issuer              string                 `protobuf:"bytes,10,opt,name=issuer,proto3" json:"issuer,omitempty"`                                                        // of its outside identity; may be empty
 	Subject             string                 `protobuf:"bytes,11,opt,name=subject,proto3" json:"subject,omitempty"`
-	Roles               []string               `protobuf:"bytes,12,rep,name=roles,proto3" json:"roles,omitempty"` // all of them, role first
+	Roles               []string               `protobuf:"bytes,12,rep,name=roles,proto3" json:"roles,omitempty"`                                      // all of them, role first
+	SeenAtMillis        int64                  `protobuf:"varint,13,opt,name=seen_at_millis,json=seenAtMillis,proto3" json:"seen_at_millis,omitempty"` // its last call or sign-in; 0 = never
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -153,6 +154,13 @@ func (x *Account) GetRoles() []string {
 		return x.Roles
 	}
 	return nil
+}
+
+func (x *Account) GetSeenAtMillis() int64 {
+	if x != nil {
+		return x.SeenAtMillis
+	}
+	return 0
 }
 
 // Limits narrow a role down to the records that one of the lists names; to all if they are empty.
@@ -2013,7 +2021,7 @@ var File_node_nodepb_account_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_account_proto_rawDesc = "" +
 	"\n" +
-	"\x19node/nodepb/account.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x16node/nodepb/rule.proto\"\xfa\x02\n" +
+	"\x19node/nodepb/account.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x16node/nodepb/rule.proto\"\xa0\x03\n" +
 	"\aAccount\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12/\n" +
@@ -2027,7 +2035,8 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x06issuer\x18\n" +
 	" \x01(\tR\x06issuer\x12\x18\n" +
 	"\asubject\x18\v \x01(\tR\asubject\x12\x14\n" +
-	"\x05roles\x18\f \x03(\tR\x05roles\"o\n" +
+	"\x05roles\x18\f \x03(\tR\x05roles\x12$\n" +
+	"\x0eseen_at_millis\x18\r \x01(\x03R\fseenAtMillis\"o\n" +
 	"\x06Limits\x12\x18\n" +
 	"\acentres\x18\x01 \x03(\tR\acentres\x12\x14\n" +
 	"\x05units\x18\x02 \x03(\tR\x05units\x12\x14\n" +

@@ -26,6 +26,7 @@ const (
 
 type ListLogbooksRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	About         string                 `protobuf:"bytes,1,opt,name=about,proto3" json:"about,omitempty"` // a registration number or a receipt number: the reply then has its trail
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -60,9 +61,17 @@ func (*ListLogbooksRequest) Descriptor() ([]byte, []int) {
 	return file_node_nodepb_logbook_proto_rawDescGZIP(), []int{0}
 }
 
+func (x *ListLogbooksRequest) GetAbout() string {
+	if x != nil {
+		return x.About
+	}
+	return ""
+}
+
 type ListLogbooksReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Logbooks      []*Logbook             `protobuf:"bytes,1,rep,name=logbooks,proto3" json:"logbooks,omitempty"` // in the order of enrolment
+	Trail         *RecordTrail           `protobuf:"bytes,2,opt,name=trail,proto3" json:"trail,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -104,6 +113,127 @@ func (x *ListLogbooksReply) GetLogbooks() []*Logbook {
 	return nil
 }
 
+func (x *ListLogbooksReply) GetTrail() *RecordTrail {
+	if x != nil {
+		return x.Trail
+	}
+	return nil
+}
+
+// RecordTrail says by which identifiers logbooks refer to a record or a submission. It has no title and no content.
+type RecordTrail struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Objects       []string               `protobuf:"bytes,1,rep,name=objects,proto3" json:"objects,omitempty"` // numbers, and IDs of the submission, requests, restores, transfers, appraisals and reviews
+	Restores      []*UnrequestedRestore  `protobuf:"bytes,2,rep,name=restores,proto3" json:"restores,omitempty"`
+	Incomplete    bool                   `protobuf:"varint,3,opt,name=incomplete,proto3" json:"incomplete,omitempty"` // the centre has more requests than were looked through
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordTrail) Reset() {
+	*x = RecordTrail{}
+	mi := &file_node_nodepb_logbook_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordTrail) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordTrail) ProtoMessage() {}
+
+func (x *RecordTrail) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_logbook_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordTrail.ProtoReflect.Descriptor instead.
+func (*RecordTrail) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_logbook_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *RecordTrail) GetObjects() []string {
+	if x != nil {
+		return x.Objects
+	}
+	return nil
+}
+
+func (x *RecordTrail) GetRestores() []*UnrequestedRestore {
+	if x != nil {
+		return x.Restores
+	}
+	return nil
+}
+
+func (x *RecordTrail) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
+// UnrequestedRestore is a restore without an access request. Its entries in a logbook name no object.
+type UnrequestedRestore struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	By            string                 `protobuf:"bytes,1,opt,name=by,proto3" json:"by,omitempty"` // account
+	AtMillis      int64                  `protobuf:"varint,2,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnrequestedRestore) Reset() {
+	*x = UnrequestedRestore{}
+	mi := &file_node_nodepb_logbook_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnrequestedRestore) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnrequestedRestore) ProtoMessage() {}
+
+func (x *UnrequestedRestore) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_logbook_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnrequestedRestore.ProtoReflect.Descriptor instead.
+func (*UnrequestedRestore) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_logbook_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *UnrequestedRestore) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *UnrequestedRestore) GetAtMillis() int64 {
+	if x != nil {
+		return x.AtMillis
+	}
+	return 0
+}
+
 // Logbook is what one node knows of a logbook.
 type Logbook struct {
 	state         protoimpl.MessageState    `protogen:"open.v1"`
@@ -119,7 +249,7 @@ type Logbook struct {
 
 func (x *Logbook) Reset() {
 	*x = Logbook{}
-	mi := &file_node_nodepb_logbook_proto_msgTypes[2]
+	mi := &file_node_nodepb_logbook_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -131,7 +261,7 @@ func (x *Logbook) String() string {
 func (*Logbook) ProtoMessage() {}
 
 func (x *Logbook) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_logbook_proto_msgTypes[2]
+	mi := &file_node_nodepb_logbook_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -144,7 +274,7 @@ func (x *Logbook) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logbook.ProtoReflect.Descriptor instead.
 func (*Logbook) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_logbook_proto_rawDescGZIP(), []int{2}
+	return file_node_nodepb_logbook_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Logbook) GetServerId() string {
@@ -201,7 +331,7 @@ type ReadLogbookRequest struct {
 
 func (x *ReadLogbookRequest) Reset() {
 	*x = ReadLogbookRequest{}
-	mi := &file_node_nodepb_logbook_proto_msgTypes[3]
+	mi := &file_node_nodepb_logbook_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -213,7 +343,7 @@ func (x *ReadLogbookRequest) String() string {
 func (*ReadLogbookRequest) ProtoMessage() {}
 
 func (x *ReadLogbookRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_logbook_proto_msgTypes[3]
+	mi := &file_node_nodepb_logbook_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -226,7 +356,7 @@ func (x *ReadLogbookRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadLogbookRequest.ProtoReflect.Descriptor instead.
 func (*ReadLogbookRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_logbook_proto_rawDescGZIP(), []int{3}
+	return file_node_nodepb_logbook_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ReadLogbookRequest) GetServerId() string {
@@ -266,7 +396,7 @@ type ReadLogbookReply struct {
 
 func (x *ReadLogbookReply) Reset() {
 	*x = ReadLogbookReply{}
-	mi := &file_node_nodepb_logbook_proto_msgTypes[4]
+	mi := &file_node_nodepb_logbook_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -278,7 +408,7 @@ func (x *ReadLogbookReply) String() string {
 func (*ReadLogbookReply) ProtoMessage() {}
 
 func (x *ReadLogbookReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_logbook_proto_msgTypes[4]
+	mi := &file_node_nodepb_logbook_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -291,7 +421,7 @@ func (x *ReadLogbookReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadLogbookReply.ProtoReflect.Descriptor instead.
 func (*ReadLogbookReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_logbook_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_logbook_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ReadLogbookReply) GetLines() []byte {
@@ -305,10 +435,21 @@ var File_node_nodepb_logbook_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_logbook_proto_rawDesc = "" +
 	"\n" +
-	"\x19node/nodepb/logbook.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\x1a!registry/registrypb/logbook.proto\"\x15\n" +
-	"\x13ListLogbooksRequest\"I\n" +
+	"\x19node/nodepb/logbook.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\x1a!registry/registrypb/logbook.proto\"+\n" +
+	"\x13ListLogbooksRequest\x12\x14\n" +
+	"\x05about\x18\x01 \x01(\tR\x05about\"}\n" +
 	"\x11ListLogbooksReply\x124\n" +
-	"\blogbooks\x18\x01 \x03(\v2\x18.dengbei.node.v1.LogbookR\blogbooks\"\xee\x01\n" +
+	"\blogbooks\x18\x01 \x03(\v2\x18.dengbei.node.v1.LogbookR\blogbooks\x122\n" +
+	"\x05trail\x18\x02 \x01(\v2\x1c.dengbei.node.v1.RecordTrailR\x05trail\"\x88\x01\n" +
+	"\vRecordTrail\x12\x18\n" +
+	"\aobjects\x18\x01 \x03(\tR\aobjects\x12?\n" +
+	"\brestores\x18\x02 \x03(\v2#.dengbei.node.v1.UnrequestedRestoreR\brestores\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\x03 \x01(\bR\n" +
+	"incomplete\"A\n" +
+	"\x12UnrequestedRestore\x12\x0e\n" +
+	"\x02by\x18\x01 \x01(\tR\x02by\x12\x1b\n" +
+	"\tat_millis\x18\x02 \x01(\x03R\batMillis\"\xee\x01\n" +
 	"\aLogbook\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\tR\bserverId\x12\x18\n" +
 	"\aentries\x18\x02 \x01(\x04R\aentries\x124\n" +
@@ -341,28 +482,32 @@ func file_node_nodepb_logbook_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_logbook_proto_rawDescData
 }
 
-var file_node_nodepb_logbook_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_node_nodepb_logbook_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_node_nodepb_logbook_proto_goTypes = []any{
 	(*ListLogbooksRequest)(nil),    // 0: dengbei.node.v1.ListLogbooksRequest
 	(*ListLogbooksReply)(nil),      // 1: dengbei.node.v1.ListLogbooksReply
-	(*Logbook)(nil),                // 2: dengbei.node.v1.Logbook
-	(*ReadLogbookRequest)(nil),     // 3: dengbei.node.v1.ReadLogbookRequest
-	(*ReadLogbookReply)(nil),       // 4: dengbei.node.v1.ReadLogbookReply
-	(*registrypb.LogbookHead)(nil), // 5: dengbei.registry.v1.LogbookHead
+	(*RecordTrail)(nil),            // 2: dengbei.node.v1.RecordTrail
+	(*UnrequestedRestore)(nil),     // 3: dengbei.node.v1.UnrequestedRestore
+	(*Logbook)(nil),                // 4: dengbei.node.v1.Logbook
+	(*ReadLogbookRequest)(nil),     // 5: dengbei.node.v1.ReadLogbookRequest
+	(*ReadLogbookReply)(nil),       // 6: dengbei.node.v1.ReadLogbookReply
+	(*registrypb.LogbookHead)(nil), // 7: dengbei.registry.v1.LogbookHead
 }
 var file_node_nodepb_logbook_proto_depIdxs = []int32{
-	2, // 0: dengbei.node.v1.ListLogbooksReply.logbooks:type_name -> dengbei.node.v1.Logbook
-	5, // 1: dengbei.node.v1.Logbook.head:type_name -> dengbei.registry.v1.LogbookHead
-	5, // 2: dengbei.node.v1.Logbook.published:type_name -> dengbei.registry.v1.LogbookHead
-	0, // 3: dengbei.node.v1.Logbooks.List:input_type -> dengbei.node.v1.ListLogbooksRequest
-	3, // 4: dengbei.node.v1.Logbooks.Read:input_type -> dengbei.node.v1.ReadLogbookRequest
-	1, // 5: dengbei.node.v1.Logbooks.List:output_type -> dengbei.node.v1.ListLogbooksReply
-	4, // 6: dengbei.node.v1.Logbooks.Read:output_type -> dengbei.node.v1.ReadLogbookReply
-	5, // [5:7] is the sub-list for method output_type
-	3, // [3:5] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	4, // 0: dengbei.node.v1.ListLogbooksReply.logbooks:type_name -> dengbei.node.v1.Logbook
+	2, // 1: dengbei.node.v1.ListLogbooksReply.trail:type_name -> dengbei.node.v1.RecordTrail
+	3, // 2: dengbei.node.v1.RecordTrail.restores:type_name -> dengbei.node.v1.UnrequestedRestore
+	7, // 3: dengbei.node.v1.Logbook.head:type_name -> dengbei.registry.v1.LogbookHead
+	7, // 4: dengbei.node.v1.Logbook.published:type_name -> dengbei.registry.v1.LogbookHead
+	0, // 5: dengbei.node.v1.Logbooks.List:input_type -> dengbei.node.v1.ListLogbooksRequest
+	5, // 6: dengbei.node.v1.Logbooks.Read:input_type -> dengbei.node.v1.ReadLogbookRequest
+	1, // 7: dengbei.node.v1.Logbooks.List:output_type -> dengbei.node.v1.ListLogbooksReply
+	6, // 8: dengbei.node.v1.Logbooks.Read:output_type -> dengbei.node.v1.ReadLogbookReply
+	7, // [7:9] is the sub-list for method output_type
+	5, // [5:7] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_logbook_proto_init() }
@@ -377,7 +522,7 @@ func file_node_nodepb_logbook_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_logbook_proto_rawDesc), len(file_node_nodepb_logbook_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
