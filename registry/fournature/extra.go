@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"dengbei/registry/intake"
@@ -80,7 +81,15 @@ func (in *inspection) marks(i *ItemResult) {
 	}
 	in.noteScans(i, "secrecy_scan_unread", false)
 	i.Files = len(in.formats)
-	unread(i, in.textless)
+	if unread(i, len(in.textless) > 0); i.Code != textUnread || !in.opt.NameUnread {
+		return
+	}
+	for _, f := range in.textless[:min(len(in.textless), maxUnexamined)] {
+		i.note(textUnread, f.record, f.path, nil)
+	}
+	if more := len(in.textless) - maxUnexamined; more > 0 {
+		i.note("more_unexamined", -1, "", map[string]string{"count": strconv.Itoa(more)})
+	}
 }
 
 // markOf is what a title or a name means for X-2.
@@ -114,10 +123,13 @@ func (in *inspection) inItem(o *Described) {
 	}
 }
 
+// textUnread is why an item about texts stays open, and the code of the findings in which X-2 names the files.
+const textUnread = "text_unread"
+
 // unread keeps an item about texts from passing if some were not read.
 func unread(i *ItemResult, some bool) {
 	if some && i.Result == Pass {
-		i.leave(Open, "text_unread")
+		i.leave(Open, textUnread)
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -24,6 +23,9 @@ import (
 	"dengbei/registry/internal/unpack"
 	"dengbei/registry/structure"
 )
+
+// The inspection names itself among the tools of a report. Version 1 is that of releases up to 0.3.
+const toolName, toolVersion = "dengbei-fournature", "2"
 
 // errNoStream keeps the recogniser from reading a window as a stream.
 var errNoStream = errors.New("fournature: the recogniser must slice")
@@ -98,6 +100,8 @@ type Options struct {
 	// CaseYears is the number of years from the one in which a case was completed to that of its archiving deadline; 0 means 1.
 	CaseYears int
 	Custody   *CustodyChange // nil unless this is a transfer to the archive
+	// NameUnread has X-2 name the files whose text was not read, for the officer who is asked to look at them.
+	NameUnread bool
 }
 
 // Progress counts what was read. Calls never overlap.
@@ -139,7 +143,7 @@ func Inspect(ctx context.Context, p Package, scheme Scheme, opt Options) (*Repor
 		in.p.Readings = append(slices.Clip(in.p.Readings), last)
 	}
 	r := &Report{Schema: Schema, Scheme: scheme.Name(), Metadata: opt.Metadata.SchemeName(), Submission: p.ID, At: opt.Now.UTC(),
-		Tools: []Tool{{Name: "dengbei-fournature", Version: strconv.Itoa(Schema)}, opt.Formats.tool()}, Items: []ItemResult{}, Files: in.formats}
+		Tools: []Tool{{Name: toolName, Version: toolVersion}, opt.Formats.tool()}, Items: []ItemResult{}, Files: in.formats}
 	if in.engineTool.Name != "" {
 		r.Tools = append(r.Tools, in.engineTool)
 	}
@@ -182,10 +186,11 @@ type inspection struct {
 	described  *describing
 	byPath     map[fileOf]*FileFormat // nil until a format is declared
 
-	unexamined             map[string]int // files by item; see lists
-	hiddenContent          bool           // a container was not opened
-	unpacked               map[int]bool   // records that are one container whose files were looked at
-	textless, textlessOpen bool           // there is a file whose text only a person can read; one that is open to everybody
+	unexamined    map[string]int // files by item; see lists
+	hiddenContent bool           // a container was not opened
+	unpacked      map[int]bool   // records that are one container whose files were looked at
+	textless      []fileOf       // files whose text only a person can read
+	textlessOpen  bool           // one of them is open to everybody
 
 	engineTool   Tool
 	engineFrom   time.Time
@@ -228,6 +233,10 @@ func (in *inspection) run(item Item, blocking bool) ItemResult {
 	}
 	if !looked {
 		res.leave(item.needs.without(), string(item.needs))
+	}
+	readForm := func(r Reading) bool { return slices.Contains(r.Items, "1-12") || slices.Contains(r.Items, "1-13") }
+	if res.Code == string(needForm) && slices.ContainsFunc(in.p.Readings, readForm) {
+		res.Reason = new(message("variant.not_in_form", nil))
 	}
 	// What a centre has set up counts: an engine that does not answer holds a delivery up, as nobody has looked at it.
 	res.Blocking = res.Blocking || item.needs == needEngine && in.opt.Scanner != nil || slices.ContainsFunc(res.Findings, Finding.isQuestion)
@@ -315,7 +324,7 @@ func (in *inspection) read(ctx context.Context) error {
 	}
 	for i := range in.seen {
 		if e := &in.seen[i]; e.textless && !in.unpacked[e.record] {
-			in.noteTextless(e.record)
+			in.noteTextless(e)
 		}
 	}
 	if in.looking.Err() != nil {
@@ -413,7 +422,7 @@ func (in *inspection) within(ctx context.Context, r *reader) error {
 				e.problems, e.textless = in.unopened(f), true
 			}
 			if e.textless {
-				in.noteTextless(n)
+				in.noteTextless(&e)
 			}
 			if !f.Encoded {
 				in.unpacked[n] = true
@@ -516,10 +525,10 @@ func (in *inspection) isPackage(e *examined) bool {
 	return in.p.Inside != nil && len(r.Files) == 1 && !slices.Contains([]string{"", "folder", "stream"}, r.Form) && unpack.KindByName(e.file.Path) != ""
 }
 
-// noteTextless notes a file of a record whose text only a person can read.
-func (in *inspection) noteTextless(record int) {
-	in.textless = true
-	in.textlessOpen = in.textlessOpen || in.p.Submission.Records[record].Opening == intake.OpeningOpen
+// noteTextless notes a file whose text only a person can read.
+func (in *inspection) noteTextless(e *examined) {
+	in.textless = append(in.textless, fileOf{e.record, e.file.Path})
+	in.textlessOpen = in.textlessOpen || in.p.Submission.Records[e.record].Opening == intake.OpeningOpen
 }
 
 // list notes what is stored beyond the description.

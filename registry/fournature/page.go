@@ -74,6 +74,12 @@ func (r *Report) RenderAbout(w io.Writer, lang string, about About) error {
 	if open := r.OpenItems(); len(open) > 0 && r.Overall == Warn {
 		data.Overall += say("open", map[string]string{"count": strconv.Itoa(len(open))})
 	}
+	if stated := r.stated(); stated > 0 {
+		if r.Overall == Open && len(r.OpenItems()) == 0 {
+			data.Overall = say("nothing_found", nil)
+		}
+		data.Overall += say("stated", map[string]string{"count": strconv.Itoa(stated)})
+	}
 	several := slices.ContainsFunc(r.Files, func(f FileFormat) bool { return f.Record > 0 })
 	for _, t := range r.Tools {
 		data.Tools = append(data.Tools, t.Name+" "+t.Version+" "+t.Data)
@@ -81,17 +87,26 @@ func (r *Report) RenderAbout(w io.Writer, lang string, about About) error {
 	for n := range r.Items {
 		i := &r.Items[n]
 		row := pageItem{ID: i.ID, Name: i.Name.In(lang), Result: say("result."+string(i.Result), nil), Bad: i.Result == Fail || i.Result == Open && i.Blocking}
-		if i.Reason != nil {
+		switch {
+		case i.Stated():
+			row.Result = say("unchecked", nil)
+		case i.Reason != nil:
 			row.Reason = i.Reason.In(lang)
-		} else {
-			row.Looked = say("looked", map[string]string{"records": strconv.Itoa(i.Records), "files": strconv.Itoa(i.Files), "bytes": strconv.FormatInt(i.Bytes, 10)})
+		default:
+			row.Looked = say(r.extentKey(i), map[string]string{"records": strconv.Itoa(i.Records), "files": strconv.Itoa(i.Files),
+				"bytes": strconv.FormatInt(i.Bytes, 10)})
 		}
+		var unread []string
 		for _, f := range i.Findings {
 			place := say("submission", nil)
 			if f.Record > 0 || f.Record == 0 && several {
 				place = say("record", map[string]string{"number": strconv.Itoa(f.Record + 1)})
 			} else if f.Path != "" {
 				place = ""
+			}
+			if f.Code == textUnread { // in one line, for there may be a hundred
+				unread = append(unread, strings.TrimSpace(place+" "+f.Path))
+				continue
 			}
 			found := f.Plain(lang)
 			if c := i.answerTo(f); c != nil && c.Result == Pass {
@@ -100,6 +115,9 @@ func (r *Report) RenderAbout(w io.Writer, lang string, about About) error {
 				found += say("classified", map[string]string{"reason": c.Reason})
 			}
 			row.Findings = append(row.Findings, pageFinding{strings.TrimSpace(place + " " + f.Place(lang)), found})
+		}
+		if len(unread) > 0 {
+			row.Findings = slices.Insert(row.Findings, 0, pageFinding{say("unread", nil), strings.Join(unread, "; ")})
 		}
 		if i.Omitted > 0 {
 			row.Omitted = say("omitted", map[string]string{"count": strconv.Itoa(i.Omitted)})
@@ -128,4 +146,15 @@ func (r *Report) RenderAbout(w io.Writer, lang string, about About) error {
 		return fmt.Errorf("page of the report: %w", err)
 	}
 	return nil
+}
+
+// extentKey returns the text for what an item has looked at, without what it does not count. A report of version 1 prints as it did.
+func (r *Report) extentKey(i *ItemResult) string {
+	switch {
+	case i.Bytes > 0 || slices.Contains(r.Tools, Tool{Name: toolName, Version: "1"}):
+		return "looked"
+	case i.Files > 0:
+		return "looked_files"
+	}
+	return "looked_records"
 }

@@ -129,10 +129,10 @@ func (r *Report) Doubted() bool {
 	})
 }
 
-// OpenItems returns the IDs of the items that nobody has settled.
+// OpenItems returns the IDs of the items that nobody has settled, and that no standing statement covers.
 func (r *Report) OpenItems() (ids []string) {
 	for n := range r.Items {
-		if r.Items[n].Settled() == Open {
+		if r.Items[n].Settled() == Open && !r.Items[n].Stated() {
 			ids = append(ids, r.Items[n].ID)
 		}
 	}
@@ -216,6 +216,12 @@ func (i *ItemResult) find(code string, result Result, record int, path string, p
 		f.Message = message(f.textKey(), params)
 	}
 	i.add(f)
+}
+
+// note adds a finding to an item that was left open, which keeps its result and its reason.
+func (i *ItemResult) note(code string, record int, path string, params map[string]string) {
+	why := message("finding."+code, params)
+	i.Findings = append(i.Findings, Finding{Code: code, Result: Open, Record: record, Path: path, Params: params, Message: why})
 }
 
 // add notes a finding and lowers the item's result.
