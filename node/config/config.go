@@ -180,6 +180,9 @@ type Config struct {
 	// Inspection says what is looked at in deliveries, and with what.
 	Inspection Inspection `yaml:"inspection"`
 
+	// StandingStatement is what the centre has said once about the checks that are the same for every delivery. Officers make it in the console.
+	StandingStatement StandingStatement `yaml:"standing_statement"`
+
 	// Viewer says how files are displayed, and how their text is read for search.
 	Viewer Viewer `yaml:"viewer"`
 
@@ -310,6 +313,21 @@ type Inspection struct {
 
 	// SignatureRoots is a PEM file with the root certificates that vouch for signatures and seals in files. Empty: officers have to.
 	SignatureRoots string `yaml:"signature_roots" is:"path"`
+}
+
+// StandingStatement is cited by inspection reports for checks that did not run. They stay unchecked.
+type StandingStatement struct {
+	Scanner string `yaml:"scanner"` // how the centre deals with viruses while it has no clamd: items 4-1 and 4-2; empty: an officer is asked
+	Process string `yaml:"process"` // how it keeps a hand-over safe: item 4-7; empty: an officer is asked
+	Officer string `yaml:"officer"` // who made it
+	Date    string `yaml:"date"`    // the day on which it was made, such as 2027-12-31
+}
+
+func (s StandingStatement) validate() error {
+	if _, err := time.Parse(time.DateOnly, s.Date); s.Scanner+s.Process != "" && (err != nil || s.Officer == "") {
+		return invalid("date", "a statement needs its officer, and a date such as 2027-12-31")
+	}
+	return nil
 }
 
 // Target is a coverage that the authority has to reach.
@@ -609,6 +627,7 @@ func (c *Config) Validate() error {
 	faults := []error{
 		below("carriers", c.Carriers.validate()), below("accounts", c.Accounts.validate()), below("preservation", c.Preservation.validate()),
 		below("time_stamps", c.TimeStamps.validate()), below("notifications", c.Notifications.validate()), below("traces", c.Traces.validate()),
+		below("standing_statement", c.StandingStatement.validate()),
 		below("inspection", c.Inspection.validate()), below("viewer", c.Viewer.validate()), below("conversion", c.Conversion.validate()),
 		c.validateNetwork(), c.validatePublicURL(),
 	}
