@@ -30,7 +30,7 @@ func (c Config) withKeysOf(next *Config) Config {
 	if next != nil {
 		c.AuthorityName, c.CertificateTitle, c.PublicURL = next.AuthorityName, next.CertificateTitle, next.PublicURL
 		c.AutomaticVerification, c.UnitsViewOwn = next.AutomaticVerification, next.UnitsViewOwn
-		c.Coverage, c.Inspection.Units = next.Coverage, next.Inspection.Units
+		c.Coverage, c.Inspection.Units, c.StandingStatement = next.Coverage, next.Inspection.Units, next.StandingStatement
 	}
 	return c
 }

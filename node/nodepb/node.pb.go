@@ -3877,6 +3877,7 @@ type Submission struct {
 	Unsettled        []*UnsettledCheck      `protobuf:"bytes,236,rep,name=unsettled,proto3" json:"unsettled,omitempty"`                               // of an inspected one, if asked for
 	Replaces         bool                   `protobuf:"varint,237,opt,name=replaces,proto3" json:"replaces,omitempty"`                                // with unsettled: it amends a registered record
 	OpenQuestions    uint32                 `protobuf:"varint,238,opt,name=open_questions,json=openQuestions,proto3" json:"open_questions,omitempty"` // secrecy findings that wait for an officer
+	Items            uint64                 `protobuf:"varint,239,opt,name=items,proto3" json:"items,omitempty"`                                      // 件, if asked for; 0 = not known, as before the inspection has passed it
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -4166,6 +4167,13 @@ func (x *Submission) GetReplaces() bool {
 func (x *Submission) GetOpenQuestions() uint32 {
 	if x != nil {
 		return x.OpenQuestions
+	}
+	return 0
+}
+
+func (x *Submission) GetItems() uint64 {
+	if x != nil {
+		return x.Items
 	}
 	return 0
 }
@@ -4481,6 +4489,7 @@ type ListSubmissionsRequest struct {
 	Batch         string `protobuf:"bytes,90,opt,name=batch,proto3" json:"batch,omitempty"`                                // only those of this batch
 	NewestFirst   bool   `protobuf:"varint,6,opt,name=newest_first,json=newestFirst,proto3" json:"newest_first,omitempty"` // in the place of oldest first
 	WithChecks    bool   `protobuf:"varint,7,opt,name=with_checks,json=withChecks,proto3" json:"with_checks,omitempty"`    // fill in unsettled
+	WithItems     bool   `protobuf:"varint,8,opt,name=with_items,json=withItems,proto3" json:"with_items,omitempty"`       // fill in items, as far as they can be counted in a moment
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4571,6 +4580,13 @@ func (x *ListSubmissionsRequest) GetWithChecks() bool {
 	return false
 }
 
+func (x *ListSubmissionsRequest) GetWithItems() bool {
+	if x != nil {
+		return x.WithItems
+	}
+	return false
+}
+
 type ListSubmissionsReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Submissions   []*Submission          `protobuf:"bytes,1,rep,name=submissions,proto3" json:"submissions,omitempty"`              // without paths
@@ -4628,6 +4644,7 @@ type ShowSubmissionRequest struct {
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Packages      bool                   `protobuf:"varint,2,opt,name=packages,proto3" json:"packages,omitempty"`                          // tell what was declared of the packages
 	ForPrinting   bool                   `protobuf:"varint,3,opt,name=for_printing,json=forPrinting,proto3" json:"for_printing,omitempty"` // with contents and archive_name
+	WithItems     bool                   `protobuf:"varint,4,opt,name=with_items,json=withItems,proto3" json:"with_items,omitempty"`       // fill in items
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4679,6 +4696,13 @@ func (x *ShowSubmissionRequest) GetPackages() bool {
 func (x *ShowSubmissionRequest) GetForPrinting() bool {
 	if x != nil {
 		return x.ForPrinting
+	}
+	return false
+}
+
+func (x *ShowSubmissionRequest) GetWithItems() bool {
+	if x != nil {
+		return x.WithItems
 	}
 	return false
 }
@@ -11776,7 +11800,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x06 \x01(\x04R\tsizeBytes\x12,\n" +
 	"\x12received_at_millis\x18\a \x01(\x03R\x10receivedAtMillis\x12\x1c\n" +
-	"\tsignature\x18\b \x01(\fR\tsignature\"\x9d\n" +
+	"\tsignature\x18\b \x01(\fR\tsignature\"\xb4\n" +
 	"\n" +
 	"\n" +
 	"Submission\x12\x0e\n" +
@@ -11827,7 +11851,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x0facknowledgement\x18\xeb\x01 \x01(\tR\x0facknowledgement\x12>\n" +
 	"\tunsettled\x18\xec\x01 \x03(\v2\x1f.dengbei.node.v1.UnsettledCheckR\tunsettled\x12\x1b\n" +
 	"\breplaces\x18\xed\x01 \x01(\bR\breplaces\x12&\n" +
-	"\x0eopen_questions\x18\xee\x01 \x01(\rR\ropenQuestions\"\x99\x01\n" +
+	"\x0eopen_questions\x18\xee\x01 \x01(\rR\ropenQuestions\x12\x15\n" +
+	"\x05items\x18\xef\x01 \x01(\x04R\x05items\"\x99\x01\n" +
 	"\vOutstanding\x12\x14\n" +
 	"\x05files\x18\x01 \x01(\x04R\x05files\x12\x1d\n" +
 	"\n" +
@@ -11856,7 +11881,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	" \x01(\v2\x19.dengbei.node.v1.ContentsR\bcontents\";\n" +
 	"\x0fMetadataElement\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xf1\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\x90\x02\n" +
 	"\x16ListSubmissionsRequest\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x1e\n" +
 	"\n" +
@@ -11868,15 +11893,19 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x05batch\x18Z \x01(\tR\x05batch\x12!\n" +
 	"\fnewest_first\x18\x06 \x01(\bR\vnewestFirst\x12\x1f\n" +
 	"\vwith_checks\x18\a \x01(\bR\n" +
-	"withChecks\"t\n" +
+	"withChecks\x12\x1d\n" +
+	"\n" +
+	"with_items\x18\b \x01(\bR\twithItems\"t\n" +
 	"\x14ListSubmissionsReply\x12=\n" +
 	"\vsubmissions\x18\x01 \x03(\v2\x1b.dengbei.node.v1.SubmissionR\vsubmissions\x12\x1d\n" +
 	"\n" +
-	"next_after\x18\x02 \x01(\tR\tnextAfter\"f\n" +
+	"next_after\x18\x02 \x01(\tR\tnextAfter\"\x85\x01\n" +
 	"\x15ShowSubmissionRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1a\n" +
 	"\bpackages\x18\x02 \x01(\bR\bpackages\x12!\n" +
-	"\ffor_printing\x18\x03 \x01(\bR\vforPrinting\"%\n" +
+	"\ffor_printing\x18\x03 \x01(\bR\vforPrinting\x12\x1d\n" +
+	"\n" +
+	"with_items\x18\x04 \x01(\bR\twithItems\"%\n" +
 	"\vReportReply\x12\x16\n" +
 	"\x06report\x18\x01 \x01(\fR\x06report\"e\n" +
 	"\x16WatchSubmissionRequest\x12\x0e\n" +

@@ -137,6 +137,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterOfflineSetsServer(server, nodepb.UnimplementedOfflineSetsServer{})
 	nodepb.RegisterOpeningsServer(server, nodepb.UnimplementedOpeningsServer{})
 	nodepb.RegisterAdministrationServer(server, nodepb.UnimplementedAdministrationServer{})
+	nodepb.RegisterStatementsServer(server, nodepb.UnimplementedStatementsServer{})
 	nodepb.RegisterAuthorityChainsServer(server, nodepb.UnimplementedAuthorityChainsServer{})
 	nodepb.RegisterSingleSignOnServer(server, nodepb.UnimplementedSingleSignOnServer{})
 	nodepb.RegisterStaffingServer(server, nodepb.UnimplementedStaffingServer{})

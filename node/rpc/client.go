@@ -103,6 +103,7 @@ type Client struct {
 	LowerLogbooks nodepb.LowerLogbooksClient
 
 	Administration nodepb.AdministrationClient
+	Statements     nodepb.StatementsClient
 	Shares         nodepb.SharesClient
 	ShareFiles     nodepb.ShareFilesClient
 	OfflineSets    nodepb.OfflineSetsClient
@@ -235,6 +236,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		LowerLogbooks: nodepb.NewLowerLogbooksClient(conn),
 
 		Administration: nodepb.NewAdministrationClient(conn),
+		Statements:     nodepb.NewStatementsClient(conn),
 		Shares:         nodepb.NewSharesClient(conn),
 		ShareFiles:     nodepb.NewShareFilesClient(conn),
 		OfflineSets:    nodepb.NewOfflineSetsClient(conn),
