@@ -33,7 +33,7 @@ type ListItemsRequest struct {
 	Volume        *string                `protobuf:"bytes,5,opt,name=volume,proto3,oneof" json:"volume,omitempty"`
 	DateFrom      string                 `protobuf:"bytes,6,opt,name=date_from,json=dateFrom,proto3" json:"date_from,omitempty"` // YYYY-MM-DD, YYYY-MM or YYYY
 	DateTo        string                 `protobuf:"bytes,7,opt,name=date_to,json=dateTo,proto3" json:"date_to,omitempty"`       // likewise, included
-	Retention     string                 `protobuf:"bytes,8,opt,name=retention,proto3" json:"retention,omitempty"`               // "permanent", or years as in "30"
+	Retention     string                 `protobuf:"bytes,8,opt,name=retention,proto3" json:"retention,omitempty"`               // "permanent", years as in "30", or words such as 长期; "-" selects the items that state none
 	Opening       string                 `protobuf:"bytes,9,opt,name=opening,proto3" json:"opening,omitempty"`                   // OPEN or CONTROLLED
 	Format        string                 `protobuf:"bytes,10,opt,name=format,proto3" json:"format,omitempty"`                    // file name extension, as in "pdf"
 	Record        string                 `protobuf:"bytes,11,opt,name=record,proto3" json:"record,omitempty"`                    // registration number; only so are items of cancelled and superseded records found
@@ -41,6 +41,9 @@ type ListItemsRequest struct {
 	After         string                 `protobuf:"bytes,13,opt,name=after,proto3" json:"after,omitempty"`                      // next of the page before
 	Limit         uint32                 `protobuf:"varint,14,opt,name=limit,proto3" json:"limit,omitempty"`                     // 0 = 100; at most 1000
 	Limits        *Limits                `protobuf:"bytes,15,opt,name=limits,proto3" json:"limits,omitempty"`                    // narrows the answer; a node that forwards a request puts its caller's limits here
+	Order         string                 `protobuf:"bytes,16,opt,name=order,proto3" json:"order,omitempty"`                      // code, title, document_number, author, date or retention
+	Descending    bool                   `protobuf:"varint,17,opt,name=descending,proto3" json:"descending,omitempty"`           // with order
+	Tree          bool                   `protobuf:"varint,18,opt,name=tree,proto3" json:"tree,omitempty"`                       // also count the items by fonds, year and retention term
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -180,6 +183,27 @@ func (x *ListItemsRequest) GetLimits() *Limits {
 	return nil
 }
 
+func (x *ListItemsRequest) GetOrder() string {
+	if x != nil {
+		return x.Order
+	}
+	return ""
+}
+
+func (x *ListItemsRequest) GetDescending() bool {
+	if x != nil {
+		return x.Descending
+	}
+	return false
+}
+
+func (x *ListItemsRequest) GetTree() bool {
+	if x != nil {
+		return x.Tree
+	}
+	return false
+}
+
 type ListItemsReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hits          []*ItemHit             `protobuf:"bytes,1,rep,name=hits,proto3" json:"hits,omitempty"`
@@ -187,6 +211,8 @@ type ListItemsReply struct {
 	Count         uint32                 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`                                // of the hits on all pages, up to 1000
 	CountCapped   bool                   `protobuf:"varint,4,opt,name=count_capped,json=countCapped,proto3" json:"count_capped,omitempty"` // there are more than count
 	Coverage      *ItemCoverage          `protobuf:"bytes,5,opt,name=coverage,proto3" json:"coverage,omitempty"`
+	Sorted        bool                   `protobuf:"varint,6,opt,name=sorted,proto3" json:"sorted,omitempty"` // the order was applied; it is not to a search with too many hits, or while the index is renewed
+	Tree          []*ItemGroup           `protobuf:"bytes,7,rep,name=tree,proto3" json:"tree,omitempty"`      // the first 1000 fonds, with the years of the request's fonds and the terms of its year
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -256,11 +282,26 @@ func (x *ListItemsReply) GetCoverage() *ItemCoverage {
 	return nil
 }
 
+func (x *ListItemsReply) GetSorted() bool {
+	if x != nil {
+		return x.Sorted
+	}
+	return false
+}
+
+func (x *ListItemsReply) GetTree() []*ItemGroup {
+	if x != nil {
+		return x.Tree
+	}
+	return nil
+}
+
 type ItemHit struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Item          *Item                  `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`    // with its first ten files
 	Files         uint32                 `protobuf:"varint,2,opt,name=files,proto3" json:"files,omitempty"` // how many it has
 	Highlights    []*ItemHighlight       `protobuf:"bytes,3,rep,name=highlights,proto3" json:"highlights,omitempty"`
+	Exact         bool                   `protobuf:"varint,4,opt,name=exact,proto3" json:"exact,omitempty"` // the text is its archival code or its document number
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -314,6 +355,13 @@ func (x *ItemHit) GetHighlights() []*ItemHighlight {
 		return x.Highlights
 	}
 	return nil
+}
+
+func (x *ItemHit) GetExact() bool {
+	if x != nil {
+		return x.Exact
+	}
+	return false
 }
 
 // ItemHighlight is plain text in which words were found.
@@ -531,6 +579,7 @@ type BrowseItemsRequest struct {
 	Offset        uint32                 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`    // groups to skip
 	Limit         uint32                 `protobuf:"varint,5,opt,name=limit,proto3" json:"limit,omitempty"`      // 0 = 100; at most 1000
 	Limits        *Limits                `protobuf:"bytes,6,opt,name=limits,proto3" json:"limits,omitempty"`     // as in ListItemsRequest
+	Records       []string               `protobuf:"bytes,7,rep,name=records,proto3" json:"records,omitempty"`   // at most 1000 numbers: count by these records instead, as far as they are indexed now
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -607,6 +656,13 @@ func (x *BrowseItemsRequest) GetLimits() *Limits {
 	return nil
 }
 
+func (x *BrowseItemsRequest) GetRecords() []string {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
 type BrowseItemsReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Groups        []*ItemGroup           `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
@@ -669,8 +725,10 @@ func (x *BrowseItemsReply) GetCoverage() *ItemCoverage {
 
 type ItemGroup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`    // fonds, year or volume; empty for the items that state none
-	Items         uint64                 `protobuf:"varint,2,opt,name=items,proto3" json:"items,omitempty"` // of records in force
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`                         // fonds, year, volume, retention term or record; empty for the items that state none
+	Items         uint64                 `protobuf:"varint,2,opt,name=items,proto3" json:"items,omitempty"`                      // of records in force
+	UnitName      string                 `protobuf:"bytes,3,opt,name=unit_name,json=unitName,proto3" json:"unit_name,omitempty"` // of a fonds whose items one unit keeps
+	Groups        []*ItemGroup           `protobuf:"bytes,4,rep,name=groups,proto3" json:"groups,omitempty"`                     // in a tree: the level below
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -719,11 +777,25 @@ func (x *ItemGroup) GetItems() uint64 {
 	return 0
 }
 
+func (x *ItemGroup) GetUnitName() string {
+	if x != nil {
+		return x.UnitName
+	}
+	return ""
+}
+
+func (x *ItemGroup) GetGroups() []*ItemGroup {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
 var File_node_nodepb_item_search_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_item_search_proto_rawDesc = "" +
 	"\n" +
-	"\x1dnode/nodepb/item_search.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/account.proto\x1a\x16node/nodepb/item.proto\x1a\x16node/nodepb/rule.proto\"\xbc\x03\n" +
+	"\x1dnode/nodepb/item_search.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/account.proto\x1a\x16node/nodepb/item.proto\x1a\x16node/nodepb/rule.proto\"\x86\x04\n" +
 	"\x10ListItemsRequest\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x12\n" +
 	"\x04unit\x18\x02 \x01(\tR\x04unit\x12\x19\n" +
@@ -740,22 +812,30 @@ const file_node_nodepb_item_search_proto_rawDesc = "" +
 	"\x06centre\x18\f \x01(\tR\x06centre\x12\x14\n" +
 	"\x05after\x18\r \x01(\tR\x05after\x12\x14\n" +
 	"\x05limit\x18\x0e \x01(\rR\x05limit\x12/\n" +
-	"\x06limits\x18\x0f \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limitsB\b\n" +
+	"\x06limits\x18\x0f \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limits\x12\x14\n" +
+	"\x05order\x18\x10 \x01(\tR\x05order\x12\x1e\n" +
+	"\n" +
+	"descending\x18\x11 \x01(\bR\n" +
+	"descending\x12\x12\n" +
+	"\x04tree\x18\x12 \x01(\bR\x04treeB\b\n" +
 	"\x06_fondsB\a\n" +
 	"\x05_yearB\t\n" +
-	"\a_volume\"\xc6\x01\n" +
+	"\a_volume\"\x8e\x02\n" +
 	"\x0eListItemsReply\x12,\n" +
 	"\x04hits\x18\x01 \x03(\v2\x18.dengbei.node.v1.ItemHitR\x04hits\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\tR\x04next\x12\x14\n" +
 	"\x05count\x18\x03 \x01(\rR\x05count\x12!\n" +
 	"\fcount_capped\x18\x04 \x01(\bR\vcountCapped\x129\n" +
-	"\bcoverage\x18\x05 \x01(\v2\x1d.dengbei.node.v1.ItemCoverageR\bcoverage\"\x8a\x01\n" +
+	"\bcoverage\x18\x05 \x01(\v2\x1d.dengbei.node.v1.ItemCoverageR\bcoverage\x12\x16\n" +
+	"\x06sorted\x18\x06 \x01(\bR\x06sorted\x12.\n" +
+	"\x04tree\x18\a \x03(\v2\x1a.dengbei.node.v1.ItemGroupR\x04tree\"\xa0\x01\n" +
 	"\aItemHit\x12)\n" +
 	"\x04item\x18\x01 \x01(\v2\x15.dengbei.node.v1.ItemR\x04item\x12\x14\n" +
 	"\x05files\x18\x02 \x01(\rR\x05files\x12>\n" +
 	"\n" +
 	"highlights\x18\x03 \x03(\v2\x1e.dengbei.node.v1.ItemHighlightR\n" +
-	"highlights\"\x81\x01\n" +
+	"highlights\x12\x14\n" +
+	"\x05exact\x18\x04 \x01(\bR\x05exact\"\x81\x01\n" +
 	"\rItemHighlight\x12\x14\n" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -772,24 +852,27 @@ const file_node_nodepb_item_search_proto_rawDesc = "" +
 	"\tfull_text\x18\x03 \x01(\bR\bfullText\x12!\n" +
 	"\fpending_text\x18\x04 \x01(\x04R\vpendingText\x12!\n" +
 	"\fwithout_text\x18\x05 \x01(\x04R\vwithoutText\x12!\n" +
-	"\fpartial_text\x18\x06 \x01(\x04R\vpartialText\"\xd2\x01\n" +
+	"\fpartial_text\x18\x06 \x01(\x04R\vpartialText\"\xec\x01\n" +
 	"\x12BrowseItemsRequest\x12\x19\n" +
 	"\x05fonds\x18\x01 \x01(\tH\x00R\x05fonds\x88\x01\x01\x12\x17\n" +
 	"\x04year\x18\x02 \x01(\rH\x01R\x04year\x88\x01\x01\x12\x16\n" +
 	"\x06centre\x18\x03 \x01(\tR\x06centre\x12\x16\n" +
 	"\x06offset\x18\x04 \x01(\rR\x06offset\x12\x14\n" +
 	"\x05limit\x18\x05 \x01(\rR\x05limit\x12/\n" +
-	"\x06limits\x18\x06 \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limitsB\b\n" +
+	"\x06limits\x18\x06 \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limits\x12\x18\n" +
+	"\arecords\x18\a \x03(\tR\arecordsB\b\n" +
 	"\x06_fondsB\a\n" +
 	"\x05_year\"\xa2\x01\n" +
 	"\x10BrowseItemsReply\x122\n" +
 	"\x06groups\x18\x01 \x03(\v2\x1a.dengbei.node.v1.ItemGroupR\x06groups\x12\x1f\n" +
 	"\vnext_offset\x18\x02 \x01(\rR\n" +
 	"nextOffset\x129\n" +
-	"\bcoverage\x18\x03 \x01(\v2\x1d.dengbei.node.v1.ItemCoverageR\bcoverage\"5\n" +
+	"\bcoverage\x18\x03 \x01(\v2\x1d.dengbei.node.v1.ItemCoverageR\bcoverage\"\x86\x01\n" +
 	"\tItemGroup\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05items\x18\x02 \x01(\x04R\x05items2\xe2\x01\n" +
+	"\x05items\x18\x02 \x01(\x04R\x05items\x12\x1b\n" +
+	"\tunit_name\x18\x03 \x01(\tR\bunitName\x122\n" +
+	"\x06groups\x18\x04 \x03(\v2\x1a.dengbei.node.v1.ItemGroupR\x06groups2\xe2\x01\n" +
 	"\n" +
 	"ItemSearch\x12f\n" +
 	"\x04List\x12!.dengbei.node.v1.ListItemsRequest\x1a\x1f.dengbei.node.v1.ListItemsReply\"\x1a\u0083\x1c\x16\n" +
@@ -829,21 +912,23 @@ var file_node_nodepb_item_search_proto_depIdxs = []int32{
 	9,  // 0: dengbei.node.v1.ListItemsRequest.limits:type_name -> dengbei.node.v1.Limits
 	2,  // 1: dengbei.node.v1.ListItemsReply.hits:type_name -> dengbei.node.v1.ItemHit
 	5,  // 2: dengbei.node.v1.ListItemsReply.coverage:type_name -> dengbei.node.v1.ItemCoverage
-	10, // 3: dengbei.node.v1.ItemHit.item:type_name -> dengbei.node.v1.Item
-	3,  // 4: dengbei.node.v1.ItemHit.highlights:type_name -> dengbei.node.v1.ItemHighlight
-	4,  // 5: dengbei.node.v1.ItemHighlight.ranges:type_name -> dengbei.node.v1.TextRange
-	9,  // 6: dengbei.node.v1.BrowseItemsRequest.limits:type_name -> dengbei.node.v1.Limits
-	8,  // 7: dengbei.node.v1.BrowseItemsReply.groups:type_name -> dengbei.node.v1.ItemGroup
-	5,  // 8: dengbei.node.v1.BrowseItemsReply.coverage:type_name -> dengbei.node.v1.ItemCoverage
-	0,  // 9: dengbei.node.v1.ItemSearch.List:input_type -> dengbei.node.v1.ListItemsRequest
-	6,  // 10: dengbei.node.v1.ItemSearch.Browse:input_type -> dengbei.node.v1.BrowseItemsRequest
-	1,  // 11: dengbei.node.v1.ItemSearch.List:output_type -> dengbei.node.v1.ListItemsReply
-	7,  // 12: dengbei.node.v1.ItemSearch.Browse:output_type -> dengbei.node.v1.BrowseItemsReply
-	11, // [11:13] is the sub-list for method output_type
-	9,  // [9:11] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	8,  // 3: dengbei.node.v1.ListItemsReply.tree:type_name -> dengbei.node.v1.ItemGroup
+	10, // 4: dengbei.node.v1.ItemHit.item:type_name -> dengbei.node.v1.Item
+	3,  // 5: dengbei.node.v1.ItemHit.highlights:type_name -> dengbei.node.v1.ItemHighlight
+	4,  // 6: dengbei.node.v1.ItemHighlight.ranges:type_name -> dengbei.node.v1.TextRange
+	9,  // 7: dengbei.node.v1.BrowseItemsRequest.limits:type_name -> dengbei.node.v1.Limits
+	8,  // 8: dengbei.node.v1.BrowseItemsReply.groups:type_name -> dengbei.node.v1.ItemGroup
+	5,  // 9: dengbei.node.v1.BrowseItemsReply.coverage:type_name -> dengbei.node.v1.ItemCoverage
+	8,  // 10: dengbei.node.v1.ItemGroup.groups:type_name -> dengbei.node.v1.ItemGroup
+	0,  // 11: dengbei.node.v1.ItemSearch.List:input_type -> dengbei.node.v1.ListItemsRequest
+	6,  // 12: dengbei.node.v1.ItemSearch.Browse:input_type -> dengbei.node.v1.BrowseItemsRequest
+	1,  // 13: dengbei.node.v1.ItemSearch.List:output_type -> dengbei.node.v1.ListItemsReply
+	7,  // 14: dengbei.node.v1.ItemSearch.Browse:output_type -> dengbei.node.v1.BrowseItemsReply
+	13, // [13:15] is the sub-list for method output_type
+	11, // [11:13] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_item_search_proto_init() }
