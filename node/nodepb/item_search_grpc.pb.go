@@ -32,9 +32,10 @@ const (
 // ItemSearch finds the items of one centre's records. A unit sees only its own. Full text is searched for the unit and for the centre's
 // registrars and custodians, and that of a trade secret for the unit alone.
 type ItemSearchClient interface {
-	// List returns items, newest record first and then in the record's order. It waits a few seconds for records that were just registered.
+	// List returns items: exact hits first, then in the order that is asked for, or newest record first and in the record's order. It waits a
+	// few seconds for records that were just registered.
 	List(ctx context.Context, in *ListItemsRequest, opts ...grpc.CallOption) (*ListItemsReply, error)
-	// Browse counts items by fonds, by the years of a fonds, or by the volumes of a year.
+	// Browse counts items by fonds, by the years of a fonds, by the volumes of a year, or by record.
 	Browse(ctx context.Context, in *BrowseItemsRequest, opts ...grpc.CallOption) (*BrowseItemsReply, error)
 }
 
@@ -73,9 +74,10 @@ func (c *itemSearchClient) Browse(ctx context.Context, in *BrowseItemsRequest, o
 // ItemSearch finds the items of one centre's records. A unit sees only its own. Full text is searched for the unit and for the centre's
 // registrars and custodians, and that of a trade secret for the unit alone.
 type ItemSearchServer interface {
-	// List returns items, newest record first and then in the record's order. It waits a few seconds for records that were just registered.
+	// List returns items: exact hits first, then in the order that is asked for, or newest record first and in the record's order. It waits a
+	// few seconds for records that were just registered.
 	List(context.Context, *ListItemsRequest) (*ListItemsReply, error)
-	// Browse counts items by fonds, by the years of a fonds, or by the volumes of a year.
+	// Browse counts items by fonds, by the years of a fonds, by the volumes of a year, or by record.
 	Browse(context.Context, *BrowseItemsRequest) (*BrowseItemsReply, error)
 	mustEmbedUnimplementedItemSearchServer()
 }
