@@ -1332,7 +1332,7 @@ func (x *DueReply) GetItems() []*DueItem {
 
 type DueItem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// review, decision, correction, parts, appraisal, disposal, deletion, keys, protection, pause, quota, use, verification, agreement, copies, carrier, policy, removal, division, application, report, credential, delivery, case, transfer, custody, succession, retention, inspection, time-stamp, supervision, failure, purge, proposal, receipt, version, closure, share, stand-in, appointment, opening, secrecy, request
+	// review, decision, correction, parts, appraisal, disposal, deletion, keys, protection, pause, quota, use, verification, agreement, copies, carrier, policy, removal, division, application, report, credential, delivery, case, transfer, custody, succession, retention, inspection, time-stamp, supervision, failure, purge, proposal, receipt, version, closure, share, stand-in, appointment, opening, secrecy, request, chain, cancellation, lift, password, enrolment, offline; to a unit also signature, approval, certificate
 	Kind          string         `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Subject       string         `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`                             // a registrant, an agreement, a repository, a policy, a centre or a year
 	Count         uint32         `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`                                // of what the text is about
@@ -1340,6 +1340,9 @@ type DueItem struct {
 	UntilMillis   int64          `protobuf:"varint,5,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"` // ends then; what has neither is so until somebody acts
 	Text          string         `protobuf:"bytes,6,opt,name=text,proto3" json:"text,omitempty"`                                   // what it is and what to do, in English
 	Parts         []*MessagePart `protobuf:"bytes,7,rep,name=parts,proto3" json:"parts,omitempty"`                                 // of the text
+	Target        string         `protobuf:"bytes,8,opt,name=target,proto3" json:"target,omitempty"`                               // the ID of the submission, request, agreement or appraisal, if it is about one alone
+	Title         string         `protobuf:"bytes,9,opt,name=title,proto3" json:"title,omitempty"`                                 // of that, or of the record that is its subject; only from Inbox/List
+	ForOthers     bool           `protobuf:"varint,10,opt,name=for_others,json=forOthers,proto3" json:"for_others,omitempty"`      // the caller cannot take the step, whatever her roles: she took the one before, for example
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1421,6 +1424,27 @@ func (x *DueItem) GetParts() []*MessagePart {
 		return x.Parts
 	}
 	return nil
+}
+
+func (x *DueItem) GetTarget() string {
+	if x != nil {
+		return x.Target
+	}
+	return ""
+}
+
+func (x *DueItem) GetTitle() string {
+	if x != nil {
+		return x.Title
+	}
+	return ""
+}
+
+func (x *DueItem) GetForOthers() bool {
+	if x != nil {
+		return x.ForOthers
+	}
+	return false
 }
 
 type HoldingStatus struct {
@@ -11596,7 +11620,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"DueRequest\x12\x12\n" +
 	"\x04days\x18\x01 \x01(\rR\x04days\":\n" +
 	"\bDueReply\x12.\n" +
-	"\x05items\x18\x01 \x03(\v2\x18.dengbei.node.v1.DueItemR\x05items\"\xdb\x01\n" +
+	"\x05items\x18\x01 \x03(\v2\x18.dengbei.node.v1.DueItemR\x05items\"\xa8\x02\n" +
 	"\aDueItem\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\asubject\x18\x02 \x01(\tR\asubject\x12\x14\n" +
@@ -11604,7 +11628,12 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\fsince_millis\x18\x04 \x01(\x03R\vsinceMillis\x12!\n" +
 	"\funtil_millis\x18\x05 \x01(\x03R\vuntilMillis\x12\x12\n" +
 	"\x04text\x18\x06 \x01(\tR\x04text\x122\n" +
-	"\x05parts\x18\a \x03(\v2\x1c.dengbei.node.v1.MessagePartR\x05parts\"\xf4\x01\n" +
+	"\x05parts\x18\a \x03(\v2\x1c.dengbei.node.v1.MessagePartR\x05parts\x12\x16\n" +
+	"\x06target\x18\b \x01(\tR\x06target\x12\x14\n" +
+	"\x05title\x18\t \x01(\tR\x05title\x12\x1d\n" +
+	"\n" +
+	"for_others\x18\n" +
+	" \x01(\bR\tforOthers\"\xf4\x01\n" +
 	"\rHoldingStatus\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
