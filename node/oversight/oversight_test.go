@@ -122,6 +122,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	})
 	nodepb.RegisterAccountsServer(server, nodepb.UnimplementedAccountsServer{})
 	nodepb.RegisterSetupServer(server, nodepb.UnimplementedSetupServer{})
+	nodepb.RegisterInboxServer(server, nodepb.UnimplementedInboxServer{})
 	nodepb.RegisterReviewsServer(server, nodepb.UnimplementedReviewsServer{})
 	nodepb.RegisterOperationServer(server, nodepb.UnimplementedOperationServer{})
 	nodepb.RegisterCentresServer(server, nodepb.UnimplementedCentresServer{})

@@ -87,6 +87,7 @@ type Client struct {
 	Dossiers      nodepb.DossiersClient
 	Purges        nodepb.PurgesClient
 	Readers       nodepb.ReadersClient
+	Inbox         nodepb.InboxClient
 	Rollbacks     nodepb.RollbacksClient
 	Suspects      nodepb.SuspectVersionsClient
 	Reinstatement nodepb.ReinstatementClient
@@ -219,6 +220,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Centres:       nodepb.NewCentresClient(conn),
 		Dossiers:      nodepb.NewDossiersClient(conn),
 		Readers:       nodepb.NewReadersClient(conn),
+		Inbox:         nodepb.NewInboxClient(conn),
 		Purges:        nodepb.NewPurgesClient(conn),
 		Suspects:      nodepb.NewSuspectVersionsClient(conn),
 		Rollbacks:     nodepb.NewRollbacksClient(conn),
