@@ -271,7 +271,8 @@ func (x *ShowTransferRequest) GetId() string {
 type TransferFormRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Lang          string                 `protobuf:"bytes,2,opt,name=lang,proto3" json:"lang,omitempty"` // zh-CN (default) or en
+	Lang          string                 `protobuf:"bytes,2,opt,name=lang,proto3" json:"lang,omitempty"`   // zh-CN (default) or en
+	Forms         []string               `protobuf:"bytes,3,rep,name=forms,proto3" json:"forms,omitempty"` // transfer, inspection, lists, or all; empty = the usual ones
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -320,9 +321,18 @@ func (x *TransferFormRequest) GetLang() string {
 	return ""
 }
 
+func (x *TransferFormRequest) GetForms() []string {
+	if x != nil {
+		return x.Forms
+	}
+	return nil
+}
+
 type TransferFormReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Page          []byte                 `protobuf:"bytes,1,opt,name=page,proto3" json:"page,omitempty"` // HTML
+	Page          []byte                 `protobuf:"bytes,1,opt,name=page,proto3" json:"page,omitempty"`   // HTML
+	Usual         []string               `protobuf:"bytes,2,rep,name=usual,proto3" json:"usual,omitempty"` // the forms that are printed unless others are asked for
+	Forms         []string               `protobuf:"bytes,3,rep,name=forms,proto3" json:"forms,omitempty"` // all that can be asked for
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -360,6 +370,20 @@ func (*TransferFormReply) Descriptor() ([]byte, []int) {
 func (x *TransferFormReply) GetPage() []byte {
 	if x != nil {
 		return x.Page
+	}
+	return nil
+}
+
+func (x *TransferFormReply) GetUsual() []string {
+	if x != nil {
+		return x.Usual
+	}
+	return nil
+}
+
+func (x *TransferFormReply) GetForms() []string {
+	if x != nil {
+		return x.Forms
 	}
 	return nil
 }
@@ -1361,12 +1385,15 @@ const file_node_nodepb_custody_proto_rawDesc = "" +
 	"\n" +
 	"next_after\x18\x02 \x01(\tR\tnextAfter\"%\n" +
 	"\x13ShowTransferRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"9\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\"O\n" +
 	"\x13TransferFormRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
-	"\x04lang\x18\x02 \x01(\tR\x04lang\"'\n" +
+	"\x04lang\x18\x02 \x01(\tR\x04lang\x12\x14\n" +
+	"\x05forms\x18\x03 \x03(\tR\x05forms\"S\n" +
 	"\x11TransferFormReply\x12\x12\n" +
-	"\x04page\x18\x01 \x01(\fR\x04page\"C\n" +
+	"\x04page\x18\x01 \x01(\fR\x04page\x12\x14\n" +
+	"\x05usual\x18\x02 \x03(\tR\x05usual\x12\x14\n" +
+	"\x05forms\x18\x03 \x03(\tR\x05forms\"C\n" +
 	"\x13OpenTransferRequest\x12\x12\n" +
 	"\x04unit\x18\x01 \x01(\tR\x04unit\x12\x18\n" +
 	"\anumbers\x18\x02 \x03(\tR\anumbers\"\xc7\x01\n" +

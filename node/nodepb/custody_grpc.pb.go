@@ -45,7 +45,7 @@ type CustodyClient interface {
 	// List gives transfers without their records, the newest first.
 	List(ctx context.Context, in *ListTransfersRequest, opts ...grpc.CallOption) (*ListTransfersReply, error)
 	Show(ctx context.Context, in *ShowTransferRequest, opts ...grpc.CallOption) (*CustodyTransfer, error)
-	// Form renders the transfer form and the inspection form as far as they are filled in.
+	// Form renders the transfer form, and its annexes on request, as far as they are filled in.
 	Form(ctx context.Context, in *TransferFormRequest, opts ...grpc.CallOption) (*TransferFormReply, error)
 	// Open begins a transfer. The unit's agreement must name central custody, unless it has ended and no successor is left.
 	Open(ctx context.Context, in *OpenTransferRequest, opts ...grpc.CallOption) (*CustodyTransfer, error)
@@ -201,7 +201,7 @@ type CustodyServer interface {
 	// List gives transfers without their records, the newest first.
 	List(context.Context, *ListTransfersRequest) (*ListTransfersReply, error)
 	Show(context.Context, *ShowTransferRequest) (*CustodyTransfer, error)
-	// Form renders the transfer form and the inspection form as far as they are filled in.
+	// Form renders the transfer form, and its annexes on request, as far as they are filled in.
 	Form(context.Context, *TransferFormRequest) (*TransferFormReply, error)
 	// Open begins a transfer. The unit's agreement must name central custody, unless it has ended and no successor is left.
 	Open(context.Context, *OpenTransferRequest) (*CustodyTransfer, error)

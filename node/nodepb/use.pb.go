@@ -390,7 +390,7 @@ type Use struct {
 	Items             []*Item                `protobuf:"bytes,14,rep,name=items,proto3" json:"items,omitempty"`                                                                             // Show only: those that the request names, without their files
 	Approvers         []string               `protobuf:"bytes,15,rep,name=approvers,proto3" json:"approvers,omitempty"`                                                                     // while it is open or approved: the accounts that may decide on it, without the requester
 	Opened            bool                   `protobuf:"varint,16,opt,name=opened,proto3" json:"opened,omitempty"`                                                                          // nobody approved it: it is for opened items, and holds only while they are
-	Titles            map[string]string      `protobuf:"bytes,17,rep,name=titles,proto3" json:"titles,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // Show only: of the records that the request names, by number
+	Titles            map[string]string      `protobuf:"bytes,17,rep,name=titles,proto3" json:"titles,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of the records that the request names, by number; in lists only of the first
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -1179,11 +1179,12 @@ type RestorePlan struct {
 	Records        uint64                 `protobuf:"varint,1,opt,name=records,proto3" json:"records,omitempty"`
 	Files          uint64                 `protobuf:"varint,2,opt,name=files,proto3" json:"files,omitempty"` // of what was handed in
 	SizeBytes      uint64                 `protobuf:"varint,3,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
-	HereBytes      uint64                 `protobuf:"varint,4,opt,name=here_bytes,json=hereBytes,proto3" json:"here_bytes,omitempty"`                // of these, in this centre's repositories
-	ElsewhereBytes uint64                 `protobuf:"varint,5,opt,name=elsewhere_bytes,json=elsewhereBytes,proto3" json:"elsewhere_bytes,omitempty"` // have to come from carriers that are loaded, or from other centres
-	Carriers       []string               `protobuf:"bytes,6,rep,name=carriers,proto3" json:"carriers,omitempty"`                                    // numbers of those that are loaded
-	Holders        []string               `protobuf:"bytes,7,rep,name=holders,proto3" json:"holders,omitempty"`                                      // server IDs of the centres that are asked
-	Seconds        float64                `protobuf:"fixed64,8,opt,name=seconds,proto3" json:"seconds,omitempty"`                                    // until this node has read all of it, by what it has read for this answer; the line to the recipient comes to that. 0 = not measured
+	HereBytes      uint64                 `protobuf:"varint,4,opt,name=here_bytes,json=hereBytes,proto3" json:"here_bytes,omitempty"`                                                   // of these, in this centre's repositories
+	ElsewhereBytes uint64                 `protobuf:"varint,5,opt,name=elsewhere_bytes,json=elsewhereBytes,proto3" json:"elsewhere_bytes,omitempty"`                                    // have to come from carriers that are loaded, or from other centres
+	Carriers       []string               `protobuf:"bytes,6,rep,name=carriers,proto3" json:"carriers,omitempty"`                                                                       // numbers of those that are loaded
+	Holders        []string               `protobuf:"bytes,7,rep,name=holders,proto3" json:"holders,omitempty"`                                                                         // server IDs of the centres that are asked
+	Seconds        float64                `protobuf:"fixed64,8,opt,name=seconds,proto3" json:"seconds,omitempty"`                                                                       // until this node has read all of it, by what it has read for this answer; the line to the recipient comes to that. 0 = not measured
+	Titles         map[string]string      `protobuf:"bytes,9,rep,name=titles,proto3" json:"titles,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of the first 20 records, by number
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1272,6 +1273,13 @@ func (x *RestorePlan) GetSeconds() float64 {
 		return x.Seconds
 	}
 	return 0
+}
+
+func (x *RestorePlan) GetTitles() map[string]string {
+	if x != nil {
+		return x.Titles
+	}
+	return nil
 }
 
 type RestoreReply struct {
@@ -1411,6 +1419,8 @@ type RestoreStart struct {
 	Files                uint64                 `protobuf:"varint,3,opt,name=files,proto3" json:"files,omitempty"` // of what was handed in, as registered; with files selected nobody has counted them yet: 0
 	SizeBytes            uint64                 `protobuf:"varint,4,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
 	DifferingConversions []string               `protobuf:"bytes,5,rep,name=differing_conversions,json=differingConversions,proto3" json:"differing_conversions,omitempty"` // numbers of the records that are conversions and differ from their originals
+	FirstNumber          string                 `protobuf:"bytes,6,opt,name=first_number,json=firstNumber,proto3" json:"first_number,omitempty"`                            // of the first record, to name an archive after
+	FirstTitle           string                 `protobuf:"bytes,7,opt,name=first_title,json=firstTitle,proto3" json:"first_title,omitempty"`
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -1478,6 +1488,20 @@ func (x *RestoreStart) GetDifferingConversions() []string {
 		return x.DifferingConversions
 	}
 	return nil
+}
+
+func (x *RestoreStart) GetFirstNumber() string {
+	if x != nil {
+		return x.FirstNumber
+	}
+	return ""
+}
+
+func (x *RestoreStart) GetFirstTitle() string {
+	if x != nil {
+		return x.FirstTitle
+	}
+	return ""
 }
 
 type RestoredFile struct {
@@ -1889,7 +1913,7 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\fRestorePlace\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x16\n" +
-	"\x06offset\x18\x03 \x01(\x04R\x06offset\"\xf4\x01\n" +
+	"\x06offset\x18\x03 \x01(\x04R\x06offset\"\xf1\x02\n" +
 	"\vRestorePlan\x12\x18\n" +
 	"\arecords\x18\x01 \x01(\x04R\arecords\x12\x14\n" +
 	"\x05files\x18\x02 \x01(\x04R\x05files\x12\x1d\n" +
@@ -1900,21 +1924,28 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\x0felsewhere_bytes\x18\x05 \x01(\x04R\x0eelsewhereBytes\x12\x1a\n" +
 	"\bcarriers\x18\x06 \x03(\tR\bcarriers\x12\x18\n" +
 	"\aholders\x18\a \x03(\tR\aholders\x12\x18\n" +
-	"\aseconds\x18\b \x01(\x01R\aseconds\"\x83\x02\n" +
+	"\aseconds\x18\b \x01(\x01R\aseconds\x12@\n" +
+	"\x06titles\x18\t \x03(\v2(.dengbei.node.v1.RestorePlan.TitlesEntryR\x06titles\x1a9\n" +
+	"\vTitlesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x83\x02\n" +
 	"\fRestoreReply\x125\n" +
 	"\x05start\x18\x01 \x01(\v2\x1d.dengbei.node.v1.RestoreStartH\x00R\x05start\x123\n" +
 	"\x04file\x18\x02 \x01(\v2\x1d.dengbei.node.v1.RestoredFileH\x00R\x04file\x12\x14\n" +
 	"\x04data\x18\x03 \x01(\fH\x00R\x04data\x128\n" +
 	"\amissing\x18\x04 \x01(\v2\x1c.dengbei.node.v1.MissingFileH\x00R\amissing\x12/\n" +
 	"\x03end\x18\x05 \x01(\v2\x1b.dengbei.node.v1.RestoreEndH\x00R\x03endB\x06\n" +
-	"\x04part\"\xac\x01\n" +
+	"\x04part\"\xf0\x01\n" +
 	"\fRestoreStart\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x12\x18\n" +
 	"\arecords\x18\x02 \x01(\x04R\arecords\x12\x14\n" +
 	"\x05files\x18\x03 \x01(\x04R\x05files\x12\x1d\n" +
 	"\n" +
 	"size_bytes\x18\x04 \x01(\x04R\tsizeBytes\x123\n" +
-	"\x15differing_conversions\x18\x05 \x03(\tR\x14differingConversions\"\xdd\x01\n" +
+	"\x15differing_conversions\x18\x05 \x03(\tR\x14differingConversions\x12!\n" +
+	"\ffirst_number\x18\x06 \x01(\tR\vfirstNumber\x12\x1f\n" +
+	"\vfirst_title\x18\a \x01(\tR\n" +
+	"firstTitle\"\xdd\x01\n" +
 	"\fRestoredFile\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x1d\n" +
@@ -1986,7 +2017,7 @@ func file_node_nodepb_use_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_use_proto_rawDescData
 }
 
-var file_node_nodepb_use_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_node_nodepb_use_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
 var file_node_nodepb_use_proto_goTypes = []any{
 	(*CheckReaderRequest)(nil),    // 0: dengbei.node.v1.CheckReaderRequest
 	(*CheckReaderReply)(nil),      // 1: dengbei.node.v1.CheckReaderReply
@@ -2011,50 +2042,52 @@ var file_node_nodepb_use_proto_goTypes = []any{
 	(*RestoreEnd)(nil),            // 20: dengbei.node.v1.RestoreEnd
 	(*ConfirmRestoreRequest)(nil), // 21: dengbei.node.v1.ConfirmRestoreRequest
 	nil,                           // 22: dengbei.node.v1.Use.TitlesEntry
-	(*Item)(nil),                  // 23: dengbei.node.v1.Item
-	(*Healed)(nil),                // 24: dengbei.node.v1.Healed
+	nil,                           // 23: dengbei.node.v1.RestorePlan.TitlesEntry
+	(*Item)(nil),                  // 24: dengbei.node.v1.Item
+	(*Healed)(nil),                // 25: dengbei.node.v1.Healed
 }
 var file_node_nodepb_use_proto_depIdxs = []int32{
-	23, // 0: dengbei.node.v1.CheckReaderReply.items:type_name -> dengbei.node.v1.Item
+	24, // 0: dengbei.node.v1.CheckReaderReply.items:type_name -> dengbei.node.v1.Item
 	3,  // 1: dengbei.node.v1.UseRequest.selection:type_name -> dengbei.node.v1.Selection
 	4,  // 2: dengbei.node.v1.Use.request:type_name -> dengbei.node.v1.UseRequest
 	6,  // 3: dengbei.node.v1.Use.restores:type_name -> dengbei.node.v1.Restored
-	23, // 4: dengbei.node.v1.Use.items:type_name -> dengbei.node.v1.Item
+	24, // 4: dengbei.node.v1.Use.items:type_name -> dengbei.node.v1.Item
 	22, // 5: dengbei.node.v1.Use.titles:type_name -> dengbei.node.v1.Use.TitlesEntry
 	5,  // 6: dengbei.node.v1.ListUsesReply.uses:type_name -> dengbei.node.v1.Use
 	6,  // 7: dengbei.node.v1.ListRestoresReply.restores:type_name -> dengbei.node.v1.Restored
 	3,  // 8: dengbei.node.v1.RestoreRequest.selection:type_name -> dengbei.node.v1.Selection
 	14, // 9: dengbei.node.v1.RestoreRequest.behind:type_name -> dengbei.node.v1.RestorePlace
-	17, // 10: dengbei.node.v1.RestoreReply.start:type_name -> dengbei.node.v1.RestoreStart
-	18, // 11: dengbei.node.v1.RestoreReply.file:type_name -> dengbei.node.v1.RestoredFile
-	19, // 12: dengbei.node.v1.RestoreReply.missing:type_name -> dengbei.node.v1.MissingFile
-	20, // 13: dengbei.node.v1.RestoreReply.end:type_name -> dengbei.node.v1.RestoreEnd
-	24, // 14: dengbei.node.v1.RestoreEnd.healed:type_name -> dengbei.node.v1.Healed
-	4,  // 15: dengbei.node.v1.Uses.Request:input_type -> dengbei.node.v1.UseRequest
-	7,  // 16: dengbei.node.v1.Uses.Decide:input_type -> dengbei.node.v1.DecideUseRequest
-	8,  // 17: dengbei.node.v1.Uses.List:input_type -> dengbei.node.v1.ListUsesRequest
-	10, // 18: dengbei.node.v1.Uses.Show:input_type -> dengbei.node.v1.ShowUseRequest
-	11, // 19: dengbei.node.v1.Uses.Restores:input_type -> dengbei.node.v1.ListRestoresRequest
-	13, // 20: dengbei.node.v1.Uses.Plan:input_type -> dengbei.node.v1.RestoreRequest
-	13, // 21: dengbei.node.v1.Uses.Restore:input_type -> dengbei.node.v1.RestoreRequest
-	21, // 22: dengbei.node.v1.Uses.Confirm:input_type -> dengbei.node.v1.ConfirmRestoreRequest
-	0,  // 23: dengbei.node.v1.Readers.Check:input_type -> dengbei.node.v1.CheckReaderRequest
-	2,  // 24: dengbei.node.v1.Readers.Serve:input_type -> dengbei.node.v1.ServeReaderRequest
-	5,  // 25: dengbei.node.v1.Uses.Request:output_type -> dengbei.node.v1.Use
-	5,  // 26: dengbei.node.v1.Uses.Decide:output_type -> dengbei.node.v1.Use
-	9,  // 27: dengbei.node.v1.Uses.List:output_type -> dengbei.node.v1.ListUsesReply
-	5,  // 28: dengbei.node.v1.Uses.Show:output_type -> dengbei.node.v1.Use
-	12, // 29: dengbei.node.v1.Uses.Restores:output_type -> dengbei.node.v1.ListRestoresReply
-	15, // 30: dengbei.node.v1.Uses.Plan:output_type -> dengbei.node.v1.RestorePlan
-	16, // 31: dengbei.node.v1.Uses.Restore:output_type -> dengbei.node.v1.RestoreReply
-	6,  // 32: dengbei.node.v1.Uses.Confirm:output_type -> dengbei.node.v1.Restored
-	1,  // 33: dengbei.node.v1.Readers.Check:output_type -> dengbei.node.v1.CheckReaderReply
-	5,  // 34: dengbei.node.v1.Readers.Serve:output_type -> dengbei.node.v1.Use
-	25, // [25:35] is the sub-list for method output_type
-	15, // [15:25] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	23, // 10: dengbei.node.v1.RestorePlan.titles:type_name -> dengbei.node.v1.RestorePlan.TitlesEntry
+	17, // 11: dengbei.node.v1.RestoreReply.start:type_name -> dengbei.node.v1.RestoreStart
+	18, // 12: dengbei.node.v1.RestoreReply.file:type_name -> dengbei.node.v1.RestoredFile
+	19, // 13: dengbei.node.v1.RestoreReply.missing:type_name -> dengbei.node.v1.MissingFile
+	20, // 14: dengbei.node.v1.RestoreReply.end:type_name -> dengbei.node.v1.RestoreEnd
+	25, // 15: dengbei.node.v1.RestoreEnd.healed:type_name -> dengbei.node.v1.Healed
+	4,  // 16: dengbei.node.v1.Uses.Request:input_type -> dengbei.node.v1.UseRequest
+	7,  // 17: dengbei.node.v1.Uses.Decide:input_type -> dengbei.node.v1.DecideUseRequest
+	8,  // 18: dengbei.node.v1.Uses.List:input_type -> dengbei.node.v1.ListUsesRequest
+	10, // 19: dengbei.node.v1.Uses.Show:input_type -> dengbei.node.v1.ShowUseRequest
+	11, // 20: dengbei.node.v1.Uses.Restores:input_type -> dengbei.node.v1.ListRestoresRequest
+	13, // 21: dengbei.node.v1.Uses.Plan:input_type -> dengbei.node.v1.RestoreRequest
+	13, // 22: dengbei.node.v1.Uses.Restore:input_type -> dengbei.node.v1.RestoreRequest
+	21, // 23: dengbei.node.v1.Uses.Confirm:input_type -> dengbei.node.v1.ConfirmRestoreRequest
+	0,  // 24: dengbei.node.v1.Readers.Check:input_type -> dengbei.node.v1.CheckReaderRequest
+	2,  // 25: dengbei.node.v1.Readers.Serve:input_type -> dengbei.node.v1.ServeReaderRequest
+	5,  // 26: dengbei.node.v1.Uses.Request:output_type -> dengbei.node.v1.Use
+	5,  // 27: dengbei.node.v1.Uses.Decide:output_type -> dengbei.node.v1.Use
+	9,  // 28: dengbei.node.v1.Uses.List:output_type -> dengbei.node.v1.ListUsesReply
+	5,  // 29: dengbei.node.v1.Uses.Show:output_type -> dengbei.node.v1.Use
+	12, // 30: dengbei.node.v1.Uses.Restores:output_type -> dengbei.node.v1.ListRestoresReply
+	15, // 31: dengbei.node.v1.Uses.Plan:output_type -> dengbei.node.v1.RestorePlan
+	16, // 32: dengbei.node.v1.Uses.Restore:output_type -> dengbei.node.v1.RestoreReply
+	6,  // 33: dengbei.node.v1.Uses.Confirm:output_type -> dengbei.node.v1.Restored
+	1,  // 34: dengbei.node.v1.Readers.Check:output_type -> dengbei.node.v1.CheckReaderReply
+	5,  // 35: dengbei.node.v1.Readers.Serve:output_type -> dengbei.node.v1.Use
+	26, // [26:36] is the sub-list for method output_type
+	16, // [16:26] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_use_proto_init() }
@@ -2078,7 +2111,7 @@ func file_node_nodepb_use_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_use_proto_rawDesc), len(file_node_nodepb_use_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   23,
+			NumMessages:   24,
 			NumExtensions: 0,
 			NumServices:   2,
 		},
