@@ -4277,6 +4277,7 @@ type RegisteredHandover struct {
 	Later         []*LaterEvent          `protobuf:"bytes,1,rep,name=later,proto3" json:"later,omitempty"`
 	Packages      []*SubmittedPackage    `protobuf:"bytes,2,rep,name=packages,proto3" json:"packages,omitempty"`                                                                       // if the submission has none; without digests if the record cannot be read
 	Checks        map[string]string      `protobuf:"bytes,3,rep,name=checks,proto3" json:"checks,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // with these packages: results of the inspection by item
+	Brief         bool                   `protobuf:"varint,4,opt,name=brief,proto3" json:"brief,omitempty"`                                                                            // its forms print on two pages; false = as release 0.3 or an earlier one has printed them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4330,6 +4331,13 @@ func (x *RegisteredHandover) GetChecks() map[string]string {
 		return x.Checks
 	}
 	return nil
+}
+
+func (x *RegisteredHandover) GetBrief() bool {
+	if x != nil {
+		return x.Brief
+	}
+	return false
 }
 
 // SubmittedPackage is what the registrant has declared of the package of one record.
@@ -6459,6 +6467,7 @@ type CertificateReply struct {
 	Check             *PaperCheck            `protobuf:"bytes,7,opt,name=check,proto3" json:"check,omitempty"`
 	AuthorityNameNow  string                 `protobuf:"bytes,8,opt,name=authority_name_now,json=authorityNameNow,proto3" json:"authority_name_now,omitempty"` // if it has changed since the registration
 	Chain             []byte                 `protobuf:"bytes,9,opt,name=chain,proto3" json:"chain,omitempty"`                                                 // PEM: an outside CA's certificates for the key that signed; may be empty
+	Brief             bool                   `protobuf:"varint,10,opt,name=brief,proto3" json:"brief,omitempty"`                                               // it prints on one page; false = as release 0.3 or an earlier one has printed it
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -6561,6 +6570,13 @@ func (x *CertificateReply) GetChain() []byte {
 		return x.Chain
 	}
 	return nil
+}
+
+func (x *CertificateReply) GetBrief() bool {
+	if x != nil {
+		return x.Brief
+	}
+	return false
 }
 
 type FindRecordsRequest struct {
@@ -11887,11 +11903,12 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x02 \x01(\x04R\tsizeBytes\x12!\n" +
 	"\funtil_millis\x18\x03 \x01(\x03R\vuntilMillis\x122\n" +
-	"\x05first\x18\x04 \x03(\v2\x1c.dengbei.node.v1.LackingFileR\x05first\"\x8a\x02\n" +
+	"\x05first\x18\x04 \x03(\v2\x1c.dengbei.node.v1.LackingFileR\x05first\"\xa0\x02\n" +
 	"\x12RegisteredHandover\x121\n" +
 	"\x05later\x18\x01 \x03(\v2\x1b.dengbei.node.v1.LaterEventR\x05later\x12=\n" +
 	"\bpackages\x18\x02 \x03(\v2!.dengbei.node.v1.SubmittedPackageR\bpackages\x12G\n" +
-	"\x06checks\x18\x03 \x03(\v2/.dengbei.node.v1.RegisteredHandover.ChecksEntryR\x06checks\x1a9\n" +
+	"\x06checks\x18\x03 \x03(\v2/.dengbei.node.v1.RegisteredHandover.ChecksEntryR\x06checks\x12\x14\n" +
+	"\x05brief\x18\x04 \x01(\bR\x05brief\x1a9\n" +
 	"\vChecksEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc8\x02\n" +
@@ -12076,7 +12093,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\tserver_id\x18\x02 \x01(\tR\bserverId\x12\x14\n" +
 	"\x05owner\x18\x03 \x01(\bR\x05owner\x12,\n" +
 	"\x12verified_at_millis\x18\x04 \x01(\x03R\x10verifiedAtMillis\x12:\n" +
-	"\x06domain\x18\x05 \x01(\v2\".dengbei.registry.v1.FailureDomainR\x06domain\"\x9d\x03\n" +
+	"\x06domain\x18\x05 \x01(\v2\".dengbei.registry.v1.FailureDomainR\x06domain\"\xb3\x03\n" +
 	"\x10CertificateReply\x12 \n" +
 	"\vcertificate\x18\x01 \x01(\fR\vcertificate\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x125\n" +
@@ -12087,7 +12104,9 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\bcontents\x18\x06 \x01(\v2\x19.dengbei.node.v1.ContentsR\bcontents\x121\n" +
 	"\x05check\x18\a \x01(\v2\x1b.dengbei.node.v1.PaperCheckR\x05check\x12,\n" +
 	"\x12authority_name_now\x18\b \x01(\tR\x10authorityNameNow\x12\x14\n" +
-	"\x05chain\x18\t \x01(\fR\x05chain\"@\n" +
+	"\x05chain\x18\t \x01(\fR\x05chain\x12\x14\n" +
+	"\x05brief\x18\n" +
+	" \x01(\bR\x05brief\"@\n" +
 	"\x12FindRecordsRequest\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\tR\x06digest\x12\x12\n" +
 	"\x04here\x18\x02 \x01(\bR\x04here\"\x97\x01\n" +
