@@ -242,9 +242,7 @@ func (s *Situation) missing(c Candidate) int64 {
 }
 
 // fits reports whether a candidate can be chosen.
-func (s *Situation) fits(c Candidate) bool {
-	return c.Agreed && !c.Silent && !c.Doubted && (!c.Draining || c.Sequence > 0) && (c.Room < 0 || s.missing(c) <= c.Room)
-}
+func (s *Situation) fits(c Candidate) bool { return s.unfit(c) == "" }
 
 // order sorts by what has to move, then by a lot that is drawn once for each repository and centre: so the load is spread, and who has begun
 // to fetch is not passed over for another one.
@@ -390,13 +388,8 @@ func (s *Situation) needed(c Candidate, with, without []Candidate) bool {
 	return false
 }
 
-// remote reports whether a centre outlives what strikes the owner's area. What is not declared proves nothing.
-func (s *Situation) remote(c Centre) bool {
-	k := s.Class
-	km := Distance(s.Owner, c)
-	return (k.DistanceKM == 0 || km >= k.DistanceKM) && (!k.OtherCity || c.City != s.Owner.City) &&
-		(!k.OtherZone || c.Zone != "" && s.Owner.Zone != "" && c.Zone != s.Owner.Zone)
-}
+// remote reports whether a centre outlives what strikes the owner's area.
+func (s *Situation) remote(c Centre) bool { return len(s.near(c)) == 0 }
 
 // shared returns the failure domains that two centres have in common, of those that count.
 func (s *Situation) shared(a, b Centre) (out []Domain) {
@@ -437,16 +430,16 @@ func (s *Situation) whyChosen(c Candidate) string {
 }
 
 func (s *Situation) whyNot(c Candidate, chosen []Candidate) string {
-	switch {
-	case c.Silent:
+	switch s.unfit(c) {
+	case "silent":
 		return "it is silent and given up until it is back"
-	case c.Doubted:
+	case "doubted":
 		return "it has failed its audits, and others have made up for it"
-	case !c.Agreed:
+	case "ended":
 		return "its agreement has ended"
-	case c.Draining && c.Sequence == 0:
+	case "draining":
 		return "it takes nothing new on"
-	case !s.fits(c):
+	case "full":
 		return fmt.Sprintf("it has room for %d MB, and would have to fetch %d MB", c.Room/1e6, s.missing(c)/1e6)
 	}
 	for _, x := range append([]Centre{s.Owner}, centres(chosen)...) {
@@ -520,7 +513,7 @@ func names(list []Domain) string {
 
 // Distance returns the whole kilometres between two centres along the ground, or −1 if the place of one is not known.
 func Distance(a, b Centre) int {
-	if a.LongitudeE6 == 0 && a.LatitudeE6 == 0 || b.LongitudeE6 == 0 && b.LatitudeE6 == 0 {
+	if !a.placed() || !b.placed() {
 		return -1
 	}
 	const radius, unit = 6371.0, math.Pi / 180e6
