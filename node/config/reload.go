@@ -31,6 +31,7 @@ func (c Config) withKeysOf(next *Config) Config {
 		c.AuthorityName, c.CertificateTitle, c.PublicURL = next.AuthorityName, next.CertificateTitle, next.PublicURL
 		c.AutomaticVerification, c.UnitsViewOwn = next.AutomaticVerification, next.UnitsViewOwn
 		c.Coverage, c.Inspection.Units, c.StandingStatement = next.Coverage, next.Inspection.Units, next.StandingStatement
+		c.Longitude, c.Latitude, c.HazardZone = next.Longitude, next.Latitude, next.HazardZone
 	}
 	return c
 }
