@@ -397,6 +397,12 @@ type SafetyReply struct {
 	FreeBytes        uint64                 `protobuf:"varint,5,opt,name=free_bytes,json=freeBytes,proto3" json:"free_bytes,omitempty"`                          // on the disk of the data directory
 	Days             []*Day                 `protobuf:"bytes,6,rep,name=days,proto3" json:"days,omitempty"`                                                      // on which this machine ran, of the last two years, oldest first
 	Recovery         *RecoveryProgress      `protobuf:"bytes,7,opt,name=recovery,proto3" json:"recovery,omitempty"`                                              // the last one since the node has started
+	Outlook          *RepositorySafety      `protobuf:"bytes,8,opt,name=outlook,proto3" json:"outlook,omitempty"`                                                // while all repositories are empty: how the agreements would protect the standard class
+	Sets             []*CopyStanding        `protobuf:"bytes,9,rep,name=sets,proto3" json:"sets,omitempty"`                                                      // of carriers
+	Holdings         *HoldingsTotal         `protobuf:"bytes,10,opt,name=holdings,proto3" json:"holdings,omitempty"`
+	Escrow           string                 `protobuf:"bytes,11,opt,name=escrow,proto3" json:"escrow,omitempty"`                                             // none, outdated (keys were made since), uncollected or held
+	DrilledAtMillis  int64                  `protobuf:"varint,12,opt,name=drilled_at_millis,json=drilledAtMillis,proto3" json:"drilled_at_millis,omitempty"` // of the last drill of copies; 0 = there was none
+	DrillResult      string                 `protobuf:"bytes,13,opt,name=drill_result,json=drillResult,proto3" json:"drill_result,omitempty"`                // back, failed or not_run; empty if its report cannot be opened
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -480,20 +486,136 @@ func (x *SafetyReply) GetRecovery() *RecoveryProgress {
 	return nil
 }
 
+func (x *SafetyReply) GetOutlook() *RepositorySafety {
+	if x != nil {
+		return x.Outlook
+	}
+	return nil
+}
+
+func (x *SafetyReply) GetSets() []*CopyStanding {
+	if x != nil {
+		return x.Sets
+	}
+	return nil
+}
+
+func (x *SafetyReply) GetHoldings() *HoldingsTotal {
+	if x != nil {
+		return x.Holdings
+	}
+	return nil
+}
+
+func (x *SafetyReply) GetEscrow() string {
+	if x != nil {
+		return x.Escrow
+	}
+	return ""
+}
+
+func (x *SafetyReply) GetDrilledAtMillis() int64 {
+	if x != nil {
+		return x.DrilledAtMillis
+	}
+	return 0
+}
+
+func (x *SafetyReply) GetDrillResult() string {
+	if x != nil {
+		return x.DrillResult
+	}
+	return ""
+}
+
+type HoldingsTotal struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Records       *uint64                `protobuf:"varint,1,opt,name=records,proto3,oneof" json:"records,omitempty"`                // in force; absent, as is their size, if the caller may not ask for statistics
+	SizeBytes     uint64                 `protobuf:"varint,2,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"` // of all that were registered
+	Items         *uint64                `protobuf:"varint,3,opt,name=items,proto3,oneof" json:"items,omitempty"`                    // that the caller may search; absent if it may not search
+	Incomplete    bool                   `protobuf:"varint,4,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                // the items of some records are not counted yet
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HoldingsTotal) Reset() {
+	*x = HoldingsTotal{}
+	mi := &file_node_nodepb_operation_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HoldingsTotal) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HoldingsTotal) ProtoMessage() {}
+
+func (x *HoldingsTotal) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_operation_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HoldingsTotal.ProtoReflect.Descriptor instead.
+func (*HoldingsTotal) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *HoldingsTotal) GetRecords() uint64 {
+	if x != nil && x.Records != nil {
+		return *x.Records
+	}
+	return 0
+}
+
+func (x *HoldingsTotal) GetSizeBytes() uint64 {
+	if x != nil {
+		return x.SizeBytes
+	}
+	return 0
+}
+
+func (x *HoldingsTotal) GetItems() uint64 {
+	if x != nil && x.Items != nil {
+		return *x.Items
+	}
+	return 0
+}
+
+func (x *HoldingsTotal) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
 type RepositorySafety struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Repository    string                 `protobuf:"bytes,1,opt,name=repository,proto3" json:"repository,omitempty"`
 	Class         string                 `protobuf:"bytes,2,opt,name=class,proto3" json:"class,omitempty"`
 	SizeBytes     uint64                 `protobuf:"varint,3,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
-	Copies        uint32                 `protobuf:"varint,4,opt,name=copies,proto3" json:"copies,omitempty"` // whole ones at other archives, against which no audit or drill has spoken
-	Wanted        uint32                 `protobuf:"varint,5,opt,name=wanted,proto3" json:"wanted,omitempty"` // by its class
+	Copies        uint32                 `protobuf:"varint,4,opt,name=copies,proto3" json:"copies,omitempty"`      // whole ones at other archives, against which no audit or drill has spoken
+	Wanted        uint32                 `protobuf:"varint,5,opt,name=wanted,proto3" json:"wanted,omitempty"`      // by its class
+	Standings     []*CopyStanding        `protobuf:"bytes,6,rep,name=standings,proto3" json:"standings,omitempty"` // the centre's own first
+	Counted       uint32                 `protobuf:"varint,7,opt,name=counted,proto3" json:"counted,omitempty"`    // of the standings, those without an obstacle; the class wants one more than wanted
+	Remote        uint32                 `protobuf:"varint,8,opt,name=remote,proto3" json:"remote,omitempty"`      // of the copies, those that are remote
+	RemoteWanted  uint32                 `protobuf:"varint,9,opt,name=remote_wanted,json=remoteWanted,proto3" json:"remote_wanted,omitempty"`
+	Shortfalls    []*PlanShortfall       `protobuf:"bytes,10,rep,name=shortfalls,proto3" json:"shortfalls,omitempty"` // that no agreement in force makes up for; they raise the alarm
+	Met           bool                   `protobuf:"varint,11,opt,name=met,proto3" json:"met,omitempty"`              // it has all that its class asks for, now
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RepositorySafety) Reset() {
 	*x = RepositorySafety{}
-	mi := &file_node_nodepb_operation_proto_msgTypes[8]
+	mi := &file_node_nodepb_operation_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -505,7 +627,7 @@ func (x *RepositorySafety) String() string {
 func (*RepositorySafety) ProtoMessage() {}
 
 func (x *RepositorySafety) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_operation_proto_msgTypes[8]
+	mi := &file_node_nodepb_operation_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -518,7 +640,7 @@ func (x *RepositorySafety) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepositorySafety.ProtoReflect.Descriptor instead.
 func (*RepositorySafety) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RepositorySafety) GetRepository() string {
@@ -556,6 +678,48 @@ func (x *RepositorySafety) GetWanted() uint32 {
 	return 0
 }
 
+func (x *RepositorySafety) GetStandings() []*CopyStanding {
+	if x != nil {
+		return x.Standings
+	}
+	return nil
+}
+
+func (x *RepositorySafety) GetCounted() uint32 {
+	if x != nil {
+		return x.Counted
+	}
+	return 0
+}
+
+func (x *RepositorySafety) GetRemote() uint32 {
+	if x != nil {
+		return x.Remote
+	}
+	return 0
+}
+
+func (x *RepositorySafety) GetRemoteWanted() uint32 {
+	if x != nil {
+		return x.RemoteWanted
+	}
+	return 0
+}
+
+func (x *RepositorySafety) GetShortfalls() []*PlanShortfall {
+	if x != nil {
+		return x.Shortfalls
+	}
+	return nil
+}
+
+func (x *RepositorySafety) GetMet() bool {
+	if x != nil {
+		return x.Met
+	}
+	return false
+}
+
 type Day struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Day           string                 `protobuf:"bytes,1,opt,name=day,proto3" json:"day,omitempty"`                                  // 2026-12-31, in UTC+8
@@ -567,7 +731,7 @@ type Day struct {
 
 func (x *Day) Reset() {
 	*x = Day{}
-	mi := &file_node_nodepb_operation_proto_msgTypes[9]
+	mi := &file_node_nodepb_operation_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -579,7 +743,7 @@ func (x *Day) String() string {
 func (*Day) ProtoMessage() {}
 
 func (x *Day) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_operation_proto_msgTypes[9]
+	mi := &file_node_nodepb_operation_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -592,7 +756,7 @@ func (x *Day) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Day.ProtoReflect.Descriptor instead.
 func (*Day) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *Day) GetDay() string {
@@ -630,7 +794,7 @@ type RecoveryProgress struct {
 
 func (x *RecoveryProgress) Reset() {
 	*x = RecoveryProgress{}
-	mi := &file_node_nodepb_operation_proto_msgTypes[10]
+	mi := &file_node_nodepb_operation_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -642,7 +806,7 @@ func (x *RecoveryProgress) String() string {
 func (*RecoveryProgress) ProtoMessage() {}
 
 func (x *RecoveryProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_operation_proto_msgTypes[10]
+	mi := &file_node_nodepb_operation_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -655,7 +819,7 @@ func (x *RecoveryProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoveryProgress.ProtoReflect.Descriptor instead.
 func (*RecoveryProgress) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RecoveryProgress) GetPhase() string {
@@ -708,7 +872,7 @@ type SettingsRequest struct {
 
 func (x *SettingsRequest) Reset() {
 	*x = SettingsRequest{}
-	mi := &file_node_nodepb_operation_proto_msgTypes[11]
+	mi := &file_node_nodepb_operation_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -720,7 +884,7 @@ func (x *SettingsRequest) String() string {
 func (*SettingsRequest) ProtoMessage() {}
 
 func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_operation_proto_msgTypes[11]
+	mi := &file_node_nodepb_operation_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -733,7 +897,7 @@ func (x *SettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsRequest.ProtoReflect.Descriptor instead.
 func (*SettingsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{12}
 }
 
 type SettingsReply struct {
@@ -748,7 +912,7 @@ type SettingsReply struct {
 
 func (x *SettingsReply) Reset() {
 	*x = SettingsReply{}
-	mi := &file_node_nodepb_operation_proto_msgTypes[12]
+	mi := &file_node_nodepb_operation_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -760,7 +924,7 @@ func (x *SettingsReply) String() string {
 func (*SettingsReply) ProtoMessage() {}
 
 func (x *SettingsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_operation_proto_msgTypes[12]
+	mi := &file_node_nodepb_operation_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -773,7 +937,7 @@ func (x *SettingsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SettingsReply.ProtoReflect.Descriptor instead.
 func (*SettingsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SettingsReply) GetFile() string {
@@ -816,7 +980,7 @@ type Setting struct {
 
 func (x *Setting) Reset() {
 	*x = Setting{}
-	mi := &file_node_nodepb_operation_proto_msgTypes[13]
+	mi := &file_node_nodepb_operation_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -828,7 +992,7 @@ func (x *Setting) String() string {
 func (*Setting) ProtoMessage() {}
 
 func (x *Setting) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_operation_proto_msgTypes[13]
+	mi := &file_node_nodepb_operation_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -841,7 +1005,7 @@ func (x *Setting) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Setting.ProtoReflect.Descriptor instead.
 func (*Setting) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Setting) GetKey() string {
@@ -880,7 +1044,7 @@ type MetricsRequest struct {
 
 func (x *MetricsRequest) Reset() {
 	*x = MetricsRequest{}
-	mi := &file_node_nodepb_operation_proto_msgTypes[14]
+	mi := &file_node_nodepb_operation_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -892,7 +1056,7 @@ func (x *MetricsRequest) String() string {
 func (*MetricsRequest) ProtoMessage() {}
 
 func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_operation_proto_msgTypes[14]
+	mi := &file_node_nodepb_operation_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -905,7 +1069,7 @@ func (x *MetricsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsRequest.ProtoReflect.Descriptor instead.
 func (*MetricsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{14}
+	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{15}
 }
 
 type MetricsReply struct {
@@ -917,7 +1081,7 @@ type MetricsReply struct {
 
 func (x *MetricsReply) Reset() {
 	*x = MetricsReply{}
-	mi := &file_node_nodepb_operation_proto_msgTypes[15]
+	mi := &file_node_nodepb_operation_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -929,7 +1093,7 @@ func (x *MetricsReply) String() string {
 func (*MetricsReply) ProtoMessage() {}
 
 func (x *MetricsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_operation_proto_msgTypes[15]
+	mi := &file_node_nodepb_operation_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -942,7 +1106,7 @@ func (x *MetricsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MetricsReply.ProtoReflect.Descriptor instead.
 func (*MetricsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *MetricsReply) GetText() string {
@@ -956,7 +1120,7 @@ var File_node_nodepb_operation_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_operation_proto_rawDesc = "" +
 	"\n" +
-	"\x1bnode/nodepb/operation.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x16node/nodepb/rule.proto\"\x0f\n" +
+	"\x1bnode/nodepb/operation.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x1bnode/nodepb/placement.proto\x1a\x16node/nodepb/rule.proto\"\x0f\n" +
 	"\rAlarmsRequest\"\x82\x01\n" +
 	"\vAlarmsReply\x12.\n" +
 	"\x06alarms\x18\x01 \x03(\v2\x16.dengbei.node.v1.AlarmR\x06alarms\x12C\n" +
@@ -977,7 +1141,7 @@ const file_node_nodepb_operation_proto_rawDesc = "" +
 	"\x12AcknowledgeRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"\x0f\n" +
 	"\rNotifyRequest\"\x0f\n" +
-	"\rSafetyRequest\"\xd6\x02\n" +
+	"\rSafetyRequest\"\xe9\x04\n" +
 	"\vSafetyReply\x12-\n" +
 	"\x13backed_up_at_millis\x18\x01 \x01(\x03R\x10backedUpAtMillis\x12(\n" +
 	"\x10proven_at_millis\x18\x02 \x01(\x03R\x0eprovenAtMillis\x12E\n" +
@@ -987,7 +1151,25 @@ const file_node_nodepb_operation_proto_rawDesc = "" +
 	"\n" +
 	"free_bytes\x18\x05 \x01(\x04R\tfreeBytes\x12(\n" +
 	"\x04days\x18\x06 \x03(\v2\x14.dengbei.node.v1.DayR\x04days\x12=\n" +
-	"\brecovery\x18\a \x01(\v2!.dengbei.node.v1.RecoveryProgressR\brecovery\"\x97\x01\n" +
+	"\brecovery\x18\a \x01(\v2!.dengbei.node.v1.RecoveryProgressR\brecovery\x12;\n" +
+	"\aoutlook\x18\b \x01(\v2!.dengbei.node.v1.RepositorySafetyR\aoutlook\x121\n" +
+	"\x04sets\x18\t \x03(\v2\x1d.dengbei.node.v1.CopyStandingR\x04sets\x12:\n" +
+	"\bholdings\x18\n" +
+	" \x01(\v2\x1e.dengbei.node.v1.HoldingsTotalR\bholdings\x12\x16\n" +
+	"\x06escrow\x18\v \x01(\tR\x06escrow\x12*\n" +
+	"\x11drilled_at_millis\x18\f \x01(\x03R\x0fdrilledAtMillis\x12!\n" +
+	"\fdrill_result\x18\r \x01(\tR\vdrillResult\"\x9e\x01\n" +
+	"\rHoldingsTotal\x12\x1d\n" +
+	"\arecords\x18\x01 \x01(\x04H\x00R\arecords\x88\x01\x01\x12\x1d\n" +
+	"\n" +
+	"size_bytes\x18\x02 \x01(\x04R\tsizeBytes\x12\x19\n" +
+	"\x05items\x18\x03 \x01(\x04H\x01R\x05items\x88\x01\x01\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\x04 \x01(\bR\n" +
+	"incompleteB\n" +
+	"\n" +
+	"\b_recordsB\b\n" +
+	"\x06_items\"\xfd\x02\n" +
 	"\x10RepositorySafety\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
@@ -996,7 +1178,16 @@ const file_node_nodepb_operation_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x03 \x01(\x04R\tsizeBytes\x12\x16\n" +
 	"\x06copies\x18\x04 \x01(\rR\x06copies\x12\x16\n" +
-	"\x06wanted\x18\x05 \x01(\rR\x06wanted\"W\n" +
+	"\x06wanted\x18\x05 \x01(\rR\x06wanted\x12;\n" +
+	"\tstandings\x18\x06 \x03(\v2\x1d.dengbei.node.v1.CopyStandingR\tstandings\x12\x18\n" +
+	"\acounted\x18\a \x01(\rR\acounted\x12\x16\n" +
+	"\x06remote\x18\b \x01(\rR\x06remote\x12#\n" +
+	"\rremote_wanted\x18\t \x01(\rR\fremoteWanted\x12>\n" +
+	"\n" +
+	"shortfalls\x18\n" +
+	" \x03(\v2\x1e.dengbei.node.v1.PlanShortfallR\n" +
+	"shortfalls\x12\x10\n" +
+	"\x03met\x18\v \x01(\bR\x03met\"W\n" +
 	"\x03Day\x12\x10\n" +
 	"\x03day\x18\x01 \x01(\tR\x03day\x12\x1d\n" +
 	"\n" +
@@ -1023,16 +1214,16 @@ const file_node_nodepb_operation_proto_rawDesc = "" +
 	"\x04line\x18\x04 \x01(\rR\x04line\"\x10\n" +
 	"\x0eMetricsRequest\"\"\n" +
 	"\fMetricsReply\x12\x12\n" +
-	"\x04text\x18\x01 \x01(\tR\x04text2\xbd\x04\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text2\xbe\x04\n" +
 	"\tOperation\x12]\n" +
 	"\x06Alarms\x12\x1e.dengbei.node.v1.AlarmsRequest\x1a\x1c.dengbei.node.v1.AlarmsReply\"\x15\u0083\x1c\x0e\n" +
 	"\a\x06\a\t\x03\x04\x05\v\x12\x01\x02\x18\x01\x90\x02\x01\x12a\n" +
 	"\vAcknowledge\x12#.dengbei.node.v1.AcknowledgeRequest\x1a\x1c.dengbei.node.v1.AlarmsReply\"\x0f\u0083\x1c\v\n" +
 	"\x03\x03\a\x05\x18\x03\"\x02id\x12Q\n" +
 	"\x06Notify\x12\x1e.dengbei.node.v1.NotifyRequest\x1a\x1c.dengbei.node.v1.AlarmsReply\"\t\u0083\x1c\x05\n" +
-	"\x01\x03\x18\x03\x12[\n" +
-	"\x06Safety\x12\x1e.dengbei.node.v1.SafetyRequest\x1a\x1c.dengbei.node.v1.SafetyReply\"\x13\u0083\x1c\f\n" +
-	"\x05\x06\a\t\x03\x04\x12\x01\x02\x18\x01\x90\x02\x01\x12`\n" +
+	"\x01\x03\x18\x03\x12\\\n" +
+	"\x06Safety\x12\x1e.dengbei.node.v1.SafetyRequest\x1a\x1c.dengbei.node.v1.SafetyReply\"\x14\u0083\x1c\r\n" +
+	"\x05\x06\a\t\x03\x04\x12\x02\x02\x03\x18\x01\x90\x02\x01\x12`\n" +
 	"\bSettings\x12 .dengbei.node.v1.SettingsRequest\x1a\x1e.dengbei.node.v1.SettingsReply\"\x12\u0083\x1c\v\n" +
 	"\x04\x03\x04\x05\v\x12\x01\x02\x18\x01\x90\x02\x01\x12\\\n" +
 	"\aMetrics\x12\x1f.dengbei.node.v1.MetricsRequest\x1a\x1d.dengbei.node.v1.MetricsReply\"\x11\u0083\x1c\n" +
@@ -1051,7 +1242,7 @@ func file_node_nodepb_operation_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_operation_proto_rawDescData
 }
 
-var file_node_nodepb_operation_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_node_nodepb_operation_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_node_nodepb_operation_proto_goTypes = []any{
 	(*AlarmsRequest)(nil),      // 0: dengbei.node.v1.AlarmsRequest
 	(*AlarmsReply)(nil),        // 1: dengbei.node.v1.AlarmsReply
@@ -1061,41 +1252,49 @@ var file_node_nodepb_operation_proto_goTypes = []any{
 	(*NotifyRequest)(nil),      // 5: dengbei.node.v1.NotifyRequest
 	(*SafetyRequest)(nil),      // 6: dengbei.node.v1.SafetyRequest
 	(*SafetyReply)(nil),        // 7: dengbei.node.v1.SafetyReply
-	(*RepositorySafety)(nil),   // 8: dengbei.node.v1.RepositorySafety
-	(*Day)(nil),                // 9: dengbei.node.v1.Day
-	(*RecoveryProgress)(nil),   // 10: dengbei.node.v1.RecoveryProgress
-	(*SettingsRequest)(nil),    // 11: dengbei.node.v1.SettingsRequest
-	(*SettingsReply)(nil),      // 12: dengbei.node.v1.SettingsReply
-	(*Setting)(nil),            // 13: dengbei.node.v1.Setting
-	(*MetricsRequest)(nil),     // 14: dengbei.node.v1.MetricsRequest
-	(*MetricsReply)(nil),       // 15: dengbei.node.v1.MetricsReply
-	(*MessagePart)(nil),        // 16: dengbei.node.v1.MessagePart
+	(*HoldingsTotal)(nil),      // 8: dengbei.node.v1.HoldingsTotal
+	(*RepositorySafety)(nil),   // 9: dengbei.node.v1.RepositorySafety
+	(*Day)(nil),                // 10: dengbei.node.v1.Day
+	(*RecoveryProgress)(nil),   // 11: dengbei.node.v1.RecoveryProgress
+	(*SettingsRequest)(nil),    // 12: dengbei.node.v1.SettingsRequest
+	(*SettingsReply)(nil),      // 13: dengbei.node.v1.SettingsReply
+	(*Setting)(nil),            // 14: dengbei.node.v1.Setting
+	(*MetricsRequest)(nil),     // 15: dengbei.node.v1.MetricsRequest
+	(*MetricsReply)(nil),       // 16: dengbei.node.v1.MetricsReply
+	(*MessagePart)(nil),        // 17: dengbei.node.v1.MessagePart
+	(*CopyStanding)(nil),       // 18: dengbei.node.v1.CopyStanding
+	(*PlanShortfall)(nil),      // 19: dengbei.node.v1.PlanShortfall
 }
 var file_node_nodepb_operation_proto_depIdxs = []int32{
 	2,  // 0: dengbei.node.v1.AlarmsReply.alarms:type_name -> dengbei.node.v1.Alarm
 	3,  // 1: dengbei.node.v1.AlarmsReply.notifications:type_name -> dengbei.node.v1.Notification
-	16, // 2: dengbei.node.v1.Alarm.parts:type_name -> dengbei.node.v1.MessagePart
-	8,  // 3: dengbei.node.v1.SafetyReply.repositories:type_name -> dengbei.node.v1.RepositorySafety
-	9,  // 4: dengbei.node.v1.SafetyReply.days:type_name -> dengbei.node.v1.Day
-	10, // 5: dengbei.node.v1.SafetyReply.recovery:type_name -> dengbei.node.v1.RecoveryProgress
-	13, // 6: dengbei.node.v1.SettingsReply.settings:type_name -> dengbei.node.v1.Setting
-	0,  // 7: dengbei.node.v1.Operation.Alarms:input_type -> dengbei.node.v1.AlarmsRequest
-	4,  // 8: dengbei.node.v1.Operation.Acknowledge:input_type -> dengbei.node.v1.AcknowledgeRequest
-	5,  // 9: dengbei.node.v1.Operation.Notify:input_type -> dengbei.node.v1.NotifyRequest
-	6,  // 10: dengbei.node.v1.Operation.Safety:input_type -> dengbei.node.v1.SafetyRequest
-	11, // 11: dengbei.node.v1.Operation.Settings:input_type -> dengbei.node.v1.SettingsRequest
-	14, // 12: dengbei.node.v1.Operation.Metrics:input_type -> dengbei.node.v1.MetricsRequest
-	1,  // 13: dengbei.node.v1.Operation.Alarms:output_type -> dengbei.node.v1.AlarmsReply
-	1,  // 14: dengbei.node.v1.Operation.Acknowledge:output_type -> dengbei.node.v1.AlarmsReply
-	1,  // 15: dengbei.node.v1.Operation.Notify:output_type -> dengbei.node.v1.AlarmsReply
-	7,  // 16: dengbei.node.v1.Operation.Safety:output_type -> dengbei.node.v1.SafetyReply
-	12, // 17: dengbei.node.v1.Operation.Settings:output_type -> dengbei.node.v1.SettingsReply
-	15, // 18: dengbei.node.v1.Operation.Metrics:output_type -> dengbei.node.v1.MetricsReply
-	13, // [13:19] is the sub-list for method output_type
-	7,  // [7:13] is the sub-list for method input_type
-	7,  // [7:7] is the sub-list for extension type_name
-	7,  // [7:7] is the sub-list for extension extendee
-	0,  // [0:7] is the sub-list for field type_name
+	17, // 2: dengbei.node.v1.Alarm.parts:type_name -> dengbei.node.v1.MessagePart
+	9,  // 3: dengbei.node.v1.SafetyReply.repositories:type_name -> dengbei.node.v1.RepositorySafety
+	10, // 4: dengbei.node.v1.SafetyReply.days:type_name -> dengbei.node.v1.Day
+	11, // 5: dengbei.node.v1.SafetyReply.recovery:type_name -> dengbei.node.v1.RecoveryProgress
+	9,  // 6: dengbei.node.v1.SafetyReply.outlook:type_name -> dengbei.node.v1.RepositorySafety
+	18, // 7: dengbei.node.v1.SafetyReply.sets:type_name -> dengbei.node.v1.CopyStanding
+	8,  // 8: dengbei.node.v1.SafetyReply.holdings:type_name -> dengbei.node.v1.HoldingsTotal
+	18, // 9: dengbei.node.v1.RepositorySafety.standings:type_name -> dengbei.node.v1.CopyStanding
+	19, // 10: dengbei.node.v1.RepositorySafety.shortfalls:type_name -> dengbei.node.v1.PlanShortfall
+	14, // 11: dengbei.node.v1.SettingsReply.settings:type_name -> dengbei.node.v1.Setting
+	0,  // 12: dengbei.node.v1.Operation.Alarms:input_type -> dengbei.node.v1.AlarmsRequest
+	4,  // 13: dengbei.node.v1.Operation.Acknowledge:input_type -> dengbei.node.v1.AcknowledgeRequest
+	5,  // 14: dengbei.node.v1.Operation.Notify:input_type -> dengbei.node.v1.NotifyRequest
+	6,  // 15: dengbei.node.v1.Operation.Safety:input_type -> dengbei.node.v1.SafetyRequest
+	12, // 16: dengbei.node.v1.Operation.Settings:input_type -> dengbei.node.v1.SettingsRequest
+	15, // 17: dengbei.node.v1.Operation.Metrics:input_type -> dengbei.node.v1.MetricsRequest
+	1,  // 18: dengbei.node.v1.Operation.Alarms:output_type -> dengbei.node.v1.AlarmsReply
+	1,  // 19: dengbei.node.v1.Operation.Acknowledge:output_type -> dengbei.node.v1.AlarmsReply
+	1,  // 20: dengbei.node.v1.Operation.Notify:output_type -> dengbei.node.v1.AlarmsReply
+	7,  // 21: dengbei.node.v1.Operation.Safety:output_type -> dengbei.node.v1.SafetyReply
+	13, // 22: dengbei.node.v1.Operation.Settings:output_type -> dengbei.node.v1.SettingsReply
+	16, // 23: dengbei.node.v1.Operation.Metrics:output_type -> dengbei.node.v1.MetricsReply
+	18, // [18:24] is the sub-list for method output_type
+	12, // [12:18] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_operation_proto_init() }
@@ -1104,14 +1303,16 @@ func file_node_nodepb_operation_proto_init() {
 		return
 	}
 	file_node_nodepb_message_proto_init()
+	file_node_nodepb_placement_proto_init()
 	file_node_nodepb_rule_proto_init()
+	file_node_nodepb_operation_proto_msgTypes[8].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_operation_proto_rawDesc), len(file_node_nodepb_operation_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -26,6 +26,7 @@ const (
 
 type PlanRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Candidates    bool                   `protobuf:"varint,1,opt,name=candidates,proto3" json:"candidates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -60,9 +61,17 @@ func (*PlanRequest) Descriptor() ([]byte, []int) {
 	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{0}
 }
 
+func (x *PlanRequest) GetCandidates() bool {
+	if x != nil {
+		return x.Candidates
+	}
+	return false
+}
+
 type PlanReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Repositories  []*RepositoryPlan      `protobuf:"bytes,1,rep,name=repositories,proto3" json:"repositories,omitempty"`
+	Candidates    []*CopyStanding        `protobuf:"bytes,2,rep,name=candidates,proto3" json:"candidates,omitempty"` // if asked for: how a whole copy at each other member would count, for each class
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -104,6 +113,141 @@ func (x *PlanReply) GetRepositories() []*RepositoryPlan {
 	return nil
 }
 
+func (x *PlanReply) GetCandidates() []*CopyStanding {
+	if x != nil {
+		return x.Candidates
+	}
+	return nil
+}
+
+// CopyStanding says whether a copy counts towards its class, and why not.
+type CopyStanding struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Kind            string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`                                                 // own, centre, media (an archive that keeps carriers) or set (of carriers)
+	Centre          string                 `protobuf:"bytes,2,opt,name=centre,proto3" json:"centre,omitempty"`                                             // code; empty for a set
+	Name            string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`                                                 // of an archive that keeps carriers, or of a set
+	Site            string                 `protobuf:"bytes,4,opt,name=site,proto3" json:"site,omitempty"`                                                 // as declared; of a set, where its carriers are stored
+	DistanceKm      int32                  `protobuf:"varint,5,opt,name=distance_km,json=distanceKm,proto3" json:"distance_km,omitempty"`                  // negative = not known
+	CheckedAtMillis int64                  `protobuf:"varint,6,opt,name=checked_at_millis,json=checkedAtMillis,proto3" json:"checked_at_millis,omitempty"` // when it was last read, audited or confirmed; 0 = never
+	Class           string                 `protobuf:"bytes,7,opt,name=class,proto3" json:"class,omitempty"`
+	// Why it does not count; empty = it does. silent, doubted, ended, draining, full, spare, no_receipt, behind, failed, unheard or shared; of
+	// carriers also unsound, and of a set drive or old.
+	Obstacle   string `protobuf:"bytes,8,opt,name=obstacle,proto3" json:"obstacle,omitempty"`
+	SharesWith string `protobuf:"bytes,9,opt,name=shares_with,json=sharesWith,proto3" json:"shares_with,omitempty"` // code of the centre with which it has a failure domain in common
+	// Why it is no remote copy; none = it is one. same_city, too_near, own_place, place, same_zone, own_zone, zone or zone_taken.
+	Near          []string `protobuf:"bytes,10,rep,name=near,proto3" json:"near,omitempty"`
+	WantedKm      uint32   `protobuf:"varint,11,opt,name=wanted_km,json=wantedKm,proto3" json:"wanted_km,omitempty"` // by the class
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopyStanding) Reset() {
+	*x = CopyStanding{}
+	mi := &file_node_nodepb_placement_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopyStanding) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopyStanding) ProtoMessage() {}
+
+func (x *CopyStanding) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_placement_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopyStanding.ProtoReflect.Descriptor instead.
+func (*CopyStanding) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *CopyStanding) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *CopyStanding) GetCentre() string {
+	if x != nil {
+		return x.Centre
+	}
+	return ""
+}
+
+func (x *CopyStanding) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CopyStanding) GetSite() string {
+	if x != nil {
+		return x.Site
+	}
+	return ""
+}
+
+func (x *CopyStanding) GetDistanceKm() int32 {
+	if x != nil {
+		return x.DistanceKm
+	}
+	return 0
+}
+
+func (x *CopyStanding) GetCheckedAtMillis() int64 {
+	if x != nil {
+		return x.CheckedAtMillis
+	}
+	return 0
+}
+
+func (x *CopyStanding) GetClass() string {
+	if x != nil {
+		return x.Class
+	}
+	return ""
+}
+
+func (x *CopyStanding) GetObstacle() string {
+	if x != nil {
+		return x.Obstacle
+	}
+	return ""
+}
+
+func (x *CopyStanding) GetSharesWith() string {
+	if x != nil {
+		return x.SharesWith
+	}
+	return ""
+}
+
+func (x *CopyStanding) GetNear() []string {
+	if x != nil {
+		return x.Near
+	}
+	return nil
+}
+
+func (x *CopyStanding) GetWantedKm() uint32 {
+	if x != nil {
+		return x.WantedKm
+	}
+	return 0
+}
+
 type RepositoryPlan struct {
 	state         protoimpl.MessageState      `protogen:"open.v1"`
 	Repository    string                      `protobuf:"bytes,1,opt,name=repository,proto3" json:"repository,omitempty"`
@@ -121,7 +265,7 @@ type RepositoryPlan struct {
 
 func (x *RepositoryPlan) Reset() {
 	*x = RepositoryPlan{}
-	mi := &file_node_nodepb_placement_proto_msgTypes[2]
+	mi := &file_node_nodepb_placement_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -133,7 +277,7 @@ func (x *RepositoryPlan) String() string {
 func (*RepositoryPlan) ProtoMessage() {}
 
 func (x *RepositoryPlan) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_placement_proto_msgTypes[2]
+	mi := &file_node_nodepb_placement_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -146,7 +290,7 @@ func (x *RepositoryPlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RepositoryPlan.ProtoReflect.Descriptor instead.
 func (*RepositoryPlan) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{2}
+	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *RepositoryPlan) GetRepository() string {
@@ -227,7 +371,7 @@ type PlannedCopy struct {
 
 func (x *PlannedCopy) Reset() {
 	*x = PlannedCopy{}
-	mi := &file_node_nodepb_placement_proto_msgTypes[3]
+	mi := &file_node_nodepb_placement_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -239,7 +383,7 @@ func (x *PlannedCopy) String() string {
 func (*PlannedCopy) ProtoMessage() {}
 
 func (x *PlannedCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_placement_proto_msgTypes[3]
+	mi := &file_node_nodepb_placement_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -252,7 +396,7 @@ func (x *PlannedCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlannedCopy.ProtoReflect.Descriptor instead.
 func (*PlannedCopy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{3}
+	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PlannedCopy) GetCentre() string {
@@ -317,7 +461,7 @@ type CarrierSet struct {
 
 func (x *CarrierSet) Reset() {
 	*x = CarrierSet{}
-	mi := &file_node_nodepb_placement_proto_msgTypes[4]
+	mi := &file_node_nodepb_placement_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -329,7 +473,7 @@ func (x *CarrierSet) String() string {
 func (*CarrierSet) ProtoMessage() {}
 
 func (x *CarrierSet) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_placement_proto_msgTypes[4]
+	mi := &file_node_nodepb_placement_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -342,7 +486,7 @@ func (x *CarrierSet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarrierSet.ProtoReflect.Descriptor instead.
 func (*CarrierSet) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *CarrierSet) GetSet() string {
@@ -386,7 +530,7 @@ type PlanShortfall struct {
 
 func (x *PlanShortfall) Reset() {
 	*x = PlanShortfall{}
-	mi := &file_node_nodepb_placement_proto_msgTypes[5]
+	mi := &file_node_nodepb_placement_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -398,7 +542,7 @@ func (x *PlanShortfall) String() string {
 func (*PlanShortfall) ProtoMessage() {}
 
 func (x *PlanShortfall) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_placement_proto_msgTypes[5]
+	mi := &file_node_nodepb_placement_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -411,7 +555,7 @@ func (x *PlanShortfall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanShortfall.ProtoReflect.Descriptor instead.
 func (*PlanShortfall) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *PlanShortfall) GetLack() string {
@@ -457,7 +601,7 @@ type ProtectionRequest struct {
 
 func (x *ProtectionRequest) Reset() {
 	*x = ProtectionRequest{}
-	mi := &file_node_nodepb_placement_proto_msgTypes[6]
+	mi := &file_node_nodepb_placement_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -469,7 +613,7 @@ func (x *ProtectionRequest) String() string {
 func (*ProtectionRequest) ProtoMessage() {}
 
 func (x *ProtectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_placement_proto_msgTypes[6]
+	mi := &file_node_nodepb_placement_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -482,7 +626,7 @@ func (x *ProtectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProtectionRequest.ProtoReflect.Descriptor instead.
 func (*ProtectionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{7}
 }
 
 type ProtectionReply struct {
@@ -495,7 +639,7 @@ type ProtectionReply struct {
 
 func (x *ProtectionReply) Reset() {
 	*x = ProtectionReply{}
-	mi := &file_node_nodepb_placement_proto_msgTypes[7]
+	mi := &file_node_nodepb_placement_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -507,7 +651,7 @@ func (x *ProtectionReply) String() string {
 func (*ProtectionReply) ProtoMessage() {}
 
 func (x *ProtectionReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_placement_proto_msgTypes[7]
+	mi := &file_node_nodepb_placement_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -520,7 +664,7 @@ func (x *ProtectionReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProtectionReply.ProtoReflect.Descriptor instead.
 func (*ProtectionReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ProtectionReply) GetProtection() *registrypb.Protection {
@@ -547,7 +691,7 @@ type PrepareProtectionRequest struct {
 
 func (x *PrepareProtectionRequest) Reset() {
 	*x = PrepareProtectionRequest{}
-	mi := &file_node_nodepb_placement_proto_msgTypes[8]
+	mi := &file_node_nodepb_placement_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -559,7 +703,7 @@ func (x *PrepareProtectionRequest) String() string {
 func (*PrepareProtectionRequest) ProtoMessage() {}
 
 func (x *PrepareProtectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_placement_proto_msgTypes[8]
+	mi := &file_node_nodepb_placement_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -572,7 +716,7 @@ func (x *PrepareProtectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareProtectionRequest.ProtoReflect.Descriptor instead.
 func (*PrepareProtectionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *PrepareProtectionRequest) GetProtection() *registrypb.Protection {
@@ -598,7 +742,7 @@ type DecideProtectionRequest struct {
 
 func (x *DecideProtectionRequest) Reset() {
 	*x = DecideProtectionRequest{}
-	mi := &file_node_nodepb_placement_proto_msgTypes[9]
+	mi := &file_node_nodepb_placement_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -610,7 +754,7 @@ func (x *DecideProtectionRequest) String() string {
 func (*DecideProtectionRequest) ProtoMessage() {}
 
 func (x *DecideProtectionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_placement_proto_msgTypes[9]
+	mi := &file_node_nodepb_placement_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -623,7 +767,7 @@ func (x *DecideProtectionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideProtectionRequest.ProtoReflect.Descriptor instead.
 func (*DecideProtectionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_placement_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DecideProtectionRequest) GetId() []byte {
@@ -637,10 +781,31 @@ var File_node_nodepb_placement_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_placement_proto_rawDesc = "" +
 	"\n" +
-	"\x1bnode/nodepb/placement.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\x1a#registry/registrypb/placement.proto\"\r\n" +
-	"\vPlanRequest\"P\n" +
+	"\x1bnode/nodepb/placement.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\x1a#registry/registrypb/placement.proto\"-\n" +
+	"\vPlanRequest\x12\x1e\n" +
+	"\n" +
+	"candidates\x18\x01 \x01(\bR\n" +
+	"candidates\"\x8f\x01\n" +
 	"\tPlanReply\x12C\n" +
-	"\frepositories\x18\x01 \x03(\v2\x1f.dengbei.node.v1.RepositoryPlanR\frepositories\"\x89\x03\n" +
+	"\frepositories\x18\x01 \x03(\v2\x1f.dengbei.node.v1.RepositoryPlanR\frepositories\x12=\n" +
+	"\n" +
+	"candidates\x18\x02 \x03(\v2\x1d.dengbei.node.v1.CopyStandingR\n" +
+	"candidates\"\xb3\x02\n" +
+	"\fCopyStanding\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x16\n" +
+	"\x06centre\x18\x02 \x01(\tR\x06centre\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x12\n" +
+	"\x04site\x18\x04 \x01(\tR\x04site\x12\x1f\n" +
+	"\vdistance_km\x18\x05 \x01(\x05R\n" +
+	"distanceKm\x12*\n" +
+	"\x11checked_at_millis\x18\x06 \x01(\x03R\x0fcheckedAtMillis\x12\x14\n" +
+	"\x05class\x18\a \x01(\tR\x05class\x12\x1a\n" +
+	"\bobstacle\x18\b \x01(\tR\bobstacle\x12\x1f\n" +
+	"\vshares_with\x18\t \x01(\tR\n" +
+	"sharesWith\x12\x12\n" +
+	"\x04near\x18\n" +
+	" \x03(\tR\x04near\x12\x1b\n" +
+	"\twanted_km\x18\v \x01(\rR\bwantedKm\"\x89\x03\n" +
 	"\x0eRepositoryPlan\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
@@ -715,44 +880,46 @@ func file_node_nodepb_placement_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_placement_proto_rawDescData
 }
 
-var file_node_nodepb_placement_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
+var file_node_nodepb_placement_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_node_nodepb_placement_proto_goTypes = []any{
 	(*PlanRequest)(nil),                  // 0: dengbei.node.v1.PlanRequest
 	(*PlanReply)(nil),                    // 1: dengbei.node.v1.PlanReply
-	(*RepositoryPlan)(nil),               // 2: dengbei.node.v1.RepositoryPlan
-	(*PlannedCopy)(nil),                  // 3: dengbei.node.v1.PlannedCopy
-	(*CarrierSet)(nil),                   // 4: dengbei.node.v1.CarrierSet
-	(*PlanShortfall)(nil),                // 5: dengbei.node.v1.PlanShortfall
-	(*ProtectionRequest)(nil),            // 6: dengbei.node.v1.ProtectionRequest
-	(*ProtectionReply)(nil),              // 7: dengbei.node.v1.ProtectionReply
-	(*PrepareProtectionRequest)(nil),     // 8: dengbei.node.v1.PrepareProtectionRequest
-	(*DecideProtectionRequest)(nil),      // 9: dengbei.node.v1.DecideProtectionRequest
-	(*registrypb.ProtectionClass)(nil),   // 10: dengbei.registry.v1.ProtectionClass
-	(*registrypb.Protection)(nil),        // 11: dengbei.registry.v1.Protection
-	(*registrypb.PrepareProtection)(nil), // 12: dengbei.registry.v1.PrepareProtection
+	(*CopyStanding)(nil),                 // 2: dengbei.node.v1.CopyStanding
+	(*RepositoryPlan)(nil),               // 3: dengbei.node.v1.RepositoryPlan
+	(*PlannedCopy)(nil),                  // 4: dengbei.node.v1.PlannedCopy
+	(*CarrierSet)(nil),                   // 5: dengbei.node.v1.CarrierSet
+	(*PlanShortfall)(nil),                // 6: dengbei.node.v1.PlanShortfall
+	(*ProtectionRequest)(nil),            // 7: dengbei.node.v1.ProtectionRequest
+	(*ProtectionReply)(nil),              // 8: dengbei.node.v1.ProtectionReply
+	(*PrepareProtectionRequest)(nil),     // 9: dengbei.node.v1.PrepareProtectionRequest
+	(*DecideProtectionRequest)(nil),      // 10: dengbei.node.v1.DecideProtectionRequest
+	(*registrypb.ProtectionClass)(nil),   // 11: dengbei.registry.v1.ProtectionClass
+	(*registrypb.Protection)(nil),        // 12: dengbei.registry.v1.Protection
+	(*registrypb.PrepareProtection)(nil), // 13: dengbei.registry.v1.PrepareProtection
 }
 var file_node_nodepb_placement_proto_depIdxs = []int32{
-	2,  // 0: dengbei.node.v1.PlanReply.repositories:type_name -> dengbei.node.v1.RepositoryPlan
-	10, // 1: dengbei.node.v1.RepositoryPlan.class:type_name -> dengbei.registry.v1.ProtectionClass
-	3,  // 2: dengbei.node.v1.RepositoryPlan.copies:type_name -> dengbei.node.v1.PlannedCopy
-	4,  // 3: dengbei.node.v1.RepositoryPlan.sets:type_name -> dengbei.node.v1.CarrierSet
-	5,  // 4: dengbei.node.v1.RepositoryPlan.shortfalls:type_name -> dengbei.node.v1.PlanShortfall
-	11, // 5: dengbei.node.v1.ProtectionReply.protection:type_name -> dengbei.registry.v1.Protection
-	12, // 6: dengbei.node.v1.ProtectionReply.prepared:type_name -> dengbei.registry.v1.PrepareProtection
-	11, // 7: dengbei.node.v1.PrepareProtectionRequest.protection:type_name -> dengbei.registry.v1.Protection
-	0,  // 8: dengbei.node.v1.Placement.Plan:input_type -> dengbei.node.v1.PlanRequest
-	6,  // 9: dengbei.node.v1.Placement.Protection:input_type -> dengbei.node.v1.ProtectionRequest
-	8,  // 10: dengbei.node.v1.Placement.Prepare:input_type -> dengbei.node.v1.PrepareProtectionRequest
-	9,  // 11: dengbei.node.v1.Placement.Decide:input_type -> dengbei.node.v1.DecideProtectionRequest
-	1,  // 12: dengbei.node.v1.Placement.Plan:output_type -> dengbei.node.v1.PlanReply
-	7,  // 13: dengbei.node.v1.Placement.Protection:output_type -> dengbei.node.v1.ProtectionReply
-	7,  // 14: dengbei.node.v1.Placement.Prepare:output_type -> dengbei.node.v1.ProtectionReply
-	7,  // 15: dengbei.node.v1.Placement.Decide:output_type -> dengbei.node.v1.ProtectionReply
-	12, // [12:16] is the sub-list for method output_type
-	8,  // [8:12] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	3,  // 0: dengbei.node.v1.PlanReply.repositories:type_name -> dengbei.node.v1.RepositoryPlan
+	2,  // 1: dengbei.node.v1.PlanReply.candidates:type_name -> dengbei.node.v1.CopyStanding
+	11, // 2: dengbei.node.v1.RepositoryPlan.class:type_name -> dengbei.registry.v1.ProtectionClass
+	4,  // 3: dengbei.node.v1.RepositoryPlan.copies:type_name -> dengbei.node.v1.PlannedCopy
+	5,  // 4: dengbei.node.v1.RepositoryPlan.sets:type_name -> dengbei.node.v1.CarrierSet
+	6,  // 5: dengbei.node.v1.RepositoryPlan.shortfalls:type_name -> dengbei.node.v1.PlanShortfall
+	12, // 6: dengbei.node.v1.ProtectionReply.protection:type_name -> dengbei.registry.v1.Protection
+	13, // 7: dengbei.node.v1.ProtectionReply.prepared:type_name -> dengbei.registry.v1.PrepareProtection
+	12, // 8: dengbei.node.v1.PrepareProtectionRequest.protection:type_name -> dengbei.registry.v1.Protection
+	0,  // 9: dengbei.node.v1.Placement.Plan:input_type -> dengbei.node.v1.PlanRequest
+	7,  // 10: dengbei.node.v1.Placement.Protection:input_type -> dengbei.node.v1.ProtectionRequest
+	9,  // 11: dengbei.node.v1.Placement.Prepare:input_type -> dengbei.node.v1.PrepareProtectionRequest
+	10, // 12: dengbei.node.v1.Placement.Decide:input_type -> dengbei.node.v1.DecideProtectionRequest
+	1,  // 13: dengbei.node.v1.Placement.Plan:output_type -> dengbei.node.v1.PlanReply
+	8,  // 14: dengbei.node.v1.Placement.Protection:output_type -> dengbei.node.v1.ProtectionReply
+	8,  // 15: dengbei.node.v1.Placement.Prepare:output_type -> dengbei.node.v1.ProtectionReply
+	8,  // 16: dengbei.node.v1.Placement.Decide:output_type -> dengbei.node.v1.ProtectionReply
+	13, // [13:17] is the sub-list for method output_type
+	9,  // [9:13] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_placement_proto_init() }
@@ -767,7 +934,7 @@ func file_node_nodepb_placement_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_placement_proto_rawDesc), len(file_node_nodepb_placement_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   10,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
