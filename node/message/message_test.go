@@ -22,7 +22,7 @@ func TestTranslate(t *testing.T) {
 			"损坏的文件无法替换：<repository 330100-standard-1>，`data/1f`",
 			"损坏的文件无法替换：<repository 330100-standard-1>，`data/1f`：read /srv/x：input/output error", false},
 		{"repository r: class important is not met: 1 of 3 copies, the owner's among them; an agreement with 330200 or 330300 would help (`dengbei agreement propose`)",
-			"<repository r>：未达到“<class important>”保护等级的要求：连同本中心共有 1 份副本，应有 3 份；可与<centre 330200>或<centre 330300>订立登记备份协议", "", true},
+			"<repository r>：未达到“<class important>”保护等级的要求：按现有协议，连同本中心最多有 1 份副本，应有 3 份；可与<centre 330200>或<centre 330300>订立登记备份协议", "", true},
 		{"2 files, 7 bytes: all records; for 330100/a; purpose: audit: {name}; all records",
 			"2 个文件，7 字节：全部档案；提供给<name 330100/a>；用途：audit: {name}; all records", "", true},
 		{"1 files, 7 bytes: items 1-0001 1-0002; for 王建国; purpose: 核定工龄",

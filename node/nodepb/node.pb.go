@@ -6386,6 +6386,7 @@ type Copy struct {
 	Owner            bool                      `protobuf:"varint,3,opt,name=owner,proto3" json:"owner,omitempty"`
 	VerifiedAtMillis int64                     `protobuf:"varint,4,opt,name=verified_at_millis,json=verifiedAtMillis,proto3" json:"verified_at_millis,omitempty"`
 	Domain           *registrypb.FailureDomain `protobuf:"bytes,5,opt,name=domain,proto3" json:"domain,omitempty"`
+	Standing         *CopyStanding             `protobuf:"bytes,6,opt,name=standing,proto3" json:"standing,omitempty"` // for this record; Show only, and at its own centre
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -6451,6 +6452,13 @@ func (x *Copy) GetVerifiedAtMillis() int64 {
 func (x *Copy) GetDomain() *registrypb.FailureDomain {
 	if x != nil {
 		return x.Domain
+	}
+	return nil
+}
+
+func (x *Copy) GetStanding() *CopyStanding {
+	if x != nil {
+		return x.Standing
 	}
 	return nil
 }
@@ -11521,7 +11529,7 @@ var File_node_nodepb_node_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/node.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x19node/nodepb/offline.proto\x1a\x16node/nodepb/rule.proto\x1a!registry/registrypb/command.proto\"9\n" +
+	"\x16node/nodepb/node.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x19node/nodepb/offline.proto\x1a\x1bnode/nodepb/placement.proto\x1a\x16node/nodepb/rule.proto\x1a!registry/registrypb/command.proto\"9\n" +
 	"\vShipRequest\x12\x16\n" +
 	"\x06holder\x18\x01 \x01(\tR\x06holder\x12\x12\n" +
 	"\x04seal\x18\x02 \x01(\tR\x04seal\"\x82\x01\n" +
@@ -12087,13 +12095,14 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\aVersion\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x120\n" +
 	"\x14registered_at_millis\x18\x02 \x01(\x03R\x12registeredAtMillis\x12\x14\n" +
-	"\x05state\x18\x03 \x01(\tR\x05state\"\xbb\x01\n" +
+	"\x05state\x18\x03 \x01(\tR\x05state\"\xf6\x01\n" +
 	"\x04Copy\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x1b\n" +
 	"\tserver_id\x18\x02 \x01(\tR\bserverId\x12\x14\n" +
 	"\x05owner\x18\x03 \x01(\bR\x05owner\x12,\n" +
 	"\x12verified_at_millis\x18\x04 \x01(\x03R\x10verifiedAtMillis\x12:\n" +
-	"\x06domain\x18\x05 \x01(\v2\".dengbei.registry.v1.FailureDomainR\x06domain\"\xb3\x03\n" +
+	"\x06domain\x18\x05 \x01(\v2\".dengbei.registry.v1.FailureDomainR\x06domain\x129\n" +
+	"\bstanding\x18\x06 \x01(\v2\x1d.dengbei.node.v1.CopyStandingR\bstanding\"\xb3\x03\n" +
 	"\x10CertificateReply\x12 \n" +
 	"\vcertificate\x18\x01 \x01(\fR\vcertificate\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x125\n" +
@@ -12889,10 +12898,11 @@ var file_node_nodepb_node_proto_goTypes = []any{
 	(*LaterEvent)(nil),                 // 176: dengbei.node.v1.LaterEvent
 	(*registrypb.Record)(nil),          // 177: dengbei.registry.v1.Record
 	(*registrypb.FailureDomain)(nil),   // 178: dengbei.registry.v1.FailureDomain
-	(*PaperCheck)(nil),                 // 179: dengbei.node.v1.PaperCheck
-	(*CarrierDestruction)(nil),         // 180: dengbei.node.v1.CarrierDestruction
-	(*registrypb.PutArrival)(nil),      // 181: dengbei.registry.v1.PutArrival
-	(*registrypb.Receipt)(nil),         // 182: dengbei.registry.v1.Receipt
+	(*CopyStanding)(nil),               // 179: dengbei.node.v1.CopyStanding
+	(*PaperCheck)(nil),                 // 180: dengbei.node.v1.PaperCheck
+	(*CarrierDestruction)(nil),         // 181: dengbei.node.v1.CarrierDestruction
+	(*registrypb.PutArrival)(nil),      // 182: dengbei.registry.v1.PutArrival
+	(*registrypb.Receipt)(nil),         // 183: dengbei.registry.v1.Receipt
 }
 var file_node_nodepb_node_proto_depIdxs = []int32{
 	168, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
@@ -12953,184 +12963,185 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	88,  // 55: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
 	176, // 56: dengbei.node.v1.RecordStatus.changes:type_name -> dengbei.node.v1.LaterEvent
 	178, // 57: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
-	89,  // 58: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
-	175, // 59: dengbei.node.v1.CertificateReply.contents:type_name -> dengbei.node.v1.Contents
-	179, // 60: dengbei.node.v1.CertificateReply.check:type_name -> dengbei.node.v1.PaperCheck
-	95,  // 61: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
-	96,  // 62: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
-	79,  // 63: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
-	98,  // 64: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
-	0,   // 65: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	100, // 66: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
-	101, // 67: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
-	102, // 68: dengbei.node.v1.StatisticsReply.targets:type_name -> dengbei.node.v1.Target
-	101, // 69: dengbei.node.v1.Target.coverage:type_name -> dengbei.node.v1.Coverage
-	103, // 70: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
-	103, // 71: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
-	105, // 72: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
-	115, // 73: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
-	114, // 74: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
-	80,  // 75: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
-	125, // 76: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
-	126, // 77: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
-	116, // 78: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
-	131, // 79: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
-	132, // 80: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
-	133, // 81: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
-	131, // 82: dengbei.node.v1.ListCarriersReply.media:type_name -> dengbei.node.v1.Carrier
-	180, // 83: dengbei.node.v1.Carrier.destruction:type_name -> dengbei.node.v1.CarrierDestruction
-	136, // 84: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
-	137, // 85: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
-	138, // 86: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
-	139, // 87: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
-	139, // 88: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
-	143, // 89: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
-	144, // 90: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
-	151, // 91: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
-	13,  // 92: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
-	157, // 93: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
-	165, // 94: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
-	7,   // 95: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
-	9,   // 96: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
-	11,  // 97: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
-	14,  // 98: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
-	18,  // 99: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
-	22,  // 100: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
-	24,  // 101: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
-	26,  // 102: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
-	28,  // 103: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
-	35,  // 104: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
-	37,  // 105: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
-	39,  // 106: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
-	149, // 107: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
-	152, // 108: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
-	154, // 109: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
-	155, // 110: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
-	158, // 111: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
-	159, // 112: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
-	41,  // 113: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
-	43,  // 114: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
-	45,  // 115: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
-	30,  // 116: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
-	31,  // 117: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
-	30,  // 118: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
-	33,  // 119: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
-	166, // 120: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
-	47,  // 121: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
-	47,  // 122: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
-	65,  // 123: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
-	67,  // 124: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	69,  // 125: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
-	71,  // 126: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
-	72,  // 127: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
-	67,  // 128: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	73,  // 129: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
-	78,  // 130: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
-	78,  // 131: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
-	93,  // 132: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
-	97,  // 133: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
-	78,  // 134: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
-	82,  // 135: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
-	83,  // 136: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
-	78,  // 137: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
-	75,  // 138: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
-	84,  // 139: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
-	104, // 140: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
-	106, // 141: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
-	108, // 142: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
-	109, // 143: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
-	110, // 144: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
-	112, // 145: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
-	117, // 146: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
-	119, // 147: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
-	121, // 148: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
-	123, // 149: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
-	127, // 150: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
-	129, // 151: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
-	134, // 152: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
-	140, // 153: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
-	1,   // 154: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
-	181, // 155: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
-	141, // 156: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
-	145, // 157: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
-	147, // 158: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
-	5,   // 159: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
-	3,   // 160: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
-	161, // 161: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
-	163, // 162: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
-	8,   // 163: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
-	10,  // 164: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
-	12,  // 165: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
-	15,  // 166: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
-	19,  // 167: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
-	23,  // 168: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
-	25,  // 169: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
-	27,  // 170: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
-	29,  // 171: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
-	36,  // 172: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
-	38,  // 173: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
-	40,  // 174: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
-	150, // 175: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
-	153, // 176: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
-	13,  // 177: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
-	156, // 178: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
-	13,  // 179: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
-	160, // 180: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
-	42,  // 181: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
-	44,  // 182: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
-	46,  // 183: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
-	32,  // 184: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
-	32,  // 185: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
-	32,  // 186: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
-	34,  // 187: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
-	167, // 188: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
-	52,  // 189: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
-	52,  // 190: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
-	66,  // 191: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
-	60,  // 192: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
-	60,  // 193: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
-	60,  // 194: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
-	60,  // 195: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
-	68,  // 196: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
-	74,  // 197: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
-	79,  // 198: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
-	92,  // 199: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
-	94,  // 200: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
-	99,  // 201: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
-	89,  // 202: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
-	79,  // 203: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
-	79,  // 204: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
-	68,  // 205: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
-	76,  // 206: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
-	85,  // 207: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
-	105, // 208: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
-	107, // 209: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
-	105, // 210: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
-	105, // 211: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
-	111, // 212: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
-	113, // 213: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
-	118, // 214: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
-	120, // 215: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
-	122, // 216: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
-	124, // 217: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
-	128, // 218: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
-	130, // 219: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
-	135, // 220: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
-	131, // 221: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
-	2,   // 222: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
-	182, // 223: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
-	142, // 224: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
-	146, // 225: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
-	148, // 226: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
-	6,   // 227: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
-	4,   // 228: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
-	162, // 229: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
-	164, // 230: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
-	163, // [163:231] is the sub-list for method output_type
-	95,  // [95:163] is the sub-list for method input_type
-	95,  // [95:95] is the sub-list for extension type_name
-	95,  // [95:95] is the sub-list for extension extendee
-	0,   // [0:95] is the sub-list for field type_name
+	179, // 58: dengbei.node.v1.Copy.standing:type_name -> dengbei.node.v1.CopyStanding
+	89,  // 59: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
+	175, // 60: dengbei.node.v1.CertificateReply.contents:type_name -> dengbei.node.v1.Contents
+	180, // 61: dengbei.node.v1.CertificateReply.check:type_name -> dengbei.node.v1.PaperCheck
+	95,  // 62: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
+	96,  // 63: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
+	79,  // 64: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
+	98,  // 65: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
+	0,   // 66: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	100, // 67: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
+	101, // 68: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
+	102, // 69: dengbei.node.v1.StatisticsReply.targets:type_name -> dengbei.node.v1.Target
+	101, // 70: dengbei.node.v1.Target.coverage:type_name -> dengbei.node.v1.Coverage
+	103, // 71: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
+	103, // 72: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
+	105, // 73: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
+	115, // 74: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
+	114, // 75: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
+	80,  // 76: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
+	125, // 77: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
+	126, // 78: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
+	116, // 79: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
+	131, // 80: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
+	132, // 81: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
+	133, // 82: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
+	131, // 83: dengbei.node.v1.ListCarriersReply.media:type_name -> dengbei.node.v1.Carrier
+	181, // 84: dengbei.node.v1.Carrier.destruction:type_name -> dengbei.node.v1.CarrierDestruction
+	136, // 85: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
+	137, // 86: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
+	138, // 87: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
+	139, // 88: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
+	139, // 89: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
+	143, // 90: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
+	144, // 91: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
+	151, // 92: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
+	13,  // 93: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
+	157, // 94: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
+	165, // 95: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
+	7,   // 96: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
+	9,   // 97: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
+	11,  // 98: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
+	14,  // 99: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
+	18,  // 100: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
+	22,  // 101: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
+	24,  // 102: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
+	26,  // 103: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
+	28,  // 104: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
+	35,  // 105: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
+	37,  // 106: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
+	39,  // 107: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
+	149, // 108: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
+	152, // 109: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
+	154, // 110: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
+	155, // 111: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
+	158, // 112: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
+	159, // 113: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
+	41,  // 114: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
+	43,  // 115: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
+	45,  // 116: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
+	30,  // 117: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
+	31,  // 118: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
+	30,  // 119: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
+	33,  // 120: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
+	166, // 121: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
+	47,  // 122: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
+	47,  // 123: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
+	65,  // 124: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
+	67,  // 125: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	69,  // 126: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
+	71,  // 127: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
+	72,  // 128: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
+	67,  // 129: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	73,  // 130: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
+	78,  // 131: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
+	78,  // 132: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
+	93,  // 133: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
+	97,  // 134: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
+	78,  // 135: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
+	82,  // 136: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
+	83,  // 137: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
+	78,  // 138: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
+	75,  // 139: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
+	84,  // 140: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
+	104, // 141: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
+	106, // 142: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
+	108, // 143: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
+	109, // 144: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
+	110, // 145: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
+	112, // 146: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
+	117, // 147: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
+	119, // 148: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
+	121, // 149: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
+	123, // 150: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
+	127, // 151: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
+	129, // 152: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
+	134, // 153: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
+	140, // 154: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
+	1,   // 155: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
+	182, // 156: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
+	141, // 157: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
+	145, // 158: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
+	147, // 159: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
+	5,   // 160: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
+	3,   // 161: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
+	161, // 162: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
+	163, // 163: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
+	8,   // 164: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
+	10,  // 165: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
+	12,  // 166: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
+	15,  // 167: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
+	19,  // 168: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
+	23,  // 169: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
+	25,  // 170: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
+	27,  // 171: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
+	29,  // 172: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
+	36,  // 173: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
+	38,  // 174: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
+	40,  // 175: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
+	150, // 176: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
+	153, // 177: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
+	13,  // 178: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
+	156, // 179: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
+	13,  // 180: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
+	160, // 181: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
+	42,  // 182: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
+	44,  // 183: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
+	46,  // 184: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
+	32,  // 185: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
+	32,  // 186: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
+	32,  // 187: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
+	34,  // 188: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
+	167, // 189: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
+	52,  // 190: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
+	52,  // 191: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
+	66,  // 192: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
+	60,  // 193: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
+	60,  // 194: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
+	60,  // 195: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
+	60,  // 196: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
+	68,  // 197: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
+	74,  // 198: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
+	79,  // 199: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
+	92,  // 200: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
+	94,  // 201: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
+	99,  // 202: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
+	89,  // 203: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
+	79,  // 204: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
+	79,  // 205: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
+	68,  // 206: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
+	76,  // 207: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
+	85,  // 208: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
+	105, // 209: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
+	107, // 210: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
+	105, // 211: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
+	105, // 212: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
+	111, // 213: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
+	113, // 214: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
+	118, // 215: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
+	120, // 216: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
+	122, // 217: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
+	124, // 218: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
+	128, // 219: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
+	130, // 220: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
+	135, // 221: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
+	131, // 222: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
+	2,   // 223: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
+	183, // 224: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
+	142, // 225: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
+	146, // 226: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
+	148, // 227: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
+	6,   // 228: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
+	4,   // 229: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
+	162, // 230: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
+	164, // 231: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
+	164, // [164:232] is the sub-list for method output_type
+	96,  // [96:164] is the sub-list for method input_type
+	96,  // [96:96] is the sub-list for extension type_name
+	96,  // [96:96] is the sub-list for extension extendee
+	0,   // [0:96] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_node_proto_init() }
@@ -13141,6 +13152,7 @@ func file_node_nodepb_node_proto_init() {
 	file_node_nodepb_message_proto_init()
 	file_node_nodepb_paper_proto_init()
 	file_node_nodepb_offline_proto_init()
+	file_node_nodepb_placement_proto_init()
 	file_node_nodepb_rule_proto_init()
 	file_node_nodepb_node_proto_msgTypes[46].OneofWrappers = []any{
 		(*SubmitRequest_Announcement)(nil),
