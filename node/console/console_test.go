@@ -39,12 +39,12 @@ func TestCatalogueIsComplete(t *testing.T) {
 		"outcome": "begun done failed refused", "class": "standard important critical", "lack": "copies places remote medium certificates",
 		"drill": "copies keys back failed not_run", "use": "open approved refused withdrawn expired used-up", "imported": "entered known new refused",
 		"share": "none preparing ready collected lost wanted presented", "checklist": "officers recovery sheet escrow ca address unit record copies notifications stand_in",
-		"grounds":   "4-1 4-2 4-7 X-2",
-		"service":   "web start stop configuration credential repair alarm review equip address head receipt rollback view conversion classified",
-		"closed":    "request trade-secret limits unavailable",
-		"find.hint": "items audit pages",
-		"suspect":   "empty collapsed reload-failed",
-		"target":    "reached open missed", "volume.state": "new ready draining drained unreachable",
+		"grounds": "4-1 4-2 4-7 X-2",
+		"service": "web start stop configuration credential repair alarm review equip address head receipt rollback view conversion classified",
+		"closed":  "request trade-secret limits unavailable",
+		"find":    "items audit pages",
+		"suspect": "empty collapsed reload-failed",
+		"target":  "reached open missed", "volume.state": "new ready draining drained unreachable",
 		"problem": "unsupported damaged encrypted limit no-page", "note": "text-only truncated font-missing incomplete",
 	} {
 		for _, code := range strings.Fields(codes) {

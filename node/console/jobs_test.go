@@ -9,7 +9,6 @@ import (
 
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/internal/declaration"
-	"dengbei/node/nodepb"
 	"dengbei/registry/locale"
 )
 
