@@ -7,11 +7,11 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
@@ -38,21 +38,38 @@ func TestDemoServesASignedInConsole(t *testing.T) {
 		_ = cmd.Wait() // it was interrupted
 	}()
 
-	var printed, address string
-	for lines := bufio.NewScanner(out); address == "" && lines.Scan(); {
-		printed += lines.Text() + "\n"
-		address = regexp.MustCompile(`http://127\.0\.0\.1:\d+/\w+/`).FindString(lines.Text())
+	printed, addresses, line := "", map[string]string{}, regexp.MustCompile(`(http://127\.0\.0\.1:\d+/\w+/) .* (\w+)$`)
+	for lines := bufio.NewScanner(out); addresses["unit"] == "" && lines.Scan(); {
+		if printed += lines.Text() + "\n"; line.MatchString(lines.Text()) {
+			m := line.FindStringSubmatch(lines.Text())
+			addresses[m[2]] = m[1]
+		}
 	}
-	if address == "" {
-		t.Fatalf("the demo printed no address:\n%s", printed)
+	if len(addresses) != 6 {
+		t.Fatalf("the demo printed no address for each role and a unit:\n%s", printed)
 	}
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	answer, err := client.Get(address + "records")
-	must(t, err)
-	defer answer.Body.Close()
-	page, err := io.ReadAll(answer.Body)
-	must(t, err)
-	if answer.StatusCode != http.StatusOK || !strings.Contains(string(page), "登记员") || !regexp.MustCompile(`\d{6}-\d{4}-\d{6}-`).Match(page) {
-		t.Errorf("%s; want the registrar's list of records:\n%s", answer.Status, page)
+	for _, tt := range []struct{ who, page, want string }{
+		{"registrar", "records", `(?s)登记员.*\d{6}-\d{4}-\d{6}-`},
+		{"registrar", "submissions?state=inspected", `民政局\d{4}年度文书档案（示例）`},
+		{"custodian", "items?text=" + url.QueryEscape("海塘加固"), `J047-WS·\d{4}·Y-0002`},
+		{"custodian", "uses", "编写部门志"},
+		{"security", "people", "安全保密管理员"},
+		{"auditor", "audit?text=" + url.QueryEscape("宁波市民政局 提出利用申请"), `330200-\d{4}-\d{6}-`},
+		{"unit", "records", `民政局\d{4}年度文书档案（示例）`},
+	} {
+		var page []byte
+		for deadline := time.Now().Add(time.Minute); !regexp.MustCompile(tt.want).Match(page); <-time.After(100 * time.Millisecond) {
+			if time.Now().After(deadline) { // the item index and the inspection run in the background
+				t.Fatalf("%s of the %s lacks %s:\n%s", tt.page, tt.who, tt.want, page)
+			}
+			answer, err := client.Get(addresses[tt.who] + tt.page)
+			must(t, err)
+			page, err = io.ReadAll(answer.Body)
+			must(t, err, answer.Body.Close())
+			if answer.StatusCode != http.StatusOK {
+				t.Fatalf("%s of the %s: %s", tt.page, tt.who, answer.Status)
+			}
+		}
 	}
 }

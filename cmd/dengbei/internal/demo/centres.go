@@ -244,26 +244,30 @@ func (d *demo) agree(ctx context.Context) error {
 		}
 	}
 	d.say("every authority has signed an auto-approval policy; batch %q is left to an officer", manualBatch)
-	for i := range d.input.registrants {
-		r := d.input.registrants[i]
-		r.centre = d.centre(r.code)
-		r.dir = filepath.Join(d.dir, "registrants", r.code+"-"+r.short)
-		err := d.cli(ctx, nil, "registrant", "add", r.id(), "--config", r.centre.file, "--name", r.name, "--fonds", r.fonds, "--out", r.dir)
-		if err == nil {
-			err = d.byTwo(ctx, r.centre, nil, "registrant", "agreement", "propose", r.id(), "demo", "--use")
-		}
-		if err == nil {
-			err = d.cli(ctx, nil, "registrant", "agreement", "sign", "demo", "--use", "--credential", r.dir, "--config", r.centre.file)
-		}
-		if err != nil {
-			return err
-		}
-		if err := r.connect(ctx); err != nil {
+	for _, r := range d.input.registrants {
+		if err := d.addRegistrant(ctx, r); err != nil {
 			return err
 		}
 		d.say("registrant %s: %s", r.id(), r.name)
 	}
 	return nil
+}
+
+// addRegistrant enters a unit with its credential and its agreement. terms are further flags of the agreement.
+func (d *demo) addRegistrant(ctx context.Context, r *demoRegistrant, terms ...string) error {
+	r.centre = d.centre(r.code)
+	r.dir = filepath.Join(d.dir, "registrants", r.code+"-"+r.short)
+	err := d.cli(ctx, nil, "registrant", "add", r.id(), "--config", r.centre.file, "--name", r.name, "--fonds", r.fonds, "--out", r.dir)
+	if err == nil {
+		err = d.byTwo(ctx, r.centre, nil, append([]string{"registrant", "agreement", "propose", r.id(), "demo", "--use"}, terms...)...)
+	}
+	if err == nil {
+		err = d.asUnit(ctx, r, append([]string{"registrant", "agreement", "sign", "demo", "--use"}, terms...)...)
+	}
+	if err != nil {
+		return err
+	}
+	return r.connect(ctx)
 }
 
 // signPolicy has a centre's authority sign what it accepts without an officer.

@@ -60,7 +60,7 @@ the one that runs in production. Nothing leaves this machine. The exit status is
 	f.StringVar(&o.input, "input", "", "register the files of `DIR` (default: this project's documents and sources)")
 	f.StringVar(&o.dir, "dir", "", "work in the empty directory `DIR` (default: a temporary one)")
 	f.BoolVar(&o.keep, "keep", false, "leave data, certificates and restored files in place")
-	f.BoolVar(&o.serve, "serve", false, "leave the five nodes running until Ctrl-C, and print addresses of a signed-in console")
+	f.BoolVar(&o.serve, "serve", false, "add sample holdings, print addresses of a signed-in console, and keep running until Ctrl-C")
 	return cmd
 }
 
@@ -82,6 +82,7 @@ type demo struct {
 	cases      demoCases
 	policy     string // file
 	certs      map[string]string
+	holders    []string // public keys of the officers who hold shares
 	report     demoReport
 
 	logs bool // of the nodes stay after a failure
@@ -317,17 +318,18 @@ func (d *demo) tell(ctx context.Context, err error) {
 
 // serve leaves the nodes running until the person has seen enough. That one ends by itself is an error.
 func (d *demo) serve(ctx context.Context) error {
+	unit, err := d.fill(ctx, d.centre(servedCentre))
+	if err != nil {
+		return fmt.Errorf("hand in the sample holdings: %w", err)
+	}
 	d.say("five centres are running; Ctrl-C ends them. Try:")
 	for _, c := range d.centres {
 		d.more("%s %s network status --config %s", c.code, d.exe, c.file)
 	}
-	if len(d.input.registrants) > 0 {
-		r := d.input.registrants[0]
-		d.more("%s submit FOLDER --node %s --credential %s --wait offsite", d.exe, r.centre.config.Peer.Listen, r.dir)
-	}
+	d.more("%s submit FOLDER --node %s --credential %s --wait offsite", d.exe, unit.centre.config.Peer.Listen, unit.dir)
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error {
-		if err := d.serveConsoles(ctx, g, d.deliveries[0].registrant.centre); err != nil {
+		if err := d.serveConsoles(ctx, g, unit); err != nil {
 			return err
 		}
 		return d.watch(ctx)
@@ -382,6 +384,11 @@ func (d *demo) cli(ctx context.Context, into any, args ...string) error {
 // byTwo is [demo.cli] at a centre for what a second officer has to approve, who does.
 func (d *demo) byTwo(ctx context.Context, at *demoCentre, into any, args ...string) error {
 	return staff.ByTwo(ctx, at.config, func() error { return d.cli(ctx, into, append(args, "--config", at.file)...) })
+}
+
+// asUnit is [demo.cli] with a unit's credential.
+func (d *demo) asUnit(ctx context.Context, r *demoRegistrant, args ...string) error {
+	return d.cli(ctx, nil, append(args, "--credential", r.dir, "--config", r.centre.file)...)
 }
 
 // command is [demo.cli] with something on standard input.

@@ -39,7 +39,6 @@ func (d *demo) escrow(ctx context.Context) error {
 	if err := os.MkdirAll(filepath.Dir(d.officerKey(1)), 0o700); err != nil {
 		return err
 	}
-	args := []string{"escrow", "split", "--threshold", fmt.Sprint(escrowThreshold), "--shares", fmt.Sprint(escrowShares), "--out", filepath.Dir(d.share(1))}
 	for i := range escrowShares {
 		var key struct {
 			Recipient string `json:"recipient"`
@@ -47,13 +46,21 @@ func (d *demo) escrow(ctx context.Context) error {
 		if err := d.cli(ctx, &key, "escrow", "officer-key", "-o", d.officerKey(i+1)); err != nil {
 			return err
 		}
-		args = append(args, "--officer", key.Recipient)
+		d.holders = append(d.holders, key.Recipient)
 	}
-	if err := d.byTwo(ctx, d.centre(lostCentre), nil, args...); err != nil {
+	if err := d.splitKeys(ctx, d.centre(lostCentre)); err != nil {
 		return err
 	}
 	d.say("%s: its keys are in escrow, %d shares with three officers, any %d of them recover it", lostCentre, escrowShares, escrowThreshold)
 	return nil
+}
+
+func (d *demo) splitKeys(ctx context.Context, c *demoCentre) error {
+	args := []string{"escrow", "split", "--threshold", fmt.Sprint(escrowThreshold), "--shares", fmt.Sprint(escrowShares)}
+	for _, key := range d.holders {
+		args = append(args, "--officer", key)
+	}
+	return d.byTwo(ctx, c, nil, append(args, "--out", filepath.Join(d.dir, "escrow", c.code))...)
 }
 
 // destroy kills the county's process and removes its directory, while others go on working.

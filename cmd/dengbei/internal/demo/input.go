@@ -59,12 +59,16 @@ func demoRegistrants() []*demoRegistrant {
 	}
 }
 
+func (r *demoRegistrant) target() rpc.Target {
+	return rpc.Target{Address: r.centre.config.Peer.Listen, CredentialDir: r.dir, Name: cli.ClientName}
+}
+
 func (r *demoRegistrant) connect(ctx context.Context) error {
 	var err error
 	if r.signing, err = cli.OpenSigningKey(r.dir); err != nil {
 		return err
 	}
-	r.client, err = rpc.Dial(ctx, rpc.Target{Address: r.centre.config.Peer.Listen, CredentialDir: r.dir, Name: cli.ClientName})
+	r.client, err = rpc.Dial(ctx, r.target())
 	return err
 }
 
