@@ -65,6 +65,7 @@ type entry struct {
 	Failures  int       `json:"failures,omitempty"`
 	Link      link      `json:"link,omitzero"`
 	LinkUses  []LinkUse `json:"link_uses,omitempty"`
+	Seen      time.Time `json:"seen,omitzero"` // its last call; not in Account, whose digest the audit log compares
 
 	OwnSeed     bool              `json:"own_seed,omitempty"`     // its holder drew Seed, so no other officer has seen it
 	WrongProofs int               `json:"wrong_proofs,omitempty"` // given to [Store.Enrol] since the last sign-in

@@ -127,6 +127,19 @@ func TestSessionsAndTokensEnd(t *testing.T) {
 	want(t, "revoked", c.use(token, 0), ErrSession)
 }
 
+func TestLastUseOutlastsTheSession(t *testing.T) {
+	c := newClerk(t, "key")
+	before, _ := c.Get("clerk")
+	want(t, "a call", c.use(Use{Secret: c.secret, Key: "key"}, 19*time.Minute), nil)
+	want(t, "sign out", c.Revoke("clerk", c.Sessions("clerk", noon)[0].ID), nil)
+	if got := c.LastUse("clerk"); !got.Equal(noon.Add(19 * time.Minute)) {
+		t.Errorf("LastUse = %v; want 19 minutes after %v", got, noon)
+	}
+	if after, _ := c.Get("clerk"); !after.SignedIn.Equal(before.SignedIn) {
+		t.Errorf("a call has moved the sign-in from %v to %v", before.SignedIn, after.SignedIn)
+	}
+}
+
 func TestDutiesStayApart(t *testing.T) {
 	c := newClerk(t, "key")
 	want(t, "one of the three", c.Assignable(Assignment{Name: "clerk", Role: identity.Security, Replace: true}), ErrConflict)

@@ -122,13 +122,27 @@ func (s *Store) Admit(u Use, now time.Time) (Account, Session, error) {
 	if !ok || s.ended(x, now) || !x.takes(u) {
 		return Account{}, Session{}, ErrSession
 	}
-	a := s.content.Accounts[x.Account].Account
+	e, known := s.content.Accounts[x.Account]
+	if e.Seen = now; known {
+		s.content.Accounts[x.Account] = e
+	}
 	if end := now.Add(s.policy.Idle); u.Lasting && x.Token == nil && x.Until.Before(end) && now.Sub(x.Began) < maxLasting {
 		x.Until = end
 	}
 	x.Seen, s.touched = now, true
 	s.content.Sessions[hash] = x
-	return a, x, nil
+	return e.Account, x, nil
+}
+
+// LastUse returns when an account last signed in or made a call, also in a session that has ended; zero if never.
+func (s *Store) LastUse(name string) time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e := s.content.Accounts[name]
+	if e.Seen.After(e.SignedIn) {
+		return e.Seen
+	}
+	return e.SignedIn
 }
 
 // maxLasting is the age at which a session ends under any call.
