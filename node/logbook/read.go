@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
+	"strconv"
 	"time"
 )
 
@@ -58,12 +60,14 @@ func readSegment(path string, after, last uint64, f func([]byte) error) error {
 		if err != nil {
 			return err
 		}
-		e, bad := Parse(line)
-		if skip = skip && (bad != nil || e.Number <= after); skip {
-			continue
-		}
-		if bad == nil && e.Number > last {
-			break
+		if skip || leadingNumber(line) > last { // parsing every line would take most of a search's time
+			e, bad := Parse(line)
+			if skip = skip && (bad != nil || e.Number <= after); skip {
+				continue
+			}
+			if bad == nil && e.Number > last {
+				break
+			}
 		}
 		if piece = append(append(piece, line...), '\n'); len(piece) >= pieceBytes {
 			if err := f(piece); err != nil {
@@ -76,6 +80,15 @@ func readSegment(path string, after, last uint64, f func([]byte) error) error {
 		return nil
 	}
 	return f(piece)
+}
+
+// leadingNumber returns the number with which a line begins, or the largest one if it begins otherwise.
+func leadingNumber(line []byte) uint64 {
+	digits, _, _ := bytes.Cut(bytes.TrimPrefix(line, []byte(`{"n":`)), []byte(","))
+	if n, err := strconv.ParseUint(string(digits), 10, 64); err == nil {
+		return n
+	}
+	return math.MaxUint64
 }
 
 // probeBytes is read for one step of [skipTo].
