@@ -205,7 +205,8 @@ func arrows() map[string][]string {
 		"cmd/dengbei/internal/demo": {
 			"chunkstore", "chunkstore/digest", "chunkstore/repository", "cmd/dengbei/internal/backup", "cmd/dengbei/internal/cli",
 			"cmd/dengbei/internal/submission", "cmd/dengbei/internal/upload", "cmd/dengbei/loopback", "cmd/dengbei/term", "node/config",
-			"node/console", "node/launch", "node/nodepb", "node/rpc", "node/staff", "registry/fournature", "registry/intake",
+			"node/console", "node/launch", "node/nodepb", "node/rpc", "node/staff", "registry/certificatepdf", "registry/fournature",
+			"registry/intake",
 		},
 		"cmd/dengbei/internal/help": {
 			"cmd/dengbei/internal/cli", "cmd/dengbei/term", "node/config", "node/review", "node/rpc", "registry/certificatepdf", "registry/locale",
