@@ -28,9 +28,10 @@ type Contents struct {
 	Records   uint64      `json:"records,omitempty"`
 
 	TradeSecrets bool   `json:"trade_secrets,omitempty"`
-	System       uint64 `json:"system,omitempty"`   // size of the log in its registry export; 0: it has none
-	Escrowed     bool   `json:"escrowed,omitempty"` // its escrow bundle has all keys
-	Image        string `json:"image,omitempty"`    // file in which the node left its disc image
+	System       uint64 `json:"system,omitempty"`      // size of the log in its registry export; 0: it has none
+	Escrowed     bool   `json:"escrowed,omitempty"`    // its escrow bundle has all keys
+	Image        string `json:"image,omitempty"`       // file in which the node left its disc image
+	ImageBytes   int64  `json:"image_bytes,omitempty"` // size of that file
 }
 
 // Has reports whether the medium has something of the record of an authority at a log position.

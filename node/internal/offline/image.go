@@ -37,6 +37,7 @@ func (m *medium) makeImage(ctx context.Context, written carrier.Carrier, image s
 		return err
 	}
 	size, err := carrier.Flush(image)
+	m.contents.ImageBytes = size
 	if err == nil && size > m.capacity {
 		err = fmt.Errorf("the image has %d bytes, more than the disc: write again with a lower capacity", size)
 	}

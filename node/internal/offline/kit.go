@@ -2,6 +2,7 @@ package offline
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	_ "embed"
 	"io"
@@ -28,7 +29,7 @@ func (m *medium) instructions() ([]byte, error) {
 }
 
 func (s *Service) centreName() string {
-	return s.c.Ledger.State().Divisions().FullName(s.c.Node.Centre)
+	return cmp.Or(s.c.Info.ArchiveName(), s.c.Ledger.State().Divisions().FullName(s.c.Node.Centre))
 }
 
 type tool struct {

@@ -9,6 +9,7 @@ import (
 	"html/template"
 	"io"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -158,7 +159,11 @@ func (s Server) Print(ctx context.Context, req *nodepb.PrintSetRequest) (*nodepb
 	for _, e := range v.all.Only(func(e *carrier.Entry) bool { return e.Set == req.GetSet() && e.Contents.PartOf == "" }).Entries() {
 		states := []string{"lost", "destroyed", "outdated", "given_up", "damaged", "sound", "imaged", "unread"}
 		is := []bool{e.Destruction != nil && e.Destruction.Lost, e.Destruction != nil, v.outdated[e.Number], e.GivenUp != "", !e.Holds(), e.Sound(), e.ImageRead, true}
-		rows = append(rows, registerRow{e, states[slices.Index(is, true)], fmt.Sprintf("%.1f MB", float64(offsite.SizeWithParts(v.all, e))/1e6)})
+		size := cmp.Or(uint64(e.Contents.ImageBytes), offsite.SizeWithParts(v.all, e))
+		if image, err := os.Stat(e.Contents.Image); err == nil { // earlier releases did not register its size
+			size = uint64(image.Size())
+		}
+		rows = append(rows, registerRow{e, states[slices.Index(is, true)], fmt.Sprintf("%.1f MB", float64(size)/1e6)})
 	}
 	if len(rows) == 0 {
 		return nil, fmt.Errorf("set %.40q: %w", req.GetSet(), rpc.ErrNotFound)

@@ -24,6 +24,7 @@ import (
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/offsite"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/recovery"
 	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/storage"
@@ -43,6 +44,7 @@ type Config struct {
 	Repositories *storage.Repositories
 	Lists        *itemlist.Lists
 	Offsite      *offsite.Service
+	Info         *recordinfo.Reader
 	Retrieval    *retrieval.Service
 	Recovery     *recovery.Service
 	Audit        func(logbook.Entry) error
