@@ -72,14 +72,6 @@ func (s operationService) Notify(ctx context.Context, _ *nodepb.NotifyRequest) (
 	return s.n.alarmsView(), nil
 }
 
-// Safety implements [nodepb.OperationServer].
-func (s operationService) Safety(ctx context.Context, _ *nodepb.SafetyRequest) (*nodepb.SafetyReply, error) {
-	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
-		return nil, err
-	}
-	return s.n.services.Offsite.Safety(ctx)
-}
-
 // Settings implements [nodepb.OperationServer].
 func (s operationService) Settings(ctx context.Context, _ *nodepb.SettingsRequest) (*nodepb.SettingsReply, error) {
 	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {

@@ -8,6 +8,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
@@ -141,14 +142,20 @@ func (f *Facts) Plan(r *registrypb.Repository) (placement.Plan, error) {
 
 // Cures returns the centres of which an agreement with any one would bring a repository nearer to its class, the best first.
 func (f *Facts) Cures(s placement.Situation) []string {
-	var others []placement.Candidate
-	for code, m := range f.newest {
-		agreed := slices.ContainsFunc(s.Candidates, func(c placement.Candidate) bool { return c.Code == code && c.Agreed })
-		if registry.Active(m) && code != s.Owner.Code && !agreed {
-			others = append(others, f.candidate(m))
+	return placement.Cures(s, slices.DeleteFunc(f.Members(), func(m placement.Candidate) bool {
+		agreed := slices.ContainsFunc(s.Candidates, func(c placement.Candidate) bool { return c.Code == m.Code && c.Agreed })
+		return m.Code == s.Owner.Code || agreed
+	}))
+}
+
+// Members returns every active centre as a candidate without an agreement, by code.
+func (f *Facts) Members() (all []placement.Candidate) {
+	for _, code := range slices.Sorted(maps.Keys(f.newest)) {
+		if m := f.newest[code]; registry.Active(m) {
+			all = append(all, f.candidate(m))
 		}
 	}
-	return placement.Cures(s, others)
+	return all
 }
 
 // Kept is a repository that a centre keeps for another one.

@@ -24,7 +24,6 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/drill"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/supervision"
 )
@@ -90,16 +89,8 @@ func (s *Server) fill(ctx context.Context, row *nodepb.LowerCentre, facts *assig
 		return err
 	}
 	row.OverdueUnitNotices = overdue(matters, now)
-	drills, err := state.Drills(row.GetCode())
-	if err != nil {
+	if row.DrillAtMillis, row.DrillResult, err = recovery.LastDrill(state, s.Keys, row.GetCode()); err != nil {
 		return err
-	}
-	if drills = slices.DeleteFunc(drills, func(d *registrypb.Drill) bool { return d.GetKind() != string(drill.Copies) }); len(drills) > 0 {
-		last := drills[len(drills)-1]
-		row.DrillAtMillis = last.GetRegisteredAtMillis()
-		if report, err := recovery.OpenDrill(s.Keys, last); err == nil {
-			row.DrillResult = string(report.Result())
-		}
 	}
 	return s.fillCopies(row, facts)
 }

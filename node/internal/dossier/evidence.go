@@ -97,19 +97,13 @@ func (r *report) class(ctx context.Context) (measurement, error) {
 	if err != nil || len(safety.GetRepositories()) == 0 {
 		return r.unmeasured("no_backups"), err
 	}
-	plans, err := r.s.Offsite.Plans(false)
-	below := map[string]bool{}
-	for _, p := range plans {
-		if len(p.GetShortfalls()) > 0 {
-			below[p.GetRepository()] = true
-		}
-	}
+	below := 0
 	for _, x := range safety.GetRepositories() {
-		if x.GetCopies() < x.GetWanted() {
-			below[x.GetRepository()] = true
+		if !x.GetMet() {
+			below++
 		}
 	}
-	return judge(len(below) == 0, r.T("class.is", "repositories", len(safety.GetRepositories()), "below", len(below))), err
+	return judge(below == 0, r.T("class.is", "repositories", len(safety.GetRepositories()), "below", below)), nil
 }
 
 // checks judges each repository by its last check in the period.

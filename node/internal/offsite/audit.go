@@ -282,30 +282,39 @@ func (s *Service) holdersOfCopies() (all []*nodepb.Holder, _ error) {
 		return nil, err
 	}
 	for _, r := range repositories {
-		copies, err := s.CopiesOf(r)
+		holders, err := s.holdersOf(r)
 		if err != nil {
 			return nil, err
 		}
-		audits, drills := map[string]audited{}, map[string]Drilled{}
-		if err := errors.Join(datadir.LoadProgress(s.cfg, s.log, "audited", r.GetId(), &audits), datadir.LoadProgress(s.cfg, s.log, "drilled", r.GetId(), &drills)); err != nil {
-			return nil, err
+		all = append(all, holders...)
+	}
+	return all, nil
+}
+
+func (s *Service) holdersOf(r *registrypb.Repository) (all []*nodepb.Holder, _ error) {
+	copies, err := s.CopiesOf(r)
+	if err != nil {
+		return nil, err
+	}
+	audits, drills := map[string]audited{}, map[string]Drilled{}
+	if err := errors.Join(datadir.LoadProgress(s.cfg, s.log, "audited", r.GetId(), &audits), datadir.LoadProgress(s.cfg, s.log, "drilled", r.GetId(), &drills)); err != nil {
+		return nil, err
+	}
+	head, err := s.ledger.State().Head(r.GetId())
+	if err != nil && !errors.Is(err, registry.ErrNotFound) {
+		return nil, err
+	}
+	for _, x := range copies {
+		a, d := audits[x.GetHolder()], drills[x.GetHolder()]
+		h := &nodepb.Holder{Repository: r.GetId(), Centre: x.GetHolder(), Sequence: x.GetManifestSequence(), Newest: head.GetSequence(),
+			ConfirmedAtMillis: x.GetVerifiedAtMillis(), Fault: a.Fault, DrillSeconds: d.Took.Seconds(), DrillProblem: d.Problem}
+		if !a.Proven.IsZero() {
+			h.ProvenAtMillis = a.Proven.UnixMilli()
 		}
-		head, err := s.ledger.State().Head(r.GetId())
-		if err != nil && !errors.Is(err, registry.ErrNotFound) {
-			return nil, err
+		if !d.At.IsZero() {
+			h.DrilledAtMillis = d.At.UnixMilli()
 		}
-		for _, x := range copies {
-			a, d := audits[x.GetHolder()], drills[x.GetHolder()]
-			h := &nodepb.Holder{Repository: r.GetId(), Centre: x.GetHolder(), Sequence: x.GetManifestSequence(), Newest: head.GetSequence(),
-				ConfirmedAtMillis: x.GetVerifiedAtMillis(), Fault: a.Fault, DrillSeconds: d.Took.Seconds(), DrillProblem: d.Problem}
-			if !a.Proven.IsZero() {
-				h.ProvenAtMillis = a.Proven.UnixMilli()
-			}
-			if !d.At.IsZero() {
-				h.DrilledAtMillis = d.At.UnixMilli()
-			}
-			all = append(all, h)
-		}
+		all = append(all, h)
 	}
 	return all, nil
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/ed25519"
 	"errors"
+	"fmt"
+	"hash/crc32"
 	"log/slog"
 	"math"
 	"time"
@@ -30,7 +32,7 @@ const (
 // declarationJob tells the network where this centre is, what it could fail together with, and what room it has for copies.
 func (s *Service) declarationJob() job.Job {
 	return job.Job{
-		Name: "declare-capacity", Every: declareEvery, Retry: job.Backoff{First: time.Minute},
+		Name: "declare-capacity", Every: declareEvery, Version: s.placeVersion, Retry: job.Backoff{First: time.Minute},
 		Failure: job.Log(slog.LevelInfo, "what this centre has for copies is not registered yet"),
 		Run: func(ctx context.Context) (time.Duration, error) {
 			switch full, err := s.DeclareNow(ctx); {
@@ -45,6 +47,12 @@ func (s *Service) declarationJob() job.Job {
 	}
 }
 
+// placeVersion changes when an officer corrects where the centre is.
+func (s *Service) placeVersion() uint64 {
+	c := s.cfg.Current()
+	return uint64(crc32.ChecksumIEEE(fmt.Append(nil, c.Longitude, c.Latitude, c.HazardZone)))
+}
+
 // DeclareNow registers what is not registered as it is. full says that some copy does not fit here.
 func (s *Service) DeclareNow(ctx context.Context) (full bool, err error) {
 	state := s.ledger.State()
@@ -57,9 +65,9 @@ func (s *Service) DeclareNow(ctx context.Context) (full bool, err error) {
 		return false, err
 	}
 	known := all[m.GetCode()]
-	domain := s.cfg.Domain
-	d := &registrypb.Declaration{Code: m.GetCode(), Serial: m.GetSerial(), HazardZone: s.cfg.HazardZone,
-		LongitudeE6: microDegrees(s.cfg.Longitude), LatitudeE6: microDegrees(s.cfg.Latitude),
+	domain, place := s.cfg.Domain, s.cfg.Current()
+	d := &registrypb.Declaration{Code: m.GetCode(), Serial: m.GetSerial(), HazardZone: place.HazardZone,
+		LongitudeE6: microDegrees(place.Longitude), LatitudeE6: microDegrees(place.Latitude),
 		Site: domain.Site, Power: domain.Power, Array: domain.Array, Administrator: domain.Administrator}
 	room, full, err := s.room(ctx)
 	if err != nil {

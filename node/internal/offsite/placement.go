@@ -26,17 +26,29 @@ type PlacementServer struct {
 }
 
 // Plan shows the plan for each repository of this centre in which something is.
-func (s PlacementServer) Plan(ctx context.Context, _ *nodepb.PlanRequest) (*nodepb.PlanReply, error) {
+func (s PlacementServer) Plan(ctx context.Context, req *nodepb.PlanRequest) (*nodepb.PlanReply, error) {
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
 	plans, err := s.Plans(true)
-	return &nodepb.PlanReply{Repositories: plans}, err
+	reply := &nodepb.PlanReply{Repositories: plans}
+	if err == nil && req.GetCandidates() {
+		reply.Candidates, err = s.candidates()
+	}
+	return reply, err
 }
 
 // Plans returns the plan for each repository of this centre in which something is. cures also looks for centres that an agreement could help
 // with, which takes longer.
-func (s *Service) Plans(cures bool) ([]*nodepb.RepositoryPlan, error) {
+func (s *Service) Plans(cures bool) (out []*nodepb.RepositoryPlan, err error) {
+	plans, err := s.plans(cures)
+	for _, p := range plans {
+		out = append(out, p.RepositoryPlan)
+	}
+	return out, err
+}
+
+func (s *Service) plans(cures bool) ([]planned, error) {
 	state := s.ledger.State()
 	repositories, err := state.Repositories(s.cfg.Centre)
 	if err != nil || len(repositories) == 0 {
@@ -47,23 +59,15 @@ func (s *Service) Plans(cures bool) ([]*nodepb.RepositoryPlan, error) {
 		return nil, err
 	}
 	var all *carrier.Inventory
-	var out []*nodepb.RepositoryPlan
+	var out []planned
 	for _, r := range repositories {
-		situation, err := facts.Situation(r)
+		p, err := s.plan(facts, r)
 		if err != nil {
 			return nil, err
 		}
-		if situation.Sequence == 0 {
+		if p.GetSequence() == 0 {
 			continue // empty
 		}
-		copies, err := s.mediaCopies(r, time.Now())
-		if err != nil {
-			return nil, err
-		}
-		for _, c := range copies {
-			situation.ByMedia = append(situation.ByMedia, c.MediaHolder)
-		}
-		p := planOf(situation, facts.Class(r))
 		if cures || p.GetClass().GetMedia() > 0 {
 			if all == nil {
 				if all, err = s.CarrierIndex(); err != nil {
@@ -72,13 +76,14 @@ func (s *Service) Plans(cures bool) ([]*nodepb.RepositoryPlan, error) {
 			}
 			p.Sets = setsOf(all, r.GetId())
 		}
-		for _, short := range []*nodepb.PlanShortfall{lackOfMedia(p, time.Now()), lackOfCertificates(p, s.cfg.CertificateCopies)} {
+		lacks := []*nodepb.PlanShortfall{lackOfMedia(p.RepositoryPlan, time.Now()), lackOfCertificates(p.RepositoryPlan, s.cfg.CertificateCopies)}
+		for _, short := range lacks {
 			if short != nil {
 				p.Shortfalls = append(p.Shortfalls, short)
 			}
 		}
 		if cures && len(p.GetShortfalls()) > 0 {
-			help := facts.Cures(situation)
+			help := facts.Cures(p.situation)
 			for _, x := range p.GetShortfalls() {
 				if x.GetLack() != string(placement.LackMedium) && x.GetLack() != lackCertificates {
 					x.Cures = help
@@ -88,6 +93,21 @@ func (s *Service) Plans(cures bool) ([]*nodepb.RepositoryPlan, error) {
 		out = append(out, p)
 	}
 	return out, nil
+}
+
+// plan chooses among the centres and the holders by media. The centre's own carriers are left to the caller.
+func (s *Service) plan(facts *assignment.Facts, r *registrypb.Repository) (p planned, err error) {
+	if p.situation, err = facts.Situation(r); err != nil {
+		return p, err
+	}
+	if p.media, err = s.mediaCopies(r, time.Now()); err != nil {
+		return p, err
+	}
+	for _, c := range p.media {
+		p.situation.ByMedia = append(p.situation.ByMedia, c.MediaHolder)
+	}
+	p.RepositoryPlan = planOf(p.situation, facts.Class(r))
+	return p, nil
 }
 
 func planOf(s placement.Situation, class *registrypb.ProtectionClass) *nodepb.RepositoryPlan {
@@ -125,8 +145,7 @@ func setsOf(all *carrier.Inventory, repository string) (out []*nodepb.CarrierSet
 func lackOfMedia(p *nodepb.RepositoryPlan, now time.Time) *nodepb.PlanShortfall {
 	class, have := p.GetClass(), uint32(0)
 	for _, s := range p.GetSets() {
-		fresh := s.GetSequence() == p.GetSequence() || now.Before(time.UnixMilli(s.GetWrittenAtMillis()).AddDate(0, 0, int(class.GetMediaDays())))
-		if s.GetOtherMedium() && fresh {
+		if setObstacle(p, s, now) == "" {
 			have++
 		}
 	}

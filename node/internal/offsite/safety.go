@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"dengbei/node/assignment"
 	"dengbei/node/internal/datadir"
 	"dengbei/node/nodepb"
 	"dengbei/node/space"
@@ -16,19 +17,28 @@ import (
 
 // Safety answers from the registry and from what audits have found. It walks no repository.
 func (s *Service) Safety(ctx context.Context) (*nodepb.SafetyReply, error) {
-	plans, err := s.Plans(false)
+	plans, err := s.plans(false)
 	if err != nil {
 		return nil, err
 	}
-	holders, err := s.holdersOfCopies()
-	if err != nil {
-		return nil, err
+	reply := &nodepb.SafetyReply{}
+	for i, p := range plans {
+		f, err := s.findings(p)
+		if err != nil {
+			return nil, err
+		}
+		if reply.Repositories = append(reply.Repositories, p.assess(f, p.GetSequence())); i == 0 || f.provenAt() < reply.GetProvenAtMillis() {
+			reply.ProvenAtMillis = f.provenAt()
+		}
 	}
-	var heardSince int64
-	if s.cfg.AuditEvery > 0 {
-		heardSince = time.Now().Add(-auditSilent * s.cfg.AuditEvery).UnixMilli()
+	if len(plans) == 0 {
+		if reply.Outlook, err = s.outlook(); err != nil {
+			return nil, err
+		}
 	}
-	reply := safetyOf(plans, holders, heardSince)
+	if carriers, err := s.AllCarriers(); err == nil { // the page of carriers says why they cannot be listed
+		reply.Sets = setStandings(carriers, plans, time.Now())
+	}
 	newest, _, err := s.catalogue.List(ctx, catalogue.Filter{Authorities: s.ledger.State().Kept(s.cfg.Centre), Limit: 1})
 	if err != nil {
 		return nil, err
@@ -46,32 +56,39 @@ func (s *Service) Safety(ctx context.Context) (*nodepb.SafetyReply, error) {
 	return reply, err
 }
 
-// safetyOf counts no holder that has shown nothing since some time.
-func safetyOf(plans []*nodepb.RepositoryPlan, holders []*nodepb.Holder, heardSince int64) *nodepb.SafetyReply {
-	s := &nodepb.SafetyReply{}
-	for i, p := range plans {
-		r := &nodepb.RepositorySafety{Repository: p.GetRepository(), Class: p.GetClass().GetName(), SizeBytes: p.GetSizeBytes(),
-			Wanted: max(p.GetClass().GetCopies(), 1) - 1}
-		proven, whole := int64(0), map[string]bool{}
-		for _, h := range holders {
-			if h.GetRepository() == p.GetRepository() && h.GetFault() == "" && h.GetDrillProblem() == "" {
-				proven = max(proven, h.GetProvenAtMillis())
-				if h.GetSequence() >= p.GetSequence() && max(h.GetProvenAtMillis(), h.GetConfirmedAtMillis()) >= heardSince {
-					whole[h.GetCentre()] = true
-				}
-			}
-		}
-		for _, c := range p.GetCopies() {
-			if c.GetRole() == "media" && c.GetSequence() >= p.GetSequence() {
-				whole[c.GetCentre()] = true
-			}
-		}
-		r.Copies = uint32(len(whole))
-		if s.Repositories = append(s.Repositories, r); i == 0 || proven < s.GetProvenAtMillis() {
-			s.ProvenAtMillis = proven
+// provenAt returns when a holder against which nothing has spoken since last passed an audit.
+func (f findings) provenAt() (millis int64) {
+	for _, h := range f.holders {
+		if h.GetFault() == "" && h.GetDrillProblem() == "" {
+			millis = max(millis, h.GetProvenAtMillis())
 		}
 	}
-	return s
+	return millis
+}
+
+// outlook says how the agreements would protect the first record of the standard class.
+func (s *Service) outlook() (*nodepb.RepositorySafety, error) {
+	facts, err := assignment.Read(&s.ledger.State().Reader)
+	if err != nil {
+		return nil, err
+	}
+	p, err := s.plan(facts, s.unmade("standard"))
+	if err != nil {
+		return nil, err
+	}
+	r := p.assess(findings{}, 0)
+	r.Repository, r.Copies = "", 0
+	return r, nil
+}
+
+// Sufficient reports whether no repository falls short of its class, so that no alarm says so. Before the first record it goes by the outlook.
+func (s *Service) Sufficient() (bool, error) {
+	plans, err := s.plans(false)
+	if err != nil || len(plans) > 0 {
+		return !slices.ContainsFunc(plans, func(p planned) bool { return len(p.GetShortfalls()) > 0 }), err
+	}
+	r, err := s.outlook()
+	return r.GetMet(), err
 }
 
 // history is how size and lag have gone, day by day. It serves pictures, and is lost with the machine.

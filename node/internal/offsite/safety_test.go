@@ -6,28 +6,54 @@ import (
 
 	"dengbei/node/nodepb"
 	"dengbei/registry/registrypb"
+	"dengbei/replication/placement"
 )
 
 func TestOnlySoundCopiesCount(t *testing.T) {
-	class := &registrypb.ProtectionClass{Copies: 3}
-	plans := []*nodepb.RepositoryPlan{{Repository: "a", Sequence: 3, Class: class}, {Repository: "b", Sequence: 1, Class: class}}
+	class := &registrypb.ProtectionClass{Copies: 2}
 	for what, tt := range map[string]struct {
-		holder *nodepb.Holder
-		copies uint32
-		proven int64
+		holder   *nodepb.Holder
+		obstacle string
+		proven   int64
 	}{
-		"whole":                {&nodepb.Holder{Sequence: 3, ProvenAtMillis: 5}, 1, 5},
-		"proven after another": {&nodepb.Holder{Sequence: 3, ProvenAtMillis: 20}, 1, 9},
-		"never audited":        {&nodepb.Holder{Sequence: 3, ConfirmedAtMillis: 4}, 1, 0},
-		"silent for long":      {&nodepb.Holder{Sequence: 3, ProvenAtMillis: 2}, 0, 2},
-		"behind":               {&nodepb.Holder{Sequence: 2, ProvenAtMillis: 5}, 0, 5},
-		"failed an audit":      {&nodepb.Holder{Sequence: 3, ProvenAtMillis: 5, Fault: "x"}, 0, 0},
-		"failed a drill":       {&nodepb.Holder{Sequence: 3, ProvenAtMillis: 5, DrillProblem: "x"}, 0, 0},
+		"whole":           {&nodepb.Holder{Sequence: 3, ProvenAtMillis: 5}, "", 5},
+		"never audited":   {&nodepb.Holder{Sequence: 3, ConfirmedAtMillis: 4}, "", 0},
+		"silent for long": {&nodepb.Holder{Sequence: 3, ProvenAtMillis: 2}, "unheard", 2},
+		"behind":          {&nodepb.Holder{Sequence: 2, ProvenAtMillis: 5}, "behind", 5},
+		"no receipt":      {&nodepb.Holder{}, "no_receipt", 0},
+		"failed an audit": {&nodepb.Holder{Sequence: 3, ProvenAtMillis: 5, Fault: "x"}, "failed", 0},
+		"failed a drill":  {&nodepb.Holder{Sequence: 3, ProvenAtMillis: 5, DrillProblem: "x"}, "failed", 0},
 	} {
-		tt.holder.Repository = "a"
-		s := safetyOf(plans, []*nodepb.Holder{tt.holder, {Repository: "b", Sequence: 7, ProvenAtMillis: 9}}, 3)
-		if r := s.GetRepositories()[0]; r.GetCopies() != tt.copies || r.GetWanted() != 2 || s.GetProvenAtMillis() != tt.proven {
-			t.Errorf("%s: %v; want %d copies, proven at %d", what, s, tt.copies, tt.proven)
+		tt.holder.Centre = "330200"
+		s := placement.Situation{Sequence: 3, OwnerThere: true, Class: placement.Class{Copies: 2}, Candidates: []placement.Candidate{
+			{Centre: placement.Centre{Code: "330200"}, Agreed: true, Sequence: tt.holder.GetSequence(), Room: -1},
+		}}
+		f, copies := findings{holders: []*nodepb.Holder{tt.holder}, heardSince: 3}, uint32(0)
+		if tt.obstacle == "" {
+			copies = 1
+		}
+		r := planned{RepositoryPlan: planOf(s, class), situation: s}.assess(f, 3)
+		if r.GetCopies() != copies || r.GetCounted() != copies+1 || r.GetWanted() != 1 || r.GetMet() != (copies == 1) ||
+			r.GetStandings()[1].GetObstacle() != tt.obstacle || f.provenAt() != tt.proven {
+			t.Errorf("%s: %v, proven at %d; want the obstacle %q, proven at %d", what, r, f.provenAt(), tt.obstacle, tt.proven)
+		}
+	}
+}
+
+func TestWhichSetsCount(t *testing.T) {
+	now := time.Now()
+	disc, old := &nodepb.CarrierSet{Sequence: 2, OtherMedium: true, WrittenAtMillis: now.UnixMilli()}, &nodepb.CarrierSet{Sequence: 2, OtherMedium: true}
+	for _, tt := range []struct {
+		media uint32
+		set   *nodepb.CarrierSet
+		want  string
+	}{
+		{0, nil, "unsound"}, {0, disc, "behind"}, {0, &nodepb.CarrierSet{Sequence: 3}, ""},
+		{1, disc, ""}, {1, old, "old"}, {1, &nodepb.CarrierSet{Sequence: 3}, "drive"},
+	} {
+		p := &nodepb.RepositoryPlan{Sequence: 3, Class: &registrypb.ProtectionClass{Media: tt.media, MediaDays: 30}}
+		if got := setObstacle(p, tt.set, now); got != tt.want {
+			t.Errorf("%v for a class of %d sets: %q; want %q", tt.set, tt.media, got, tt.want)
 		}
 	}
 }

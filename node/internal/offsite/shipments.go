@@ -106,8 +106,10 @@ func (s CarriersServer) Arrived(ctx context.Context, req *registrypb.PutArrival)
 // mediaCopy is a repository at a holder by media.
 type mediaCopy struct {
 	placement.MediaHolder
-	fault *message.Message // Fault with its code
-	until time.Time        // when it stops counting, unless there is another receipt; zero: there is none yet
+	name             string
+	verifiedAtMillis int64
+	fault            *message.Message // Fault with its code
+	until            time.Time        // when it stops counting, unless there is another receipt; zero: there is none yet
 }
 
 // mediaCopies returns how a repository stands at each holder by media. A copy counts for as long as the agreement gives the next shipment, and
@@ -127,6 +129,7 @@ func (s *Service) mediaCopies(r *registrypb.Repository, now time.Time) (out []me
 			return nil, err
 		}
 		c := mediaCopy{MediaHolder: assignment.ByMedia(a, x.GetReceipt())}
+		c.name, c.verifiedAtMillis = a.GetByMedia().GetName(), x.GetReceipt().GetVerifiedAtMillis()
 		c.City = s.ledger.State().Divisions().City(c.Code)
 		set := all.Only(func(e *carrier.Entry) bool { return e.Repository == r.GetId() && e.Set == carrier.SetFor(c.Code) })
 		had := set.Only(func(e *carrier.Entry) bool { return e.SoundAt(time.UnixMilli(x.GetListedAtMillis())) }) // and none that is still here

@@ -30,6 +30,12 @@ func (s RecordsServer) Show(ctx context.Context, req *nodepb.ShowRecordRequest) 
 		if v.CarrierSets, err = s.c.Offsite.CarrierSets(rec); err != nil {
 			return nil, err
 		}
+		standings, _ := s.c.Offsite.Standings(rec) // without them the record is shown all the same
+		for _, c := range v.GetCopies() {
+			if i := slices.IndexFunc(standings, func(x *nodepb.CopyStanding) bool { return x.GetCentre() == c.GetCentre() }); i >= 0 {
+				c.Standing = standings[i]
+			}
+		}
 	}
 	if err := s.conversions(ctx, rec, hidden, v); err != nil {
 		return nil, err
