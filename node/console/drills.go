@@ -16,7 +16,9 @@ type drillRow struct {
 }
 
 func (c *console) drills(v *visit) error {
-	all, err := c.Drills.List(v.ctx, &nodepb.ListDrillsRequest{Limit: mostColumns})
+	g := c.gather(v)
+	all := need(g, c.Drills.List, &nodepb.ListDrillsRequest{Limit: mostColumns})
+	holders := want(g, "Backups/Holders", c.Backups.Holders, nil).GetHolders()
 	var rows []drillRow
 	rpo, rto := chart{Title: "chart.rpo"}, chart{Title: "chart.rto"}
 	for _, d := range all.GetDrills() {
@@ -35,9 +37,10 @@ func (c *console) drills(v *visit) error {
 		}
 	}
 	return c.show(v, "drills", struct {
-		Rows   []drillRow
-		Charts []chart
-	}{rows, []chart{rpo, rto}}, err)
+		Rows     []drillRow
+		Charts   []chart
+		Possible bool
+	}{rows, []chart{rpo, rto}, len(holders) > 0}, g.err)
 }
 
 func (c *console) runDrill(v *visit) error {

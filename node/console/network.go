@@ -3,40 +3,37 @@ package console
 import (
 	"cmp"
 	"slices"
-	"time"
 
+	"dengbei/node/console/internal/routine"
 	"dengbei/node/nodepb"
-	"dengbei/registry"
-	"dengbei/registry/registrypb"
 )
 
 type networkPage struct {
-	Status     *nodepb.StatusReply
-	Health     *nodepb.HealthReply // nil if nobody leads
-	Verdict    verdict
-	Members    []member // by code, so each city has its counties behind it
-	Agreements []agreement
-	Plans      []*nodepb.RepositoryPlan
-	Map        region
+	Status  *nodepb.StatusReply
+	Health  *nodepb.HealthReply // nil if nobody leads
+	Verdict verdict
+	Members []member // by code, so each city has its counties behind it
+	Holder  member   // of the network's CA
+	Manages bool     // that is this centre
+	Voters  int
+	Actions []routine.Link
+	Map     region
 }
 
 type member struct {
 	*nodepb.MemberStatus
 	Health *nodepb.MemberHealth // nil if nothing is known
+	Links  []routine.Link
 }
 
-type agreement struct{ *registrypb.Agreement }
+// Away needs both sources: the gossip port may be closed, and without a leader gossip is all there is.
+func (m member) Away() bool { return !m.GetAlive() && !m.Health.GetHealthy() }
 
-// State is the key of a text.
-func (a agreement) State() string {
-	switch now := time.Now().UnixMilli(); {
-	case registry.InForce(a.Agreement, now):
-		return "agreement.in_force"
-	case a.GetEnded() || a.GetUntilMillis() != 0 && a.GetUntilMillis() <= now:
-		return "agreement.ended"
-	}
-	return "agreement.waits"
-}
+// Role is a code of the family "role".
+func (m member) Role() string { return routine.MemberRole(m.MemberStatus) }
+
+// RemovalWaits reports whether an officer has prepared to remove it.
+func (m member) RemovalWaits() bool { return routine.RemovalWaits(m.MemberStatus) }
 
 // find returns the first that fits, or nil.
 func find[T any](all []*T, fits func(*T) bool) *T {
@@ -48,26 +45,35 @@ func find[T any](all []*T, fits func(*T) bool) *T {
 
 func (c *console) network(v *visit) error {
 	g := c.gather(v)
-	p := networkPage{Status: need(g, c.Network.Status, nil), Health: g.health(), Plans: want(g, "Placement/Plan", c.Placement.Plan, nil).GetRepositories()}
+	p, all := networkPage{Status: need(g, c.Network.Status, nil), Health: g.health()}, need(g, c.Network.Members, nil)
 	p.Verdict = wholeness(p.Status, p.Health, want(g, "Operation/Alarms", c.Operation.Alarms, nil).GetAlarms())
-	centres, links := map[string]string{}, map[string]string{}
-	for _, m := range need(g, c.Network.Members, nil).GetMembers() {
-		h := find(p.Health.GetMembers(), func(h *nodepb.MemberHealth) bool { return h.GetServerId() == m.GetServerId() })
-		p.Members, centres[m.GetMember().GetCode()] = append(p.Members, member{m, h}), mood(h.GetHealthy())
+	p.Holder.MemberStatus = find(all.GetMembers(), func(m *nodepb.MemberStatus) bool { return m.GetServerId() == all.GetCaHolder() })
+	if p.Manages = p.Holder.GetMember().GetCode() == c.me.GetCode(); p.Manages {
+		p.Actions = c.jobLinks(v, "", []string{"members/invite", "divisions/import"})
+	}
+	if len(all.GetMembers()) > 1 {
+		p.Actions = append(p.Actions, c.jobLinks(v, "", []string{"members/connections"})...)
+	}
+	centres := map[string]string{}
+	for _, status := range all.GetMembers() {
+		code := status.GetMember().GetCode()
+		m := member{MemberStatus: status}
+		m.Health = find(p.Health.GetMembers(), func(h *nodepb.MemberHealth) bool { return h.GetServerId() == m.GetServerId() })
+		vote, removal := "members/promote", "members/remove"
+		if m.GetMember().GetVoter() {
+			vote, p.Voters = "members/demote", p.Voters+1
+		}
+		if m.RemovalWaits() {
+			removal = "members/confirm-removal"
+		}
+		if status == p.Holder.MemberStatus {
+			p.Holder = m
+		} else if p.Manages {
+			m.Links = c.jobLinks(v, code, []string{vote, "members/reinvite", removal})
+		}
+		p.Members, centres[code] = append(p.Members, m), mood(!m.Away())
 	}
 	slices.SortFunc(p.Members, func(a, b member) int { return cmp.Compare(a.GetServerId(), b.GetServerId()) })
-	for _, a := range want(g, "Network/Agreements", c.Network.Agreements, nil).GetAgreements() {
-		p.Agreements = append(p.Agreements, agreement{a})
-	}
-	for _, plan := range p.Plans {
-		for _, x := range plan.GetCopies() {
-			if x.GetRole() != "spare" && links[x.GetCentre()] != mood(false) {
-				if links[x.GetCentre()] = receipted; x.GetSequence() < plan.GetSequence() {
-					links[x.GetCentre()] = mood(false)
-				}
-			}
-		}
-	}
-	p.Map = regionOf(centres, p.Status.GetCode(), links)
+	p.Map = regionOf(centres, p.Status.GetCode(), nil)
 	return c.show(v, "network", p, g.err)
 }

@@ -25,6 +25,11 @@ type column struct {
 	Mood        string
 }
 
+// Shown reports whether the chart has something to show: one column, or columns of one height, say no more than a number.
+func (c chart) Shown() bool {
+	return slices.ContainsFunc(c.Columns, func(x column) bool { return x.Value != c.Columns[0].Value })
+}
+
 // drawn is a column in the units of its picture.
 type drawn struct {
 	column
@@ -117,7 +122,7 @@ func regionOf(centres map[string]string, from string, links map[string]string) (
 			r.Links = append(r.Links, link{home, s, links[code]})
 		}
 	}
-	if len(r.Marks) == 0 { // only Zhejiang's divisions have coordinates
+	if len(r.Marks) < 2 { // only Zhejiang's divisions have coordinates
 		return region{}
 	}
 	return r

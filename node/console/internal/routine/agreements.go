@@ -20,6 +20,7 @@ func agreementJobs() []Job {
 		form("agreements/propose", "Network/PutAgreement", "agreement propose ID --mutual", proposeAgreement),
 		form("agreements/accept", "Network/PutAgreement", "agreement approve ID", func(r *Request) error { return answerAgreement(r, false) }),
 		form("agreements/end", "Network/PutAgreement", "agreement end ID", func(r *Request) error { return answerAgreement(r, true) }),
+		form("copies/place", "Settings/Change", "config check", setPlace),
 	}
 }
 
@@ -85,10 +86,27 @@ func (a agreement) describe(r *Request) (partner, direction string, state Cell) 
 	return partner, r.word("direction", direction), state
 }
 
+// prospect says why a copy under the agreement would not count in full, or nothing. The reasons hold in both directions.
+func (a agreement) prospect(r *Request, candidates []*nodepb.CopyStanding) string {
+	partner := a.GetOwner()
+	if partner == r.Me.GetCode() {
+		partner = a.GetHolder()
+	}
+	badge, why := r.prospect(candidates, partner, a.GetClass())
+	if badge.Mood == good || a.GetByMedia() != nil {
+		return ""
+	}
+	return why.Text
+}
+
 func (r *Request) class(name string) string { return cmp.Or(r.word("class", name), r.Text("any")) }
 
 func agreements(r *Request) error {
 	all, err := r.agreements()
+	if err != nil {
+		return err
+	}
+	candidates, err := r.candidates()
 	r.page.Actions = r.links("", "agreements/propose")
 	s := r.table("", "agreements.none", "field.partner", "field.direction", "column.class", "people.until", "column.state", "people.action")
 	for _, a := range all {
@@ -98,6 +116,7 @@ func agreements(r *Request) error {
 			actions.Links = r.buttons(a.GetId(), "agreements/accept")
 		}
 		if !a.over() {
+			state.Note = cmp.Or(a.prospect(r, candidates), state.Note)
 			actions.Links = append(actions.Links, r.links(a.GetId(), "agreements/end")...)
 		}
 		s.row(Cell{Text: partner, Note: a.GetId()}, text(direction), text(r.class(a.GetClass())), text(r.lastDay(a.GetUntilMillis())), state, actions)
@@ -116,6 +135,11 @@ func proposeAgreement(r *Request) error {
 		r.result(look, r.Text("agreements.alone")).Actions = r.links("", "members/invite")
 		return nil
 	}
+	candidates, err := r.candidates()
+	if err != nil {
+		return err
+	}
+	r.showCandidates(candidates, partners)
 	var classes []string
 	for _, c := range protection.GetProtection().GetClasses() {
 		classes = append(classes, c.GetName())
@@ -145,8 +169,31 @@ func proposeAgreement(r *Request) error {
 	if a.GetId() == "" {
 		a.Id = freeAgreementID(known, a)
 	}
-	_, err := r.Network.PutAgreement(r.Ctx, req)
+	_, err = r.Network.PutAgreement(r.Ctx, req)
 	return r.done(err)
+}
+
+// maxCandidateRows keeps the form in sight. Of more centres, each choice has the sentence itself.
+const maxCandidateRows = 8
+
+func (r *Request) showCandidates(candidates []*nodepb.CopyStanding, partners []Choice) {
+	var s *Section
+	if len(partners) <= maxCandidateRows {
+		s = r.table("", "", "field.partner", "copies.counts", "copies.why")
+		if slices.ContainsFunc(candidates, func(x *nodepb.CopyStanding) bool { return slices.Contains(x.GetNear(), "own_place") }) {
+			s.Actions = r.links("", "copies/place")
+		}
+	}
+	for i, p := range partners {
+		badge, why := r.prospect(candidates, p.Value, "")
+		switch {
+		case s != nil:
+			s.row(text(p.Text), badge, why)
+			partners[i].Text = strings.TrimSuffix(p.Text+" · "+badge.Text, " · ")
+		case why.Text != "":
+			partners[i].Text = why.Text
+		}
+	}
 }
 
 func freeAgreementID(known []agreement, a *registrypb.Agreement) string {
@@ -178,6 +225,13 @@ func answerAgreement(r *Request, end bool) error {
 	r.fact(s, "column.class", r.class(all[i].GetClass()))
 	r.fact(s, "people.until", r.lastDay(all[i].GetUntilMillis()))
 	r.fact(s, "column.state", state.Text)
+	if !end {
+		candidates, err := r.candidates()
+		if err != nil {
+			return err
+		}
+		r.fact(s, "copies.counts", all[i].prospect(r, candidates))
+	}
 	f := r.form()
 	if f.Danger = end; !f.Accepted() {
 		return nil

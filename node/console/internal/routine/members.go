@@ -15,7 +15,6 @@ import (
 
 func memberJobs() []Job {
 	return []Job{
-		view("members", "Network/Members", "network members", members),
 		collected(form("members/invite", "Network/Invite", "network invite CODE", invite), showInvitation),
 		collected(form("members/reinvite", "Network/Invite", "network invite CODE --replace", reinvite), showInvitation),
 		form("members/promote", "Network/ChangeVote", "network promote CODE", func(r *Request) error { return changeVote(r, true) }),
@@ -51,72 +50,24 @@ func (r *Request) member() (*nodepb.MemberStatus, *Section, error) {
 	}
 	s := r.section("")
 	r.fact(s, "column.centre", r.Centre(r.id()))
-	r.fact(s, "network.role", r.memberRole(m))
+	r.fact(s, "network.role", r.word("role", MemberRole(m)))
 	return m, s, nil
 }
 
-// memberRole follows the registry: Raft's role changes some seconds later.
-func (r *Request) memberRole(m *nodepb.MemberStatus) string {
+// MemberRole follows the registry: Raft's role changes some seconds later.
+func MemberRole(m *nodepb.MemberStatus) string {
 	switch {
 	case !m.GetMember().GetVoter():
-		return r.Text("role.nonvoter")
+		return "nonvoter"
 	case m.GetRaftRole() == "leader":
-		return r.Text("role.leader")
+		return "leader"
 	}
-	return r.Text("role.voter")
+	return "voter"
 }
 
-func removalWaits(m *nodepb.MemberStatus) bool {
+// RemovalWaits reports whether a removal waits for the second officer.
+func RemovalWaits(m *nodepb.MemberStatus) bool {
 	return m.GetMember().GetRemoval().GetExpiresAtMillis() > time.Now().UnixMilli()
-}
-
-func members(r *Request) error {
-	all, err := r.members()
-	if err != nil {
-		return err
-	}
-	holder := first(all.GetMembers(), func(m *nodepb.MemberStatus) bool { return m.GetServerId() == all.GetCaHolder() })
-	manages := holder.GetMember().GetCode() == r.Me.GetCode()
-	if manages {
-		r.page.Actions = r.links("", "members/invite", "divisions/import")
-	} else {
-		r.page.Lead = r.Text("members.elsewhere", r.Centre(all.GetCaHolder()))
-	}
-	r.page.Actions = append(r.page.Actions, r.links("", "members/connections")...)
-	health, _ := r.Network.Health(r.Ctx, &nodepb.HealthRequest{}) // the gossip port may be closed; without a leader, gossip is all there is
-	away := func(m *nodepb.MemberStatus) bool {
-		return !m.GetAlive() && !first(health.GetMembers(), func(h *nodepb.MemberHealth) bool { return h.GetServerId() == m.GetServerId() }).GetHealthy()
-	}
-	if !manages && away(holder) {
-		lost := r.section("")
-		lost.Mood, lost.Text, lost.Actions = look, []string{r.Text("members.ca_away")}, r.links("", "escrow/take-ca")
-	}
-	s := r.table("", "", "column.centre", "network.role", "members.contact", "members.since", "people.action")
-	for _, m := range all.GetMembers() {
-		code := m.GetMember().GetCode()
-		name, contact, actions := text(r.Centre(code)), Cell{Text: r.Text("members.online"), Mood: good}, Cell{}
-		if m == holder {
-			name.Note = r.Text("members.founder")
-		}
-		if away(m) {
-			contact = Cell{Text: r.Text("members.offline"), Mood: bad}
-		}
-		if removalWaits(m) {
-			contact.Note = r.Text("due.removal")
-		}
-		if manages && m != holder {
-			vote, removal := "members/promote", "members/remove"
-			if m.GetMember().GetVoter() {
-				vote = "members/demote"
-			}
-			if removalWaits(m) {
-				removal = "members/confirm-removal"
-			}
-			actions.Links = r.links(code, vote, "members/reinvite", removal)
-		}
-		s.row(name, text(r.memberRole(m)), contact, text(day(m.GetMember().GetEnrolledAtMillis())), actions)
-	}
-	return nil
 }
 
 func invite(r *Request) error {
@@ -239,7 +190,7 @@ func confirmRemoval(r *Request) error {
 	if err != nil {
 		return err
 	}
-	if !removalWaits(m) {
+	if !RemovalWaits(m) {
 		return r.refuse("form.gone")
 	}
 	if _, err := dependencies(r, s); err != nil {

@@ -73,10 +73,6 @@ func planSet(r *Request) error {
 	if err = cmp.Or(err, unknown); err != nil {
 		return err
 	}
-	var targets []Choice
-	for _, t := range folders.GetTargets() {
-		targets = append(targets, Choice{Value: t.GetPath(), Text: r.Text("offline.target", t.GetPath(), r.Size(t.GetFreeBytes()))})
-	}
 	named := func(name string) *nodepb.OfflineSet {
 		return first(all.GetSets(), func(x *nodepb.OfflineSet) bool { return x.GetName() == name })
 	}
@@ -96,12 +92,31 @@ func planSet(r *Request) error {
 	f, query := r.form(), url.Values{"id": {set}}
 	query.Set("set_kind", f.Select("set_kind", kinds[0], required, words(r, "set_kind", kinds...)))
 	query.Set("set_medium", f.Select("set_medium", "", required, words(r, "medium", media...)))
-	query.Set("set_folder", f.Select("set_folder", "", required, targets))
+	query.Set("set_folder", folderField(f, folders.GetTargets(), slices.Contains(media, "bd25"), query.Get("set_medium")))
 	query.Set("set_limit", fmt.Sprint(f.Count("set_limit", 100_000_000)))
 	if f.Submit = r.Text("offline.estimate"); f.Accepted() {
 		r.page.Redirect = "media/write?" + query.Encode()
 	}
 	return nil
+}
+
+// folderField offers places on the server's own disk only for disc images, and refuses one for a drive or a tape at once.
+func folderField(f *Form, targets []*nodepb.OfflineFolder, discs bool, medium string) string {
+	var mounted, own []Choice
+	for _, t := range targets {
+		if free := f.r.Size(t.GetFreeBytes()); !t.GetOwnDisk() {
+			mounted = append(mounted, Choice{Value: t.GetPath(), Text: f.r.Text("offline.target", t.GetPath(), free)})
+		} else if discs {
+			own = append(own, Choice{Value: t.GetPath(), Text: f.r.Text("offline.own_target", t.GetPath(), free)})
+		}
+	}
+	folder := f.Select("set_folder", "", required, slices.Concat(mounted, own))
+	if len(mounted) == 0 {
+		f.Label(f.r.Text("field.set_folder"), f.r.Text("offline.none_mounted"))
+	}
+	onOwnDisk := slices.ContainsFunc(own, func(c Choice) bool { return c.Value == folder })
+	f.Want(!onOwnDisk || medium != "drive" && medium != "ltfs", "offline.own_disk")
+	return folder
 }
 
 func writeSet(r *Request) error {

@@ -1,0 +1,182 @@
+package console
+
+import (
+	"encoding/json"
+	"html"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"testing"
+
+	"dengbei/node/alarm"
+	"dengbei/node/identity"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/registry/registrypb"
+)
+
+func TestVerdictOnSafety(t *testing.T) {
+	repository := func(copies, remote uint32) *nodepb.RepositorySafety {
+		return &nodepb.RepositorySafety{Copies: copies, Counted: copies + 1, Wanted: 2, Remote: remote, RemoteWanted: 1, Met: copies >= 2 && remote > 0}
+	}
+	type all = []*nodepb.RepositorySafety
+	safe, lacksDiscs := repository(2, 1), repository(2, 1)
+	lacksDiscs.Met, lacksDiscs.Shortfalls = false, []*nodepb.PlanShortfall{{Lack: "medium"}}
+	for _, tt := range []struct {
+		repositories all
+		alarm        alarm.Kind
+		want         string
+	}{
+		{nil, alarm.Paused, "look safe.nothing"}, {all{safe, repository(0, 0)}, alarm.Paused, "bad safe.alone"},
+		{all{safe, repository(1, 1)}, alarm.Paused, "look safe.short"}, {all{repository(2, 0), safe}, alarm.Shortfall, "look safe.near"},
+		{all{safe, lacksDiscs}, alarm.Shortfall, "look safe.short"}, {all{safe}, alarm.Escrow, "bad safe.alarms"},
+		{all{safe}, alarm.Lost, "bad safe.alarms"}, {all{safe}, alarm.Holder, "look safe.alarms"}, {all{safe, repository(3, 1)}, alarm.Quorum, "good safe.all"},
+	} {
+		got := summaryOf(&nodepb.SafetyReply{Repositories: tt.repositories}, []*nodepb.Alarm{{Kind: string(tt.alarm)}}).Verdict
+		if got.Mood+" "+got.Key != tt.want {
+			t.Errorf("%v: %v", tt, got)
+		}
+	}
+}
+
+// nodeWithANearCopy has its only holder next door, and no coordinates.
+func nodeWithANearCopy(role identity.Role) *fakeNode {
+	n := newFakeNode(role)
+	near := &nodepb.CopyStanding{Kind: "centre", Centre: "330200", Class: "standard", DistanceKm: -1, Near: []string{"same_city", "own_place"}}
+	n.replies["Operation/Safety"] = &nodepb.SafetyReply{
+		Holdings: &nodepb.HoldingsTotal{Items: new(uint64(1204)), Records: new(uint64(3)), SizeBytes: 5e6}, Escrow: "held",
+		Repositories: []*nodepb.RepositorySafety{{Class: "standard", Copies: 1, Counted: 2, Wanted: 2, RemoteWanted: 1,
+			Standings: []*nodepb.CopyStanding{{Kind: "own", Centre: "330100"}, near}}},
+		Sets: []*nodepb.CopyStanding{{Kind: "set", Name: "A", Site: "三号柜", DistanceKm: -1, Obstacle: "unsound"}},
+		Days: []*nodepb.Day{{Day: "2027-01-01", SizeBytes: 1}, {Day: "2027-01-02", SizeBytes: 2}},
+	}
+	n.replies["Placement/Plan"] = &nodepb.PlanReply{Candidates: []*nodepb.CopyStanding{near}}
+	for _, method := range []string{"Operation/Alarms", "Volumes/List", "Backups/List", "Backups/Holders", "Transport/Copies"} {
+		n.replies[method] = nil
+	}
+	return n
+}
+
+func (n *fakeNode) wantPage(t *testing.T, path string, has, lacks []string) {
+	t.Helper()
+	w := n.serve(httptest.NewRequest(http.MethodGet, "/"+path, nil))
+	page := html.UnescapeString(w.Body.String())
+	for i, text := range append(has, lacks...) {
+		if w.Code != http.StatusOK || strings.Contains(page, text) != (i < len(has)) {
+			t.Errorf("%s answers %d; want %q there: %t\n%s", path, w.Code, text, i < len(has), page)
+		}
+	}
+}
+
+func TestOneSentenceSaysWhyACopyDoesNotCount(t *testing.T) {
+	const why = "只计入份数，不算异地副本，因为与本中心同在一个市；本中心没有填写经纬度"
+	for _, role := range []identity.Role{identity.Operator, identity.Security, identity.Registrar, identity.Custodian, identity.Supervisor} {
+		has := []string{why, "<b>1,204</b>件", "<b>5.0 MB</b>", "<b>2 / 3</b>", "<b>0 / 1</b>", "异地副本不足", "三号柜", "还没有全部回读", "备份库的增长"}
+		remedy, other := `href="/copies/place"`, "请系统管理员处理"
+		if role != identity.Operator {
+			remedy, other = other, remedy
+		}
+		nodeWithANearCopy(role).wantPage(t, "copies", append(has, remedy), []string{other, "0 秒", "最长滞后"})
+	}
+	n := nodeWithANearCopy(identity.Operator)
+	n.replies["Network/Agreements"] = &nodepb.AgreementsReply{Agreements: []*registrypb.Agreement{
+		{Id: "a", Owner: "330200", Holder: "330100", Class: "standard", OwnerApprovedAtMillis: 1},
+	}}
+	for _, path := range []string{"agreements", "agreements/propose", "agreements/accept?id=a"} {
+		n.wantPage(t, path, []string{why}, nil)
+	}
+}
+
+func TestCoordinatesAreEnteredWithoutARestart(t *testing.T) {
+	n := newFakeNode(identity.Operator)
+	n.replies["Settings/Show"].(*nodepb.EditableSettings).Values = &nodepb.EverydaySettings{Site: "新馆"}
+	n.wantPage(t, "copies/place", []string{`name="longitude" value=""`, `name="latitude" value=""`}, nil)
+	n.wantRefusal(t, n.post("copies/place", "seen=7&longitude=28.25&latitude=113.08"), "form.range", -90, 90)
+	n.wantRefusal(t, n.post("copies/place", "seen=7&longitude=0&latitude=0"), "place.zero")
+	if w := n.post("copies/place", "seen=7&longitude=113.08&latitude=28.25"); w.Code != http.StatusSeeOther || len(n.changes) != 1 {
+		t.Fatalf("status %d after %v", w.Code, n.changes)
+	}
+	if c := n.changes[0].(*nodepb.ChangeSettingsRequest); c.GetRestart() || c.GetValues().GetLatitude() != 28.25 || c.GetValues().GetSite() != "新馆" {
+		t.Errorf("asked for %v", c)
+	}
+}
+
+func TestASingleCentreIsToldNothingOfOthers(t *testing.T) {
+	n := newFakeNode(identity.Operator)
+	n.replies["Operation/Alarms"] = nil
+	n.replies["Network/Status"] = &nodepb.StatusReply{Code: "330100", Quorum: true, LogRoot: []byte{1}, LogSize: 9, PublishedSize: 9}
+	n.replies["Network/Health"] = &nodepb.HealthReply{Members: []*nodepb.MemberHealth{{ServerId: "330100-1", Healthy: true}}}
+	n.replies["Network/Members"] = &nodepb.MembersReply{CaHolder: "330100-1", Members: []*nodepb.MemberStatus{
+		{ServerId: "330100-1", Member: &registrypb.Member{Code: "330100", Voter: true}},
+	}}
+	for _, path := range []string{"network", "members"} {
+		n.wantPage(t, path, []string{"还没有其他中心联署", "只有本中心", `href="/members/invite"`}, []string{"联署公布", "异地副本", "停机", "<figure"})
+	}
+}
+
+func TestTheServersOwnDiskIsRefusedForADriveAtItsField(t *testing.T) {
+	n := newFakeNode(identity.Custodian)
+	n.replies["OfflineSets/Folders"] = &nodepb.OfflineFolders{Targets: []*nodepb.OfflineFolder{{Path: "/mnt", OwnDisk: true}, {Path: "/mnt/usb"}}}
+	n.replies["OfflineSets/Show"] = &nodepb.OfflineSetsReply{Sets: []*nodepb.OfflineSet{{Name: "a", Media: []string{"drive"}}}}
+	n.wantPage(t, "media/plan?id=a", []string{`value="/mnt/usb"`}, []string{`value="/mnt"`})
+	n.wantRefusal(t, n.post("media/plan", "set_kind=encrypted&set_medium=drive&set_folder=/mnt"), "offline.own_disk")
+	for _, fields := range []string{"set_medium=drive&set_folder=/mnt/usb", "set_medium=bd25&set_folder=/mnt"} {
+		if w := n.post("media/plan", "set_kind=encrypted&"+fields); w.Code != http.StatusSeeOther {
+			t.Errorf("%s: status %d", fields, w.Code)
+		}
+	}
+}
+
+func TestAChartNeedsColumnsThatDiffer(t *testing.T) {
+	for want, all := range map[bool][][]column{false: {nil, {{Value: 3}}, {{}, {}}}, true: {{{Value: 3}, {}}}} {
+		for _, columns := range all {
+			if got := (chart{Columns: columns}).Shown(); got != want {
+				t.Errorf("%v is shown: %t", columns, got)
+			}
+		}
+	}
+}
+
+func TestNoRemedyHasACommand(t *testing.T) {
+	folded := regexp.MustCompile(`(?s)<details.*?</details>`)
+	c := &console{me: &nodepb.MeReply{Role: "operator"}}
+	for lang, l := range catalogue() {
+		v := func(w http.ResponseWriter) *visit { return &visit{w: w, r: httptest.NewRequest("GET", "/", nil), l: l} }
+		for _, k := range alarm.Kinds() {
+			w := httptest.NewRecorder()
+			c.render(v(w), http.StatusOK, "remedy", alarmsOfKind{Kind: k})
+			if shown := folded.ReplaceAllString(w.Body.String(), ""); isTechnical(shown) || len(shown) < 30 {
+				t.Errorf("the remedy of %s in %s is %q", k, lang, shown)
+			}
+			if isTechnical(k.Advice(lang)) && (!l.has("remedy."+string(k)) || !strings.Contains(html.UnescapeString(w.Body.String()), k.Advice(lang))) {
+				t.Errorf("%s in %s wants a remedy of its own, and its advice under the technical details", k, lang)
+			}
+		}
+		var texts map[string]string
+		if err := json.Unmarshal([]byte(read(t, "../message/locale/"+lang+".json")), &texts); err != nil {
+			t.Fatal(err)
+		}
+		for code, text := range texts {
+			if shown := withoutCommands(text); isTechnical(shown) || shown == "" && lang != "en" && strings.HasPrefix(code, "due.") {
+				t.Errorf("%s in %s is shown as %q", code, lang, shown)
+			}
+		}
+		d := c.reminder(v(nil), message.New("due.carrier_unread"))
+		if len(d.Lines) != 1 || isTechnical(d.Lines[0]) || !isTechnical(d.Original) {
+			t.Errorf("an operator is reminded in %s by %+v", lang, d)
+		}
+	}
+	for _, k := range alarm.Kinds() {
+		if path := alarmPage(k); path != "" && !strings.Contains(patterns(), " /"+path+"\n") {
+			t.Errorf("%s leads to %s, which is no page", k, path)
+		}
+	}
+}
+
+func patterns() (all string) {
+	for _, p := range Pages() {
+		all += p.Pattern + "\n"
+	}
+	return all
+}
