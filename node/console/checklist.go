@@ -27,7 +27,7 @@ func (c *console) checklist(g *gathering) checklist {
 	targets := map[string]target{
 		"officers": {"people", "Accounts/List"}, "escrow": {"escrow", "Backups/Split"}, "ca": {"escrow", "Shares/Split"},
 		"unit": {"units/add", "Registrants/Change"}, "address": {"settings/change", "Settings/Change"},
-		"copies": {"agreements/propose", "Network/PutAgreement"}, "notifications": {"recipients", "Settings/ChangeNotifications"},
+		"copies": {"copies", "Network/PutAgreement"}, "notifications": {"recipients", "Settings/ChangeNotifications"},
 		"stand_in": {"people/appoint", "Appointments/Appoint"},
 	}
 	l := checklist{ShareDue: reply.GetShare() == "ready" || reply.GetShare() == "wanted"}

@@ -18,7 +18,6 @@ import (
 	"google.golang.org/grpc"
 
 	"dengbei/node/access"
-	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/internal/declaration"
 	"dengbei/node/nodepb"
@@ -36,8 +35,10 @@ func TestCatalogueIsComplete(t *testing.T) {
 	}
 	for family, codes := range map[string]string{
 		"role": "registrant", "own": "supervision correction parts", "weekday": "1 2 3 4 5 6 7", "phase": "state keys files verify done failed",
-		"outcome": "begun done failed refused", "class": "standard important critical", "lack": "copies places remote medium certificates",
-		"drill": "copies keys back failed not_run", "use": "open approved refused withdrawn expired used-up", "imported": "entered known new refused",
+		"outcome": "begun done failed refused", "class": "standard important critical", "lack": "medium certificates",
+		"menu": "members", "kept": "own media set", "escrowed": "held uncollected outdated none unknown",
+		"remedy": "damaged recovering holder shortfall lag line paused escrow quorum draining unreachable web volume interrupted clock failure undelivered rollback",
+		"drill":  "copies keys back failed not_run", "use": "open approved refused withdrawn expired used-up", "imported": "entered known new refused",
 		"share": "none preparing ready collected lost wanted presented", "checklist": "officers recovery sheet escrow ca address unit record copies notifications stand_in",
 		"grounds": "4-1 4-2 4-7 X-2",
 		"service": "web start stop configuration credential repair alarm review equip address head receipt rollback view conversion classified",
@@ -141,26 +142,6 @@ func dueKinds(t *testing.T) []string {
 	return kinds
 }
 
-func TestSafety(t *testing.T) {
-	for _, tt := range []struct {
-		copies []uint32
-		alarm  alarm.Kind
-		want   string
-	}{
-		{nil, alarm.Paused, "look safe.nothing"}, {[]uint32{2, 0}, alarm.Paused, "bad safe.alone"}, {[]uint32{2, 1}, alarm.Paused, "look safe.short"},
-		{[]uint32{2}, alarm.Escrow, "bad safe.alarms"}, {[]uint32{2}, alarm.Lost, "bad safe.alarms"}, {[]uint32{2}, alarm.Holder, "look safe.alarms"},
-		{[]uint32{2, 3}, alarm.Quorum, "good safe.all"},
-	} {
-		s := &nodepb.SafetyReply{}
-		for _, n := range tt.copies {
-			s.Repositories = append(s.Repositories, &nodepb.RepositorySafety{Copies: n, Wanted: 2})
-		}
-		if got := safety(s, []*nodepb.Alarm{{Kind: string(tt.alarm)}}); got.Mood+" "+got.Key != tt.want {
-			t.Errorf("%v: %v", tt, got)
-		}
-	}
-}
-
 func TestYearsAreDrawnByMonths(t *testing.T) {
 	var days []*nodepb.Day
 	for i := range 730 {
@@ -203,10 +184,10 @@ func TestPagesInTrouble(t *testing.T) {
 		data any
 		want string
 	}{
-		{"copies", copiesPage{Own: []ownRepository{{&nodepb.Repository{}, []offsiteCopy{{behind, nil}, {&nodepb.OffsiteCopy{Newest: 1}, nil}}}}}, "about 5 min left"},
+		{"repository", ownRepository{&nodepb.Repository{}, []offsiteCopy{{behind, nil}, {&nodepb.OffsiteCopy{Newest: 1}, nil}}}, "about 5 min left"},
 		{"recovery", recoveryPage{RecoveryProgress: halfway}, "about 4 h left"},
 		{"recovery", recoveryPage{Needed: true}, "has to be recovered"},
-		{"network", networkPage{Status: &nodepb.StatusReply{}, Verdict: wholeness(nil, nil, nil), Members: []member{{&nodepb.MemberStatus{}, nil}}}, "mood bad"},
+		{"network", networkPage{Status: &nodepb.StatusReply{}, Verdict: wholeness(nil, nil, nil), Members: []member{{MemberStatus: &nodepb.MemberStatus{}}}}, "mood bad"},
 		{"audit", auditPage{Books: []*nodepb.Logbook{{}}}, "No such entry"},
 		{"drills", map[string]any{"Rows": []drillRow{{Drill: &nodepb.Drill{}}}}, "do not open"},
 		{"use", usePage{Use: &nodepb.Use{State: "expired"}}, "expired"},

@@ -52,6 +52,7 @@ func newFakeNode(role identity.Role) *fakeNode {
 		"Placement/Protection": &nodepb.ProtectionReply{
 			Protection: &registrypb.Protection{Classes: []*registrypb.ProtectionClass{{Name: "standard"}}},
 		},
+		"Placement/Plan":   nil,
 		"Registrants/List": nil,
 		"Registrants/Show": nil,
 		"Records/Show":     &nodepb.Record{Record: &registrypb.Record{Number: formRecord}},
@@ -83,7 +84,8 @@ func (n *fakeNode) serve(r *http.Request) *httptest.ResponseRecorder {
 		Placement: nodepb.NewPlacementClient(n), Registrants: nodepb.NewRegistrantsClient(n), Records: nodepb.NewRecordsClient(n),
 		Purges: nodepb.NewPurgesClient(n), Settings: nodepb.NewSettingsClient(n), Reinstatement: nodepb.NewReinstatementClient(n),
 		Backups: nodepb.NewBackupsClient(n), Setup: nodepb.NewSetupClient(n), ShareFiles: nodepb.NewShareFilesClient(n),
-		Operation: nodepb.NewOperationClient(n),
+		Operation: nodepb.NewOperationClient(n), Volumes: nodepb.NewVolumesClient(n), Transport: nodepb.NewTransportClient(n),
+		OfflineSets: nodepb.NewOfflineSetsClient(n),
 	}
 	w := httptest.NewRecorder()
 	New(client, "/").ServeHTTP(w, r)

@@ -36,6 +36,8 @@ func jobKeys(t *testing.T) (keys []string) {
 		"change":      "entered corrected renamed ended applied approved refused proposed agreed withdrawn",
 		"conversion":  "counting running stopping stopped done",
 		"unconverted": "not_installed disk_full cannot_start time memory unembedded pdfa validator comments unread unreadable unsupported damaged encrypted limit font converter pages text formula glyph overflow cut_off changed added appearance inspection withdrawn",
+		"near":        "same_city too_near own_place place same_zone own_zone zone zone_taken",
+		"obstacle":    "silent doubted ended draining full spare no_receipt behind failed unheard shared unsound drive old own.failed set.unsound set.spare",
 		"closures":    "open offered closed fetching checked",
 		"connection":  "untested connected unresolved refused no_answer wrong_peer",
 		"lost":        "password phone both",

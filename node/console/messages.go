@@ -36,6 +36,11 @@ func (c *console) translator(v *visit) message.Translator {
 
 // detail returns what a message says, after the meaning of its public reason if it has one.
 func (c *console) detail(v *visit, m *message.Message, reason string) *detail {
+	return c.detailWith(v, m, reason, c.plain)
+}
+
+// detailWith passes each line through a filter, and keeps the original if that leaves something out.
+func (c *console) detailWith(v *visit, m *message.Message, reason string, filter func(string) string) *detail {
 	if m == nil || m.Text == "" {
 		return nil
 	}
@@ -48,7 +53,7 @@ func (c *console) detail(v *visit, m *message.Message, reason string) *detail {
 		}
 	}
 	for i, line := range d.Lines {
-		if plain := c.plain(line); plain != line {
+		if plain := filter(line); plain != line {
 			d.Lines[i], d.Original = plain, m.Text
 		}
 	}

@@ -16,13 +16,11 @@ type verdict struct {
 
 // overviewPage answers in one look: are the records safe, what needs me, is the network whole?
 type overviewPage struct {
-	Status        *nodepb.StatusReply
-	Safety        *nodepb.SafetyReply // nil if the person may not see it
-	Volumes       []*nodepb.Volume
-	Safe, Network verdict
-	Due           []dueItem
-	Growth        chart
-	Checklist     checklist
+	Status    *nodepb.StatusReply
+	Safety    safetySummary
+	Network   verdict
+	Due       []dueItem
+	Checklist checklist
 }
 
 // First is what the page shows of what is due.
@@ -37,11 +35,9 @@ func (c *console) overview(v *visit) error {
 	}
 	g := c.gather(v)
 	alarms := want(g, "Operation/Alarms", c.Operation.Alarms, nil).GetAlarms()
-	p := overviewPage{Status: need(g, c.Network.Status, nil), Safety: want(g, "Operation/Safety", c.Operation.Safety, nil), Due: c.dueItems(v, g, alarms)}
-	p.Safe, p.Network = safety(p.Safety, alarms), wholeness(p.Status, g.health(), alarms)
-	p.Volumes = want(g, "Volumes/List", c.Volumes.List, nil).GetVolumes()
+	p := overviewPage{Status: need(g, c.Network.Status, nil), Safety: c.safety(g), Due: c.dueItems(v, g, alarms)}
+	p.Network = wholeness(p.Status, g.health(), alarms)
 	p.Checklist = c.checklist(g)
-	p.Growth, _ = overTime(v.l, p.Safety.GetDays())
 	return c.show(v, "overview", p, g.err)
 }
 
@@ -77,29 +73,4 @@ func wholeness(s *nodepb.StatusReply, h *nodepb.HealthReply, alarms []*nodepb.Al
 		return verdict{"look", "network.no_spare", 0}
 	}
 	return verdict{"good", "network.whole", 0}
-}
-
-// safety says whether what was backed up would outlast this centre. Copies are not enough for that: their keys may be in no escrow.
-func safety(s *nodepb.SafetyReply, alarms []*nodepb.Alarm) verdict {
-	alone, short := 0, 0
-	for _, r := range s.GetRepositories() {
-		if r.GetCopies() == 0 {
-			alone++
-		} else if r.GetCopies() < r.GetWanted() {
-			short++
-		}
-	}
-	switch grave, doubts := count(alarms, alarm.Critical, alarm.Records, alarm.Copies), count(alarms, alarm.Warning, alarm.Records, alarm.Copies, alarm.Node); {
-	case alone > 0:
-		return verdict{"bad", "safe.alone", alone}
-	case grave > 0:
-		return verdict{"bad", "safe.alarms", grave}
-	case len(s.GetRepositories()) == 0:
-		return verdict{"look", "safe.nothing", 0}
-	case short > 0:
-		return verdict{"look", "safe.short", short}
-	case doubts > 0:
-		return verdict{"look", "safe.alarms", doubts}
-	}
-	return verdict{"good", "safe.all", 0}
 }

@@ -81,8 +81,9 @@ func Pages() []Page {
 		page("GET /verifications/{id}", "Verifications/Show", (*c).verification),
 		page("POST /verifications/{id}", "Verifications/Decide", (*c).decideVerification),
 
-		page("GET /copies", "Backups/List", (*c).copies),
+		page("GET /copies", "Operation/Safety", (*c).copies),
 		page("GET /network", "Network/Status", (*c).network),
+		page("GET /members", "Network/Members", (*c).network),
 		page("GET /drills", "Drills/List", (*c).drills),
 		page("POST /drills", "Drills/Run", (*c).runDrill),
 		page("GET /drills/{id}", "Drills/Show", (*c).drill),

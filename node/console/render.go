@@ -63,11 +63,13 @@ func (r *renderer) functions() template.FuncMap {
 		"detail": func(m *message.Message, reason ...string) *detail {
 			return r.c.detail(r.v, m, strings.Join(reason, ""))
 		},
-		"coded":   rpc.MessageOf,
-		"uncoded": func(text string) *message.Message { return &message.Message{Text: text} },
-		"ofError": message.Of,
-		"action":  func(action string) string { return r.v.l.action(action) },
-		"explain": func(key string) string { return config.Explain(key, r.v.l.lang) },
+		"reminder": func(m *message.Message) *detail { return r.c.reminder(r.v, m) },
+		"standing": func(x *nodepb.CopyStanding) routine.Standing { return routine.StandingOf(jobConsole{r.c, r.v}, x) },
+		"coded":    rpc.MessageOf,
+		"uncoded":  func(text string) *message.Message { return &message.Message{Text: text} },
+		"ofError":  message.Of,
+		"action":   func(action string) string { return r.v.l.action(action) },
+		"explain":  func(key string) string { return config.Explain(key, r.v.l.lang) },
 
 		"centre":     func(id string) string { return centreName(r.c.divisions(r.v), id) },
 		"u":          func(parts ...string) string { return r.c.path(parts...) },

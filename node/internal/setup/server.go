@@ -14,7 +14,6 @@ import (
 	"dengbei/node/internal/weburl"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
@@ -70,7 +69,7 @@ func (s Server) Checklist(ctx context.Context, _ *nodepb.ChecklistRequest) (*nod
 	if err != nil {
 		return nil, err
 	}
-	holders, err := s.holders()
+	sufficient, err := s.c.Offsite.Sufficient()
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +83,7 @@ func (s Server) Checklist(ctx context.Context, _ *nodepb.ChecklistRequest) (*nod
 	add("address", !config.LocalURL(cmp.Or(s.c.Node.Current().PublicURL, weburl.Origin(s.c.Node.Web.Advertise))))
 	add("record", hasRecord)
 	add("unit", slices.ContainsFunc(units, func(u *registrypb.Unit) bool { return u.GetId() != s.c.Node.Centre+"/"+archiveUnit }))
-	add("copies", holders >= wantedHolders)
+	add("copies", sufficient)
 	add("notifications", s.c.Notifies())
 	if s.c.Superior.NeedsStandIn() {
 		add("stand_in", s.c.Superior.StandIn() != "")
@@ -122,19 +121,4 @@ func (s *Service) hasRecord() (bool, error) {
 		}
 	}
 	return false, nil
-}
-
-// wantedHolders makes three copies with the centre's own (一式三套).
-const wantedHolders = 2
-
-// holders counts the centres that have an agreement in force to hold this one's copies.
-func (s *Service) holders() (int, error) {
-	agreements, err := s.c.Ledger.State().Agreements(s.c.Node.Centre, "")
-	holders := map[string]bool{}
-	for _, a := range agreements {
-		if registry.InForce(a, time.Now().UnixMilli()) {
-			holders[a.GetHolder()] = true
-		}
-	}
-	return len(holders), err
 }
