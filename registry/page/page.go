@@ -105,6 +105,32 @@ func (c *Catalogue) Span(d time.Duration) string {
 
 func trim(f float64) string { return strings.TrimSuffix(fmt.Sprintf("%.1f", f), ".0") }
 
+// Size returns a number of bytes in the largest unit that it fills, counted in powers of ten.
+func Size(n uint64) string {
+	if n < 1000 {
+		return fmt.Sprint(n, " B")
+	}
+	v, units := float64(n)/1000, []string{"kB", "MB", "GB", "TB", "PB"}
+	for v >= 999.95 && len(units) > 1 {
+		v, units = v/1000, units[1:]
+	}
+	return fmt.Sprintf("%.1f %s", v, units[0])
+}
+
+// Choose returns those of all parts of a paper that were asked for by name, or with "all" or "none". Without a name it returns the usual ones.
+func Choose[P ~string](all, usual []P, asked []string) ([]P, error) {
+	for _, name := range asked {
+		if name != "all" && name != "none" && !slices.Contains(all, P(name)) {
+			return nil, fmt.Errorf("no part %.20q: choose from %v, all or none", name, all)
+		}
+	}
+	if len(asked) == 0 {
+		return usual, nil
+	}
+	unwanted := func(p P) bool { return !slices.Contains(asked, "all") && !slices.Contains(asked, string(p)) }
+	return slices.DeleteFunc(slices.Clone(all), unwanted), nil
+}
+
 // Row is the number of a row, from 1.
 func (*Catalogue) Row(i int) int { return i + 1 }
 

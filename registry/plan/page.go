@@ -86,7 +86,7 @@ func (v view) Roles(p Peer) (out string) {
 	return out
 }
 
-func (v view) Size(n uint64) string { return fmt.Sprintf("%.3f GB", float64(n)/1e9) }
+func (v view) Size(n uint64) string { return page.Size(n) }
 
 // Behind says how much of a repository a holder lacks.
 func (v view) Behind(c Copy, h Holder) string {
