@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"html/template"
 	"io"
+	"slices"
 
 	"dengbei/registry/item"
 	paper "dengbei/registry/page"
@@ -29,6 +30,10 @@ type Page struct {
 
 	ConversionDiffers bool // the record is a conversion that differs from its original
 
+	// Brief words and sets a certificate so that its face stands alone. Without it, it prints as releases up to 0.3 have printed it.
+	Brief            bool
+	NoProof, NoItems bool // leave out an annex: see [Page.ChooseAnnexes]
+
 	// What only a centre knows. No signature covers it.
 	Changes      *paper.Later   // why the record is not as it was registered, printed in place of Ended; a pointer keeps Page comparable
 	AuthorityNow string         // the authority's present name, if it differs
@@ -36,6 +41,22 @@ type Page struct {
 	Contents     *item.Contents // for a certificate
 	Check        Check
 	Chain        string // content of [ChainFileName], which a PDF carries
+}
+
+// Annexes returns the names of a certificate's annexes, and of those that are printed unless others are asked for.
+func (p Page) Annexes() (all, usual []string) {
+	if all = []string{"proof", "items"}; p.Brief {
+		return all, nil
+	}
+	return all, all
+}
+
+// ChooseAnnexes leaves out those that were not asked for: see [paper.Choose].
+func (p *Page) ChooseAnnexes(asked []string) error {
+	all, usual := p.Annexes()
+	chosen, err := paper.Choose(all, usual, asked)
+	p.NoProof, p.NoItems = !slices.Contains(chosen, "proof"), !slices.Contains(chosen, "items")
+	return err
 }
 
 // RenderHTML writes a self-contained page, for the screen and for A4 paper: the certificate on one sheet with room for a seal, and an
@@ -51,7 +72,9 @@ func RenderHTML(w io.Writer, v *Verified, page Page) error {
 		Style template.CSS
 		Drawn []pageCode
 		Box   *checkBox
-	}{Sheet: sheet, Style: pageCSS}
+
+		Points float64 // of the face's type
+	}{Sheet: sheet, Style: pageCSS, Points: sheet.points()}
 	if data.Box, err = sheet.Check.box(); err != nil {
 		return err
 	}

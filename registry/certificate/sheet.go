@@ -3,6 +3,7 @@ package certificate
 import (
 	"cmp"
 	"encoding/hex"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 // Sheet is the wording of a printed certificate, whatever it is printed with: a face that fits one A4 page, and an annex with the proof.
 type Sheet struct {
 	Chain string // see [Page]
+	Brief bool   // likewise
 
 	Lang, Title, Authority, Number string
 
@@ -27,9 +29,9 @@ type Sheet struct {
 	Check      CheckWords
 
 	AnnexTitle string
-	Annex      []Section
-	Codes      Section  // above the QR codes
-	CodeTexts  []string // see [OnPaper]; none if the file is too long
+	Annex      []Section // none if it is left out
+	Codes      Section   // above the QR codes
+	CodeTexts  []string  // see [OnPaper]; none if the file is too long
 
 	Items Section // after the annex, so that it can be left out
 
@@ -73,7 +75,13 @@ func SheetOf(v *Verified, page Page) (*Sheet, error) {
 		Date: v.RegisteredAt.Format(t.Text("certificate.date_layout")), Footnote: t.Text("certificate.footnote"), AnnexTitle: t.Text("certificate.annex"),
 		Codes: Section{Title: t.Text("certificate.codes_title"), Notes: []string{t.Text("certificate.codes")}}, Chain: page.Chain, File: v.raw, At: v.RegisteredAt,
 	}
-	s.Lead, s.Facts, s.Annex = v.lead(t, s.Authority), v.facts(t), v.annex(t)
+	s.Lead, s.Facts, s.Annex = v.lead(t, s.Authority, page), v.facts(t), v.annex(t)
+	if s.Brief = page.Brief; s.Brief {
+		s.Footnote = t.Text("certificate.brief_footnote")
+		if sum, ok := v.Value(tlog.FieldManifestSHA256); ok { // it ties the page to the files without an annex
+			s.Facts = append(s.Facts, Row{Name: t.Field(tlog.FieldManifestSHA256), Value: Printable(sum), Digest: true})
+		}
+	}
 	if s.Check = page.Check.words(t, v.Number); page.Contents != nil {
 		const afterTitle = 2
 		s.Facts, s.Items = slices.Insert(s.Facts, afterTitle, t.ContentsRows(page.Contents)...), t.itemList(page.Contents)
@@ -88,8 +96,28 @@ func SheetOf(v *Verified, page Page) (*Sheet, error) {
 	if page.Successor != "" {
 		s.Warnings = append(s.Warnings, t.Text("certificate.succession", "code", v.Authority, "year", strconv.Itoa(page.Since), "successor", clip.Fit(page.Successor, faceName)))
 	}
+	if page.NoItems {
+		s.Items = Section{}
+	}
+	if page.NoProof {
+		s.Annex = nil
+		return s, nil
+	}
 	s.CodeTexts, err = codeTexts(v.raw)
 	return s, err
+}
+
+// points returns the size of type at which a browser keeps the face on one page. A page has no script that could measure it.
+func (s *Sheet) points() float64 {
+	const usual, roomBytes = 11, 680 // the bytes of UTF-8 are a fair measure of width
+	size := 3*len(s.Authority) + 4*len(s.Title) + len(s.Lead)
+	for _, row := range s.Facts {
+		size += len(row.Value)
+	}
+	for _, text := range s.Warnings {
+		size += 60 + len(text)
+	}
+	return math.Round(10*usual*math.Pow(min(1, roomBytes/float64(size)), 0.31)) / 10
 }
 
 // registrantName returns the name of the registrant without its account.
@@ -101,7 +129,7 @@ func registrantName(field string) string {
 }
 
 // lead is the sentence that a reader takes along.
-func (v *Verified) lead(t *Texts, authority string) string {
+func (v *Verified) lead(t *Texts, authority string, page Page) string {
 	hidden := "(" + t.Text("certificate.hidden") + ")"
 	registrant, title := hidden, hidden
 	if s, ok := v.Value(tlog.FieldRegistrant); ok {
@@ -111,11 +139,16 @@ func (v *Verified) lead(t *Texts, authority string) string {
 		title = clip.Fit(s, faceTitle)
 	}
 	payload := ""
-	if v.PayloadFiles >= 0 {
+	switch {
+	case page.Brief && page.Contents != nil && page.Contents.Items > 0:
+		payload = t.Text("certificate.lead_items", "items", strconv.Itoa(page.Contents.Items))
+	case v.PayloadFiles >= 0 && !page.Brief:
 		payload = t.Text("certificate.lead_payload", "files", strconv.FormatInt(v.PayloadFiles, 10), "bytes", strconv.FormatInt(v.PayloadBytes, 10))
 	}
 	accepted := ""
-	if v.Decision.Checked {
+	if v.Decision.Checked && page.Brief {
+		accepted = t.Text("certificate.brief_accepted")
+	} else if v.Decision.Checked {
 		accepted = t.Text("certificate.lead_accepted")
 	}
 	return t.Text("certificate.lead", "registrant", registrant, "title", title, "payload", payload, "accepted", accepted,

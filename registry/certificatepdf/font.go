@@ -45,17 +45,17 @@ func (f *font) has(r rune) bool {
 
 // FontPath returns the file of a Chinese TrueType font below dirs, or [ErrNoFont].
 func FontPath(dirs []string) (string, error) {
-	f, err := findFont(dirs)
+	f, err := findFont(dirs, false)
 	if err != nil {
 		return "", err
 	}
 	return f.path, nil
 }
 
-// findFont returns a Chinese font below dirs, in the style of official documents (宋体) if there is one. What cannot be read is skipped.
-func findFont(dirs []string) (*font, error) {
+// findFont returns a Chinese font below dirs, in 黑体 or else 宋体 as sans says, if there is one. What cannot be read is skipped.
+func findFont(dirs []string, sans bool) (*font, error) {
 	paths := FontFiles(dirs)
-	slices.SortStableFunc(paths, func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })
+	slices.SortStableFunc(paths, func(a, b string) int { return cmp.Compare(rank(a, sans), rank(b, sans)) })
 	for _, path := range paths {
 		var err error
 		f := &font{path: path, file: firstFace(path)}
@@ -84,9 +84,12 @@ func firstFace(path string) []byte {
 	return content
 }
 
-func rank(path string) int {
+func rank(path string, sans bool) int {
 	name := strings.ToLower(filepath.Base(path))
 	preferred := []string{"simsun.", "song", "gbsn", "simfang", "uming", "wqy", "simhei", "msyh."}
+	if sans { // in the order of the page's style sheet
+		preferred = append([]string{"wqy-microhei", "wqy", "msyh.", "simhei"}, preferred...)
+	}
 	if i := slices.IndexFunc(preferred, func(part string) bool { return strings.Contains(name, part) }); i >= 0 {
 		return i
 	}

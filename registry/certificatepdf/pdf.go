@@ -1,4 +1,4 @@
-// Package certificatepdf prints a certificate as a PDF: one A4 page, and an annex with the proof. It embeds the characters that it uses of an
+// Package certificatepdf prints a certificate as a PDF: one A4 page, and its annexes. It embeds the characters that it uses of an
 // installed font. It is apart from package certificate so that the offline verifier stays small.
 package certificatepdf
 
@@ -29,7 +29,7 @@ func Render(w io.Writer, v *certificate.Verified, page certificate.Page, fontDir
 	if err != nil {
 		return err
 	}
-	f, err := findFont(fontDirs)
+	f, err := findFont(fontDirs, s.Brief)
 	if err != nil {
 		return err
 	}
@@ -116,7 +116,9 @@ func (d document) face(s *certificate.Sheet) {
 		d.paragraph(text, style{13 * scale, 8 * scale, "C"}, pageWidth-faceMargin-80, 80)
 	}
 	d.SetTextColor(70, 70, 70)
-	d.SetY(266)
+	if d.SetY(266); s.Brief { // it has a line more
+		d.SetY(263.5)
+	}
 	d.paragraph(s.Footnote, style{8, 4.2, "L"}, faceMargin, width)
 	d.SetTextColor(0, 0, 0)
 }
@@ -238,7 +240,9 @@ func (d document) cell(lines []string, s style, left, top, width, height float64
 }
 
 func (d document) annex(s *certificate.Sheet) {
-	d.SetAutoPageBreak(true, annexMargin)
+	if d.SetAutoPageBreak(true, annexMargin); len(s.Annex) == 0 {
+		return
+	}
 	d.AddPage()
 	d.paragraph(s.AnnexTitle, style{14, 8, "L"}, annexMargin, pageWidth-2*annexMargin)
 	for _, section := range s.Annex {
@@ -260,9 +264,12 @@ func (d document) section(s certificate.Section, names float64) {
 	}
 }
 
-// codes draws the QR codes, two in a row.
+// codes draws the QR codes. Three in a row keep those of a time-stamped certificate on one page.
 func (d document) codes(s *certificate.Sheet) error {
-	const side, step = 68.0, 78.0
+	perRow, side, step, left, across := 2, 68.0, 78.0, annexMargin+8, 86.0
+	if s.Brief {
+		perRow, side, step, left, across = 3, 52, 59, annexMargin, 59
+	}
 	for i, text := range s.CodeTexts {
 		if i == 0 {
 			d.AddPage()
@@ -273,11 +280,11 @@ func (d document) codes(s *certificate.Sheet) error {
 		if err != nil {
 			return fmt.Errorf("QR code: %w", err)
 		}
-		if i%2 == 0 {
+		if i%perRow == 0 {
 			d.room(side)
 		}
-		d.drawCode(code, annexMargin+8+float64(i%2)*(step+8), d.GetY(), side)
-		if i%2 == 1 {
+		d.drawCode(code, left+float64(i%perRow)*across, d.GetY(), side)
+		if i%perRow == perRow-1 {
 			d.Ln(step)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"dengbei/registry/certificate"
+	"dengbei/registry/item"
 	"dengbei/registry/page"
 	"dengbei/registry/tlog"
 )
@@ -47,7 +48,7 @@ func TestDamagedFontsAreSkipped(t *testing.T) {
 }
 
 func TestTheFaceIsOnePage(t *testing.T) {
-	f, err := findFont(FontDirs())
+	f, err := findFont(FontDirs(), true)
 	if err != nil {
 		t.Skip(err)
 	}
@@ -57,8 +58,9 @@ func TestTheFaceIsOnePage(t *testing.T) {
 			v.Fields[i].Value = "𠮷" + long
 		}
 	}
-	for _, lang := range certificate.Languages() {
-		s, err := certificate.SheetOf(v, certificate.Page{Lang: lang, Title: long, Authority: long, Successor: long, Ended: "cancelled",
+	for _, p := range []certificate.Page{{Lang: "zh-CN"}, {Lang: "en"}, {Lang: "zh-CN", Brief: true}, {Lang: "en", Brief: true}} {
+		lang := p.Lang
+		s, err := certificate.SheetOf(v, certificate.Page{Lang: lang, Brief: p.Brief, Title: long, Authority: long, Successor: long, Ended: "cancelled",
 			Changes: &page.Later{{Kind: "purged"}, {Kind: "amended", Detail: v.Number}, {Kind: "destroyed"}}})
 		if err != nil {
 			t.Fatal(err)
@@ -78,5 +80,32 @@ func TestTheFaceIsOnePage(t *testing.T) {
 	var pdf bytes.Buffer
 	if err := Render(&pdf, v, certificate.Page{}, FontDirs()); err != nil || !bytes.Contains(pdf.Bytes(), []byte("/EmbeddedFile")) || pdf.Len() > 1<<20 {
 		t.Errorf("Render wrote %d bytes, %v; want the certificate attached, and only a part of the font", pdf.Len(), err)
+	}
+}
+
+func TestAnnexesComeOnRequest(t *testing.T) {
+	if _, err := FontPath(FontDirs()); err != nil {
+		t.Skip(err)
+	}
+	contents := &item.Contents{Items: 15, Rows: []item.Row{{Code: "J019-0001", Title: "通知"}}}
+	for _, tt := range []struct {
+		brief bool
+		asked []string
+		pages int
+	}{{true, nil, 1}, {true, []string{"items"}, 2}, {true, []string{"proof"}, 3}, {true, []string{"all"}, 4}, {false, []string{"none"}, 1}, {false, nil, 4}} {
+		for _, lang := range certificate.Languages() {
+			var pdf bytes.Buffer
+			p := certificate.Page{Lang: lang, Brief: tt.brief, Contents: contents}
+			if err := errors.Join(p.ChooseAnnexes(tt.asked), Render(&pdf, golden(t), p, FontDirs())); err != nil {
+				t.Fatal(err)
+			}
+			if pages := bytes.Count(pdf.Bytes(), []byte("/Type /Page\n")); pages != tt.pages || !bytes.Contains(pdf.Bytes(), []byte("/EmbeddedFile")) {
+				t.Errorf("%s, %+v: %d pages, or no certificate file", lang, tt, pages)
+			}
+		}
+	}
+	s, err := certificate.SheetOf(golden(t), certificate.Page{Brief: true, Contents: contents})
+	if err != nil || !strings.Contains(s.Lead, "，共 15 件，") || strings.Contains(s.Lead, "字节") || strings.Contains(s.Lead, "（各") {
+		t.Errorf("the main sentence is %q, %v; want the items, and neither bytes nor a disclaimer", s.Lead, err)
 	}
 }
