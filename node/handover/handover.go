@@ -38,6 +38,7 @@ func In(divisions *registry.DivisionTable, s *nodepb.Submission, unit *nodepb.Un
 		Receiver: form.Party{Unit: cmp.Or(s.GetArchiveName(), receiver), Reviewer: s.GetDeciderName(), Checks: form.ChecksWith(s.GetHandover().GetChecks())},
 		Receipt:  s.GetReceiptNumber(), Received: at(s.GetReceivedAtMillis()).In(beijing.Zone).Format(time.DateTime),
 		Later: slices.Concat(ofUnit, ofCentre, Later(s.GetHandover().GetLater())),
+		Brief: s.GetHandover() == nil || s.GetHandover().GetBrief(),
 	}
 	if s.GetDecidedBy() != "" || len(s.GetNumbers()) > 0 {
 		h.Receiver.Conclusion = texts.Text("state." + strings.ToLower(s.GetState()))

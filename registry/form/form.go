@@ -26,10 +26,22 @@ const (
 	Digests    Kind = "digests"    // 电子档案数字摘要
 	Backup     Kind = "backup"     // 电子文件和数字档案备份情况表及续表
 	Inspection Kind = "inspection" // 档案备份数据移交、接收检验表
+	Lists      Kind = "lists"      // annex of brief forms: all that they abridge, and the items
 )
 
-// Kinds returns all forms in the order in which they are printed.
+// Kinds returns the four forms in the order in which they are printed.
 func Kinds() []Kind { return []Kind{Transfer, Digests, Backup, Inspection} }
+
+// Forms returns all that a hand-over has, and those that are printed unless others are asked for. The usual brief forms take two pages.
+func (h *Handover) Forms() (all, usual []Kind) {
+	if all, usual = Kinds(), []Kind{Transfer, Digests}; h.Custody != nil {
+		all, usual = []Kind{Transfer, Inspection}, []Kind{Transfer}
+	}
+	if !h.Brief {
+		return all, all
+	}
+	return append(all, Lists), usual
+}
 
 // Handover is one delivery as far as it is known. A zero value is unknown, and blank on paper.
 type Handover struct {
@@ -57,6 +69,8 @@ type Handover struct {
 	Custody   *Custody  // nil unless it is a transfer to the archive
 
 	Later paper.Later `json:",omitempty"`
+	// Brief keeps each sheet of the usual forms on one page. Without it they print as releases up to 0.3 have printed them.
+	Brief bool `json:",omitempty"`
 }
 
 // Custody is what the transfer form of a transfer to the archive (移交进馆) has beyond that of a delivery.
@@ -108,6 +122,9 @@ type Check struct {
 	Name   fournature.Message
 	Nature fournature.Nature
 	Result fournature.Result
+
+	Carried   bool   `json:",omitempty"` // it passes by an officer's word at the registration, and was not looked at again
+	Statement string `json:",omitempty"` // date of the centre's standing statement that covers it, while it stays unchecked
 }
 
 // ChecksOf returns what an inspection looked at, with the word of an officer where it needed one, and what is left open.
@@ -115,15 +132,27 @@ func ChecksOf(r *fournature.Report) []Check {
 	var out []Check
 	for i := range r.Items {
 		item := &r.Items[i]
-		out = append(out, Check{item.ID, item.Name, item.Nature, item.Settled()})
+		out = append(out, Check{ID: item.ID, Name: item.Name, Nature: item.Nature, Result: item.Settled(), Statement: statementOf(item)})
 	}
 	return out
+}
+
+func statementOf(item *fournature.ItemResult) string {
+	for _, f := range item.Findings {
+		if f.Code == "standing_statement" && item.Settled() == fournature.Open {
+			return f.Params["date"]
+		}
+	}
+	return ""
 }
 
 // verdict sums up what one party found of one nature.
 type verdict struct {
 	result     fournature.Result // the worst of what was looked at, "" if nothing was
 	done, open int
+
+	carried, covered int      // of done, and beside open
+	statements       []string // dates
 }
 
 func (p *Party) verdict(n fournature.Nature) (v verdict) {
@@ -131,8 +160,14 @@ func (p *Party) verdict(n fournature.Nature) (v verdict) {
 	for _, c := range p.Checks {
 		switch {
 		case c.Nature != n || c.Result == fournature.Skip:
+		case c.Statement != "":
+			if v.covered++; !slices.Contains(v.statements, c.Statement) {
+				v.statements = append(v.statements, c.Statement)
+			}
 		case slices.Contains(order, c.Result):
-			v.done++
+			if v.done++; c.Carried {
+				v.carried++
+			}
 			v.result = slices.MaxFunc([]fournature.Result{v.result, c.Result}, func(a, b fournature.Result) int {
 				return cmp.Compare(slices.Index(order, a), slices.Index(order, b))
 			})
@@ -152,12 +187,29 @@ func Gigabytes(n int64) string {
 	return fmt.Sprintf("%d.%03d", m/1000, m%1000)
 }
 
+// What a result rests on stands beside it, under keys that readers of earlier releases pass over.
+const carriedKey, statementKey = " carried", " statement"
+
+// ResultsOf returns checks as they are kept and sent, for [ChecksWith].
+func ResultsOf[R ~string](checks []Check) map[string]R {
+	results := map[string]R{}
+	for _, c := range checks {
+		if results[c.ID] = R(c.Result); c.Carried {
+			results[c.ID+carriedKey] = R(c.Result)
+		} else if c.Statement != "" {
+			results[c.ID+statementKey] = R(c.Statement)
+		}
+	}
+	return results
+}
+
 // ChecksWith returns the checks that have some results, by the IDs of their items.
 func ChecksWith[R ~string](results map[string]R) (checks []Check) {
 	for _, i := range fournature.Items() {
 		if result, ok := results[i.ID]; ok {
 			name := fournature.Message{Zh: i.Name(fournature.LangZh), En: i.Name(fournature.LangEn)}
-			checks = append(checks, Check{ID: i.ID, Name: name, Nature: i.Nature(), Result: fournature.Result(result)})
+			checks = append(checks, Check{ID: i.ID, Name: name, Nature: i.Nature(), Result: fournature.Result(result),
+				Carried: results[i.ID+carriedKey] != "", Statement: string(results[i.ID+statementKey])})
 		}
 	}
 	return checks

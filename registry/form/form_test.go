@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -44,6 +45,7 @@ func handover() *form.Handover {
 	}
 }
 
+// The golden pages are those of release 0.3: what was signed then prints the same.
 func TestPagesAreAsBefore(t *testing.T) {
 	for _, lang := range form.Languages() {
 		var page bytes.Buffer
@@ -110,6 +112,49 @@ func TestChecksAreSettled(t *testing.T) {
 	item := fournature.ItemResult{ID: "4-7", Result: fournature.Open, Confirmations: []fournature.Confirmation{{Result: fournature.Fail}}}
 	if checks := form.ChecksOf(&fournature.Report{Items: []fournature.ItemResult{item}}); checks[0].Result != fournature.Fail {
 		t.Errorf("result = %s; want %s", checks[0].Result, fournature.Fail)
+	}
+}
+
+func printed(t *testing.T, h *form.Handover, forms ...form.Kind) string {
+	t.Helper()
+	var page strings.Builder
+	if err := form.Render(&page, h, "en", forms...); err != nil {
+		t.Fatal(err)
+	}
+	return page.String()
+}
+
+func TestBriefFormsAbridgeOnlyWhatTheirAnnexHas(t *testing.T) {
+	const note = "This page abridges"
+	h := handover()
+	h.Brief, h.Bytes, h.Packages[0].Bytes, h.Contents[0].Bytes = true, 1200, 1200, 300
+	all, usual := h.Forms()
+	if page := printed(t, h, usual...); strings.Count(page, "<section") != 2 || strings.Contains(page, note) {
+		t.Errorf("the usual forms are not two whole sheets: %s", page)
+	}
+	if page := printed(t, h, all...); strings.Contains(page, "0.000") || !strings.Contains(page, "1.2 kB (1200 bytes)") {
+		t.Errorf("small sizes are not readable: %s", page)
+	}
+	h.Name = strings.Repeat("档", 300)
+	h.Packages = append(slices.Repeat(h.Packages, 40), form.Package{Content: "the last package"})
+	short, annex := printed(t, h, usual...), printed(t, h, form.Lists)
+	if strings.Count(short, note) != 2 || strings.Contains(short, "the last package") {
+		t.Errorf("the usual forms are not abridged, or do not say so: %s", short)
+	}
+	for _, want := range []string{"<td colspan=\"3\">" + h.Name, "the last package", h.Contents[0].Title} {
+		if !strings.Contains(annex, want) {
+			t.Errorf("the annex lacks %.40q", want)
+		}
+	}
+}
+
+func TestCoveredCheckIsNeverPassed(t *testing.T) {
+	cited := []fournature.Finding{{Code: "standing_statement", Params: map[string]string{"date": "2027-01-05"}}}
+	checks := form.ChecksOf(&fournature.Report{Items: []fournature.ItemResult{{ID: "4-2", Result: fournature.Open, Findings: cited}}})
+	h := &form.Handover{Brief: true, Receiver: form.Party{Checks: form.ChecksWith(form.ResultsOf[string](checks))}}
+	page := printed(t, h, form.Transfer, form.Inspection)
+	if strings.Count(page, "not checked, covered by the centre&#39;s standing statement of 2027-01-05") != 2 || strings.Contains(page, "passed") {
+		t.Errorf("want it not checked on both forms: %s", page)
 	}
 }
 

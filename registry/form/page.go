@@ -1,6 +1,7 @@
 package form
 
 import (
+	"cmp"
 	"embed"
 	"errors"
 	"fmt"
@@ -11,7 +12,9 @@ import (
 	"strings"
 
 	"dengbei/registry/fournature"
+	"dengbei/registry/internal/clip"
 	"dengbei/registry/locale"
+	paper "dengbei/registry/page"
 )
 
 //go:embed page.html
@@ -51,7 +54,7 @@ func Render(w io.Writer, h *Handover, lang string, forms ...Kind) error {
 		return fmt.Errorf("forms: %w", err)
 	}
 	for _, k := range forms {
-		if !slices.Contains(Kinds(), k) {
+		if !slices.Contains(Kinds(), k) && k != Lists {
 			return fmt.Errorf("forms: no form %.20q", k)
 		}
 	}
@@ -72,6 +75,46 @@ type page struct {
 	Lang  string
 	H     *Handover
 	Forms []Kind
+
+	Abridged bool // H lacks something that [Lists] has
+}
+
+// Short returns the page for a sheet of the usual forms, with no more than fits on it.
+func (p page) Short() page {
+	if !p.H.Brief {
+		return p
+	}
+	const numbers, packages, records = 6, 4, 8
+	h := *p.H
+	fit := func(n int, texts ...*string) {
+		for _, s := range texts {
+			p.Abridged, *s = p.Abridged || clip.Fit(*s, n) != *s, clip.Fit(*s, n)
+		}
+	}
+	fit(80, &h.Name, &h.Content)
+	fit(44, &h.Sender.Unit, &h.Receiver.Unit, &h.Retention)
+	fit(24, &h.Fonds, &h.Years, &h.Carriers)
+	fit(16, &h.Medium)
+	h.Numbers, h.Packages = first(h.Numbers, numbers, &p.Abridged), first(h.Packages, packages, &p.Abridged)
+	for i := range h.Packages {
+		fit(40, &h.Packages[i].Content)
+	}
+	if h.Custody != nil {
+		c := *h.Custody
+		fit(100, &c.Agreement, &c.Reason, &c.Disclosure, &c.Reclassification)
+		c.Records, h.Custody = first(c.Records, records, &p.Abridged), &c
+		for i := range c.Records {
+			fit(50, &c.Records[i].Title)
+		}
+	}
+	p.H = &h
+	return p
+}
+
+// first returns a copy of the first n of a list, and sets abridged if it has more.
+func first[T any](list []T, n int, abridged *bool) []T {
+	*abridged = *abridged || len(list) > n
+	return slices.Clone(list[:min(len(list), n)])
 }
 
 // T returns a text that has no places to fill in.
@@ -85,19 +128,24 @@ func (page) Count(n int) string {
 	return strconv.Itoa(n)
 }
 
-// Volume is bytes in GB, and exactly.
+// Volume is bytes rounded, and exactly.
 func (p page) Volume(n int64) string {
 	if n == 0 {
 		return ""
 	}
-	return p.t.text("volume", "gb", Gigabytes(n), "bytes", strconv.FormatInt(n, 10))
+	return p.t.text("volume", "size", p.size(n, Gigabytes(n)+" GB"), "bytes", strconv.FormatInt(n, 10))
 }
 
-// GB is the number alone, for columns that name the unit.
-func (page) GB(n int64) string { return Gigabytes(n) }
+// GB and MB are for columns. Those of the earlier layout name the unit in their heading.
+func (p page) GB(n int64) string { return p.size(n, Gigabytes(n)) }
+func (p page) MB(n int64) string { return p.size(n, fmt.Sprintf("%.3f", float64(n)/1e6)) }
 
-// MB is for single items, most of which would have 0.000 GB.
-func (page) MB(n int64) string { return fmt.Sprintf("%.3f", float64(n)/1e6) }
+func (p page) size(n int64, earlier string) string {
+	if p.H.Brief {
+		return paper.Size(uint64(n))
+	}
+	return earlier
+}
 
 // Parties returns the sender and the receiver.
 func (p page) Parties() []*Party { return []*Party{&p.H.Sender, &p.H.Receiver} }
@@ -110,16 +158,21 @@ func (page) Natures() []fournature.Nature {
 // Verdict says what a party found of one nature, and how much of it nobody has looked at; blank for a sender who looked at nothing.
 func (p page) Verdict(party *Party, n fournature.Nature) string {
 	v := party.verdict(n)
-	if v.result == "" && v.open > 0 && party == &p.H.Receiver {
-		return p.t.text("verdict.unchecked", "n", strconv.Itoa(v.open))
-	} else if v.result == "" {
-		return ""
+	var said []string
+	say := func(key string, count int) {
+		if count > 0 {
+			said = append(said, p.t.text(key, "n", strconv.Itoa(count), "date", strings.Join(v.statements, ", ")))
+		}
 	}
-	s := p.t.text("verdict."+string(v.result), "n", strconv.Itoa(v.done))
-	if v.open > 0 {
-		s += p.t.text("verdict.open", "n", strconv.Itoa(v.open))
+	say("verdict."+string(v.result), v.done)
+	say("verdict.carried", v.carried)
+	if v.done > 0 {
+		say("verdict.open", v.open)
+	} else if party == &p.H.Receiver {
+		say("verdict.unchecked", v.open)
 	}
-	return s
+	say("verdict.covered", v.covered)
+	return strings.Join(said, p.t["semicolon"])
 }
 
 // checkRow is an item of the inspection with the result of either party.
@@ -135,6 +188,11 @@ func (p page) Checks() []checkRow {
 				rows, i = append(rows, checkRow{ID: c.ID, Name: c.Name.In(p.Lang)}), len(rows)
 			}
 			result := p.t["result."+string(c.Result)]
+			if c.Carried {
+				result = p.t["result.carried"]
+			} else if c.Statement != "" {
+				result = p.t.text("result.covered", "date", c.Statement)
+			}
 			if side == 0 {
 				rows[i].Sender = result
 			} else {
@@ -142,7 +200,10 @@ func (p page) Checks() []checkRow {
 			}
 		}
 	}
-	return rows
+	skipped := p.t["result."+string(fournature.Skip)]
+	return slices.DeleteFunc(rows, func(r checkRow) bool { // so that the signatures stay on the sheet
+		return p.H.Brief && cmp.Or(r.Sender, skipped) == skipped && cmp.Or(r.Receiver, skipped) == skipped
+	})
 }
 
 // Omitted says how many rows the continuation sheet leaves out.
