@@ -1,4 +1,4 @@
-// Package recipient takes restored files from a node and writes them to a directory or a tar stream. It believes nothing that it is told: a
+// Package recipient takes restored files from a node and writes them to a directory or an archive. It believes nothing that it is told: a
 // file counts once its bytes have the digests that were certified. A directory takes up what an earlier run left of the same restore,
 // gives safe names to files whose own it cannot hold, and can be read back.
 package recipient

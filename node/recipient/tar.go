@@ -18,24 +18,39 @@ var errSent = errors.New("a part of it stands in the archive already, which ends
 
 // NewTar returns a recipient that writes a tar archive in the PAX format to w. Nobody takes one for whole that Finish did not end.
 func NewTar(w io.Writer, layout Layout, alone string) *Recipient {
-	return newRecipient(&archive{w: tar.NewWriter(w), alone: alone != "" && layout == Records}, layout, alone)
+	return newRecipient(&archive{w: tarFormat{tar.NewWriter(w)}, alone: alone != "" && layout == Records}, layout, alone)
+}
+
+// format writes the entries of an archive.
+type format interface {
+	io.WriteCloser
+	// create begins an entry, and returns the name that it has in the archive.
+	create(name string, it *Item) (string, error)
+}
+
+type tarFormat struct{ *tar.Writer }
+
+func (t tarFormat) create(name string, it *Item) (string, error) {
+	return name, t.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: name, Size: it.SizeBytes, Mode: int64(it.Mode&0o755 | 0o600),
+		ModTime: it.ModifiedAt, Format: tar.FormatPAX})
 }
 
 type archive struct {
-	w     *tar.Writer
-	alone bool // one record's own bag, which has its lists
+	w     format
+	entry string // name of the one that began last
+	alone bool   // one record's own bag, which has its lists
 	begun bool
 	list  *os.File
 	named bool // list still has its name: Windows removes no open file
 }
 
-func (a *archive) begin(name string, it *Item) error {
+func (a *archive) begin(name string, it *Item) (err error) {
 	if a.begun { // the line broke, and it goes on
 		return nil
 	}
 	a.begun = true
-	return a.w.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: name, Size: it.SizeBytes, Mode: int64(it.Mode&0o755 | 0o600),
-		ModTime: it.ModifiedAt, Format: tar.FormatPAX})
+	a.entry, err = a.w.create(name, it)
+	return err
 }
 
 func (a *archive) write(b []byte) error {
@@ -43,9 +58,9 @@ func (a *archive) write(b []byte) error {
 	return err
 }
 
-func (a *archive) commit(name string, _ *Item) (string, error) {
+func (a *archive) commit(string, *Item) (string, error) {
 	a.begun = false
-	return name, a.w.Flush()
+	return a.entry, nil
 }
 
 func (a *archive) drop() error { return errSent }
@@ -87,7 +102,7 @@ func (a *archive) finish(tags []intake.TagFile) error {
 }
 
 func (a *archive) add(name string, size int64, content io.Reader) error {
-	err := a.w.WriteHeader(&tar.Header{Typeflag: tar.TypeReg, Name: name, Size: size, Mode: 0o644, Format: tar.FormatPAX})
+	_, err := a.w.create(name, &Item{SizeBytes: size, Mode: 0o644})
 	if err == nil {
 		_, err = io.Copy(a.w, content)
 	}

@@ -1,0 +1,50 @@
+package recipient
+
+import (
+	"archive/zip"
+	"cmp"
+	"io"
+	"path"
+	"strings"
+	"time"
+
+	"dengbei/registry/intake"
+	"dengbei/registry/restored"
+)
+
+// NewZip is [NewTar] for a ZIP file, which has its directory only after Finish. Names are UTF-8, and sizes beyond 4 GiB ZIP64. A file that
+// Windows could not unpack under its own name gets a safe one.
+func NewZip(w io.Writer, layout Layout) *Recipient {
+	z := &zipFormat{file: zip.NewWriter(w), placed: map[string]string{".": "."}, taken: map[string]bool{}}
+	return newRecipient(&archive{w: z}, layout, "")
+}
+
+type zipFormat struct {
+	io.Writer // of the entry that began last
+	file      *zip.Writer
+	placed    map[string]string // where each file and directory lies, by the path that was asked for
+	taken     map[string]bool   // the values of placed in upper case, as Windows compares them
+}
+
+func (z *zipFormat) create(name string, it *Item) (_ string, err error) {
+	name = z.place(name)
+	z.Writer, err = z.file.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, Modified: cmp.Or(it.ModifiedAt, time.Now())})
+	return name, err
+}
+
+func (z *zipFormat) place(wanted string) string {
+	if actual, ok := z.placed[wanted]; ok {
+		return actual
+	}
+	dir, name := z.place(path.Dir(wanted)), path.Base(wanted)
+	actual, refused := path.Join(dir, name), intake.PathWarnings(name) != nil
+	for _, safe := range restored.SafeNames(name) {
+		if refused || z.taken[strings.ToUpper(actual)] {
+			actual, refused = path.Join(dir, safe), false
+		}
+	}
+	z.placed[wanted], z.taken[strings.ToUpper(actual)] = actual, true
+	return actual
+}
+
+func (z *zipFormat) Close() error { return z.file.Close() }
