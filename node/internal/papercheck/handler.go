@@ -141,8 +141,12 @@ func (h *Handler) serveReportPage(w http.ResponseWriter, r *http.Request, raw []
 		}
 		page.Changes = new(rpc.LaterOf(standing.Events(x.Number)))
 	}
+	var paper strings.Builder
+	if err := certificate.RenderReportHTML(&paper, report, page); err != nil {
+		return err
+	}
 	h.secure(w)
-	return certificate.RenderReportHTML(w, report, page)
+	return Page{Texts: textsOf(r)}.renderAbove(w, paper.String())
 }
 
 // refuseHolder says why there is no answer, and what to do: on the page, or to a program in every language.

@@ -4,6 +4,7 @@ import (
 	_ "embed"
 	"html/template"
 	"io"
+	"strings"
 	"time"
 
 	"dengbei/node/internal/beijing"
@@ -29,3 +30,13 @@ func (Page) Now() string { return time.Now().In(beijing.Zone).Format("2006-01-02
 
 // Render writes the page.
 func (p Page) Render(w io.Writer) error { return pageTemplate.Execute(w, p) }
+
+// renderAbove writes a paper with the console's tools above it.
+func (p Page) renderAbove(w io.Writer, paper string) error {
+	var tools strings.Builder
+	if err := pageTemplate.ExecuteTemplate(&tools, "tools", p); err != nil {
+		return err
+	}
+	_, _ = io.WriteString(w, strings.Replace(paper, "<body>", "<body>"+tools.String(), 1)) // whoever has gone away needs no answer
+	return nil
+}

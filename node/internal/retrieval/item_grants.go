@@ -169,13 +169,36 @@ func (s *Service) describeItems(ctx context.Context, v *nodepb.Use) {
 	}
 }
 
-// describeRecords does the same for the records that a request names.
-func (s *Service) describeRecords(ctx context.Context, v *nodepb.Use) {
+// describeRecords does the same for the first records that a request names.
+func (s *Service) describeRecords(ctx context.Context, v *nodepb.Use, most int) {
 	v.Titles = map[string]string{}
-	for _, number := range v.GetRequest().GetSelection().GetNumbers() {
+	numbers := v.GetRequest().GetSelection().GetNumbers()
+	for _, number := range numbers[:min(len(numbers), most)] {
 		if rec, err := s.recordWithItems(ctx, number); err == nil && !registry.Blocked(rec) {
-			title, _, _ := recordinfo.TitleOf(s.keys, rec)
-			v.Titles[number] = call.Clip(title, 600)
+			v.Titles[number] = s.titleOf(rec)
 		}
 	}
+}
+
+// titleOf is empty for a blocked record.
+func (s *Service) titleOf(rec *registrypb.Record) string {
+	if registry.Blocked(rec) {
+		return ""
+	}
+	title, _, _ := recordinfo.TitleOf(s.keys, rec)
+	return call.Clip(title, 600)
+}
+
+// plannedTitles is how many records a restore's plan names.
+const plannedTitles = 20
+
+// titles returns those of the first records of a selection, by number. The restore reports a record that cannot be read.
+func (s *Service) titles(records []uint64, most int) map[string]string {
+	titles := map[string]string{}
+	for _, seq := range records[:min(len(records), most)] {
+		if rec, err := s.ledger.State().RecordBySeq(seq); err == nil {
+			titles[rec.GetNumber()] = s.titleOf(rec)
+		}
+	}
+	return titles
 }

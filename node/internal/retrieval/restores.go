@@ -380,6 +380,9 @@ func (s UsesServer) Restore(req *nodepb.RestoreRequest, stream nodepb.Uses_Resto
 	if !g.partly() {
 		start.Files, start.SizeBytes = found.files, found.sizeBytes
 	}
+	for number, title := range s.titles(found.records, 1) {
+		start.FirstNumber, start.FirstTitle = number, title
+	}
 	if start.DifferingConversions, err = s.records.DifferingConversions(found.records); err != nil {
 		return err
 	}
@@ -715,7 +718,7 @@ func (s UsesServer) Plan(ctx context.Context, req *nodepb.RestoreRequest) (*node
 		return nil, err
 	}
 	plan := &nodepb.RestorePlan{Records: uint64(len(found.records)), Files: found.files, SizeBytes: found.sizeBytes}
-	if len(found.records) == 0 {
+	if plan.Titles = s.titles(found.records, plannedTitles); len(found.records) == 0 {
 		return plan, nil
 	}
 	if g.partly() {

@@ -338,6 +338,9 @@ func (s UsesServer) List(ctx context.Context, req *nodepb.ListUsesRequest) (*nod
 		}
 		return true
 	})
+	for _, v := range reply.GetUses() {
+		s.describeRecords(ctx, v, 1)
+	}
 	return reply, errors.Join(err, ctx.Err())
 }
 
@@ -349,7 +352,7 @@ func (s UsesServer) Show(ctx context.Context, req *nodepb.ShowUseRequest) (*node
 	}
 	v, _ := s.shownUse(rpc.CallerOf(ctx).Subject, u.Use)
 	s.describeItems(ctx, v)
-	s.describeRecords(ctx, v)
+	s.describeRecords(ctx, v, use.MaxNumbers)
 	refunds, err := s.ledger.State().Refunds(u.Use)
 	if err != nil {
 		return nil, err
