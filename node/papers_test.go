@@ -91,7 +91,7 @@ func TestFormsPrintAsTheyWereSigned(t *testing.T) {
 	gone := c.Delivered(t, intake.Record{Title: "不宜公开"}, map[string]string{"丙.txt": "三"})
 	id := c.Transferred(t, kept.GetNumber(), gone.GetNumber())
 	transferForm := func() string {
-		r, err := transfer.Server{Service: c.services.Transfers}.Form(officer, &nodepb.TransferFormRequest{Id: id})
+		r, err := transfer.Server{Service: c.services.Transfers}.Form(officer, &nodepb.TransferFormRequest{Id: id, Forms: []string{"transfer", "inspection"}})
 		fixture.Must(t, err)
 		return string(r.GetPage())
 	}

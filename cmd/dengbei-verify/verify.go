@@ -258,8 +258,20 @@ func (out outcome) exit() int {
 	return exitHolds
 }
 
-// print writes one line for the certificate, and for files one line and one for each problem.
+// print writes one line for the certificate, and for files one line and one for each problem. Files that do not hold come first, so that
+// the first line answers the question.
 func (o *options) print(w io.Writer, out outcome) error {
+	first, second := o.printProof, o.printFiles
+	if out.filesErr != nil || out.files != nil && !out.files.Holds() {
+		first, second = second, first
+	}
+	if err := first(w, out); err != nil {
+		return err
+	}
+	return second(w, out)
+}
+
+func (o *options) printProof(w io.Writer, out outcome) error {
 	t := o.texts
 	var refused *certificate.RefusedError
 	text := ""
@@ -289,9 +301,14 @@ func (o *options) print(w io.Writer, out outcome) error {
 			}
 		}
 	}
+	return nil
+}
+
+func (o *options) printFiles(w io.Writer, out outcome) error {
 	if out.verified == nil || out.dir == "" {
 		return nil
 	}
+	t, text := o.texts, ""
 	switch {
 	case out.filesErr != nil:
 		text = t.Text("verify.files_unread", "dir", out.dir, "error", out.filesErr.Error())

@@ -27,6 +27,7 @@ var kinds = []kind{
 	{"0.2", "purges", (*storedNetwork).purges},
 	{"0.2", "volumes", (*storedNetwork).volumes},
 	{"0.2", "transfers", (*storedNetwork).transfers},
+	{"0.3", "papers", (*storedNetwork).papers},
 	{"0.3", "openings", (*storedNetwork).openings}, // of a transferred record
 	{"0.3", "assignments", (*storedNetwork).assignments},
 	{"0.3", "closures", (*storedNetwork).closures},

@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -220,6 +221,31 @@ func (c *storedNetwork) transfers() func() {
 		c.await(shown, "record", "transfer", "show", complete)
 		c.await(`{"items": 2}`, "record", "export", "--transfer", complete, "--layout", "bag", "-o", c.Path("transfer.zip"))
 		accept(signed)
+	}
+}
+
+// papers wants the forms of a submission and of a transfer to print as they were signed.
+func (c *storedNetwork) papers() func() {
+	id, numbers := c.submit(c.home, "printed", "--wait", "registered")
+	c.await(`{"state": "certified"}`, "item", "show", numbers[0]+"-0001")
+	var list struct{ Transfers []struct{ ID string } }
+	c.run(c.home, &list, "record", "transfer", "list")
+	complete := list.Transfers[len(list.Transfers)-1].ID // the oldest
+	signedParts := func() (parts []string) {
+		for _, args := range [][]string{{"submission", "form", id}, {"record", "transfer", "form", complete}} {
+			file := filepath.Join(c.t.TempDir(), "form.html")
+			c.run(c.home, nil, append(args, "-o", file)...)
+			page, err := os.ReadFile(file)
+			check(c.t, err)
+			parts = append(parts, string(page[:bytes.LastIndex(page, []byte("</section>"))]))
+		}
+		return parts
+	}
+	signed := signedParts()
+	return func() {
+		if got := signedParts(); !slices.Equal(got, signed) {
+			c.t.Errorf("the forms are\n%s\nwant\n%s", got, signed)
+		}
 	}
 }
 

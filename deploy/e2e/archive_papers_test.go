@@ -7,10 +7,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	cdpnetwork "github.com/chromedp/cdproto/network"
@@ -18,7 +20,11 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/xuri/excelize/v2"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/registry/certificate"
+	"dengbei/registry/form"
+	"dengbei/registry/tlog"
 )
 
 // delivered is a batch of thirty items with its papers.
@@ -75,7 +81,7 @@ func (w *walk) deliver(c *started) *delivered {
 
 func (w *walk) wantForms(c *started, d *delivered) {
 	w.t.Helper()
-	b := w.as(c, identity.Custodian, "submissions/"+d.submission+"/forms")
+	b := w.as(c, identity.Custodian, "submissions/"+d.submission+"/forms?part=all")
 	for _, text := range []string{"文件总数\t31", "件数\t30", "全宗号\t0056", "年度\t2024", "保管期限\t30 年、永久", "密级\t公开", "武汉市国家档案馆", "0056-WS·2024·D30-0030"} {
 		b.sees(text)
 	}
@@ -144,20 +150,59 @@ func (w *walk) scan(pdf string) string {
 
 func (w *walk) printPapers(c *started, d *delivered) {
 	w.wantForms(c, d)
-	w.b.sees("李静")
-	w.print("forms")
+	w.as(c, identity.Custodian, "submissions/"+d.submission+"/forms").sees("李静").until(`document.querySelector("#print").checkVisibility()`)
+	w.wantPages(w.print("forms"), 2)
+	w.b.click("[value=inspection]").sees("检验结论").click("#back").until(`location.pathname.endsWith(%q)`, d.submission)
 	w.as(c, identity.Registrar, "submissions/"+d.submission+"/report").sees("件数\t30").sees(deliveredUnit).until(`!document.body.innerText.includes("1 件")`)
 	w.print("report")
 	d.pdf = w.as(c, identity.Registrar, "records/"+d.number).click("[href$='certificate.pdf']").sees(localWarning).download("#anyway", "*.pdf")
-	d.link = w.scan(d.pdf)
-	w.as(c, identity.Registrar, "records/"+d.number).click(".main").sees(localWarning).sees("件数\t30").sees(firstItemTitle)
-	if printed := w.scan(w.print("certificate")); printed != d.link {
+	d.link = w.scan(w.wantPages(d.pdf, 1))
+	w.as(c, identity.Registrar, "records/"+d.number).click(".main").sees(localWarning).sees("件数\t30").sees("共 30 件")
+	if printed := w.scan(w.wantPages(w.print("certificate"), 1)); printed != d.link {
 		w.t.Errorf("the page leads to %s, and the PDF to %s", printed, d.link)
 	}
+	w.b.click("[value=items]").sees(firstItemTitle)
+	w.wantPages(w.print("certificate-items"), 2)
+	w.wantPages(w.b.click("#file").download("#anyway", "*.pdf"), 2)
 	w.as(c, identity.Registrar, "items?text=养老服务工作的通知").sees("共 1 件").look("search-filled")
 	d.proof = w.as(c, identity.Registrar, "items/"+d.number+"-0001").download("[href$='proof.txt']", "*.item-proof")
 	w.b.click("[href$='/proof']").sees(localWarning).sees("武汉市档案局")
 	d.itemLink = w.scan(w.print("item-proof"))
+	w.printLongest()
+}
+
+func (w *walk) wantPages(pdf string, want int) string {
+	w.t.Helper()
+	text, err := exec.Command("pdftotext", pdf, "-").Output()
+	if got := strings.Count(string(text), "\f"); err != nil || got != want || strings.Contains(string(text), "打印内容") {
+		w.t.Errorf("%s has %d pages, %v; want %d, without the tools above it", filepath.Base(pdf), got, err, want)
+	}
+	return pdf
+}
+
+// printLongest prints English papers, which are the longer ones, with more in every field than has room.
+func (w *walk) printLongest() {
+	long, number := strings.Repeat("档案", 200), "330100-2026-000017-3"
+	printed := func(name string, pages int, render func(io.Writer) error) {
+		var page strings.Builder
+		must(w.t, render(&page))
+		w.b.open("file://" + filepath.Join(lay(w.t, map[string]string{"paper.html": page.String()}), "paper.html"))
+		w.wantPages(w.print(name), pages)
+	}
+	v := &certificate.Verified{Number: number}
+	for id := range tlog.RegistrationFieldCount {
+		v.Fields = append(v.Fields, certificate.FieldValue{ID: tlog.FieldID(id), Disclosed: true, Value: strings.Repeat("0", 64)})
+	}
+	v.Fields[tlog.FieldTitle].Value, v.Fields[tlog.FieldRegistrant].Value = long, long
+	face := certificate.Page{Lang: "en", Brief: true, Authority: long, AuthorityNow: long, Ended: "cancelled", NoProof: true,
+		Check: certificate.Check{URL: "https://dengbei.example/verify", Code: "0000-0000-0000-0000"}}
+	printed("certificate-longest", 1, func(out io.Writer) error { return certificate.RenderHTML(out, v, face) })
+
+	party, sums := form.Party{Unit: long}, []digest.Digest{digest.Of(nil), digest.OfSM3(nil)}
+	h := &form.Handover{Brief: true, Name: long, Content: long, Fonds: long, Retention: long, Medium: long, Sender: party, Receiver: party,
+		Numbers: slices.Repeat([]string{number}, 200), Packages: slices.Repeat([]form.Package{{Content: long, Digests: sums}}, 200)}
+	_, usual := h.Forms()
+	printed("forms-longest", 2, func(out io.Writer) error { return form.Render(out, h, "en", usual...) })
 }
 
 // checkPaper is a member of the public with a phone.
@@ -188,6 +233,6 @@ func (w *walk) checkPaper(c *started, d *delivered) {
 			until(`document.querySelector("[name=files]").value`).click(".main")
 	}
 	with(d.pdf, "0002.txt").sees(deliveredTitle).sees("所选文件与登记的一致")
-	with(d.proof, "0002.txt").sees(firstItemTitle).sees("所选文件不在其中")
+	with(d.proof, "0002.txt").sees(firstItemTitle).until(`document.querySelector("h1.bad").innerText.includes("所选文件不在其中")`)
 	hides(deliveredUnit)
 }

@@ -3,11 +3,10 @@
 package e2e
 
 import (
-	"archive/tar"
-	"bytes"
+	"archive/zip"
 	"encoding/json"
 	"fmt"
-	"io"
+	"io/fs"
 	"maps"
 	"net/http"
 	"os"
@@ -258,20 +257,24 @@ func (s *shift) verify(t *testing.T) {
 		click(".main").sees(s.number).look("verification-report")
 }
 
-// wantRestored compares a tar archive with what was handed in.
-func (s *shift) wantRestored(t *testing.T, file, below string) {
-	content, err := os.ReadFile(file)
+// unzipped returns the files of a ZIP file by their names.
+func unzipped(t *testing.T, file string) map[string]string {
+	t.Helper()
+	z, err := zip.OpenReader(file)
 	must(t, err)
-	got := map[string]string{}
-	for r := tar.NewReader(bytes.NewReader(content)); ; {
-		h, err := r.Next()
-		if err == io.EOF {
-			break
-		}
-		text, unread := io.ReadAll(r)
-		must(t, err, unread)
-		got[h.Name] = string(text)
+	defer z.Close()
+	files := map[string]string{}
+	for _, f := range z.File {
+		content, err := fs.ReadFile(z, f.Name)
+		must(t, err)
+		files[f.Name] = string(content)
 	}
+	return files
+}
+
+// wantRestored compares a ZIP file with what was handed in.
+func (s *shift) wantRestored(t *testing.T, file, below string) {
+	got := unzipped(t, file)
 	for name, want := range s.files {
 		if got[below+name] != want {
 			t.Errorf("%s has not come back: %q", name, slices.Sorted(maps.Keys(got)))
@@ -289,7 +292,9 @@ func (s *shift) restore(t *testing.T) {
 	s.as(identity.Custodian, "uses?waiting=1").look("uses").click("td a").look("use").click("[value=approve]")
 	s.as(identity.Registrant, "records/"+s.number).click(linkToText).until(pageIsShown)
 	s.as(identity.Registrant, "uses/"+id).click(".main").look("restore-plan").press("[value=files]")
-	s.wantRestored(t, b.download(".main", "*.tar"), s.number+"/")
+	s.wantRestored(t, b.download(".main", s.number+" *.zip"), s.number+"/")
+	b.until(`!document.querySelector("[aria-busy]")`).press("[value=records]") // the form lives on after a download
+	s.wantRestored(t, b.download(".main", s.number+" *.zip"), s.number+"/data/")
 
 	// Without a request it takes two people, and no JavaScript.
 	b.do(emulation.SetScriptExecutionDisabled(true))
@@ -301,7 +306,7 @@ func (s *shift) restore(t *testing.T) {
 	b.do(emulation.SetScriptExecutionDisabled(false)).look("second-officer").do(emulation.SetScriptExecutionDisabled(true)) // axe is a script
 	s.as(identity.Custodian, "reviews").sees("原件损毁").until(`!document.querySelector("[value=approve]")`)
 	s.as(identity.Registrar, "reviews").click("[value=approve]")
-	s.wantRestored(t, s.as(identity.Custodian, "reviews").download("[action$=collect] button", "*.tar"), s.number+"/data/")
+	s.wantRestored(t, s.as(identity.Custodian, "reviews").download("[action$=collect] button", "*.zip"), s.number+"/data/")
 }
 
 func (s *shift) drill(*testing.T) {

@@ -3,13 +3,11 @@
 package e2e
 
 import (
-	"archive/tar"
 	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"net"
 	"net/http"
@@ -165,10 +163,8 @@ func (s *shift) roundTrip(t *testing.T, site string) {
 		until(`document.querySelector("[name=signature]").value`).click(".main").sees("核对")
 	request := s.here()
 	s.people[identity.Custodian].form(t, "uses/"+request, "verdict=approve").want(t, http.StatusSeeOther)
-	archive := tar.NewReader(strings.NewReader(textOf(t, s.b.open(site+"uses/"+request).click(".main").download(".main", "*.tar"))))
-	for h, err := archive.Next(); err == nil; h, err = archive.Next() {
-		name := strings.TrimPrefix(h.Name, number+"/data/")
-		if got, err := io.ReadAll(archive); err == nil && string(got) == files[name] {
+	for name, got := range unzipped(t, s.b.open(site+"uses/"+request).click(".main").download(".main", "*.zip")) {
+		if name = strings.TrimPrefix(name, number+"/data/"); got == files[name] {
 			delete(files, name)
 		}
 	}

@@ -3,13 +3,11 @@
 package e2e
 
 import (
-	"archive/tar"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
 	"path"
@@ -451,17 +449,7 @@ func (w *walk) download(c *started, number, content string) {
 	request := path.Base(w.submit(".main").sees("核对").text("location.pathname"))
 	w.as(c, identity.Custodian, "uses/"+request)
 	w.submit("[value=approve]").open(c.site + "/unit/uses/" + request)
-	f, err := os.Open(w.follow(".main").download(".main", "*.tar"))
-	must(w.t, err)
-	defer f.Close()
-	for r := tar.NewReader(f); ; {
-		h, err := r.Next()
-		must(w.t, err)
-		if h.Name == number+"/data/正文.txt" {
-			if got, err := io.ReadAll(r); err != nil || string(got) != content {
-				w.t.Errorf("the download has %q (%v); want %q", got, err, content)
-			}
-			return
-		}
+	if got := unzipped(w.t, w.follow(".main").download(".main", "*.zip"))[number+"/data/正文.txt"]; got != content {
+		w.t.Errorf("the download has %q; want %q", got, content)
 	}
 }

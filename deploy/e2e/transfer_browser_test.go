@@ -62,12 +62,12 @@ func (s *shift) transferJobs(t *testing.T) {
 	s.as(registrar, "records/"+s.record.number).sees("起由档案馆保管")
 	s.look("record-transferred").click("[href*='transfers/show']").sees("已进馆")
 	s.look("transfer-complete")
-	s.visit(unit, about("transfers/print", id)).sees("电子签名").sees("涉及个人信息")
+	s.visit(unit, about("transfers/print", id)).sees("电子签名").sees("涉及个人信息").sees("复核同意")
 
 	s.done(registrar, about("units/withdraw", own)) // the archive needs the unit's agreement no more
 	s.submit(custodian, about("transfers/export", id))
 	collect := "#review-" + s.approve(custodian).GetId() + " [action$=collect] button"
-	must(t, s.CLI(t.Context(), nil, "inspect", s.as(custodian, "reviews").download(collect, "transfer-*.zip")))
+	must(t, s.CLI(t.Context(), nil, "inspect", s.as(custodian, "reviews").download(collect, "*.zip")))
 }
 
 // enrolledTransfer has a unit without a key file give its opinion and sign.

@@ -4,47 +4,42 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
-	"html"
 	"io"
 	"net/http"
 	"strings"
 
 	"dengbei/node/config"
+	"dengbei/node/console/internal/routine"
 	"dengbei/registry/certificate"
 	"dengbei/registry/certificatepdf"
 )
 
+// printable returns the certificate of the page's record, with the annexes that are asked for.
+func (c *console) printable(v *visit) (*certificate.Verified, certificate.Page, error) {
+	held, page, err := c.PrintableCertificate(v.ctx, v.part("number"), v.l.lang)
+	if err != nil {
+		return nil, page, err
+	}
+	all, usual := page.Annexes()
+	if _, err := chooseParts(v, all, usual); err != nil {
+		return nil, page, err
+	}
+	err = page.ChooseAnnexes(v.r.Form["part"])
+	return held, page, err
+}
+
 // certificate shows the certificate as a page to print and seal.
 func (c *console) certificate(v *visit) error {
-	held, page, err := c.PrintableCertificate(v.ctx, v.part("number"), v.l.lang)
+	held, page, err := c.printable(v)
 	if err != nil {
 		return err
 	}
+	v.printed.File = routine.Link{Text: v.l.text("paper.as_pdf"), Href: "certificate.pdf?" + v.r.URL.Query().Encode()}
 	return v.paperWith(page.Check, func(w io.Writer) error { return certificate.RenderHTML(w, held, page) })
 }
 
-// localWarning stands above a paper on the screen, and is not printed.
-const localWarning = `<body><style>@media print { #local-address { display: none; } }</style>
-<p id="local-address" role="alert" style="padding: 1em; border: 2px solid #b3261e; background: #fdecea; overflow-wrap: anywhere"><b>%s</b><br>%s<br>%s</p>`
-
-// paperWith answers with a paper that has a QR code, below a warning if that leads to a local address.
-func (v *visit) paperWith(check certificate.Check, render func(io.Writer) error) error {
-	var paper strings.Builder
-	if err := render(&paper); err != nil {
-		return err
-	}
-	text := paper.String()
-	if config.LocalURL(check.URL) {
-		lead := html.EscapeString(v.l.text("address.local_lead", check.URL))
-		text = strings.Replace(text, "<body>", fmt.Sprintf(localWarning, v.l.text("address.local"), lead, v.l.text("address.remedy")), 1)
-	}
-	_, _ = io.WriteString(v.paper(), text) // whoever has gone away needs no answer
-	return nil
-}
-
 func (c *console) certificatePDF(v *visit) error {
-	held, page, err := c.PrintableCertificate(v.ctx, v.part("number"), v.l.lang)
+	held, page, err := c.printable(v)
 	if err != nil {
 		return err
 	}

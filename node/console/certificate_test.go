@@ -30,7 +30,7 @@ func TestLocalAddressIsNotPrintedWithoutAWarning(t *testing.T) {
 		v, w := visitWith(nil)
 		warning := v.l.text("address.local")
 		err := v.paperWith(page.Check, func(w io.Writer) error { return certificate.RenderHTML(w, &certificate.Verified{}, certificate.Page{}) })
-		if err != nil || strings.Contains(w.Body.String(), warning) != local {
+		if err = c.showPaper(v, err); err != nil || strings.Contains(w.Body.String(), warning) != local {
 			t.Errorf("the page with %q: %v; want a warning: %v", address, err, local)
 		}
 		for _, tt := range []struct {

@@ -114,7 +114,7 @@ func (c *console) open(v *visit, p Page) error {
 		c.follow(v, p)
 		return nil
 	}
-	return p.show(c, v)
+	return c.showPaper(v, p.show(c, v))
 }
 
 func (c *console) serve(w http.ResponseWriter, r *http.Request, page func(*console, *visit) error) {

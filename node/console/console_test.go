@@ -44,6 +44,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 		"service": "web start stop configuration credential repair alarm review equip address head receipt rollback view conversion classified",
 		"closed":  "request trade-secret limits unavailable",
 		"find":    "items audit pages",
+		"part":    "proof items transfer digests backup inspection lists report list certificate kit sheet",
 		"suspect": "empty collapsed reload-failed",
 		"target":  "reached open missed", "volume.state": "new ready draining drained unreachable",
 		"problem": "unsupported damaged encrypted limit no-page", "note": "text-only truncated font-missing incomplete",

@@ -2,6 +2,7 @@ package console
 
 import (
 	"archive/zip"
+	"fmt"
 	"io"
 	"net/http"
 	"path"
@@ -97,6 +98,7 @@ func (c *console) sendItems(v *visit, req *nodepb.GetItemsRequest) error {
 type download struct {
 	v      *visit
 	packed bool
+	files  uint64
 	begun  bool // the answer has
 	zip    *zip.Writer
 	folder string
@@ -105,12 +107,15 @@ type download struct {
 
 // Start implements [recipient.ItemWriter].
 func (d *download) Start(start *nodepb.ItemsStart) error {
-	if !d.packed && start.GetFiles() == 1 {
-		return nil
-	}
-	name := "items-" + start.GetRestore()
-	if ids := d.v.r.Form["id"]; len(ids) == 1 {
-		name = ids[0]
+	d.files = start.GetFiles()
+	return nil
+}
+
+// beginZip names the ZIP file after its first item.
+func (d *download) beginZip(first *nodepb.Item) error {
+	name := strings.TrimSpace(fmt.Sprintf("%s %.40s", first.GetId(), first.GetTitle()))
+	if d.files > uint64(len(first.GetFiles())) {
+		name = d.v.l.text("restore.and_others", name)
 	}
 	d.zip = zip.NewWriter(d.v)
 	return d.begin(name+".zip", "application/zip")
@@ -125,6 +130,11 @@ func (d *download) begin(name, media string) error {
 
 // Item implements [recipient.ItemWriter].
 func (d *download) Item(start *nodepb.ItemStart) error {
+	if d.zip == nil && (d.packed || d.files != 1) {
+		if err := d.beginZip(start.GetItem()); err != nil {
+			return err
+		}
+	}
 	if d.mark = ""; start.GetItem().GetConversionDiffers() {
 		d.mark = "[" + d.v.l.text("record.conversion_differs") + "]"
 	}

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"bytes"
 	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
@@ -80,12 +79,10 @@ func (c *console) runJob(v *visit, j routine.Job) error {
 	case p.File != nil:
 		return v.give(p.File.Name, p.File.Content)
 	case p.Paper != nil:
-		var paper bytes.Buffer
-		if err := p.Paper(&paper); err != nil {
-			return err
+		if v.printed.Back = p.Back; len(p.Actions) > 0 {
+			v.printed.File = routine.Link{Text: p.Actions[0].Text, Href: c.prefix + p.Actions[0].Href}
 		}
-		_, _ = paper.WriteTo(v.paper()) // whoever has gone away needs no answer
-		return nil
+		return p.Paper(v.paper())
 	}
 	c.render(v, code, "job", page)
 	return nil

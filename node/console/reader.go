@@ -3,7 +3,6 @@ package console
 import (
 	"crypto/sha256"
 	"fmt"
-	"net/http"
 	"strings"
 	"time"
 	"unicode"
@@ -15,8 +14,8 @@ import (
 // readerPage is the form for a reader at the counter.
 type readerPage struct {
 	*nodepb.CheckReaderReply
-	ID, Names string
-	Problem   *problem
+	entered
+	ID string
 }
 
 // itemNames returns the IDs and archival codes that were ticked or typed.
@@ -29,17 +28,13 @@ func (c *console) reader(v *visit) error { return c.showReader(v, nil) }
 
 // showReader shows the form with what was entered, and with the error of sending it, if any.
 func (c *console) showReader(v *visit, failed error) error {
-	p, code := readerPage{ID: use.NewID(time.Now()), Names: strings.Join(v.itemNames(), "\n")}, http.StatusOK
-	var err error
-	if p.CheckReaderReply, err = c.Readers.Check(v.ctx, &nodepb.CheckReaderRequest{Items: v.itemNames()}); failed == nil {
-		failed = err
-	}
+	v.r.Form.Set("items", strings.Join(v.itemNames(), "\n"))
+	r, err := c.Readers.Check(v.ctx, &nodepb.CheckReaderRequest{Items: v.itemNames()})
+	e := c.entered(v, err, "items")
 	if failed != nil {
-		p.Problem = new(problemOf(failed))
-		code, _ = classify(failed)
+		e = c.entered(v, failed, "items", "recipient", "purpose")
 	}
-	c.render(v, code, "reader", p)
-	return nil
+	return c.showForm(v, "reader", readerPage{r, e, use.NewID(time.Now())}, e, nil)
 }
 
 // serveReader answers with the copies of opened items, and else leads to the request.

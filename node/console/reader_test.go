@@ -6,6 +6,7 @@ import (
 	"context"
 	"io"
 	"net/http/httptest"
+	"net/url"
 	"strings"
 	"testing"
 
@@ -39,7 +40,7 @@ func TestPagesOfferOnlyWhatLeadsSomewhere(t *testing.T) {
 		{"use", usePage{Use: opened, GetsItems: true}, `id="download"`, "approved"},
 		{"reader", readerPage{CheckReaderReply: &nodepb.CheckReaderReply{Items: []*nodepb.Item{{}}}}, "Nobody can approve", `role="alert"`},
 		{"reader", readerPage{CheckReaderReply: &nodepb.CheckReaderReply{Items: []*nodepb.Item{{Opened: true}}}}, "opened", "Nobody"},
-		{"reader", readerPage{Names: "Z1-1", Problem: new(problemOf(invalid("no such item")))}, ">Z1-1<", "Nobody"},
+		{"reader", readerPage{entered: entered{values: url.Values{"items": {"Z1-1"}}, field: "items", Problem: "no such item"}}, ">Z1-1<", "Nobody"},
 		{"print", printed, `id="rest"`, `class="bad"`},
 	} {
 		w, c := httptest.NewRecorder(), &console{me: &nodepb.MeReply{Code: "330100", Account: "wang", Role: "custodian"}}
@@ -67,7 +68,7 @@ func (n *counterNode) Serve(_ context.Context, req *nodepb.ServeReaderRequest, _
 func (n *counterNode) Get(context.Context, *nodepb.GetItemsRequest, ...grpc.CallOption) (nodepb.Items_GetClient, error) {
 	content := []byte("a")
 	f := &nodepb.ItemFile{Path: "a.txt", SizeBytes: 1, Sha256: digest.Of(content).Hex(), Sm3: digest.OfSM3(content).Hex()}
-	start := &nodepb.ItemStart{Item: &nodepb.Item{Id: formRecord + "-0001", Files: []*nodepb.ItemFile{f}}, Proof: []byte("proof")}
+	start := &nodepb.ItemStart{Item: &nodepb.Item{Id: formRecord + "-0001", Title: "notice", Files: []*nodepb.ItemFile{f}}, Proof: []byte("proof")}
 	n.replies = []*nodepb.GetItemsReply{
 		{Part: &nodepb.GetItemsReply_Start{Start: &nodepb.ItemsStart{Files: 1}}}, {Part: &nodepb.GetItemsReply_Item{Item: start}},
 		{Part: &nodepb.GetItemsReply_File{File: f}}, {Part: &nodepb.GetItemsReply_Data{Data: content}},
@@ -90,6 +91,9 @@ func TestOneFormServesOneReaderAfterAnother(t *testing.T) {
 		c.serve(w, httptest.NewRequest("POST", "/?items=Z1-1&id="+strings.Repeat("a", 32)+"&recipient="+reader, nil), (*console).serveReader)
 		if z, err := zip.NewReader(bytes.NewReader(w.Body.Bytes()), int64(w.Body.Len())); err != nil || len(z.File) != 2 {
 			t.Fatalf("the answer is %q, %v; want a ZIP file with the proof and the file", w.Body, err)
+		}
+		if name := w.Header().Get("Content-Disposition"); !strings.Contains(name, formRecord+"-0001 notice.zip") {
+			t.Errorf("the download is %s; want it named after the item", name)
 		}
 	}
 	if ids := node.ids; ids[0] != ids[1] || ids[1] == ids[2] || len(ids[2]) != 32 {

@@ -7,7 +7,6 @@ import (
 	"html/template"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"dengbei/registry/certificate"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
+	"dengbei/registry/page"
 	"dengbei/registry/supervision"
 )
 
@@ -192,13 +192,4 @@ func moment(millis int64) string {
 }
 
 // size shows bytes as the forms of a hand-over count them: in powers of ten.
-func size(n uint64) string {
-	if n < 1000 {
-		return strconv.FormatUint(n, 10) + " B"
-	}
-	v, units := float64(n)/1000, []string{"kB", "MB", "GB", "TB", "PB"}
-	for v >= 999.95 && len(units) > 1 {
-		v, units = v/1000, units[1:]
-	}
-	return fmt.Sprintf("%.1f %s", v, units[0])
-}
+func size(n uint64) string { return page.Size(n) }

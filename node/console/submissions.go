@@ -207,5 +207,10 @@ func (c *console) forms(v *visit) error {
 	if err != nil {
 		return err
 	}
-	return form.Render(v.paper(), h, v.l.lang, form.Kinds()...)
+	all, usual := h.Forms()
+	forms, err := chooseParts(v, all, usual)
+	if err != nil {
+		return err
+	}
+	return form.Render(v.paper(), h, v.l.lang, forms...)
 }

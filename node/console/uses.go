@@ -1,18 +1,18 @@
 package console
 
 import (
+	"cmp"
 	"encoding/base64"
 	"math"
-	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
+	"dengbei/node/console/internal/routine"
 	"dengbei/node/identity"
 	"dengbei/node/internal/beijing"
 	"dengbei/node/nodepb"
-	"dengbei/node/recipient"
-	"dengbei/node/rpc"
 	"dengbei/node/use"
 )
 
@@ -30,21 +30,35 @@ func (v *visit) since() (int64, error) {
 	return v.startOfDay("since")
 }
 
-func (c *console) uses(v *visit) error {
+func (c *console) uses(v *visit) error { return c.showUses(v, entered{values: v.r.Form}) }
+
+func (c *console) showUses(v *visit, e entered) error {
 	since, err := v.since()
 	if err != nil {
 		return err
 	}
 	r, err := c.Uses.List(v.ctx, &nodepb.ListUsesRequest{Waiting: v.value("waiting") != "", After: v.value("after"),
 		Limit: shownRows, SinceMillis: since})
-	return c.show(v, "uses", struct {
+	return c.showForm(v, "uses", struct {
 		*nodepb.ListUsesReply
+		entered
 		ID string // of the next request: a form that is sent twice makes one
-	}{r, use.NewID(time.Now())}, err)
+	}{r, e, use.NewID(time.Now())}, e, err)
 }
 
-// requestUse has a unit's browser sign first.
-func (c *console) requestUse(v *visit) (err error) {
+func (c *console) requestUse(v *visit) error {
+	err, required := c.sendUse(v), []string{"purpose", "recipient", "basis"}
+	if !c.atField(err, "Uses/Request") {
+		return err
+	}
+	if c.is(identity.Registrant) {
+		required = required[:1]
+	}
+	return c.showUses(v, c.entered(v, err, "numbers", required...))
+}
+
+// sendUse has a unit's browser sign first.
+func (c *console) sendUse(v *visit) (err error) {
 	r := &nodepb.UseRequest{Id: v.value("id"), Selection: v.selection(), Recipient: v.value("recipient"), Purpose: v.value("purpose"), Basis: v.value("basis")}
 	if r.Signature, err = base64.StdEncoding.DecodeString(v.value("signature")); err == nil {
 		err = use.Check(r, c.is(identity.Registrant))
@@ -65,72 +79,38 @@ func (c *console) requestUse(v *visit) (err error) {
 // usePage is a request with what the person may do about it.
 type usePage struct {
 	*nodepb.Use
+	entered
 	Approves, Refuses, GetsItems bool
 }
 
-func (c *console) use(v *visit) error {
+// Downloads is the field for how many an approval allows. Three leave room for downloads that break off.
+func (p usePage) Downloads(label, hint string) routine.Field {
+	f := p.Field("number", "restores", label, false)
+	f.Value, f.Hint = cmp.Or(f.Value, strconv.Itoa(max(3, len(p.GetRequest().GetSelection().GetItems())))), hint
+	return f
+}
+
+func (c *console) use(v *visit) error { return c.showUse(v, entered{}) }
+
+func (c *console) showUse(v *visit, e entered) error {
 	u, err := c.Uses.Show(v.ctx, &nodepb.ShowUseRequest{Id: v.part("id")})
 	me := c.me.GetAccount() + "@" + c.me.GetCode()
 	approves := !c.is(identity.Registrant) && slices.Contains(u.GetApprovers(), me)
-	return c.show(v, "use", usePage{u, approves, approves || c.is(identity.Custodian), c.may("Uses/Restore") || u.GetBy() == me}, err)
+	return c.showForm(v, "use", usePage{u, e, approves, approves || c.is(identity.Custodian), c.may("Uses/Restore") || u.GetBy() == me}, e, err)
 }
 
 func (c *console) decideUse(v *visit) error {
 	restores, err := v.number("restores")
+	approve, field := v.value("verdict") == "approve", "reason"
 	if err == nil {
-		_, err = c.Uses.Decide(v.ctx, &nodepb.DecideUseRequest{Id: v.part("id"), Approve: v.value("verdict") == "approve", Reason: v.value("reason"),
+		_, err = c.Uses.Decide(v.ctx, &nodepb.DecideUseRequest{Id: v.part("id"), Approve: approve, Reason: v.value("reason"),
 			Restores: uint32(min(restores, math.MaxUint32))})
 	}
+	if approve {
+		field = "restores"
+	}
+	if c.atField(err, "Uses/Decide") {
+		return c.showUse(v, c.entered(v, err, field))
+	}
 	return c.then(v, err, "uses", v.part("id"))
-}
-
-func (c *console) chooseRestore(v *visit) error { return c.show(v, "restore", nil, nil) }
-
-func (v *visit) restoreRequest() *nodepb.RestoreRequest {
-	return &nodepb.RestoreRequest{Use: v.value("use"), Selection: v.selection(), Reason: v.value("reason"), Payload: v.value("layout") == string(recipient.Files)}
-}
-
-func (c *console) planRestore(v *visit) error {
-	p, err := c.Uses.Plan(v.ctx, v.restoreRequest())
-	return c.show(v, "restore-plan", struct {
-		*nodepb.RestorePlan
-		Selection *nodepb.Selection
-	}{p, v.selection()}, err)
-}
-
-func (c *console) restore(v *visit) error { return c.sendRestore(v, v.restoreRequest()) }
-
-// sendRestore answers with a tar archive. What fails once that has begun ends the connection, so that the browser keeps no part for the whole.
-func (c *console) sendRestore(v *visit, req *nodepb.RestoreRequest) error {
-	layout := recipient.Records
-	if req.GetPayload() {
-		layout = recipient.Files
-	}
-	var id string
-	var ended bool
-	to := recipient.NewTar(v, layout, "")
-	stream, err := c.Uses.Restore(rpc.CheckingSM3(v.ctx), req)
-	err = each(stream, err, func(m *nodepb.RestoreReply) error {
-		if ended = m.GetEnd() != nil; m.GetStart() != nil {
-			id = m.GetStart().GetRestore()
-			name := "restore-" + id
-			if differing := m.GetStart().GetDifferingConversions(); len(differing) > 0 {
-				name += "[" + v.l.text("restore.differing", len(differing)) + "]"
-			}
-			v.attach(name+".tar", "application/x-tar")
-			v.sending()
-			return http.NewResponseController(v.w).Flush() // a browser that gets nothing at all asks again by itself
-		}
-		return to.Take(m)
-	})
-	if id == "" {
-		return err
-	}
-	if err != nil || !ended || to.Finish(time.Now()) != nil || http.NewResponseController(v.w).Flush() != nil {
-		panic(http.ErrAbortHandler)
-	}
-	// The archive is whole either way; without this the restore stands in the registry as one whose end nobody has confirmed.
-	_, _ = c.Uses.Confirm(v.ctx, &nodepb.ConfirmRestoreRequest{Restore: id, List: to.List().Hex(), Files: to.Files, SizeBytes: to.SizeBytes,
-		Missing: uint64(len(to.Gaps))})
-	return nil
 }

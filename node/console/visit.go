@@ -34,6 +34,8 @@ type visit struct {
 	names names
 	live  *live // nil unless pages are sent as events
 
+	printed paper // see [visit.paper]
+
 	units     *nodepb.MeReply         // nil until a page asks for them
 	divisions *registry.DivisionTable // nil until a page asks for it
 }
@@ -117,19 +119,13 @@ func (v *visit) Write(b []byte) (int, error) {
 	return v.w.Write(b)
 }
 
-// paper returns where a page for printing is written.
-func (v *visit) paper() io.Writer {
-	v.w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	return v
-}
-
 // downloadCookie changes with each download. The page stays then, and its script learns from it that the form may be sent again.
 const downloadCookie = "dengbei-download"
 
 func (v *visit) attach(name, media string) {
 	http.SetCookie(v.w, &http.Cookie{Name: downloadCookie, Value: rand.Text(), Path: "/", Secure: v.r.TLS != nil, SameSite: http.SameSiteStrictMode})
 	v.w.Header().Set("Content-Type", media)
-	v.w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": name}))
+	v.w.Header().Set("Content-Disposition", mime.FormatMediaType("attachment", map[string]string{"filename": fileName(name)}))
 }
 
 // give answers with a file.

@@ -42,7 +42,7 @@ func (c *Client) PrintableCertificate(ctx context.Context, number, lang string) 
 	if r.GetStatus().GetEndedAtMillis() != 0 {
 		page.Ended = r.GetStatus().GetState()
 	}
-	page.Changes = new(LaterOf(r.GetStatus().GetChanges()))
+	page.Brief, page.Changes = r.GetBrief(), new(LaterOf(r.GetStatus().GetChanges()))
 	page.ConversionDiffers, page.Chain = r.GetConversionDiffers(), string(r.GetChain())
 	page.AuthorityNow, page.Contents, page.Check = r.GetAuthorityNameNow(), ContentsOf(r.GetContents()), checkOf(r.GetCheck())
 	return held, page, nil

@@ -76,6 +76,7 @@ With --ui all of it is done on pages in a browser, which this machine serves to 
 	f.StringVar(&o.slip, "slip", "", "`FILE` with the packing slip (移交说明单)")
 	f.StringVar(&o.order.Statement, "statement", "", "`TEXT` on why files that seem classified are not (保密审查说明); it goes into the package")
 	f.StringVar(&o.order.Lang, "lang", "zh-CN", "`LANGUAGE` of advice and forms: zh-CN or en")
+	f.BoolVar(&o.order.AllForms, "all-forms", false, "print the backup form, the inspection form and the full lists too")
 	f.BoolVar(&ui, "ui", false, "show pages in a browser, for people who use no command line")
 	f.BoolVar(&browser, "browser", true, "with --ui, open the browser too")
 	for _, field := range packing.Fields() {

@@ -284,6 +284,13 @@ func (s *Server) forms(w http.ResponseWriter, r *http.Request) {
 	if j := s.current(); j != nil && j.isDone() {
 		if _, result, _ := j.state(); result != nil && result.Forms != "" {
 			b, err := os.ReadFile(result.Forms)
+			if all, _ := result.Handover.Forms(); r.URL.Query().Has("all") {
+				var page bytes.Buffer
+				s.mu.Lock()
+				err = form.Render(&page, result.Handover, s.lang, all...)
+				s.mu.Unlock()
+				b = page.Bytes()
+			}
 			if err != nil {
 				http.Error(w, err.Error(), http.StatusNotFound)
 				return

@@ -23,7 +23,7 @@ func (o *Order) handover(p *plan, r *fournature.Report) *form.Handover {
 	h := &form.Handover{
 		Name: o.title(), Content: s.Content, Fonds: s.Fonds, Years: s.Year, Retention: s.Retention, Secrecy: s.Secrecy,
 		Files: len(p.payload), Items: len(p.items), Carriers: s.Carriers, Medium: s.Medium, Remarks: s.Remarks,
-		Sender: form.Party{Unit: s.Unit, Preparer: s.Preparer, Reviewer: s.Reviewer, Checks: form.ChecksOf(r)},
+		Sender: form.Party{Unit: s.Unit, Preparer: s.Preparer, Reviewer: s.Reviewer, Checks: form.ChecksOf(r)}, Brief: true,
 	}
 	h.Volumes, _ = strconv.Atoi(s.Volumes) // digits, or nothing
 	h.Volumes = cmp.Or(h.Volumes, p.volumes)

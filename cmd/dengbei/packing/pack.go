@@ -40,6 +40,7 @@ type Order struct {
 	Slip      Slip
 	Statement string // why files that seem classified are not; without one there is no package of them
 	Lang      string // of the printed forms: zh-CN or en
+	AllForms  bool   // not only the usual two pages
 	Now       time.Time
 	Progress  func(Progress) // may be nil; calls never overlap
 

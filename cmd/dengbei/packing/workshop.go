@@ -167,8 +167,12 @@ func (w *workshop) finish(o *Order, r *Result) error {
 	if err := syncAll(w.lock); err != nil {
 		return fmt.Errorf("sync %s: %w", w.dir, err)
 	}
+	all, forms := r.Handover.Forms()
+	if o.AllForms {
+		forms = all
+	}
 	// A page without its package is what a run has left that was cut off here.
-	err := durable.ExportStream(r.Forms, 0o600, true, func(out io.Writer) error { return form.Render(out, r.Handover, o.Lang, form.Kinds()...) })
+	err := durable.ExportStream(r.Forms, 0o600, true, func(out io.Writer) error { return form.Render(out, r.Handover, o.Lang, forms...) })
 	if err != nil {
 		return err
 	}

@@ -36,7 +36,7 @@ func (s *Server) Certificate(ctx context.Context, req *nodepb.ShowRecordRequest)
 	if err != nil {
 		return nil, err
 	}
-	reply := &nodepb.CertificateReply{Certificate: b, Number: rec.GetNumber(), Status: s.statusFor(rec, true)}
+	reply := &nodepb.CertificateReply{Certificate: b, Number: rec.GetNumber(), Status: s.statusFor(rec, true), Brief: s.Info.Brief(rec)}
 	reply.AuthorityName, _ = s.Info.NamesOf(rec)
 	if now := s.Node.Current(); rec.GetAuthority() == s.Node.Centre {
 		if reply.Title = now.CertificateTitle; now.AuthorityName != reply.GetAuthorityName() {

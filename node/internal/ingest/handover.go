@@ -28,7 +28,7 @@ func (s *Service) addHandover(ctx context.Context, v *nodepb.Submission, id dige
 	} else if err != nil {
 		return err
 	}
-	h := &nodepb.RegisteredHandover{Later: unlisted}
+	h := &nodepb.RegisteredHandover{Later: unlisted, Brief: s.info.Brief(all[0])}
 	for _, rec := range all {
 		h.Later = append(h.Later, recordinfo.LaterEvents(rec, 0)...)
 	}

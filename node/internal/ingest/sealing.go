@@ -157,6 +157,7 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 		tlog.FieldMetadata.String():       description.Hex(),
 		keyring.HiddenBatch:               a.Sub.Batch,
 		recordinfo.SealedIssuer:           d.cfg.Current().AuthorityName,
+		recordinfo.SealedLayout:           recordinfo.BriefLayout,
 	}}
 	terms := rec.Terms()
 	if rec.Form != "" {
@@ -264,6 +265,7 @@ func fitting(sub *intake.Submission, registrantName, issuer string, recipients [
 		hidden.Fields[id.String()] = sum
 	}
 	hidden.Fields[tlog.FieldRegistrant.String()] = hiddenRegistrant(sub.Registrant, registrantName)
+	hidden.Fields[recordinfo.SealedLayout] = recordinfo.BriefLayout
 	n := &registrypb.NewRecord{
 		OpenSeed: make([]byte, tlog.SeedSize), Report: make([]byte, sha256.Size), ReportBytes: math.MaxUint64, SealedReport: make([]byte, sha256.Size),
 		DecisionSignature: strings.Repeat("0", base64.StdEncoding.EncodedLen(ed25519.SignatureSize)+1+base64.StdEncoding.EncodedLen(tlog.MaxSM2Signature)),

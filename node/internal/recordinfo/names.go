@@ -29,11 +29,16 @@ func (s *Reader) ArchiveName() string { return s.ArchiveAt(s.c.Node.Centre, math
 
 // OfficerName returns the name of the caller, if that is an officer of this centre who has one.
 func (s *Reader) OfficerName(ctx context.Context) string {
-	caller := rpc.CallerOf(ctx).Subject
-	if a, _ := s.c.Accounts.Get(caller.Account); caller.Officer() && caller.Code == s.c.Node.Centre {
-		return a.FullName
+	if caller := rpc.CallerOf(ctx).Subject; caller.Officer() && caller.Code == s.c.Node.Centre {
+		return s.AccountName(caller.Account)
 	}
 	return ""
+}
+
+// AccountName returns the name of the holder of an account of this centre, or "".
+func (s *Reader) AccountName(account string) string {
+	a, _ := s.c.Accounts.Get(account)
+	return a.FullName
 }
 
 // NamesOf returns those of a record's authority and unit at its registration, as far as this node knows them.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 
+	"dengbei/registry"
+	"dengbei/registry/form"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
@@ -16,8 +18,21 @@ const (
 	SealedHandover = "handover" // of a record: what its forms need from its bag, which a disposal deletes; a [nodepb.SubmittedPackage] as JSON
 	SealedHistory  = "history"  // of a submission's first record: its receipt and decision, as JSON
 	SealedOutcome  = "outcome"  // of the event of a transfer's inspection, as JSON
+	SealedLayout   = "layout"   // of a record or a transfer's step: [BriefLayout], or nothing up to release 0.3
 	SealedFigures  = "figures"  // of a block: [Figures] as JSON
 )
+
+// BriefLayout has a certificate print on one page, and the forms on two.
+const BriefLayout = "brief"
+
+// Brief reports whether the papers of a record have [BriefLayout].
+func (s *Reader) Brief(rec *registrypb.Record) bool {
+	if registry.Blocked(rec) {
+		return s.KeptFigures(rec.GetSeq()).Brief
+	}
+	hidden, err := s.c.Keys.OpenHidden(rec.GetContent().GetSealed())
+	return err != nil || hidden.Fields[SealedLayout] == BriefLayout // a paper without the hidden fields is not the signed one anyway
+}
 
 // Figures are the counts and results that signed papers state about a record. They outlive its purge, so they hold no text about it.
 type Figures struct {
@@ -28,6 +43,7 @@ type Figures struct {
 	Decider    string            `json:"decider,omitempty"` // name of the officer who accepted it
 	Checks     map[string]string `json:"checks"`            // results of its submission's inspection, by item
 	Inspection []byte            `json:"inspection"`        // ID of the event that Transfer is from
+	Brief      bool              `json:"brief,omitempty"`   // see [Reader.Brief]
 	Transfer   struct {
 		Result  fournature.Result            `json:"result"`
 		Opening string                       `json:"opening"`
@@ -37,7 +53,7 @@ type Figures struct {
 
 // ReadFigures returns those of a record that is about to be blocked. What cannot be read is left out: nothing may hold up a block.
 func (s *Reader) ReadFigures(ctx context.Context, rec *registrypb.Record) Figures {
-	f := Figures{Checks: s.Checks(ctx, rec)}
+	f := Figures{Checks: s.Checks(ctx, rec), Brief: s.Brief(rec)}
 	_, f.Files, f.SizeBytes = TitleOf(s.c.Keys, rec)
 	var history struct{ Decision intake.Decision }
 	if hidden, err := s.c.Keys.OpenRecord(rec); err == nil && json.Unmarshal([]byte(hidden.Fields[SealedHistory]), &history) == nil {
@@ -72,9 +88,5 @@ func (s *Reader) Checks(ctx context.Context, rec *registrypb.Record) map[string]
 	if err != nil {
 		return nil
 	}
-	results := map[string]string{}
-	for _, i := range report.Items {
-		results[i.ID] = string(i.Settled())
-	}
-	return results
+	return form.ResultsOf[string](form.ChecksOf(report))
 }

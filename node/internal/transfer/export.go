@@ -167,11 +167,11 @@ func (e *export) write(ctx context.Context) error {
 			return message.New("about.record", "record", rec.GetNumber()).Wrap(err)
 		}
 	}
-	page, err := e.renderForm(ctx, e.x, form.Languages()[0])
+	page, err := e.renderForm(ctx, e.x, form.Languages()[0], "all")
 	if err != nil {
 		return err
 	}
-	if err := e.tree.other("移交与接收登记表.html", page); err != nil {
+	if err := e.tree.other("移交与接收登记表.html", page.GetPage()); err != nil {
 		return err
 	}
 	if err := e.tree.other("移交签署内容.txt", registry.TransferStatement(e.x)); err != nil {

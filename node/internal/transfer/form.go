@@ -6,6 +6,7 @@ import (
 	"context"
 	"embed"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -41,11 +42,33 @@ func (s Server) Form(ctx context.Context, req *nodepb.TransferFormRequest) (*nod
 	if !slices.Contains(form.Languages(), lang) {
 		return nil, fmt.Errorf("language %.20q: want %s: %w", lang, strings.Join(form.Languages(), " or "), rpc.ErrInvalid)
 	}
-	rendered, err := s.renderForm(ctx, x, lang)
-	return &nodepb.TransferFormReply{Page: rendered}, err
+	return s.renderForm(ctx, x, lang, req.GetForms()...)
 }
 
-func (s *Service) renderForm(ctx context.Context, x *registrypb.Transfer, lang string) ([]byte, error) {
+// renderForm prints the forms that were asked for: see [page.Choose].
+func (s *Service) renderForm(ctx context.Context, x *registrypb.Transfer, lang string, asked ...string) (*nodepb.TransferFormReply, error) {
+	h, err := s.filledIn(ctx, x, lang)
+	if err != nil {
+		return nil, err
+	}
+	all, usual := h.Forms()
+	chosen, err := page.Choose(all, usual, asked)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", err, rpc.ErrInvalid)
+	}
+	var rendered bytes.Buffer
+	err = form.Render(&rendered, h, lang, chosen...)
+	return &nodepb.TransferFormReply{Page: rendered.Bytes(), Forms: namesOf(all), Usual: namesOf(usual)}, err
+}
+
+func namesOf(forms []form.Kind) (names []string) {
+	for _, k := range forms {
+		names = append(names, string(k))
+	}
+	return names
+}
+
+func (s *Service) filledIn(ctx context.Context, x *registrypb.Transfer, lang string) (*form.Handover, error) {
 	v, err := s.detail(x)
 	if err != nil {
 		return nil, err
@@ -68,6 +91,10 @@ func (s *Service) renderForm(ctx context.Context, x *registrypb.Transfer, lang s
 		Sender:  form.Party{Unit: sender}, Receiver: form.Party{Unit: receiver, Conclusion: t.T("state." + v.GetState())},
 		Custody: &form.Custody{Agreement: x.GetAgreement(), Reason: v.GetReason(), Statement: v.GetStatement(),
 			Disclosure: v.GetDisclosure(), Reclassification: v.GetReclassification()}, Later: append(ofUnit, ofCentre...),
+	}
+	first, _ := s.c.Keys.OpenHidden(firstSignature(x).GetSealed())
+	if h.Brief = signedAt(x) == unsigned || first.Fields[recordinfo.SealedLayout] == recordinfo.BriefLayout; h.Brief {
+		h.Content = t.T("brief_content", "count", v.GetCount(), "state", h.Receiver.Conclusion)
 	}
 	for _, r := range v.GetRecords() {
 		h.Files, h.Bytes = h.Files+int(r.GetFiles()), h.Bytes+int64(r.GetSizeBytes())
@@ -114,25 +141,30 @@ func (s *Service) renderForm(ctx context.Context, x *registrypb.Transfer, lang s
 	switch v.GetState() {
 	case registry.TransferComplete:
 		h.Receiver.Preparer = signed(registry.TransferComplete)
+		step := lastStep(x, registry.TransferComplete)
+		if hidden, _ := s.c.Keys.OpenHidden(step.GetSealed()); hidden.Fields[sealedReviewer] != "" {
+			by := cmp.Or(hidden.Fields[sealedReviewerName], t.T("officer", "account", hidden.Fields[sealedReviewer]))
+			h.Receiver.Reviewer = t.T("reviewed", "by", by, "at", t.At(call.TimeOf(step.GetAtMillis())))
+		}
 		fallthrough
 	case registry.TransferSigned:
 		h.Sender.Preparer = signed(registry.TransferSigned)
 	}
-	var rendered bytes.Buffer
-	err = form.Render(&rendered, h, lang, form.Transfer, form.Inspection)
-	return rendered.Bytes(), err
+	return h, nil
 }
 
 // unsigned is [signedAt] of a form that still follows the present state.
 const unsigned = math.MaxInt64
 
 // signedAt returns when a transfer's form was first signed as it is now.
-func signedAt(x *registrypb.Transfer) int64 {
+func signedAt(x *registrypb.Transfer) int64 { return cmp.Or(firstSignature(x).GetAtMillis(), unsigned) }
+
+func firstSignature(x *registrypb.Transfer) *registrypb.TransferStep {
 	step := lastStep(x, registry.TransferSigned)
 	if step.GetNumber() <= lastStep(x, registry.TransferInspecting).GetNumber() {
 		step = lastStep(x, registry.TransferComplete)
 	}
-	return cmp.Or(step.GetAtMillis(), unsigned)
+	return step
 }
 
 func (s *Service) unitVersions(id string) (*nodepb.UnitEntry, error) {
@@ -146,18 +178,31 @@ func (s *Service) unitVersions(id string) (*nodepb.UnitEntry, error) {
 }
 
 // checks returns the worst result of each item of the inspection over all records.
-func (s *Service) checks(x *registrypb.Transfer) (checks []form.Check, _ error) {
-	worst := map[string]fournature.Result{}
+func (s *Service) checks(x *registrypb.Transfer) ([]form.Check, error) {
+	worst := map[string]form.Check{}
 	for _, in := range x.GetRecords() {
 		o, err := s.outcomeOf(x, in.GetSeq())
 		if err != nil {
 			return nil, err
 		}
-		for id, result := range o.Items {
-			if severity(result) > severity(worst[id]) {
-				worst[id] = result
+		for _, c := range form.ChecksWith(o.Items) {
+			switch w := worst[c.ID]; {
+			case severity(c.Result) < severity(w.Result):
+				c = w
+			case c.Result == w.Result:
+				c.Carried, c.Statement = c.Carried || w.Carried, bothCovered(w.Statement, c.Statement)
 			}
+			worst[c.ID] = c
 		}
 	}
-	return form.ChecksWith(worst), nil
+	return form.ChecksWith(form.ResultsOf[string](slices.Collect(maps.Values(worst)))), nil
+}
+
+// bothCovered adds a statement's date to the span of those of other records, as 2027-01-05 – 2029-03-01. It is empty unless all have one.
+func bothCovered(span, date string) string {
+	if span == "" || date == "" {
+		return ""
+	}
+	dates := append(strings.Split(span, " – "), date)
+	return strings.Join(slices.Compact([]string{slices.Min(dates), slices.Max(dates)}), " – ")
 }

@@ -20,6 +20,7 @@ import (
 	"dengbei/node/message"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/form"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
@@ -36,7 +37,7 @@ const (
 type outcome struct {
 	Result   fournature.Result            `json:"result"` // empty: not inspected
 	Opening  string                       `json:"opening,omitempty"`
-	Items    map[string]fournature.Result `json:"items,omitempty"` // by ID
+	Items    map[string]fournature.Result `json:"items,omitempty"` // see [form.ResultsOf]
 	Findings []finding                    `json:"findings,omitempty"`
 	Omitted  int                          `json:"omitted,omitempty"`
 }
@@ -217,8 +218,29 @@ func (s *Service) inspect(ctx context.Context, x *registrypb.Transfer, in *regis
 		warnings = slices.Insert(warnings, 0, ownFinding("X-4", "opened", fournature.Warn))
 	}
 	o := outcomeFrom(report, warnings...)
-	o.Opening = opening
+	o.Opening, o.Items = opening, form.ResultsOf[fournature.Result](s.carryOver(ctx, rec, report))
 	return o, err
+}
+
+// carryOver returns the checks of a report. One that nobody has looked at and that holds nothing up takes what was said of the same bytes at
+// their registration: an officer's word, or the centre's standing statement.
+func (s *Service) carryOver(ctx context.Context, rec *registrypb.Record, report *fournature.Report) []form.Check {
+	checks := form.ChecksOf(report)
+	text, _ := s.c.Repositories.InspectionReport(ctx, rec) // without it the checks stay open
+	registered, err := fournature.ParseReport(text)
+	if err != nil {
+		return checks
+	}
+	for n, then := range form.ChecksOf(registered) {
+		i := slices.IndexFunc(checks, func(c form.Check) bool { return c.ID == then.ID && c.Result == fournature.Open })
+		if i < 0 || report.Items[i].Blocking {
+			continue
+		}
+		if checks[i].Statement = then.Statement; then.Result == fournature.Pass && len(registered.Items[n].Confirmations) > 0 {
+			checks[i].Result, checks[i].Carried = fournature.Pass, true
+		}
+	}
+	return checks
 }
 
 // report runs the built-in transfer scheme. Like a re-inspection it applies no unit's metadata scheme: the record was registered under the rules
@@ -272,12 +294,12 @@ func ownFinding(item, code string, result fournature.Result) finding {
 }
 
 func outcomeFrom(report *fournature.Report, warnings ...finding) outcome {
-	o := outcome{Result: report.Overall, Items: map[string]fournature.Result{}, Findings: warnings}
+	o := outcome{Result: report.Overall, Findings: warnings}
 	if len(warnings) > 0 && severity(o.Result) < severity(fournature.Warn) {
 		o.Result = fournature.Warn
 	}
 	for _, i := range report.Items {
-		o.Items[i.ID], o.Omitted = i.Settled(), o.Omitted+i.Omitted
+		o.Omitted += i.Omitted
 		waits := i.Blocking && i.Settled() == fournature.Open
 		if waits && i.Reason != nil {
 			o.Findings = append(o.Findings, finding{Item: i.ID, Code: i.Code, Result: fournature.Pending, Message: *i.Reason})

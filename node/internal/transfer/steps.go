@@ -13,6 +13,7 @@ import (
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -27,17 +28,24 @@ import (
 // inspectionLasts is how long after its inspection a transfer can be accepted.
 const inspectionLasts = 90 * 24 * time.Hour
 
-// sealedName is the sealed field of a step with the name of its officer.
-const sealedName = "name"
+// Sealed fields of a step.
+const (
+	sealedName         = "name"          // of its officer
+	sealedReviewer     = "reviewer"      // account of the second officer, who has approved it
+	sealedReviewerName = "reviewer_name" // may be empty
+)
 
 // take registers the next step of a transfer.
 func (s *Service) take(ctx context.Context, x *registrypb.Transfer, c *registrypb.TransferStep, by, note string, declared ...Declared) (err error) {
 	if len(note) > use.MaxText {
 		return fmt.Errorf("a text of %d bytes, at most %d: %w", len(note), use.MaxText, rpc.ErrInvalid)
 	}
-	hidden := keyring.Hidden{Fields: map[string]string{ledger.EventBy: by, ledger.EventNote: note}}
+	hidden := keyring.Hidden{Fields: map[string]string{ledger.EventBy: by, ledger.EventNote: note, recordinfo.SealedLayout: recordinfo.BriefLayout}}
 	if name := s.c.Records.OfficerName(ctx); name != "" {
 		hidden.Fields[sealedName] = name
+	}
+	if approver := call.Approver(ctx); approver != "" {
+		hidden.Fields[sealedReviewer], hidden.Fields[sealedReviewerName] = approver, s.c.Records.AccountName(approver)
 	}
 	for _, d := range declared {
 		for i, field := range declarations {

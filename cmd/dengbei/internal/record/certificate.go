@@ -81,19 +81,22 @@ time-stamped, that comes up to an hour later: the certificate is then the same w
 
 func certificatePDFCommand(a *cli.App) *cobra.Command {
 	var out, lang string
+	var annexes []string
 	cmd := a.WithClient(cli.AsRegistrar, &cobra.Command{
 		Use:   "pdf NUMBER [-o FILE.pdf]",
 		Short: "get the certificate of a record as a PDF, to print and seal",
-		Long: `Write the certificate as one A4 page in the name of its authority, with the technical proof as an annex and the certificate file
-attached. This machine needs a Chinese TrueType font.`,
+		Long: `Write the certificate as one A4 page in the name of its authority, with the certificate file attached. --annex adds the
+technical proof and the list of items. A record that release 0.3 or an earlier one has registered prints as it did then, with both.
+This machine needs a Chinese TrueType font.`,
 		Args: cobra.ExactArgs(1),
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
 		held, page, err := c.PrintableCertificate(ctx, args[0], lang)
 		if err != nil {
 			return fmt.Errorf("certificate %s: %w", args[0], err)
 		}
-		return writeCertificate(a, held, page, cmp.Or(out, held.Number+".pdf"), true)
+		return writeCertificate(a, held, page, annexes, cmp.Or(out, held.Number+".pdf"), true)
 	})
+	annexFlag(cmd, &annexes)
 	cmd.Flags().StringVarP(&out, "output", "o", "", "`FILE.pdf` to write (default: NUMBER.pdf)")
 	cmd.Flags().StringVar(&lang, "lang", certificate.DefaultLanguage, "`LANGUAGE`: zh-CN or en")
 	return cmd
@@ -160,14 +163,20 @@ func rootsFlag(cmd *cobra.Command, roots *string) {
 	cmd.Flags().StringVar(roots, "tsa-roots", "", "`FILE` with the root certificates (PEM) of time-stamping authorities to trust")
 }
 
+func annexFlag(cmd *cobra.Command, annexes *[]string) {
+	cmd.Flags().StringSliceVar(annexes, "annex", nil, "`ANNEX`es to print: proof, items, all or none")
+}
+
 func certificatePrintCommand(a *cli.App) *cobra.Command {
 	var policy, roots, out string
 	var page certificate.Page
+	var annexes []string
+	var earlier bool
 	cmd := &cobra.Command{
 		Use:   "print CERTIFICATE --policy FILE -o PAGE.html|FILE.pdf",
-		Short: "make a page for printing, with the whole certificate in QR codes; needs no node and no network",
+		Short: "make a page for printing; needs no node and no network",
 		Long: `Check a certificate and write it as a page for a browser and for A4 paper, with room for a seal, or as a PDF if the name ends in
-.pdf. The QR codes of its annex carry the whole
+.pdf. With --annex proof, QR codes carry the whole
 certificate file: what is read from them, each on a line of its own in a text file, is taken by "certificate verify" and by
 dengbei-verify in place of the file.`,
 		Args: cobra.ExactArgs(1),
@@ -175,20 +184,23 @@ dengbei-verify in place of the file.`,
 			if policy == "" || out == "" {
 				return term.Usage(message.New("usage.policy_and_page"))
 			}
-			return printCertificate(a, args[0], policy, roots, out, page)
+			page.Brief = !earlier
+			return printCertificate(a, args[0], policy, roots, out, page, annexes)
 		},
 	}
 	f := cmd.Flags()
 	f.StringVar(&policy, "policy", "", "policy `FILE` with the keys to trust (required)")
 	rootsFlag(cmd, &roots)
 	f.StringVarP(&out, "output", "o", "", "`PAGE.html` or FILE.pdf to write (required)")
+	annexFlag(cmd, &annexes)
+	f.BoolVar(&earlier, "earlier-layout", false, "word and set it as releases up to 0.3 did, with its annex")
 	f.StringVar(&page.Lang, "lang", certificate.DefaultLanguage, "language of the page: zh-CN or en")
 	f.StringVar(&page.Title, "title", "", "heading in place of 登记证书, such as 登记证明")
 	f.StringVar(&page.Authority, "authority", "", "`NAME` of the registering authority as it stands on its seal (default: the name of its area)")
 	return cmd
 }
 
-func printCertificate(a *cli.App, file, policy, roots, out string, page certificate.Page) error {
+func printCertificate(a *cli.App, file, policy, roots, out string, page certificate.Page, annexes []string) error {
 	raw, err := os.ReadFile(file)
 	if err != nil {
 		return fmt.Errorf("read certificate: %w", err)
@@ -201,10 +213,13 @@ func printCertificate(a *cli.App, file, policy, roots, out string, page certific
 	if now, since, ok := registry.TakenOver(held.Authority); ok {
 		page.Successor, page.Since = now.Code+" "+now.FullName(), since
 	}
-	return writeCertificate(a, held, page, out, strings.EqualFold(filepath.Ext(out), ".pdf"))
+	return writeCertificate(a, held, page, annexes, out, strings.EqualFold(filepath.Ext(out), ".pdf"))
 }
 
-func writeCertificate(a *cli.App, held *certificate.Verified, page certificate.Page, out string, pdf bool) error {
+func writeCertificate(a *cli.App, held *certificate.Verified, page certificate.Page, annexes []string, out string, pdf bool) error {
+	if page.ChooseAnnexes(annexes) != nil {
+		return term.Usage(message.New("usage.choose_from", "flag", fmt.Sprintf("annex %q", annexes), "choices", "proof, items, all, none"))
+	}
 	err := cli.WritePage(out, func(w io.Writer) error {
 		if pdf {
 			return certificatepdf.Render(w, held, page, certificatepdf.FontDirs())
@@ -371,6 +386,9 @@ func firstProblem(r certificate.FileReport) string {
 }
 
 func (v *verification) text(w io.Writer) {
+	if !v.OK && !v.Files.Undecided() { // before all that holds
+		fmt.Fprintln(w, "the files are NOT as registered")
+	}
 	fmt.Fprintf(w, "certificate\t%s\nlog\t%s, position %d of %d\nregistered\t%s by authority %s\ncountersigned by\t%d centres\n",
 		v.Number, v.Origin, v.Seq, v.TreeSize, v.Registered, strings.TrimSpace(v.Authority+" "+cli.AreaOf(v.Authority)), len(v.Cosigned))
 	if v.Now != "" {

@@ -114,6 +114,7 @@ type bundle struct {
 	roots       *timestamp.Roots // of time-stamping authorities; nil: nobody named any
 	rootsText   []byte
 	held        *certificate.Verified
+	brief       bool // its layout on paper
 	record      recordView
 	restored    restoreView
 	holds       certificate.Evidence
@@ -134,6 +135,7 @@ func (b *bundle) proofs(ctx context.Context, c *rpc.Client) error {
 	if b.held, err = verifyUnderAny(cert.GetCertificate(), b.policies); err != nil {
 		return err
 	}
+	b.brief = cert.GetBrief()
 	if b.holds.Chain = len(cert.GetChain()) > 0; b.holds.Chain {
 		err = b.write(certificate.ChainFileName, cert.GetChain())
 	}
@@ -248,7 +250,7 @@ func (b *bundle) report(ctx context.Context, c *rpc.Client) error {
 }
 
 func (b *bundle) explain() error {
-	page := certificate.Page{Authority: cli.AreaOf(b.held.Authority), Changes: new(rpc.LaterOf(b.changes))}
+	page := certificate.Page{Authority: cli.AreaOf(b.held.Authority), Changes: new(rpc.LaterOf(b.changes)), Brief: b.brief}
 	for _, page.Lang = range certificate.Languages() {
 		var out bytes.Buffer
 		if err := certificate.RenderHTML(&out, b.held, page); err != nil {

@@ -213,11 +213,12 @@ func transferFormCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "form ID -o FILE.html", Short: "print the transfer form (电子档案移交与接收登记表)", Args: cobra.ExactArgs(1)}
 	out := cmd.Flags().StringP("output", "o", "", "`FILE.html` to write (required)")
 	lang := cmd.Flags().String("lang", form.Languages()[0], "`LANGUAGE` of the page: "+strings.Join(form.Languages(), " or "))
+	which := cmd.Flags().StringSlice("which", nil, "`FORM`s to print: transfer, inspection, lists, or all (default: transfer)")
 	return a.WithClient(cli.AsRegistrar, cmd, func(ctx context.Context, c *rpc.Client, args []string) error {
 		if *out == "" {
 			return term.Usagef("give -o FILE.html")
 		}
-		reply, err := c.Custody.Form(ctx, &nodepb.TransferFormRequest{Id: args[0], Lang: *lang})
+		reply, err := c.Custody.Form(ctx, &nodepb.TransferFormRequest{Id: args[0], Lang: *lang, Forms: *which})
 		if err == nil {
 			err = cli.WriteFileDurable(*out, reply.GetPage(), 0o644, true)
 		}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,32 +17,28 @@ import (
 	"dengbei/registry/certificate"
 	"dengbei/registry/form"
 	"dengbei/registry/fournature"
+	"dengbei/registry/page"
 )
 
 func submissionFormCommand(a *cli.App) *cobra.Command {
 	var lang, out string
 	var which []string
-	kinds := make([]string, 0, len(form.Kinds()))
-	for _, k := range form.Kinds() {
-		kinds = append(kinds, string(k))
-	}
+	const choices = "transfer, digests, backup, inspection, lists, all"
 	cmd := a.WithTargetFlags(&cobra.Command{
 		Use:   "form ID -o PAGE.html",
 		Short: "print the forms of a hand-over (移交与接收登记表、数字摘要、备份情况表、检验表)",
 		Long: `Write the forms of a submission as a page for a browser and for paper, with the receiver's part: what was inspected, and the decision. What the
-node does not know stays blank.`,
+node does not know stays blank. The first two forms take two pages; --which names others. Forms of a submission that release 0.3 or an earlier
+one has registered print as they did then, all four.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			texts, err := certificate.LoadTexts(lang)
 			if err != nil {
 				return cli.LanguageUsage(err)
 			}
-			var forms []form.Kind
-			for _, k := range which {
-				if !slices.Contains(kinds, k) {
-					return term.Usage(message.New("usage.choose_from", "flag", fmt.Sprintf("which %q", k), "choices", strings.Join(kinds, ", ")))
-				}
-				forms = append(forms, form.Kind(k))
+			unknown := term.Usage(message.New("usage.choose_from", "flag", fmt.Sprintf("which %q", strings.Join(which, ",")), "choices", choices))
+			if _, err := page.Choose(append(form.Kinds(), form.Lists), nil, which); err != nil {
+				return unknown
 			}
 			if out == "" {
 				return term.Usage(message.New("usage.out_page"))
@@ -53,6 +48,11 @@ node does not know stays blank.`,
 				if err != nil {
 					return err
 				}
+				all, usual := h.Forms()
+				forms, err := page.Choose(all, usual, which)
+				if err != nil { // the earlier layout has no lists
+					return unknown
+				}
 				if err := cli.WritePage(out, func(w io.Writer) error { return form.Render(w, h, texts.Lang(), forms...) }); err != nil {
 					return err
 				}
@@ -61,7 +61,7 @@ node does not know stays blank.`,
 		},
 	})
 	cmd.Flags().StringVarP(&out, "output", "o", "", "`PAGE.html` to write (required)")
-	cmd.Flags().StringSliceVar(&which, "which", kinds, "`FORM`s to print")
+	cmd.Flags().StringSliceVar(&which, "which", nil, "`FORM`s to print: "+choices+" (default: transfer,digests)")
 	cmd.Flags().StringVar(&lang, "lang", certificate.DefaultLanguage, "`LANGUAGE`: zh-CN or en")
 	return cmd
 }

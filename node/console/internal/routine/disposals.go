@@ -247,8 +247,9 @@ func printDisposal(r *Request) error {
 	if d.GetDestroyed()+d.GetDestroyedItems() > 0 && len(d.GetReleases()) > 0 {
 		kinds = appraisal.Kinds()
 	}
+	kinds, err = sheets(r, kinds)
 	r.page.Paper = func(w io.Writer) error { return appraisal.Render(w, papers, r.Lang, kinds...) }
-	return nil
+	return err
 }
 
 func approveDisposal(r *Request) error {

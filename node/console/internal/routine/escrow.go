@@ -198,7 +198,9 @@ func printPlan(r *Request) error {
 		for i, c := range p.Copies {
 			p.Copies[i].Repository = r.Name(c.Repository)
 		}
-		r.page.Paper = func(w io.Writer) error { return plan.Render(w, p, r.Lang, plan.Sheets()...) }
+		var chosen []plan.Sheet
+		chosen, err = sheets(r, plan.Sheets())
+		r.page.Paper = func(w io.Writer) error { return plan.Render(w, p, r.Lang, chosen...) }
 	}
 	return err
 }

@@ -14,7 +14,7 @@ type Page struct {
 	// In the place of all that:
 	Redirect string                // path and query below the console
 	File     *File                 // a download
-	Paper    func(io.Writer) error // a page for printing
+	Paper    func(io.Writer) error // a page for printing; Back stands above it, and the first of Actions, which gives it as a file
 }
 
 // Mood colours a text or a section.

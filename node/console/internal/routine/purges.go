@@ -1,6 +1,9 @@
 package routine
 
 import (
+	"io"
+	"slices"
+
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 )
@@ -87,6 +90,9 @@ func showPurge(r *Request) error {
 		"blocked": {"records/approve-purge", "records/unblock", "records/purge-report"}, "approved": {"records/unblock", "records/purge-report"},
 		"ordered": {"records/purge-report"}, "done": {"records/purge-report"},
 	}[p.GetState()]...)
+	if report := href("records/purge-report", r.id()); slices.ContainsFunc(r.page.Actions, func(l Link) bool { return l.Href == report }) {
+		r.page.Actions = append(r.page.Actions, Link{Text: r.Text("print.button"), Href: report + "&print=1"})
+	}
 	if p.GetPurgedAtMillis() == 0 {
 		return nil
 	}
@@ -146,7 +152,10 @@ func (r *Request) locked(untilMillis int64) Cell {
 
 func purgeReport(r *Request) error {
 	report, err := r.Purges.Report(r.Ctx, &nodepb.ShowPurgeRequest{Number: r.id(), Lang: r.Lang})
-	if err == nil {
+	if err == nil && r.value("print") != "" { // the tools above it are not signed
+		r.page.Back, r.page.Actions = href("records/purge-progress", r.id()), []Link{{Text: r.Text("signed"), Href: href(r.job.Path, r.id())}}
+		r.page.Paper = func(w io.Writer) error { return failure(w.Write(report.GetFile())) }
+	} else if err == nil {
 		r.page.File = &File{Name: "purge-" + report.GetPurge().GetNumber() + ".html", Content: report.GetFile()}
 	}
 	return err

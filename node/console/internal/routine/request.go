@@ -34,6 +34,8 @@ type Console interface {
 	May(method string) bool
 	// Download has send write a large file to the browser, to the writer that begin returns. An error before begin is shown as any other.
 	Download(name string, send func(begin func() (io.Writer, error)) error) error
+	// Parts returns those of a paper's forms that are asked for, and offers all of them above it.
+	Parts(all, usual []string) ([]string, error)
 	// Seed returns random bytes that the person's browser keeps under a name, and a function that makes it forget them.
 	Seed(name string) (seed []byte, forget func())
 }
@@ -193,6 +195,16 @@ func (r *Request) buttons(id string, paths ...string) []Link {
 		links[i].Post = true
 	}
 	return links
+}
+
+// sheets returns those of a paper's sheets that are asked for. Unless some are, it returns all.
+func sheets[S ~string](r *Request, all []S) ([]S, error) {
+	var names []string
+	for _, s := range all {
+		names = append(names, string(s))
+	}
+	chosen, err := r.Parts(names, names)
+	return slices.DeleteFunc(all, func(s S) bool { return !slices.Contains(chosen, string(s)) }), err
 }
 
 // record returns a cell that leads to a record, for those who may see it.

@@ -208,11 +208,13 @@ func printTransfer(r *Request) error {
 	if r.id() == "" {
 		return r.refuse("form.gone")
 	}
-	reply, err := r.Custody.Form(r.Ctx, &nodepb.TransferFormRequest{Id: r.id(), Lang: r.Lang})
-	if err == nil {
-		r.page.Paper = func(w io.Writer) error { return failure(w.Write(reply.GetPage())) }
+	reply, err := r.Custody.Form(r.Ctx, &nodepb.TransferFormRequest{Id: r.id(), Lang: r.Lang, Forms: r.Values["part"]})
+	if err != nil {
+		return err
 	}
-	return err
+	r.page.Back = href("transfers/show", r.id())
+	r.page.Paper = func(w io.Writer) error { return failure(w.Write(reply.GetPage())) }
+	return failure(r.Parts(reply.GetForms(), reply.GetUsual()))
 }
 
 func giveOpinion(r *Request) error {
@@ -314,9 +316,14 @@ func exportTransfer(r *Request) error {
 }
 
 func sendExport(r *Request, req *nodepb.ExportTransferRequest) error {
+	x, err := r.Custody.Show(r.Ctx, &nodepb.ShowTransferRequest{Id: req.GetId()})
+	if err != nil {
+		return err
+	}
 	stream, err := r.Custody.Export(r.Ctx, req)
 	if err != nil {
 		return err
 	}
-	return r.Download("transfer-"+req.GetId()+".zip", func(begin func() (io.Writer, error)) error { return failure(recipient.ReceiveExport(stream, begin)) })
+	name := r.Text("transfer.archive_name", x.GetUnitName(), day(x.GetSteps()[0].GetAtMillis())) + ".zip"
+	return r.Download(name, func(begin func() (io.Writer, error)) error { return failure(recipient.ReceiveExport(stream, begin)) })
 }
