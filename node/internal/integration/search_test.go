@@ -72,6 +72,20 @@ func TestItemSearch(t *testing.T) {
 		if err != nil || byName.GetCount() != tt.items || browsed != tt.items || byText.GetCount() != tt.text || len(byText.GetHits()) != int(tt.text) {
 			t.Errorf("%s: %d by name, %d browsed, %d by text, %v; want %d, and %d by text", name, byName.GetCount(), browsed, byText.GetCount(), err, tt.items, tt.text)
 		}
+		sorted := list(tt.ctx, &nodepb.ListItemsRequest{Tree: true, Fonds: new(""), Year: new(uint32(0)), Retention: "-", Order: "title"})
+		byRecord, err := server.Browse(tt.ctx, &nodepb.BrowseItemsRequest{Records: numbers})
+		must(t, err)
+		if len(sorted.GetHits()) != int(tt.items) || !sorted.GetSorted() || len(byRecord.GetGroups()) != int(tt.items) {
+			t.Errorf("%s: sorted %v, by record %v; want %d items", name, sorted, byRecord, tt.items)
+		}
+		level := sorted.GetTree()
+		for _, depth := range []string{"fonds", "year", "term"} {
+			if len(level) != int(min(tt.items, 1)) || len(level) > 0 && level[0].GetItems() != uint64(tt.items) {
+				t.Errorf("%s: the tree has %v by %s; want %d items", name, level, depth, tt.items)
+			} else if len(level) > 0 {
+				level = level[0].GetGroups()
+			}
+		}
 	}
 
 	t.Run("another unit learns nothing", func(t *testing.T) {
@@ -79,7 +93,7 @@ func TestItemSearch(t *testing.T) {
 		c.Register(t)
 		nothing := &nodepb.ListItemsReply{Coverage: &nodepb.ItemCoverage{FullText: true}}
 		for _, req := range []*nodepb.ListItemsRequest{
-			{}, {Text: "预算"}, {Unit: "unit"}, {Record: numbers[0]}, {Limits: &nodepb.Limits{Units: []string{"330000/unit"}}},
+			{}, {Tree: true}, {Text: "预算"}, {Unit: "unit"}, {Record: numbers[0]}, {Limits: &nodepb.Limits{Units: []string{"330000/unit"}}},
 		} {
 			if got := list(other, req); !proto.Equal(got, nothing) {
 				t.Errorf("List(%v) = %v; want %v", req, got, nothing)
@@ -173,7 +187,7 @@ func TestItemsAreFoundByCatalogueAndText(t *testing.T) {
 	first := map[*nodepb.ListItemsRequest]*nodepb.ListItemsReply{}
 	searches := map[*nodepb.ListItemsRequest][]int{ // the ordinals of the items found
 		{Text: "阳明"}: {1}, {Text: "钱塘江"}: {2}, {Text: "ｗｓ·２０２３"}: {1, 2}, {Text: "没有"}: nil,
-		{Retention: "永久"}: {1}, {DateFrom: "2023-04"}: {2},
+		{Retention: "永久"}: {1}, {Retention: "长期"}: nil, {Order: "date", Descending: true}: {2, 1}, {DateFrom: "2023-04"}: {2},
 	}
 	for range 2 { // the second time after the index was deleted
 		c.Indexed(t, c.Search)

@@ -10,7 +10,7 @@ import (
 )
 
 // assignmentSchema is added to an index of any schema. Terms keep the label of the registrant, so an assignment rewrites none. The tables
-// tally and waiting go by the keeper.
+// tally, sorted and waiting go by the keeper.
 const assignmentSchema = `
 CREATE TABLE IF NOT EXISTS assigned (seq INTEGER PRIMARY KEY, keeper TEXT NOT NULL, trade_secrets INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS assigned_unit (keeper TEXT, unit TEXT, PRIMARY KEY (keeper, unit)) WITHOUT ROWID;
@@ -36,7 +36,7 @@ func (s *span) readAssigned(tx *sql.Tx, log Log) (err error) {
 }
 
 func (w *writer) assign(r *registrypb.Record) error {
-	if _, err := w.uncount(r.GetSeq()); err != nil {
+	if _, err := w.eachOf(r.GetSeq(), func(e *entry) { w.count(e, -1); w.sortKeys(deleteSortKeys, e) }); err != nil {
 		return err
 	}
 	keeper := registry.CurrentUnit(r)
@@ -44,7 +44,7 @@ func (w *writer) assign(r *registrypb.Record) error {
 	w.exec("INSERT OR IGNORE INTO assigned_unit VALUES (?, ?)", keeper, r.GetRegistrant())
 	w.exec("INSERT OR IGNORE INTO unit VALUES (?)", keeper)
 	w.exec("UPDATE waiting SET unit = ? WHERE seq = ?", keeper, r.GetSeq())
-	_, err := w.countRecord(r.GetSeq(), 1)
+	_, err := w.eachOf(r.GetSeq(), func(e *entry) { w.count(e, 1); w.sortKeys(insertSortKeys, e) })
 	return err
 }
 

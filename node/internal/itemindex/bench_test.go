@@ -21,6 +21,7 @@ import (
 
 var (
 	benchItems    = flag.Int("items", 20000, "items in the index of BenchmarkIndex")
+	benchText     = flag.Bool("text", true, "index text too in BenchmarkIndex")
 	benchSearches = flag.Int("searches", 100, "searches of each kind in BenchmarkIndex")
 )
 
@@ -118,7 +119,9 @@ func BenchmarkIndex(b *testing.B) {
 		}
 		a.names[id], samples = name, append(samples, pick(c, items), pick(c, items))
 		a.register(id, items...)
-		a.fill()
+		if a.addLists(); *benchText {
+			a.fill()
+		}
 		clear(a.lists)
 		clear(a.texts)
 	}
@@ -152,10 +155,39 @@ func timeSearches(b *testing.B, a *archive, c *corpus, samples []item.Item) {
 		a.must(err)
 		return len(g.Groups)
 	}
-	for _, kind := range []struct {
+	// screen asks what a page of the console's holdings does: the tree down to the chosen year, and 50 items.
+	screen := func(q Query) int {
+		if browse(Branch{}); q.Fonds != nil {
+			browse(Branch{Fonds: q.Fonds})
+		}
+		if q.Fonds != nil && q.Year != nil {
+			browse(Branch{Fonds: q.Fonds, Year: q.Year, Terms: true})
+		}
+		q.Limit = 50
+		return search(q)
+	}
+	sorted := func(q Query) int {
+		q.Order, q.Descending = pick(c, orders), c.IntN(2) == 0
+		return screen(q)
+	}
+	type kind struct {
 		name string
 		run  func(it item.Item) (found int)
-	}{
+	}
+	var byOrder []kind
+	for _, order := range orders {
+		byOrder = append(byOrder, kind{"screen, all by " + order, func(item.Item) int { return screen(Query{Order: order, Descending: c.IntN(2) == 0}) }})
+	}
+	for _, kind := range append(byOrder, []kind{
+		{"screen, first page", func(item.Item) int { return screen(Query{}) }},
+		{"screen, a node of the tree", func(it item.Item) int {
+			return screen(Query{Fonds: &it.Fonds, Year: &it.Year, Retention: &it.Retention})
+		}},
+		{"screen, a fonds sorted", func(it item.Item) int { return sorted(Query{Fonds: &it.Fonds}) }},
+		{"screen, a term of all fonds sorted", func(it item.Item) int { return sorted(Query{Retention: &it.Retention}) }},
+		{"screen, a deep page sorted", func(item.Item) int { return sorted(Query{After: Position{pick(c, a.log.records).GetSeq(), 1}}) }},
+		{"screen, a document number", func(it item.Item) int { return screen(Query{Words: it.DocumentNumber}) }},
+		{"screen, a common word sorted", func(item.Item) int { return sorted(Query{Words: pick(c, c.subjects)}) }},
 		{"a person's name", func(item.Item) int { return words(person()[0]) }},
 		{"an archival code", func(it item.Item) int { return words(it.Code) }},
 		{"a document number", func(it item.Item) int { return words(it.DocumentNumber) }},
@@ -165,7 +197,7 @@ func timeSearches(b *testing.B, a *archive, c *corpus, samples []item.Item) {
 		{"three common words", func(item.Item) int { return words(pick(c, c.subjects), pick(c, c.actions), pick(c, c.kinds)) }},
 		{"a name and a common word", func(item.Item) int { return words(person()...) }},
 		{"filters", func(it item.Item) int {
-			return search(Query{Fonds: &it.Fonds, Year: &it.Year, Retention: it.Retention, Opening: it.Opening, Format: "pdf"})
+			return search(Query{Fonds: &it.Fonds, Year: &it.Year, Retention: &it.Retention, Opening: it.Opening, Format: "pdf"})
 		}},
 		{"a word and dates", func(it item.Item) int {
 			return search(Query{Words: pick(c, c.subjects), From: it.Date, To: fmt.Sprintf("%d-06-15", it.Year+1)})
@@ -181,7 +213,7 @@ func timeSearches(b *testing.B, a *archive, c *corpus, samples []item.Item) {
 		{"browsing", func(it item.Item) int {
 			return browse(pick(c, []Branch{{}, {Fonds: &it.Fonds}, {Fonds: &it.Fonds, Year: &it.Year}}))
 		}},
-	} {
+	}...) {
 		var wall, cpu []time.Duration
 		found := 0
 		for range *benchSearches {

@@ -25,10 +25,11 @@ const unread = "<unread>"
 
 // memoryLog is a log in memory.
 type memoryLog struct {
-	size    uint64
-	records []*registrypb.Record
-	roots   []*registrypb.ItemRoot
-	ended   []*registrypb.Record
+	size     uint64
+	records  []*registrypb.Record
+	roots    []*registrypb.ItemRoot
+	ended    []*registrypb.Record
+	assigned []*registrypb.Record
 }
 
 func from[T any](list []T, seq uint64, limit int, at func(T) uint64) ([]T, error) {
@@ -44,7 +45,9 @@ func (l *memoryLog) Records(seq uint64, limit int) ([]*registrypb.Record, error)
 
 func (l *memoryLog) Sync() error { return nil }
 
-func (l *memoryLog) Assigned(uint64, int) ([]*registrypb.Record, uint64, error) { return nil, 0, nil }
+func (l *memoryLog) Assigned(after uint64, _ int) ([]*registrypb.Record, uint64, error) {
+	return l.assigned[after:], uint64(len(l.assigned)), nil
+}
 
 func (l *memoryLog) ItemRoots(seq uint64, limit int) ([]*registrypb.ItemRoot, error) {
 	return from(l.roots, seq, limit, (*registrypb.ItemRoot).GetSeq)

@@ -3,8 +3,8 @@
 // The index is derived from the registry's log and the item lists, so deleting its directory loses nothing. Every page that is read is
 // checked. A damaged file is replaced by an empty one, and every answer says what is not indexed yet.
 //
-// Hits are not ranked. They come newest record first and then in the order of its list, which a rebuild does not change, and a page
-// costs the same however many items match.
+// Hits are not ranked. After the exact ones they come sorted by a field, or newest record first and then in the order of its list. A
+// rebuild changes neither, and a page costs the same however many items match.
 package itemindex
 
 import (
@@ -65,7 +65,7 @@ type Index struct {
 }
 
 // schemaVersion changes with the tables, or with what is put into them.
-const schemaVersion = 3
+const schemaVersion = 4
 
 // A row of item, text, pending and the two FTS5 tables has the item's [key] as its rowid.
 //
@@ -157,7 +157,9 @@ func (x *Index) resume() error {
 	if err := x.write.QueryRow("SELECT format, commits FROM progress").Scan(&format, &x.commits); err != nil {
 		return err
 	}
-	missing, known := map[string]string{x.format1(): schema2 + schema3, x.format(2): schema3, x.format(schemaVersion): ""}[format]
+	missing, known := map[string]string{
+		x.format1(): schema2 + schema3 + schema4, x.format(2): schema3 + schema4, x.format(3): schema4, x.format(schemaVersion): "",
+	}[format]
 	if !known {
 		return fmt.Errorf("item index of format %q, want %q", format, x.format(schemaVersion))
 	}
@@ -184,8 +186,8 @@ func (x *Index) create(damage error) error {
 		x.commits = 0
 		err = x.connect(file, func() error {
 			return x.commit(func(tx *sql.Tx) error {
-				_, err := tx.Exec(schema+schema2+schema3+assignmentSchema+"INSERT INTO progress (format, commits, watermark) VALUES (?, 0, 0)",
-					x.format(schemaVersion))
+				_, err := tx.Exec(schema+schema2+schema3+schema4+assignmentSchema+
+					"INSERT INTO progress (format, commits, watermark) VALUES (?, 0, 0)", x.format(schemaVersion))
 				return err
 			})
 		})

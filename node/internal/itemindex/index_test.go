@@ -97,7 +97,8 @@ func TestSearch(t *testing.T) {
 		{Query{Fonds: new("ｊ012"), Year: new(2023)}, "R0.1 R0.2"},
 		{Query{Fonds: new(""), Year: new(0)}, "R2.1 R2.2"},
 		{Query{Volume: new("10")}, "R0.2"},
-		{Query{Retention: item.Permanent}, "R0.1"},
+		{Query{Retention: new(item.Permanent)}, "R0.1"},
+		{Query{Retention: new(""), Year: new(2024)}, "R0.3"},
 		{Query{Opening: "CONTROLLED"}, "R0.3"},
 		{Query{Format: ".TIFF"}, "R0.2"},
 		{Query{Format: "pdf", Words: "科长"}, "R0.1"},
@@ -142,14 +143,17 @@ func TestSearchIsSubstringSearch(t *testing.T) {
 	a.fill()
 	for range 150 {
 		word := text(7)
-		var want []string
+		var exact, want []string
 		for i, it := range items {
-			if slices.ContainsFunc([]string{it.Title, it.Code, it.Author, it.Files[0].Path, a.texts[it.Files[0].Path]}, func(field string) bool {
+			if len(folded(word)) > 0 && slices.Equal(folded(it.Code), folded(word)) {
+				exact = append(exact, fmt.Sprintf("R0.%d", i+1))
+			} else if slices.ContainsFunc([]string{it.Title, it.Code, it.Author, it.Files[0].Path, a.texts[it.Files[0].Path]}, func(field string) bool {
 				return len(folded(word)) > 0 && strings.Contains(string(folded(field)), string(folded(word)))
 			}) {
 				want = append(want, fmt.Sprintf("R0.%d", i+1))
 			}
 		}
+		want = append(exact, want...)
 		r := a.search(everything, Query{Words: word, Limit: 100})
 		if got := ids(r); got != strings.Join(want, " ") {
 			t.Fatalf("search for %q = %s; want %s", word, got, want)
@@ -190,7 +194,11 @@ func (a *archive) browse(scope Scope, b Branch) string {
 	b.Limit = 100
 	g, err := a.Browse(a.t.Context(), scope, b)
 	a.must(err)
-	return fmt.Sprint(g.Groups)
+	var groups []string
+	for _, group := range g.Groups {
+		groups = append(groups, fmt.Sprintf("{%s %d}", group.Name, group.Items))
+	}
+	return fmt.Sprint(groups)
 }
 
 func TestScope(t *testing.T) {

@@ -44,7 +44,7 @@ func (x *Index) Postpone(ctx context.Context, record uint64, until time.Time) er
 // longer waits is ignored.
 func (x *Index) Add(ctx context.Context, list List, read func(add func(item.ID, *item.Item) error) error) error {
 	return x.update(ctx, func(w *writer) error {
-		var e entry
+		e := entry{sortable: true}
 		err := w.tx.QueryRow(`SELECT r.unit, w.unit, r.seq NOT IN ended FROM waiting w CROSS JOIN record r USING (seq)
 			WHERE w.seq = ? AND root = ? AND w.seq NOT IN purging`, list.Record, list.Root).Scan(&e.unit, &e.keeper, &e.counted)
 		if errors.Is(err, sql.ErrNoRows) {
@@ -78,7 +78,8 @@ func (w *writer) insert(e *entry) error {
 	if err != nil {
 		return err
 	}
-	w.exec("INSERT INTO item VALUES (?, ?, 0, 0)", e.key, stored)
+	w.exec("INSERT INTO item VALUES (?, ?, 0, 0, 1)", e.key, stored)
+	w.sortKeys(insertSortKeys, e)
 	w.exec("INSERT INTO metadata_terms (rowid, terms) VALUES (?, ?)", e.key, e.terms(""))
 	if e.pending {
 		w.exec("INSERT INTO pending VALUES (?, 0, 0)", e.key)
@@ -121,6 +122,7 @@ func (x *Index) Purge(ctx context.Context) (more bool, err error) {
 func (w *writer) delete(e *entry) error {
 	w.setText(e, "", false)
 	w.exec("INSERT INTO metadata_terms (metadata_terms, rowid, terms) VALUES ('delete', ?, ?)", e.key, e.terms(""))
+	w.sortKeys(deleteSortKeys, e)
 	w.exec("DELETE FROM item WHERE id = ?", e.key)
 	return w.err
 }

@@ -29,13 +29,22 @@ type Query struct {
 	Year      *int
 	Volume    *string
 	From, To  string // YYYY, YYYY-MM or YYYY-MM-DD, both included. An item's date must lie wholly between them
-	Retention string
+	Retention *string
 	Opening   string
 	Format    string  // file name extension of one of its files
 	Record    *uint64 // position of its record, which may then be cancelled or superseded
 
+	Order      string // one of [orders]; empty: newest record first
+	Descending bool
+
 	After Position // the last hit of the page before
 	Limit int
+}
+
+// branchesSuffice reports that q selects by nothing but fonds, year and retention term.
+func (q Query) branchesSuffice() bool {
+	q.Fonds, q.Year, q.Retention = nil, nil, nil
+	return q == Query{Order: q.Order, Descending: q.Descending, After: q.After, Limit: q.Limit}
 }
 
 // Position is an item's place in the order of hits. The zero value comes before all.
@@ -167,8 +176,8 @@ func (q Query) labels() (all []string) {
 	if q.Year != nil {
 		add(labelYear, strconv.Itoa(*q.Year))
 	}
-	if q.Retention != "" {
-		add(labelRetention, q.Retention)
+	if q.Retention != nil {
+		add(labelRetention, *q.Retention)
 	}
 	if q.Opening != "" {
 		add(labelOpening, q.Opening)

@@ -16,7 +16,7 @@ import (
 
 // An index of an earlier schema is renewed in place, so that it answers meanwhile and deletions have one file to reach. Its items are stale
 // until they are made pending, and keep their text until it is extracted again. Those of schema 1 are also outdated until their terms are
-// folded anew.
+// folded anew. Those before schema 4 get their sort keys.
 
 // schema2 is added to [schema]. It reads no item. renew_from is the key at which stale items may begin, or NULL.
 const schema2 = `
@@ -30,6 +30,12 @@ CREATE TABLE partial (id INTEGER PRIMARY KEY);
 const schema3 = `
 ALTER TABLE item ADD COLUMN stale INTEGER DEFAULT 1;
 UPDATE tally SET pending = items, texts = 0, partial = 0 WHERE depth = 0;
+`
+
+// schema4 is added to [schema3], for sorted lists.
+const schema4 = `
+ALTER TABLE item ADD COLUMN sortable INTEGER DEFAULT 0;
+CREATE TABLE sorted (field INTEGER, branch INTEGER, value BLOB, id INTEGER, PRIMARY KEY (field, branch, value)) WITHOUT ROWID;
 `
 
 func (x *Index) format1() string {
@@ -64,6 +70,7 @@ func (x *Index) Renew(ctx context.Context) (more bool, err error) {
 		var next sql.NullInt64
 		for i := 0; i < len(entries) && !w.full() && (i == 0 || time.Since(began) < renewTime); i++ {
 			w.renew(&entries[i])
+			w.makeSortable(&entries[i])
 			next = sql.NullInt64{Int64: int64(entries[i].key) + 1, Valid: true}
 		}
 		w.exec("UPDATE progress SET renew_from = ?", next)
@@ -78,6 +85,17 @@ func (x *Index) Renew(ctx context.Context) (more bool, err error) {
 // isImage reports a file that schema 3 reads as before. That saves most of the OCR.
 func isImage(f item.File) bool {
 	return slices.Contains([]string{"tiff", "jpeg", "jp2", "png", "gif", "bmp"}, format(path.Ext(f.Path)))
+}
+
+func (w *writer) makeSortable(e *entry) {
+	if e.sortable {
+		return
+	}
+	w.count(e, -1)
+	e.sortable = true
+	w.count(e, 1)
+	w.sortKeys(insertSortKeys, e)
+	w.exec("UPDATE item SET sortable = 1 WHERE id = ?", e.key)
 }
 
 func (w *writer) renew(e *entry) {

@@ -12,6 +12,9 @@ func (a *archive) reopen() {
 	a.open()
 }
 
+// withoutSchema4 takes out what release 0.3 did not have.
+const withoutSchema4 = "ALTER TABLE item DROP sortable; DROP TABLE sorted; DELETE FROM tally WHERE depth > 3"
+
 // toSchema1 rewrites the index as release 0.2 wrote it, and opens it again.
 func (a *archive) toSchema1() {
 	a.must(a.update(a.t.Context(), func(w *writer) error {
@@ -24,6 +27,7 @@ func (a *archive) toSchema1() {
 				w.replaceTerms("text_terms", e.key, e.terms(text), old.terms(text))
 			}
 		}
+		w.exec(withoutSchema4)
 		w.exec("ALTER TABLE item DROP stale")
 		w.exec("ALTER TABLE progress DROP renew_from; ALTER TABLE item DROP outdated; ALTER TABLE tally DROP partial; DROP TABLE partial")
 		w.exec("UPDATE progress SET format = ?", a.format1())
@@ -44,6 +48,7 @@ func TestDocumentsOfSchema2AreReadAgain(t *testing.T) {
 	a.register(finance, item.Item{Files: a.file("a.docx", "请示")}, item.Item{Files: a.file("b.JPG", "海塘")}, item.Item{})
 	a.fill()
 	a.must(a.update(t.Context(), func(w *writer) error {
+		w.exec(withoutSchema4)
 		w.exec("ALTER TABLE item DROP stale; UPDATE progress SET format = ?", a.format(2))
 		return nil
 	}))

@@ -70,8 +70,11 @@ func (v visible) condition(column string) string {
 	return column + " IN (SELECT value FROM json_each(?))"
 }
 
-func (v visible) unitsJSON() string {
-	b, _ := json.Marshal(v.units) // strings always encode
+func (v visible) unitsJSON() string { return jsonOf(v.units) }
+
+// jsonOf returns a list for json_each.
+func jsonOf[T ~string | ~int64 | ~uint64](list []T) string {
+	b, _ := json.Marshal(list) // these always encode
 	return string(b)
 }
 

@@ -20,6 +20,7 @@ type Hit struct {
 	Unit       string
 	Item       *item.Item
 	Highlights []Highlight
+	Exact      bool // the words are its archival code or its document number
 }
 
 // Result is one page of hits.
@@ -28,6 +29,7 @@ type Result struct {
 	More   bool // there is a next page
 	Count  int  // of the hits on all pages, at most [MaxCount]
 	Capped bool // there are more than Count
+	Sorted bool // the query's order was applied
 	Status Status
 }
 
@@ -36,6 +38,9 @@ func (x *Index) Search(ctx context.Context, scope Scope, q Query) (Result, error
 	words, err := q.words()
 	if err != nil {
 		return Result{}, err
+	}
+	if q.Order != "" && !slices.Contains(orders, q.Order) {
+		return Result{}, fmt.Errorf("order %.40q: want one of %v: %w", q.Order, orders, ErrQuery)
 	}
 	return view(ctx, x, func(tx *sql.Tx) (out Result, err error) {
 		v, err := visibleTo(ctx, tx, scope)
@@ -53,12 +58,19 @@ func (x *Index) Search(ctx context.Context, scope Scope, q Query) (Result, error
 		if q.Record != nil {
 			m.first, m.last, m.ended = keyOf(*q.Record, 0), keyOf(*q.Record, maxOrdinal), true
 		}
-		page, err := m.page(ctx, tx, q, &out)
+		exact, err := m.exact(ctx, tx, q)
+		if err != nil {
+			return out, err
+		}
+		page, err := m.page(ctx, tx, q, exact, &out)
 		if err != nil {
 			return out, err
 		}
 		if out.Hits, err = x.hits(tx, v, page, words); err != nil {
 			return out, err
+		}
+		for i, k := range page {
+			out.Hits[i].Exact = slices.Contains(exact, k)
 		}
 		out.Status, err = x.status(ctx, tx, v)
 		return out, err
@@ -73,35 +85,57 @@ type match struct {
 	ended          bool // cancelled and superseded records too
 }
 
-// page returns the keys of the page that q asks for, and counts the hits into out.
-func (m match) page(ctx context.Context, tx *sql.Tx, q Query, out *Result) ([]key, error) {
-	keys, err := m.keys(ctx, tx, MaxCount+1)
+// page returns the keys of the page that q asks for, and counts the hits into out. The exact hits precede all others.
+func (m match) page(ctx context.Context, tx *sql.Tx, q Query, exact []key, out *Result) ([]key, error) {
+	counted, err := m.keys(ctx, tx, MaxCount+1)
 	if err != nil {
 		return nil, err
 	}
-	out.Count, out.Capped = min(len(keys), MaxCount), len(keys) > MaxCount
+	out.Count, out.Capped = min(len(counted), MaxCount), len(counted) > MaxCount
+	var after key
+	lead := exact
 	if q.After != (Position{}) {
-		m.first = max(m.first, keyOf(q.After.Record, q.After.Ordinal)+1)
-		skip, _ := slices.BinarySearch(keys, m.first)
-		keys = keys[skip:]
+		after, lead = keyOf(q.After.Record, q.After.Ordinal), nil
 	}
-	if out.Capped && len(keys) <= q.Limit {
-		if keys, err = m.keys(ctx, tx, q.Limit+1); err != nil {
-			return nil, err
+	if i := slices.Index(exact, after); i >= 0 {
+		after, lead = 0, exact[i+1:]
+	}
+	var keys []key
+	wanted := q.Limit + 1 + len(exact)
+	if q.Order != "" {
+		keys, out.Sorted, err = m.sorted(ctx, tx, q, after, wanted)
+	}
+	if err == nil && !out.Sorted {
+		m.first = max(m.first, after+1)
+		skip, _ := slices.BinarySearch(counted, m.first)
+		if keys = counted[skip:]; out.Capped && len(keys) < wanted {
+			keys, err = m.keys(ctx, tx, wanted)
 		}
 	}
+	keys = slices.Concat(lead, slices.DeleteFunc(keys, func(k key) bool { return slices.Contains(exact, k) }))
 	out.More = len(keys) > q.Limit
-	return keys[:min(len(keys), q.Limit)], nil
+	return keys[:min(len(keys), q.Limit)], err
+}
+
+// has reports whether an item is a hit.
+func (m match) has(ctx context.Context, tx *sql.Tx, k key) (bool, error) {
+	m.first, m.last = max(m.first, k), min(m.last, k)
+	keys, err := m.keys(ctx, tx, 1)
+	return len(keys) > 0, err
+}
+
+// shown returns SQL that keeps a column of keys to the records that are searched.
+func (m match) shown(column string) string {
+	seq := fmt.Sprintf("%d - (%s >> %d)", maxSeq, column, ordinalBits)
+	if m.ended {
+		return seq + " NOT IN purging"
+	}
+	return seq + " NOT IN purging AND " + seq + " NOT IN ended"
 }
 
 // keys returns the first keys that match.
 func (m match) keys(ctx context.Context, tx *sql.Tx, limit int) ([]key, error) {
-	seq := fmt.Sprintf("%d - (rowid >> %d)", maxSeq, ordinalBits)
-	shown := seq + " NOT IN purging"
-	if !m.ended {
-		shown += " AND " + seq + " NOT IN ended"
-	}
-	query := "SELECT rowid FROM %s(?) WHERE rowid BETWEEN ? AND ? AND " + shown + " AND %s ORDER BY rowid LIMIT ?"
+	query := "SELECT rowid FROM %s(?) WHERE rowid BETWEEN ? AND ? AND " + m.shown("rowid") + " AND %s ORDER BY rowid LIMIT ?"
 	keys, err := column[key](ctx, tx, fmt.Sprintf(query, "metadata_terms", m.visible.kept("metadata_terms")), m.metadata, m.first, m.last, m.visible.unitsJSON(), limit)
 	if err != nil || m.text == "" {
 		return keys, err

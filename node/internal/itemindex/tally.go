@@ -34,6 +34,8 @@ const (
 	depthFonds
 	depthYear
 	depthVolume
+	depthTerm   // below a year; the column volume has the retention term
+	depthRecord // the column year has the record's position
 )
 
 type tallyKey struct {
@@ -48,14 +50,27 @@ type tallyKey struct {
 // tally counts pending, whole and partial texts at depthAll only.
 type tally struct{ items, pending, texts, partial int }
 
+func (e *entry) tallyKey(depth int) tallyKey {
+	k := tallyKey{depth: depth, unit: e.keeper, secrecy: secrecyOf(&e.item)}
+	switch it := &e.item; depth {
+	case depthFonds:
+		k.fonds = it.Fonds
+	case depthYear:
+		k.fonds, k.year = it.Fonds, it.Year
+	case depthVolume:
+		k.fonds, k.year, k.volume = it.Fonds, it.Year, it.Volume
+	case depthTerm:
+		k.fonds, k.year, k.volume = it.Fonds, it.Year, it.Retention
+	case depthRecord:
+		k.year = int(e.key.seq())
+	}
+	return k
+}
+
 // count adds an item to the tallies (sign 1), or takes it out (-1).
 func (w *writer) count(e *entry, sign int) {
-	if !e.counted {
-		return
-	}
-	k := tallyKey{unit: e.keeper, secrecy: secrecyOf(&e.item)}
-	add := func(depth int) {
-		k.depth = depth
+	for depth := depthAll; e.counted && depth <= depthRecord && (depth < depthTerm || e.sortable); depth++ {
+		k := e.tallyKey(depth)
 		t := w.tallies[k]
 		t.items += sign
 		switch {
@@ -69,19 +84,14 @@ func (w *writer) count(e *entry, sign int) {
 		}
 		w.tallies[k] = t
 	}
-	add(depthAll)
-	k.fonds = e.item.Fonds
-	add(depthFonds)
-	k.year = e.item.Year
-	add(depthYear)
-	k.volume = e.item.Volume
-	add(depthVolume)
 }
 
 // uncount takes a record's items out of the tallies, and returns how many it has in the index.
-func (w *writer) uncount(seq uint64) (items int, err error) { return w.countRecord(seq, -1) }
+func (w *writer) uncount(seq uint64) (items int, err error) {
+	return w.eachOf(seq, func(e *entry) { w.count(e, -1) })
+}
 
-func (w *writer) countRecord(seq uint64, sign int) (items int, err error) {
+func (w *writer) eachOf(seq uint64, visit func(*entry)) (items int, err error) {
 	rows, err := w.tx.Query(selectEntry+"i.id BETWEEN ? AND ?", keyOf(seq, 0), keyOf(seq, maxOrdinal))
 	if err != nil {
 		return 0, err
@@ -92,7 +102,7 @@ func (w *writer) countRecord(seq uint64, sign int) (items int, err error) {
 		if err := rows.Scan(e.fields()...); err != nil {
 			return 0, err
 		}
-		w.count(&e, sign)
+		visit(&e)
 	}
 	return items, rows.Err()
 }
@@ -116,14 +126,18 @@ func (w *writer) writeTallies() {
 type Branch struct {
 	Fonds *string
 	Year  *int // only with Fonds
+	Terms bool // with Year: its retention terms instead of its volumes
+
+	Records []uint64 // these records instead, named by their positions
 
 	Offset, Limit int
 }
 
-// Group is a fonds, a year or a volume. The empty name, which comes first, holds the items that state none.
+// Group is a fonds, a year, a volume, a term or a record. The empty name, which comes first, holds the items that state none.
 type Group struct {
 	Name  string
 	Items int
+	Unit  string // that keeps all of them, if one does
 }
 
 // Groups is one page of a [Branch].
@@ -133,12 +147,19 @@ type Groups struct {
 	Status Status
 }
 
-// Browse counts the items of records in force.
+// Browse counts the items of records in force. While the index is renewed it has no counts for terms and records.
 func (x *Index) Browse(ctx context.Context, scope Scope, b Branch) (Groups, error) {
 	name, order, where, args := "fonds", "fonds", "depth = ?", []any{depthFonds}
+	const renewed = " AND (SELECT renew_from IS NULL FROM progress)"
 	switch {
+	case b.Records != nil:
+		where, args = "depth = ? AND fonds = '' AND year IN (SELECT value FROM json_each(?))"+renewed, []any{depthRecord, jsonOf(b.Records)}
+		name, order = "year", "year"
 	case b.Fonds != nil && b.Year != nil: // numbers without leading zeros sort by their length first
 		name, order, where, args = "volume", "length(volume), volume", "depth = ? AND fonds = ? AND year = ?", []any{depthVolume, *b.Fonds, *b.Year}
+		if b.Terms {
+			where, args[0] = where+renewed, depthTerm
+		}
 	case b.Fonds != nil:
 		name, order, where, args = "year", "year", "depth = ? AND fonds = ?", []any{depthYear, *b.Fonds}
 	case b.Year != nil:
@@ -149,9 +170,9 @@ func (x *Index) Browse(ctx context.Context, scope Scope, b Branch) (Groups, erro
 		if err != nil {
 			return out, err
 		}
-		query := fmt.Sprintf("SELECT %s, sum(items) FROM tally WHERE %s AND secrecy <= ? AND %s GROUP BY 1 ORDER BY %s LIMIT ? OFFSET ?",
-			name, where, v.condition("+unit"), order)
-		out.Groups, err = collect(ctx, tx, func(g *Group) []any { return []any{&g.Name, &g.Items} },
+		query := fmt.Sprintf(`SELECT %s, sum(items), iif(min(unit) = max(unit), unit, '') FROM tally
+			WHERE %s AND secrecy <= ? AND %s GROUP BY 1 ORDER BY %s LIMIT ? OFFSET ?`, name, where, v.condition("+unit"), order)
+		out.Groups, err = collect(ctx, tx, func(g *Group) []any { return []any{&g.Name, &g.Items, &g.Unit} },
 			query, append(args, v.secrecy(), v.unitsJSON(), b.Limit+1, b.Offset)...)
 		if err != nil {
 			return out, err
@@ -159,7 +180,7 @@ func (x *Index) Browse(ctx context.Context, scope Scope, b Branch) (Groups, erro
 		if out.More = len(out.Groups) > b.Limit; out.More {
 			out.Groups = out.Groups[:b.Limit]
 		}
-		if name == "year" && len(out.Groups) > 0 && out.Groups[0].Name == strconv.Itoa(0) {
+		if args[0] == depthYear && len(out.Groups) > 0 && out.Groups[0].Name == strconv.Itoa(0) {
 			out.Groups[0].Name = ""
 		}
 		out.Status, err = x.status(ctx, tx, v)

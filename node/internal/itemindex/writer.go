@@ -36,11 +36,12 @@ type entry struct {
 	partial  bool // its text is not all that its files say
 	stale    bool // see [Index.Renew]
 	outdated bool // likewise; it is stale too
+	sortable bool // it has sort keys, and tallies by term and record; see [Index.Renew]
 	counted  bool // it is in the tallies
 }
 
 // selectEntry is followed by a condition on i.id.
-var selectEntry = fmt.Sprintf(`SELECT i.id, r.number, r.unit, `+keeperOf+`, `+tradeSecretsOf+`, i.json, i.stale, i.outdated,
+var selectEntry = fmt.Sprintf(`SELECT i.id, r.number, r.unit, `+keeperOf+`, `+tradeSecretsOf+`, i.json, i.stale, i.outdated, i.sortable,
 	EXISTS (SELECT 1 FROM partial WHERE id = i.id),
 	EXISTS (SELECT 1 FROM pending WHERE id = i.id), EXISTS (SELECT 1 FROM text WHERE id = i.id),
 	NOT EXISTS (SELECT 1 FROM ended WHERE seq = r.seq) AND NOT EXISTS (SELECT 1 FROM purging WHERE seq = r.seq)
@@ -49,7 +50,7 @@ var selectEntry = fmt.Sprintf(`SELECT i.id, r.number, r.unit, `+keeperOf+`, `+tr
 func (e *entry) fields() []any {
 	return []any{
 		&e.key, &e.number, &e.unit, &e.keeper, &e.secrets, (*storedItem)(&e.item),
-		&e.stale, &e.outdated, &e.partial, &e.pending, &e.hasText, &e.counted,
+		&e.stale, &e.outdated, &e.sortable, &e.partial, &e.pending, &e.hasText, &e.counted,
 	}
 }
 

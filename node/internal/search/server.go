@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"golang.org/x/text/width"
 	"google.golang.org/protobuf/proto"
@@ -53,11 +54,16 @@ func (s Server) List(ctx context.Context, req *nodepb.ListItemsRequest) (*nodepb
 	if err != nil {
 		return nil, invalidIfQuery(err)
 	}
-	return s.page(scope, q, result)
+	reply, err := s.page(scope, q, result)
+	if err == nil && req.GetTree() {
+		reply.Tree, err = s.tree(ctx, scope, q, itemindex.Branch{Terms: true, Limit: call.MaxPageSize})
+	}
+	return reply, err
 }
 
 func (s *Service) page(scope itemindex.Scope, q itemindex.Query, result itemindex.Result) (*nodepb.ListItemsReply, error) {
-	reply := &nodepb.ListItemsReply{Count: uint32(result.Count), CountCapped: result.Capped, Coverage: coverage(scope, result.Status)}
+	reply := &nodepb.ListItemsReply{Count: uint32(result.Count), CountCapped: result.Capped, Sorted: result.Sorted}
+	reply.Coverage = coverage(scope, result.Status)
 	sizeBytes := 0
 	for i, hit := range result.Hits {
 		rec, err := s.cfg.Ledger.State().RecordBySeq(hit.Position.Record)
@@ -88,7 +94,7 @@ func (s *Service) page(scope itemindex.Scope, q itemindex.Query, result iteminde
 func hitView(hit itemindex.Hit) *nodepb.ItemHit {
 	it := *hit.Item
 	it.Files = it.Files[:min(len(it.Files), shownFiles)]
-	view := &nodepb.ItemHit{Item: itemlist.View(hit.ID, &it), Files: uint32(len(hit.Item.Files))}
+	view := &nodepb.ItemHit{Item: itemlist.View(hit.ID, &it), Files: uint32(len(hit.Item.Files)), Exact: hit.Exact}
 	view.Item.Unit = hit.Unit
 	for _, h := range hit.Highlights {
 		x := &nodepb.ItemHighlight{Field: string(h.Field), Name: h.Name, Text: h.Text}
@@ -139,6 +145,7 @@ func (s *Service) query(req *nodepb.ListItemsRequest) (q itemindex.Query, err er
 	q = itemindex.Query{
 		Words: req.GetText(), Unit: typed(req.GetUnit()), Fonds: req.Fonds, Year: yearOf(req.Year), Volume: req.Volume,
 		From: typed(req.GetDateFrom()), To: typed(req.GetDateTo()), Opening: strings.ToUpper(typed(req.GetOpening())), Format: typed(req.GetFormat()),
+		Order: req.GetOrder(), Descending: req.GetDescending(),
 	}
 	if q.Unit != "" && !strings.Contains(q.Unit, "/") {
 		q.Unit = s.cfg.Centre + "/" + q.Unit
@@ -167,21 +174,26 @@ func (s *Service) query(req *nodepb.ListItemsRequest) (q itemindex.Query, err er
 	return q, nil
 }
 
-func retention(text string) (string, error) {
-	switch text = strings.ToLower(typed(text)); text {
+func retention(text string) (*string, error) {
+	switch term := strings.ToLower(typed(text)); term {
 	case "":
-		return "", nil
+		return nil, nil
+	case "-":
+		return new(""), nil
 	case item.Permanent, "永久":
-		return item.Permanent, nil
+		return new(item.Permanent), nil
+	default:
+		if years, err := strconv.ParseUint(strings.TrimSuffix(term, "年"), 10, 16); err == nil {
+			return new(strconv.FormatUint(years, 10)), nil
+		}
 	}
-	years, err := strconv.ParseUint(strings.TrimSuffix(text, "年"), 10, 16)
-	if err != nil {
-		return "", fmt.Errorf("retention %.40q: want permanent or a number of years: %w", text, rpc.ErrInvalid)
+	if !strings.ContainsFunc(text, func(r rune) bool { return unicode.Is(unicode.Han, r) }) {
+		return nil, fmt.Errorf("retention %.40q: want permanent or a number of years: %w", typed(text), rpc.ErrInvalid)
 	}
-	return strconv.FormatUint(years, 10), nil
+	return new(strings.TrimSpace(text)), nil
 }
 
-// Browse counts the items that the caller may see by fonds, year or volume.
+// Browse counts the items that the caller may see by fonds, year, volume or record.
 func (s Server) Browse(ctx context.Context, req *nodepb.BrowseItemsRequest) (*nodepb.BrowseItemsReply, error) {
 	centre := s.cfg.Ledger.State().CentreOf(cmp.Or(req.GetCentre(), s.cfg.Centre))
 	if err := maySearch(s.cfg.Ledger.State().Divisions(), rpc.CallerOf(ctx).Subject, s.cfg.Centre, centre); err != nil {
@@ -195,6 +207,9 @@ func (s Server) Browse(ctx context.Context, req *nodepb.BrowseItemsRequest) (*no
 		})
 	}
 	scope := s.scope(ctx, req.GetLimits())
+	if len(req.GetRecords()) > 0 {
+		return s.countByRecord(ctx, scope, req.GetRecords())
+	}
 	limit, err := pageSize(req.GetLimit())
 	if err != nil {
 		return nil, err
