@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"io/fs"
 	"slices"
@@ -78,6 +79,12 @@ func TestOnlyOpenedItemsArePublished(t *testing.T) {
 		rows, _ := book.GetRows("Sheet1")
 		if !slices.Equal(slices.Concat(rows[1:]...), titles) || bytes.Count(page, []byte("<td>")) != len(titles) || bytes.Contains(page, []byte("<b>")) {
 			t.Errorf("published %q and %s; want %q", rows, page, titles)
+		}
+		searched, _ := fs.ReadFile(z, "rows.js")
+		var cells [][]string
+		fixture.Must(t, json.Unmarshal(bytes.TrimSuffix(bytes.TrimPrefix(searched, []byte("addRows(")), []byte(");\n")), &cells))
+		if !slices.Equal(slices.Concat(cells...), titles) || cells == nil {
+			t.Errorf("the search has %s; want %q", searched, titles)
 		}
 	}
 	open := func(items ...*nodepb.ReviewedItem) error {

@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"embed"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -27,6 +28,9 @@ import (
 
 //go:embed catalogue.html
 var catalogueHTML string
+
+//go:embed search.js
+var searchScript []byte
 
 //go:embed locale/*.json
 var localeFiles embed.FS
@@ -49,6 +53,20 @@ type catalogue struct {
 
 	zip  *zip.Writer
 	sums []byte
+	rows []byte // of all pages so far, as a script for the search
+}
+
+type column struct {
+	Number int
+	Wraps  bool
+}
+
+// Columns tells the style sheet which cells are running text. Codes and dates stay on one line.
+func (c *catalogue) Columns() (all []column) {
+	for i, field := range c.Fields {
+		all = append(all, column{i + 1, field == "title" || field == "author"})
+	}
+	return all
 }
 
 // value returns a field of an item, and whether the catalogue can have that field.
@@ -131,6 +149,12 @@ func (s *Service) writeCatalogue(ctx context.Context, c *catalogue) error {
 	if err := c.flush(false); err != nil {
 		return err
 	}
+	if err := c.put("search.js", searchScript); err != nil {
+		return err
+	}
+	if err := c.put("rows.js", c.rows); err != nil {
+		return err
+	}
 	return c.put("catalogue.xlsx", workbook.Bytes())
 }
 
@@ -163,7 +187,12 @@ func (c *catalogue) flush(next bool) error {
 	if err := page.Render(&html, catalogueHTML, c); err != nil {
 		return err
 	}
-	err := c.put(c.File(0), html.Bytes())
+	rows, err := json.Marshal(append([][]string{}, c.Rows...))
+	if err != nil {
+		return err
+	}
+	c.rows = fmt.Appendf(c.rows, "addRows(%s);\n", rows)
+	err = c.put(c.File(0), html.Bytes())
 	c.Page, c.Rows = c.Page+1, nil
 	return err
 }
