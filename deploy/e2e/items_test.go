@@ -149,8 +149,8 @@ func (s *shift) findItem(t *testing.T, y *yearOfItems) (id string) {
 		return err
 	})
 	for _, words := range []string{y.name, y.code(pdfRow), y.word} {
-		s.as(identity.Custodian, "items").fill("[name=text]", words).click(".main").until(`document.querySelectorAll("td.hit").length == 1`).
-			click("td a").sees(y.name).sees(y.code(pdfRow))
+		s.as(identity.Custodian, "items").fill("[name=text]", words).click("#search .main").until(`document.querySelectorAll("td.title").length == 1`).
+			press("td a").until(`document.querySelector("tbody[aria-current]") && location.search.includes("item=")`).click("#details").sees(y.name).sees(y.code(pdfRow))
 		if id = s.here(); id != fmt.Sprintf("%s-%04d", s.number, pdfRow) {
 			t.Fatalf("a search for %s leads to %s", words, id)
 		}
@@ -164,6 +164,7 @@ func (s *shift) downloadAndProve(t *testing.T, y *yearOfItems, id string) {
 	s.as(identity.Custodian, "uses?waiting=1").sees("按件申请").click("td a").sees(y.name).sees(s.home.Name+"登记单位").look("use-of-items").
 		fill("[name=restores]", "3").click("[value=approve]")
 	s.as(identity.Registrant, "items/"+id).click("td a").until(pageIsShown)
+	s.as(identity.Registrant, "").findFromOverview(y.code(pdfRow), "关于"+y.name+"同志退休的批复").until(`document.querySelector("#preview img")?.naturalWidth > 100`)
 	s.as(identity.Registrant, "items/"+id).look("item-approved")
 	name := y.code(pdfRow) + ".pdf"
 	file, proof := b.download("[value=file]", "*.pdf"), b.download("[href$='proof.txt']", "*.item-proof")

@@ -222,6 +222,8 @@ func (s *shelf) publish(policy string) {
 	site := s.t.TempDir()
 	must(s.t, os.CopyFS(site, z), z.Close(), os.Symlink(policy, filepath.Join(site, "policy.txt")))
 	s.b.open("file://" + site + "/index.html").sees("社会团体章程").until(`document.querySelectorAll("td").length == 3`).look("openings-catalogue")
+	s.b.fill("[type=search]", "尚有 争议").press("button").sees("找到 0 件").until(`!document.querySelector("td")`).
+		fill("[type=search]", "团体 章程").press("button").sees("找到 1 件").sees("社会团体章程")
 	check := exec.Command("sh", "-ec", s.b.click("[href^=signature]").text(`document.querySelector("pre:last-of-type").innerText`))
 	check.Dir, check.Env = site, append(os.Environ(), "PATH="+filepath.Dir(programs.Dengbei)+":/usr/bin:/bin")
 	chunktest.Run(s.t, check)

@@ -141,15 +141,17 @@ func TestItemSearch(t *testing.T) {
 // search finds the item that handIn has brought, by its text and by browsing.
 func (s *shift) search(t *testing.T) {
 	b := s.as(identity.Custodian, "records/"+s.number).click("[href*='items?record']").sees("J001-2026-" + s.b.lang)
-	b.open(s.sites[identity.Custodian]+"items").fill("[name=text]", "予以登记 审查").click(".main").
-		until(`[...document.querySelectorAll("td.hit mark")].slice(0, 2).map(m => m.innerText).join() == "审查,予以登记"`).
+	b.open(s.sites[identity.Custodian]+"items").fill("[name=text]", "予以登记 审查").click("#search .main").
+		until(`[...document.querySelectorAll("#hits td mark")].slice(0, 2).map(m => m.innerText).join() == "审查,予以登记"`).
 		sees("没有可检索的正文", "without text").look("item-search")
-	if csv := textOf(t, b.download("[href$='file=csv']", "items*.csv")); !strings.Contains(csv, s.number+",J001-2026-"+b.lang+",结婚登记审查处理表") {
+	if csv := textOf(t, b.download("[href*='file=csv']", "items*.csv")); !strings.Contains(csv, s.number+",J001-2026-"+b.lang+",结婚登记审查处理表") {
 		t.Errorf("the export is %q; want the item", csv)
 	}
-	b.click("[href$=browse]").look("item-browse")
-	for range 3 { // the first fonds, year and volume
-		b.click("td a")
+	b.open(s.sites[identity.Custodian] + "items/browse").look("item-browse")
+	for range 3 { // the first fonds, year and retention term
+		b.click("#tree [aria-current] + ul a")
 	}
-	b.until(`document.querySelector("#count") && document.querySelector("[name=volume]").value`).look("item-volume")
+	b.until(`document.querySelector("#count") && document.querySelector("[name=retention]").value`).click("th.title a").
+		until(`document.querySelector("th.title").ariaSort == "ascending"`).press("td.title a").
+		until(`document.querySelector("#preview h2")?.innerText == document.querySelector("td.title a").innerText`).look("item-preview")
 }

@@ -17,13 +17,38 @@ import (
 	"dengbei/registry/tlog"
 )
 
-func (c *console) item(v *visit) error {
-	x, err := c.Items.Show(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id")})
+// itemPage is an item with its preview.
+type itemPage struct {
+	Is      *nodepb.Item
+	Here    bool // its files are at this centre
+	Views   bool // the person may look at them
+	First   *viewerPage
+	Failure *problem // why there is no first page although the person may see it
+}
+
+// lookAt is called only for an item that is then shown, because the node logs its first page as viewed.
+func (c *console) lookAt(v *visit, id string) (*itemPage, error) {
+	x, err := c.Items.Show(v.ctx, &nodepb.ShowItemRequest{Id: id})
+	if err != nil {
+		return nil, err
+	}
 	code, _, _ := strings.Cut(x.GetRecord(), "-")
-	return c.show(v, "item", struct {
-		Is   *nodepb.Item
-		Here bool // its files are at this centre
-	}{x, err == nil && c.divisions(v).CentreOf(code) == c.me.GetCode()}, err)
+	p := &itemPage{Is: x, Here: c.divisions(v).CentreOf(code) == c.me.GetCode()}
+	p.Views = p.Here && len(x.GetFiles()) > 0 && x.GetDestroyedAtMillis() == 0 && x.GetClosed() == "" && c.may("Viewer/RecordPage")
+	if !p.Views || v.live != nil || v.r.Method == http.MethodHead || v.r.Header.Get("Sec-Purpose")+v.r.Header.Get("Purpose") != "" { // a prefetch
+		return p, nil
+	}
+	first := &viewerPage{Path: x.GetFiles()[0].GetPath()}
+	if first.FilePageReply, err = c.Viewer.RecordPage(v.ctx, &nodepb.RecordPageRequest{Number: x.GetRecord(), Path: first.Path, Page: 1}); err != nil {
+		p.Failure, first = new(problemOf(err)), nil
+	}
+	p.First = first
+	return p, nil
+}
+
+func (c *console) item(v *visit) error {
+	p, err := c.lookAt(v, v.part("id"))
+	return c.show(v, "item", p, err)
 }
 
 // itemProofFile gives the proof of an item as whoever has to check it needs it.
@@ -59,17 +84,25 @@ func (c *console) itemProof(v *visit) error {
 	if err != nil {
 		return err
 	}
-	policy, err := tlog.ParsePolicy(r.GetPolicy())
+	check, render, err := c.proofPaper(v, r)
 	if err != nil {
 		return err
+	}
+	return v.paperWith(check, render)
+}
+
+func (c *console) proofPaper(v *visit, r *nodepb.ItemProofReply) (check certificate.Check, render func(io.Writer) error, _ error) {
+	policy, err := tlog.ParsePolicy(r.GetPolicy())
+	if err != nil {
+		return check, nil, err
 	}
 	proved, err := certificate.VerifyItem(r.GetProof(), policy)
 	if err != nil {
-		return err
+		return check, nil, err
 	}
 	area := c.divisions(v).FullNameAt(proved.Record.Authority, proved.Record.RegisteredAt.UnixMilli())
 	page := rpc.ItemPage(r, area, v.l.lang)
-	return v.paperWith(page.Check, func(w io.Writer) error { return certificate.RenderItemHTML(w, proved, page) })
+	return page.Check, func(w io.Writer) error { return certificate.RenderItemHTML(w, proved, page) }, nil
 }
 
 func (c *console) getItems(v *visit) error {
@@ -141,9 +174,13 @@ func (d *download) Item(start *nodepb.ItemStart) error {
 	if d.folder = start.GetItem().GetId(); d.zip == nil || len(start.GetProof()) == 0 {
 		return nil
 	}
-	w, err := d.entry(d.folder + certificate.ItemProofExtension)
+	return d.put(d.folder+certificate.ItemProofExtension, start.GetProof())
+}
+
+func (d *download) put(name string, content []byte) error {
+	w, err := d.entry(name)
 	if err == nil {
-		_, err = w.Write(start.GetProof())
+		_, err = w.Write(content)
 	}
 	return err
 }

@@ -20,7 +20,7 @@ import (
 func TestPagesOfferOnlyWhatLeadsSomewhere(t *testing.T) {
 	file := []*nodepb.ItemFile{{Path: "a.txt"}}
 	item := func(closed string) any {
-		return map[string]any{"Here": true, "Is": &nodepb.Item{Id: formRecord + "-0001", Record: formRecord, Files: file, Closed: closed}}
+		return itemPage{Here: true, Views: closed == "", Is: &nodepb.Item{Id: formRecord + "-0001", Record: formRecord, Files: file, Closed: closed}}
 	}
 	files := &nodepb.FileListReply{Files: []*nodepb.ListedFile{{Path: "a.txt", Closed: "request"}}}
 	waiting := &nodepb.Use{State: "open", Approvers: []string{"zhao@330100"}, Titles: map[string]string{formRecord: "文书"}}

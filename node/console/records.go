@@ -12,6 +12,23 @@ import (
 type recordsPage struct {
 	*nodepb.ListRecordsReply
 	States []string
+	Items  map[string]uint64
+}
+
+// itemCounts returns the items of this centre's records by their numbers, as far as a search finds them. A page is of use without them.
+func (c *console) itemCounts(v *visit, records ...*nodepb.Record) map[string]uint64 {
+	req, counts := &nodepb.BrowseItemsRequest{}, map[string]uint64{}
+	for _, r := range records {
+		if routine.KeptAt(r, c.me.GetCode()) {
+			req.Records = append(req.Records, r.GetRecord().GetNumber())
+		}
+	}
+	if len(req.GetRecords()) > 0 {
+		for _, g := range want(c.gather(v), "ItemSearch/Browse", c.ItemSearch.Browse, req).GetGroups() {
+			counts[g.GetName()] = g.GetItems()
+		}
+	}
+	return counts
 }
 
 func (c *console) records(v *visit) error {
@@ -26,7 +43,8 @@ func (c *console) records(v *visit) error {
 	}
 	r, err := c.Records.List(v.ctx, &nodepb.ListRecordsRequest{Text: v.value("text"), Registrant: v.value("registrant"), State: v.value("state"),
 		Area: v.value("area"), SinceMillis: since, UntilMillis: until, BeforeSeq: before, Limit: shownRows})
-	return c.show(v, "records", recordsPage{r, []string{"registered", "certified", "superseded", "cancelled", "destroyed"}}, err)
+	states := []string{"registered", "certified", "superseded", "cancelled", "destroyed"}
+	return c.show(v, "records", recordsPage{r, states, c.itemCounts(v, r.GetRecords()...)}, err)
 }
 
 // How much of a record's history stands on its page, the newest: at first, and for who wants more.
@@ -43,13 +61,14 @@ func (c *console) record(v *visit) error {
 		copies[x.GetCentre()] = receipted
 	}
 	return c.show(v, "record", struct {
-		Is   *nodepb.Record
-		Map  region
-		Cut  bool
-		List *fileList
-		Jobs []routine.Link
+		Is    *nodepb.Record
+		Map   region
+		Cut   bool
+		List  *fileList
+		Jobs  []routine.Link
+		Items uint64
 	}{r, regionOf(copies, r.GetRecord().GetAuthority(), copies), len(r.GetEvents()) >= events, c.recordFiles(v, r),
-		routine.RecordLinks(jobConsole{c, v}, c.me, r)}, err)
+		routine.RecordLinks(jobConsole{c, v}, c.me, r), c.itemCounts(v, r)[r.GetRecord().GetNumber()]}, err)
 }
 
 // certificateFile gives the certificate as whoever has to keep or check it needs it.

@@ -3,17 +3,16 @@ package console
 import (
 	"cmp"
 	"html/template"
-	"net/url"
 	"strconv"
 	"strings"
 
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/sheet"
 	"dengbei/registry/certificate"
+	"dengbei/registry/typed"
 )
 
-// unstated is the value of a fonds, year or volume in an address that selects the items which state none.
+// unstated is the value of a fonds, year, term or volume in an address that selects the items which state none. As an item, it chooses none.
 const unstated = "-"
 
 // mostExported bounds an export, which is made in memory. The command line has no bound.
@@ -31,16 +30,30 @@ func (v *visit) level(name string) *string {
 	}
 }
 
-func (v *visit) year() (*uint32, error) {
-	text := v.level("year")
-	if text == nil {
-		return nil, nil
+// mostWords is the node's bound, which the form explains at its field.
+const mostWords = 16
+
+// itemRequest returns the search of the address, and what is wrong in it by field.
+func (v *visit) itemRequest() (*nodepb.ListItemsRequest, map[string]string) {
+	req, faults := &nodepb.ListItemsRequest{
+		Text: v.value("text"), Unit: v.value("unit"), Fonds: v.level("fonds"), Volume: v.level("volume"), DateFrom: v.value("from"),
+		DateTo: v.value("to"), Retention: v.value("retention"), Opening: v.value("opening"), Format: v.value("format"), Record: v.value("record"),
+		Centre: v.value("centre"),
+	}, map[string]string{}
+	req.Order, req.Descending = strings.CutPrefix(v.value("sort"), "-")
+	if text := v.level("year"); text != nil {
+		year, err := strconv.ParseUint(cmp.Or(typed.Code(*text), "0"), 10, 16)
+		if req.Year = new(uint32(year)); err != nil {
+			faults["year"] = v.l.text("search.bad_year")
+		}
 	}
-	year, err := strconv.ParseUint(cmp.Or(*text, "0"), 10, 16)
-	if err != nil {
-		return nil, invalid("year %.20q: %w", *text, message.New("input.number"))
+	if len(strings.Fields(req.GetText())) > mostWords {
+		faults["text"] = v.l.text("search.many_words", mostWords)
 	}
-	return new(uint32(year)), nil
+	if from, to := req.GetDateFrom(), req.GetDateTo(); from[:min(len(from), len(to))] > to {
+		faults["to"] = v.l.text("search.bad_dates")
+	}
+	return req, faults
 }
 
 // hit is an item with the words that were found in it marked.
@@ -48,6 +61,7 @@ type hit struct {
 	*nodepb.Item
 	Marked   map[string]template.HTML // the fields that are always shown, by their names in a highlight
 	Excerpts []excerpt
+	Exact    bool
 }
 
 type excerpt struct {
@@ -76,9 +90,9 @@ func marked(text string, ranges []*nodepb.TextRange) template.HTML {
 
 func hitOf(l *language, h *nodepb.ItemHit) hit {
 	it := h.GetItem()
-	out := hit{Item: it, Marked: map[string]template.HTML{
+	out := hit{Item: it, Exact: h.GetExact(), Marked: map[string]template.HTML{
 		"title": marked(cmp.Or(it.GetTitle(), it.GetId()), nil), "code": marked(it.GetCode(), nil), "author": marked(it.GetAuthor(), nil),
-		"document_number": marked(it.GetDocumentNumber(), nil), "unit_name": marked(cmp.Or(it.GetUnitName(), it.GetUnit()), nil),
+		"document_number": marked(it.GetDocumentNumber(), nil),
 	}}
 	for _, x := range h.GetHighlights() {
 		text := marked(x.GetText(), x.GetRanges())
@@ -87,6 +101,8 @@ func hitOf(l *language, h *nodepb.ItemHit) hit {
 			out.Excerpts = append(out.Excerpts, excerpt{l.text("search.in_text"), text})
 		case "file":
 			out.Excerpts = append(out.Excerpts, excerpt{l.text("search.in_file"), text})
+		case "unit_name":
+			out.Excerpts = append(out.Excerpts, excerpt{l.text("column.registrant"), text})
 		case "metadata":
 			out.Excerpts = append(out.Excerpts, excerpt{x.GetName(), text})
 		default:
@@ -94,40 +110,6 @@ func hitOf(l *language, h *nodepb.ItemHit) hit {
 		}
 	}
 	return out
-}
-
-type searchPage struct {
-	*nodepb.ListItemsReply
-	Items    []hit
-	Filtered bool   // a filter is set
-	Export   string // the address of the export, without the format
-}
-
-func (c *console) searchItems(v *visit) error {
-	year, err := v.year()
-	if err != nil {
-		return err
-	}
-	req := &nodepb.ListItemsRequest{
-		Text: v.value("text"), Unit: v.value("unit"), Fonds: v.level("fonds"), Year: year, Volume: v.level("volume"), DateFrom: v.value("from"),
-		DateTo: v.value("to"), Retention: v.value("retention"), Opening: v.value("opening"), Format: v.value("format"), Record: v.value("record"),
-		Centre: v.value("centre"),
-	}
-	if v.value("file") != "" {
-		return c.exportItems(v, req)
-	}
-	req.After, req.Limit = v.value("after"), shownRows
-	r, err := c.ItemSearch.List(v.ctx, req)
-	query := v.r.URL.Query()
-	query.Del("after")
-	page := searchPage{ListItemsReply: r, Export: "?" + query.Encode() + "&file="}
-	for name := range query {
-		page.Filtered = page.Filtered || name != "text" && name != "lang" && query.Get(name) != ""
-	}
-	for _, h := range r.GetHits() {
-		page.Items = append(page.Items, hitOf(v.l, h))
-	}
-	return c.show(v, "search", page, err)
 }
 
 func (c *console) exportItems(v *visit, req *nodepb.ListItemsRequest) error {
@@ -138,60 +120,4 @@ func (c *console) exportItems(v *visit, req *nodepb.ListItemsRequest) error {
 		}
 		return nil
 	}))
-}
-
-// anchor is an address with its text.
-type anchor struct {
-	Text, Address string
-	Items         uint64
-}
-
-type browsePage struct {
-	*nodepb.BrowseItemsReply
-	Trail   []anchor // the levels above
-	Heading string   // key of what the groups are
-	Links   []anchor
-	All     string // the address of all items of this level
-}
-
-func (c *console) browseItems(v *visit) error {
-	year, errYear := v.year()
-	offset, errOffset := v.number("after")
-	if err := cmp.Or(errYear, errOffset); err != nil {
-		return err
-	}
-	req := &nodepb.BrowseItemsRequest{Fonds: v.level("fonds"), Year: year, Centre: v.value("centre"), Offset: uint32(offset), Limit: 200}
-	r, err := c.ItemSearch.Browse(v.ctx, req)
-	if err != nil {
-		return err
-	}
-	query := url.Values{}
-	if req.GetCentre() != "" {
-		query.Set("centre", req.GetCentre())
-	}
-	browse, search := c.path("items", "browse")+"?", c.path("items")+"?"
-	page := browsePage{BrowseItemsReply: r, Trail: []anchor{{Text: v.l.text("browse.all"), Address: browse + query.Encode()}}}
-	for _, level := range []struct{ field, heading, next string }{
-		{"fonds", "column.fonds", browse}, {"year", "column.year", browse}, {"volume", "search.volume", search},
-	} {
-		name := func(value string) string {
-			if value == unstated {
-				return v.l.text("browse.unstated")
-			}
-			return value
-		}
-		if value := v.value(level.field); value != "" && level.next == browse {
-			query.Set(level.field, value)
-			page.Trail = append(page.Trail, anchor{Text: v.l.text(level.heading) + " " + name(value), Address: browse + query.Encode()})
-			continue
-		}
-		page.Heading, page.All = level.heading, search+query.Encode()
-		for _, g := range r.GetGroups() {
-			value := cmp.Or(g.GetName(), unstated)
-			query.Set(level.field, value)
-			page.Links = append(page.Links, anchor{name(value), level.next + query.Encode(), g.GetItems()})
-		}
-		break
-	}
-	return c.show(v, "browse", page, nil)
 }

@@ -21,9 +21,9 @@ func openingJobs() []Job {
 	}
 }
 
-// openings returns the page of items that the query names, and that query.
-func (r *Request) openings() (*nodepb.ListOpeningsReply, url.Values, error) {
-	req := &nodepb.ListOpeningsRequest{State: cmp.Or(r.value("state"), "due"), After: r.value("after"), Ids: strings.Fields(r.id())}
+// openings returns the page of items that the query names, and that query. It may name no state.
+func (r *Request) openings(state string) (*nodepb.ListOpeningsReply, url.Values, error) {
+	req := &nodepb.ListOpeningsRequest{State: cmp.Or(r.value("state"), state), After: r.value("after"), Ids: strings.Fields(r.id())}
 	all, err := r.Openings.List(r.Ctx, req)
 	return all, url.Values{"state": {req.GetState()}, "after": {req.GetAfter()}, "id": {r.id()}}, err
 }
@@ -35,7 +35,7 @@ func (r *Request) unitsView(x *nodepb.OpeningItem) string {
 }
 
 func listOpenings(r *Request) error {
-	all, query, err := r.openings()
+	all, query, err := r.openings("due")
 	if err != nil {
 		return err
 	}
@@ -71,7 +71,15 @@ func listOpenings(r *Request) error {
 // chooseOpenings begins a form with the items of a page; it returns none if there are no items. One whose warnings have changed since it
 // was shown is not taken.
 func (r *Request) chooseOpenings(tick bool) (f *Form, chosen []*nodepb.ReviewedItem, _ error) {
-	all, query, err := r.openings()
+	state, named := "due", len(strings.Fields(r.id()))
+	if named > 0 { // as when they were ticked in the holdings
+		state = ""
+	}
+	all, query, err := r.openings(state)
+	if missing := named - len(all.GetItems()); err == nil && missing > 0 && query.Get("state") == "" {
+		s := r.section("")
+		s.Mood, s.Text = look, []string{r.Text("openings.left_out", missing)}
+	}
 	if r.page.Back = "openings?" + query.Encode(); len(all.GetItems()) == 0 {
 		r.table("", "openings.none")
 		return nil, nil, err
