@@ -49,6 +49,7 @@ func TestArchiveWithoutAShell(t *testing.T) {
 	d := w.deliver(city)
 	w.acceptForty(city)
 	w.printPapers(city, d)
+	w.useHoldings(city, d)
 	w.checkPaper(city, d)
 	outdated := w.replaceHolder(city)
 	w.rescueOperator(city)

@@ -208,7 +208,7 @@ func (s *smallCounty) appoint(*testing.T) {
 func (s *smallCounty) serveReader(t *testing.T) {
 	c := s.county
 	s.reload(c, stays, "items?text=张桂兰", `document.querySelector("[name=items]")`)
-	s.shot("search").press("[name=items]").click("#ticked button").sees(keptTitle).sees("李强").
+	s.shot("search").press("td [name=items]").click("#ticked [value=request]").sees(keptTitle).sees("李强").
 		fill("[name=recipient]", "张桂兰", "[name=purpose]", "办理退休待遇", "[name=basis]", "民政局介绍信")
 	request := "uses/" + path.Base(s.shot("reader").click("#reader .main").text("location.pathname"))
 	s.b.sees("李强").until(`!document.querySelector("[value=approve], #download")`)

@@ -57,8 +57,9 @@ func Pages() []Page {
 
 		page("GET /series", "Series/List", (*c).series),
 
-		page("GET /items", "ItemSearch/List", (*c).searchItems),
-		page("GET /items/browse", "ItemSearch/Browse", (*c).browseItems),
+		page("GET /items", "ItemSearch/List", (*c).holdings),
+		form("POST /items", "ItemSearch/List", (*c).actOnTicked),
+		form("GET /items/browse", "ItemSearch/Browse", (*c).browseItems),
 		page("GET /items/{id}", "Items/Show", (*c).item),
 		page("GET /records/{number}/order.txt", "ItemOrders/Order", (*c).itemOrderFile),
 		form("GET /items/{id}/print", "Viewer/RecordPage", (*c).printItem),

@@ -45,12 +45,12 @@ func newRenderer() *renderer {
 func (r *renderer) functions() template.FuncMap {
 	return template.FuncMap{
 		"safe": certificate.Printable, "size": size, "time": moment, "join": strings.Join, "lines": lines,
-		"numeric":  func(s string) bool { return strings.Trim(s, "0123456789") == "" },
 		"commands": commands, "tenths": tenths, "table": r.table, "again": r.again, "collectable": collectable, "reasonIn": reasonIn, "approver": approver,
 
 		"t":       func(key string, values ...any) string { return r.v.l.text(key, values...) },
 		"word":    func(family string, code any) string { return r.v.l.word(family, fmt.Sprint(code)) },
 		"lang":    func() string { return r.v.l.lang },
+		"term":    func(retention string) string { return r.v.l.term(retention) },
 		"span":    func(seconds float64) string { return r.v.l.span(seconds) },
 		"state":   func(s string) string { return r.v.l.shared.Text("state." + strings.ToLower(s)) },
 		"event":   func(s string) string { return r.v.l.shared.Text("event." + strings.ToLower(s)) },
