@@ -3,6 +3,7 @@ package ingest
 import (
 	"context"
 	"io"
+	"time"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/itemlist"
@@ -45,6 +46,30 @@ func (s *Service) contentsOf(ctx context.Context, id digest.Digest, v *nodepb.Su
 		return nil, nil
 	}
 	return c, nil
+}
+
+// countingTime is how long one page of a list counts the items that are not remembered.
+const countingTime = 2 * time.Second
+
+// countItems returns the number of a submission's items, 0 if it is not known.
+func (s *Service) countItems(ctx context.Context, id digest.Digest, v *nodepb.Submission) uint64 {
+	return s.items.of(id, func() (count uint64) {
+		registered, _ := recordinfo.RecordsOf(s.ledger.State(), v.GetCentre(), id) // none before the registration
+		for _, rec := range registered {
+			c := s.info.Summary(ctx, rec)
+			if c == nil || ctx.Err() != nil {
+				return 0
+			}
+			count += uint64(c.Items)
+		}
+		if len(registered) > 0 {
+			return count
+		}
+		if sum, _ := s.quarantine.Summary(id); sum.Freed || !Readable(v) || s.EachItem(ctx, id, func(int, *item.Item) { count++ }) != nil {
+			return 0
+		}
+		return count
+	})
 }
 
 // Readable reports whether the items of a submission may be listed: nothing of its inspection has failed or holds it up, as a secrecy mark does.

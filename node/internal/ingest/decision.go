@@ -48,6 +48,9 @@ func (d *Pipeline) DecideOn(t Terms, id digest.Digest, verdict string, officer i
 		if err := d.awaitRecheck(id); err != nil {
 			return err
 		}
+		if err := d.cite(id); err != nil {
+			return err
+		}
 	}
 	d.confirming.Lock() // the report stays as it is
 	defer d.confirming.Unlock()
@@ -141,7 +144,7 @@ func (s *Service) addDecision(v *nodepb.Submission, id digest.Digest) {
 func (d *Pipeline) unsettled(id digest.Digest) (all []*nodepb.UnsettledCheck) {
 	report := cmp.Or(d.storedReport(id), &fournature.Report{})
 	for _, i := range report.Items {
-		if result := i.Settled(); result != fournature.Pass && result != fournature.Skip {
+		if result := i.Settled(); result != fournature.Pass && result != fournature.Skip && !i.Stated() {
 			all = append(all, &nodepb.UnsettledCheck{Item: i.ID, Result: string(result), Routine: i.Routine()})
 		}
 	}

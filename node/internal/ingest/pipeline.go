@@ -444,6 +444,9 @@ func (d *Pipeline) Inspect(ctx context.Context, id digest.Digest) error {
 }
 
 func (d *Pipeline) inspect(ctx context.Context, id digest.Digest) error {
+	if err := d.cite(id); err != nil { // a policy may be about to accept it
+		return err
+	}
 	state, err := d.quarantine.Load(id)
 	if err != nil {
 		return err
@@ -539,7 +542,7 @@ func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Sub
 	p.OCR, p.Scans = d.usesOCR(sub), scans
 	p.Registered = d.files.Registered(ctx, sub)
 	options.Now, options.Workers, options.Formats = time.Now().UTC(), d.inspectionWorkers(), d.UseFormats()
-	options.CaseYears = d.cfg.CaseDeadlineYears
+	options.CaseYears, options.NameUnread = d.cfg.CaseDeadlineYears, true
 	if until, ok := ctx.Deadline(); ok {
 		options.Patience = time.Until(until) / 2 // so that what was not looked into is left to an officer, and not returned
 	}
@@ -547,6 +550,7 @@ func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Sub
 	if err != nil {
 		return nil, err
 	}
+	report.Cite(d.statement())
 	return report, d.keepCodes(id, codes)
 }
 

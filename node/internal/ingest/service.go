@@ -48,7 +48,8 @@ type Service struct {
 
 	noteReceipt func(submission, registrant string)
 	admission   *Admission
-	titles      titles
+	titles      memo[string]
+	items       memo[uint64]
 }
 
 // New returns the service. Nothing runs before its jobs are started.

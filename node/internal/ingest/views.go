@@ -73,29 +73,30 @@ func (s *Service) view(id digest.Digest) (*nodepb.Submission, error) {
 	return v, s.promises(v, id)
 }
 
-// titles remembers the titles of submissions, which are asked for with every change and stand in long descriptions.
-type titles struct {
+// memo remembers what is often asked of submissions, never changes, and takes long to read. The zero value of T is not remembered.
+type memo[T comparable] struct {
 	mu   sync.Mutex // guards byID, held for an instant
-	byID map[digest.Digest]string
+	byID map[digest.Digest]T
 }
 
-const maxTitles = 4096
+const maxRemembered = 4096
 
-func (t *titles) of(id digest.Digest, read func() string) string {
-	t.mu.Lock()
-	title, ok := t.byID[id]
-	t.mu.Unlock()
-	if ok && title != "" {
-		return title
+func (m *memo[T]) of(id digest.Digest, read func() T) T {
+	var unknown T
+	m.mu.Lock()
+	value := m.byID[id]
+	m.mu.Unlock()
+	if value != unknown {
+		return value
 	}
-	title = read()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.byID == nil || len(t.byID) >= maxTitles {
-		t.byID = map[digest.Digest]string{}
+	value = read()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.byID == nil || len(m.byID) >= maxRemembered {
+		m.byID = map[digest.Digest]T{}
 	}
-	t.byID[id] = title
-	return title
+	m.byID[id] = value
+	return value
 }
 
 // ReasonText puts a reason for a return into one line.
@@ -261,6 +262,8 @@ func (s SubmissionsServer) List(ctx context.Context, req *nodepb.ListSubmissions
 		}
 		all = s.quarantine.List(filter)
 	}
+	counting, cancel := context.WithTimeout(ctx, countingTime)
+	defer cancel()
 	reply := &nodepb.ListSubmissionsReply{}
 	for i, room := 0, call.MaxPageBytes; i < len(all); i++ {
 		keeper := s.keeperOf(all[i].ID, all[i].Registrant)
@@ -272,6 +275,9 @@ func (s SubmissionsServer) List(ctx context.Context, req *nodepb.ListSubmissions
 			return nil, err
 		}
 		v.Paths, v.Scope = nil, string(units.Scope(all[i].Registrant))
+		if req.GetWithItems() {
+			v.Items = s.countItems(counting, all[i].ID, v)
+		}
 		if req.GetWithChecks() && all[i].Phase == intake.Inspected {
 			v.Unsettled = s.pipeline.unsettled(all[i].ID)
 			_ = s.quarantine.Recall(ctx, all[i].ID, func(sub *intake.Submission) error { // one that cannot be read is not registered either
@@ -323,6 +329,9 @@ func (s SubmissionsServer) Show(ctx context.Context, req *nodepb.ShowSubmissionR
 			return nil, err
 		}
 		v.Outstanding.First, _ = lackingFiles(gaps)
+	}
+	if req.GetWithItems() {
+		v.Items = s.countItems(ctx, id, v)
 	}
 	var unlisted []*nodepb.LaterEvent
 	if s.addDecision(v, id); req.GetForPrinting() {

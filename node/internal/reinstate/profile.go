@@ -32,7 +32,7 @@ func signedText(text []byte) []byte { return append([]byte("dengbei/profile/v1\n
 // is not proposed after it. Without a quorum it leaves that to the job.
 func (s *Service) Changed(method string) {
 	service, _, _ := strings.Cut(access.Short(method), "/")
-	if !slices.Contains([]string{"Accounts", "Staffing", "Settings", "Volumes", "Backups", "Reinstatement"}, service) {
+	if !slices.Contains([]string{"Accounts", "Staffing", "Settings", "Statements", "Volumes", "Backups", "Reinstatement"}, service) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)

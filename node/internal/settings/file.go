@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -71,6 +72,16 @@ func (f *file) node(key string) *yaml.Node {
 		at = child(at, name)
 	}
 	return at
+}
+
+// remove takes a top-level key out of the file.
+func (f *file) remove(key string) {
+	root := f.doc.Content[0]
+	for i := 0; i+1 < len(root.Content); i += 2 {
+		if root.Content[i].Value == key {
+			root.Content = slices.Delete(root.Content, i, i+2)
+		}
+	}
 }
 
 func child(mapping *yaml.Node, name string) *yaml.Node {

@@ -143,6 +143,7 @@ type Services struct {
 	Purge          *purge.Service
 	Settings       *settings.Server
 	Administration settings.Administration
+	Statements     settings.Statements
 	Reinstate      *reinstate.Service
 	Recovery       *recovery.Service
 	Transfers      *transfer.Service
