@@ -21,6 +21,7 @@ import (
 	"github.com/pquerna/otp/totp"
 
 	"dengbei/node/account"
+	"dengbei/node/config"
 	"dengbei/node/console"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
@@ -48,8 +49,8 @@ type colleague struct {
 	seed    string
 }
 
-func newSmallArchive(t *testing.T) *smallArchive {
-	a := &smallArchive{testCentre: newTestCentre(t), t: t, inside: rpc.NewInside()}
+func newSmallArchive(t *testing.T, change ...func(*config.Config)) *smallArchive {
+	a := &smallArchive{testCentre: newTestCentre(t, change...), t: t, inside: rpc.NewInside()}
 	guard := a.guard()
 	guard.Current = func(identity.Peer) error { return nil }
 	server := rpc.NewServer(guard)

@@ -118,7 +118,7 @@ func TestOfficerAtTheConsole(t *testing.T) {
 		verdict := url.Values{"verdict": {"accept"}, "acknowledgement": {"已当面核对"}}
 		if link[2] == "会议纪要" {
 			verdict = url.Values{"verdict": {"return"}}
-			if code, text := look(t, at+"/decide", verdict, nil); code != http.StatusConflict || !strings.Contains(text, "没有改动") {
+			if code, text := look(t, at+"/decide", verdict, nil); code != http.StatusConflict || !strings.Contains(text, "请填写理由") {
 				t.Errorf("a return without a reason answers %d\n%s", code, text)
 			}
 			verdict.Set("reasons", "缺少附件\r\n\r\n请补齐后再移交")

@@ -121,9 +121,9 @@ func (w *walk) handInMarked(c *started) string {
 
 // clearSomeQuestions goes from the to-do list to the questions, and clears one in the viewer and one in the list.
 func (w *walk) clearSomeQuestions(c *started) {
-	w.as(c, identity.Custodian, "due").sees("移交件疑似涉密").look("due-secrecy").click("#due [href*='state=inspected']").click("[href$='/questions']").
+	w.as(c, identity.Custodian, "due").sees("移交件疑似涉密").look("due-secrecy").click("#due [data-kind=secrecy] .button").
 		sees("4 处待核实").sees("已于2020年解密").look("questions").click("#answer td a").sees("第 1 处，共 4 处").look("question").
-		fill("[name=reason]", "见解密通知").click("[value=pass]").sees("第 2 处，共 4 处").click("[href$='/questions']").sees("3 处待核实").
+		fill("[name=reason]", "见解密通知").click("[value=pass]").sees("第 2 处，共 4 处").click("[href$='#questions']").sees("3 处待核实").
 		until(`document.querySelector("[name=finding]").checked = true`).click("[value=pass]").sees("2 处待核实")
 }
 

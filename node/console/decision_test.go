@@ -41,9 +41,11 @@ func TestOneFormConfirmsAllChecks(t *testing.T) {
 		checks + "grounds+4-1=a&grounds+4-7=b":                           "4-1 pass a, 4-7 pass b",
 		checks + "reason=all&grounds+4-1=a&failed+4-1=on":                "X-2 pass all, 4-1 fail a, 4-7 pass all",
 		checks + "reason=all&settled+4-1=yes&verdict=accept":             "X-2 pass all, 4-7 pass all, accept",
-		checks + "grounds+4-7=b&verdict=return":                          "4-7 pass b, return",
+		checks + "grounds+4-7=b&verdict=return&reasons=a":                "4-7 pass b, return",
 		checks + "verdict=accept&acknowledgement=a":                      "accept",
 		checks + "reason=all&grounds+X-2=a&failed+X-2=on&verdict=accept": "X-2 fail a",
+		checks + "routine=X-2&seen=looked&verdict=accept":                "X-2 pass looked, accept",
+		checks + "routine=X-2&verdict=accept":                            "accept",
 	} {
 		form, _ := url.ParseQuery(query)
 		v, w := visitWith(form)
@@ -57,7 +59,7 @@ func TestOneFormConfirmsAllChecks(t *testing.T) {
 		}
 	}
 	v, _ := visitWith(url.Values{"check": {"X-2"}, "failed X-2": {"on"}, "reason": {"all is well"}})
-	if _, unfounded := confirmations(v); !unfounded {
+	if _, unfounded := confirmations(v); unfounded != "X-2" {
 		t.Error("a check fails on the common grounds")
 	}
 }
@@ -68,10 +70,10 @@ func TestRefusedDecisionKeepsWhatWasTyped(t *testing.T) {
 		report.Items = append(report.Items, fournature.ItemResult{ID: id, Result: fournature.Open})
 	}
 	v, w := visitWith(url.Values{"grounds 4-2": {`a"b`}, "reasons": {"<c>"}})
-	p := submissionPage{Submission: &nodepb.Submission{Id: "ab", State: "inspected"}, Report: report, Refusal: &failedPage{Key: "confirm.unfounded"}}
+	p := submissionPage{Submission: &nodepb.Submission{Id: "ab", State: "inspected"}, Report: report, Problem: formProblem{"reasons", "say why"}}
 	(&console{me: &nodepb.MeReply{Role: "registrar"}}).render(v, http.StatusConflict, "checks", p)
 	page := w.Body.String()
-	for _, text := range []string{`name="grounds 4-2" value="a&#34;b"`, "&lt;c&gt;</textarea>", "Confirm and accept", "which scanner", "first page"} {
+	for _, text := range []string{`name="grounds 4-2" value="a&#34;b"`, `aria-invalid="true" autofocus>&lt;c&gt;</textarea>`, "say why", "Confirm and accept", "which scanner", "first page"} {
 		if !strings.Contains(page, text) || strings.Count(page, "<form") != 1 {
 			t.Fatalf("want one form with %s:\n%s", text, page)
 		}

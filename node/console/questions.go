@@ -15,7 +15,7 @@ import (
 	"dengbei/registry/intake"
 )
 
-// question is a secrecy question as officers see it.
+// question is a secrecy question as officers see it, or without an ID another finding.
 type question struct{ fournature.Question }
 
 // file is the path that the viewer shows; "" for a finding in a title.
@@ -38,9 +38,11 @@ func (q question) View() string {
 	if q.Params["attachment"] != "" { // the page is the attachment's, not the file's
 		page = "1"
 	}
-	return "?" + url.Values{
-		"path": {q.file()}, "record": {strconv.Itoa(q.Record)}, "page": {page}, "question": {q.ID},
-	}.Encode()
+	query := url.Values{"path": {q.file()}, "record": {strconv.Itoa(q.Record)}, "page": {page}}
+	if q.ID != "" {
+		query.Set("question", q.ID)
+	}
+	return "?" + query.Encode()
 }
 
 // questionnaire is the secrecy questions of one submission.
@@ -52,10 +54,18 @@ type questionnaire struct {
 	LastReason string   // that an officer gave; the next answer probably has the same
 }
 
-func (c *console) questionnaire(v *visit) (q questionnaire, err error) {
-	if q.Submission, err = c.declared(v, true); err != nil {
-		return q, err
+func (c *console) questionnaire(v *visit) (questionnaire, error) {
+	s, err := c.declared(v, true)
+	if err != nil {
+		return questionnaire{}, err
 	}
+	report, err := c.inspection(v, s.GetId())
+	return newQuestionnaire(s, report), err
+}
+
+// newQuestionnaire has no questions without a report.
+func newQuestionnaire(s *nodepb.Submission, report *fournature.Report) questionnaire {
+	q := questionnaire{Submission: s}
 	for _, p := range q.GetPackages() {
 		for _, e := range p.GetMetadata() {
 			if e.GetName() == intake.StatementElement && len(q.Statements) < shownRows && !slices.Contains(q.Statements, e.GetValue()) {
@@ -63,9 +73,8 @@ func (c *console) questionnaire(v *visit) (q questionnaire, err error) {
 			}
 		}
 	}
-	report, err := c.inspection(v, q.GetId())
 	if report == nil {
-		return q, err
+		return q
 	}
 	q.Inspected = strconv.FormatInt(report.At.UnixNano(), 10)
 	var last fournature.Confirmation
@@ -75,7 +84,7 @@ func (c *console) questionnaire(v *visit) (q questionnaire, err error) {
 		}
 	}
 	q.LastReason = last.Reason
-	return q, nil
+	return q
 }
 
 // matching returns the questions that the page's filter selects.
@@ -101,16 +110,22 @@ func (p submissionPage) Asks(item string) bool {
 	return slices.ContainsFunc(p.Report.Questions(), func(q fournature.Question) bool { return q.Item == item && q.Answer == nil })
 }
 
+// questionsPage is the part of a submission's page that lists its questions.
 type questionsPage struct {
 	questionnaire
+	Problem                string
+	Ticked                 []string
 	Rows                   []question
 	Matching               int
 	Offset, Previous, Next int // Next is 0 on the last page
 }
 
-func newQuestionsPage(v *visit, q questionnaire) questionsPage {
+func newQuestionsPage(v *visit, q questionnaire, problem formProblem) questionsPage {
 	rows := q.matching(v)
-	p := questionsPage{questionnaire: q, Matching: len(rows), Offset: min(int(v.count("offset")), len(rows))}
+	p := questionsPage{questionnaire: q, Matching: len(rows), Offset: min(int(v.count("from")), len(rows))}
+	if p.Problem = problem.At("finding"); p.Problem != "" {
+		p.Ticked, p.LastReason = v.r.Form["finding"], v.value("reason")
+	}
 	p.Rows, p.Previous = rows[p.Offset:], max(p.Offset-shownRows, 0)
 	if len(p.Rows) > shownRows {
 		p.Rows, p.Next = p.Rows[:shownRows], p.Offset+shownRows
@@ -118,9 +133,20 @@ func newQuestionsPage(v *visit, q questionnaire) questionsPage {
 	return p
 }
 
+// Chosen reports whether a question was ticked in the form that was refused.
+func (p questionsPage) Chosen(id string) bool { return slices.Contains(p.Ticked, id) }
+
+// questions leads to the questions on the submission's page.
 func (c *console) questions(v *visit) error {
-	q, err := c.questionnaire(v)
-	return c.show(v, "questions", newQuestionsPage(v, q), err)
+	query := url.Values{"text": {v.value("text")}, "answered": {v.value("answered")}, "from": {v.value("offset")}}
+	return c.toSubmission(v, "?"+query.Encode()+"#questions")
+}
+
+// toSubmission sends the browser to the submission's address with an ending.
+func (c *console) toSubmission(v *visit, ending string) error {
+	v.sending()
+	http.Redirect(v.w, v.r, c.path("submissions", v.part("id"))+ending, http.StatusSeeOther)
+	return nil
 }
 
 // chosen returns the answer that the form gives: to the selected questions, or to all that match its filter.
@@ -149,18 +175,16 @@ func (c *console) answer(v *visit) error {
 	}
 	req, err := q.chosen(v)
 	if err != nil {
-		return err
+		return c.refuseForm(v, "finding", err)
 	}
 	s, err := c.Submissions.Confirm(v.ctx, req)
-	if err != nil || s.GetOpenQuestions() == 0 {
-		return c.then(v, err, "submissions", q.GetId())
+	if err != nil {
+		return c.refuseForm(v, "finding", err)
 	}
-	if next := q.next(req.Findings[0]); next != "" && v.value("viewing") != "" {
-		v.sending()
-		http.Redirect(v.w, v.r, c.path("submissions", q.GetId(), "view")+next, http.StatusSeeOther)
-		return nil
+	if next := q.next(req.Findings[0]); next != "" && s.GetOpenQuestions() > 0 && v.value("viewing") != "" {
+		return c.toSubmission(v, "/view"+next)
 	}
-	return c.then(v, nil, "submissions", q.GetId(), "questions")
+	return c.toSubmission(v, "")
 }
 
 // questionReview is the question that the viewer was opened for.

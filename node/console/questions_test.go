@@ -29,12 +29,12 @@ func visitWith(form url.Values) (*visit, *httptest.ResponseRecorder) {
 }
 
 func TestThousandsOfQuestionsComeInPages(t *testing.T) {
-	v, w := visitWith(url.Values{"text": {"1990年"}, "offset": {"50"}})
-	(&console{me: &nodepb.MeReply{Role: "registrar"}}).render(v, 200, "questions", newQuestionsPage(v, thousands()))
+	v, w := visitWith(url.Values{"text": {"1990年"}, "from": {"50"}})
+	(&console{me: &nodepb.MeReply{Role: "registrar"}}).render(v, 200, "questions", newQuestionsPage(v, thousands(), formProblem{}))
 	if n := strings.Count(w.Body.String(), `name="finding"`); n != shownRows {
 		t.Errorf("%d rows:\n%s", n, w.Body)
 	}
-	for _, text := range []string{"Clear all 1499", "&lt;b&gt;已解密", "offset=100", "102.zip%2Fc.pdf&amp;question=q102"} {
+	for _, text := range []string{"Clear all 1499", "&lt;b&gt;已解密", "from=100", "102.zip%2Fc.pdf&amp;question=q102"} {
 		if !strings.Contains(w.Body.String(), text) {
 			t.Errorf("the page lacks %s", text)
 		}

@@ -21,127 +21,50 @@ import (
 // shownRows is how many lines of a list stand on a page.
 const shownRows = 50
 
-// queue is submissions of one state, or of all.
-type queue struct {
-	*nodepb.ListSubmissionsReply
-	State string
+// submissionList is one page of the list.
+type submissionList struct {
+	Rows        []*nodepb.Submission
+	NextAfter   string
+	States      []string
+	Waiting     bool   // some of the rows wait for a decision
+	MoreWaiting bool   // and there are more than the page has room for
+	Problem     string // with the receipt number
 }
 
+// submissions lists all, or those of one state. For an officer, what waits for a decision comes first, in the order of the work.
 func (c *console) submissions(v *visit) error {
+	g, p := c.gather(v), submissionList{States: []string{"inspected", "received", "announced", "accepted", "registered", "returned", "refused"}}
 	prefix, ok := intake.ReceiptPrefix(v.value("receipt"))
 	if v.value("receipt") == "" {
 		prefix = ""
 	} else if !ok {
-		return invalid("%w", message.New("input.receipt_number"))
-	}
-	r, err := c.Submissions.List(v.ctx, &nodepb.ListSubmissionsRequest{State: v.value("state"), Registrant: v.value("registrant"), After: v.value("after"),
-		IdPrefix: prefix, Limit: shownRows, NewestFirst: true})
-	return c.show(v, "submissions", struct {
-		queue
-		States []string
-	}{queue{r, v.value("state")}, []string{"announced", "received", "inspected", "accepted", "snapshotted", "returned", "refused", "registered"}}, err)
-}
-
-func (c *console) authorityDesk(v *visit) error {
-	return c.desk(v, "menu.decision", "desk.authority", "inspected")
-}
-
-func (c *console) archiveDesk(v *visit) error {
-	return c.desk(v, "menu.inspection", "desk.archive", "inspected", "received", "announced", "accepted")
-}
-
-// desk shows the heads of some queues, which the node gives in the order of the work.
-func (c *console) desk(v *visit, title, lead string, states ...string) error {
-	g, p := c.gather(v), struct {
-		Title, Lead string
-		Queues      []queue
-	}{Title: title, Lead: lead}
-	for _, state := range states {
-		p.Queues = append(p.Queues, queue{need(g, c.Submissions.List, &nodepb.ListSubmissionsRequest{State: state, Limit: shownRows, NewestFirst: true}), state})
-	}
-	return c.show(v, "desk", p, g.err)
-}
-
-type submissionPage struct {
-	*nodepb.Submission
-	Report *fournature.Report // nil before the inspection, or if it is not for the person
-	Chart  chart
-	List   *fileList
-
-	Refusal *failedPage // of the form, which is shown again as it was typed
-}
-
-// Unsettled are the items of the inspection that did not pass, and then those that nobody has looked at.
-func (p submissionPage) Unsettled() []fournature.ItemResult {
-	if p.Report == nil {
+		p.Problem = jobConsole{c, v}.Explain(invalid("%w", message.New("input.receipt_number")))
+		c.render(v, http.StatusConflict, "submissions", p)
 		return nil
 	}
-	items := slices.DeleteFunc(slices.Clone(p.Report.Items), func(i fournature.ItemResult) bool {
-		return i.Settled() == fournature.Pass || i.Settled() == fournature.Skip
-	})
-	rank := func(i fournature.ItemResult) int {
-		return slices.Index([]bool{i.Blocking && i.Settled() != fournature.Warn, !i.Routine(), true}, true)
+	list := func(state string) *nodepb.ListSubmissionsReply {
+		return need(g, c.Submissions.List, &nodepb.ListSubmissionsRequest{
+			State: state, Registrant: v.value("registrant"), After: v.value("after"), IdPrefix: prefix,
+			Limit: shownRows, NewestFirst: true, WithItems: true,
+		})
 	}
-	slices.SortStableFunc(items, func(a, b fournature.ItemResult) int { return rank(a) - rank(b) })
-	return items
-}
-
-// CatalogueNotes say how the catalogues of the submission were read.
-func (p submissionPage) CatalogueNotes() (notes []fournature.Finding) {
-	if p.Report == nil {
-		return nil
-	}
-	for _, item := range p.Report.Items {
-		for _, f := range item.Findings {
-			if item.ID == "1-12" && f.Result == fournature.Pass {
-				notes = append(notes, f)
-			}
+	waits := func(s *nodepb.Submission) bool { return s.GetState() == "inspected" }
+	r := list(v.value("state"))
+	p.Rows, p.NextAfter = r.GetSubmissions(), r.GetNextAfter()
+	if v.value("state") == "" && c.may("Submissions/Confirm") {
+		if p.Rows = slices.DeleteFunc(p.Rows, waits); v.value("after") == "" {
+			first := list("inspected")
+			p.Rows, p.MoreWaiting = append(first.GetSubmissions(), p.Rows...), first.GetNextAfter() != ""
 		}
 	}
-	return notes
+	p.Waiting = slices.ContainsFunc(p.Rows, waits)
+	return c.show(v, "submissions", p, g.err)
 }
 
-// declared returns the submission of the page, with its packages if they are asked for and can be had.
-func (c *console) declared(v *visit, packages bool) (*nodepb.Submission, error) {
-	s, err := c.Submissions.Show(v.ctx, &nodepb.ShowSubmissionRequest{Id: v.part("id"), Packages: packages})
-	if err != nil && !rpc.Refused(err) { // the description is too large for an answer, or damaged: the page says so
-		return c.Submissions.Show(v.ctx, &nodepb.ShowSubmissionRequest{Id: v.part("id")})
-	}
-	return s, err
-}
-
-func (c *console) submission(v *visit) error { return c.showSubmission(v, http.StatusOK, nil) }
-
-func (c *console) showSubmission(v *visit, code int, refusal *failedPage) error {
-	s, err := c.declared(v, v.live == nil)
-	if err != nil {
-		return err
-	}
-	p := submissionPage{Submission: s, Refusal: refusal}
-	if s.GetInspection() != "" && v.live == nil { // only the state is live
-		if p.Report, err = c.inspection(v, s.GetId()); err != nil && !rpc.Refused(err) {
-			return err
-		}
-	}
-	p.Chart, p.List = results(v.l, p.Report), c.submissionFiles(v, s)
-	c.render(v, code, "submission", p)
-	return nil
-}
-
-func results(l *language, r *fournature.Report) chart {
-	c, items := chart{Title: "chart.results"}, map[string]uint64{}
-	if r == nil {
-		return c
-	}
-	for _, i := range r.Items {
-		items[string(i.Settled())]++
-	}
-	for _, x := range [][2]string{{"PASS", "good"}, {"WARN", "look"}, {"MANUAL", "look"}, {"FAIL", "bad"}, {"SKIP", ""}} {
-		bar := counted(l.word("result", x[0]), items[x[0]])
-		bar.Mood = x[1]
-		c.Columns = append(c.Columns, bar)
-	}
-	return c
+// waitingSubmissions is the list with the filter for what waits for a decision.
+func (c *console) waitingSubmissions(v *visit) error {
+	v.r.Form.Set("state", "inspected")
+	return c.submissions(v)
 }
 
 // inspection returns the report of a submission, nil if there is none.

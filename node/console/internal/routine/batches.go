@@ -21,7 +21,8 @@ const batchSize = 100
 
 // batch returns the first inspected submissions that fit, in the order of the work.
 func (r *Request) batch(fits func(*nodepb.Submission) bool) (all []*nodepb.Submission, _ error) {
-	req := &nodepb.ListSubmissionsRequest{State: "inspected", Limit: batchSize, WithChecks: true}
+	r.page.Menu, r.page.Back = "menu.submissions", "submissions"
+	req := &nodepb.ListSubmissionsRequest{State: "inspected", Limit: batchSize, WithChecks: true, WithItems: true}
 	for range 10 {
 		page, err := r.Submissions.List(r.Ctx, req)
 		if err != nil {
@@ -54,6 +55,9 @@ func (r *Request) chooseSubmissions(f *Form, all []*nodepb.Submission) (chosen [
 	for _, s := range all {
 		c := Choice{Value: s.GetId(), Text: s.GetTitle(), Href: "submissions/" + s.GetId()}
 		c.Note = r.Text("batch.about", r.Name(s.GetRegistrant()), s.GetReceiptNumber(), s.GetFiles())
+		if s.GetItems() > 0 {
+			c.Note += " · " + r.Text("submission.items", s.GetItems())
+		}
 		var open, found []string
 		for _, u := range s.GetUnsettled() {
 			if c.Value += " " + u.GetItem() + u.GetResult(); u.GetRoutine() {

@@ -3,6 +3,7 @@ package routine
 import (
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"dengbei/node/nodepb"
 )
@@ -12,6 +13,8 @@ func policyJobs() []Job {
 		view("policy", "Settings/AutoApproval", "policy auto-approve", showPolicy),
 		form("policy/sign", "Network/AutoApprove", "policy auto-approve --name NAME", signPolicy),
 		form("policy/end", "Network/AutoApprove", "policy auto-approve --name NAME --valid 0s", endPolicy),
+		form("policy/statement", "Statements/Put", "config check", putStatement),
+		form("policy/withdraw", "Statements/Withdraw", "config check", withdrawStatement),
 	}
 }
 
@@ -21,9 +24,9 @@ func acceptable() []string { return []string{"PASS", "MANUAL", "WARN"} }
 // policy shows the one in force, and returns it; nil if there is none.
 func (r *Request) policy() (*nodepb.AutoApprovalPolicy, error) {
 	p, err := r.Settings.AutoApproval(r.Ctx, &nodepb.AutoApprovalRequest{})
-	s := r.section("")
-	if p.GetUntilMillis() <= time.Now().UnixMilli() {
-		s.Text = []string{r.Text("policy.none")}
+	s := r.section("policy.title")
+	if s.Text = []string{r.Text("policy.lead")}; p.GetUntilMillis() <= time.Now().UnixMilli() {
+		s.Text = append(s.Text, r.Text("policy.none"))
 		return nil, err
 	}
 	s.Mood = good
@@ -43,12 +46,68 @@ func (r *Request) policy() (*nodepb.AutoApprovalPolicy, error) {
 	return p, nil
 }
 
-func showPolicy(r *Request) error {
-	p, err := r.policy()
-	if r.page.Actions = r.links("", "policy/sign"); p != nil {
-		r.page.Actions = append(r.page.Actions, r.links("", "policy/end")...)
+// statement shows the centre's standing statement, and returns it; nil if there is none.
+func (r *Request) statement() (*nodepb.StandingStatement, error) {
+	said, err := r.Statements.Show(r.Ctx, &nodepb.ShowStatementRequest{})
+	s := r.section("statement.title")
+	if s.Text = []string{r.Text("statement.lead")}; said.GetScanner()+said.GetProcess() == "" {
+		s.Text = append(s.Text, r.Text("statement.none"))
+		return nil, err
 	}
+	s.Mood = good
+	r.fact(s, "field.scanner", said.GetScanner())
+	r.fact(s, "field.process", said.GetProcess())
+	r.fact(s, "statement.officer", said.GetOfficer())
+	r.fact(s, "statement.date", said.GetDate())
+	return said, nil
+}
+
+func showPolicy(r *Request) error {
+	offer := func(put, end string, inForce bool) {
+		s := r.page.Sections[len(r.page.Sections)-1]
+		if s.Actions = r.links("", put); inForce {
+			s.Actions = r.links("", put, end)
+		}
+	}
+	said, err := r.statement()
+	if err != nil {
+		return err
+	}
+	offer("policy/statement", "policy/withdraw", said != nil)
+	p, err := r.policy()
+	offer("policy/sign", "policy/end", p != nil)
 	return err
+}
+
+func putStatement(r *Request) error {
+	said, err := r.Statements.Show(r.Ctx, &nodepb.ShowStatementRequest{})
+	if err != nil {
+		return err
+	}
+	if said.GetDate() == "" {
+		said.Scanner, said.Process = r.Text("statement.scanner"), r.Text("statement.process")
+	}
+	f, req := r.form(), &nodepb.PutStatementRequest{}
+	req.Scanner = f.Text("scanner", said.GetScanner(), optional)
+	f.Want(utf8.RuneCountInString(req.GetScanner()) <= maxStatement, "statement.long", maxStatement)
+	req.Process = f.Text("process", said.GetProcess(), optional)
+	f.Want(utf8.RuneCountInString(req.GetProcess()) <= maxStatement, "statement.long", maxStatement)
+	if f.Want(req.GetScanner()+req.GetProcess() != "", "statement.empty"); !f.Accepted() {
+		return nil
+	}
+	return r.done(failure(r.Statements.Put(r.Ctx, req)))
+}
+
+const maxStatement = 200 // characters of one text, as the node takes them
+
+func withdrawStatement(r *Request) error {
+	if said, err := r.statement(); said == nil {
+		return r.failOrRefuse(err, "form.gone")
+	}
+	if !r.form().Accepted() {
+		return nil
+	}
+	return r.done(failure(r.Statements.Withdraw(r.Ctx, &nodepb.WithdrawStatementRequest{})))
 }
 
 func signPolicy(r *Request) error {
