@@ -158,6 +158,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterSettingsServer(s, n.services.Settings)
 	nodepb.RegisterEndpointsServer(s, n.endpoints())
 	nodepb.RegisterAdministrationServer(s, n.services.Administration)
+	nodepb.RegisterStatementsServer(s, n.services.Statements)
 	nodepb.RegisterSharesServer(s, recovery.SharesServer{Service: n.services.Recovery})
 	nodepb.RegisterShareFilesServer(s, recovery.ShareFilesServer{Service: n.services.Recovery})
 	nodepb.RegisterAuthorityChainsServer(s, n.chains())

@@ -48,6 +48,7 @@ func TestArchiveWithoutAShell(t *testing.T) {
 
 	d := w.deliver(city)
 	w.acceptForty(city)
+	w.acceptRoutine(city)
 	w.printPapers(city, d)
 	w.useHoldings(city, d)
 	w.checkPaper(city, d)
@@ -156,7 +157,7 @@ func (w *walk) readEveryPage(c *started) {
 	w.t.Cleanup(robot.Close)
 	w.as(c, identity.Operator, "recipients/add").fill("[name=recipient]", "值班室", "[name=webhook]", robot.URL).click("#job .main")
 	w.as(c, identity.Registrar, "").look("healthy")
-	w.as(c, identity.Registrar, "statistics").until(`document.querySelector("#holdings").innerText.endsWith("70")`).look("holdings")
+	w.as(c, identity.Registrar, "statistics").until(`document.querySelector("#holdings").innerText.endsWith("72")`).look("holdings")
 }
 
 // takeCA has a surviving voter take over and replace the CA of a lost centre.
@@ -192,7 +193,7 @@ func (w *walk) recoverWith(lost, inviter *started, outdated string) *started {
 	w.b.open(c.site + "/setup/").sees("提交的份额已过时").sees("还差 2 份").look("setup-presented")
 	present(identity.Security, lost.shares[identity.Security])
 	present(identity.Registrar, lost.shares[identity.Registrar])
-	w.b.open(c.site + "/setup/").sees("已恢复 41 项登记、71 个文件，全部与登记证书一致")
+	w.b.open(c.site + "/setup/").sees("已恢复 43 项登记、73 个文件，全部与登记证书一致")
 	w.saveShares(c)
 	w.confirmSheet(c)
 	return c

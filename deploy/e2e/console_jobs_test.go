@@ -356,6 +356,8 @@ func (s *shift) disposalJobs(t *testing.T) {
 	s.people[registrar].json(t, "GET Submissions/Watch?until=offsite&id="+parcel.ID, "").want(t, http.StatusOK, "event: end") // by the policy
 	s.byTwo(registrar, "policy/end")
 	s.as(registrar, "policy").sees("没有生效的策略")
+	s.done(registrar, "policy/statement", "process", "两人经办").sees("两人经办")
+	s.done(registrar, "policy/withdraw").sees("现在没有常设声明")
 	expired := s.shown(t, parcel.ID).GetRecord().GetNumber()
 
 	appraise := func(page, number, verdict string) string {

@@ -232,7 +232,7 @@ func (s *shift) handIn(t *testing.T) {
 	}
 	b.click(".main").sees(s.number).until(`(document.querySelector("h1").innerText == "登记证明") == %t`, b.lang != "en").look("certificate")
 	s.as(identity.Registrant, "records/"+s.number).click("[href$=report]").look("inspection-report")
-	s.as(identity.Custodian, "submissions/"+second+"/questions").sees("没有符合条件的疑问", "No question matches").look("questions")
+	s.as(identity.Custodian, "submissions/"+second+"/questions").until(`location.hash == "#questions" && document.querySelector("#state .main")`).look("delivered")
 	s.as(identity.Custodian, "submissions/"+second).click("[href$=forms]").sees(s.number).sees("330100 浙江省杭州市").
 		until(`document.querySelectorAll("h1").length >= 4`).look("forms")
 	b.kept(strings.Split(textOf(t, key), "\n")[1])

@@ -37,7 +37,7 @@ func sections() []section {
 	return []section{
 		{"due", []tab{page("due"), page("calendar")}, []string{"reviews", "alarms"}},
 		{"items", []tab{page("items"), page("records"), optional("series", ""), page("disposals"), optional("conversions", "Conversions/Start")}, nil},
-		{"submissions", []tab{page("hand-in"), page("submissions"), page("transfers"), rare("policy")}, []string{"inspection", "decision"}},
+		{"submissions", []tab{page("hand-in"), page("submissions"), page("transfers"), page("policy")}, []string{"inspection", "decision"}},
 		{"uses", []tab{page("uses"), optional("restore", ""), page("openings"), optional("verifications", "Verifications/Ask")}, []string{"reader"}},
 		{"units", []tab{
 			page("unit"), page("units"), page("reports"), page("statistics"), optional("supervision", "Registrants/Change"),
