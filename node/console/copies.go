@@ -151,6 +151,9 @@ func (c *console) copyRow(v *visit, x *nodepb.CopyStanding, r *nodepb.Repository
 		if path == "drills" && c.may("Drills/Run") || path == "recovery" {
 			links = []routine.Link{{Text: v.l.word("menu", path), Href: path}}
 		}
+		if path == "agreements/propose" && len(links) > 0 {
+			links[0].Text = v.l.text("copies.another")
+		}
 		row.Remedies, row.ByOperator = append(row.Remedies, links...), row.ByOperator || len(links) == 0
 	}
 	return row

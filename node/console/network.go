@@ -52,7 +52,9 @@ func (c *console) network(v *visit) error {
 		p.Actions = c.jobLinks(v, "", []string{"members/invite", "divisions/import"})
 	}
 	if len(all.GetMembers()) > 1 {
-		p.Actions = append(p.Actions, c.jobLinks(v, "", []string{"members/connections"})...)
+		for _, l := range c.jobLinks(v, "", []string{"members/connections"}) {
+			p.Actions = append(p.Actions, routine.Link{Text: l.Text, Href: l.Href, Plain: true})
+		}
 	}
 	centres := map[string]string{}
 	for _, status := range all.GetMembers() {

@@ -56,7 +56,8 @@ func lacks(r *nodepb.RepositorySafety) []int {
 // figure is a big number with its caption.
 type figure struct {
 	Value, Key string
-	Short      bool // it is below what the class asks for
+	Wanted     uint32 // by the class
+	Short      bool
 }
 
 // Figures are the holdings, as far as the person may know them, and the copies that count.
@@ -73,7 +74,7 @@ func (s safetySummary) Figures() (all []figure) {
 		all = append(all, figure{Value: size(s.Stored()), Key: "safe.stored"})
 	}
 	of := func(have, want uint32, key string) {
-		all = append(all, figure{withCommas(uint64(have)) + " / " + withCommas(uint64(want)), key, have < want})
+		all = append(all, figure{withCommas(uint64(have)), key, want, have < want})
 	}
 	if r := s.Weakest; r != nil {
 		if of(r.GetCounted(), r.GetWanted()+1, "safe.counted"); r.GetRemoteWanted() > 0 {

@@ -72,7 +72,8 @@ func (n *fakeNode) wantPage(t *testing.T, path string, has, lacks []string) {
 func TestOneSentenceSaysWhyACopyDoesNotCount(t *testing.T) {
 	const why = "只计入份数，不算异地副本，因为与本中心同在一个市；本中心没有填写经纬度"
 	for _, role := range []identity.Role{identity.Operator, identity.Security, identity.Registrar, identity.Custodian, identity.Supervisor} {
-		has := []string{why, "<b>1,204</b>件", "<b>5.0 MB</b>", "<b>2 / 3</b>", "<b>0 / 1</b>", "异地副本不足", "三号柜", "还没有全部回读", "备份库的增长"}
+		has := []string{why, "<b>1,204</b>件", "<b>5.0 MB</b>", "<b>2</b>份副本，含本中心（应有 3 份）", "<b>0</b>份在异地（应有 1 份）",
+			"异地副本不足", "三号柜", "还没有全部回读", "备份库的增长"}
 		remedy, other := `href="/copies/place"`, "请系统管理员处理"
 		if role != identity.Operator {
 			remedy, other = other, remedy
@@ -86,6 +87,14 @@ func TestOneSentenceSaysWhyACopyDoesNotCount(t *testing.T) {
 	for _, path := range []string{"agreements", "agreements/propose", "agreements/accept?id=a"} {
 		n.wantPage(t, path, []string{why}, nil)
 	}
+}
+
+func TestAnEmptyCentreShowsNoFiguresOfCopies(t *testing.T) {
+	n := nodeWithANearCopy(identity.Custodian)
+	n.replies["Operation/Safety"] = &nodepb.SafetyReply{Escrow: "none", Outlook: &nodepb.RepositorySafety{
+		Class: "standard", Counted: 1, Wanted: 2, RemoteWanted: 1, Standings: []*nodepb.CopyStanding{{Kind: "own", Centre: "330100"}},
+	}}
+	n.wantPage(t, "copies", []string{"还没有登记档案", "将有的副本", "尚未分存", "尚未演练"}, []string{"（应有", "<figure", "已回读"})
 }
 
 func TestCoordinatesAreEnteredWithoutARestart(t *testing.T) {

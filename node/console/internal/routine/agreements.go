@@ -86,17 +86,19 @@ func (a agreement) describe(r *Request) (partner, direction string, state Cell) 
 	return partner, r.word("direction", direction), state
 }
 
-// prospect says why a copy under the agreement would not count in full, or nothing. The reasons hold in both directions.
-func (a agreement) prospect(r *Request, candidates []*nodepb.CopyStanding) string {
-	partner := a.GetOwner()
-	if partner == r.Me.GetCode() {
-		partner = a.GetHolder()
+// prospect says how a copy under the agreement counts. The reasons hold in both directions.
+func (a agreement) prospect(r *Request, p prospects) Standing {
+	incoming, x := a.GetOwner() != r.Me.GetCode(), p.at(a.GetHolder(), a.GetClass())
+	if incoming {
+		x = proto.CloneOf(p.at(a.GetOwner(), a.GetClass()))
 	}
-	badge, why := r.prospect(candidates, partner, a.GetClass())
-	if badge.Mood == good || a.GetByMedia() != nil {
-		return ""
+	if x == nil || a.GetByMedia() != nil {
+		return Standing{}
 	}
-	return why.Text
+	if incoming && !a.mutual {
+		x.Name = r.Text("standing.kept_for", r.Centre(a.GetOwner()))
+	}
+	return StandingOf(r.Console, x)
 }
 
 func (r *Request) class(name string) string { return cmp.Or(r.word("class", name), r.Text("any")) }
@@ -106,7 +108,7 @@ func agreements(r *Request) error {
 	if err != nil {
 		return err
 	}
-	candidates, err := r.candidates()
+	candidates, err := r.prospects()
 	r.page.Actions = r.links("", "agreements/propose")
 	s := r.table("", "agreements.none", "field.partner", "field.direction", "column.class", "people.until", "column.state", "people.action")
 	for _, a := range all {
@@ -115,8 +117,10 @@ func agreements(r *Request) error {
 		if a.waitsFor(r.Me.GetCode()) {
 			actions.Links = r.buttons(a.GetId(), "agreements/accept")
 		}
+		if standing := a.prospect(r, candidates); !a.over() && standing.Mood == look {
+			state.Note += standing.Why
+		}
 		if !a.over() {
-			state.Note = cmp.Or(a.prospect(r, candidates), state.Note)
 			actions.Links = append(actions.Links, r.links(a.GetId(), "agreements/end")...)
 		}
 		s.row(Cell{Text: partner, Note: a.GetId()}, text(direction), text(r.class(a.GetClass())), text(r.lastDay(a.GetUntilMillis())), state, actions)
@@ -135,11 +139,11 @@ func proposeAgreement(r *Request) error {
 		r.result(look, r.Text("agreements.alone")).Actions = r.links("", "members/invite")
 		return nil
 	}
-	candidates, err := r.candidates()
+	candidates, err := r.prospects()
 	if err != nil {
 		return err
 	}
-	r.showCandidates(candidates, partners)
+	candidates.show(r, partners)
 	var classes []string
 	for _, c := range protection.GetProtection().GetClasses() {
 		classes = append(classes, c.GetName())
@@ -173,29 +177,6 @@ func proposeAgreement(r *Request) error {
 	return r.done(err)
 }
 
-// maxCandidateRows keeps the form in sight. Of more centres, each choice has the sentence itself.
-const maxCandidateRows = 8
-
-func (r *Request) showCandidates(candidates []*nodepb.CopyStanding, partners []Choice) {
-	var s *Section
-	if len(partners) <= maxCandidateRows {
-		s = r.table("", "", "field.partner", "copies.counts", "copies.why")
-		if slices.ContainsFunc(candidates, func(x *nodepb.CopyStanding) bool { return slices.Contains(x.GetNear(), "own_place") }) {
-			s.Actions = r.links("", "copies/place")
-		}
-	}
-	for i, p := range partners {
-		badge, why := r.prospect(candidates, p.Value, "")
-		switch {
-		case s != nil:
-			s.row(text(p.Text), badge, why)
-			partners[i].Text = strings.TrimSuffix(p.Text+" · "+badge.Text, " · ")
-		case why.Text != "":
-			partners[i].Text = why.Text
-		}
-	}
-}
-
 func freeAgreementID(known []agreement, a *registrypb.Agreement) string {
 	for n := 1; ; n++ {
 		id := fmt.Sprintf("%s-%s-%d", a.GetOwner(), a.GetHolder(), n)
@@ -226,11 +207,11 @@ func answerAgreement(r *Request, end bool) error {
 	r.fact(s, "people.until", r.lastDay(all[i].GetUntilMillis()))
 	r.fact(s, "column.state", state.Text)
 	if !end {
-		candidates, err := r.candidates()
+		candidates, err := r.prospects()
 		if err != nil {
 			return err
 		}
-		r.fact(s, "copies.counts", all[i].prospect(r, candidates))
+		r.fact(s, "copies.counts", all[i].prospect(r, candidates).Why)
 	}
 	f := r.form()
 	if f.Danger = end; !f.Accepted() {

@@ -12,7 +12,7 @@ import (
 type Standing struct {
 	Name, Badge string
 	Mood        Mood
-	Why         string // empty if it counts in full
+	Why         string
 }
 
 // StandingOf words what the node has decided of a copy. Every page that speaks of a copy uses it.
@@ -39,6 +39,8 @@ func StandingOf(c Console, x *nodepb.CopyStanding) Standing {
 		near = append(near, c.Text("near."+code, x.GetDistanceKm(), x.GetWantedKm()))
 	}
 	switch because := strings.Join(near, c.Text("standing.and")); {
+	case because == "" && s.Why == "" && x.GetWantedKm() > 0:
+		s.Why = c.Text("standing.remote", s.Name)
 	case because == "":
 	case s.Why == "":
 		s.Badge, s.Mood, s.Why = c.Text("standing.near"), look, c.Text("standing.near_because", s.Name, because)
@@ -48,29 +50,52 @@ func StandingOf(c Console, x *nodepb.CopyStanding) Standing {
 	return s
 }
 
-// candidates returns how this centre's copies would count at each other centre, by class.
-func (r *Request) candidates() ([]*nodepb.CopyStanding, error) {
+// prospects are how this centre's copies would count at each other centre.
+type prospects struct{ *nodepb.PlanReply }
+
+func (r *Request) prospects() (prospects, error) {
 	plan, err := r.Placement.Plan(r.Ctx, &nodepb.PlanRequest{Candidates: true})
-	return plan.GetCandidates(), err
+	return prospects{plan}, err
 }
 
-// prospect says how a copy of a class would count at a centre. Stricter classes follow where they differ.
-func (r *Request) prospect(all []*nodepb.CopyStanding, centre, class string) (badge, why Cell) {
-	of := func(x *nodepb.CopyStanding) bool {
+// at returns nil for a centre that is no member. No class stands for the standard one.
+func (p prospects) at(centre, class string) *nodepb.CopyStanding {
+	return first(p.GetCandidates(), func(x *nodepb.CopyStanding) bool {
 		return x.GetCentre() == centre && x.GetClass() == cmp.Or(class, "standard")
+	})
+}
+
+// maxCandidateRows keeps the form in sight. Of more centres, each choice has the sentence itself.
+const maxCandidateRows = 8
+
+// show says beside each partner how a copy of the standard class would count there, and of the other classes that this centre has records of.
+func (p prospects) show(r *Request, partners []Choice) {
+	s := &Section{}
+	if len(partners) <= maxCandidateRows {
+		s = r.table("", "", "field.partner", "copies.counts", "copies.why")
 	}
-	x := first(all, of)
-	if x == nil {
-		return badge, why
-	}
-	s := StandingOf(r.Console, x)
-	badge, why = Cell{Text: s.Badge, Mood: s.Mood}, text(cmp.Or(s.Why, r.Text("standing.would_count", s.Name)))
-	for _, other := range all {
-		if o := StandingOf(r.Console, other); class == "" && other.GetCentre() == centre && s.Why == "" && o.Why != "" {
-			why.Note += r.Text("standing.in_class", r.class(other.GetClass()), o.Why)
+	for i, partner := range partners {
+		x := p.at(partner.Value, "")
+		if x == nil {
+			continue
+		}
+		standing := StandingOf(r.Console, x)
+		why := text(standing.Why)
+		for _, plan := range p.GetRepositories() {
+			class := plan.GetClass().GetName()
+			other := StandingOf(r.Console, p.at(partner.Value, class)).Why
+			if note := r.Text("standing.in_class", r.class(class), other); other != why.Text && !strings.Contains(why.Note, note) {
+				why.Note += note
+			}
+		}
+		s.row(text(partner.Text), Cell{Text: standing.Badge, Mood: standing.Mood}, why)
+		if partners[i].Text += " · " + standing.Badge; len(partners) > maxCandidateRows {
+			partners[i].Text = cmp.Or(why.Text, partners[i].Text)
+		}
+		if slices.Contains(x.GetNear(), "own_place") {
+			s.Actions = r.links("", "copies/place")
 		}
 	}
-	return badge, why
 }
 
 // setPlace has the settings on which it depends whether a copy is remote. They take effect at once.
