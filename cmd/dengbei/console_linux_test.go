@@ -146,7 +146,7 @@ func TestOfficerAtTheConsole(t *testing.T) {
 			t.Errorf("%s answers %d without %q\n%s", address, code, want, text)
 		}
 	}
-	if code, text := look(t, registrar+"copies", nil, nil); code != http.StatusForbidden || !strings.Contains(text, "没有这项权限") {
+	if code, text := look(t, registrar+"copies", nil, nil); code != http.StatusOK || strings.Contains(text, "各备份库的详情") {
 		t.Errorf("the copies answer a registrar %d\n%s", code, text)
 	}
 

@@ -55,6 +55,8 @@ func TestArchiveWithoutAShell(t *testing.T) {
 	outdated := w.replaceHolder(city)
 	w.rescueOperator(city)
 	w.reload(city, identity.Custodian, "copies", `document.querySelectorAll("[id^=copies-] tbody tr").length == 2 && !document.querySelector("[id^=copies-] .bad")`)
+	// One click from the overview says why a copy is no remote one.
+	w.as(city, identity.Registrar, "").click("#safety a").sees("不算异地副本").sees("相距只有 5 公里，须 50 公里以上")
 	w.readEveryPage(city)
 	w.reload(county, identity.Operator, "network", `!document.querySelector("main").innerText.includes("再有一个表决成员")`)
 

@@ -442,6 +442,8 @@ func (s *shift) settingsJobs(t *testing.T) {
 	var told atomic.Int32
 	hook := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { told.Add(1) }))
 	defer hook.Close()
+	s.done(operator, "copies/place", "longitude", "120.7", "latitude", "28.0").sees("相距 2") // without a restart
+	s.done(operator, "copies/place", "longitude", "120.209", "latitude", "30.246").sees("相距 1")
 	s.done(operator, "settings/change", "site", "新馆", "drill_days", "45")
 	s.done(operator, "recipients/mail", "mail_server", hook.Listener.Addr().String(), "sender", "dengbei@example.org", "mail_user", "dengbei", "mail_password", "口令 4711")
 	s.done(operator, "recipients/add", "recipient", "群机器人", "webhook", hook.URL+"/token-4711")

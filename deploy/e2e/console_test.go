@@ -366,7 +366,7 @@ func (s *shift) pages(*testing.T) {
 	s.as(identity.Registrant, "decision").sees("此项业务由登记员办理", byTable)
 	s.as(identity.Registrar, "records/"+s.number).sees("宁波市 330200").look("record")
 	for _, p := range [][3]string{
-		{"operator", "copies", "宁波市"}, {"operator", "network", "km"}, {"operator", "recovery", ""},
+		{"operator", "copies", "宁波市"}, {"security", "copies", "宁波市"}, {"operator", "network", "宁波市"}, {"operator", "recovery", ""},
 		{"operator", "settings", "登记证明"}, {"auditor", "audit?refused=1&text=Submissions/Decide", "127.0.0.1"}, {"security", "people", "clerk-zh"},
 		{"custodian", "reviews?all", "原件损毁"}, {"custodian", "restore", ""}, {"custodian", "share", ""}, {"supervisor", "submissions", closedTitle},
 		{"supervisor", "records?text=退休", s.record.number}, {"supervisor", "assessments", "本年度评估"},

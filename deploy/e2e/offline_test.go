@@ -73,7 +73,7 @@ func TestOfflineSets(t *testing.T) {
 	s.byTwo(s.c, identity.Registrar)
 	s.as(s.c, identity.Registrar, papers).sees("已销毁：粉碎").until(`!document.body.innerText.includes("尚有副本")`).look("offline-papers")
 	s.as(s.c, identity.Custodian, "due").until(`!document.body.innerText.includes("已销毁的内容")`)
-	s.as(s.c, identity.Custodian, "media").sees("3 / 3 份").click("[href*='media/print']").sees("监销人 丙 丁").look("offline-register")
+	s.as(s.c, identity.Custodian, "media").sees("3 / 3 份").click("[href*='media/print']").sees("监销人 丙 丁").sees(s.c.name + "档案馆").look("offline-register")
 
 	s.plan("", "[name=set_kind]", "readable")
 	s.byTwo(s.c, identity.Registrar)

@@ -283,7 +283,7 @@ func TestSetUpSplitsAgainAfterSharesWereLost(t *testing.T) {
 	for _, want := range []string{"collected", "preparing"} {
 		s, err := setup.Open(setup.Config{
 			Node: c.Config, Credential: c.Cred, Accounts: c.Accounts, Ledger: c.Ledger, Cluster: c.Cluster, Units: c.Units, Recovery: c.Recovery,
-			Superior: c.Superior, Audit: func(logbook.Entry) error { return nil }, Notifies: func() bool { return false },
+			Offsite: c.Offsite, Superior: c.Superior, Audit: func(logbook.Entry) error { return nil }, Notifies: func() bool { return false },
 		})
 		fixture.Must(t, err)
 		list, err := setup.Server{Service: s}.Checklist(c.Caller(t, "jia", identity.Custodian), nil)
