@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"dengbei/node/access"
 	"dengbei/node/identity"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/scheduling"
@@ -19,27 +20,55 @@ const defaultDue = 60
 
 // Due lists what only a person can do: decisions and corrections that are waited for, and what ends soon and has no successor.
 func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodepb.DueReply, error) {
-	n, sv := s.n, &s.n.services
+	items, err := s.n.reminders(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	return &nodepb.DueReply{Items: withoutTitles(items)}, nil
+}
+
+// reminders returns those that the caller may know of.
+func (n *Node) reminders(ctx context.Context, req *nodepb.DueRequest) ([]*nodepb.DueItem, error) {
 	if err := call.RequireOwnCentre(ctx, n.cfg.Centre); err != nil {
 		return nil, err
 	}
-	now := time.Now()
-	horizon := now.AddDate(0, 0, int(cmp.Or(req.GetDays(), defaultDue)))
-	items := sv.Ingest.DueSubmissions()
-	suspects := n.orFailure(sv.Preservation.DueSuspects(ctx))
-	if caller := rpc.CallerOf(ctx).Subject; caller.Has(identity.Registrant) {
-		notices, err := sv.Matters.DueNotices(ctx)
-		items = slices.DeleteFunc(items, func(i *nodepb.DueItem) bool {
-			return i.GetSubject() != call.RegistrantOf(caller) || i.GetKind() == "decision" || i.GetKind() == "secrecy"
-		})
-		for _, i := range items {
-			call.Remind(i, message.New("due.registrant"))
-		}
-		items = slices.Concat(n.orFailure(notices, err),
-			n.orFailure(sv.Reinstate.Due(ctx)), n.orFailure(sv.Transfers.DueSteps(ctx)), suspects, items)
-		return &nodepb.DueReply{Items: items}, ctx.Err()
+	switch caller, now := rpc.CallerOf(ctx), time.Now(); {
+	case caller.Subject.Has(identity.Registrant):
+		return n.unitReminders(ctx, now), ctx.Err()
+	case !caller.Limits.None() || !access.Allowed(nodepb.Network_Due_FullMethodName, caller.Subject.Roles):
+		return n.ownReminders(ctx, now), ctx.Err()
+	default:
+		return n.centreReminders(ctx, now, now.AddDate(0, 0, int(cmp.Or(req.GetDays(), defaultDue)))), ctx.Err()
 	}
-	items = slices.Concat(items, suspects, sv.Superior.Due(ctx))
+}
+
+func (n *Node) unitReminders(ctx context.Context, now time.Time) []*nodepb.DueItem {
+	sv, unit := &n.services, call.RegistrantOf(rpc.CallerOf(ctx).Subject)
+	items := slices.DeleteFunc(sv.Ingest.DueSubmissions(ctx), func(i *nodepb.DueItem) bool {
+		return i.GetSubject() != unit || i.GetKind() == "decision" || i.GetKind() == "secrecy"
+	})
+	for _, i := range items {
+		call.Remind(i, message.New("due.registrant"))
+	}
+	return slices.Concat(n.orFailure(sv.Matters.DueNotices(ctx)), n.orFailure(sv.Reinstate.Due(ctx)), n.orFailure(sv.Transfers.DueSteps(ctx)),
+		n.orFailure(sv.Preservation.DueSuspects(ctx)), items, n.orFailure(sv.Units.DueOfUnit(ctx, unit, now)),
+		n.orFailure(sv.Retrieval.DueApproved(ctx, now)), n.orFailure(sv.Records.DueCertificates(ctx, now)))
+}
+
+// ownReminders are those of an officer who is not shown the whole centre.
+func (n *Node) ownReminders(ctx context.Context, now time.Time) []*nodepb.DueItem {
+	sv, caller := &n.services, rpc.CallerOf(ctx).Subject
+	items := slices.DeleteFunc(sv.Recovery.DueShares(now), func(i *nodepb.DueItem) bool { return i.GetSubject() != call.AccountOf(caller) })
+	if access.Allowed(nodepb.Submissions_List_FullMethodName, caller.Roles) {
+		items = append(items, sv.Ingest.DueSubmissions(ctx)...)
+	}
+	return append(items, sv.Superior.Due(ctx)...)
+}
+
+func (n *Node) centreReminders(ctx context.Context, now, horizon time.Time) []*nodepb.DueItem {
+	sv := &n.services
+	items := slices.Concat(sv.Ingest.DueSubmissions(ctx), n.orFailure(sv.Preservation.DueSuspects(ctx)), sv.Superior.Due(ctx),
+		n.dualControl.Due(ctx, now), n.orFailure(sv.Purge.Due(ctx)), n.orFailure(sv.Retrieval.DueApproved(ctx, now)), sv.Offline.Due())
 	items = append(items, n.orFailure(sv.Reinstate.Due(ctx))...)
 	deliveries := func(now, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Units.DueDeliveries(ctx, now) }
 	terms := func(now, horizon time.Time) ([]*nodepb.DueItem, error) {
@@ -54,16 +83,19 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 		return sv.Preservation.DueRetention(ctx, horizon)
 	}
 	for _, more := range []func(now, horizon time.Time) ([]*nodepb.DueItem, error){
-		n.dualControl.Due, sv.Verifications.DueVerifications, uses, sv.Cluster.DueAgreements, sv.Offsite.DueCopies,
+		sv.Records.DueSecondSteps, sv.Verifications.DueVerifications, uses, sv.Cluster.DueAgreements, sv.Offsite.DueCopies,
 		sv.Offsite.DuePauses, sv.Offsite.DueCarriers, sv.Recovery.DueKeys, sv.Cluster.DuePolicy, sv.Cluster.DueRemovals,
 		sv.Cluster.DueMoves, sv.Recovery.DueClosures, sv.Offsite.DueProtection, sv.Preservation.DueDisposals, sv.Units.DueUnits,
 		deliveries, sv.Units.DueCases, terms, sv.Checkpoint.DueTimestamps, inspections, sv.Offsite.DueShipments,
-		sv.Units.DueUnitAgreements, sv.Matters.DueMatters, notices, transfers, dueRecords, dueItems, sv.Purge.Due,
+		sv.Units.DueUnitAgreements, sv.Matters.DueMatters, notices, transfers, dueRecords, dueItems,
 		n.base.Storage.DueDeletions, sv.Openings.Due, n.chains().Due,
 	} {
 		items = append(items, n.orFailure(more(now, horizon))...)
 	}
-	items = append(n.orFailure(sv.Preservation.WithoutApproved(ctx, items)), sv.Recovery.DueShares(now)...)
+	items = append(n.orFailure(sv.Preservation.WithoutAppraised(ctx, items, horizon)), sv.Recovery.DueShares(now)...)
+	for _, i := range items {
+		i.ForOthers = i.GetForOthers() || preparedBy(i, call.AccountOf(rpc.CallerOf(ctx).Subject))
+	}
 	units := scheduling.NewPriority(n.ledger) // what is not about a unit ranks like a government unit's
 	waits := func(i *nodepb.DueItem) int64 {
 		if i.GetUntilMillis() != 0 || i.GetSinceMillis() == 0 {
@@ -74,7 +106,13 @@ func (s networkService) Due(ctx context.Context, req *nodepb.DueRequest) (*nodep
 	slices.SortStableFunc(items, func(a, b *nodepb.DueItem) int {
 		return cmp.Or(cmp.Compare(min(a.GetUntilMillis(), 1), min(b.GetUntilMillis(), 1)), cmp.Compare(waits(a), waits(b)))
 	})
-	return &nodepb.DueReply{Items: items}, ctx.Err()
+	return items
+}
+
+// preparedBy reports whether a reminder is of a second step, and names an officer as the one who took the first.
+func preparedBy(i *nodepb.DueItem, officer string) bool {
+	return slices.Contains([]string{"appraisal", "removal", "protection", "cancellation", "lift"}, i.GetKind()) &&
+		slices.ContainsFunc(i.GetParts(), func(p *nodepb.MessagePart) bool { return p.GetParams()["name"] == officer })
 }
 
 // orFailure makes an item of an error: what cannot be found out is for a person too, and hides nothing else.

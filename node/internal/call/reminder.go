@@ -14,3 +14,8 @@ func Remind(item *nodepb.DueItem, what error) *nodepb.DueItem {
 	item.Parts = rpc.PartsOf(message.In(item.GetText(), what))
 	return item
 }
+
+// CountAnother adds one to a reminder, which is then about no single thing any more.
+func CountAnother(item *nodepb.DueItem) {
+	item.Count, item.Target, item.Title = item.GetCount()+1, "", ""
+}

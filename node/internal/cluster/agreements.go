@@ -29,13 +29,17 @@ func (s *Service) DueAgreements(now, horizon time.Time) ([]*nodepb.DueItem, erro
 			same := registry.Covers(b, a.GetClass()) || a.GetByMedia() != nil && registry.Ships(b, a.GetClass())
 			return b.GetOwner() == a.GetOwner() && b.GetHolder() == a.GetHolder() && same && registry.InForce(b, until)
 		}
+		partner := a.GetOwner()
+		if partner == s.cfg.Centre {
+			partner = a.GetHolder()
+		}
 		switch {
 		case a.GetOwner() != s.cfg.Centre && a.GetHolder() != s.cfg.Centre, a.GetEnded():
 		case own:
-			items = append(items, call.Remind(&nodepb.DueItem{Kind: "agreement", Subject: a.GetId(), SinceMillis: proposed},
+			items = append(items, call.Remind(&nodepb.DueItem{Kind: "agreement", Subject: a.GetId(), Target: partner, SinceMillis: proposed},
 				message.New("due.agreement_proposed", "holder", a.GetHolder(), "owner", a.GetOwner())))
 		case until != 0 && registry.InForce(a, now.UnixMilli()) && until < horizon.UnixMilli() && !slices.ContainsFunc(all, goesOn):
-			items = append(items, call.Remind(&nodepb.DueItem{Kind: "agreement", Subject: a.GetId(), UntilMillis: until},
+			items = append(items, call.Remind(&nodepb.DueItem{Kind: "agreement", Subject: a.GetId(), Target: partner, UntilMillis: until},
 				message.New("due.agreement_ending", "holder", a.GetHolder(), "owner", a.GetOwner())))
 		}
 	}

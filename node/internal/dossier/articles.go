@@ -87,7 +87,7 @@ func (r *report) appraisals(ctx context.Context) (measurement, error) {
 	whole, errRecords := r.s.Preservation.DueRetention(ctx, r.Now)
 	items, errItems := r.s.Preservation.DueItems(ctx, r.Now)
 	terms, errTerms := r.s.Units.DueTerms(ctx, r.Now, r.Now)
-	due, err := r.s.Preservation.WithoutApproved(ctx, slices.Concat(whole, items, terms))
+	due, err := r.s.Preservation.WithoutAppraised(ctx, slices.Concat(whole, items, terms), r.Now)
 	overdue := 0
 	for _, i := range due {
 		if i.GetKind() == "retention" {

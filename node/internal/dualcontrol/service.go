@@ -6,6 +6,7 @@
 package dualcontrol
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -96,16 +97,21 @@ func mayApprove(a account.Account, act review.Act) bool {
 	return a.Active() && a.Name != act.By && a.Name != act.About && a.Limits.None() && slices.ContainsFunc(deciders(act), a.Has)
 }
 
-// Due lists the reviews that wait for a decision, or for being carried out.
-func (s *Service) Due(now, _ time.Time) (items []*nodepb.DueItem, _ error) {
+// Due lists the reviews that wait for a decision, or for being carried out: by the preparer if she has to collect the result.
+func (s *Service) Due(ctx context.Context, now time.Time) (items []*nodepb.DueItem) {
 	for _, r := range s.cfg.Store.List(now) {
 		if r.Open() {
+			caller, _ := s.cfg.Accounts.Get(rpc.CallerOf(ctx).Subject.Account)
+			item := &nodepb.DueItem{Kind: "review", Subject: r.ID, SinceMillis: call.MillisOf(r.Prepared), ForOthers: !mayApprove(caller, r.Act)}
 			what := message.New("due.review_waiting", "act", r.Method, "person", r.By)
 			if r.State == review.Approved {
 				what = message.New("due.review_approved", "act", r.Method, "person", r.By)
 			}
-			items = append(items, call.Remind(&nodepb.DueItem{Kind: "review", Subject: r.ID, SinceMillis: call.MillisOf(r.Prepared)}, what))
+			if r.State == review.Approved && !r.Direct() {
+				item.ForOthers = r.By != caller.Name
+			}
+			items = append(items, call.Remind(item, what))
 		}
 	}
-	return items, nil
+	return items
 }

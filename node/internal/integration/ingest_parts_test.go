@@ -134,7 +134,7 @@ func TestAnnouncedAndNeverWhole(t *testing.T) {
 	s.Answer(t)
 
 	due := func() (kinds []string) {
-		for _, i := range c.Ingest.DueSubmissions() {
+		for _, i := range c.Ingest.DueSubmissions(t.Context()) {
 			kinds = append(kinds, i.GetKind())
 		}
 		return kinds

@@ -55,7 +55,7 @@ func TestEachQuestionNeedsItsAnswer(t *testing.T) {
 		if s := c.State(t, id); s.Phase != intake.Inspected || s.Freed || !errors.Is(err, rpc.ErrState) {
 			t.Fatalf("after %d answers it is %s, freed %t, accept: %v", n, s.Phase, s.Freed, err)
 		}
-		if due := c.Ingest.DueSubmissions()[0]; due.GetKind() != "secrecy" || due.GetUntilMillis() != asked.Add(4*time.Hour).UnixMilli() {
+		if due := c.Ingest.DueSubmissions(t.Context())[0]; due.GetKind() != "secrecy" || due.GetUntilMillis() != asked.Add(4*time.Hour).UnixMilli() {
 			t.Errorf("due is %v", due)
 		}
 		early, late := c.Pipeline.OverdueQuestions(asked.Add(4*time.Hour-time.Second)), c.Pipeline.OverdueQuestions(asked.Add(4*time.Hour))

@@ -233,12 +233,13 @@ func (s *Service) DueMatters(_, horizon time.Time) (items []*nodepb.DueItem, _ e
 		if steps[0].GetKind() != supervision.Plan || last.GetKind() == supervision.Closure || last.GetUntilMillis() > horizon.UnixMilli() {
 			continue
 		}
-		if _, lost := s.c.Keys.OpenHidden(last.GetSealed()); lost != nil { // without its key nobody can take a step
+		hidden, lost := s.c.Keys.OpenHidden(last.GetSealed())
+		if lost != nil { // without its key nobody can take a step
 			continue
 		}
 		item := call.Remind(&nodepb.DueItem{Kind: "supervision", Subject: hex.EncodeToString(last.GetMatter()), UntilMillis: last.GetUntilMillis()},
 			message.New("due.supervision", "step", last.GetKind()))
-		if item.GetUntilMillis() == 0 {
+		if item.Target = hidden.Fields[sealedSupervised]; item.GetUntilMillis() == 0 {
 			item.SinceMillis = last.GetRegisteredAtMillis()
 		}
 		items = append(items, item)

@@ -733,6 +733,7 @@ func (s DisposalsServer) Lift(ctx context.Context, req *nodepb.HoldRecordRequest
 	if c.Sealed, err = keyring.SealFor(s.ledger.State(), hidden, s.cfg.Centre, rec.GetAuthority()); err != nil {
 		return nil, err
 	}
+	s.records.NoteFirstStep(rec.GetSeq())
 	return s.proposeHold(ctx, rec, &registrypb.Command{Kind: &registrypb.Command_LiftHold{LiftHold: c}})
 }
 

@@ -1,6 +1,7 @@
 package preservation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -219,19 +220,20 @@ func (s *Service) DueInspections(ctx context.Context) ([]*nodepb.DueItem, error)
 		return nil, err
 	}
 	var numbers []string
+	item := &nodepb.DueItem{Kind: "inspection", Subject: s.cfg.Centre, Count: uint32(min(all, 1<<31)), SinceMillis: failed[0].At}
 	for _, l := range failed {
 		rec, err := s.ledger.State().RecordBySeq(l.Seq)
 		if err != nil {
 			return nil, err
 		}
 		number := rec.GetNumber()
+		item.Target = cmp.Or(item.GetTarget(), number) // the page of the first: there is no list of them
 		if e, err := s.ledger.State().NewestEvent(l.Seq, life.FixityOK, life.FixityFailed); err == nil && isUnsettled(s.keys, e) {
 			number += " (" + newFindings + ")"
 		}
 		numbers = append(numbers, number)
 	}
-	return []*nodepb.DueItem{call.Remind(&nodepb.DueItem{Kind: "inspection", Subject: s.cfg.Centre, Count: uint32(min(all, 1<<31)), SinceMillis: failed[0].At},
-		message.New("due.inspection", "list", strings.Join(numbers, ", ")))}, nil
+	return []*nodepb.DueItem{call.Remind(item, message.New("due.inspection", "list", strings.Join(numbers, ", ")))}, nil
 }
 
 // Inspect inspects a record of this centre because an officer wants to know.

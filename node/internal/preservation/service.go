@@ -60,6 +60,8 @@ type Service struct {
 	units     *units.Service
 	lists     *itemlist.Lists
 
+	registeredEnds sync.Map // by position of the record, so that reminders unseal each one once
+
 	disposing sync.Mutex // held while the content of records is taken out of this centre's repositories
 }
 

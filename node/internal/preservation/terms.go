@@ -1,11 +1,11 @@
 package preservation
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"time"
 
@@ -16,6 +16,7 @@ import (
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/reading"
 	"dengbei/registry/registrypb"
@@ -78,6 +79,10 @@ func (s *Service) DueRetention(ctx context.Context, horizon time.Time) ([]*nodep
 	if err != nil {
 		return nil, err
 	}
+	listed, err := s.doomed()
+	if err != nil {
+		return nil, err
+	}
 	for _, t := range uncounted {
 		until := s.units.Deadlines().Retention(t.Formed, t.Retention)
 		if !until.Before(horizon) {
@@ -87,7 +92,7 @@ func (s *Service) DueRetention(ctx context.Context, horizon time.Time) ([]*nodep
 		if err != nil {
 			return nil, err
 		}
-		if storage.NotDestroyed(rec) != nil || rec.GetKeepUntilMillis() != 0 {
+		if storage.NotDestroyed(rec) != nil || rec.GetKeepUntilMillis() != 0 || listed[t.Seq] {
 			continue
 		}
 		if item.Count++; item.GetCount() == 1 || until.UnixMilli() < item.GetUntilMillis() {
@@ -100,40 +105,68 @@ func (s *Service) DueRetention(ctx context.Context, horizon time.Time) ([]*nodep
 	return []*nodepb.DueItem{item}, nil
 }
 
-// WithoutApproved takes what is approved for destruction out of the reminders of terms: it needs no appraisal any more.
-func (s *Service) WithoutApproved(ctx context.Context, items []*nodepb.DueItem) ([]*nodepb.DueItem, error) {
-	isTerm := func(i *nodepb.DueItem) bool { return i.GetKind() == "retention" }
-	if !slices.ContainsFunc(items, isTerm) {
-		return items, nil
-	}
-	uncounted, err := s.catalogue.UncountedTerms(ctx)
+// WithoutAppraised corrects the reminders of terms, which go by what was registered: a record that is listed for destruction needs no
+// appraisal any more, and one that was given another term needs it when that ends.
+func (s *Service) WithoutAppraised(ctx context.Context, items []*nodepb.DueItem, horizon time.Time) ([]*nodepb.DueItem, error) {
+	all, err := s.ledger.State().Disposals(s.cfg.Centre)
 	if err != nil {
 		return items, err
 	}
-	subjects := map[uint64]string{} // of the records that are not counted under their units
-	for _, t := range uncounted {
-		subjects[t.Seq] = s.cfg.Centre
-	}
-	all, err := s.ledger.State().Disposals(s.cfg.Centre)
+	listed := map[uint64]bool{} // has every appraised record; true if it is to be destroyed
 	for _, d := range all {
-		if v, err := s.disposalOf(d); err != nil || v.GetState() != DisposalApproved { // DueDisposals reports the error
+		for _, x := range d.GetAppraisal().GetRecords() {
+			listed[x.GetSeq()] = listed[x.GetSeq()] || d.GetStopped() == nil && x.GetKeepUntilMillis() == 0
+		}
+		for _, x := range d.GetAppraisal().GetItems() {
+			if _, known := listed[x.GetSeq()]; !known {
+				listed[x.GetSeq()] = false
+			}
+		}
+	}
+	count := func(unit string, until int64) *uint32 {
+		i := slices.IndexFunc(items, func(i *nodepb.DueItem) bool {
+			return i.GetKind() == "retention" && i.GetSubject() == unit && i.GetUntilMillis() == until
+		})
+		if i < 0 {
+			i, items = len(items), append(items, call.Remind(&nodepb.DueItem{Kind: "retention", Subject: unit, UntilMillis: until}, message.New("due.retention")))
+		}
+		return &items[i].Count
+	}
+	for _, seq := range slices.Sorted(maps.Keys(listed)) {
+		rec, err := s.ledger.State().RecordBySeq(seq)
+		if err != nil {
+			return items, err
+		}
+		given := rec.GetKeepUntilMillis()
+		if kept := registry.ItemsKeptUntil(rec); kept == registry.KeptForEver || given != registry.KeptForEver && kept > given {
+			given = kept
+		}
+		if rec.GetEnded() != nil || !listed[seq] && given == 0 {
 			continue
 		}
-		for _, x := range d.GetAppraisal().GetRecords() {
-			rec, err := s.ledger.State().RecordBySeq(x.GetSeq())
-			if err != nil || x.GetKeepUntilMillis() != 0 || rec.GetEnded() != nil {
-				continue
-			}
-			i := slices.IndexFunc(items, func(i *nodepb.DueItem) bool {
-				return isTerm(i) && i.GetSubject() == cmp.Or(subjects[rec.GetSeq()], rec.GetRegistrant()) && i.GetUntilMillis() <= d.GetAppraisal().GetPreparedAtMillis()
-			})
-			if i < 0 {
-				continue
-			}
-			if items[i].Count--; items[i].GetCount() == 0 {
-				items = slices.Delete(items, i, i+1)
-			}
+		registered := s.registeredEnd(rec)
+		if n := count(rec.GetRegistrant(), registered); *n > 0 {
+			*n--
+		}
+		if until := max(given, registered); !listed[seq] && given != registry.KeptForEver && until < horizon.UnixMilli() {
+			*count(rec.GetRegistrant(), until)++
 		}
 	}
-	return items, err
+	return slices.DeleteFunc(items, func(i *nodepb.DueItem) bool { return i.GetKind() == "retention" && i.GetCount() == 0 }), ctx.Err()
+}
+
+// registeredEnd returns the end of the term under which the catalogue counts a record, in milliseconds; 0 if there is none.
+func (s *Service) registeredEnd(rec *registrypb.Record) int64 {
+	if end, known := s.registeredEnds.Load(rec.GetSeq()); known {
+		return end.(int64)
+	}
+	var end int64
+	hidden, err := s.keys.OpenHidden(rec.GetContent().GetSealed())
+	if t := records.SealedTerms(hidden); err == nil && hasDeadline(t) {
+		end = s.units.Deadlines().Retention(t.Formed, t.Retention).UnixMilli()
+	}
+	if err == nil {
+		s.registeredEnds.Store(rec.GetSeq(), end)
+	}
+	return end
 }

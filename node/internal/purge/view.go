@@ -6,13 +6,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
@@ -194,7 +194,7 @@ func (s *Service) mediaHolders(rec *registrypb.Record) (names []string, _ error)
 }
 
 // Due lists this centre's purges that wait for an officer, for other centres, or for carriers to be destroyed.
-func (s *Service) Due(_, _ time.Time) (items []*nodepb.DueItem, _ error) {
+func (s *Service) Due(ctx context.Context) (items []*nodepb.DueItem, _ error) {
 	state := s.c.Ledger.State()
 	purges, err := state.Purges()
 	for _, p := range purges {
@@ -205,7 +205,7 @@ func (s *Service) Due(_, _ time.Time) (items []*nodepb.DueItem, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		v, err := s.view(context.Background(), rec, p)
+		v, err := s.view(ctx, rec, p)
 		if err != nil {
 			return nil, err
 		}
@@ -214,7 +214,8 @@ func (s *Service) Due(_, _ time.Time) (items []*nodepb.DueItem, _ error) {
 			text = message.New("due.blocked")
 		}
 		if v.GetState() != stateDone || len(v.GetCarriers()) > 0 {
-			items = append(items, call.Remind(&nodepb.DueItem{Kind: "purge", Subject: rec.GetNumber(), SinceMillis: p.GetBlockedAtMillis()}, text))
+			own := v.GetState() == stateBlocked && v.GetBlockedBy() == call.AccountOf(rpc.CallerOf(ctx).Subject)
+			items = append(items, call.Remind(&nodepb.DueItem{Kind: "purge", Subject: rec.GetNumber(), SinceMillis: p.GetBlockedAtMillis(), ForOthers: own}, text))
 		}
 		if left := v.GetCarriers(); len(left) > 0 { // for the custodian, who sees no purges
 			items = append(items, call.Remind(&nodepb.DueItem{Kind: "disposal", Subject: rec.GetRepository(), Count: uint32(len(left)), SinceMillis: p.GetPurgedAtMillis()},

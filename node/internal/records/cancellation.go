@@ -53,6 +53,7 @@ func (s RecordsServer) PrepareCancellation(ctx context.Context, req *nodepb.Prep
 	if c.Sealed, err = s.c.Keys.SealHidden(s.c.Ledger.State(), hidden); err != nil {
 		return nil, err
 	}
+	s.NoteFirstStep(rec.GetSeq())
 	return s.proposeAbout(ctx, rec, &registrypb.Command{Kind: &registrypb.Command_PrepareCancellation{PrepareCancellation: c}})
 }
 

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/suspect"
 	"dengbei/node/rpc"
 	"dengbei/registry/catalogue"
+	"sync"
 )
 
 // Config is what a [Service] works with.
@@ -35,6 +36,8 @@ type Service struct {
 	*recordinfo.Reader
 	suspects  *suspect.Finder
 	questions *call.Limiter // bounds how often one caller looks for files
+
+	firstSteps sync.Map // positions of records, see [Service.NoteFirstStep]
 }
 
 // New returns the service. Nothing runs before its jobs are started.
@@ -45,7 +48,9 @@ func New(c Config) *Service {
 }
 
 // Jobs returns the background jobs of the service.
-func (s *Service) Jobs() []job.Job { return []job.Job{s.catalogueJob(), s.c.Files.Job()} }
+func (s *Service) Jobs() []job.Job {
+	return []job.Job{s.catalogueJob(), s.c.Files.Job(), s.FirstStepsJob()}
+}
 
 // RecordsServer answers the calls of the Records service, all but Inspect, Certificate and Status.
 type RecordsServer struct{ *Service }

@@ -12,6 +12,7 @@ import (
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
@@ -69,12 +70,37 @@ func (s *Service) DueUses(ctx context.Context, now time.Time) (items []*nodepb.D
 	for _, u := range waiting {
 		switch a, _ := s.openUse(u); { // one that cannot be read is for a custodian to refuse
 		case s.barred(a.by) == call.AskerOf(caller):
-			own := &nodepb.DueItem{Kind: "request", Subject: hex.EncodeToString(u.GetId()), SinceMillis: u.GetRequestedAtMillis()}
+			own := &nodepb.DueItem{Kind: "request", Subject: hex.EncodeToString(u.GetId()), SinceMillis: u.GetRequestedAtMillis(), ForOthers: true}
+			own.Title = a.request.GetPurpose()
 			items = append(items, call.Remind(own, s.whoApproves(a.by)))
 		case !s.isStaff(caller) || s.decides(caller.Has, a.by):
-			if others.Count++; others.GetCount() == 1 {
+			if call.CountAnother(others); others.GetCount() == 1 {
 				others.SinceMillis, items = u.GetRequestedAtMillis(), append(items, others)
+				others.Target, others.Title = hex.EncodeToString(u.GetId()), a.request.GetPurpose()
 			}
+		}
+	}
+	return items, err
+}
+
+// approvalNews is how long after a request its approval is still pointed out. It bounds the requests that are read.
+const approvalNews = 90 * 24 * time.Hour
+
+// DueApproved are the caller's approved requests under which nothing has been downloaded yet.
+func (s *Service) DueApproved(ctx context.Context, now time.Time) (items []*nodepb.DueItem, _ error) {
+	var unused []*registrypb.Use
+	err := s.ledger.State().Uses(s.cfg.Centre, registry.VerificationsSince(now.Add(-approvalNews).UnixMilli()), false, func(u *registrypb.Use) bool {
+		if u.GetDecision().GetApproved() && u.GetRestores() == 0 && now.UnixMilli() < u.GetDecision().GetUntilMillis() {
+			unused = append(unused, u)
+		}
+		return true
+	})
+	caller := rpc.CallerOf(ctx).Subject
+	for _, u := range unused {
+		if v, ok := s.shownUse(caller, u); ok && v.GetBy() == call.AskerOf(caller) && v.GetState() == "approved" && !v.GetOpened() {
+			item := &nodepb.DueItem{Kind: "approval", Subject: v.GetId(), Title: v.GetRequest().GetPurpose(), SinceMillis: v.GetDecidedAtMillis()}
+			item.UntilMillis = v.GetUntilMillis()
+			items = append(items, call.Remind(item, message.New("due.use_approved")))
 		}
 	}
 	return items, err

@@ -249,7 +249,7 @@ func (s *Service) DueSteps(ctx context.Context) (items []*nodepb.DueItem, _ erro
 	err := s.c.Ledger.State().Transfers(s.c.Node.Centre, nil, true, func(x *registrypb.Transfer) bool {
 		if last := registry.LastTransferStep(x, nil); party(ctx, x) &&
 			(slices.Contains(turns, last.GetState()) || x.GetWithoutUnit() && last.GetState() != registry.TransferInspecting) {
-			items = append(items, call.Remind(&nodepb.DueItem{Kind: "custody", Subject: hex.EncodeToString(x.GetId()), SinceMillis: last.GetAtMillis()},
+			items = append(items, call.Remind(&nodepb.DueItem{Kind: "custody", Subject: hex.EncodeToString(x.GetId()), Target: x.GetUnit(), SinceMillis: last.GetAtMillis()},
 				message.New("due.transfer_step")))
 		}
 		return true

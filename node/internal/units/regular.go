@@ -21,7 +21,10 @@ func (s *Service) DueDeliveries(ctx context.Context, now time.Time) ([]*nodepb.D
 	if err != nil {
 		return nil, err
 	}
-	var items []*nodepb.DueItem
+	return s.dueDeliveries(ctx, now, units...)
+}
+
+func (s *Service) dueDeliveries(ctx context.Context, now time.Time, units ...*registrypb.Unit) (items []*nodepb.DueItem, _ error) {
 	for _, u := range units {
 		if u.GetEveryDays() == 0 || u.GetUntilMillis() != 0 {
 			continue

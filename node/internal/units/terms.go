@@ -27,10 +27,14 @@ func (s *Service) Deadlines() registry.Deadlines {
 type tallied map[[2]string]*nodepb.DueItem
 
 func (t tallied) add(kind, registrant string, until time.Time, count uint64, text *message.Message) {
-	item := t[[2]string{kind, registrant}]
+	key := [2]string{kind, registrant}
+	if kind == "retention" { // each day has its own, so that appraised records can be taken out
+		key[1] += " " + until.Format(time.DateOnly)
+	}
+	item := t[key]
 	if item == nil {
 		item = call.Remind(&nodepb.DueItem{Kind: kind, Subject: registrant, UntilMillis: until.UnixMilli()}, text)
-		t[[2]string{kind, registrant}] = item
+		t[key] = item
 	}
 	item.Count = uint32(min(uint64(item.GetCount())+count, math.MaxUint32))
 	item.UntilMillis = min(item.GetUntilMillis(), until.UnixMilli())
@@ -38,7 +42,7 @@ func (t tallied) add(kind, registrant string, until time.Time, count uint64, tex
 
 func (t tallied) items() []*nodepb.DueItem {
 	return slices.SortedFunc(maps.Values(t), func(a, b *nodepb.DueItem) int {
-		return cmp.Or(cmp.Compare(a.GetKind(), b.GetKind()), cmp.Compare(a.GetSubject(), b.GetSubject()))
+		return cmp.Or(cmp.Compare(a.GetKind(), b.GetKind()), cmp.Compare(a.GetSubject(), b.GetSubject()), cmp.Compare(a.GetUntilMillis(), b.GetUntilMillis()))
 	})
 }
 
@@ -57,7 +61,7 @@ func (s *Service) DueCases(_, horizon time.Time) ([]*nodepb.DueItem, error) {
 	return items.items(), nil
 }
 
-// remembered is how long after its day a term stays on the list: the node does not know whether people have acted on it.
+// remembered is how long after its day a transfer stays on the list: the node does not know whether people have acted on it.
 const remembered = 366 * 24 * time.Hour
 
 // DueTerms are records to be transferred to the archive, and records whose retention ends. Nothing is deleted for either.
@@ -81,7 +85,7 @@ func (s *Service) DueTerms(ctx context.Context, now, horizon time.Time) ([]*node
 	items, units := tallied{}, scheduling.NewPriority(s.c.Ledger)
 	for _, f := range formed {
 		add := func(kind string, until time.Time, text *message.Message) {
-			if until.Before(horizon) && until.After(now.Add(-remembered)) {
+			if until.Before(horizon) && (kind == "retention" || until.After(now.Add(-remembered))) {
 				items.add(kind, f.Registrant, until, f.Records, text)
 			}
 		}
@@ -130,4 +134,27 @@ func (s *Service) DueUnits(now, horizon time.Time) ([]*nodepb.DueItem, error) {
 		items = append(items, missing)
 	}
 	return items, nil
+}
+
+// DueOfUnit is what a unit has to do for the authority: sign an agreement, report for last year, and hand in as it has agreed.
+func (s *Service) DueOfUnit(ctx context.Context, id string, now time.Time) (items []*nodepb.DueItem, _ error) {
+	u, err := s.c.Ledger.State().Unit(id)
+	if err != nil {
+		return nil, err
+	}
+	if p := u.GetProposal(); p != nil {
+		item := &nodepb.DueItem{Kind: "signature", Subject: id, Title: p.GetId(), SinceMillis: u.GetRegisteredAtMillis()}
+		items = append(items, call.Remind(item, message.New("due.sign")))
+	}
+	last := registry.Year(now.UnixMilli()) - 1
+	due, err := s.hasToReport(u, uint32(last))
+	if err != nil {
+		return items, err
+	}
+	if _, err := s.c.Ledger.State().Report(uint32(last), id); due && errors.Is(err, registry.ErrNotFound) {
+		item := &nodepb.DueItem{Kind: "report", Subject: strconv.Itoa(last), SinceMillis: registry.EndOfYear(last).UnixMilli()}
+		items = append(items, call.Remind(item, message.New("due.registrant")))
+	}
+	late, err := s.dueDeliveries(ctx, now, u)
+	return append(items, late...), err
 }

@@ -722,8 +722,8 @@ func (s *Service) readAgain(ctx context.Context, rec *registrypb.Record, by stri
 func (s *Service) DueVerifications(_, _ time.Time) ([]*nodepb.DueItem, error) {
 	item := call.Remind(&nodepb.DueItem{Kind: "verification", Subject: s.c.Node.Centre}, message.New("due.verification"))
 	err := s.c.Ledger.State().Verifications(s.c.Node.Centre, nil, true, func(v *registrypb.Verification) bool {
-		if item.Count++; item.Count == 1 {
-			item.SinceMillis = v.GetAskedAtMillis()
+		if call.CountAnother(item); item.Count == 1 {
+			item.SinceMillis, item.Target = v.GetAskedAtMillis(), hex.EncodeToString(v.GetId())
 		}
 		return true
 	})

@@ -32,9 +32,9 @@ func dueCommand(a *cli.App) *cobra.Command {
 		Short: "what waits for a person at this centre, and what ends soon (待办)",
 		Long: `List what nobody but a person can do: submissions that wait for an officer or for their registrant, applications of voluntary units,
 annual reports and regular deliveries that are missing, proposals of agreements, what no other centre holds; and what ends soon: agreements, policies, units'
-credentials, the time for archiving cases (办件), for transfer to the archive, and retention terms. Of records the last three stay on the
-list for a year after their day, for the node does not know whether it was done; nothing is deleted by any of it. What is wrong with the
-node itself says "network status".`,
+credentials, the time for archiving cases (办件), for transfer to the archive, and retention terms. A transfer stays on the list for a
+year after its day, a retention term until the record is appraised; nothing is deleted by any of it. What is wrong with the node itself
+says "network status".`,
 		Args: cobra.NoArgs,
 	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
 		r, err := c.Network.Due(ctx, &nodepb.DueRequest{Days: days})
