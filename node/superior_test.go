@@ -302,7 +302,8 @@ func TestAStandIn(t *testing.T) {
 	_, err = decide(dialAs(t, x.atCounty, "330200-7", "", identity.Centre), id)
 	wantError(t, "another city approves", err, rpc.ErrDenied)
 	wantPage(t, x.wang, "/reviews", "", "住院", id)
-	wantPage(t, x.wang, "/reviews/lower", "verdict=approve&centre="+countyCode+"&id="+id, "mood good")
+	wantPage(t, x.wang, "/due", "", "住院", id, `value="approve"`)
+	wantPage(t, x.wang, "/reviews/lower", "verdict=approve&centre="+countyCode+"&id="+id, "badge good")
 	if r, err := x.reviews.Get(id, time.Now()); r.State != review.Done || r.DecidedBy != wang || dutyOf(t, x.wang).GetReviews() != 0 {
 		t.Fatalf("review %+v, %v", r, err)
 	}
@@ -319,6 +320,7 @@ func TestAStandIn(t *testing.T) {
 			t.Errorf("told: %t, %v; want only the absent officer to be, still", told, err)
 		}
 	}
+	wantPage(t, x.li, "/due", "", `data-kind="stand-in"`, "王芳")
 	wantPage(t, x.li, "/people/superior", "", "王芳", "已阅")
 	if !slices.ContainsFunc(x.allAlarms(time.Now()), func(a alarm.Alarm) bool { return a.Kind == alarm.StandIn && !a.Incident() }) {
 		t.Error("no alarm tells of the decision")

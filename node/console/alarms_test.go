@@ -9,6 +9,7 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 )
 
 func TestWhoIsOfferedToAcknowledgeAnAlarm(t *testing.T) {
@@ -31,8 +32,12 @@ func TestWhoIsOfferedToAcknowledgeAnAlarm(t *testing.T) {
 		n := newFakeNode(identity.Role(tt.roles[0]))
 		me := n.replies["Accounts/Me"].(*nodepb.MeReply)
 		me.Roles, me.Staffing = tt.roles, tt.staffing
+		n.replies["Inbox/List"], n.replies["Inbox/Poll"], n.replies["Setup/Checklist"] = nil, nil, nil
 		n.replies["Operation/Alarms"] = &nodepb.AlarmsReply{Alarms: []*nodepb.Alarm{{Id: "a1", Kind: string(tt.kind), Times: 1, AcknowledgedBy: tt.first}}}
-		w := n.serve(httptest.NewRequest(http.MethodGet, "/alarms", nil))
+		w, client := httptest.NewRecorder(), &rpc.Client{
+			Accounts: nodepb.NewAccountsClient(n), Operation: nodepb.NewOperationClient(n), Inbox: nodepb.NewInboxClient(n), Setup: nodepb.NewSetupClient(n),
+		}
+		New(client, "/").ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/alarms", nil))
 		if page := w.Body.String(); w.Code != http.StatusOK || strings.Contains(page, `value="a1"`) != tt.want || !strings.Contains(page, tt.says) {
 			t.Errorf("%s: status %d; want a button: %t, and %q:\n%s", tt.name, w.Code, tt.want, tt.says, page)
 		}

@@ -1,210 +1,167 @@
 package console
 
 import (
-	"cmp"
-	"fmt"
-	"regexp"
-	"slices"
+	"net/url"
 	"strings"
-	"sync"
 	"time"
 
 	"dengbei/node/alarm"
 	"dengbei/node/identity"
-	"dengbei/node/internal/beijing"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
-	"dengbei/registry/registrypb"
 )
 
-// dueItem is something that only a person can do.
-type dueItem struct {
-	*nodepb.DueItem
-	What   string // it is, in the language of the page
-	Page   string // where it is done; empty: on none that the person has
-	Urgent bool
+// dueKind says who acts on a kind of reminder, and where. Its text is "due." and its name.
+type dueKind struct {
+	method string     // whoever may call it acts; empty: everybody who is told
+	page   string     // {} stands for the reminder's subject
+	one    string     // in the place of page if the reminder has a target, for which {} stands
+	alarm  alarm.Kind // that has the same cause, and shares the row
+	traits dueTraits
 }
 
-// hexID matches the subjects that mean nothing to people.
-var hexID = regexp.MustCompile(`^[0-9a-f]{12,}$`)
+type dueTraits uint8
 
-// Named reports whether the subject is something that has a name.
-func (i dueItem) Named() bool { return !hexID.MatchString(i.GetSubject()) }
+const (
+	merged     dueTraits = 1 << iota // all reminders with one target share a row
+	explained                        // the node's text says more than the kind's
+	inBatches                        // it counts deliveries or records
+	mereNotice                       // nobody is held up by the person
+	secondStep                       // of a procedure that takes two officers
+)
 
-// rank has what is urgent first, and what is for colleagues or the command line last.
-func (i dueItem) rank() int { return slices.Index([]bool{i.Urgent, i.Page != "", true}, true) }
+// dueKinds has the node's kinds, and the variants that [console.kindOf] tells apart.
+func dueKinds() map[string]dueKind {
+	const inspected, unit, delivery = "submissions?state=inspected&registrant={}", "units/show?id={}", "submissions/{}"
+	return map[string]dueKind{
+		"decision":   {"Submissions/Confirm", inspected, delivery, "", inBatches},
+		"secrecy":    {"Submissions/Confirm", inspected, delivery + "/questions", alarm.Secrecy, inBatches},
+		"correction": {"Submissions/Decide", "submissions?state=returned&registrant={}", delivery, "", inBatches | mereNotice},
+		"parts":      {"Submissions/Confirm", "submissions?state=announced&registrant={}", delivery, "", inBatches | mereNotice},
+		"case":       {"Registrants/Change", "submissions?registrant={}", "", "", inBatches},
+		"policy":     {"Network/AutoApprove", "policy", "", "", 0},
+		"version":    {"SuspectVersions/Confirm", "records/{}", "", alarm.Version, 0},
+		"inspection": {"Records/Inspect", "records", "records/{}", alarm.Inspection, inBatches},
+		"transfer":   {"Custody/Open", "transfers", "", "", inBatches},
+		"custody":    {"Custody/Accept", "transfers/show?id={}", "", "", 0},
+		"opening":    {"Openings/Decide", "openings", "", "", 0},
 
-func (c *console) dueItems(v *visit, g *gathering, alarms []*nodepb.Alarm) (items []dueItem) {
-	for _, a := range byKind(alarms) {
-		if !c.handles(a.Kind) {
-			continue
-		}
-		items = append(items, dueItem{&nodepb.DueItem{Subject: a.Severity().In(v.l.lang), SinceMillis: a.Alarms[0].GetSinceMillis()},
-			a.What(v.l.lang), c.path("alarms"), a.Mood() == "bad"})
+		"use":          {"Uses/Decide", "uses?waiting=1", "uses/{}", "", 0},
+		"request":      {"", "uses/{}", "", "", explained | secondStep},
+		"approval":     {"", "uses/{}", "", "", 0},
+		"verification": {"Verifications/Decide", "verifications?waiting=1", "verifications/{}", "", 0},
+
+		"review":       {"Reviews/Decide", "reviews?decided={}", "", "", 0},
+		"cancellation": {"Records/Cancel", "records/confirm-cancellation?id={}", "", "", explained | secondStep},
+		"lift":         {"Disposals/Lift", "records/lift?id={}", "", "", explained | secondStep},
+		"purge":        {"Purges/Approve", "records/purge-progress?id={}", "", "", secondStep},
+		"appraisal":    {"Disposals/Approve", "disposals/show?id={}", "", "", explained | secondStep},
+		"removal":      {"Network/Remove", "network", "members/confirm-removal?id={}", "", explained | secondStep},
+		"protection":   {"Placement/Decide", "due/protection", "", "", secondStep},
+
+		"term":           {"Disposals/Appraise", "disposals", "", "", inBatches | merged},
+		"retention":      {"Disposals/Appraise", "disposals/appraise", "", "", inBatches | merged},
+		"disposal":       {"Disposals/Release", "disposals/show?id={}", "", "", 0},
+		"offline_copies": {"OfflineSets/Destroy", "media", "", "", explained | merged},
+
+		"application":    {"Registrants/Decide", "units/decide?id={}", "", "", 0},
+		"credential":     {"Network/AddRegistrant", "units/credential?id={}", "", "", 0},
+		"unit_agreement": {"Registrants/Propose", "units/propose?id={}", "", "", 0},
+		"succession":     {"Successions/Assign", unit, "", "", 0},
+		"delivery":       {"Registrants/Change", unit, "", "", explained | mereNotice},
+		"report":         {"Registrants/Change", "reports", "", "", mereNotice},
+		"supervision":    {"Supervision/Add", "matters/{}", "", "", 0},
+
+		"signature":       {"", "units/sign", "", "", 0},
+		"certificate":     {"", "records", "records/{}/certificate", "", inBatches | mereNotice},
+		"own_correction":  {"", "submissions?state=returned", delivery, "", inBatches},
+		"own_parts":       {"", "submissions?state=announced", delivery, "", inBatches},
+		"own_delivery":    {"", "hand-in", "", "", explained},
+		"own_report":      {"", "unit/report", "", "", 0},
+		"own_supervision": {"", "matters/{}", "", "", 0},
+
+		"agreement":  {"Network/PutAgreement", "agreements", "", "", merged}, // both directions are one proposal
+		"renewal":    {"Network/PutAgreement", "agreements", "", "", merged},
+		"copies":     {"Network/PutAgreement", "copies", "", alarm.Shortfall, merged},
+		"pause":      {"Transport/Resume", "copies", "", alarm.Paused, merged},
+		"quota":      {"Settings/Change", "settings", "", alarm.Lag, merged},
+		"carrier":    {"Carriers/Report", "media", "", "", explained},
+		"offline":    {"OfflineSets/Write", "media/run", "", "", 0},
+		"deletion":   {"Volumes/Drain", "volumes", "", "", mereNotice},
+		"keys":       {"Drills/Open", "escrow", "", "", 0},
+		"share":      {"Shares/Split", "escrow", "", alarm.Escrow, explained | merged},
+		"own_share":  {"", "share", "", "", explained | merged},
+		"chain":      {"AuthorityChains/Install", "keys", "", "", 0},
+		"time-stamp": {"Settings/Change", "settings", "", "", explained},
+		"division":   {"Divisions/Consent", "divisions", "", "", 0},
+		"closure":    {"Closures/Accept", "divisions", "", "", 0},
+
+		"password":    {"Accounts/Reset", "people/reset?id={}", "", "", 0},
+		"enrolment":   {"Accounts/Add", "people/replace?id={}", "", "", 0},
+		"invitation":  {"Staffing/Reset", "people/lost", "", "", 0},
+		"stand-in":    {"", "people/superior", "", alarm.StandIn, explained},
+		"appointment": {"Appointments/Appoint", "people/appoint", "", "", 0},
+		"proposal":    {"Reinstatement/Decide", "due/recovered", "", "", 0},
+		"receipt":     {"Submissions/Confirm", "due/recovered", "", "", inBatches},
+		"failure":     {"", "", "", "", explained},
 	}
-	items = slices.Concat(items, c.ownDue(v, g, want(g, "Network/Due", c.Network.Due, nil)), c.dutiesDue(v))
-	slices.SortStableFunc(items, func(a, b dueItem) int { return a.rank() - b.rank() })
-	return items
+}
+
+// kindOf returns the name of a reminder's entry in kinds.
+func (c *console) kindOf(i *nodepb.DueItem, kinds map[string]dueKind) string {
+	kind, subject := i.GetKind(), i.GetSubject()
+	_, hasOwn := kinds["own_"+kind]
+	switch {
+	case hasOwn && (c.is(identity.Registrant) || subject == c.me.GetAccount()+"@"+c.me.GetCode()):
+		return "own_" + kind
+	case kind == "agreement" && unitID.MatchString(subject):
+		return "unit_agreement"
+	case kind == "agreement" && i.GetUntilMillis() != 0:
+		return "renewal"
+	case kind == "retention" && i.GetUntilMillis() > time.Now().UnixMilli():
+		return "term"
+	case kind == "disposal" && repositoryID.MatchString(subject):
+		return "offline_copies"
+	case kind == "enrolment" && c.me.GetStaffing() == "small":
+		return "invitation"
+	}
+	return kind
+}
+
+// actsOn reports whether the person has the role for a kind. The node tells a unit only of what is its own.
+func (c *console) actsOn(k dueKind) bool {
+	return k.method == "" || c.is(identity.Registrant) || c.may(k.method)
+}
+
+// pageOf returns the address below the console at which a reminder is settled.
+func (c *console) pageOf(k dueKind, i *nodepb.DueItem) string {
+	if k.one != "" && i.GetTarget() != "" {
+		return strings.Replace(k.one, "{}", url.QueryEscape(i.GetTarget()), 1)
+	}
+	return strings.Replace(k.page, "{}", url.QueryEscape(strings.TrimSuffix(i.GetSubject(), "@"+c.me.GetCode())), 1)
 }
 
 // handles reports whether an alarm is for the person to act on.
-func (c *console) handles(k alarm.Kind) bool {
-	switch {
-	case k == alarm.Conversion, k == alarm.Version:
-		return c.is(identity.Registrar)
-	case k == alarm.StandIn: // each officer has a reminder of her own
+func (c *console) handles(a alarmsOfKind) bool {
+	switch k := a.Kind; {
+	case k == alarm.StandIn, k == alarm.Secrecy, k == alarm.Version: // who can act has a reminder
 		return false
+	case k == alarm.Conversion:
+		return c.may("Conversions/Stop")
 	case k == alarm.Inspection:
 		return c.is(identity.Custodian)
-	case k == alarm.Secrecy:
-		return c.is(identity.Security) || c.may("Submissions/Confirm")
-	case k == alarm.Lost:
+	case k == alarm.Lost, k == alarm.Stuck:
 		return c.is(identity.Operator) || c.may("Submissions/Confirm")
 	case k.Subject() == alarm.Security && k != alarm.Collector:
-		return c.is(identity.Auditor) || c.is(identity.Security)
+		return c.acknowledges(a) || (c.is(identity.Auditor) || c.is(identity.Security)) && a.AcknowledgedBy() != c.me.GetAccount()
 	}
 	return c.is(identity.Operator)
 }
 
-// dueMethods has the method that settles each kind of reminder. A kind that is not listed is for everybody who is told of it.
-var dueMethods = map[string]string{
-	"decision": "Submissions/Confirm", "correction": "Submissions/Decide", "parts": "Submissions/Confirm", "use": "Uses/Decide",
-	"verification": "Verifications/Decide", "copies": "Network/PutAgreement", "agreement": "Network/PutAgreement", "carrier": "Carriers/List",
-	"division": "Divisions/Consent", "closure": "Closures/Accept", "version": "Submissions/Confirm", "policy": "Submissions/Decide",
-	"removal": "Network/Remove", "report": "Registrants/Change", "appraisal": "Disposals/Appraise", "disposal": "Disposals/Appraise",
-	"retention": "Disposals/Appraise", "application": "Registrants/Decide", "credential": "Network/AddRegistrant", "succession": "Registrants/Change",
-	"delivery": "Registrants/Change", "case": "Registrants/Change", "proposal": "Settings/Change", "receipt": "Submissions/Confirm",
-	"transfer": "Submissions/Confirm", "custody": "Submissions/Confirm", "supervision": "Supervision/Add", "purge": "Purges/Show",
-	"inspection": "Records/Inspect", "pause": "Settings/Change", "quota": "Settings/Change", "time-stamp": "Settings/Change",
-	"chain":    "AuthorityChains/Install",
-	"deletion": "Settings/Change", "share": "Shares/Split", "protection": "Placement/Decide", "opening": "Openings/Decide",
-	"secrecy": "Submissions/Confirm", "appointment": "Appointments/Appoint",
+// acknowledges reports whether the node would take the person's acknowledgement of some incidents.
+func (c *console) acknowledges(a alarmsOfKind) bool {
+	security := a.Subject() == alarm.Security
+	return len(a.Incidents()) > 0 && c.may("Operation/Acknowledge") &&
+		(security == c.onlyAuditor() || security && c.me.GetStaffing() == "small" && a.AcknowledgedBy() != c.me.GetAccount())
 }
 
-// ownDue keeps the reminders that the person can act on. The node has done that for a unit.
-func (c *console) ownDue(v *visit, g *gathering, due *nodepb.DueReply) (items []dueItem) {
-	reviews := sync.OnceValue(func() []*nodepb.Review { return want(g, "Reviews/Decide", c.Reviews.List, nil).GetReviews() })
-	for _, i := range due.GetItems() {
-		own := dueMethods[i.GetKind()] == "" || c.is(identity.Registrant) || c.may(dueMethods[i.GetKind()])
-		switch i.GetKind() {
-		case "review": // the preparer has something to do only after the approval
-			r := find(reviews(), func(r *nodepb.Review) bool { return r.GetId() == i.GetSubject() })
-			own = r != nil && (r.GetPreparedBy() == c.me.GetAccount()) == (r.GetState() == "approved" && r.GetCollect())
-		case "appraisal", "removal", "protection": // the second step is for a colleague of the officer whom the reminder names
-			own = own && !slices.ContainsFunc(i.GetParts(), func(p *nodepb.MessagePart) bool {
-				return p.GetParams()["name"] == c.me.GetAccount()+"@"+c.me.GetCode()
-			})
-		case "disposal": // of carriers, if it is about a repository
-			own = own || repositoryID.MatchString(i.GetSubject()) && c.may("Carriers/List")
-		case "share":
-			own = own || i.GetSubject() == c.me.GetAccount()+"@"+c.me.GetCode()
-		case "agreement": // both directions are one proposal
-			i.Subject = c.partner(g, i.GetSubject())
-			own = own && !slices.ContainsFunc(items, func(o dueItem) bool {
-				return o.GetKind() == i.GetKind() && o.GetSubject() == i.GetSubject() && o.GetUntilMillis() == i.GetUntilMillis()
-			})
-			if strings.Contains(i.GetSubject(), "/") { // with a unit
-				own = c.may("Registrants/Change")
-			}
-		}
-		if own {
-			items = append(items, c.dueItem(v, i))
-		}
-	}
-	return items
-}
-
-// partner returns the other centre of an agreement.
-func (c *console) partner(g *gathering, id string) string {
-	a := find(want(g, "Network/Agreements", c.Network.Agreements, nil).GetAgreements(), func(a *registrypb.Agreement) bool { return a.GetId() == id })
-	if a.GetOwner() == c.me.GetCode() {
-		return a.GetHolder()
-	}
-	return cmp.Or(a.GetOwner(), id)
-}
-
-func (c *console) dueItem(v *visit, i *nodepb.DueItem) dueItem {
-	over := i.GetUntilMillis() > 0 && i.GetUntilMillis() < time.Now().UnixMilli()
-	x := dueItem{DueItem: i, What: v.l.word("due", i.GetKind()), Urgent: over || i.GetKind() == "failure"} // which may hide anything
-	if c.is(identity.Registrant) && v.l.has("own."+i.GetKind()) {
-		x.What = v.l.word("own", i.GetKind())
-	}
-	where := map[string][2]string{
-		"decision": {"Submissions/Decide", "decision"}, "correction": {"Submissions/List", "submissions?state=returned"},
-		"parts": {"Submissions/List", "submissions?state=announced"}, "review": {"Reviews/List", "reviews"}, "use": {"Uses/Decide", "uses?waiting=1"},
-		"verification": {"Verifications/Decide", "verifications?waiting=1"}, "copies": {"Placement/Plan", "network"},
-		"agreement": {"Network/Agreements", "agreements"}, "carrier": {"Carriers/List", "media"}, "keys": {"Backups/Present", "escrow"},
-		"division": {"Divisions/Consent", "divisions"}, "closure": {"Closures/Accept", "divisions"}, "version": {"Records/Show", "records/" + i.GetSubject()},
-		"share": {"Shares/Show", "escrow"}, "chain": {"AuthorityChains/Install", "keys"}, "opening": {"Openings/List", "openings"},
-		"policy": {"Settings/AutoApproval", "policy"}, "removal": {"Network/Members", "members"}, "report": {"Registrants/Reports", "reports"},
-		"appraisal": {"Disposals/List", "disposals"}, "disposal": {"Disposals/List", "disposals"}, "retention": {"Disposals/Appraise", "disposals/appraise"},
-		"application": {"Registrants/Decide", "units"}, "credential": {"Network/AddRegistrant", "units"}, "succession": {"Registrants/Show", "units/show?id=" + i.GetSubject()},
-		"proposal": {"Reinstatement/Show", "due/recovered"}, "receipt": {"Reinstatement/Show", "due/recovered"},
-		"transfer": {"Custody/List", "transfers"}, "custody": {"Custody/Show", "transfers/show?id=" + i.GetSubject()},
-		"supervision": {"Supervision/Show", "matters/" + i.GetSubject()}, "purge": {"Purges/Show", "records/purge-progress?id=" + i.GetSubject()},
-		"request":  {"Uses/Show", "uses/" + i.GetSubject()},
-		"stand-in": {"Appointments/Show", "people/superior"}, "appointment": {"Appointments/Appoint", "people/appoint"},
-		"secrecy": {"Submissions/Confirm", "submissions?state=inspected&registrant=" + i.GetSubject()},
-	}[i.GetKind()]
-	if i.GetKind() == "decision" && !c.may(where[0]) {
-		where = [2]string{"Submissions/Confirm", "inspection"}
-	}
-	if i.GetKind() == "disposal" && repositoryID.MatchString(i.GetSubject()) {
-		if x.What = v.l.word("due", "offline_copies"); c.may("Carriers/List") {
-			where = [2]string{"Carriers/List", "media"}
-		}
-	}
-	if where[0] != "" && c.may(where[0]) {
-		x.Page = c.prefix + where[1]
-	}
-	return x
-}
-
-func (c *console) due(v *visit) error { return c.showDue(v, "due") }
-
-func (c *console) showDue(v *visit, page string) error {
-	g := c.gather(v)
-	alarms := want(g, "Operation/Alarms", c.Operation.Alarms, nil)
-	items := c.dueItems(v, g, alarms.GetAlarms())
-	return c.show(v, page, map[string]any{"Items": items, "Known": alarms != nil || c.is(identity.Registrant)}, g.err)
-}
-
-type calendarPage struct {
-	Month, Before, After string
-	Days                 []day
-	Overdue              []dueItem
-	Empty                bool
-}
-
-type day struct {
-	time.Time
-	Today bool
-	Items []dueItem
-}
-
-// Column is that of the day in a week that begins on Monday, from 1.
-func (d day) Column() int { return (int(d.Weekday())+6)%7 + 1 }
-
-func (c *console) calendar(v *visit) error {
-	const layout = "2006-01"
-	now := time.Now().In(beijing.Zone)
-	first, err := time.ParseInLocation(layout, cmp.Or(v.value("month"), now.Format(layout)), beijing.Zone)
-	if err != nil {
-		return invalid("%w", message.New("input.month", "value", fmt.Sprintf("%.20q", v.value("month"))))
-	}
-	next := first.AddDate(0, 1, 0)
-	due, err := c.Network.Due(v.ctx, &nodepb.DueRequest{Days: uint32(max(0, next.Sub(now).Hours()/24) + 1)})
-	p := calendarPage{Month: first.Format(layout), Before: first.AddDate(0, -1, 0).Format(layout), After: next.Format(layout), Empty: true}
-	for d := first; d.Before(next); d = d.AddDate(0, 0, 1) {
-		p.Days = append(p.Days, day{Time: d, Today: d.Format(time.DateOnly) == now.Format(time.DateOnly)})
-	}
-	for _, i := range due.GetItems() {
-		// What ends at midnight is due on the day before.
-		if x, at := c.dueItem(v, i), time.UnixMilli(i.GetUntilMillis()-1).In(beijing.Zone); at.Format(layout) == p.Month {
-			p.Days[at.Day()-1].Items, p.Empty = append(p.Days[at.Day()-1].Items, x), false
-		} else if x.Urgent {
-			p.Overdue = append(p.Overdue, x)
-		}
-	}
-	return c.show(v, "calendar", p, err)
-}
+func (c *console) onlyAuditor() bool { return c.is(identity.Auditor) && len(c.roles()) == 1 }

@@ -14,40 +14,39 @@ func (c *console) hasDuty(path string) bool {
 	})
 }
 
-// dutiesDue lists what lower centres wait for.
-func (c *console) dutiesDue(v *visit) (items []dueItem) {
+// dutiesDue lists what lower centres wait for. Each referred review has a row, which [console.withReviews] fills in.
+func (c *console) dutiesDue(v *visit) (all []inboxEntry) {
 	for _, d := range c.me.GetDuties() {
-		add := func(due bool, count uint32, key, page string) {
+		add := func(due bool, u urgency, key, page string) {
 			if due {
-				items = append(items, dueItem{&nodepb.DueItem{Subject: d.GetCentre(), Count: count}, v.l.text(key), c.prefix + page, false})
+				all = append(all, inboxEntry{Kind: "duty", What: v.l.text(key), About: []string{d.GetCentre()}, Page: page, urgency: u})
 			}
 		}
-		add(d.GetReviews() > 0, d.GetReviews(), "duty.reviews", "reviews")
-		add(d.GetAlarms() > 0, d.GetAlarms(), "duty.alarms", "audit?centre="+d.GetCentre())
-		add(d.GetShare() == "ready" && !d.GetRecovering(), 0, "duty.share_ready", "share")
-		add(d.GetShare() == "untried" && !d.GetRecovering(), 0, "duty.share_untried", "share")
-		add(d.GetShare() != "" && d.GetRecovering(), 0, "duty.share_wanted", "share")
+		for range d.GetReviews() {
+			add(true, task, "duty.reviews", "reviews")
+			all[len(all)-1].Centre = d.GetCentre()
+		}
+		add(d.GetAlarms() > 0, warning, "duty.alarms", "audit?centre="+d.GetCentre())
+		add(d.GetShare() == "ready" && !d.GetRecovering(), task, "duty.share_ready", "share")
+		add(d.GetShare() == "untried" && !d.GetRecovering(), task, "duty.share_untried", "share")
+		add(d.GetShare() != "" && d.GetRecovering(), critical, "duty.share_wanted", "share")
 	}
-	return items
+	return all
 }
 
-// referredReviews are those that a lower centre has referred to the person.
-type referredReviews struct {
-	Centre  string
-	Reviews []*nodepb.Review
-	Why     problem // they are not known
-}
-
-// referred asks only the centres that have reported some. One that is away hides nothing else.
-func (c *console) referred(v *visit) (all []referredReviews) {
+// referred returns the reviews that lower centres have referred to the person. It asks only those that have reported some, and one that
+// is away hides nothing else.
+func (c *console) referred(v *visit) (all []inboxEntry) {
 	for _, d := range c.me.GetDuties() {
-		if d.GetReviews() > 0 {
-			r, err := c.Duties.Reviews(v.ctx, &nodepb.DutyRequest{Centre: d.GetCentre()})
-			x := referredReviews{Centre: d.GetCentre(), Reviews: r.GetReviews()}
-			if err != nil {
-				x.Why = problemOf(err)
-			}
-			all = append(all, x)
+		if d.GetReviews() == 0 {
+			continue
+		}
+		list, err := c.Duties.Reviews(v.ctx, &nodepb.DutyRequest{Centre: d.GetCentre()})
+		if err != nil {
+			all = append(all, inboxEntry{Kind: "failure", What: v.l.text("duty.reviews"), About: []string{d.GetCentre()}, Notes: []*nodepb.DueItem{failureOf(err)}})
+		}
+		for _, r := range list.GetReviews() {
+			all = append(all, c.reviewEntry(v, r, d.GetCentre()))
 		}
 	}
 	return all
@@ -62,7 +61,13 @@ func (c *console) decideReferred(v *visit) error {
 		r.PreparedBy += "@" + v.value("centre")
 		return c.show(v, "review-code", r, err)
 	}
-	return c.show(v, "referred-outcome", referredReviews{Centre: v.value("centre"), Reviews: []*nodepb.Review{r}}, err)
+	if err != nil {
+		return c.refusedInInbox(v, "Duties/Decide", "reviews", err)
+	}
+	if c.me, err = c.Accounts.Me(v.ctx, &nodepb.MeRequest{WithFeatures: true}); err != nil { // her duties have changed
+		return err
+	}
+	return c.showInbox(v, formView(v, "reviews"), []inboxEntry{c.reviewEntry(v, r, v.value("centre"))}, nil)
 }
 
 // lowerAlarms are the incidents about security at a centre that the person audits.

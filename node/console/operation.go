@@ -1,12 +1,10 @@
 package console
 
 import (
-	"strings"
 	"time"
 
 	"dengbei/node/alarm"
 	"dengbei/node/console/internal/routine"
-	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 )
 
@@ -53,23 +51,6 @@ func byKind(all []*nodepb.Alarm) (kinds []alarmsOfKind) {
 		kinds[len(kinds)-1].Alarms = append(kinds[len(kinds)-1].Alarms, a)
 	}
 	return kinds
-}
-
-func (c *console) alarms(v *visit) error {
-	r, err := c.Operation.Alarms(v.ctx, &nodepb.AlarmsRequest{})
-	return c.show(v, "alarms", struct {
-		Kinds       []alarmsOfKind
-		Rules       []*nodepb.Notification
-		OnlyAuditor bool
-	}{byKind(r.GetAlarms()), r.GetNotifications(), c.is(identity.Auditor) && len(c.roles()) == 1}, err)
-}
-
-func (c *console) acknowledge(v *visit) error {
-	g := c.gather(v)
-	for id := range strings.SplitSeq(v.value("ids"), " ") {
-		need(g, c.Operation.Acknowledge, &nodepb.AcknowledgeRequest{Id: id})
-	}
-	return c.then(v, g.err, "alarms")
 }
 
 func (c *console) testNotifications(v *visit) error {

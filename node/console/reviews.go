@@ -1,39 +1,97 @@
 package console
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
+	"sync"
 
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/review"
 	"dengbei/node/rpc"
 )
 
-type reviewsPage struct {
-	*nodepb.ListReviewsReply
-	All bool // no link to more is needed
-	Me  string
-
-	Referred []referredReviews
+// reviewEntry returns the row of a review. centre is the one that has referred it, if any.
+func (c *console) reviewEntry(v *visit, r *nodepb.Review, centre string) inboxEntry {
+	e := inboxEntry{
+		Kind: "review", What: v.l.word("act", r.GetMethod()), About: []string{r.GetPreparedBy() + "@" + cmp.Or(centre, c.me.GetCode())},
+		Since: r.GetPreparedAtMillis(), Page: "reviews", Review: r, Centre: centre, Mine: centre == "" && r.GetPreparedBy() == c.me.GetAccount(),
+	}
+	waits, approved := r.GetState() == string(review.Waiting), r.GetState() == string(review.Approved)
+	if centre != "" {
+		e.Decides = waits || approved && !r.GetCollect()
+	} else {
+		hasRole := slices.ContainsFunc(r.GetRoles(), func(role string) bool { return c.is(identity.Role(role)) })
+		e.Decides = (waits || approved) && c.may("Reviews/Decide") && (e.Mine || hasRole)
+	}
+	return e
 }
 
-func (c *console) reviews(v *visit) error {
-	q := v.r.URL.Query()
-	if c.hasDuty("reviews") && !c.may("Reviews/List") {
-		return c.show(v, "reviews", reviewsPage{ListReviewsReply: &nodepb.ListReviewsReply{}, All: true, Referred: c.referred(v)}, nil)
-	}
-	r, err := c.Reviews.List(v.ctx, &nodepb.ListReviewsRequest{All: q.Has("all"), After: q.Get("after")})
-	if id := v.value("decided"); err == nil && id != "" && !q.Has("all") { // it would vanish from the list without showing its outcome
-		var decided *nodepb.Review
-		if decided, err = c.review(v, id); err == nil {
-			others := slices.DeleteFunc(r.GetReviews(), func(x *nodepb.Review) bool { return x.GetId() == id })
-			r.Reviews = append([]*nodepb.Review{decided}, others...)
+// withReviews puts the reviews themselves in the place of their reminders. One that is not to be had keeps its link.
+func (c *console) withReviews(v *visit, entries []inboxEntry) []inboxEntry {
+	listed := sync.OnceValue(func() []*nodepb.Review { return want(c.gather(v), "Reviews/List", c.Reviews.List, nil).GetReviews() })
+	referred := slices.DeleteFunc(c.referred(v), func(e inboxEntry) bool { return !e.Decides })
+	for i, e := range entries {
+		if j := slices.IndexFunc(referred, func(r inboxEntry) bool { return e.Kind == "duty" && r.Centre == e.Centre }); j >= 0 {
+			entries[i], referred = referred[j], slices.Delete(referred, j, j+1)
+		} else if e.Kind != "review" {
+			continue
+		} else if r := find(listed(), func(r *nodepb.Review) bool { return r.GetId() == e.id }); r != nil {
+			entries[i] = c.reviewEntry(v, r, "")
 		}
 	}
-	return c.show(v, "reviews", reviewsPage{r, q.Has("all"), c.me.GetAccount(), c.referred(v)}, err)
+	return entries
+}
+
+// reviewEntries returns all that takes two officers and concerns the person, also what waits for a colleague.
+func (c *console) reviewEntries(v *visit) (all []inboxEntry, next string, _ error) {
+	if c.hasDuty("reviews") && !c.may("Reviews/List") {
+		return c.referred(v), "", nil
+	}
+	list, err := c.Reviews.List(v.ctx, &nodepb.ListReviewsRequest{All: v.r.Form.Has("all"), After: v.value("after")})
+	if err != nil {
+		return nil, "", err
+	}
+	all = c.referred(v)
+	for _, r := range list.GetReviews() {
+		all = append(all, c.reviewEntry(v, r, ""))
+	}
+	if v.value("after") == "" {
+		steps, _ := c.entries(v.ctx, v, c.Inbox.List)
+		for _, e := range slices.DeleteFunc(steps, func(e inboxEntry) bool { return e.of.traits&secondStep == 0 }) {
+			if e.ForOthers && e.of.method != "" {
+				e.Notes, e.Approvers = nil, c.otherRegistrars(v)
+			}
+			all = append(all, e)
+		}
+	}
+	return all, list.GetNextAfter(), nil
+}
+
+// otherRegistrars returns the accounts that take the second step of a procedure.
+func (c *console) otherRegistrars(v *visit) (accounts []string) {
+	for _, o := range want(c.gather(v), "Accounts/Me", c.Accounts.Me, &nodepb.MeRequest{WithOfficers: true}).GetOfficers() {
+		if o.GetId() != c.me.GetAccount() && slices.Contains(o.GetRoles(), string(identity.Registrar)) {
+			accounts = append(accounts, o.GetId())
+		}
+	}
+	return accounts
+}
+
+// awaited returns the accounts that can go on with the job that has sent the browser here.
+func (c *console) awaited(v *visit) []string {
+	switch q := v.r.URL.Query(); {
+	case q.Has("prepared"):
+		return c.otherRegistrars(v)
+	case q.Has("waits"), q.Has("collect"):
+		newestFirst := want(c.gather(v), "Reviews/List", c.Reviews.List, nil).GetReviews()
+		return find(newestFirst, func(r *nodepb.Review) bool { return r.GetPreparedBy() == c.me.GetAccount() }).GetApprovers()
+	}
+	return nil
 }
 
 func (c *console) review(v *visit, id string) (*nodepb.Review, error) {
@@ -54,11 +112,12 @@ func (c *console) decideReview(v *visit) error {
 	if r.GetCode() != "" { // which no other reply has
 		return c.show(v, "review-code", r, err)
 	}
-	if err == nil {
-		v.sending()
-		http.Redirect(v.w, v.r, c.path("reviews")+"?decided="+r.GetId(), http.StatusSeeOther)
+	if err != nil {
+		return c.refusedInInbox(v, "Reviews/Decide", "reviews", err)
 	}
-	return err
+	v.sending()
+	http.Redirect(v.w, v.r, c.path(formView(v, "reviews"))+"?decided="+r.GetId(), http.StatusSeeOther)
+	return nil
 }
 
 // refusedFor returns a domain error as the node would answer it.

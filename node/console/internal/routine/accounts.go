@@ -109,7 +109,7 @@ func (r *Request) forColleague(show func(*Request, *nodepb.AccountRequest) error
 		return err
 	}
 	f := r.form()
-	req := &nodepb.AccountRequest{Account: f.Select("account", "", required, others)}
+	req := &nodepb.AccountRequest{Account: f.Select("account", r.id(), required, others)}
 	if f.Label(r.Text("field.full_name"), ""); !f.Accepted() {
 		return nil
 	}

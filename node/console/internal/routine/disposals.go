@@ -40,11 +40,42 @@ func (r *Request) disposalState(d *nodepb.Disposal) Cell {
 
 func disposals(r *Request) error {
 	all, err := r.Disposals.List(r.Ctx, &nodepb.ListDisposalsRequest{})
+	if err == nil && r.May("Disposals/Due") {
+		err = r.endingTerms()
+	}
 	r.page.Actions = r.links("", "disposals/appraise", "disposals/terms")
-	s := r.table("", "disposals.none", "job.disposals/show", "column.state", "disposal.to_destroy", "disposal.destroyed")
+	s := r.table("disposals.appraisals", "disposals.none", "job.disposals/show", "column.state", "disposal.to_destroy", "disposal.destroyed")
 	for _, d := range all.GetDisposals() {
 		s.row(Cell{Text: r.Text("disposal.title", moment(d.GetPreparedAtMillis())), Href: href("disposals/show", d.GetId())}, r.disposalState(d),
 			count(uint64(d.GetDestroy()+d.GetDestroyItems())), count(uint64(d.GetDestroyed()+d.GetDestroyedItems())))
+	}
+	return err
+}
+
+// endingTerms lists the records and items whose retention has ended, or ends within the days that the inbox looks ahead.
+func (r *Request) endingTerms() error {
+	const days = 60
+	before, _ := strconv.ParseUint(r.value("after"), 10, 64) // anything else is the first page
+	afterItem, _ := strconv.ParseUint(r.value("item"), 10, 32)
+	due, err := r.Disposals.Due(r.Ctx, &nodepb.DueRecordsRequest{Days: days, BeforeSeq: before, Limit: recordsPerAppraisal, WithItems: true,
+		AfterItem: uint32(afterItem)})
+	s := r.table("disposals.ending", "disposals.nothing_due", "column.title", "column.registrant", "disposals.last_day", "column.state")
+	row := func(what Cell, unit string, untilMillis int64) {
+		state := Cell{Text: r.Text("disposals.ends_soon"), Mood: look}
+		if untilMillis <= now().UnixMilli() {
+			state = Cell{Text: r.Text("disposals.has_ended"), Mood: bad}
+		}
+		s.row(what, text(r.Name(unit)), text(day(untilMillis-1)), state)
+	}
+	for _, rec := range due.GetRecords() {
+		row(r.record(rec.GetNumber(), rec.GetTitle()), rec.GetRegistrant(), rec.GetUntilMillis())
+	}
+	for _, x := range due.GetItems() {
+		what := r.record(x.GetRecord().GetNumber(), cmp.Or(x.GetTitle(), x.GetCode(), x.GetId()))
+		row(what, x.GetRecord().GetRegistrant(), x.GetUntilMillis())
+	}
+	if next := due.GetNextBeforeSeq(); next != 0 {
+		s.Empty, s.Actions = "", []Link{{Text: r.Text("disposals.earlier"), Href: fmt.Sprintf("disposals?after=%d&item=%d", next, due.GetNextAfterItem())}}
 	}
 	return err
 }
@@ -197,7 +228,7 @@ func showDisposal(r *Request) error {
 	}
 	r.page.Title = r.Text("disposal.title", moment(d.GetPreparedAtMillis()))
 	switch own := r.KnownDivisions().CentreOf(d.GetAuthority()) == r.Me.GetCode(); {
-	case own && d.GetState() == "prepared" && d.GetPreparedBy() == r.Me.GetAccount()+"@"+r.Me.GetCode():
+	case own && d.GetState() == "prepared" && isMe(r.Me, d.GetPreparedBy()):
 		r.page.Actions = r.links(d.GetId(), "disposals/stop")
 	case own && d.GetState() == "prepared":
 		r.page.Actions = r.links(d.GetId(), "disposals/approve", "disposals/stop")

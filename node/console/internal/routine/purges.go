@@ -86,10 +86,14 @@ func showPurge(r *Request) error {
 	if err != nil {
 		return err
 	}
-	r.page.Actions = r.links(r.id(), map[string][]string{
+	paths := map[string][]string{
 		"blocked": {"records/approve-purge", "records/unblock", "records/purge-report"}, "approved": {"records/unblock", "records/purge-report"},
 		"ordered": {"records/purge-report"}, "done": {"records/purge-report"},
-	}[p.GetState()]...)
+	}[p.GetState()]
+	if p.GetState() == "blocked" && isMe(r.Me, p.GetBlockedBy()) {
+		paths = paths[1:]
+	}
+	r.page.Actions = r.links(r.id(), paths...)
 	if report := href("records/purge-report", r.id()); slices.ContainsFunc(r.page.Actions, func(l Link) bool { return l.Href == report }) {
 		r.page.Actions = append(r.page.Actions, Link{Text: r.Text("print.button"), Href: report + "&print=1"})
 	}

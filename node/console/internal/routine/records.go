@@ -5,12 +5,15 @@ import (
 	"errors"
 	"io"
 	"net/url"
+	"strings"
 	"time"
 
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/fournature"
+	"dengbei/registry/life"
+	"dengbei/registry/registrypb"
 )
 
 func recordJobs() []Job {
@@ -29,7 +32,7 @@ func recordJobs() []Job {
 func RecordLinks(c Console, me *nodepb.MeReply, rec *nodepb.Record) []Link {
 	record := rec.GetRecord()
 	if me.GetRole() != string(identity.Registrant) {
-		return Links(c, record.GetNumber(), append(officerJobs(rec, me.GetCode()), purgeJobsOf(rec, me.GetCode())...)...)
+		return Links(c, record.GetNumber(), append(officerJobs(rec, me), purgeJobsOf(rec, me.GetCode())...)...)
 	}
 	if (record.GetEnded() != nil || rec.GetState() == "destroyed") && !registry.Replaceable(record) {
 		return nil
@@ -41,28 +44,46 @@ func RecordLinks(c Console, me *nodepb.MeReply, rec *nodepb.Record) []Link {
 	return append([]Link{amend}, Links(c, record.GetNumber(), versionJobs(rec)...)...)
 }
 
-// officerJobs returns the paths of the jobs that apply to a record at a centre.
-func officerJobs(rec *nodepb.Record, centre string) (paths []string) {
+// officerJobs returns the paths of the jobs that apply to a record. Nobody is offered the second step after her own first one.
+func officerJobs(rec *nodepb.Record, me *nodepb.MeReply) (paths []string) {
 	if rec.GetState() == "destroyed" {
 		return nil
 	}
-	own, blocked := KeptAt(rec, centre), registry.Blocked(rec.GetRecord())
+	own, blocked := KeptAt(rec, me.GetCode()), registry.Blocked(rec.GetRecord())
 	if own && !blocked {
 		paths = append(versionJobs(rec), "records/inspect")
 	}
-	if registry.Held(rec.GetRecord()) {
+	if held := registry.Held(rec.GetRecord()); held && !isMe(me, liftingBy(rec)) {
 		paths = append(paths, "records/lift")
-	} else if own || !rec.GetUndisclosed() {
+	} else if !held && (own || !rec.GetUndisclosed()) {
 		paths = append(paths, "records/hold")
 	}
 	switch {
 	case !own || blocked || rec.GetRecord().GetEnded() != nil:
-	case cancellationWaits(rec):
-		paths = append(paths, "records/confirm-cancellation")
-	default:
+	case !cancellationWaits(rec):
 		paths = append(paths, "records/cancel")
+	case !isMe(me, rec.GetCancellation().GetPreparedBy()):
+		paths = append(paths, "records/confirm-cancellation")
 	}
 	return paths
+}
+
+func isMe(me *nodepb.MeReply, officer string) bool {
+	return officer == me.GetAccount()+"@"+me.GetCode()
+}
+
+// liftingBy returns the officer who has taken the first step to lift a hold that still stands.
+func liftingBy(rec *nodepb.Record) (officer string) {
+	if first(rec.GetRecord().GetHolds(), func(h *registrypb.HoldRecord) bool { return h.GetLifting() != nil && h.GetLiftedAtMillis() == 0 }) == nil {
+		return ""
+	}
+	var newest int64
+	for _, e := range rec.GetEvents() {
+		if strings.EqualFold(e.GetKind(), string(life.Lift)) && e.GetAtMillis() >= newest {
+			officer, newest = e.GetBy(), e.GetAtMillis()
+		}
+	}
+	return officer
 }
 
 func cancellationWaits(rec *nodepb.Record) bool {

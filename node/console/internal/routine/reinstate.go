@@ -1,27 +1,72 @@
 package routine
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
+	"go.yaml.in/yaml/v3"
+
+	"dengbei/node/config"
 	"dengbei/node/nodepb"
+	"dengbei/registry/intake"
 )
 
 func reinstateJobs() []Job {
 	return []Job{
 		view("due/recovered", "Reinstatement/Show", "node recovered", recovered),
 		form("due/reinstate", "Reinstatement/Decide", "node reinstate PROPOSAL", reinstate),
+		form("due/protection", "Placement/Decide", "protection approve", approveProtection),
 	}
 }
 
 func (r *Request) proposalName(p *nodepb.RecoveredProposal) string {
+	switch p.GetKind() {
+	case "setting":
+		return cmp.Or(r.settingLabel(p.GetName()), p.GetName())
+	case "mail":
+		return r.word("proposal", p.GetKind())
+	}
 	return r.word("proposal", p.GetKind()) + " " + p.GetName()
+}
+
+// settingLabel names a key of the configuration as its form does, or else by the first clause of its explanation, if it has one.
+func (r *Request) settingLabel(key string) string {
+	explained := config.Explain(key, r.Lang)
+	return cmp.Or(r.optional("field."+key), explained[:strings.IndexAny(explained+"。", "：，；。（:,;(")])
+}
+
+// settingValue puts the YAML below a key into words.
+func (r *Request) settingValue(key string, n *yaml.Node) string {
+	var parts []string
+	for i, child := range n.Content {
+		if n.Kind != yaml.MappingNode {
+			parts = append(parts, r.settingValue(key, child))
+		} else if below := key + "." + child.Value; i%2 == 0 {
+			parts = append(parts, strings.TrimSpace(r.settingLabel(below)+" "+r.settingValue(below, n.Content[i+1])))
+		}
+	}
+	if n.ShortTag() == "!!bool" {
+		return r.whether(strings.EqualFold(n.Value, "true"))
+	}
+	return cmp.Or(r.list(parts), n.Value)
+}
+
+func (r *Request) proposalValue(p *nodepb.RecoveredProposal) string {
+	var value yaml.Node
+	if p.GetKind() == "officer" || yaml.Unmarshal([]byte(p.GetValue()), &value) != nil {
+		return strings.TrimSpace(RoleNames(r.Console, p.GetRole(), p.GetFurtherRoles()) + " " + p.GetValue())
+	}
+	if p.GetKind() == "setting" {
+		return r.settingValue(p.GetName(), &value)
+	}
+	return r.settingValue("", &value) // of a volume or a recipient, the values say enough
 }
 
 func (r *Request) proposals(all []*nodepb.RecoveredProposal) *Section {
 	s := r.table("recovered.proposals", "recovered.no_proposals", "recovered.proposal", "recovered.value")
 	for _, p := range all {
-		value := text(strings.TrimSpace(RoleNames(r.Console, p.GetRole(), p.GetFurtherRoles()) + " " + p.GetValue()))
+		value := text(r.proposalValue(p))
 		if p.GetManual() {
 			value.Note = r.Text("recovered.manual")
 		} else if p.GetMissingFile() != "" {
@@ -44,14 +89,17 @@ func recovered(r *Request) error {
 	s := r.table("recovered.receipts", "recovered.no_receipts", "recovered.received", "column.registrant", "recovered.submission")
 	s.Text = []string{r.Text("recovered.submit_again")}
 	for _, e := range v.GetReceipts() {
-		s.row(text(moment(e.GetAtMillis())), text(r.Name(e.GetActor())), text(fmt.Sprintf("%.12s", e.GetObject())))
+		s.row(text(moment(e.GetAtMillis())), text(r.Name(e.GetActor())), text(intake.ReceiptNumber(e.GetObject())))
 	}
 	if len(v.GetAuditLogs()) == 0 { // a registrant
+		if len(s.Rows) > 0 && r.May("Submissions/Submit") {
+			s.Actions = []Link{{Text: r.Text("menu.hand-in"), Href: "hand-in"}}
+		}
 		return nil
 	}
 	s = r.table("recovered.audit_logs", "", "recovered.node", "recovered.entries")
 	for _, l := range v.GetAuditLogs() {
-		s.row(text(l.GetServerId()), text(fmt.Sprintf("%d / %d", l.GetEntries(), l.GetRegistered())))
+		s.row(text(r.Centre(l.GetServerId())), text(fmt.Sprintf("%d / %d", l.GetEntries(), l.GetRegistered())))
 	}
 	s = r.section("recovered.gone")
 	if s.Text = []string{r.Text("recovered.gone_list")}; !v.GetProfileFound() {
