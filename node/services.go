@@ -153,6 +153,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterLogbooksServer(s, logbooksService{n: n})
 	nodepb.RegisterAccountsServer(s, accountsService{n: n})
 	nodepb.RegisterSetupServer(s, setup.Server{Service: n.services.Setup})
+	nodepb.RegisterInboxServer(s, inboxService{n: n})
 	nodepb.RegisterReviewsServer(s, dualcontrol.Server{Service: n.dualControl})
 	nodepb.RegisterOperationServer(s, operationService{n: n})
 	nodepb.RegisterSettingsServer(s, n.services.Settings)

@@ -604,6 +604,10 @@ func (s *shift) memberJobs(t *testing.T) {
 		t.Error("the invitation has not enrolled the county again")
 	}
 
+	rules := reply(t, s.people[identity.Registrar], "Placement/Protection", &nodepb.ProtectionRequest{}, &nodepb.ProtectionReply{}).GetProtection()
+	reply(t, s.people[identity.Registrar], "Placement/Prepare", &nodepb.PrepareProtectionRequest{Protection: rules, Reason: "汛期"}, &nodepb.ProtectionReply{})
+	s.done(secondRegistrar, "due/protection")
+
 	s.submit(identity.Registrar, about("members/remove", county.Code), "reason", "撤并").sees("已提出：")
 	if s.done(secondRegistrar, about("members/confirm-removal", county.Code), "final", "on"); s.member(t, county.Code) != nil {
 		t.Error("the county is still a member")

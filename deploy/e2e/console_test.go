@@ -357,7 +357,8 @@ func (s *shift) supervise(*testing.T) {
 func (s *shift) pages(*testing.T) {
 	s.as(identity.Operator, "").sees("密钥尚未分存", "not in escrow").look("overview")
 	s.as(identity.Operator, "due").sees("杭州市一般档案第 1 库", "standard repository 1").look("due")
-	s.as(identity.Operator, "alarms").click("#test").sees("已送出", "delivered").press("main summary").sees("的口令尚未分存", "is not in escrow").look("alarms")
+	s.as(identity.Operator, "alarms").click("#test").sees("已送出", "delivered").
+		until(`[...document.querySelectorAll("#due td > details:last-of-type")].every(d => d.open = true)`).sees("的口令尚未分存", "is not in escrow").look("alarms")
 	s.as(identity.Registrar, "records/330100-2026-000001-x").sees("登记号的格式", "not a registration number").look("bad-number")
 	s.as(identity.Registrar, "series").sees("尚无数据系列", "no series yet").look("series")
 	s.as(identity.Operator, "records").sees("没有这项权限", "may not call").look("no-right")

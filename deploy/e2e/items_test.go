@@ -237,7 +237,7 @@ func (s *shift) serveReader(t *testing.T, id string) {
 		look("reader").fill("[name=recipient]", "王建国", "[name=purpose]", "核定工龄").click(".main").
 		until(`document.querySelector("#approvers b") && !document.querySelector("[value=approve]")`)
 	request := s.here()
-	s.as(identity.Custodian, "due").sees("等待同事审批", "waits for a colleague").sees("可由", "can approve it")
+	s.as(identity.Custodian, "reviews").sees("等待同事审批", "waits for a colleague").sees("可由", "can approve it")
 	s.as(identity.Registrar, "uses/"+request).sees("结婚登记审查处理表").click("[value=approve]")
 	packed, err := zip.OpenReader(s.as(identity.Custodian, "uses/"+request).download("#download", "*.zip"))
 	must(t, err)

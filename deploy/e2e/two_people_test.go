@@ -187,7 +187,7 @@ func (s *smallCounty) certify(title, row, text string) string {
 func (s *smallCounty) appoint(*testing.T) {
 	c := s.county
 	s.skipDisposalWait(c)
-	const incident = `[...document.querySelectorAll("section")].find(s => s.innerText.includes("没有正常停止"))` // of that restart
+	const incident = `[...document.querySelectorAll("#due tr")].find(r => r.innerText.includes("没有正常停止"))` // of that restart
 	s.as(c, leaves, "alarms").until(`%s.querySelector("button").id = "acknowledge"`, incident).click("#acknowledge").until("!%s", incident)
 	s.agree(c, s.city)
 	s.as(c, stays, "people").click("[href$='people/superior']").click("[href$='people/appoint']").
@@ -243,11 +243,11 @@ func (s *smallCounty) dispose(t *testing.T) {
 		"[name=unit_people]", "陈静", "[name=opinion]", "保管期满，已无保存价值")
 	id := s.shot("appraise").click("#job .main").sees("还须另一名登记员确认").until(`!document.querySelector("[href*='disposals/approve']")`).
 		text(`new URLSearchParams(location.search).get("id")`)
-	s.as(c, stays, "due").until(`!document.querySelector("#due [href$=disposals]")`)
+	s.as(c, stays, "due").until(`!document.querySelector("#due [href*='disposals/show']")`)
 	s.as(c, stays, about("disposals/approve", id)).click("#job .main").until(`document.querySelector("[role=alert]")`)
 	s.shot("approve-own")
 	s.as(c, leaves, "due")
-	s.shot("due").click("#due [href$=disposals]").click("td a").click("[href*='disposals/approve']").click("#job .main")
+	s.shot("due").click("#due [href*='disposals/show']").click("[href*='disposals/approve']").click("#job .main")
 	network.Until(t, 2*time.Minute, "the record is destroyed", func(context.Context) error { // the city may first have to fetch something
 		s.as(c, stays, about("disposals/destroy", id)).fill("[name=witness_one]", "李强", "[name=witness_two]", "陈静").press("[name=final]").click("#job .main")
 		if refusal := s.b.text(`document.querySelector("[role=alert]")?.innerText ?? ""`); refusal != "" {

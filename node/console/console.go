@@ -22,6 +22,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/review"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
 )
@@ -39,6 +40,8 @@ type console struct {
 	prefix string
 	door   bool            // people sign in and out here
 	me     *nodepb.MeReply // nil until the node has said who it is
+
+	counts *countCache // of the handler
 
 	browser bool // the person is a unit that is known by its browser's key
 }
@@ -82,9 +85,14 @@ func New(client *rpc.Client, prefix string) http.Handler {
 
 func routes(mux *http.ServeMux, handler func(page func(*console, *visit) error) http.HandlerFunc) http.Handler {
 	missing := Page{Pattern: "/", show: func(_ *console, v *visit) error { return status.Error(codes.NotFound, v.r.URL.Path) }}
+	counts := newCountCache()
 	for _, p := range append(Pages(), missing) {
 		mux.Handle(p.Pattern, handler(func(c *console, v *visit) (err error) {
 			if c.me, err = c.Accounts.Me(v.ctx, &nodepb.MeRequest{WithFeatures: true}); err == nil {
+				if c.counts = counts; v.r.Method == http.MethodPost {
+					counts.forget() // for the page that answers the form
+					defer counts.forget()
+				}
 				return c.open(v, p)
 			}
 			if c.browser && rpc.Refused(err) {
@@ -155,7 +163,8 @@ func (c *console) fail(v *visit, err error) {
 		err = invalid("%v", err)
 	}
 	if rpc.Reason(err) == "REVIEW" {
-		c.render(v, http.StatusConflict, "second", nil)
+		pending, _ := review.PendingOf(err)
+		c.render(v, http.StatusConflict, "second", pending.Accounts)
 		return
 	}
 	code, key := classify(err)

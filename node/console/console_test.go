@@ -34,7 +34,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 		asked[code] = true
 	}
 	for family, codes := range map[string]string{
-		"role": "registrant", "own": "supervision correction parts", "weekday": "1 2 3 4 5 6 7", "phase": "state keys files verify done failed",
+		"role": "registrant", "weekday": "1 2 3 4 5 6 7", "phase": "state keys files verify done failed",
 		"outcome": "begun done failed refused", "class": "standard important critical", "lack": "medium certificates",
 		"menu": "members", "kept": "own media set", "escrowed": "held uncollected outdated none unknown",
 		"remedy": "damaged recovering holder shortfall lag line paused escrow quorum draining unreachable web volume interrupted clock failure undelivered rollback",
@@ -91,10 +91,9 @@ func TestCatalogueIsComplete(t *testing.T) {
 			}
 		}
 	}
-	for _, kind := range dueKinds(t) {
+	for kind := range dueKinds() {
 		asked["due."+kind] = true
 	}
-	asked["due.offline_copies"], asked["due.chain"] = true, true
 	for lang, l := range catalogue() {
 		for _, key := range slices.Sorted(maps.Keys(asked)) {
 			if !l.has(key) {
@@ -119,28 +118,6 @@ func read(t *testing.T, file string) string {
 		t.Fatal(err)
 	}
 	return string(b)
-}
-
-// dueKinds returns those that the API names, and those that the node makes.
-func dueKinds(t *testing.T) []string {
-	t.Helper()
-	m := regexp.MustCompile(`message DueItem \{\n  // ([^\n]+)\n`).FindStringSubmatch(read(t, filepath.Join("..", "nodepb", "node.proto")))
-	if m == nil {
-		t.Fatal("the API names no kinds of what is due")
-	}
-	kinds := strings.Split(m[1], ", ")
-	files, err := filepath.Glob("../*.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, file := range files {
-		for _, m := range regexp.MustCompile(`DueItem\{+Kind: "([a-z-]+)"|kind, text = "([a-z-]+)"`).FindAllStringSubmatch(read(t, file), -1) {
-			if kind := m[1] + m[2]; !slices.Contains(kinds, kind) {
-				t.Errorf("%s: the API does not name the kind %s", file, kind)
-			}
-		}
-	}
-	return kinds
 }
 
 func TestYearsAreDrawnByMonths(t *testing.T) {

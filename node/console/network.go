@@ -68,6 +68,9 @@ func (c *console) network(v *visit) error {
 		if m.RemovalWaits() {
 			removal = "members/confirm-removal"
 		}
+		if m.RemovalWaits() && m.GetMember().GetRemoval().GetOfficer() == c.me.GetAccount()+"@"+c.me.GetCode() {
+			removal = "" // that is for another registrar
+		}
 		if status == p.Holder.MemberStatus {
 			p.Holder = m
 		} else if p.Manages {

@@ -19,23 +19,23 @@ type overviewPage struct {
 	Status    *nodepb.StatusReply
 	Safety    safetySummary
 	Network   verdict
-	Due       []dueItem
+	Due       []inboxEntry
 	Checklist checklist
 }
 
 // First is what the page shows of what is due.
-func (p overviewPage) First() []dueItem { return p.Due[:min(len(p.Due), 8)] }
+func (p overviewPage) First() []inboxEntry { return p.Due[:min(len(p.Due), 8)] }
 
 func (c *console) overview(v *visit) error {
 	if !c.may("Network/Status") {
 		if c.checklist(c.gather(v)).ShareDue { // their first page has no checklist
 			return c.then(v, nil, "share")
 		}
-		return c.showDue(v, "home")
+		return c.show(v, "home", c.inbox(v), nil)
 	}
 	g := c.gather(v)
 	alarms := want(g, "Operation/Alarms", c.Operation.Alarms, nil).GetAlarms()
-	p := overviewPage{Status: need(g, c.Network.Status, nil), Safety: c.safety(g), Due: c.dueItems(v, g, alarms)}
+	p := overviewPage{Status: need(g, c.Network.Status, nil), Safety: c.safety(g), Due: c.inbox(v)}
 	p.Network = wholeness(p.Status, g.health(), alarms)
 	p.Checklist = c.checklist(g)
 	return c.show(v, "overview", p, g.err)

@@ -182,3 +182,13 @@ func (s *Service) Preconditions() call.Checks {
 		}),
 	}
 }
+
+// Due reminds of a run that has ended unfinished, until the next one begins.
+func (s *Service) Due() (items []*nodepb.DueItem) {
+	s.update(func(run *nodepb.OfflineRun) {
+		if state := run.GetState(); state == stateFull || state == stateDamaged || state == stateFailed {
+			items = append(items, call.Remind(&nodepb.DueItem{Kind: "offline", Subject: run.GetSet()}, message.New("due.offline_run", "text", run.GetSet())))
+		}
+	})
+	return items
+}
