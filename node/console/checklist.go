@@ -21,6 +21,16 @@ func (l checklist) Open() bool {
 	return l.ShareDue || slices.ContainsFunc(l.Steps, func(s checklistStep) bool { return !s.Done })
 }
 
+// Done counts the steps that are.
+func (l checklist) Done() (n int) {
+	for _, s := range l.Steps {
+		if s.Done {
+			n++
+		}
+	}
+	return n
+}
+
 func (c *console) checklist(g *gathering) checklist {
 	reply := want(g, "Setup/Checklist", c.Setup.Checklist, nil)
 	type target struct{ page, method string }
