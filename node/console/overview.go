@@ -16,7 +16,7 @@ type verdict struct {
 
 // overviewPage answers in one look: are the records safe, what needs me, is the network whole?
 type overviewPage struct {
-	Status    *nodepb.StatusReply
+	Status    *nodepb.StatusReply // nil for those who are not shown the state of the centre
 	Safety    safetySummary
 	Network   verdict
 	Due       []inboxEntry
@@ -26,12 +26,15 @@ type overviewPage struct {
 // First is what the page shows of what is due.
 func (p overviewPage) First() []inboxEntry { return p.Due[:min(len(p.Due), 8)] }
 
+// New reports whether the centre has no records yet. Its set-up steps then come first.
+func (p overviewPage) New() bool { return p.Safety.Weakest == nil }
+
 func (c *console) overview(v *visit) error {
 	if !c.may("Network/Status") {
 		if c.checklist(c.gather(v)).ShareDue { // their first page has no checklist
 			return c.then(v, nil, "share")
 		}
-		return c.show(v, "home", c.inbox(v), nil)
+		return c.show(v, "overview", overviewPage{Due: c.inbox(v)}, nil)
 	}
 	g := c.gather(v)
 	alarms := want(g, "Operation/Alarms", c.Operation.Alarms, nil).GetAlarms()
