@@ -195,7 +195,7 @@ func (w *walk) recoverWith(lost, inviter *started, outdated string) *started {
 	w.b.open(c.site + "/setup/").sees("提交的份额已过时").sees("还差 2 份").look("setup-presented")
 	present(identity.Security, lost.shares[identity.Security])
 	present(identity.Registrar, lost.shares[identity.Registrar])
-	w.b.open(c.site + "/setup/").sees("已恢复 43 项登记、73 个文件，全部与登记证书一致")
+	w.b.open(c.site + "/setup/").sees("已恢复 43 批登记、73 个文件，全部与登记证书一致")
 	w.saveShares(c)
 	w.confirmSheet(c)
 	return c

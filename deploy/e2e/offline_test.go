@@ -51,11 +51,11 @@ func TestOfflineSets(t *testing.T) {
 	must(t, err)
 	s.plan("", "[name=set_limit]", fmt.Sprint(verifier.Size()/1e6+10)).sees("蓝光光盘 × 3").look("offline-write").click("#job .main")
 	discs := s.images(3)
-	s.as(s.c, identity.Custodian, "media").sees("0 / 3 份").sees("刻录并回读全部映像后为 3 份").look("offline-images")
+	s.as(s.c, identity.Custodian, "media").sees("0 / 3 批").sees("刻录并回读全部映像后为 3 批").look("offline-images")
 	for _, number := range discs {
 		s.burn(number, s.as(s.c, identity.Custodian, "media").download(fmt.Sprintf("[href$='image?id=%s']", number), "*.iso"))
 	}
-	s.as(s.c, identity.Custodian, "media").sees("3 / 3 份")
+	s.as(s.c, identity.Custodian, "media").sees("3 / 3 批")
 	s.as(s.c, identity.Custodian, "media/stop").click("#job .main").sees("已完成")
 
 	papers := s.destroyItem()
@@ -73,7 +73,7 @@ func TestOfflineSets(t *testing.T) {
 	s.byTwo(s.c, identity.Registrar)
 	s.as(s.c, identity.Registrar, papers).sees("已销毁：粉碎").until(`!document.body.innerText.includes("尚有副本")`).look("offline-papers")
 	s.as(s.c, identity.Custodian, "due").until(`!document.body.innerText.includes("已销毁的内容")`)
-	s.as(s.c, identity.Custodian, "media").sees("3 / 3 份").click("[href*='media/print']").sees("监销人 丙 丁").sees(s.c.name + "档案馆").look("offline-register")
+	s.as(s.c, identity.Custodian, "media").sees("3 / 3 批").click("[href*='media/print']").sees("监销人 丙 丁").sees(s.c.name + "档案馆").look("offline-register")
 
 	s.plan("", "[name=set_kind]", "readable")
 	s.byTwo(s.c, identity.Registrar)

@@ -97,7 +97,7 @@ func TestStart(t *testing.T) {
 		w.look("share-present").chooseShare(county.shares[role])
 		w.submit("#share button")
 	}
-	w.b.open(again.site + "/setup/").sees("已恢复 1 项登记、1 个文件，全部与登记证书一致")
+	w.b.open(again.site + "/setup/").sees("已恢复 1 批登记、1 个文件，全部与登记证书一致")
 	w.look("setup-recovered")
 	w.saveShares(again)
 	w.confirmSheet(again)

@@ -365,7 +365,7 @@ func (s *smallCounty) recover(t *testing.T) {
 	s.reload(s.city, cityHolder, "share", `document.querySelector("[href*=lower-present]")`)
 	s.b.click("[href*=lower-present]").chooseShare(s.cityShare)
 	s.shot("present-at-city").click("#job .main").sees("已收到您的份额")
-	s.b.open(c.site + "/setup/").sees("已恢复 1 项登记、2 个文件，全部与登记证书一致")
+	s.b.open(c.site + "/setup/").sees("已恢复 1 批登记、2 个文件，全部与登记证书一致")
 	s.shot("recovered")
 	s.saveShares(c)
 	s.confirmSheet(c)

@@ -20,7 +20,7 @@ type Sheet string
 
 // The sheets.
 const (
-	Kit   Sheet = "kit"   // 恢复工具单: what a person needs who stands before an empty machine
+	Kit   Sheet = "kit"   // 灾难恢复单: what a person needs who stands before an empty machine
 	Whole Sheet = "sheet" // 预案: who is called, what lies where, in which order it comes back
 )
 
