@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/internal/beijing"
 	"dengbei/registry/intake"
 	"dengbei/registry/restored"
 )
@@ -27,8 +28,8 @@ type zipFormat struct {
 }
 
 func (z *zipFormat) create(name string, it *Item) (_ string, err error) {
-	name = z.place(name)
-	z.Writer, err = z.file.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, Modified: cmp.Or(it.ModifiedAt, time.Now())})
+	name, modified := z.place(name), cmp.Or(it.ModifiedAt, time.Now()).In(beijing.Zone) // Windows shows it as it is written
+	z.Writer, err = z.file.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, Modified: modified})
 	return name, err
 }
 
