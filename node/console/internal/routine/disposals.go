@@ -279,6 +279,7 @@ func printDisposal(r *Request) error {
 		kinds = appraisal.Kinds()
 	}
 	kinds, err = sheets(r, kinds)
+	r.page.Back = href("disposals/show", d.GetId())
 	r.page.Paper = func(w io.Writer) error { return appraisal.Render(w, papers, r.Lang, kinds...) }
 	return err
 }
