@@ -79,3 +79,24 @@ func TestRefusedDecisionKeepsWhatWasTyped(t *testing.T) {
 		}
 	}
 }
+
+func TestEachRoleHasItsOwnStep(t *testing.T) {
+	report := &fournature.Report{Items: []fournature.ItemResult{{ID: "X-2", Result: fournature.Open}}}
+	for _, tt := range []struct{ role, state, want, not string }{
+		{"registrant", "received", "Submitted. The receipt number is", `id="decide"`},
+		{"registrant", "inspected", "you need do nothing", `id="decide"`},
+		{"registrant", "returned", "hand-in?corrects=", "Submitted."},
+		{"custodian", "inspected", `class="main" name="result" value="pass"`, `name="verdict"`},
+		{"registrar", "inspected", `class="main" name="verdict" value="accept"`, "Submitted."},
+		{"supervisor", "inspected", "a registrar decides", `id="decide"`},
+	} {
+		v, w := visitWith(url.Values{})
+		c := &console{me: &nodepb.MeReply{Role: tt.role}}
+		p := submissionPage{Submission: &nodepb.Submission{Id: strings.Repeat("ab", 32), State: tt.state}, Report: report}
+		c.render(v, http.StatusOK, "progress", p)
+		c.render(v, http.StatusOK, "checks", p)
+		if page := w.Body.String(); !strings.Contains(page, tt.want) || strings.Contains(page, tt.not) {
+			t.Errorf("%s, %s: want %s and no %s in\n%s", tt.role, tt.state, tt.want, tt.not, page)
+		}
+	}
+}
