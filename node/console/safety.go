@@ -53,6 +53,19 @@ func lacks(r *nodepb.RepositorySafety) []int {
 		max(int(r.GetWanted())+1-int(r.GetCounted()), 0), len(r.GetShortfalls()), -int(r.GetCounted())}
 }
 
+// copiesOfDelivery divides the copies at other centres as the page of its first record does. All its records are in one backup.
+func (c *console) copiesOfDelivery(v *visit, s *nodepb.Submission) (remote, others uint32) {
+	if s.GetOffsiteCopies() == 0 || len(s.GetNumbers()) == 0 {
+		return 0, 0
+	}
+	for _, x := range want(c.gather(v), "Records/Show", c.Records.Show, &nodepb.ShowRecordRequest{Number: s.GetNumbers()[0]}).GetCopies() {
+		if standing := x.GetStanding(); standing != nil && !x.GetOwner() && standing.GetObstacle() == "" && len(standing.GetNear()) == 0 {
+			remote++
+		}
+	}
+	return remote, max(s.GetOffsiteCopies(), remote) - remote
+}
+
 // figure is a big number with its caption.
 type figure struct {
 	Value, Key string

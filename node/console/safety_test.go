@@ -89,6 +89,17 @@ func TestOneSentenceSaysWhyACopyDoesNotCount(t *testing.T) {
 	}
 }
 
+func TestADeliveryCountsOnlyRemoteCopiesAsSuch(t *testing.T) {
+	n, id := newFakeNode(identity.Registrar), strings.Repeat("a", 64)
+	n.replies["Submissions/Show"] = &nodepb.Submission{Id: id, State: "registered", Published: true, Numbers: []string{formRecord}, OffsiteCopies: 2}
+	near := &nodepb.CopyStanding{Near: []string{"same_city"}}
+	record := n.replies["Records/Show"].(*nodepb.Record)
+	record.Copies = []*nodepb.Copy{{Owner: true, Standing: &nodepb.CopyStanding{}}, {Standing: near}, {Standing: near}}
+	n.wantPage(t, "submissions/"+id, []string{`<li aria-current="step">异地副本<small>还没有；其他中心另有 2 份`}, nil)
+	record.Copies[1].Standing = &nodepb.CopyStanding{}
+	n.wantPage(t, "submissions/"+id, []string{`<li class="done">异地副本<small>1 份；其他中心另有 1 份`}, nil)
+}
+
 func TestAnEmptyCentreShowsNoFiguresOfCopies(t *testing.T) {
 	n := nodeWithANearCopy(identity.Custodian)
 	n.replies["Operation/Safety"] = &nodepb.SafetyReply{Escrow: "none", Outlook: &nodepb.RepositorySafety{
