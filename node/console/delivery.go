@@ -13,12 +13,13 @@ import (
 // submissionPage is the one page of a delivery, for its unit and for all officers.
 type submissionPage struct {
 	*nodepb.Submission
-	Report    *fournature.Report // nil before the inspection, or if it is not for the person
-	List      *fileList
-	Questions questionsPage
-	Offer     *nodepb.PutStatementRequest // the standing statement that the form offers, if a check lacks one
-	Problem   formProblem
-	Live      bool
+	Report         *fournature.Report // nil before the inspection, or if it is not for the person
+	List           *fileList
+	Questions      questionsPage
+	Offer          *nodepb.PutStatementRequest // the standing statement that the form offers, if a check lacks one
+	Problem        formProblem
+	Live           bool
+	Remote, Others uint32 // copies at other centres that count as remote ones, and that do not
 }
 
 // formProblem is why a form was refused. The form is shown again as it was typed.
@@ -48,6 +49,7 @@ func (c *console) showSubmission(v *visit, code int, problem formProblem) error 
 			return err
 		}
 	}
+	p.Remote, p.Others = c.copiesOfDelivery(v, s)
 	hasForm := p.Waits() && c.may("Submissions/Confirm")
 	if hasForm && len(p.Statable()) > 0 && c.may("Statements/Put") {
 		if p.Offer, err = c.offer(v, p.Statable()); err != nil {
@@ -102,7 +104,7 @@ func (p submissionPage) reached() int {
 		return stepRegistration
 	case !p.GetPublished():
 		return stepCertificate
-	case p.GetOffsiteCopies() == 0:
+	case p.Remote == 0:
 		return stepCopies
 	}
 	return stepsDone

@@ -85,7 +85,7 @@ func (n *fakeNode) serve(r *http.Request) *httptest.ResponseRecorder {
 		Purges: nodepb.NewPurgesClient(n), Settings: nodepb.NewSettingsClient(n), Reinstatement: nodepb.NewReinstatementClient(n),
 		Backups: nodepb.NewBackupsClient(n), Setup: nodepb.NewSetupClient(n), ShareFiles: nodepb.NewShareFilesClient(n),
 		Operation: nodepb.NewOperationClient(n), Volumes: nodepb.NewVolumesClient(n), Transport: nodepb.NewTransportClient(n),
-		OfflineSets: nodepb.NewOfflineSetsClient(n),
+		OfflineSets: nodepb.NewOfflineSetsClient(n), Submissions: nodepb.NewSubmissionsClient(n), Viewer: nodepb.NewViewerClient(n),
 	}
 	w := httptest.NewRecorder()
 	New(client, "/").ServeHTTP(w, r)
