@@ -37,7 +37,8 @@ func (c *console) withReviews(v *visit, entries []inboxEntry) []inboxEntry {
 	referred := slices.DeleteFunc(c.referred(v), func(e inboxEntry) bool { return !e.Decides })
 	for i, e := range entries {
 		if j := slices.IndexFunc(referred, func(r inboxEntry) bool { return e.Kind == "duty" && r.Centre == e.Centre }); j >= 0 {
-			entries[i], referred = referred[j], slices.Delete(referred, j, j+1)
+			entries[i] = referred[j]
+			referred = slices.Delete(referred, j, j+1)
 		} else if e.Kind != "review" {
 			continue
 		} else if r := find(listed(), func(r *nodepb.Review) bool { return r.GetId() == e.id }); r != nil {
