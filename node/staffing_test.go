@@ -200,7 +200,7 @@ func TestANewColleagueNeedsTheLinkAndTheCode(t *testing.T) {
 	zhao.enrol(http.StatusForbidden, secret, "")
 	zhao.enrol(http.StatusForbidden, secret, replaced)
 	zhao.enrol(http.StatusSeeOther, secret, " "+strings.ReplaceAll(code, "-", "　"))
-	zhao.wantText(zhao.visit(http.StatusOK, ""), "登记员、保管员", `href="/decision"`, `href="/inspection"`)
+	zhao.wantText(zhao.visit(http.StatusOK, ""), "登记员、保管员", `href="/submissions"`, `href="/uses"`)
 	zhao.visit(http.StatusNotFound, "enrol/"+secret)
 }
 
