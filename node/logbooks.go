@@ -253,7 +253,7 @@ type logbooksService struct {
 }
 
 // List tells an auditor of the logbooks of his centre that are here, also of those of earlier enrolments.
-func (s logbooksService) List(ctx context.Context, _ *nodepb.ListLogbooksRequest) (*nodepb.ListLogbooksReply, error) {
+func (s logbooksService) List(ctx context.Context, req *nodepb.ListLogbooksRequest) (*nodepb.ListLogbooksReply, error) {
 	members, err := wiring.MemberIDs(s.n.ledger.State())
 	if err != nil {
 		return nil, err
@@ -261,11 +261,11 @@ func (s logbooksService) List(ctx context.Context, _ *nodepb.ListLogbooksRequest
 	return s.n.listLogbooks(func(id string) bool {
 		code, _, err := registry.ParseServerID(id)
 		return err == nil && code == rpc.CallerOf(ctx).Subject.Code
-	}, members)
+	}, members, req.GetAbout())
 }
 
 // listLogbooks describes the wanted logbooks that are here, with those of the members that hold a copy.
-func (n *Node) listLogbooks(wanted func(serverID string) bool, members []string) (*nodepb.ListLogbooksReply, error) {
+func (n *Node) listLogbooks(wanted func(serverID string) bool, members []string, about string) (*nodepb.ListLogbooksReply, error) {
 	entries, err := os.ReadDir(n.cfg.Path("logbooks"))
 	if err != nil {
 		return nil, fmt.Errorf("logbooks: %w", err)
@@ -299,7 +299,7 @@ func (n *Node) listLogbooks(wanted func(serverID string) bool, members []string)
 	slices.SortFunc(reply.Logbooks, func(a, b *nodepb.Logbook) int { // the serial has no leading zeros
 		return cmp.Or(cmp.Compare(len(a.GetServerId()), len(b.GetServerId())), cmp.Compare(a.GetServerId(), b.GetServerId()))
 	})
-	return reply, nil
+	return reply, n.addTrail(reply, about)
 }
 
 // Read sends a logbook: to an auditor one of his own centre, to a centre this node's own, of which it keeps a copy, or the copy of its own.

@@ -18,11 +18,11 @@ type lowerLogbooksService struct {
 }
 
 // List names no other holders, for she reads nowhere else.
-func (s lowerLogbooksService) List(ctx context.Context, _ *nodepb.ListLogbooksRequest) (*nodepb.ListLogbooksReply, error) {
+func (s lowerLogbooksService) List(ctx context.Context, req *nodepb.ListLogbooksRequest) (*nodepb.ListLogbooksReply, error) {
 	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
-	return s.n.listLogbooks(func(id string) bool { return s.n.services.Superior.Audits(rpc.CallerOf(ctx).Subject, id) }, nil)
+	return s.n.listLogbooks(func(id string) bool { return s.n.services.Superior.Audits(rpc.CallerOf(ctx).Subject, id) }, nil, req.GetAbout())
 }
 
 // Read implements [nodepb.LowerLogbooksServer].

@@ -25,7 +25,11 @@ func (n *Node) namesFor(caller identity.Subject, ids []string) map[string]string
 		if _, centre, _ := strings.Cut(id, "@"); centre != "" && centre != n.cfg.Centre && !caller.Officer() {
 			continue
 		}
-		if name := n.nameOf(id); name != "" {
+		name := n.nameOf(id)
+		if name == "" && caller.Has(identity.Auditor) && caller.Code == n.cfg.Centre { // the audit log names requests by their IDs
+			name = n.services.Retrieval.Requested(id)
+		}
+		if name != "" {
 			names[id] = name
 		}
 	}
