@@ -38,6 +38,7 @@ func TestEveryTwoOfficerMethodHasAPrecondition(t *testing.T) {
 type officers struct {
 	*testCentre
 	operator, security, registrar *rpc.Client
+	dial                          func(account string, role identity.Role) *rpc.Client
 }
 
 func (c *testCentre) officers(t *testing.T) officers {
@@ -49,15 +50,15 @@ func (c *testCentre) officers(t *testing.T) officers {
 	c.registerServices(server)
 	go func() { _ = server.Serve(inside) }() // it ends with the server
 	t.Cleanup(server.Stop)
-	dial := func(role identity.Role) *rpc.Client {
-		client, err := inside.Dial(rpc.CallerOf(c.Caller(t, string(role), role)), "127.0.0.1:1", "", nil)
+	dial := func(account string, role identity.Role) *rpc.Client {
+		client, err := inside.Dial(rpc.CallerOf(c.Caller(t, account, role)), "127.0.0.1:1", "", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { client.Close() })
 		return client
 	}
-	return officers{c, dial(identity.Operator), dial(identity.Security), dial(identity.Registrar)}
+	return officers{c, dial("operator", identity.Operator), dial("security", identity.Security), dial("registrar", identity.Registrar), dial}
 }
 
 // restart reads the reviews from the disk, as a node does that was killed.

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"io"
@@ -9,10 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/types/descriptorpb"
-
-	"dengbei/node/access"
-	"dengbei/node/internal/declaration"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -22,10 +17,13 @@ import (
 type auditPage struct {
 	Books      []*nodepb.Logbook
 	Book       *nodepb.Logbook
-	Entries    []logbook.Entry // the newest first
-	From, Last uint64          // what was looked through
-	Earlier    uint64          // the last entry of the next page; 0 if there is none
+	Rows       []auditRow // the newest first
+	From, Last uint64     // what was looked through
+	Earlier    uint64     // the last entry of the next page; 0 if there is none
+	Loads      int        // page loads that match a search, and are not shown
 	Unreadable int
+	Incomplete bool            // the node may not know all that belongs to a number
+	BadDay     map[string]bool // by field
 	Verdict    *auditVerdict
 	Alarms     []lowerAlarms
 }
@@ -35,56 +33,73 @@ type auditVerdict struct {
 	Findings         []logbook.Finding
 }
 
-// auditFilter selects entries.
-type auditFilter struct {
-	text           string
-	refused, loads bool
-	since, until   int64 // 0: open
-}
-
-// searchedEntries is how many entries one page looks through, unless days are given.
-const searchedEntries = 20000
-
 func (c *console) audit(v *visit) error {
-	g, p := c.gather(v), auditPage{Alarms: c.lowerAlarms(v)}
+	g, p, s := c.gather(v), auditPage{Alarms: c.lowerAlarms(v)}, newAuditSearch(c, v)
+	list := func(call method[nodepb.ListLogbooksRequest, nodepb.ListLogbooksReply]) {
+		reply := need(g, call, &nodepb.ListLogbooksRequest{About: s.number})
+		p.Books, p.Incomplete = append(p.Books, reply.GetLogbooks()...), p.Incomplete || reply.GetTrail().GetIncomplete()
+		s.follow(reply.GetTrail())
+	}
 	if c.hasDuty("audit") {
-		p.Books = need(g, c.LowerLogbooks.List, nil).GetLogbooks()
+		list(c.LowerLogbooks.List)
 	}
 	if !c.hasDuty("audit") || c.may("Logbooks/List") {
-		p.Books = append(p.Books, need(g, c.Logbooks.List, nil).GetLogbooks()...)
+		list(c.Logbooks.List)
 	}
 	for _, b := range p.Books {
 		if id := b.GetServerId(); b.GetEntries() > 0 && id == cmp.Or(v.value("book"), id) && strings.HasPrefix(id, v.value("centre")) {
 			p.Book = b
 		}
 	}
-	err := g.err
-	if p.Book == nil || err != nil {
-		return c.show(v, "audit", p, err)
+	since, badSince := v.startOfDay("since")
+	until, badUntil := v.endOfDay("until")
+	p.BadDay = map[string]bool{"since": badSince != nil, "until": badUntil != nil}
+	if p.Book == nil || g.err != nil || badSince != nil || badUntil != nil {
+		return c.show(v, "audit", p, g.err)
 	}
-	last, err1 := v.number("last")
-	since, err2 := v.startOfDay("since")
-	until, err3 := v.endOfDay("until")
-	if err := cmp.Or(err1, err2, err3); err != nil {
+	s.book = p.Book
+	first, last, err := s.within(since, until)
+	if err != nil {
 		return err
 	}
-	f := auditFilter{v.value("text"), v.value("refused") != "", v.value("loads") != "", since, until}
-	req := &nodepb.ReadLogbookRequest{ServerId: p.Book.GetServerId(), SinceMillis: since, Last: min(cmp.Or(last, p.Book.GetEntries()), p.Book.GetEntries())}
 	switch v.value("do") {
 	case "export":
-		return c.exportAudit(v, req, f)
+		return c.exportAudit(v, s, first, last)
 	case "verify":
 		if p.Verdict, err = c.verifyAudit(v, p.Book); err != nil {
 			return err
 		}
 	}
-	if since == 0 && until == 0 {
-		req.After = max(req.GetLast(), searchedEntries) - searchedEntries
+	return c.show(v, "audit", &p, p.fill(s, first, last))
+}
+
+// fill reads backwards from the entry last, until the page is full or [searchedBlocks] were read.
+func (p *auditPage) fill(s *auditSearch, first, last uint64) error {
+	p.From, p.Last = last+1, last
+	ended := map[uint64]bool{}
+	for blocks := 0; blocks < searchedBlocks && p.From > first && len(p.Rows) < shownRows; blocks++ {
+		from := max(first, p.From-min(p.From, s.blockSize()))
+		rows, err := s.block(from, p.From-1)
+		if err != nil {
+			return err
+		}
+		p.From = from
+		for _, r := range slices.Backward(rows) {
+			if ended[r.Begun] = true; ended[r.Number] && !s.loads { // its end stands for both
+				continue
+			}
+			if r.hidden {
+				p.Loads++
+			} else if p.Rows = append(p.Rows, r); len(p.Rows) == shownRows {
+				p.From = r.Number
+				break
+			}
+		}
 	}
-	p.Earlier = req.GetAfter()
-	err = c.auditLines(v, req, func(line []byte) error { p.take(line, f); return nil })
-	slices.Reverse(p.Entries)
-	return c.show(v, "audit", p, err)
+	if p.Unreadable = s.unreadable; p.From > first {
+		p.Earlier = p.From - 1
+	}
+	return nil
 }
 
 func (c *console) auditLines(v *visit, req *nodepb.ReadLogbookRequest, take func(line []byte) error) error {
@@ -99,61 +114,35 @@ func (c *console) auditLines(v *visit, req *nodepb.ReadLogbookRequest, take func
 	defer stop()
 	for err == nil {
 		var line []byte
-		if line, err = next(); errors.Is(err, io.EOF) {
-			return nil
-		} else if err == nil {
+		if line, err = next(); err == nil {
 			err = take(line)
 		}
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
 	}
 	return err
 }
 
-// take keeps the newest entries that match.
-func (p *auditPage) take(line []byte, f auditFilter) {
-	e, err := logbook.Parse(bytes.TrimSpace(line))
-	if err != nil {
-		p.Unreadable++
-		return
-	}
-	if p.From, p.Last = cmp.Or(p.From, e.Number), e.Number; !f.matches(e) {
-		return
-	}
-	e.Action = strings.TrimPrefix(e.Action, "dengbei.node.v1.")
-	if p.Entries = append(p.Entries, e); len(p.Entries) > shownRows {
-		p.Earlier, p.From, p.Entries = p.Entries[0].Number, p.Entries[0].Number+1, p.Entries[1:]
-	}
-}
-
-func (f auditFilter) matches(e logbook.Entry) bool {
-	at := e.Time().UnixMilli()
-	return at >= f.since && (f.until == 0 || at <= f.until) && (!f.refused || e.Outcome == logbook.Refused) && (f.loads || f.text != "" || !isPageLoad(e)) &&
-		strings.Contains(e.Actor+" "+e.Action+" "+e.Object+" "+e.Address+" "+e.Via, f.text)
-}
-
-// isPageLoad reports whether an entry is of a read that gave out no content, or a count of routine calls.
-func isPageLoad(e logbook.Entry) bool {
-	if e.Outcome == logbook.Refused {
-		return false
-	}
-	method := access.Descriptor("/" + e.Action)
-	if method == nil {
-		return strings.HasPrefix(e.Action, "web") && !strings.HasPrefix(e.Action, "web POST /verify")
-	}
-	options, _ := method.Options().(*descriptorpb.MethodOptions)
-	return options.GetIdempotencyLevel() == descriptorpb.MethodOptions_NO_SIDE_EFFECTS || declaration.Of("/"+e.Action).GetAudit() == nodepb.MethodRule_COUNT
-}
-
 // exportAudit breaks off at a line that cannot be read, so that no file hides it.
-func (c *console) exportAudit(v *visit, req *nodepb.ReadLogbookRequest, f auditFilter) error {
-	v.attach("audit-"+req.GetServerId()+".csv", "text/csv")
-	err := sheet.WriteAuditLog(v, func(row func(logbook.Entry, []byte) error) error {
-		return c.auditLines(v, req, func(line []byte) error {
-			e, err := logbook.Parse(bytes.TrimSpace(line))
-			if err != nil || !f.matches(e) {
+func (c *console) exportAudit(v *visit, s *auditSearch, first, last uint64) error {
+	v.attach("audit-"+s.book.GetServerId()+".csv", "text/csv")
+	err := sheet.WriteAuditLog(v, func(write func(logbook.Entry, []byte) error) error {
+		for ; first <= last; first += s.blockSize() {
+			rows, err := s.block(first, min(last, first+s.blockSize()-1))
+			if err == nil && s.unreadable > 0 {
+				err = logbook.ErrMalformed
+			}
+			for i := 0; err == nil && i < len(rows); i++ {
+				if !rows[i].hidden {
+					err = write(rows[i].translated(v.l), nil)
+				}
+			}
+			if err != nil {
 				return err
 			}
-			return row(e, line)
-		})
+		}
+		return nil
 	})
 	if err != nil {
 		panic(http.ErrAbortHandler)

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/registry/certificate"
 )
@@ -62,7 +61,7 @@ func (c *console) name(v *visit, id string) string {
 	if m := accountID.FindStringSubmatch(id); m != nil {
 		return c.person(v, m[1], m[2])
 	}
-	if m := repositoryID.FindStringSubmatch(id); m != nil && !recordNumber.MatchString(id) && !centreID.MatchString(m[2]) {
+	if m := repositoryID.FindStringSubmatch(id); m != nil && !recordNumber.MatchString(recordOf(id)) && !centreID.MatchString(m[2]) {
 		name := v.l.text("name.repository", cmp.Or(c.divisions(v).Name(m[1]), m[1]), v.l.word("class", m[2]), m[3])
 		if m[4] != "" {
 			return v.l.text("name.series_repository", name, m[4])
@@ -110,19 +109,6 @@ func (c *console) centres(v *visit, codes []string) string {
 		all[i] = c.name(v, code)
 	}
 	return strings.Join(all, " / ")
-}
-
-// subject returns the name or number of what an entry of the audit log is about, if it has one. node is the log's server ID.
-func (c *console) subject(v *visit, object, node string) string {
-	id, _, _ := strings.Cut(object, " ")
-	if name := c.name(v, id); name != id || recordNumber.MatchString(id) {
-		return name
-	}
-	if !identity.ValidAccount(id) || hexID.MatchString(id) {
-		return ""
-	}
-	centre, _, _ := strings.Cut(node, "-")
-	return certificate.Printable(c.lookUp(v, id+"@"+centre))
 }
 
 // authority returns the name in which a centre issues a report.

@@ -1,0 +1,137 @@
+package console
+
+import (
+	"cmp"
+	"embed"
+	"io/fs"
+	"regexp"
+	"strings"
+
+	"dengbei/node/identity"
+	"dengbei/node/logbook"
+	"dengbei/node/rpc"
+	"dengbei/registry/certificate"
+	"dengbei/registry/intake"
+	"dengbei/registry/locale"
+)
+
+//go:embed actions
+var actionFiles embed.FS
+
+// actionCatalogue names what the audit log records, by language and [actionKey]. A review's label would not do: it names the case that
+// needs a second officer, such as a restore without a request.
+var actionCatalogue = func() func() map[string]map[string]string {
+	files, _ := fs.Sub(actionFiles, "actions") // the name is valid
+	return locale.Embedded(files)
+}()
+
+// actionKey is "Service/Method", or another action with its reason where that says what was done.
+func actionKey(e logbook.Entry) string {
+	switch withReason := e.Action + " " + e.Reason; {
+	case strings.HasPrefix(e.Action, "web POST /verify"):
+		return "web POST /verify"
+	case strings.HasPrefix(e.Action, "web"):
+		return "web"
+	case actionCatalogue()["en"][withReason] != "":
+		return withReason
+	}
+	return e.Action[strings.LastIndexByte(e.Action, '.')+1:]
+}
+
+// actionNames returns an entry's action in every language, for a search.
+func actionNames(e logbook.Entry) string {
+	key := actionKey(e)
+	return folded(e.Action + "\n" + actionCatalogue()[certificate.DefaultLanguage][key] + "\n" + actionCatalogue()["en"][key])
+}
+
+// auditRow is an entry in the reader's language.
+type auditRow struct {
+	logbook.Entry
+	Who, What, About string
+	Record           string // the number that About begins with, if it does
+	Result, Mood     string
+	Approver         string
+	hidden           bool
+}
+
+func (c *console) auditRow(v *visit, e logbook.Entry) auditRow {
+	r := auditRow{Entry: e, Who: c.name(v, e.Actor), What: cmp.Or(actionCatalogue()[v.l.lang][actionKey(e)], certificate.Printable(e.Action))}
+	if e.Actor == "" && e.Address == "" && actionKey(e) != "web" {
+		r.Who = v.l.text("name.system")
+	} else if e.Actor == "" {
+		r.Who = v.l.text("name.strangers")
+	}
+	r.About, r.Record = c.subject(v, e)
+	outcome := string(e.Outcome)
+	if e.Reason == "REVIEW" || e.Reason == "STORED_RESULT" && e.Outcome == logbook.Done {
+		outcome = strings.ToLower(e.Reason)
+	}
+	r.Result = v.l.word("outcome", outcome)
+	r.Mood = map[string]string{"done": "good", "failed": "bad", "refused": "bad", "review": "look", "begun": "info"}[outcome]
+	if account, ok := strings.CutPrefix(e.Reason, "APPROVED_BY "); ok {
+		r.Approver = v.l.text("audit.approver", c.name(v, account))
+	}
+	return r
+}
+
+var (
+	viewedPage      = regexp.MustCompile(` page (\d+)(?: use \w+)?(?: item (\S+))?$`)
+	aboutSubmission = regexp.MustCompile(`^(Submissions/.*|Viewer/.*|receipt|accepted|turned-down|classified|view)$`)
+)
+
+// subject returns the name of what an entry is about, if it has one, and the number that finds more about it.
+func (c *console) subject(v *visit, e logbook.Entry) (text, number string) {
+	id, _, _ := strings.Cut(e.Object, " ")
+	page := ""
+	if m := viewedPage.FindStringSubmatch(e.Object); m != nil {
+		id, page = cmp.Or(m[2], id), " · "+v.l.text("audit.page", m[1])
+	}
+	if hexID.MatchString(id) && len(id) == 32 { // the node names what an access request or a transfer is for
+		first, _, several := strings.Cut(c.lookUp(v, id), " ")
+		if id = cmp.Or(first, id); several {
+			page = " …"
+		}
+	}
+	switch centre, _, _ := strings.Cut(e.Node, "-"); {
+	case recordNumber.MatchString(id):
+		return id + page, id
+	case recordNumber.MatchString(recordOf(id)):
+		return v.l.text("audit.item", id) + page, id
+	case hexID.MatchString(id) && aboutSubmission.MatchString(actionKey(e)) && actionKey(e) != "Submissions/Submit": // which has another digest
+		return v.l.text("audit.submission", intake.ReceiptNumber(id)) + page, intake.ReceiptNumber(id)
+	case hexID.MatchString(id):
+		return "", ""
+	case c.name(v, id) != id:
+		return c.name(v, id), ""
+	case identity.ValidAccount(id):
+		if name := c.person(v, id, centre); !strings.Contains(name, id) {
+			return name, ""
+		}
+	}
+	return "", ""
+}
+
+func (r auditRow) searchable() string {
+	cells := []string{actionNames(r.Entry), r.Who, r.About, r.Result, r.Approver, r.Actor, r.Object, r.Address, r.Via, r.Reason}
+	return folded(strings.Join(cells, "\n"))
+}
+
+// translated returns the entry with words in place of codes, for a spreadsheet. Identifiers follow their names.
+func (r auditRow) translated(l *language) logbook.Entry {
+	named := func(name, id string) string {
+		if name == "" || strings.Contains(name, id) {
+			return cmp.Or(name, id)
+		}
+		return name + " (" + id + ")"
+	}
+	e := r.Entry
+	e.Action, e.Outcome, e.Actor, e.Object, e.Roles = r.What, logbook.Outcome(r.Result), named(r.Who, r.Actor), named(r.About, r.Object), nil
+	for _, role := range r.Roles {
+		e.Roles = append(e.Roles, l.word("role", role))
+	}
+	if l.lang == certificate.DefaultLanguage {
+		e.Reason = named(rpc.Explain(r.Reason), r.Reason)
+	}
+	e.Reason = cmp.Or(r.Approver, e.Reason)
+	return e
+}
