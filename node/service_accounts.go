@@ -150,7 +150,7 @@ func (s accountsService) view(a account.Account) *nodepb.Account {
 	v := &nodepb.Account{
 		Name: a.Name, Role: string(a.Role), Limits: rpc.LimitsMessage(a.Limits), Key: a.Key, State: "active", FullName: a.FullName,
 		AddedAtMillis: call.MillisOf(a.Added), SignedInAtMillis: call.MillisOf(a.SignedIn), Issuer: a.External.Issuer, Subject: a.External.Subject,
-		Roles: access.Names(a.Roles()),
+		Roles: access.Names(a.Roles()), SeenAtMillis: call.MillisOf(s.n.accounts.LastUse(a.Name)),
 	}
 	if a.Enrolled() {
 		v.PasswordUntilMillis = a.PasswordSince.Add(s.n.cfg.Accounts.PasswordAge).UnixMilli()

@@ -2,7 +2,9 @@ package console
 
 import (
 	"net/http"
+	"slices"
 
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 )
 
@@ -11,6 +13,16 @@ type peoplePage struct {
 	Sessions []*nodepb.Session
 	Me       string
 	Small    *nodepb.StaffingReply // nil under full separation
+}
+
+// Limitable reports whether the node takes limits for an account: an administrator's can have none.
+func (peoplePage) Limitable(a *nodepb.Account) bool {
+	return !slices.ContainsFunc(append([]string{a.GetRole()}, a.GetRoles()...), func(r string) bool { return identity.Role(r).Administers() })
+}
+
+// Mood is the colour of the badge for an account's state.
+func (peoplePage) Mood(state string) string {
+	return map[string]string{"active": "good", "new": "look", "unused": "look", "locked": "bad", "suspended": "bad"}[state]
 }
 
 func (c *console) people(v *visit) error {
