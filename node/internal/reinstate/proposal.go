@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"go.yaml.in/yaml/v3"
+
 	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/settings"
@@ -42,6 +44,13 @@ func find(all []proposal, id string) (proposal, bool) {
 		return all[i], true
 	}
 	return proposal{}, false
+}
+
+// FormerAuthority returns the name in which the lost node issued certificates, while that is proposed.
+func (s *Service) FormerAuthority() (name string) {
+	p, _ := find(s.current().Proposals, string(settings.Setting)+":authority_name")
+	_ = yaml.Unmarshal([]byte(p.Value), &name) // what is no text is no name
+	return name
 }
 
 func (s *Service) officers() (all []proposal) {

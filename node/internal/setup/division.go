@@ -65,7 +65,7 @@ func (p *plan) locate() error {
 }
 
 // proposeNames gives the institutions that were left unnamed their usual names, which the recovery sheet has compared with the seals. A
-// district's follow its city's, for many cities have one of the same name. A lost centre's names are in its papers, and are not guessed.
+// district's follow its city's, for many cities have one of the same name. A lost centre's come back with it, and are not guessed.
 func (p *plan) proposeNames() {
 	d, err := areacode.Country().Of(p.Code)
 	if err != nil || p.Form.Way == wayRecover || p.Form.Unlisted != (unlisted{}) {

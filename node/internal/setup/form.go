@@ -60,7 +60,7 @@ func blankForm(dir, host string, webPort int) form {
 	if peer < 1024 {
 		peer = 7400
 	}
-	return form{Storage: dir, Host: host, PeerPort: strconv.Itoa(peer), GossipPort: strconv.Itoa(peer + 1), Officers: proposal(fewestPeople)}
+	return form{Storage: dir, Host: host, PeerPort: strconv.Itoa(peer), GossipPort: strconv.Itoa(peer + 1)}
 }
 
 func textOf(values url.Values, name string) string {
@@ -77,6 +77,9 @@ func readForm(w way, values url.Values) form {
 		Unlisted: unlisted{Code: ascii("code"), Name: text("name"), City: ascii("parent"), CityName: text("parent_name")},
 		Officers: readOfficers(values), Distinct: values.Has("distinct"), PublicURL: strings.ToLower(ascii("public_url")),
 		Superior: w != wayFound && text("third") == "superior", Keeper: text("keeper"),
+	}
+	if w == wayRecover && !values.Has("name0") { // they are asked for once the registry names the share holders
+		f.Officers = nil
 	}
 	if f.PublicURL != "" && !strings.Contains(f.PublicURL, "://") {
 		f.PublicURL = "https://" + f.PublicURL
@@ -103,10 +106,12 @@ func (f form) plan(dir string, listen *net.TCPAddr, used string) (plan, error) {
 		return p, err
 	}
 	p.proposeNames()
-	if f := p.Form; f.Authority == "" || f.Archive == "" || !account.ValidFullName(f.Authority) || !account.ValidFullName(f.Archive) {
-		return p, &problem{Key: "problem.names"}
+	for _, name := range []string{p.Form.Authority, p.Form.Archive} {
+		if name == "" && f.Way != wayRecover || !account.ValidFullName(name) {
+			return p, &problem{Key: "problem.names"}
+		}
 	}
-	if err := f.checkOfficers(); err != nil {
+	if err := f.checkOfficers(); err != nil && (f.Way != wayRecover || f.Officers != nil) {
 		return p, err
 	}
 	if f.PublicURL != "" && !config.ValidPublicURL(f.PublicURL) {

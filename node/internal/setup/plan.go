@@ -102,8 +102,8 @@ func (p plan) carryOut(ctx context.Context, dir string) error {
 	if err := removeInitialCredentials(c); err != nil {
 		return err
 	}
-	begun := progress{Archive: p.Form.Archive, Officers: p.Form.named(), Keeper: p.Form.Keeper}
-	begun.Superior = p.Form.Superior && len(begun.Officers) == fewestPeople
+	begun := progress{Archive: p.Form.Archive}
+	begun.staff(p.Form)
 	if err := progressFile(c).Save(begun); err != nil {
 		return err
 	}

@@ -54,6 +54,12 @@ type recovered struct {
 	Details  []string `json:"details,omitempty"` // of the first of them
 }
 
+// staff takes the officers from a form. A lost centre has none until its holders are confirmed.
+func (p *progress) staff(f form) {
+	p.Officers, p.Keeper = f.named(), f.Keeper
+	p.Superior = f.Superior && len(p.Officers) == fewestPeople
+}
+
 func (p *progress) recovering() bool { return p.Lost && p.Recovered == nil }
 
 // officer returns nil for an account that was not named in the form.

@@ -51,6 +51,8 @@ type Config struct {
 	Audit    func(logbook.Entry) error
 	Rename   func(context.Context, *nodepb.InstitutionNames) error
 	Notifies func() bool // somebody is told of alarms
+
+	FormerAuthority func() string // the name that a recovery has found in the settings, if any
 }
 
 // Service finishes a set-up on the running node. It is safe for concurrent use.
@@ -198,12 +200,16 @@ func (s *Service) advance(ctx context.Context) (time.Duration, error) {
 	if !p.Examined {
 		return soon, s.examine(ctx)
 	}
+	if len(p.Officers) == 0 {
+		return soon, nil
+	}
 	if p.recovering() {
 		if err := s.recoverCentre(ctx); err != nil {
 			return afterRecovery, err
 		}
 		return soon, nil
 	}
+	s.restoreNames(ctx, p)
 	if err := s.registerArchive(ctx, p.Archive); err != nil {
 		return afterFailure, fmt.Errorf("register the archive as a unit: %w", err)
 	}
@@ -268,6 +274,8 @@ func (s *Service) registerArchive(ctx context.Context, name string) error {
 	id := s.c.Node.Centre + "/" + archiveUnit
 	if _, err := s.c.Ledger.State().Unit(id); !errors.Is(err, registry.ErrNotFound) {
 		return err
+	} else if name == "" { // the recovery sheet asks for it
+		return nil
 	}
 	if err := s.note("UNIT", id); err != nil {
 		return err

@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -24,6 +23,8 @@ func (s *Service) Pages() http.Handler {
 	pages.HandleFunc("GET "+prefix+"sheet", func(w http.ResponseWriter, r *http.Request) { s.show(w, r, http.StatusOK, "sheet") })
 	pages.HandleFunc("POST "+prefix+"sheet", s.confirm)
 	pages.HandleFunc("POST "+prefix+"names", s.correctNames)
+	pages.HandleFunc("GET "+prefix+"officers", s.askOfficers)
+	pages.HandleFunc("POST "+prefix+"officers", s.askOfficers)
 	pages.HandleFunc("POST "+prefix+"third", s.chooseThird)
 	pages.Handle("GET "+prefix+"setup.js", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, files, "pages/setup.js") }))
 	pages.Handle(prefix+"{form}", http.RedirectHandler(prefix, http.StatusSeeOther)) // a window that still shows the form
@@ -41,7 +42,7 @@ func (s *Service) Pages() http.Handler {
 type statusPage struct {
 	Centre, Code, Authority, Archive string
 	Network, Origin, CAFingerprint   string
-	HoldsCA                          bool
+	HoldsCA, Unnamed                 bool
 	Node                             config.Config
 	Day                              string
 	Shares, Threshold                int
@@ -98,8 +99,8 @@ func (s *Service) show(w http.ResponseWriter, r *http.Request, status int, name 
 		return
 	}
 	page := statusPage{
-		Centre: s.c.Ledger.State().Divisions().FullName(s.c.Node.Centre), Code: s.c.Node.Centre, Authority: s.c.Node.Current().AuthorityName,
-		Archive: cmp.Or(s.c.Info.ArchiveName(), p.Archive), Network: s.c.Network.GetNetwork(),
+		Centre: s.c.Ledger.State().Divisions().FullName(s.c.Node.Centre), Code: s.c.Node.Centre, Authority: s.names(p).GetAuthority(),
+		Archive: s.names(p).GetArchive(), Unnamed: s.unnamed(p), Network: s.c.Network.GetNetwork(),
 		Origin: s.c.Network.GetOrigin(), CAFingerprint: fmt.Sprintf("%x", identity.Fingerprint(s.c.Credential.Load().CA)), Node: s.c.Node.Current(),
 		HoldsCA: s.c.Cluster.CAHolder() == registry.MemberID(s.c.Network.GetMember()), Day: time.Now().In(beijing.Zone).Format(time.DateOnly),
 		Shares: len(p.holders()), Threshold: p.threshold(), Staffing: s.c.Accounts.Staffing(), SplitAgain: p.SplitAgain,
@@ -139,10 +140,7 @@ func (p statusPage) Phase() string {
 func (s *Service) correctNames(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
 	names := &nodepb.InstitutionNames{Authority: strings.TrimSpace(r.PostFormValue("authority")), Archive: strings.TrimSpace(r.PostFormValue("archive"))}
-	err := s.note("NAMES", s.c.Node.Centre)
-	if err == nil {
-		err = s.c.Rename(s.acting(r.Context()), names)
-	}
+	err := s.rename(s.acting(r.Context()), names)
 	if s.failure.Store(nil); err != nil {
 		s.failure.Store(new(err.Error()))
 	}
@@ -151,7 +149,7 @@ func (s *Service) correctNames(w http.ResponseWriter, r *http.Request) {
 
 func (s *Service) confirm(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxFormBytes)
-	if p := s.current(); r.PostFormValue("printed") == "" || p == nil || !s.complete(p) {
+	if p := s.current(); r.PostFormValue("printed") == "" || p == nil || !s.complete(p) || s.unnamed(p) {
 		s.show(w, r, http.StatusUnprocessableEntity, "sheet")
 		return
 	}

@@ -198,8 +198,8 @@ func (w *Wizard) show(out http.ResponseWriter, r *http.Request) {
 		if w.attempt != nil {
 			f = w.attempt.Form
 		}
-		if people := headcount(r.URL.Query()); people > 0 {
-			f.Officers = proposal(people)
+		if people := headcount(r.URL.Query()); people > 0 || chosen != wayRecover && f.Officers == nil {
+			f.Officers = proposal(max(people, fewestPeople))
 		}
 		f.Way = chosen
 		render(out, r, http.StatusOK, "form", w.formPage(f, nil))
