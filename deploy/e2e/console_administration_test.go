@@ -48,7 +48,7 @@ func (s *shift) administrationJobs(t *testing.T) {
 
 	b := s.as(identity.Auditor, "audit?since=2020-01-01").click("[value=verify]").until(`document.querySelector("#verdict.good")`)
 	s.look("audit-verified")
-	if got := textOf(t, b.download("[value=export]", "*.csv")); !strings.Contains(got, "Administration/AddVolume") || strings.Contains(got, "Records/Show,done") {
+	if got := textOf(t, b.download("[value=export]", "*.csv")); !strings.Contains(got, ",添加存储卷,") || strings.Contains(got, ",查看登记信息,完成,") {
 		t.Errorf("the export lacks a change, or has page loads:\n%.2000s", got)
 	}
 	s.as(identity.Auditor, "audit?until=2020-01-01").sees("没有符合条件的审计记录")

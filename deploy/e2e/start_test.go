@@ -272,15 +272,31 @@ func (w *walk) look(name string) *browser {
 }
 
 func (w *walk) fillIn(c *started) *browser {
-	w.b.fill("[name=authority]", c.name+"档案局", "[name=archive]", c.name+"档案馆", "[name=peer]", fmt.Sprint(c.ports[1]), "[name=gossip]", fmt.Sprint(c.ports[2]))
+	w.fillMachine(c).fill("[name=authority]", c.name+"档案局", "[name=archive]", c.name+"档案馆")
+	return w.fillStaff(c)
+}
+
+func (w *walk) fillMachine(c *started) *browser {
 	place := map[string][2]string{"420000": {"114.34", "30.55"}, "420100": {"114.30", "30.59"}, "429004": {"113.44", "30.33"}}[c.code]
+	return w.b.fill("[name=peer]", fmt.Sprint(c.ports[1]), "[name=gossip]", fmt.Sprint(c.ports[2]),
+		"[name=longitude]", cmp.Or(place[0], "112.90"), "[name=latitude]", cmp.Or(place[1], "30.40"))
+}
+
+func (w *walk) fillStaff(c *started) *browser {
 	for i, name := range []string{"赵明", "钱红", "孙立", "李静", "周平"}[:c.people] {
 		w.b.fill(fmt.Sprintf("[name=name%d]", i), name)
 	}
 	if c.people == 2 {
 		w.b.fill("[name=keeper]", "王芳").press("[name=third][value=" + cmp.Or(c.third, "envelope") + "]")
 	}
-	return w.b.fill("[name=longitude]", cmp.Or(place[0], "112.90"), "[name=latitude]", cmp.Or(place[1], "30.40"))
+	return w.b
+}
+
+// confirmHolders opens the form for a lost centre's officers, which has the names of its share holders.
+func (w *walk) confirmHolders(c *started) *browser {
+	w.follow("[href$=officers]").until(`document.querySelector("[name=name0]")?.value && document.querySelector("[name=name1]").value`)
+	w.follow(fmt.Sprintf("[href$='people=%d']", c.people))
+	return w.fillStaff(c)
 }
 
 func (w *walk) found(c *started) {
@@ -297,8 +313,14 @@ func (w *walk) join(c *started, way, invitation string) {
 	w.b.open(c.address).open(c.site + "/setup/?lang=" + w.b.lang)
 	w.follow("[href$=" + way + "]")
 	w.look("setup-" + way)
-	w.follow(fmt.Sprintf("[href$='people=%d']", c.people)).fill("[name=invitation]", invitation)
-	w.fillIn(c)
+	if way == "recover" {
+		w.fillMachine(c).fill("[name=invitation]", invitation)
+		w.submit(".main")
+		w.confirmHolders(c)
+	} else {
+		w.follow(fmt.Sprintf("[href$='people=%d']", c.people)).fill("[name=invitation]", invitation)
+		w.fillIn(c)
+	}
 	w.submit(".main")
 }
 

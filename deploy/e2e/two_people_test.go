@@ -133,8 +133,14 @@ func (s *smallCounty) setUpTwo(c *started, way, invitation, second, account stri
 	c.people = 2
 	s.b.open(c.address).open(c.site + "/setup/?lang=zh-CN")
 	s.follow("[href$="+way+"]").fill("[name=invitation]", invitation)
-	s.fillIn(c).fill("[name=name0]", "张敏", "[name=account0]", "zhangmin", "[name=name1]", second, "[name=account1]", account,
-		"[name=longitude]", "113.08", "[name=latitude]", "28.25", "[name=public_url]", "https://dangan.example.cn")
+	machine := []string{"[name=longitude]", "113.08", "[name=latitude]", "28.25", "[name=public_url]", "https://dangan.example.cn"}
+	if way == "recover" {
+		s.fillMachine(c).fill(machine...).click(".main")
+		s.confirmHolders(c)
+	} else {
+		s.fillIn(c).fill(machine...)
+	}
+	s.b.fill("[name=name0]", "张敏", "[name=account0]", "zhangmin", "[name=name1]", second, "[name=account1]", account)
 	s.shot("setup-" + way).click(".main").sees("湖南省长沙市长沙县 430121").sees("小型档案馆")
 	s.shot("setup-links-" + way)
 	s.enrolOfficers(c)

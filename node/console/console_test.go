@@ -35,13 +35,12 @@ func TestCatalogueIsComplete(t *testing.T) {
 	}
 	for family, codes := range map[string]string{
 		"role": "registrant", "weekday": "1 2 3 4 5 6 7", "phase": "state keys files verify done failed",
-		"outcome": "begun done failed refused", "class": "standard important critical", "lack": "medium certificates",
+		"outcome": "begun done failed refused review stored_result", "class": "standard important critical", "lack": "medium certificates",
 		"menu": "members", "kept": "own media set", "escrowed": "held uncollected outdated none unknown",
 		"remedy": "damaged recovering holder shortfall lag line paused escrow quorum draining unreachable web volume interrupted clock failure undelivered rollback",
 		"drill":  "copies keys back failed not_run", "use": "open approved refused withdrawn expired used-up", "imported": "entered known new refused",
 		"share": "none preparing ready collected lost wanted presented", "checklist": "officers recovery sheet escrow ca address unit record copies notifications stand_in",
 		"grounds": "4-1 4-2 4-7 X-2",
-		"service": "web start stop configuration credential repair alarm review equip address head receipt rollback view conversion classified",
 		"closed":  "request trade-secret limits unavailable",
 		"find":    "items audit pages",
 		"part":    "proof items transfer digests backup inspection lists report list certificate kit sheet",
@@ -63,10 +62,6 @@ func TestCatalogueIsComplete(t *testing.T) {
 		asked["role."+string(role)] = true
 	}
 	for _, method := range access.Methods() {
-		service, verb, _ := strings.Cut(access.Short(method), "/")
-		if asked["service."+service] = true; catalogue()["en"].has("verb." + verb) { // only common verbs have a name
-			asked["verb."+verb] = true
-		}
 		if access.Of(method).Review != nil || declaration.Catalogue()["en"][access.Short(method)].Label != "" { // or a second step
 			asked["act."+access.Short(method)] = true
 		}

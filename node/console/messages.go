@@ -126,30 +126,3 @@ type failedPage struct {
 	Key string
 	problem
 }
-
-// action names an action of the audit log, such as "Records/Show" or "start". One that this build does not know has no name.
-func (l *language) action(action string) string {
-	if key := "act." + action; l.has(key) {
-		return l.text(key)
-	}
-	service, verb, _ := strings.Cut(action, "/")
-	if strings.HasPrefix(action, "web") {
-		service, verb = "web", ""
-	}
-	service = "service." + service[strings.LastIndexByte(service, '.')+1:]
-	switch {
-	case !l.has(service):
-		return ""
-	case l.has("verb." + verb):
-		return l.text(service) + " · " + l.text("verb."+verb)
-	}
-	return l.text(service)
-}
-
-// approver returns the second officer that the reason of an audit entry names, if it does.
-func approver(reason string) string {
-	if account, ok := strings.CutPrefix(reason, "APPROVED_BY "); ok {
-		return account
-	}
-	return ""
-}

@@ -45,7 +45,7 @@ func newRenderer() *renderer {
 func (r *renderer) functions() template.FuncMap {
 	return template.FuncMap{
 		"safe": certificate.Printable, "size": size, "time": moment, "join": strings.Join, "lines": lines,
-		"commands": commands, "tenths": tenths, "table": r.table, "again": r.again, "collectable": collectable, "reasonIn": reasonIn, "approver": approver,
+		"commands": commands, "tenths": tenths, "table": r.table, "again": r.again, "collectable": collectable, "reasonIn": reasonIn,
 
 		"t":       func(key string, values ...any) string { return r.v.l.text(key, values...) },
 		"word":    func(family string, code any) string { return r.v.l.word(family, fmt.Sprint(code)) },
@@ -68,7 +68,6 @@ func (r *renderer) functions() template.FuncMap {
 		"coded":    rpc.MessageOf,
 		"uncoded":  func(text string) *message.Message { return &message.Message{Text: text} },
 		"ofError":  message.Of,
-		"action":   func(action string) string { return r.v.l.action(action) },
 		"explain":  func(key string) string { return config.Explain(key, r.v.l.lang) },
 
 		"centre":       func(id string) string { return centreName(r.c.divisions(r.v), id) },
@@ -85,7 +84,6 @@ func (r *renderer) functions() template.FuncMap {
 		"icon":         icon,
 		"technician":   func() bool { return r.c.technician() },
 		"plain":        func(text string) string { return r.c.plain(text) },
-		"subject":      func(id, node string) string { return r.c.subject(r.v, id, node) },
 		"units":        func(chosen string) []routine.Choice { return r.c.unitChoices(r.v, chosen) },
 		"areas":        func(chosen string) []routine.Choice { return r.c.areaChoices(r.v, chosen, true) },
 		"below":        func(chosen string) []routine.Choice { return r.c.areaChoices(r.v, chosen, false) },

@@ -63,13 +63,16 @@ func (s *Service) sealedNote(id digest.Digest) string {
 	return s.historyOf(all[0]).Note
 }
 
-// noteTurnedDown lets a recovery tell a submission that was turned down from one that was lost.
-func (d *Pipeline) noteTurnedDown(before intake.Phase, s intake.State) {
-	if before == s.Phase || s.Phase != intake.Returned && s.Phase != intake.Refused || len(s.Receipt) == 0 || d.Audit == nil {
+// auditDecision lets a recovery tell a submission that was turned down from one that was lost, and shows auditors what a policy accepted.
+func (d *Pipeline) auditDecision(before intake.Phase, s intake.State) {
+	accepted := before == intake.Inspected && s.Phase == intake.Accepted
+	if before == s.Phase || !accepted && s.Phase != intake.Returned && s.Phase != intake.Refused || len(s.Receipt) == 0 || d.Audit == nil {
 		return
 	}
 	e := logbook.Entry{Action: ActionTurnedDown, Outcome: logbook.Done, Reason: string(s.Phase), Actor: s.DecidedBy, Object: s.ID.Hex()}
-	if !s.Corrects.IsZero() {
+	if accepted {
+		e.Action, e.Reason = "accepted", ""
+	} else if !s.Corrects.IsZero() {
 		e.Before = s.Corrects.Hex()
 	}
 	if err := d.Audit(e); err != nil {

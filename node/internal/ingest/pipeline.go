@@ -220,7 +220,7 @@ func (d *Pipeline) SetState(id digest.Digest, change func(*intake.State) error) 
 		return change(s)
 	})
 	if err == nil {
-		d.noteTurnedDown(before, *after)
+		d.auditDecision(before, *after)
 		d.noteError(id, nil)
 		d.mu.Lock()
 		delete(d.left, id)
