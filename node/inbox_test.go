@@ -224,7 +224,7 @@ func TestEverythingThatWaitsIsInAnInbox(t *testing.T) {
 
 // Every kind that the node makes is in the console's table, and every kind of that table has its waiting state.
 func TestNoKindOfReminderIsLeftOut(t *testing.T) {
-	source, err := os.ReadFile("console/due.go")
+	source, err := os.ReadFile("console/internal/tasks/tasks.go")
 	fixture.Must(t, err)
 	var table, tested []string
 	for _, m := range regexp.MustCompile(`(?m)^\t\t"([a-z_-]+)": +\{`).FindAllStringSubmatch(string(source), -1) {

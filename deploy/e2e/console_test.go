@@ -234,7 +234,7 @@ func (s *shift) handIn(t *testing.T) {
 	s.as(identity.Registrant, "records/"+s.number).click("[href$=report]").look("inspection-report")
 	s.as(identity.Custodian, "submissions/"+second+"/questions").until(`location.hash == "#questions" && document.querySelector("#state .main")`).look("delivered")
 	s.as(identity.Custodian, "submissions/"+second).click("[href$=forms]").sees(s.number).sees("330100 浙江省杭州市").
-		until(`document.querySelectorAll("h1").length >= 4`).look("forms")
+		until(`document.querySelectorAll("h1").length == 2`).look("forms")
 	b.kept(strings.Split(textOf(t, key), "\n")[1])
 }
 

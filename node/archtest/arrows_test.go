@@ -135,8 +135,16 @@ func arrows() map[string][]string {
 		"node/console": { // a client like the command line: it shows what these have
 			"node/rpc", "node/access", "node/alarm", "node/config", "node/gateway", "node/identity", "node/logbook", "node/nodepb", "node/recipient",
 			"node/coverage", "node/handover", "node/review", "node/sheet", "node/use", "chunkstore/digest", "registry", "registry/...",
-			"node/console/internal/routine", "node/internal/browserkey", "node/internal/declaration",
+			"node/console/internal/...", "node/internal/browserkey", "node/internal/declaration",
 		},
+		"node/console/internal/auditlog": {
+			"node/access", "node/identity", "node/internal/declaration", "node/logbook", "node/nodepb", "node/rpc", "registry", "registry/...",
+		},
+		"node/console/internal/handin":  {"chunkstore/digest", "registry/..."},
+		"node/console/internal/menu":    {},
+		"node/console/internal/picture": {"registry"},
+		"node/console/internal/tasks":   {"node/alarm"},
+		"node/console/internal/verdict": {"node/alarm", "node/nodepb", "registry/page"},
 		"node/console/internal/routine": {
 			"node/account", // for its test of similar names
 			"node/config", "node/rpc", "node/access", "node/escrow", "node/handover", "node/identity", "node/nodepb", "node/recipient", "node/sheet", "registry", "registry/...", "replication/carrier",

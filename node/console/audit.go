@@ -5,9 +5,9 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"slices"
 	"strings"
 
+	"dengbei/node/console/internal/auditlog"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -15,13 +15,9 @@ import (
 )
 
 type auditPage struct {
-	Books      []*nodepb.Logbook
-	Book       *nodepb.Logbook
-	Rows       []auditRow // the newest first
-	From, Last uint64     // what was looked through
-	Earlier    uint64     // the last entry of the next page; 0 if there is none
-	Loads      int        // page loads that match a search, and are not shown
-	Unreadable int
+	Books []*nodepb.Logbook
+	Book  *nodepb.Logbook
+	auditlog.Page
 	Incomplete bool            // the node may not know all that belongs to a number
 	BadDay     map[string]bool // by field
 	Verdict    *auditVerdict
@@ -34,11 +30,12 @@ type auditVerdict struct {
 }
 
 func (c *console) audit(v *visit) error {
-	g, p, s := c.gather(v), auditPage{Alarms: c.lowerAlarms(v)}, newAuditSearch(c, v)
+	g, p := c.gather(v), auditPage{Alarms: c.lowerAlarms(v)}
+	s := auditlog.NewSearch(auditConsole{c, v}, v.value("text"), v.value("refused") != "", v.value("loads") != "")
 	list := func(call method[nodepb.ListLogbooksRequest, nodepb.ListLogbooksReply]) {
-		reply := need(g, call, &nodepb.ListLogbooksRequest{About: s.number})
+		reply := need(g, call, &nodepb.ListLogbooksRequest{About: s.Number()})
 		p.Books, p.Incomplete = append(p.Books, reply.GetLogbooks()...), p.Incomplete || reply.GetTrail().GetIncomplete()
-		s.follow(reply.GetTrail())
+		s.Follow(reply.GetTrail())
 	}
 	if c.hasDuty("audit") {
 		list(c.LowerLogbooks.List)
@@ -57,8 +54,12 @@ func (c *console) audit(v *visit) error {
 	if p.Book == nil || g.err != nil || badSince != nil || badUntil != nil {
 		return c.show(v, "audit", p, g.err)
 	}
-	s.book = p.Book
-	first, last, err := s.within(since, until)
+	upTo, err := v.number("last")
+	if err != nil {
+		return err
+	}
+	s.Book = p.Book
+	first, last, err := s.Within(since, until, upTo)
 	if err != nil {
 		return err
 	}
@@ -70,36 +71,8 @@ func (c *console) audit(v *visit) error {
 			return err
 		}
 	}
-	return c.show(v, "audit", &p, p.fill(s, first, last))
-}
-
-// fill reads backwards from the entry last, until the page is full or [searchedBlocks] were read.
-func (p *auditPage) fill(s *auditSearch, first, last uint64) error {
-	p.From, p.Last = last+1, last
-	ended := map[uint64]bool{}
-	for blocks := 0; blocks < searchedBlocks && p.From > first && len(p.Rows) < shownRows; blocks++ {
-		from := max(first, p.From-min(p.From, s.blockSize()))
-		rows, err := s.block(from, p.From-1)
-		if err != nil {
-			return err
-		}
-		p.From = from
-		for _, r := range slices.Backward(rows) {
-			if ended[r.Begun] = true; ended[r.Number] && !s.loads { // its end stands for both
-				continue
-			}
-			if r.hidden {
-				p.Loads++
-			} else if p.Rows = append(p.Rows, r); len(p.Rows) == shownRows {
-				p.From = r.Number
-				break
-			}
-		}
-	}
-	if p.Unreadable = s.unreadable; p.From > first {
-		p.Earlier = p.From - 1
-	}
-	return nil
+	p.Page, err = s.Page(first, last, shownRows)
+	return c.show(v, "audit", p, err)
 }
 
 func (c *console) auditLines(v *visit, req *nodepb.ReadLogbookRequest, take func(line []byte) error) error {
@@ -124,32 +97,6 @@ func (c *console) auditLines(v *visit, req *nodepb.ReadLogbookRequest, take func
 	return err
 }
 
-// exportAudit breaks off at a line that cannot be read, so that no file hides it.
-func (c *console) exportAudit(v *visit, s *auditSearch, first, last uint64) error {
-	v.attach("audit-"+s.book.GetServerId()+".csv", "text/csv")
-	err := sheet.WriteAuditLog(v, func(write func(logbook.Entry, []byte) error) error {
-		for ; first <= last; first += s.blockSize() {
-			rows, err := s.block(first, min(last, first+s.blockSize()-1))
-			if err == nil && s.unreadable > 0 {
-				err = logbook.ErrMalformed
-			}
-			for i := 0; err == nil && i < len(rows); i++ {
-				if !rows[i].hidden {
-					err = write(rows[i].translated(v.l), nil)
-				}
-			}
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		panic(http.ErrAbortHandler)
-	}
-	return nil
-}
-
 // verifyAudit checks a log's chain against the heads in the registry.
 func (c *console) verifyAudit(v *visit, book *nodepb.Logbook) (*auditVerdict, error) {
 	verifier := logbook.NewVerifier(book.GetServerId(), rpc.LogbookHeads(book)...)
@@ -159,3 +106,46 @@ func (c *console) verifyAudit(v *visit, book *nodepb.Logbook) (*auditVerdict, er
 	entries, findings, err := verifier.End()
 	return &auditVerdict{entries, book.GetHead().GetEntries(), findings}, err
 }
+
+func (c *console) exportAudit(v *visit, s *auditlog.Search, first, last uint64) error {
+	v.attach("audit-"+s.Book.GetServerId()+".csv", "text/csv")
+	err := sheet.WriteAuditLog(v, func(write func(logbook.Entry, []byte) error) error {
+		return s.Export(first, last, func(e logbook.Entry) error { return write(e, nil) })
+	})
+	if err != nil {
+		panic(http.ErrAbortHandler)
+	}
+	return nil
+}
+
+// auditConsole implements [auditlog.Console].
+type auditConsole struct {
+	c *console
+	v *visit
+}
+
+// Lines implements [auditlog.Console].
+func (a auditConsole) Lines(req *nodepb.ReadLogbookRequest, take func([]byte) error) error {
+	return a.c.auditLines(a.v, req, take)
+}
+
+// Name implements [auditlog.Console].
+func (a auditConsole) Name(id string) string { return a.c.name(a.v, id) }
+
+// Person implements [auditlog.Console].
+func (a auditConsole) Person(account, centre string) string { return a.c.person(a.v, account, centre) }
+
+// LookUp implements [auditlog.Console].
+func (a auditConsole) LookUp(id string) string { return a.c.lookUp(a.v, id) }
+
+// FetchNames implements [auditlog.Console].
+func (a auditConsole) FetchNames() bool { return a.c.fetchNames(a.v) }
+
+// Text implements [auditlog.Console].
+func (a auditConsole) Text(key string, values ...any) string { return a.v.l.text(key, values...) }
+
+// Word implements [auditlog.Console].
+func (a auditConsole) Word(family, code string) string { return a.v.l.word(family, code) }
+
+// Lang implements [auditlog.Console].
+func (a auditConsole) Lang() string { return a.v.l.lang }

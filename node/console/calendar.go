@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"dengbei/node/console/internal/tasks"
 	"dengbei/node/internal/beijing"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -39,7 +40,7 @@ func (c *console) calendar(v *visit) error {
 	for d := first; d.Before(next); d = d.AddDate(0, 0, 1) {
 		p.Days = append(p.Days, day{Time: d, Today: d.Format(time.DateOnly) == now.Format(time.DateOnly)})
 	}
-	kinds := dueKinds()
+	kinds := tasks.Kinds()
 	for _, i := range due.GetItems() {
 		// What ends at midnight is due on the day before.
 		if e, at := c.entryOf(v, i, kinds), time.UnixMilli(i.GetUntilMillis()-1).In(beijing.Zone); at.Format(layout) == p.Month {

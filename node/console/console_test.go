@@ -18,11 +18,14 @@ import (
 	"google.golang.org/grpc"
 
 	"dengbei/node/access"
+	"dengbei/node/console/internal/menu"
+	"dengbei/node/console/internal/picture"
+	"dengbei/node/console/internal/tasks"
+	"dengbei/node/console/internal/verdict"
 	"dengbei/node/identity"
 	"dengbei/node/internal/declaration"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry"
 )
 
 // Every text that a page, or the code, asks for is there in every language, and none that nobody asks for.
@@ -52,10 +55,10 @@ func TestCatalogueIsComplete(t *testing.T) {
 			asked[family+"."+code] = true
 		}
 	}
-	for _, s := range sections() {
-		asked["section."+s.name] = true
-		for _, t := range s.tabs {
-			asked["menu."+t.path] = true
+	for _, s := range menu.Sections() {
+		asked["section."+s.Name] = true
+		for _, t := range s.Tabs {
+			asked["menu."+t.Path] = true
 		}
 	}
 	for _, role := range identity.OfficerRoles() {
@@ -69,7 +72,8 @@ func TestCatalogueIsComplete(t *testing.T) {
 	for _, key := range jobKeys(t) {
 		asked[key] = true
 	}
-	for pattern, key := range map[string]*regexp.Regexp{"pages/*.html": regexp.MustCompile(`\bt "([^"]+)"|"([a-z]+\.[a-z_]+)"`), "*.go": regexp.MustCompile(`"([a-z]+\.[a-z_]+)"`)} {
+	for pattern, key := range map[string]*regexp.Regexp{"pages/*.html": regexp.MustCompile(`\bt "([^"]+)"|"([a-z]+\.[a-z_]+)"`), "*.go": regexp.MustCompile(`"([a-z]+\.[a-z_]+)"`),
+		"internal/[^r]*/*.go": regexp.MustCompile(`"([a-z]+\.[a-z_]+)"`)} { // jobKeys has those of package routine
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: %v", pattern, err)
@@ -86,7 +90,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 			}
 		}
 	}
-	for kind := range dueKinds() {
+	for kind := range tasks.Kinds() {
 		asked["due."+kind] = true
 	}
 	for lang, l := range catalogue() {
@@ -125,25 +129,13 @@ func TestYearsAreDrawnByMonths(t *testing.T) {
 	if len(growth.Columns) != 24 || growth.Columns[0].Value != 30 || lag.Columns[0].Value != 39 {
 		t.Fatalf("growth %v\nlag %v", growth, lag)
 	}
-	for _, c := range []chart{growth, {Columns: make([]column, 500)}, {Columns: []column{{Value: 1, Target: 1e18}}}} {
+	for _, c := range []picture.Chart{growth, {Columns: make([]picture.Column, 500)}, {Columns: []picture.Column{{Value: 1, Target: 1e18}}}} {
 		right := 0
 		for _, d := range c.Drawn() {
 			if d.X <= right || d.Right > 480 || d.Width < 1 || d.TextY < 15 || d.Y+d.Height != 150 || d.Height > 0 != (d.Value > 0) {
 				t.Errorf("%+v, behind %d", d, right)
 			}
 			right = d.Right
-		}
-	}
-}
-
-func TestEveryDivisionHasAPlaceOfItsOwn(t *testing.T) {
-	taken := map[[2]int]bool{}
-	for _, d := range registry.Divisions() {
-		if s := spots()[d.Code]; d.InUse() {
-			if taken[[2]int{s.X, s.Y}] || s.X < 10 || s.X > 470 || s.Y < 10 || s.Y > 430 {
-				t.Errorf("%s lies at %d, %d", d.Code, s.X, s.Y)
-			}
-			taken[[2]int{s.X, s.Y}] = true
 		}
 	}
 }
@@ -157,10 +149,10 @@ func TestPagesInTrouble(t *testing.T) {
 		data any
 		want string
 	}{
-		{"repository", ownRepository{&nodepb.Repository{}, []offsiteCopy{{behind, nil}, {&nodepb.OffsiteCopy{Newest: 1}, nil}}}, "about 5 min left"},
+		{"repository", ownRepository{&nodepb.Repository{}, []verdict.OffsiteCopy{{OffsiteCopy: behind}, {OffsiteCopy: &nodepb.OffsiteCopy{Newest: 1}}}}, "about 5 min left"},
 		{"recovery", recoveryPage{RecoveryProgress: halfway}, "about 4 h left"},
 		{"recovery", recoveryPage{Needed: true}, "has to be recovered"},
-		{"network", networkPage{Status: &nodepb.StatusReply{}, Verdict: wholeness(nil, nil, nil), Members: []member{{MemberStatus: &nodepb.MemberStatus{}}}}, "mood bad"},
+		{"network", networkPage{Status: &nodepb.StatusReply{}, Verdict: verdict.OfNetwork(nil, nil, nil), Members: []member{{MemberStatus: &nodepb.MemberStatus{}}}}, "mood bad"},
 		{"audit", auditPage{Books: []*nodepb.Logbook{{}}}, "No such entry"},
 		{"drills", map[string]any{"Rows": []drillRow{{Drill: &nodepb.Drill{}}}}, "do not open"},
 		{"use", usePage{Use: &nodepb.Use{State: "expired"}}, "expired"},
@@ -201,12 +193,6 @@ func TestWhatHasNoPageIsSaidInEveryLanguage(t *testing.T) {
 func TestCommandsAreSetOff(t *testing.T) {
 	if got := commands("see `dengbei <b>`, or `"); got != "see <code>dengbei &lt;b&gt;</code>, or <code></code>" {
 		t.Error(got)
-	}
-}
-
-func TestAPercentageIsDrawnOfAHundred(t *testing.T) {
-	if d := (chart{Top: 100, Columns: []column{{Value: 20}}}).Drawn()[0]; d.Height != 25 {
-		t.Errorf("%+v; want a fifth of the height", d)
 	}
 }
 

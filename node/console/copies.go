@@ -7,19 +7,21 @@ import (
 	"strings"
 
 	"dengbei/node/alarm"
+	"dengbei/node/console/internal/picture"
 	"dengbei/node/console/internal/routine"
+	"dengbei/node/console/internal/verdict"
 	"dengbei/node/nodepb"
 )
 
 type copiesPage struct {
-	safetySummary
+	verdict.Safety
 	Rule                string   // what the class of the weakest repository asks for
 	Lacks               []string // shortfalls that neither the figures nor a row show
 	Alarms              []alarmsOfKind
 	Rows                []copyRow
 	Actions             []routine.Link
 	Volumes, OwnVolumes []volume
-	Charts              []chart
+	Charts              []picture.Chart
 	Own                 []ownRepository
 	Held                []*nodepb.Repository
 }
@@ -48,31 +50,18 @@ type copyRow struct {
 // ownRepository is a repository of this centre with what other centres have of it.
 type ownRepository struct {
 	*nodepb.Repository
-	Copies []offsiteCopy
-}
-
-type offsiteCopy struct {
-	*nodepb.OffsiteCopy
-	Holder *nodepb.Holder // nil before its first receipt
-}
-
-// Left is in how many seconds it will be whole; 0 if nobody can say.
-func (c offsiteCopy) Left() float64 {
-	if p := c.GetProgress(); p.GetState() == "fetching" && p.GetBytesPerSecond() > 0 {
-		return float64(p.GetLeftBytes()) / float64(p.GetBytesPerSecond())
-	}
-	return 0
+	Copies []verdict.OffsiteCopy
 }
 
 func (c *console) copies(v *visit) error {
 	g := c.gather(v)
 	alarms := want(g, "Operation/Alarms", c.Operation.Alarms, nil).GetAlarms()
-	p := copiesPage{safetySummary: summaryOf(need(g, c.Operation.Safety, nil), alarms)}
+	p := copiesPage{Safety: verdict.SafetyOf(need(g, c.Operation.Safety, nil), alarms)}
 	if g.err != nil {
 		return g.err
 	}
 	p.Alarms = slices.DeleteFunc(byKind(alarms), func(a alarmsOfKind) bool {
-		return a.Kind == alarm.Shortfall || count(a.Alarms, alarm.Warning, alarm.Records, alarm.Copies, alarm.Node) == 0
+		return a.Kind == alarm.Shortfall || verdict.Alarms(a.Alarms, alarm.Warning, alarm.Records, alarm.Copies, alarm.Node) == 0
 	})
 	repositories, r := p.GetRepositories(), cmp.Or(p.Weakest, p.GetOutlook())
 	p.Rule = v.l.text("copies.rule", v.l.word("class", r.GetClass()), r.GetWanted()+1, r.GetRemoteWanted())
@@ -98,11 +87,11 @@ func (c *console) copies(v *visit) error {
 		if r.GetHeld() {
 			p.Held = append(p.Held, r)
 		} else {
-			p.Own = append(p.Own, ownRepository{r, copiesOf(r.GetId(), asked, holders)})
+			p.Own = append(p.Own, ownRepository{r, verdict.CopiesOf(r.GetId(), asked, holders)})
 		}
 	}
 	growth, lag := overTime(v.l, p.GetDays())
-	p.Charts = []chart{growth, lag}
+	p.Charts = []picture.Chart{growth, lag}
 	return c.show(v, "copies", p, g.err)
 }
 
@@ -146,7 +135,7 @@ func (c *console) copyRow(v *visit, x *nodepb.CopyStanding, r *nodepb.Repository
 	if r.GetMet() || row.Mood == "info" {
 		return row
 	}
-	for _, path := range remediesOf(x) {
+	for _, path := range verdict.Remedies(x) {
 		links := c.jobLinks(v, "", []string{path})
 		if path == "drills" && c.may("Drills/Run") || path == "recovery" {
 			links = []routine.Link{{Text: v.l.word("menu", path), Href: path}}
@@ -159,68 +148,40 @@ func (c *console) copyRow(v *visit, x *nodepb.CopyStanding, r *nodepb.Repository
 	return row
 }
 
-// remediesOf returns the pages on which a copy that does not count is put right or replaced.
-func remediesOf(x *nodepb.CopyStanding) (paths []string) {
-	near := func(codes ...string) bool {
-		return slices.ContainsFunc(x.GetNear(), func(code string) bool { return slices.Contains(codes, code) })
-	}
-	switch code := x.GetObstacle(); {
-	case code == "" || code == "spare":
-	case x.GetKind() == "own":
-		return []string{"recovery"}
-	case x.GetKind() != "centre":
-		paths = append(paths, "media")
-	case code == "failed":
-		paths = append(paths, "drills")
-	case code == "no_receipt" || code == "behind" || code == "unheard":
-		paths = append(paths, "members/connections")
-	default:
-		return []string{"agreements/propose"}
-	}
-	if near("same_city", "too_near", "same_zone", "zone_taken") {
-		paths = append(paths, "agreements/propose")
-	}
-	if near("own_place", "own_zone") {
-		paths = append(paths, "copies/place")
-	}
-	return paths
-}
-
-// copiesOf has those that agreements ask for, and those that stay after theirs has ended.
-func copiesOf(repository string, asked []*nodepb.OffsiteCopy, holders []*nodepb.Holder) (all []offsiteCopy) {
-	for _, x := range asked {
-		if x.GetRepository() == repository {
-			all = append(all, offsiteCopy{OffsiteCopy: x})
-		}
-	}
-	for _, h := range holders {
-		switch i := slices.IndexFunc(all, func(x offsiteCopy) bool { return x.GetCentre() == h.GetCentre() }); {
-		case h.GetRepository() != repository:
-		case i >= 0:
-			all[i].Holder = h
-		default:
-			all = append(all, offsiteCopy{&nodepb.OffsiteCopy{Centre: h.GetCentre(), Sequence: h.GetSequence(), Newest: h.GetNewest()}, h})
-		}
-	}
-	return all
-}
-
 // overTime goes by months once there are too many days: with the last size, and the worst lag.
-func overTime(l *language, days []*nodepb.Day) (growth, lag chart) {
+func overTime(l *language, days []*nodepb.Day) (growth, lag picture.Chart) {
 	growth.Title, lag.Title = "chart.growth", "chart.lag"
 	for _, d := range days {
 		label, worst := d.GetDay(), float64(d.GetLagSeconds())
-		if len(days) > mostColumns {
+		if len(days) > picture.MostColumns {
 			label = fmt.Sprintf("%.7s", label)
 		}
 		if last := len(lag.Columns) - 1; last >= 0 && lag.Columns[last].Label == label {
 			worst = max(worst, lag.Columns[last].Value)
 			growth.Columns, lag.Columns = growth.Columns[:last], lag.Columns[:last]
 		}
-		growth.Columns = append(growth.Columns, column{Label: label, Text: size(d.GetSizeBytes()), Value: float64(d.GetSizeBytes())})
-		if lag.Columns = append(lag.Columns, column{Label: label, Text: "–", Value: worst}); worst > 0 { // 0 may mean that there was no holder
+		growth.Columns = append(growth.Columns, picture.Column{Label: label, Text: size(d.GetSizeBytes()), Value: float64(d.GetSizeBytes())})
+		if lag.Columns = append(lag.Columns, picture.Column{Label: label, Text: "–", Value: worst}); worst > 0 { // 0 may mean that there was no holder
 			lag.Columns[len(lag.Columns)-1].Text = l.span(worst)
 		}
 	}
 	return growth, lag
+}
+
+func (c *console) safety(g *gathering) verdict.Safety {
+	reply := want(g, "Operation/Safety", c.Operation.Safety, nil)
+	return verdict.SafetyOf(reply, want(g, "Operation/Alarms", c.Operation.Alarms, nil).GetAlarms())
+}
+
+// copiesOfDelivery divides the copies at other centres as the page of its first record does. All its records are in one backup.
+func (c *console) copiesOfDelivery(v *visit, s *nodepb.Submission) (remote, others uint32) {
+	if s.GetOffsiteCopies() == 0 || len(s.GetNumbers()) == 0 {
+		return 0, 0
+	}
+	for _, x := range want(c.gather(v), "Records/Show", c.Records.Show, &nodepb.ShowRecordRequest{Number: s.GetNumbers()[0]}).GetCopies() {
+		if standing := x.GetStanding(); standing != nil && !x.GetOwner() && standing.GetObstacle() == "" && len(standing.GetNear()) == 0 {
+			remote++
+		}
+	}
+	return remote, max(s.GetOffsiteCopies(), remote) - remote
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/console/internal/picture"
 	"dengbei/node/internal/beijing"
 	"dengbei/node/nodepb"
 	"dengbei/registry/drill"
@@ -17,10 +18,10 @@ type drillRow struct {
 
 func (c *console) drills(v *visit) error {
 	g := c.gather(v)
-	all := need(g, c.Drills.List, &nodepb.ListDrillsRequest{Limit: mostColumns})
+	all := need(g, c.Drills.List, &nodepb.ListDrillsRequest{Limit: picture.MostColumns})
 	holders := want(g, "Backups/Holders", c.Backups.Holders, nil).GetHolders()
 	var rows []drillRow
-	rpo, rto := chart{Title: "chart.rpo"}, chart{Title: "chart.rto"}
+	rpo, rto := picture.Chart{Title: "chart.rpo"}, picture.Chart{Title: "chart.rto"}
 	for _, d := range all.GetDrills() {
 		r, unread := drill.Parse(d.GetReport())
 		if rows = append(rows, drillRow{d, r}); unread != nil {
@@ -28,19 +29,19 @@ func (c *console) drills(v *visit) error {
 		}
 		day := r.Ended.In(beijing.Zone).Format(time.DateOnly)
 		if worst, ok := r.RPO(); ok {
-			rpo.Columns = slices.Insert(rpo.Columns, 0, column{Label: day, Text: v.l.span(worst.Seconds()), Value: worst.Seconds()})
+			rpo.Columns = slices.Insert(rpo.Columns, 0, picture.Column{Label: day, Text: v.l.span(worst.Seconds()), Value: worst.Seconds()})
 		}
 		if took, back, ok := r.RTO(); ok && back {
-			rto.Columns = slices.Insert(rto.Columns, 0, column{Label: day, Text: v.l.span(took.Seconds()), Value: took.Seconds()})
+			rto.Columns = slices.Insert(rto.Columns, 0, picture.Column{Label: day, Text: v.l.span(took.Seconds()), Value: took.Seconds()})
 		} else if ok {
-			rto.Columns = slices.Insert(rto.Columns, 0, column{Label: day, Text: v.l.word("drill", string(drill.Failed))})
+			rto.Columns = slices.Insert(rto.Columns, 0, picture.Column{Label: day, Text: v.l.word("drill", string(drill.Failed))})
 		}
 	}
 	return c.show(v, "drills", struct {
 		Rows     []drillRow
-		Charts   []chart
+		Charts   []picture.Chart
 		Possible bool
-	}{rows, []chart{rpo, rto}, len(holders) > 0}, g.err)
+	}{rows, []picture.Chart{rpo, rto}, len(holders) > 0}, g.err)
 }
 
 func (c *console) runDrill(v *visit) error {

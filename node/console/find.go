@@ -3,19 +3,16 @@ package console
 import (
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
+	"dengbei/node/console/internal/menu"
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/typed"
 )
-
-// registrationNumber also matches one with a wrong check digit, which the record's page explains.
-var registrationNumber = regexp.MustCompile(`^\d{6}-\d{4}-\d{6,}-\d$`)
 
 // searchScope names what the search box finds for the person.
 func (c *console) searchScope() string {
@@ -32,10 +29,10 @@ func (c *console) searchScope() string {
 func (c *console) search(v *visit) error {
 	text := v.value("q")
 	code := typed.Code(text)
-	if id, err := item.ParseID(code); err == nil && registrationNumber.MatchString(id.Record) && c.may("Items/Show") {
+	if isItem(code) && c.may("Items/Show") {
 		return c.then(v, nil, "items", code)
 	}
-	if registrationNumber.MatchString(code) && c.may("Records/Show") {
+	if recordNumber.MatchString(code) && c.may("Records/Show") {
 		return c.then(v, nil, "records", code)
 	}
 	if _, ok := intake.ReceiptPrefix(code); ok && c.may("Submissions/List") {
@@ -60,22 +57,28 @@ func (c *console) findPages(v *visit, text string) *routine.Page {
 	found := &routine.Section{Columns: []string{v.l.text("find.page"), v.l.text("find.jobs")}, Empty: v.l.text("find.none")}
 	has := func(key string) bool { return strings.Contains(strings.ToLower(v.l.text(key)), strings.ToLower(text)) }
 	pages := Pages()
-	for _, s := range sections() {
-		for _, t := range s.tabs {
+	for _, s := range menu.Sections() {
+		for _, t := range s.Tabs {
 			var jobs []string
 			for _, j := range routine.Jobs() {
 				first, _, below := strings.Cut(j.Path, "/")
-				if below && (first == t.path || t == s.tabs[0] && slices.Contains(s.other, first)) && c.may(j.Method) && has("job."+j.Path) {
+				if below && (first == t.Path || t == s.Tabs[0] && slices.Contains(s.Other, first)) && c.may(j.Method) && has("job."+j.Path) {
 					jobs = append(jobs, v.l.text("job."+j.Path))
 				}
 			}
-			if c.inMenu(t.path, pages) && (len(jobs) > 0 || has("menu."+t.path)) {
+			if c.inMenu(t.Path, pages) && (len(jobs) > 0 || has("menu."+t.Path)) {
 				found.Rows = append(found.Rows, []routine.Cell{
-					{Text: v.l.text("menu." + t.path), Href: t.path}, {Text: strings.Join(jobs, v.l.text("list.separator"))},
+					{Text: v.l.text("menu." + t.Path), Href: t.Path}, {Text: strings.Join(jobs, v.l.text("list.separator"))},
 				})
 			}
 		}
 	}
 	title := v.l.text("find.title")
 	return &routine.Page{Menu: "find.title", Title: title, Lead: v.l.text("find.lead"), Sections: []*routine.Section{found}}
+}
+
+// isItem reports whether a text has the form of an item's ID.
+func isItem(text string) bool {
+	id, err := item.ParseID(text)
+	return err == nil && recordNumber.MatchString(id.Record)
 }

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/console/internal/handin"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -26,7 +27,7 @@ func (savedColumns) Me(_ context.Context, req *nodepb.MeRequest, _ ...grpc.CallO
 
 func TestHandingInUsesTheUnitsColumns(t *testing.T) {
 	table := []byte("事由,责任者\n通知,民政局\n")
-	var f folder
+	var f handin.Folder
 	list := fmt.Sprintf(`{"Name":"收文","Files":[{"Path":"目录.csv","Size":%d,"SHA256":%[2]q,"SM3":%[3]q},{"Path":"通知.pdf","Size":1,"SHA256":%[2]q,"SM3":%[3]q}]}`,
 		len(table), digest.Of(table), digest.OfSM3(table))
 	if err := json.Unmarshal([]byte(list), &f); err != nil {
@@ -40,7 +41,7 @@ func TestHandingInUsesTheUnitsColumns(t *testing.T) {
 }
 
 func TestHandingInFetchesNoLargeRecordInSearchOfACatalogue(t *testing.T) {
-	var f folder
+	var f handin.Folder
 	list := fmt.Sprintf(`{"Name":"收文","Files":[{"Path":"统计.xlsx","Size":%d,"SHA256":%q,"SM3":%q}]}`, describingBytes, digest.Of(nil), digest.OfSM3(nil))
 	if err := json.Unmarshal([]byte(list), &f); err != nil {
 		t.Fatal(err)
@@ -52,7 +53,7 @@ func TestHandingInFetchesNoLargeRecordInSearchOfACatalogue(t *testing.T) {
 }
 
 func TestHandingInAsksAboutAMarkInAName(t *testing.T) {
-	var f folder
+	var f handin.Folder
 	list := fmt.Sprintf(`{"Name":"收文","Files":[{"Path":"机密★10年 通知.pdf","Size":9,"SHA256":%q,"SM3":%q}]}`, digest.Of(nil), digest.OfSM3(nil))
 	if err := json.Unmarshal([]byte(list), &f); err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dengbei/node/alarm"
+	"dengbei/node/console/internal/tasks"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -27,7 +28,7 @@ const (
 
 // inboxEntry is one row: a task, a review or the alarms of a kind.
 type inboxEntry struct {
-	Kind         string // of [dueKinds], or "alarm" or "duty"
+	Kind         string // of [tasks.Kinds], or "alarm" or "duty"
 	What, Title  string
 	About        []string // IDs of things that have a name
 	Count        uint32
@@ -49,7 +50,7 @@ type inboxEntry struct {
 
 	id      string // the reminder's subject, or its target if it is merged
 	urgency urgency
-	of      dueKind
+	of      tasks.Kind
 }
 
 // badge is a status: the key of its text, and its class.
@@ -84,7 +85,7 @@ func (e inboxEntry) LastDay() string {
 
 // Counted returns the key of the text for its count. It never says 项, in which the rows themselves are counted.
 func (e inboxEntry) Counted() string {
-	if e.of.traits&inBatches != 0 {
+	if e.of.Traits&tasks.InBatches != 0 {
 		return "inbox.batches"
 	}
 	return "inbox.several"
@@ -93,19 +94,19 @@ func (e inboxEntry) Counted() string {
 // hexID matches the IDs that mean nothing to people.
 var hexID = regexp.MustCompile(`^[0-9a-f]{12,}$`)
 
-func (c *console) entryOf(v *visit, i *nodepb.DueItem, kinds map[string]dueKind) inboxEntry {
+func (c *console) entryOf(v *visit, i *nodepb.DueItem, kinds map[string]tasks.Kind) inboxEntry {
 	name := c.kindOf(i, kinds)
 	e := inboxEntry{
 		Kind: name, What: v.l.word("due", name), Title: i.GetTitle(), Count: i.GetCount(), Since: i.GetSinceMillis(), Until: i.GetUntilMillis(),
 		ForOthers: i.GetForOthers(), id: i.GetSubject(), urgency: task, of: kinds[name],
 	}
-	if c.actsOn(e.of) && (!e.ForOthers || e.of.method == "") {
+	if c.actsOn(e.of) && (!e.ForOthers || e.of.Method == "") {
 		e.Page = c.pageOf(e.of, i)
 	}
-	if e.of.traits&explained != 0 || e.Page == "" {
+	if e.of.Traits&tasks.Explained != 0 || e.Page == "" {
 		e.Notes = []*nodepb.DueItem{i}
 	}
-	if e.of.traits&merged != 0 {
+	if e.of.Traits&tasks.Merged != 0 {
 		e.id = i.GetTarget()
 	}
 	about := i.GetTarget()
@@ -120,7 +121,7 @@ func (c *console) entryOf(v *visit, i *nodepb.DueItem, kinds map[string]dueKind)
 	switch {
 	case name == "failure": // which may hide anything
 		e.urgency = critical
-	case e.of.traits&mereNotice != 0:
+	case e.of.Traits&tasks.MereNotice != 0:
 		e.urgency = information
 	case e.Over():
 		e.urgency = overdue
@@ -132,7 +133,7 @@ func (c *console) entryOf(v *visit, i *nodepb.DueItem, kinds map[string]dueKind)
 
 // addEntry appends an entry, or adds it to the row that has the same cause.
 func addEntry(all []inboxEntry, e inboxEntry) []inboxEntry {
-	i := slices.IndexFunc(all, func(o inboxEntry) bool { return e.of.traits&merged != 0 && o.Kind == e.Kind && o.id == e.id })
+	i := slices.IndexFunc(all, func(o inboxEntry) bool { return e.of.Traits&tasks.Merged != 0 && o.Kind == e.Kind && o.id == e.id })
 	if i < 0 {
 		return append(all, e)
 	}
@@ -149,10 +150,10 @@ func addEntry(all []inboxEntry, e inboxEntry) []inboxEntry {
 
 // addAlarms gives the alarms of a kind a row: that of a reminder with the same cause, if there is one.
 func (c *console) addAlarms(v *visit, all []inboxEntry, a alarmsOfKind) []inboxEntry {
-	i := slices.IndexFunc(all, func(e inboxEntry) bool { return e.of.alarm == a.Kind && !e.ForOthers })
+	i := slices.IndexFunc(all, func(e inboxEntry) bool { return e.of.Alarm == a.Kind && !e.ForOthers })
 	if i < 0 {
 		e := inboxEntry{Kind: "alarm", ForOthers: !c.handles(a), urgency: information}
-		if page := alarmPage(a.Kind); c.opens(page) {
+		if page := tasks.AlarmPage(a.Kind); c.opens(page) {
 			e.Page = page
 		}
 		i, all = len(all), append(all, e)
@@ -186,7 +187,7 @@ func (c *console) entries(ctx context.Context, v *visit, reminders method[nodepb
 	if failed != nil {
 		items = append(items, failureOf(failed))
 	}
-	kinds := dueKinds()
+	kinds := tasks.Kinds()
 	for _, i := range items {
 		if e := c.entryOf(v, i, kinds); c.actsOn(e.of) {
 			all = addEntry(all, e)

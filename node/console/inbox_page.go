@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"dengbei/node/console/internal/menu"
 	"dengbei/node/nodepb"
 )
 
@@ -17,7 +18,7 @@ type inboxPage struct {
 	Refusal  problem      // of what was sent from a row that is gone
 	Next     string       // continues the reviews
 	Rules    []*nodepb.Notification
-	Views    []menuLink
+	Views    []menu.Link
 	Live     bool
 }
 
@@ -53,7 +54,7 @@ func (c *console) showInbox(v *visit, view string, outcomes []inboxEntry, refusa
 			p.Refusal = problemOf(refusal)
 		}
 	}
-	for _, link := range []menuLink{{Path: "due", Key: "inbox.mine"}, {Path: "reviews", Key: "menu.reviews"}, {Path: "alarms", Key: "menu.alarms"}} {
+	for _, link := range []menu.Link{{Path: "due", Key: "inbox.mine"}, {Path: "reviews", Key: "menu.reviews"}, {Path: "alarms", Key: "menu.alarms"}} {
 		if link.Current = link.Path == view; c.hasDuty(link.Path) || c.opens(link.Path) {
 			p.Views = append(p.Views, link)
 		}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"dengbei/node/access"
+	"dengbei/node/console/internal/menu"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -21,7 +22,7 @@ func withRoles(roles ...identity.Role) *console {
 	return &console{prefix: "/", me: &nodepb.MeReply{Role: string(roles[0]), Roles: access.Names(roles)}}
 }
 
-func pathsOf(links []menuLink) string {
+func pathsOf(links []menu.Link) string {
 	var all []string
 	for _, l := range links {
 		all = append(all, l.Path)
@@ -31,13 +32,13 @@ func pathsOf(links []menuLink) string {
 
 func TestEveryEntryOfTheMenuHasAPageAndAnIcon(t *testing.T) {
 	var placed []string
-	for _, s := range sections() {
-		if placed = append(placed, s.paths()...); iconPaths[s.name] == "" {
-			t.Errorf("%s has no icon", s.name)
+	for _, s := range menu.Sections() {
+		if placed = append(placed, s.Paths()...); menu.Icon(s.Name) == menu.Icon("") {
+			t.Errorf("%s has no icon", s.Name)
 		}
-		for _, tab := range s.tabs {
-			if !slices.ContainsFunc(Pages(), func(p Page) bool { return p.Pattern == "GET /"+tab.path }) {
-				t.Errorf("%s has no page", tab.path)
+		for _, tab := range s.Tabs {
+			if !slices.ContainsFunc(Pages(), func(p Page) bool { return p.Pattern == "GET /"+tab.Path }) {
+				t.Errorf("%s has no page", tab.Path)
 			}
 		}
 	}

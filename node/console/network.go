@@ -4,20 +4,22 @@ import (
 	"cmp"
 	"slices"
 
+	"dengbei/node/console/internal/picture"
 	"dengbei/node/console/internal/routine"
+	"dengbei/node/console/internal/verdict"
 	"dengbei/node/nodepb"
 )
 
 type networkPage struct {
 	Status  *nodepb.StatusReply
 	Health  *nodepb.HealthReply // nil if nobody leads
-	Verdict verdict
+	Verdict verdict.Verdict
 	Members []member // by code, so each city has its counties behind it
 	Holder  member   // of the network's CA
 	Manages bool     // that is this centre
 	Voters  int
 	Actions []routine.Link
-	Map     region
+	Map     picture.Region
 }
 
 type member struct {
@@ -46,7 +48,7 @@ func find[T any](all []*T, fits func(*T) bool) *T {
 func (c *console) network(v *visit) error {
 	g := c.gather(v)
 	p, all := networkPage{Status: need(g, c.Network.Status, nil), Health: g.health()}, need(g, c.Network.Members, nil)
-	p.Verdict = wholeness(p.Status, p.Health, want(g, "Operation/Alarms", c.Operation.Alarms, nil).GetAlarms())
+	p.Verdict = verdict.OfNetwork(p.Status, p.Health, want(g, "Operation/Alarms", c.Operation.Alarms, nil).GetAlarms())
 	p.Holder.MemberStatus = find(all.GetMembers(), func(m *nodepb.MemberStatus) bool { return m.GetServerId() == all.GetCaHolder() })
 	if p.Manages = p.Holder.GetMember().GetCode() == c.me.GetCode(); p.Manages {
 		p.Actions = c.jobLinks(v, "", []string{"members/invite", "divisions/import"})
@@ -79,6 +81,13 @@ func (c *console) network(v *visit) error {
 		p.Members, centres[code] = append(p.Members, m), mood(!m.Away())
 	}
 	slices.SortFunc(p.Members, func(a, b member) int { return cmp.Compare(a.GetServerId(), b.GetServerId()) })
-	p.Map = regionOf(centres, p.Status.GetCode(), nil)
+	p.Map = picture.RegionOf(centres, p.Status.GetCode(), nil)
 	return c.show(v, "network", p, g.err)
+}
+
+func mood(good bool) string {
+	if good {
+		return "good"
+	}
+	return "bad"
 }

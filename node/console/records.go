@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 
+	"dengbei/node/console/internal/picture"
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -58,16 +59,16 @@ func (c *console) record(v *visit) error {
 	r, err := c.Records.Show(v.ctx, &nodepb.ShowRecordRequest{Number: v.part("number"), Events: uint32(events)})
 	copies := map[string]string{}
 	for _, x := range r.GetCopies() {
-		copies[x.GetCentre()] = receipted
+		copies[x.GetCentre()] = picture.Receipted
 	}
 	return c.show(v, "record", struct {
 		Is    *nodepb.Record
-		Map   region
+		Map   picture.Region
 		Cut   bool
 		List  *fileList
 		Jobs  []routine.Link
 		Items uint64
-	}{r, regionOf(copies, r.GetRecord().GetAuthority(), copies), len(r.GetEvents()) >= events, c.recordFiles(v, r),
+	}{r, picture.RegionOf(copies, r.GetRecord().GetAuthority(), copies), len(r.GetEvents()) >= events, c.recordFiles(v, r),
 		routine.RecordLinks(jobConsole{c, v}, c.me, r), c.itemCounts(v, r)[r.GetRecord().GetNumber()]}, err)
 }
 

@@ -5,22 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/alarm"
 	"dengbei/node/message"
 )
-
-// alarmPage returns the path of the page where alarms of a kind are remedied, or "" if the remedy is an act at the server or on the telephone.
-func alarmPage(k alarm.Kind) string {
-	return map[alarm.Kind]string{
-		alarm.Shortfall: "copies", alarm.Holder: "copies", alarm.Lag: "copies", alarm.Damaged: "copies", alarm.Lost: "media",
-		alarm.Escrow: "escrow", alarm.Recovering: "recovery", alarm.Space: "volumes", alarm.Volume: "volumes",
-		alarm.Inspection: "records", alarm.Version: "series", alarm.Conversion: "conversions",
-		alarm.Stuck: "submissions", alarm.Secrecy: "submissions",
-		alarm.Line: "members/connections", alarm.Quorum: "members/connections", alarm.Unreachable: "members/connections",
-		alarm.Diverged: "network", alarm.LeftOut: "network", alarm.Keys: "keys", alarm.Address: "addresses", alarm.Web: "addresses",
-		alarm.Undelivered: "recipients", alarm.Forged: "audit", alarm.Logbook: "audit", alarm.Strangers: "audit",
-	}[k]
-}
 
 // Remedy says what to do, without a command. The advice of a kind serves where it has none.
 func (a alarmsOfKind) Remedy(lang string) string {

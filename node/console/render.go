@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dengbei/node/config"
+	"dengbei/node/console/internal/menu"
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/internal/beijing"
 	"dengbei/node/message"
@@ -74,14 +75,14 @@ func (r *renderer) functions() template.FuncMap {
 		"u":            func(parts ...string) string { return r.c.path(parts...) },
 		"q":            func(name string) string { return r.v.value(name) },
 		"form":         func() url.Values { return r.v.r.Form },
-		"menu":         func(title string) navigation { return r.c.navigation(title, r.c.waiting(r.v)) },
+		"menu":         func(title string) menu.Menu { return r.c.navigation(title, r.c.waiting(r.v)) },
 		"scope":        func() string { return r.c.searchScope() },
 		"may":          func(method string) bool { return r.c.may(method) },
 		"me":           func() *nodepb.MeReply { return r.c.me },
 		"jobs":         func(id string, paths ...string) []routine.Link { return r.c.jobLinks(r.v, id, paths) },
 		"guide":        func() string { return guideName(r.v.r.URL.Path, r.c.mainRole()) },
 		"roles":        func(first string, all []string) string { return routine.RoleNames(jobConsole{r.c, r.v}, first, all) },
-		"icon":         icon,
+		"icon":         menu.Icon,
 		"technician":   func() bool { return r.c.technician() },
 		"plain":        func(text string) string { return r.c.plain(text) },
 		"units":        func(chosen string) []routine.Choice { return r.c.unitChoices(r.v, chosen) },

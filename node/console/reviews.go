@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/node/console/internal/tasks"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/review"
@@ -63,8 +64,8 @@ func (c *console) reviewEntries(v *visit) (all []inboxEntry, next string, _ erro
 	}
 	if v.value("after") == "" {
 		steps, _ := c.entries(v.ctx, v, c.Inbox.List)
-		for _, e := range slices.DeleteFunc(steps, func(e inboxEntry) bool { return e.of.traits&secondStep == 0 }) {
-			if e.ForOthers && e.of.method != "" {
+		for _, e := range slices.DeleteFunc(steps, func(e inboxEntry) bool { return e.of.Traits&tasks.SecondStep == 0 }) {
+			if e.ForOthers && e.of.Method != "" {
 				e.Notes, e.Approvers = nil, c.otherRegistrars(v)
 			}
 			all = append(all, e)

@@ -10,6 +10,9 @@ import (
 	"testing"
 
 	"dengbei/node/alarm"
+	"dengbei/node/console/internal/picture"
+	"dengbei/node/console/internal/tasks"
+	"dengbei/node/console/internal/verdict"
 	"dengbei/node/identity"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -33,7 +36,7 @@ func TestVerdictOnSafety(t *testing.T) {
 		{all{safe, lacksDiscs}, alarm.Shortfall, "look safe.short"}, {all{safe}, alarm.Escrow, "bad safe.alarms"},
 		{all{safe}, alarm.Lost, "bad safe.alarms"}, {all{safe}, alarm.Holder, "look safe.alarms"}, {all{safe, repository(3, 1)}, alarm.Quorum, "good safe.all"},
 	} {
-		got := summaryOf(&nodepb.SafetyReply{Repositories: tt.repositories}, []*nodepb.Alarm{{Kind: string(tt.alarm)}}).Verdict
+		got := verdict.SafetyOf(&nodepb.SafetyReply{Repositories: tt.repositories}, []*nodepb.Alarm{{Kind: string(tt.alarm)}}).Verdict
 		if got.Mood+" "+got.Key != tt.want {
 			t.Errorf("%v: %v", tt, got)
 		}
@@ -149,9 +152,9 @@ func TestTheServersOwnDiskIsRefusedForADriveAtItsField(t *testing.T) {
 }
 
 func TestAChartNeedsColumnsThatDiffer(t *testing.T) {
-	for want, all := range map[bool][][]column{false: {nil, {{Value: 3}}, {{}, {}}}, true: {{{Value: 3}, {}}}} {
+	for want, all := range map[bool][][]picture.Column{false: {nil, {{Value: 3}}, {{}, {}}}, true: {{{Value: 3}, {}}}} {
 		for _, columns := range all {
-			if got := (chart{Columns: columns}).Shown(); got != want {
+			if got := (picture.Chart{Columns: columns}).Shown(); got != want {
 				t.Errorf("%v is shown: %t", columns, got)
 			}
 		}
@@ -188,7 +191,7 @@ func TestNoRemedyHasACommand(t *testing.T) {
 		}
 	}
 	for _, k := range alarm.Kinds() {
-		if path := alarmPage(k); path != "" && !strings.Contains(patterns(), " /"+path+"\n") {
+		if path := tasks.AlarmPage(k); path != "" && !strings.Contains(patterns(), " /"+path+"\n") {
 			t.Errorf("%s leads to %s, which is no page", k, path)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/console/internal/handin"
 	"dengbei/node/internal/browserkey"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -77,7 +78,7 @@ func TestLargeZipIsDescribedFromPieces(t *testing.T) {
 		t.Fatal(err)
 	}
 	whole := content.Bytes()
-	var f folder
+	var f handin.Folder
 	list := fmt.Sprintf(`{"Name":"收文","Files":[{"Path":"收文.zip","Size":%d,"SHA256":%q,"SM3":%q}]}`, len(whole), digest.Of(nil), digest.OfSM3(nil))
 	if err := json.Unmarshal([]byte(list), &f); err != nil {
 		t.Fatal(err)

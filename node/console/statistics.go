@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"dengbei/node/console/internal/picture"
 	"dengbei/node/coverage"
 	"dengbei/node/internal/beijing"
 	"dengbei/node/nodepb"
@@ -19,7 +20,7 @@ type statisticsPage struct {
 	*nodepb.StatisticsReply
 	Area     string
 	Coverage []coverage.Standing // the targets, and then each division as it is today
-	Charts   []chart
+	Charts   []picture.Chart
 	Holdings *nodepb.BrowseItemsReply // of the area's own centre, by fonds; nil if it does not answer the person
 }
 
@@ -49,7 +50,7 @@ func (c *console) statistics(v *visit) error {
 	if err != nil {
 		return err
 	}
-	p, today := statisticsPage{StatisticsReply: r, Area: area.Code}, chart{Title: "chart.coverage", Top: 100}
+	p, today := statisticsPage{StatisticsReply: r, Area: area.Code}, picture.Chart{Title: "chart.coverage", Top: 100}
 	for _, t := range r.GetTargets() {
 		p.Coverage = append(p.Coverage, coverage.Of(t, now))
 	}
@@ -57,7 +58,7 @@ func (c *console) statistics(v *visit) error {
 		if x.GetInScope() > 0 {
 			s := coverage.Of(&nodepb.Target{Area: parts[i].Code, By: now.In(beijing.Zone).Format(time.DateOnly), Coverage: x}, now)
 			p.Coverage = append(p.Coverage, s)
-			today.Columns = append(today.Columns, column{Label: parts[i].Name, Text: fmt.Sprint(tenths(s.Percent), "%"), Value: s.Percent})
+			today.Columns = append(today.Columns, picture.Column{Label: parts[i].Name, Text: fmt.Sprint(tenths(s.Percent), "%"), Value: s.Percent})
 		}
 	}
 	switch {
@@ -65,7 +66,7 @@ func (c *console) statistics(v *visit) error {
 		if divisions.Reads(c.me.GetCode(), area.Code) {
 			p.Holdings = want(c.gather(v), "ItemSearch/Browse", c.ItemSearch.Browse, &nodepb.BrowseItemsRequest{Centre: area.Code, Limit: 1000})
 		}
-		p.Charts = []chart{byYear(r.GetTallies()), today}
+		p.Charts = []picture.Chart{byYear(r.GetTallies()), today}
 		return c.show(v, "statistics", p, nil)
 	case v.value("of") != "coverage":
 		return v.giveTable("statistics-"+area.Code, tallyTable(v.l, divisions, r.GetTallies()))
@@ -98,13 +99,13 @@ func coverageTable(l *language, divisions *registry.DivisionTable, all []coverag
 	return table
 }
 
-func byYear(tallies []*nodepb.Tally) chart {
-	c, sums := chart{Title: "chart.years"}, map[uint32]uint64{}
+func byYear(tallies []*nodepb.Tally) picture.Chart {
+	c, sums := picture.Chart{Title: "chart.years"}, map[uint32]uint64{}
 	for _, t := range tallies {
 		sums[t.GetYear()] += t.GetRecords()
 	}
 	for _, year := range slices.Sorted(maps.Keys(sums)) {
-		c.Columns = append(c.Columns, counted(fmt.Sprint(year), sums[year]))
+		c.Columns = append(c.Columns, picture.Counted(fmt.Sprint(year), sums[year]))
 	}
 	return c
 }

@@ -1,4 +1,4 @@
-package console
+package auditlog
 
 import (
 	"testing"
@@ -20,7 +20,7 @@ func TestEveryMethodHasAnActionNameOfItsOwn(t *testing.T) {
 		}
 		for _, method := range access.Methods() {
 			if names[actionKey(logbook.Entry{Action: method[1:]})] == "" {
-				t.Errorf("actions/locale/%s.json has no name for %s", lang, access.Short(method))
+				t.Errorf("locale/%s.json has no name for %s", lang, access.Short(method))
 			}
 		}
 	}

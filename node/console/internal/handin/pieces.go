@@ -1,4 +1,4 @@
-package console
+package handin
 
 import (
 	"cmp"
@@ -18,8 +18,8 @@ const (
 	maxPieceBytes = 4 << 20
 )
 
-// span is a range of a file that the browser is asked for.
-type span struct {
+// Span is a range of a file that the browser is asked for.
+type Span struct {
 	Offset int64 `json:"offset"`
 	Length int64 `json:"length"`
 }
@@ -37,16 +37,16 @@ type partialFile struct {
 	pieces []piece // by offset; none touches the next
 
 	mu      sync.Mutex // guards missing
-	missing []span
+	missing []Span
 }
 
 // newPartialFile takes the parts of a form that are named "@" and an offset.
-func newPartialFile(size int64, parts map[string]part) *partialFile {
+func newPartialFile(size int64, parts map[string][]byte) *partialFile {
 	var all []piece
 	for name, p := range parts {
 		if digits, ok := strings.CutPrefix(name, "@"); ok {
 			if offset, err := strconv.ParseUint(digits, 10, 62); err == nil {
-				all = append(all, piece{int64(offset), p.content})
+				all = append(all, piece{int64(offset), p})
 			}
 		}
 	}
@@ -82,7 +82,7 @@ func (f *partialFile) ReadAt(b []byte, offset int64) (n int, err error) {
 		from := offset + int64(n)
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		f.missing = append(f.missing, span{from, min(max(ahead, want-int64(n)), f.size-from)})
+		f.missing = append(f.missing, Span{from, min(max(ahead, want-int64(n)), f.size-from)})
 		return n, errNotSent
 	}
 	if n < len(b) {
@@ -100,10 +100,10 @@ func (f *partialFile) open() io.ReadCloser {
 }
 
 // wanted returns what was missing, in order and without overlap.
-func (f *partialFile) wanted() (all []span) {
+func (f *partialFile) wanted() (all []Span) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	slices.SortFunc(f.missing, func(a, b span) int { return cmp.Compare(a.Offset, b.Offset) })
+	slices.SortFunc(f.missing, func(a, b Span) int { return cmp.Compare(a.Offset, b.Offset) })
 	for _, s := range f.missing {
 		if n := len(all) - 1; n >= 0 && s.Offset <= all[n].Offset+all[n].Length {
 			all[n].Length = max(all[n].Length, s.Offset+s.Length-all[n].Offset)

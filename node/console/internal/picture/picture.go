@@ -1,4 +1,5 @@
-package console
+// Package picture lays out the console's charts and its map. The templates in pages/picture.html draw them.
+package picture
 
 import (
 	"maps"
@@ -11,14 +12,15 @@ import (
 	"dengbei/registry"
 )
 
-// chart is columns from zero, drawn as SVG and listed as a table: see pages/picture.html.
-type chart struct {
+// Chart is columns from zero, drawn as SVG and listed as a table.
+type Chart struct {
 	Title   string // key
-	Columns []column
+	Columns []Column
 	Top     float64 // that its scale reaches at least
 }
 
-type column struct {
+// Column is one value of a chart.
+type Column struct {
 	Label, Text string
 	Value       float64
 	Target      float64 // drawn as a mark; 0: none
@@ -26,23 +28,23 @@ type column struct {
 }
 
 // Shown reports whether the chart has something to show: one column, or columns of one height, say no more than a number.
-func (c chart) Shown() bool {
-	return slices.ContainsFunc(c.Columns, func(x column) bool { return x.Value != c.Columns[0].Value })
+func (c Chart) Shown() bool {
+	return slices.ContainsFunc(c.Columns, func(x Column) bool { return x.Value != c.Columns[0].Value })
 }
 
-// drawn is a column in the units of its picture.
-type drawn struct {
-	column
+// Drawn is a column in the units of its picture.
+type Drawn struct {
+	Column
 	X, Middle, Right, Width, Y, Height, TextY, TargetY int
 	Named, Said                                        bool // there is room for its label, and its text
 }
 
-// mostColumns can be told apart on a phone. Of more the last are drawn; the table has all.
-const mostColumns = 60
+// MostColumns can be told apart on a phone. Of more the last are drawn; the table has all.
+const MostColumns = 60
 
 // Drawn lays the columns out between x = 45 and 435, standing on y = 150.
-func (c chart) Drawn() (all []drawn) {
-	columns, top, tallest := c.Columns[max(0, len(c.Columns)-mostColumns):], max(c.Top, math.SmallestNonzeroFloat64), 0
+func (c Chart) Drawn() (all []Drawn) {
+	columns, top, tallest := c.Columns[max(0, len(c.Columns)-MostColumns):], max(c.Top, math.SmallestNonzeroFloat64), 0
 	for i, x := range columns {
 		if top = max(top, x.Value, x.Target); x.Value >= columns[tallest].Value {
 			tallest = i
@@ -50,7 +52,7 @@ func (c chart) Drawn() (all []drawn) {
 	}
 	for i, x := range columns {
 		n := len(columns)
-		d := drawn{column: x, Middle: 45 + 390*(2*i+1)/(2*n), Width: min(56, 300/n), Height: int(math.Ceil(x.Value / top * 125))}
+		d := Drawn{Column: x, Middle: 45 + 390*(2*i+1)/(2*n), Width: min(56, 300/n), Height: int(math.Ceil(x.Value / top * 125))}
 		d.X, d.Y, d.TargetY = d.Middle-d.Width/2, 150-d.Height, 150-int(x.Target/top*125)
 		d.Right, d.TextY, d.Named, d.Said = d.X+d.Width, min(d.Y, d.TargetY)-6, n <= 5 && len(x.Label) < len(time.DateOnly) || (n-1-i)%((n+3)/4) == 0, n <= 5 || i == tallest
 		all = append(all, d)
@@ -58,12 +60,13 @@ func (c chart) Drawn() (all []drawn) {
 	return all
 }
 
-func counted(label string, n uint64) column {
-	return column{Label: label, Text: strconv.FormatUint(n, 10), Value: float64(n)}
+// Counted returns a column for a whole number.
+func Counted(label string, n uint64) Column {
+	return Column{Label: label, Text: strconv.FormatUint(n, 10), Value: float64(n)}
 }
 
-// region is a schematic map, without borders: cities where they lie, the province beside its first city, and counties in a ring round theirs.
-type region struct {
+// Region is a schematic map, without borders: cities where they lie, the province beside its first city, and counties in a ring round theirs.
+type Region struct {
 	Cities []spot
 	Marks  []spot
 	Links  []link
@@ -108,8 +111,8 @@ var spots = sync.OnceValue(func() map[string]spot {
 	return all
 })
 
-// regionOf draws centres, and links from one to others, each with its mood by code. Who has no place is left to the table beside it.
-func regionOf(centres map[string]string, from string, links map[string]string) (r region) {
+// RegionOf draws centres, and links from one to others, each with its mood by code. Who has no place is left to the table beside it.
+func RegionOf(centres map[string]string, from string, links map[string]string) (r Region) {
 	for _, code := range slices.Sorted(maps.Keys(spots())) {
 		s := spots()[code]
 		if s.Level == registry.LevelCity {
@@ -123,17 +126,10 @@ func regionOf(centres map[string]string, from string, links map[string]string) (
 		}
 	}
 	if len(r.Marks) < 2 { // only Zhejiang's divisions have coordinates
-		return region{}
+		return Region{}
 	}
 	return r
 }
 
-// receipted is the mood of a copy of which no more is known than its receipt: it has no colour of its own.
-const receipted = "plain"
-
-func mood(good bool) string {
-	if good {
-		return "good"
-	}
-	return "bad"
-}
+// Receipted is the mood of a copy of which no more is known than its receipt: it has no colour of its own.
+const Receipted = "plain"

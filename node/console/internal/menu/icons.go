@@ -1,9 +1,9 @@
-package console
+package menu
 
 import "html/template"
 
-// icon returns the drawing for an entry of the menu. It is decoration: a text always stands beside it.
-func icon(name string) template.HTML {
+// Icon returns the drawing for an entry of the menu. It is decoration: a text always stands beside it.
+func Icon(name string) template.HTML {
 	return template.HTML(`<svg class="icon" viewBox="0 0 24 24" aria-hidden="true"><path d="` + iconPaths[name] + `"/></svg>`)
 }
 

@@ -1,9 +1,8 @@
-package console
+package auditlog
 
 import (
 	"cmp"
 	"embed"
-	"io/fs"
 	"regexp"
 	"strings"
 
@@ -15,15 +14,12 @@ import (
 	"dengbei/registry/locale"
 )
 
-//go:embed actions
+//go:embed locale/*.json
 var actionFiles embed.FS
 
 // actionCatalogue names what the audit log records, by language and [actionKey]. A review's label would not do: it names the case that
 // needs a second officer, such as a restore without a request.
-var actionCatalogue = func() func() map[string]map[string]string {
-	files, _ := fs.Sub(actionFiles, "actions") // the name is valid
-	return locale.Embedded(files)
-}()
+var actionCatalogue = locale.Embedded(actionFiles)
 
 // actionKey is "Service/Method", or another action with its reason where that says what was done.
 func actionKey(e logbook.Entry) string {
@@ -44,8 +40,8 @@ func actionNames(e logbook.Entry) string {
 	return folded(e.Action + "\n" + actionCatalogue()[certificate.DefaultLanguage][key] + "\n" + actionCatalogue()["en"][key])
 }
 
-// auditRow is an entry in the reader's language.
-type auditRow struct {
+// Row is an entry in the reader's language.
+type Row struct {
 	logbook.Entry
 	Who, What, About string
 	Record           string // the number that About begins with, if it does
@@ -54,40 +50,42 @@ type auditRow struct {
 	hidden           bool
 }
 
-func (c *console) auditRow(v *visit, e logbook.Entry) auditRow {
-	r := auditRow{Entry: e, Who: c.name(v, e.Actor), What: cmp.Or(actionCatalogue()[v.l.lang][actionKey(e)], certificate.Printable(e.Action))}
+func rowOf(c Console, e logbook.Entry) Row {
+	r := Row{Entry: e, Who: c.Name(e.Actor), What: cmp.Or(actionCatalogue()[c.Lang()][actionKey(e)], certificate.Printable(e.Action))}
 	if e.Actor == "" && e.Address == "" && actionKey(e) != "web" {
-		r.Who = v.l.text("name.system")
+		r.Who = c.Text("name.system")
 	} else if e.Actor == "" {
-		r.Who = v.l.text("name.strangers")
+		r.Who = c.Text("name.strangers")
 	}
-	r.About, r.Record = c.subject(v, e)
+	r.About, r.Record = subject(c, e)
 	outcome := string(e.Outcome)
 	if e.Reason == "REVIEW" || e.Reason == "STORED_RESULT" && e.Outcome == logbook.Done {
 		outcome = strings.ToLower(e.Reason)
 	}
-	r.Result = v.l.word("outcome", outcome)
+	r.Result = c.Word("outcome", outcome)
 	r.Mood = map[string]string{"done": "good", "failed": "bad", "refused": "bad", "review": "look", "begun": "info"}[outcome]
 	if account, ok := strings.CutPrefix(e.Reason, "APPROVED_BY "); ok {
-		r.Approver = v.l.text("audit.approver", c.name(v, account))
+		r.Approver = c.Text("audit.approver", c.Name(account))
 	}
 	return r
 }
 
 var (
+	hexID           = regexp.MustCompile(`^[0-9a-f]{12,}$`)
+	recordNumber    = regexp.MustCompile(`^\d{6}-\d{4}-\d{6,}-\w$`)
 	viewedPage      = regexp.MustCompile(` page (\d+)(?: use \w+)?(?: item (\S+))?$`)
 	aboutSubmission = regexp.MustCompile(`^(Submissions/.*|Viewer/.*|receipt|accepted|turned-down|classified|view)$`)
 )
 
 // subject returns the name of what an entry is about, if it has one, and the number that finds more about it.
-func (c *console) subject(v *visit, e logbook.Entry) (text, number string) {
+func subject(c Console, e logbook.Entry) (text, number string) {
 	id, _, _ := strings.Cut(e.Object, " ")
 	page := ""
 	if m := viewedPage.FindStringSubmatch(e.Object); m != nil {
-		id, page = cmp.Or(m[2], id), " · "+v.l.text("audit.page", m[1])
+		id, page = cmp.Or(m[2], id), " · "+c.Text("audit.page", m[1])
 	}
 	if hexID.MatchString(id) && len(id) == 32 { // the node names what an access request or a transfer is for
-		first, _, several := strings.Cut(c.lookUp(v, id), " ")
+		first, _, several := strings.Cut(c.LookUp(id), " ")
 		if id = cmp.Or(first, id); several {
 			page = " …"
 		}
@@ -96,28 +94,28 @@ func (c *console) subject(v *visit, e logbook.Entry) (text, number string) {
 	case recordNumber.MatchString(id):
 		return id + page, id
 	case recordNumber.MatchString(recordOf(id)):
-		return v.l.text("audit.item", id) + page, id
+		return c.Text("audit.item", id) + page, id
 	case hexID.MatchString(id) && aboutSubmission.MatchString(actionKey(e)) && actionKey(e) != "Submissions/Submit": // which has another digest
-		return v.l.text("audit.submission", intake.ReceiptNumber(id)) + page, intake.ReceiptNumber(id)
+		return c.Text("audit.submission", intake.ReceiptNumber(id)) + page, intake.ReceiptNumber(id)
 	case hexID.MatchString(id):
 		return "", ""
-	case c.name(v, id) != id:
-		return c.name(v, id), ""
+	case c.Name(id) != id:
+		return c.Name(id), ""
 	case identity.ValidAccount(id):
-		if name := c.person(v, id, centre); !strings.Contains(name, id) {
+		if name := c.Person(id, centre); !strings.Contains(name, id) {
 			return name, ""
 		}
 	}
 	return "", ""
 }
 
-func (r auditRow) searchable() string {
+func (r Row) searchable() string {
 	cells := []string{actionNames(r.Entry), r.Who, r.About, r.Result, r.Approver, r.Actor, r.Object, r.Address, r.Via, r.Reason}
 	return folded(strings.Join(cells, "\n"))
 }
 
 // translated returns the entry with words in place of codes, for a spreadsheet. Identifiers follow their names.
-func (r auditRow) translated(l *language) logbook.Entry {
+func (r Row) translated(c Console) logbook.Entry {
 	named := func(name, id string) string {
 		if name == "" || strings.Contains(name, id) {
 			return cmp.Or(name, id)
@@ -127,9 +125,9 @@ func (r auditRow) translated(l *language) logbook.Entry {
 	e := r.Entry
 	e.Action, e.Outcome, e.Actor, e.Object, e.Roles = r.What, logbook.Outcome(r.Result), named(r.Who, r.Actor), named(r.About, r.Object), nil
 	for _, role := range r.Roles {
-		e.Roles = append(e.Roles, l.word("role", role))
+		e.Roles = append(e.Roles, c.Word("role", role))
 	}
-	if l.lang == certificate.DefaultLanguage {
+	if c.Lang() == certificate.DefaultLanguage {
 		e.Reason = named(rpc.Explain(r.Reason), r.Reason)
 	}
 	e.Reason = cmp.Or(r.Approver, e.Reason)

@@ -1,4 +1,5 @@
-package console
+// Package auditlog words the entries of an audit log for people, and searches them by those words.
+package auditlog
 
 import (
 	"bytes"
@@ -19,14 +20,29 @@ import (
 	"dengbei/registry/typed"
 )
 
+// Console is what a search needs of the console that shows it. Texts are in the reader's language.
+type Console interface {
+	// Lines gives take the lines of a log, until it returns an error. [io.EOF] ends them without one.
+	Lines(req *nodepb.ReadLogbookRequest, take func(line []byte) error) error
+	// Name, Person and LookUp answer from what is known, and note the rest for FetchNames, which reports whether it has learnt more.
+	Name(id string) string
+	Person(account, centre string) string
+	LookUp(id string) string
+	FetchNames() bool
+
+	Text(key string, values ...any) string
+	Word(family, code string) string
+	Lang() string
+}
+
 // searchedBlocks bounds what one page reads.
 const searchedBlocks = 5
 
-// auditSearch selects the entries of one audit log by what the page shows of them.
-type auditSearch struct {
-	c    *console
-	v    *visit
-	book *nodepb.Logbook
+// Search selects the entries of one audit log by what the page shows of them.
+type Search struct {
+	Book *nodepb.Logbook
+
+	c Console
 
 	words          []string // in lower case; an entry has all of them
 	refused, loads bool
@@ -39,11 +55,12 @@ type auditSearch struct {
 	downloads map[uint64]int64 // when those without an object began, by entry
 }
 
-func newAuditSearch(c *console, v *visit) *auditSearch {
-	s := &auditSearch{c: c, v: v, refused: v.value("refused") != "", loads: v.value("loads") != ""}
-	words := strings.Fields(v.value("text"))
-	if _, ok := intake.ReceiptPrefix(v.value("text")); ok { // its groups may be typed with blanks
-		words = []string{v.value("text")}
+// NewSearch returns a search for a text. refused keeps only refusals, and loads also the entries of page loads.
+func NewSearch(c Console, text string, refused, loads bool) *Search {
+	s := &Search{c: c, refused: refused, loads: loads}
+	words := strings.Fields(text)
+	if _, ok := intake.ReceiptPrefix(text); ok { // its groups may be typed with blanks
+		words = []string{text}
 	}
 	for _, word := range words[:min(len(words), 16)] {
 		number := recordOf(typed.CodeKey(word))
@@ -70,7 +87,11 @@ func recordOf(id string) string {
 	return id
 }
 
-func (s *auditSearch) follow(t *nodepb.RecordTrail) {
+// Number returns the registration or receipt number in the text, if there is one. Its trail goes to [Search.Follow].
+func (s *Search) Number() string { return s.number }
+
+// Follow adds the entries on a trail to what is found.
+func (s *Search) Follow(t *nodepb.RecordTrail) {
 	for _, id := range t.GetObjects() {
 		s.objects[id] = true
 	}
@@ -78,19 +99,16 @@ func (s *auditSearch) follow(t *nodepb.RecordTrail) {
 }
 
 // blockSize is how many entries are read at once. A search for a number parses few of them.
-func (s *auditSearch) blockSize() uint64 {
+func (s *Search) blockSize() uint64 {
 	if s.number != "" {
 		return 200_000
 	}
 	return 20_000
 }
 
-// within returns the first and the last entry between two instants, of which 0 is open, and up to the page's parameter "last".
-func (s *auditSearch) within(since, until int64) (first, last uint64, err error) {
-	if last, err = s.v.number("last"); err != nil {
-		return 0, 0, err
-	}
-	first, last = 1, min(cmp.Or(last, s.book.GetEntries()), s.book.GetEntries())
+// Within returns the first and the last entry between two instants, and up to the entry upTo. 0 leaves each open.
+func (s *Search) Within(since, until int64, upTo uint64) (first, last uint64, err error) {
+	first, last = 1, min(cmp.Or(upTo, s.Book.GetEntries()), s.Book.GetEntries())
 	if since != 0 {
 		first, err = s.firstAt(since)
 	}
@@ -103,9 +121,9 @@ func (s *auditSearch) within(since, until int64) (first, last uint64, err error)
 }
 
 // firstAt returns the number of the first entry from an instant on. The node begins with the file that has it.
-func (s *auditSearch) firstAt(millis int64) (uint64, error) {
-	n := s.book.GetEntries() + 1
-	err := s.c.auditLines(s.v, &nodepb.ReadLogbookRequest{ServerId: s.book.GetServerId(), SinceMillis: millis}, func(line []byte) error {
+func (s *Search) firstAt(millis int64) (uint64, error) {
+	n := s.Book.GetEntries() + 1
+	err := s.c.Lines(&nodepb.ReadLogbookRequest{ServerId: s.Book.GetServerId(), SinceMillis: millis}, func(line []byte) error {
 		if e, err := logbook.Parse(bytes.TrimSpace(line)); err == nil && e.Time().UnixMilli() >= millis {
 			n = e.Number
 			return io.EOF
@@ -116,9 +134,9 @@ func (s *auditSearch) firstAt(millis int64) (uint64, error) {
 }
 
 // block returns the matching entries from first to last, oldest first.
-func (s *auditSearch) block(first, last uint64) (rows []auditRow, _ error) {
+func (s *Search) block(first, last uint64) (rows []Row, _ error) {
 	searching := s.number != "" || len(s.words) > 0
-	err := s.c.auditLines(s.v, &nodepb.ReadLogbookRequest{ServerId: s.book.GetServerId(), After: first - 1, Last: last}, func(line []byte) error {
+	err := s.c.Lines(&nodepb.ReadLogbookRequest{ServerId: s.Book.GetServerId(), After: first - 1, Last: last}, func(line []byte) error {
 		named := s.number == "" || s.names(line)
 		if !named && !isDownload(line) {
 			return nil
@@ -126,16 +144,16 @@ func (s *auditSearch) block(first, last uint64) (rows []auditRow, _ error) {
 		if e, err := logbook.Parse(bytes.TrimSpace(line)); err != nil {
 			s.unreadable++
 		} else if (named || s.restored(e)) && (!s.refused || e.Outcome == logbook.Refused) && (s.loads || searching || !isPageLoad(e)) {
-			rows = append(rows, s.c.auditRow(s.v, e))
+			rows = append(rows, rowOf(s.c, e))
 		}
 		return nil
 	})
-	if s.c.fetchNames(s.v) {
+	if s.c.FetchNames() {
 		for i, r := range rows {
-			rows[i] = s.c.auditRow(s.v, r.Entry)
+			rows[i] = rowOf(s.c, r.Entry)
 		}
 	}
-	rows = slices.DeleteFunc(rows, func(r auditRow) bool {
+	rows = slices.DeleteFunc(rows, func(r Row) bool {
 		text := r.searchable()
 		return slices.ContainsFunc(s.words, func(word string) bool { return !strings.Contains(text, word) })
 	})
@@ -147,7 +165,7 @@ func (s *auditSearch) block(first, last uint64) (rows []auditRow, _ error) {
 }
 
 // names reports whether the object in a line is on the trail.
-func (s *auditSearch) names(line []byte) bool {
+func (s *Search) names(line []byte) bool {
 	_, object, _ := bytes.Cut(line, []byte(`"object":"`))
 	id := string(object[:max(0, bytes.IndexAny(object, `" `))])
 	return s.objects[recordOf(id)] || s.receipt != "" && strings.HasPrefix(id, s.receipt)
@@ -158,7 +176,7 @@ func isDownload(line []byte) bool {
 }
 
 // restored reports whether an entry ends a download without a request, during which its caller began a restore on the trail.
-func (s *auditSearch) restored(e logbook.Entry) bool {
+func (s *Search) restored(e logbook.Entry) bool {
 	if e.Object == "" && e.Outcome == logbook.Begun {
 		s.downloads[e.Number] = e.Time().UnixMilli()
 	}
