@@ -110,6 +110,21 @@ func TestCatalogueIsComplete(t *testing.T) {
 	}
 }
 
+// A missing template shows only when its page is opened.
+func TestEveryTemplateThatIsCalledExists(t *testing.T) {
+	pages := newRenderer().pages
+	for _, page := range pages.Templates() {
+		if page.Tree == nil {
+			continue
+		}
+		for _, m := range regexp.MustCompile(`\{\{template "([^"]+)"`).FindAllStringSubmatch(page.Tree.Root.String(), -1) {
+			if pages.Lookup(m[1]) == nil {
+				t.Errorf("%s calls %s, which does not exist", page.Name(), m[1])
+			}
+		}
+	}
+}
+
 func read(t *testing.T, file string) string {
 	t.Helper()
 	b, err := os.ReadFile(file)

@@ -102,15 +102,6 @@ func (c *console) person(v *visit, account, centre string) string {
 	return name
 }
 
-// centres lists alternatives.
-func (c *console) centres(v *visit, codes []string) string {
-	all := make([]string, len(codes))
-	for i, code := range codes {
-		all[i] = c.name(v, code)
-	}
-	return strings.Join(all, " / ")
-}
-
 // authority returns the name in which a centre issues a report.
 func (c *console) authority(v *visit, code string, at time.Time) string {
 	if code == c.me.GetCode() && !c.me.GetVisitor() && c.me.GetAuthorityName() != "" {
