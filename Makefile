@@ -29,7 +29,6 @@ all-packages:
 screenshots:
 	DENGBEI_E2E=1 DENGBEI_SCREENSHOTS=$(CURDIR)/dist/screenshots go test -tags e2e -count=1 -timeout 30m ./deploy/e2e -run '^(TestConsole|TestStart)$$'
 	for f in docs/zh/images/*.png; do cp "dist/screenshots/zh-CN-1280-$${f##*/}" "$$f" || exit; done
-	cp dist/screenshots/zh-CN-1280-overview.png docs/images/console.png
 	$(MAKE) reference
 
 test:

@@ -185,11 +185,11 @@ func (s *shift) saved(t *testing.T) string {
 func about(page, id string) string { return page + "?id=" + url.QueryEscape(id) }
 
 func (s *shift) homes(*testing.T) {
-	for role, first := range map[identity.Role]string{
-		identity.Operator: "copies", identity.Security: "people", identity.Auditor: "audit", identity.Registrar: "decision",
+	for role, work := range map[identity.Role]string{
+		identity.Operator: "copies", identity.Security: "people", identity.Auditor: "audit", identity.Registrar: "submissions",
 		identity.Verifier: "verifications", identity.Registrant: "hand-in",
 	} {
-		s.as(role, "").until(`document.querySelector(".tiles a").pathname == "/console/%s"`, first)
+		s.as(role, "").until(`document.querySelector(".menu [href='/console/%s']") && document.querySelectorAll(".menu a").length <= 9`, work)
 		s.look("home-" + string(role))
 	}
 }

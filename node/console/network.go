@@ -81,7 +81,7 @@ func (c *console) network(v *visit) error {
 		p.Members, centres[code] = append(p.Members, m), mood(!m.Away())
 	}
 	slices.SortFunc(p.Members, func(a, b member) int { return cmp.Compare(a.GetServerId(), b.GetServerId()) })
-	p.Map = picture.RegionOf(centres, p.Status.GetCode(), nil)
+	p.Map = picture.RegionOf(centres, p.Status.GetCode())
 	return c.show(v, "network", p, g.err)
 }
 

@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 
-	"dengbei/node/console/internal/picture"
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -57,18 +56,13 @@ func (c *console) record(v *visit) error {
 		events = mostEvents
 	}
 	r, err := c.Records.Show(v.ctx, &nodepb.ShowRecordRequest{Number: v.part("number"), Events: uint32(events)})
-	copies := map[string]string{}
-	for _, x := range r.GetCopies() {
-		copies[x.GetCentre()] = picture.Receipted
-	}
 	return c.show(v, "record", struct {
 		Is    *nodepb.Record
-		Map   picture.Region
 		Cut   bool
 		List  *fileList
 		Jobs  []routine.Link
 		Items uint64
-	}{r, picture.RegionOf(copies, r.GetRecord().GetAuthority(), copies), len(r.GetEvents()) >= events, c.recordFiles(v, r),
+	}{r, len(r.GetEvents()) >= events, c.recordFiles(v, r),
 		routine.RecordLinks(jobConsole{c, v}, c.me, r), c.itemCounts(v, r)[r.GetRecord().GetNumber()]}, err)
 }
 

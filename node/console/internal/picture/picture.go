@@ -69,7 +69,6 @@ func Counted(label string, n uint64) Column {
 type Region struct {
 	Cities []spot
 	Marks  []spot
-	Links  []link
 }
 
 type spot struct {
@@ -77,11 +76,6 @@ type spot struct {
 	X, Y  int
 	Mood  string
 	Named bool
-}
-
-type link struct {
-	From, To spot
-	Mood     string
 }
 
 // spots has the divisions that are in use, by code, in a picture of 480 × 440.
@@ -111,18 +105,15 @@ var spots = sync.OnceValue(func() map[string]spot {
 	return all
 })
 
-// RegionOf draws centres, and links from one to others, each with its mood by code. Who has no place is left to the table beside it.
-func RegionOf(centres map[string]string, from string, links map[string]string) (r Region) {
+// RegionOf draws centres, each with its mood by code, and names the own one. Who has no place is left to the table beside it.
+func RegionOf(centres map[string]string, own string) (r Region) {
 	for _, code := range slices.Sorted(maps.Keys(spots())) {
 		s := spots()[code]
 		if s.Level == registry.LevelCity {
 			r.Cities = append(r.Cities, s)
 		}
-		if s.Mood, s.Named = centres[code], code == from || links[code] != ""; s.Mood != "" {
+		if s.Mood, s.Named = centres[code], code == own; s.Mood != "" {
 			r.Marks = append(r.Marks, s)
-		}
-		if home, ok := spots()[from]; ok && links[code] != "" {
-			r.Links = append(r.Links, link{home, s, links[code]})
 		}
 	}
 	if len(r.Marks) < 2 { // only Zhejiang's divisions have coordinates
@@ -130,6 +121,3 @@ func RegionOf(centres map[string]string, from string, links map[string]string) (
 	}
 	return r
 }
-
-// Receipted is the mood of a copy of which no more is known than its receipt: it has no colour of its own.
-const Receipted = "plain"
