@@ -410,7 +410,8 @@ func (s *shift) recordJobs(t *testing.T) {
 	if s.done(secondRegistrar, about("records/lift", s.number), "reason", "结案"); registry.Held(s.shown(t, s.number).GetRecord()) {
 		t.Error("the record is still held")
 	}
-	s.submit(registrar, about("records/cancel", s.number), "reason", "重复登记").sees("确认注销登记")
+	s.submit(registrar, about("records/cancel", s.number), "reason", "重复登记").sees("以下任何一人均可复核").
+		until(`!document.querySelector("[href*=confirm-cancellation]")`)
 	s.submit(registrar, about("records/confirm-cancellation", s.number), "final", "on").until(`document.querySelector("[role=alert]")`)
 	if s.done(secondRegistrar, about("records/confirm-cancellation", s.number), "final", "on"); s.shown(t, s.number).GetState() != "cancelled" {
 		t.Error("the record is not cancelled")
