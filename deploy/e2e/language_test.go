@@ -41,7 +41,7 @@ var (
 // clerkText is what a page says outside its technical details, code included; nothing for the operator's and the installer's pages.
 // The digests that the national forms ask for are left out, and so are secrets that have to be passed on.
 const clerkText = `(() => {
-	if (/系统管理员$/.test(document.querySelector("header .soft")?.innerText) || location.pathname.startsWith("/setup/")) return "";
+	if (/系统管理员$/.test(document.querySelector("header .who")?.innerText) || location.pathname.startsWith("/setup/")) return "";
 	const page = document.body.cloneNode(true);
 	page.querySelectorAll("script, style, .technical, details.original, .digest, .secret, #enrol-link").forEach(e => e.remove());
 	const texts = [], walk = document.createTreeWalker(page, NodeFilter.SHOW_TEXT);

@@ -147,6 +147,8 @@ func (s *shift) search(t *testing.T) {
 	if csv := textOf(t, b.download("[href*='file=csv']", "items*.csv")); !strings.Contains(csv, s.number+",J001-2026-"+b.lang+",结婚登记审查处理表") {
 		t.Errorf("the export is %q; want the item", csv)
 	}
+	b.fill("header [name=q]", s.number).click("header [type=submit]").until(`location.pathname.endsWith("/records/%s")`, s.number)
+	s.as(identity.Operator, "find?q="+map[string]string{"zh-CN": "演练", "en": "drill"}[b.lang]).until(`document.querySelector("td [href$=drills]")`).look("find")
 	b.open(s.sites[identity.Custodian] + "items/browse").look("item-browse")
 	for range 3 { // the first fonds, year and retention term
 		b.click("#tree [aria-current] + ul a")
