@@ -16,7 +16,7 @@ func TestCertificateWithALocalAddressIsWarnedOf(t *testing.T) {
 		var notes strings.Builder
 		a := &cli.App{Console: &term.Console{Out: io.Discard, Err: &notes}}
 		page := certificate.Page{Check: certificate.Check{URL: address}}
-		err := writeCertificate(a, &certificate.Verified{}, page, filepath.Join(t.TempDir(), "certificate.html"), false)
+		err := writeCertificate(a, &certificate.Verified{}, page, nil, filepath.Join(t.TempDir(), "certificate.html"), false)
 		if err != nil || strings.Contains(notes.String(), address) != want {
 			t.Errorf("%s: %v, with the notes %q; want a warning: %v", address, err, &notes, want)
 		}
