@@ -182,6 +182,8 @@ func (w *walk) wantPages(pdf string, want int) string {
 
 // printLongest prints English papers, which are the longer ones, with more in every field than has room.
 func (w *walk) printLongest() {
+	defer func(lang string) { w.b.lang = lang }(w.b.lang)
+	w.b.lang = "en"
 	long, number := strings.Repeat("档案", 200), "330100-2026-000017-3"
 	printed := func(name string, pages int, render func(io.Writer) error) {
 		var page strings.Builder

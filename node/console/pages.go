@@ -84,7 +84,7 @@ func Pages() []Page {
 
 		page("GET /copies", "Operation/Safety", (*c).copies),
 		page("GET /network", "Network/Status", (*c).network),
-		page("GET /members", "Network/Members", (*c).network),
+		form("GET /members", "Network/Members", (*c).network),
 		page("GET /drills", "Drills/List", (*c).drills),
 		page("POST /drills", "Drills/Run", (*c).runDrill),
 		page("GET /drills/{id}", "Drills/Show", (*c).drill),
