@@ -60,7 +60,9 @@ func TestExpiryKeepsTheLastGoodVersion(t *testing.T) {
 		due, err := w.networkService().Due(unit, &nodepb.DueRequest{})
 		do(err)
 		for _, item := range due.GetItems() {
-			got = append(got, item.GetKind())
+			if item.GetKind() != "report" { // the unit also owes its annual report
+				got = append(got, item.GetKind())
+			}
 		}
 		w.reclaim(t)
 		for i, x := range all {
