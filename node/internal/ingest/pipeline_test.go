@@ -19,6 +19,7 @@ import (
 	"dengbei/node/internal/incident"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
@@ -147,6 +148,8 @@ func TestFittingAgreesWithTheCommand(t *testing.T) {
 			}
 			hidden.Fields[tlog.FieldRegistrant.String()] = hiddenRegistrant(sub.Registrant, "某单位")
 			hidden.Fields[tlog.FieldTitle.String()] = rec.Title
+			hidden.Fields[recordinfo.SealedLayout] = recordinfo.BriefLayout
+			hidden.Fields[recordinfo.SealedIssuer], hidden.Fields[keyring.HiddenBatch] = "", sub.Batch
 			hidden.Fields[tlog.FieldPayload.String()] = hiddenPayload(rec)
 			hidden.Fields[keyring.HiddenEndorsement] = strings.Repeat("A", 88) + " " + strings.Repeat("A", 96)
 			plain, err := hidden.Encode()
