@@ -2,6 +2,7 @@ package integration
 
 import (
 	"cmp"
+	"context"
 	"encoding/hex"
 	"errors"
 	"os"
@@ -129,11 +130,17 @@ func TestDisposalTakesTwoAndTime(t *testing.T) {
 	c := newTestCentre(t, servicetest.Waiting(time.Hour))
 	records := c.Expired(t, "one", "two")
 	s, first, second := preservation.DisposalsServer{Service: c.Preservation}, c.Caller(t, "registrar", identity.Registrar), c.Caller(t, "deputy", identity.Registrar)
+	impatient, cancel := context.WithTimeout(first, 200*time.Millisecond)
+	defer cancel()
+	if due, err := s.Due(impatient, &nodepb.DueRecordsRequest{}); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("Due = %v, %v while the catalogue is behind; want it to wait", due, err)
+	}
 	c.Catalogued(t)
 	if due, err := s.Due(first, &nodepb.DueRecordsRequest{}); err != nil || len(due.GetRecords()) != 2 || due.GetRecords()[0].GetFormed() != 2001 {
 		t.Errorf("Due = %v, %v; want the two whose term has ended", due, err)
 	}
 	d := c.Appraised(t, records...)
+	c.Catalogued(t)
 	if due, err := s.Due(first, &nodepb.DueRecordsRequest{}); err != nil || len(due.GetRecords()) != 0 {
 		t.Errorf("Due of what is appraised = %v, %v", due, err)
 	}
