@@ -8,15 +8,22 @@ import (
 
 // WriteBoth writes p to a and q to b, two running hashes. Two of [SHA256] take about two thirds of the time that they take one
 // after the other, where the processor has instructions for SHA-256: each waits for its own last step most of the time. The
-// gain needs pieces of some kilobytes and of about the same length.
+// gain needs pieces of some kilobytes and of about the same length. Without such instructions it is [WriteEach].
 func WriteBoth(a hash.Hash, p []byte, b hash.Hash, q []byte) {
+	if chosen[SHA256] != nil {
+		WriteEach([]hash.Hash{a, b}, [][]byte{p, q})
+		return
+	}
 	n, m := writeBoth(a, p, b, q)
 	a.Write(p[n:])
 	b.Write(q[m:])
 }
 
-// OfEach is [Of] for several contents, two at a time as by [WriteBoth].
+// OfEach is [Of] for several contents, [Lanes] at a time, or two as by [WriteBoth].
 func OfEach(contents [][]byte) []Digest {
+	if k := chosen[SHA256]; k != nil {
+		return k.sums(contents)
+	}
 	type lane struct {
 		hash.Hash
 		into *Digest // nil: it is free
@@ -53,7 +60,7 @@ func OfEach(contents [][]byte) []Digest {
 
 // SumEach sets each of sums to the SHA-256 of one of as many messages, which are equally long and lie one behind the other in data. For
 // messages of some dozen bytes, as in a Merkle tree, it takes less than half the time of [sha256.Sum256] for each, where the processor has
-// instructions for SHA-256. sums and data must not overlap.
+// instructions for SHA-256 or vector units. sums and data must not overlap.
 func SumEach(sums [][Size]byte, data []byte) { SumEachBehind(sums, nil, data) }
 
 // SumEachBehind is [SumEach] with the same prefix before each message. One of whole blocks, as the key of an HMAC is, may be hashed once for all.
@@ -66,6 +73,10 @@ func SumEachBehind(sums [][Size]byte, prefix, data []byte) {
 		panic("digest: messages of different lengths")
 	}
 	if sumShort(sums, prefix, data, size) {
+		return
+	}
+	if k := chosen[SHA256]; k != nil && len(sums) >= k.minBusy {
+		k.sumBehind(sums, prefix, data, size)
 		return
 	}
 	b := append(make([]byte, 0, 256), prefix...) // on the stack, for most

@@ -4,6 +4,10 @@ package digest
 
 import "hash"
 
+const fast = false
+
+func kernels(Algorithm) []*kernel { return nil }
+
 func writeBoth(hash.Hash, []byte, hash.Hash, []byte) (n, m int) { return 0, 0 }
 
 func sumShort([][Size]byte, []byte, []byte, int) bool { return false }

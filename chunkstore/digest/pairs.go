@@ -1,10 +1,5 @@
 package digest
 
-import (
-	"cmp"
-	"slices"
-)
-
 // queueLength is how many contents wait at most.
 const queueLength = 1024
 
@@ -61,12 +56,11 @@ func (p *Pairs) End(sha256, sm3 *Digest) {
 
 // Flush stores the digests of all contents that have ended. It is not for the middle of one.
 func (p *Pairs) Flush() {
-	slices.SortFunc(p.waiting, func(a, b queued) int { return cmp.Compare(b.to-b.from, a.to-a.from) })
 	contents := make([][]byte, len(p.waiting))
 	for i, q := range p.waiting {
 		contents[i] = p.held[q.from:q.to]
 	}
-	for i, sum := range sumsSM3(contents) {
+	for i, sum := range SM3OfEach(contents) {
 		*p.waiting[i].sm3 = sum
 	}
 	for i, sum := range OfEach(contents) {
@@ -74,15 +68,4 @@ func (p *Pairs) Flush() {
 	}
 	clear(p.waiting)
 	p.held, p.waiting, p.begun = p.held[:0], p.waiting[:0], 0
-}
-
-// eachSM3 is sumsSM3 for one content after the other.
-func eachSM3(contents [][]byte) []Digest {
-	sums := make([]Digest, len(contents))
-	for i, b := range contents {
-		h := SM3.New()
-		h.Write(b)
-		sums[i] = FromHash(SM3, h)
-	}
-	return sums
 }
