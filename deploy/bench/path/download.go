@@ -47,6 +47,6 @@ func (s *stockChain) download(ctx context.Context, _ []string, target string) (r
 	}
 	dump := s.command(ctx, "dump", "latest", "/", "--repo", s.repository(0))
 	dump.Stdout = f
-	r.whole, err = measureAll([]*exec.Cmd{dump})
+	r.whole, err = measureAll(dump)
 	return r, errors.Join(err, f.Close())
 }

@@ -1,11 +1,12 @@
 // Command path measures the whole path of a record at real nodes: from the unit through inspection, decision, backup and certificate to two
 // off-site copies, and its restore. The same files go through a chain of stock tools in the same run.
 //
-//	go run ./deploy/bench/path [--quick] [--json] [--workloads scans,small,dump,many,large,download,recovery] [--scans MB] [--small N] [--dump MB]
-//		[--dengbei PROGRAM] [--restic PROGRAM] [--openssl PROGRAM] [--dir DIRECTORY]
+//	go run ./deploy/bench/path [--quick] [--json] [--workloads pages,scans,small,dump,many,large,download,recovery]
+//		[--scans MB] [--small N] [--dump MB] [--many N] [--dengbei PROGRAM] [--restic PROGRAM] [--openssl PROGRAM] [--dir DIRECTORY]
 //
-// The stock chain is openssl dgst with SHA-256 and with SM3, restic backup, and restic copy to two more repositories, one after the other. It
-// neither inspects nor reads back, and uses no network. Its restore is restic restore, sync and both digests. A run needs six times the size of the scans on disk.
+// The stock chain is openssl dgst with SHA-256 and with SM3, restic backup, and restic copy to two more repositories. The two digests run
+// side by side, and so do the two copies. It neither inspects nor reads back, and uses no network. Its restore is restic restore, sync and both
+// digests. A run needs six times the size of the scans on disk.
 package main
 
 import (
@@ -26,7 +27,7 @@ import (
 type flags struct {
 	report.Flags
 	workloads                     string
-	scansMB, small, dumpMB        int
+	scansMB, small, dumpMB, many  int
 	dengbei, restic, openssl, dir string
 }
 
@@ -37,6 +38,7 @@ func main() {
 	flag.IntVar(&f.scansMB, "scans", 0, "`megabytes` of scans; by default 500, with --quick 20")
 	flag.IntVar(&f.small, "small", 0, "how many small `submissions`; by default 20, with --quick 2")
 	flag.IntVar(&f.dumpMB, "dump", 0, "`megabytes` of the dump; by default 100, with --quick 5")
+	flag.IntVar(&f.many, "many", 0, "how many small `files`; by default 20,000, with --quick 200")
 	flag.StringVar(&f.dengbei, "dengbei", "", "the `program` to measure; by default it is built")
 	flag.StringVar(&f.restic, "restic", "restic", "stock restic's `program`")
 	flag.StringVar(&f.openssl, "openssl", "openssl", "OpenSSL's `program`")
@@ -46,16 +48,18 @@ func main() {
 
 // chosen returns the workloads that the flags ask for.
 func (f *flags) chosen() ([]workload, error) {
-	if min(f.scansMB, f.small, f.dumpMB) < 0 {
-		return nil, errors.New("--scans, --small and --dump must not be negative")
+	if min(f.scansMB, f.small, f.dumpMB, f.many) < 0 {
+		return nil, errors.New("--scans, --small, --dump and --many must not be negative")
 	}
-	scansMB, submissions, dumpMB, files, largeMB := 500, 20, 100, 50_000, 5000
+	scansMB, submissions, dumpMB, files, largeMB, items := 500, 20, 100, 20_000, 5000, 500
 	if f.Quick {
-		scansMB, submissions, dumpMB, files, largeMB = 20, 2, 5, 200, 40
+		scansMB, submissions, dumpMB, files, largeMB, items = 20, 2, 5, 200, 40, 5
 	}
 	var all []workload
 	for name := range strings.SplitSeq(f.workloads, ",") {
 		switch name {
+		case "pages":
+			all = append(all, pages(items))
 		case "scans":
 			all = append(all, scans(name, cmp.Or(f.scansMB, scansMB)))
 		case "small":
@@ -63,7 +67,7 @@ func (f *flags) chosen() ([]workload, error) {
 		case "dump":
 			all = append(all, dump(cmp.Or(f.dumpMB, dumpMB)))
 		case "many":
-			all = append(all, many(files))
+			all = append(all, many(cmp.Or(f.many, files)))
 		case "large":
 			all = append(all, large(largeMB))
 		case "download":
@@ -74,7 +78,7 @@ func (f *flags) chosen() ([]workload, error) {
 			}
 			all = append(all, recovery(cmp.Or(f.scansMB, scansMB)))
 		default:
-			return nil, fmt.Errorf("workload %q: want scans, small, dump, many, large, download or recovery", name)
+			return nil, fmt.Errorf("workload %q: want pages, scans, small, dump, many, large, download or recovery", name)
 		}
 	}
 	return all, nil

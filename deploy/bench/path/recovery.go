@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"os"
-	"os/exec"
 	"path/filepath"
 )
 
@@ -43,9 +42,9 @@ func (c *centres) recover(ctx context.Context, _ []string, dir string) (result, 
 
 func (s *stockChain) recover(ctx context.Context, _ []string, target string) (r stockRestore, err error) {
 	if err = os.CopyFS(target, os.DirFS(filepath.Join(s.dir, "empty"))); err == nil {
-		r.whole, err = measureAll([]*exec.Cmd{
+		r.whole, err = measureAll(
 			s.command(ctx, "copy", "--repo", target, "--from-repo", s.repository(1)), s.command(ctx, "check", "--read-data", "--repo", target),
-		})
+		)
 	}
 	return r, err
 }

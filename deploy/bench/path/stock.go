@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -65,18 +66,20 @@ func (s *stockChain) submit(ctx context.Context, folders []string) (*usage, erro
 	if err != nil {
 		return nil, err
 	}
-	var commands []*exec.Cmd
+	var stages []stage
 	for i, folder := range folders {
 		digests, err := s.digests(ctx, folder, "")
 		if err != nil {
 			return nil, err
 		}
-		commands = append(append(commands, digests...),
-			s.command(ctx, "backup", "--repo", s.repository(0), "--tag", strconv.Itoa(i), folder),
-			s.command(ctx, "copy", "--repo", s.repository(1), "--from-repo", s.repository(0)),
-			s.command(ctx, "copy", "--repo", s.repository(2), "--from-repo", s.repository(0)))
+		copyTo := func(n int) []*exec.Cmd {
+			return []*exec.Cmd{s.command(ctx, "copy", "--repo", s.repository(n), "--from-repo", s.repository(0))}
+		}
+		stages = append(stages, digests, alone(s.command(ctx, "backup", "--repo", s.repository(0), "--tag", strconv.Itoa(i), folder)),
+			stage{copyTo(1), copyTo(2)})
 	}
-	sum, err := measureAll(commands)
+	unix.Sync()
+	sum, err := measureStages(stages...)
 	if err != nil {
 		return nil, err
 	}
@@ -85,19 +88,23 @@ func (s *stockChain) submit(ctx context.Context, folders []string) (*usage, erro
 	return sum, err
 }
 
-// digests returns the commands that hash the files of a folder, as they lie below a directory.
-func (s *stockChain) digests(ctx context.Context, folder, below string) (commands []*exec.Cmd, _ error) {
+// digests hashes the files of a folder, as they lie below a directory, with both algorithms.
+func (s *stockChain) digests(ctx context.Context, folder, below string) (stage, error) {
 	const filesPerCommand = 5000
-	files, err := filepath.Glob(filepath.Join(folder, "*"))
-	for i := range files {
-		files[i] = filepath.Join(below, files[i])
-	}
+	var files []string
+	err := filepath.WalkDir(folder, func(path string, e fs.DirEntry, err error) error {
+		if err == nil && e.Type().IsRegular() {
+			files = append(files, filepath.Join(below, path))
+		}
+		return err
+	})
+	both := make(stage, 2)
 	for some := range slices.Chunk(files, filesPerCommand) {
-		for _, algorithm := range []string{"-sha256", "-sm3"} {
-			commands = append(commands, exec.CommandContext(ctx, s.openssl, append([]string{"dgst", algorithm}, some...)...))
+		for i, algorithm := range []string{"-sha256", "-sm3"} {
+			both[i] = append(both[i], exec.CommandContext(ctx, s.openssl, append([]string{"dgst", algorithm}, some...)...))
 		}
 	}
-	return commands, err
+	return both, err
 }
 
 // stockRestore is what the stock tools needed to bring files back.
@@ -111,34 +118,19 @@ func (s *stockChain) restore(ctx context.Context, folders []string, target strin
 	r.whole = &usage{}
 	for i, folder := range folders {
 		digests, errList := s.digests(ctx, folder, target)
-		bare, err := measureAll([]*exec.Cmd{s.command(ctx, "restore", "latest", "--repo", s.repository(0), "--tag", strconv.Itoa(i), "--target", target)})
+		bare, err := measureAll(s.command(ctx, "restore", "latest", "--repo", s.repository(0), "--tag", strconv.Itoa(i), "--target", target))
 		if err := errors.Join(errList, err); err != nil {
 			return r, err
 		}
 		r.bare += bare.wall
 		r.whole.add(1, *bare)
-		for _, cmd := range append([]*exec.Cmd{exec.CommandContext(ctx, "sync", "-f", target)}, digests...) {
-			u, err := measure(cmd)
-			if err != nil {
-				return r, err
-			}
-			r.whole.add(1, u)
+		checks, err := measureStages(alone(exec.CommandContext(ctx, "sync", "-f", target)), digests)
+		if err != nil {
+			return r, err
 		}
+		r.whole.add(1, *checks)
 	}
 	return r, nil
 }
 
 func (s *stockChain) clear() error { return os.RemoveAll(filepath.Join(s.dir, "used")) }
-
-func measureAll(commands []*exec.Cmd) (*usage, error) {
-	unix.Sync()
-	var sum usage
-	for _, cmd := range commands {
-		u, err := measure(cmd)
-		if err != nil {
-			return nil, err
-		}
-		sum.add(1, u)
-	}
-	return &sum, nil
-}

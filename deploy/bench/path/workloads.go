@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"image"
@@ -13,6 +14,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"golang.org/x/image/tiff"
@@ -51,10 +53,24 @@ func scans(name string, megabytes int) workload {
 
 func many(files int) workload {
 	write := func(dir string) ([]string, error) {
-		folder := filepath.Join(dir, "many")
-		return []string{folder}, writeScans(folder, files, 4000)
+		folder, noise, content := filepath.Join(dir, "many"), rand.NewChaCha8([32]byte{}), make([]byte, 3000)
+		for i := range files {
+			_, _ = noise.Read(content) // it never fails
+			lines := slices.Collect(slices.Chunk(base64.StdEncoding.AppendEncode(nil, content), 76))
+			if err := writeFile(filepath.Join(folder, fmt.Sprintf("%03d/%05d.txt", i/200, i)), bytes.Join(lines, []byte("\n"))); err != nil {
+				return nil, err
+			}
+		}
+		return []string{folder}, nil
 	}
-	return workload{name: "many", about: fmt.Sprintf("one submission of %d TIFF files of 4 KB", files), steps: []step{{"many", write}}}
+	return workload{name: "many", about: fmt.Sprintf("one submission of %d text files of 4 KB", files), steps: []step{{"many", write}}}
+}
+
+func writeFile(path string, content []byte) error {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	return os.WriteFile(path, content, 0o600)
 }
 
 func large(megabytes int) workload {
