@@ -117,7 +117,7 @@ func (s *secret) check(env, plain []byte) error {
 	if subtle.ConstantTimeCompare(tag[:], env[len(env)-macBytes:]) != 1 {
 		return ErrEncoding
 	}
-	var piece [16 << 10]byte // stays in the processor's cache
+	piece := make([]byte, min(len(body), 16<<10)) // stays in the processor's cache
 	stream := cipher.NewCTR(s.block, iv)
 	for len(body) > 0 {
 		n := min(len(body), len(piece))

@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -79,11 +80,6 @@ type nodeJSON struct {
 	Subtree *ID    `json:"subtree,omitempty"`
 }
 
-// treeJSON is a Tree as its blob holds it.
-type treeJSON struct {
-	Nodes []nodeJSON `json:"nodes"`
-}
-
 func (n *Node) json() nodeJSON {
 	quoted := strconv.Quote(n.Name)
 	j := nodeJSON{
@@ -142,17 +138,32 @@ type Tree struct {
 	Nodes []Node
 }
 
+// The size of a tree's blob is estimated from its first sampleNodes nodes, at no more than usualNodeBytes for each.
+const sampleNodes, usualNodeBytes = 64, 1 << 10
+
 // Encode returns the content of the tree's blob, equal to stock restic's for the same nodes.
 func (t *Tree) Encode() ([]byte, error) {
 	if err := t.checkOrder(); err != nil {
 		return nil, err
 	}
-	j := treeJSON{Nodes: make([]nodeJSON, len(t.Nodes))}
+	// Node by node: encoding all at once takes several times the memory, and a directory may have 100,000 files.
+	b := bytes.NewBufferString(`{"nodes":[`)
+	e, j := json.NewEncoder(b), new(nodeJSON)
 	for i := range t.Nodes {
-		j.Nodes[i] = t.Nodes[i].json()
+		if i > 0 {
+			b.WriteByte(',')
+		}
+		if i == sampleNodes {
+			b.Grow(min(b.Len()/sampleNodes, usualNodeBytes) * len(t.Nodes))
+		}
+		*j = t.Nodes[i].json()
+		if err := e.Encode(j); err != nil {
+			return nil, err
+		}
+		b.Truncate(b.Len() - 1) // the encoder's newline
 	}
-	b, err := json.Marshal(j)
-	return append(b, '\n'), err
+	b.WriteString("]}\n")
+	return b.Bytes(), nil
 }
 
 // DecodeTree reads a tree. Names are returned as they are stored: check each with [Node.CheckName] before it reaches a

@@ -56,7 +56,7 @@ func decodeNodes(b []byte) ([]Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("tree: %w: %w", err, ErrUnreadable)
 	}
-	nodes := []Node{}
+	nodes := make([]Node, 0, min(bytes.Count(b, []byte(`"ctime":`)), len(b)/minNodeBytes))
 	if t == json.Delim('{') {
 		for err == nil && d.More() {
 			nodes, err = decodeField(d, nodes)
