@@ -183,7 +183,7 @@ func (f *Files) Open(ctx context.Context, name Name) (io.ReadCloser, error) {
 	if name.ID.IsZero() {
 		return file, nil
 	}
-	return &verifying{ctx: ctx, file: file, name: name, hash: digest.SHA256.New()}, nil
+	return &verifying{ctx: ctx, file: file, name: name, hash: digest.SHA256.NewShared()}, nil
 }
 
 // ReadRange fills buf with the bytes of name from off on, or fails; short files give [io.ErrUnexpectedEOF]. It verifies

@@ -170,7 +170,7 @@ func (in *Incoming) commit(ctx context.Context) error {
 		return err
 	}
 	dropCache(in.file)
-	stored := digest.SHA256.New()
+	stored := digest.SHA256.NewShared()
 	if err := in.readBack(ctx, stored); err != nil {
 		return err
 	}

@@ -60,7 +60,7 @@ func (f *Files) Stage(kind Kind) (Staged, error) {
 	if err != nil {
 		return nil, fmt.Errorf("stage %s: %w", kind, full(err))
 	}
-	s := &stagedFile{files: f, kind: kind, file: file, hash: digest.SHA256.New()}
+	s := &stagedFile{files: f, kind: kind, file: file, hash: digest.SHA256.NewShared()}
 	if kind == Pack {
 		s.pack = newPackWriter(file, f.pieces)
 	}

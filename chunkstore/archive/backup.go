@@ -86,7 +86,7 @@ type Options struct {
 	// DryRun stores nothing.
 	DryRun bool
 
-	// Readers is how many files are read at once; 0 means one more than processors.
+	// Readers is how many files are read at once; 0 means one more than processors, and enough small ones to fill the lanes of SHA-256.
 	Readers int
 
 	// Progress, if not nil, is called as work goes on, by one goroutine at a time.
@@ -245,8 +245,9 @@ type archiver struct {
 	jobs     chan job
 	aboves   int // directories above the roots; the walker's
 
-	saving chan struct{} // one element for each chunk of a large file being saved
-	chunks chan []byte   // buffers to be used again, at most one for each saving and each reader
+	cutting chan struct{} // one element for each large file being read
+	saving  chan struct{} // one element for each chunk of one being saved
+	chunks  chan []byte   // buffers to be used again, at most one for each of those elements
 
 	zeroOnce sync.Mutex // guards zero; held while it is stored
 	zero     repository.ID
@@ -308,12 +309,14 @@ func (a *archiver) run(ctx context.Context, root *dir, top *place) error {
 	defer stopCheckpoints()
 	g, ctx := errgroup.WithContext(ctx)
 	workers := runtime.GOMAXPROCS(0)
-	readers := a.options.Readers
+	lanes := digest.SHA256.Concurrency()
+	readers, cutters := a.options.Readers, a.options.Readers
 	if readers <= 0 {
-		readers = workers + 1 // some wait for the disk
+		cutters = workers + 1 // some wait for the disk
+		readers = max(cutters, lanes)
 	}
-	a.saving = make(chan struct{}, workers)
-	a.chunks = make(chan []byte, cap(a.saving)+readers+2)
+	a.cutting, a.saving = make(chan struct{}, cutters), make(chan struct{}, max(workers, lanes))
+	a.chunks = make(chan []byte, cap(a.saving)+cutters+2)
 	g.Go(func() error {
 		defer close(a.jobs)
 		return a.walkTop(ctx, root, top)

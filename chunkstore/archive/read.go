@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 )
 
@@ -174,7 +175,9 @@ func (r *reader) content(ctx context.Context, source string, st *stat, save save
 	if !r.archiver.cuts(st.Size) {
 		ids, n, err = r.whole(ctx, f, st.Size, save)
 	} else {
+		r.archiver.cutting <- struct{}{}
 		ids, n, err = r.chunks(ctx, &fileSource{file: f, size: st.Size, sparse: st.sparse()}, save)
+		<-r.archiver.cutting
 	}
 	if err != nil {
 		return nil, 0, err
@@ -303,13 +306,16 @@ func (r *reader) restart(src io.Reader) error {
 
 // borrow returns a buffer for a chunk, large enough for nearly all. There are never more than the channel takes.
 func (a *archiver) borrow() []byte {
+	p := a.repo.Config().Chunks
+	usual := int(min(p.MaxBytes, p.MinBytes+3<<p.AverageBits))
 	select {
 	case b := <-a.chunks:
-		return b[:0]
+		if cap(b) <= usual || digest.SHA256.Concurrency() == 1 { // the lanes need many buffers, which must not all grow to the maximum
+			return b[:0]
+		}
 	default:
-		p := a.repo.Config().Chunks
-		return make([]byte, 0, min(p.MaxBytes, p.MinBytes+3<<p.AverageBits))
 	}
+	return make([]byte, 0, usual)
 }
 
 // zeroChunk stores the smallest chunk of zeros.

@@ -2,7 +2,6 @@ package repository
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"fmt"
 	"hash/crc32"
 	"runtime"
@@ -127,7 +126,7 @@ type witness struct {
 }
 
 func witnessOf(plain []byte) witness {
-	return witness{ID(sha256.Sum256(plain)), crc32.Checksum(plain, crc32.MakeTable(crc32.Castagnoli))}
+	return witness{IDOf(digest.OfShared(plain)), crc32.Checksum(plain, crc32.MakeTable(crc32.Castagnoli))}
 }
 
 // check reports whether plain is still what was named.
@@ -199,7 +198,7 @@ func (r *Repository) checkFrame(env, plain []byte) error {
 func (r *Repository) DecodeBlob(dst, env []byte, b PackedBlob) ([]byte, error) {
 	dst, err := r.unseal(dst, env, b)
 	if err == nil {
-		err = b.named(sha256.Sum256(dst))
+		err = b.named(IDOf(digest.OfShared(dst)))
 	}
 	if err != nil {
 		return nil, err

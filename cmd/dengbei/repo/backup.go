@@ -73,7 +73,7 @@ next backup of the same host and paths goes on from and removes once it is compl
 	f.BoolVar(&b.atime, "with-atime", false, "record when files were read last")
 	f.BoolVarP(&b.dryRun, "dry-run", "n", false, "store nothing, show what would be")
 	f.BoolVar(&b.noScan, "no-scan", false, "do not count beforehand how much there is")
-	f.UintVar(&b.readers, "read-concurrency", 0, "read `n` files at once (default: $RESTIC_READ_CONCURRENCY, or one more than processors)")
+	f.UintVar(&b.readers, "read-concurrency", 0, "read `n` files at once (default: $RESTIC_READ_CONCURRENCY, or one more than processors and up to 8 small ones)")
 	f.DurationVar(&b.checkpoint, "checkpoint", 5*time.Minute, "leave a partial snapshot this often, at most 10m")
 	return cmd
 }
