@@ -299,8 +299,8 @@ func naive(t interface{ Fatal(...any) }, leaves [][]byte) Root {
 
 func TestLeafRootProperty(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		size := rapid.OneOf(rapid.SampledFrom([]int{0, 1, LeafBytes - 1, LeafBytes, LeafBytes + 1, 7 * LeafBytes}),
-			rapid.IntRange(0, 5*LeafBytes)).Draw(t, "size")
+		size := rapid.OneOf(rapid.SampledFrom([]int{0, 1, LeafBytes - 1, LeafBytes, LeafBytes + 1, 7 * LeafBytes, batchBytes, 2*batchBytes + 1}),
+			rapid.IntRange(0, 3*batchBytes)).Draw(t, "size")
 		content := make([]byte, size)
 		for i := range content {
 			content[i] = byte(i * 7 >> 3)
@@ -314,7 +314,7 @@ func TestLeafRootProperty(t *testing.T) {
 		var h LeafHasher
 		h.Write([]byte("rest of another file"))
 		h.Reset()
-		step := rapid.IntRange(4000, 3*LeafBytes).Draw(t, "step")
+		step := rapid.IntRange(4000, 2*batchBytes).Draw(t, "step")
 		for i, piece := range slices.Collect(slices.Chunk(content, step)) {
 			if h.Write(piece); i == 1 {
 				h.Root() // asking in between changes nothing

@@ -7,6 +7,8 @@ import (
 	"hash"
 	"io"
 	"math/bits"
+	"slices"
+	"sync"
 
 	"dengbei/chunkstore/digest"
 )
@@ -55,42 +57,45 @@ func node(left, right Root) Root {
 	return sha256.Sum256(b[:])
 }
 
+// batchBytes is the leaves that are hashed at once.
+const batchBytes = digest.Lanes * LeafBytes
+
 // LeafHasher computes the leaf root of a file while it streams by. The zero LeafHasher is ready; it is an [io.Writer] for
-// one goroutine and keeps one leaf in memory.
+// one goroutine and keeps up to eight leaves in memory.
 type LeafHasher struct {
-	tree tree
-	leaf hash.Hash // of 0x00 and the leaf that is being filled
-	n    int64
+	tree    tree
+	pending []byte // less than a batch, not in the tree yet
+	n       int64
 }
 
 // Write adds b to the file; it never fails.
 func (h *LeafHasher) Write(b []byte) (int, error) {
+	h.n += int64(len(b))
 	for rest := b; len(rest) > 0; {
-		filled := int(h.n % LeafBytes)
-		if filled == 0 {
-			h.leaf = newLeaf()
+		n := min(len(rest), batchBytes-len(h.pending))
+		if n == batchBytes {
+			h.tree.addLeaves(rest[:n])
+		} else if h.pending = append(h.pending, rest[:n]...); len(h.pending) == batchBytes {
+			h.tree.addLeaves(h.pending)
+			h.pending = h.pending[:0]
 		}
-		if filled == 0 && len(rest) >= 2*LeafBytes { // two take hardly longer than one
-			next := newLeaf()
-			digest.WriteBoth(h.leaf, rest[:LeafBytes], next, rest[LeafBytes:2*LeafBytes])
-			h.tree.add(Root(h.leaf.Sum(nil)))
-			h.tree.add(Root(next.Sum(nil)))
-			rest, h.n = rest[2*LeafBytes:], h.n+2*LeafBytes
-			continue
-		}
-		k := min(len(rest), LeafBytes-filled)
-		h.leaf.Write(rest[:k])
-		if rest, h.n = rest[k:], h.n+int64(k); filled+k == LeafBytes {
-			h.tree.add(Root(h.leaf.Sum(nil)))
-		}
+		rest = rest[n:]
 	}
 	return len(b), nil
 }
 
-func newLeaf() hash.Hash {
-	leaf := sha256.New()
-	leaf.Write([]byte{0})
-	return leaf
+// addLeaves appends the leaves of b, of which only the last may be short.
+func (t *tree) addLeaves(b []byte) {
+	leaves := slices.Collect(slices.Chunk(b, LeafBytes))
+	hashes := make([]hash.Hash, len(leaves))
+	for i := range hashes {
+		hashes[i] = sha256.New()
+		hashes[i].Write([]byte{0})
+	}
+	digest.WriteEach(hashes, leaves)
+	for _, h := range hashes {
+		t.add(Root(h.Sum(nil)))
+	}
 }
 
 // Size returns how many bytes were written.
@@ -99,21 +104,23 @@ func (h *LeafHasher) Size() int64 { return h.n }
 // Root returns the leaf root of what was written. More may be written afterwards.
 func (h *LeafHasher) Root() Root {
 	t := tree{stack: append([]Root(nil), h.tree.stack...), n: h.tree.n}
-	if h.n%LeafBytes > 0 {
-		t.add(Root(h.leaf.Sum(nil)))
-	}
+	t.addLeaves(h.pending)
 	return t.root()
 }
 
 // Reset makes h ready for another file.
 func (h *LeafHasher) Reset() {
-	h.tree, h.n = tree{stack: h.tree.stack[:0]}, 0
+	h.tree, h.pending, h.n = tree{stack: h.tree.stack[:0]}, h.pending[:0], 0
 }
+
+var batches = sync.Pool{New: func() any { return new([batchBytes]byte) }}
 
 // LeafRoot returns the leaf root and the size of r, read to its end.
 func LeafRoot(r io.Reader) (root Root, sizeBytes int64, err error) {
 	var h LeafHasher
-	if _, err := io.CopyBuffer(struct{ io.Writer }{&h}, struct{ io.Reader }{r}, make([]byte, 2*LeafBytes)); err != nil {
+	buf := batches.Get().(*[batchBytes]byte)
+	defer batches.Put(buf)
+	if _, err := io.CopyBuffer(struct{ io.Writer }{&h}, struct{ io.Reader }{r}, buf[:]); err != nil {
 		return Root{}, h.n, fmt.Errorf("leaf root: %w", err)
 	}
 	return h.Root(), h.n, nil
