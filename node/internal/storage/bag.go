@@ -7,12 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"runtime"
 	"slices"
 	"strings"
-	"sync"
-
-	"golang.org/x/sync/errgroup"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
@@ -46,42 +42,26 @@ func (c BagCheck) Run(ctx context.Context, snapshot digest.Digest, path string, 
 	if err != nil {
 		return 0, 0, err
 	}
-	var mu sync.Mutex // guards failed and the counts
-	var failed []error
-	var reads errgroup.Group
-	reads.SetLimit(min(runtime.GOMAXPROCS(0), readBackAtOnce))
+	reads := c.newFiles()
 	err = restore.Walk(ctx, c.Repo, root, func(path string, node *repository.Node, err error) error {
-		if err == nil && node.Type != repository.TypeFile {
-			return nil
+		f := bagFile{name: strings.TrimPrefix(path, "/"), node: node}
+		switch {
+		case err != nil:
+			reads.note(ctx, f, err)
+		case node.Type != repository.TypeFile:
+		case !strings.HasPrefix(f.name, "data/"):
+			reads.add(ctx, f)
+		case sums[f.name] == nil:
+			reads.note(ctx, f, errors.New("is not listed in the manifests"))
+		default:
+			f.listed = sums[f.name]
+			f.listed.seen = true
+			reads.add(ctx, f)
 		}
-		name := strings.TrimPrefix(path, "/")
-		payload, listed := strings.HasPrefix(name, "data/"), sums[name]
-		if err == nil && payload && listed != nil {
-			listed.seen = true
-		}
-		reads.Go(func() error {
-			switch {
-			case err != nil:
-			case !payload:
-				err = c.Dump(ctx, node, io.Discard)
-			case listed == nil:
-				err = errors.New("is not listed in the manifests")
-			default:
-				err = c.file(ctx, node, listed)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil && ctx.Err() == nil {
-				failed = append(failed, fmt.Errorf("%s: %w", name, err))
-			} else if err == nil && payload {
-				files++
-				sizeBytes += node.SizeBytes
-			}
-			return ctx.Err()
-		})
 		return ctx.Err()
 	})
-	err = cmp.Or(reads.Wait(), err)
+	reads.wait(ctx)
+	failed, err := reads.failed, cmp.Or(ctx.Err(), err)
 	slices.SortFunc(failed, func(a, b error) int { return strings.Compare(a.Error(), b.Error()) })
 	if err != nil {
 		failed = append(failed, err)
@@ -91,7 +71,7 @@ func (c BagCheck) Run(ctx context.Context, snapshot digest.Digest, path string, 
 			failed = append(failed, fmt.Errorf("%s is missing", name))
 		}
 	}
-	return files, sizeBytes, errors.Join(failed...)
+	return reads.files, reads.sizeBytes, errors.Join(failed...)
 }
 
 // open loads the directory of a bag.
@@ -162,39 +142,12 @@ func (c BagCheck) lines(ctx context.Context, bag *repository.Tree, name string, 
 	return nil
 }
 
-// file compares the content of a payload file with the digests listed for it.
-func (c BagCheck) file(ctx context.Context, node *repository.Node, listed *bagSums) error {
-	var sha, sm string
-	switch {
-	case c.SM3:
-		pair := digest.NewPair()
-		if err := c.Dump(ctx, node, pair); err != nil {
-			return err
-		}
-		a, b := pair.Sums()
-		sha, sm = a.Hex(), b.Hex()
-	case len(node.Content) == 1:
-		// The name of its only blob is the digest of the file, and the blob is held to it.
-		if err := c.Dump(ctx, node, io.Discard); err != nil {
-			return err
-		}
-		sha, sm = node.Content[0].Digest().Hex(), listed.sm3
-	default:
-		h := digest.SHA256.New()
-		if err := c.Dump(ctx, node, h); err != nil {
-			return err
-		}
-		sha, sm = digest.FromHash(digest.SHA256, h).Hex(), listed.sm3
-	}
-	if sha != listed.sha256 || sm != listed.sm3 {
-		return errors.New("content differs from the certified digests")
-	}
-	return nil
-}
+// fewBlobs is the most blobs of a file that are loaded one after the other.
+const fewBlobs = 8
 
 // Dump writes the content of a file to w. Blobs are loaded ahead where there are many; callers read smaller files side by side.
 func (c BagCheck) Dump(ctx context.Context, node *repository.Node, w io.Writer) error {
-	if len(node.Content) > 8 {
+	if len(node.Content) > fewBlobs {
 		if err := restore.Dump(ctx, c.Repo, node, w); err != nil {
 			return Unreadable(err)
 		}

@@ -78,6 +78,9 @@ func Unreadable(err error) error {
 
 var blobBuffers sync.Pool // of *[]byte
 
+// maxKeptBlobBytes is enough for nearly all blobs. Many files are read at once, and their buffers must not all grow to the largest.
+const maxKeptBlobBytes = 4 << 20
+
 // copyContent gives write the content of a file blob by blob, each held to its hash, and returns how much there was. The
 // bytes are write's until it returns.
 func copyContent(ctx context.Context, repo *repository.Repository, node *repository.Node, write func([]byte) error) (int64, error) {
@@ -96,7 +99,9 @@ func copyContent(ctx context.Context, repo *repository.Repository, node *reposit
 		if err := write(b); err != nil {
 			return total, err
 		}
-		*buf = b
+		if cap(b) <= maxKeptBlobBytes {
+			*buf = b
+		}
 	}
 	if total != int64(node.SizeBytes) {
 		return total, fmt.Errorf("content of %d bytes, the snapshot says %d: %w", total, node.SizeBytes, rpc.ErrLost)

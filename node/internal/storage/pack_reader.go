@@ -2,17 +2,20 @@ package storage
 
 import (
 	"context"
+	"io"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
 
 	"dengbei/chunkstore"
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/volumes"
 	"dengbei/replication/manifest"
 )
 
 // packReader reads packs back from disk while a backup writes later ones.
 type packReader struct {
-	read    func(chunkstore.Name) (manifest.File, error)
+	read    func(chunkstore.Name, digest.Checksum) (manifest.File, error)
 	running errgroup.Group
 
 	mu    sync.Mutex // guards sound
@@ -22,7 +25,9 @@ type packReader struct {
 // readPacksEarly has the packs read back that are written to own until stop is called.
 func readPacksEarly(ctx context.Context, own *Repository) (stop func()) {
 	r := &packReader{sound: map[chunkstore.Name]manifest.File{}}
-	r.read = func(n chunkstore.Name) (manifest.File, error) { return readBack(ctx, own.Files, n) }
+	r.read = func(n chunkstore.Name, sum digest.Checksum) (manifest.File, error) {
+		return compareBack(ctx, own.Files, n, sum)
+	}
 	r.running.SetLimit(readBackAtOnce)
 	own.tracked.early.Store(r)
 	return func() {
@@ -31,9 +36,24 @@ func readPacksEarly(ctx context.Context, own *Repository) (stop func()) {
 	}
 }
 
-func (r *packReader) begin(name chunkstore.Name) {
+// compareBack is [readBack] for a file that this process has named: the checksum that it took then stands in for the name.
+func compareBack(ctx context.Context, files volumes.Files, n chunkstore.Name, written digest.Checksum) (manifest.File, error) {
+	content, size, err := openContent(ctx, files, n)
+	if err != nil {
+		return manifest.File{}, err
+	}
+	defer content.Close()
+	var stored digest.Checksummer
+	root, _, err := manifest.LeafRoot(io.TeeReader(io.NewSectionReader(content, 0, size), &stored))
+	if err == nil && stored.Sum() != written {
+		err = digest.ErrMismatch
+	}
+	return manifest.File{Name: n.String(), SizeBytes: size, SHA256: n.ID, LeafRoot: root}, err
+}
+
+func (r *packReader) begin(name chunkstore.Name, written digest.Checksum) {
 	r.running.Go(func() error {
-		f, err := r.read(name)
+		f, err := r.read(name, written)
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if err == nil {

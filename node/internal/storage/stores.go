@@ -252,11 +252,16 @@ func (s *Store) Content(ctx context.Context, name string) (replication.Content, 
 	if err != nil {
 		return nil, 0, err
 	}
-	size, err := s.Files.Stat(n)
+	return openContent(ctx, s.Files, n)
+}
+
+// openContent opens a file without verifying it, and returns its size.
+func openContent(ctx context.Context, files volumes.Files, n chunkstore.Name) (replication.Content, int64, error) {
+	size, err := files.Stat(n)
 	if err != nil {
 		return nil, 0, err
 	}
-	file, err := s.Files.OpenRanges(ctx, n)
+	file, err := files.OpenRanges(ctx, n)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"dengbei/chunkstore"
+	"dengbei/chunkstore/digest"
 	"dengbei/replication/manifest"
 )
 
@@ -41,19 +42,26 @@ func (t *trackedFiles) Stage(kind chunkstore.Kind) (chunkstore.Staged, error) {
 	if err != nil {
 		return nil, err
 	}
-	return trackedStage{s, t}, nil
+	return &trackedStage{Staged: s, files: t}, nil
 }
 
 type trackedStage struct {
 	chunkstore.Staged
 	files *trackedFiles
+	sum   digest.Checksummer // of the bytes that its name is computed from
 }
 
-func (s trackedStage) Commit() (chunkstore.Entry, error) {
+func (s *trackedStage) Write(b []byte) (int, error) {
+	n, err := s.Staged.Write(b)
+	s.sum.Write(b[:n])
+	return n, err
+}
+
+func (s *trackedStage) Commit() (chunkstore.Entry, error) {
 	e, err := s.Staged.Commit()
 	s.files.note(e.Name, err)
 	if r := s.files.early.Load(); r != nil && err == nil {
-		r.begin(e.Name)
+		r.begin(e.Name, s.sum.Sum())
 	}
 	return e, err
 }
