@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/node/internal/payload"
 	"dengbei/node/internal/storage"
@@ -72,6 +73,16 @@ type chunkedFile struct {
 	file    *listedFile
 	current int // chunk in content
 	content []byte
+	ahead   []*loading // the chunks after current
+	spare   [][]byte
+	loads   sync.WaitGroup
+}
+
+// loading is a chunk that is loaded before it is read.
+type loading struct {
+	content []byte
+	err     error
+	done    chan struct{} // closed when the rest is set
 }
 
 // ReadAt implements [io.ReaderAt].
@@ -95,10 +106,10 @@ func (f *chunkedFile) ReadAt(b []byte, off int64) (n int, err error) {
 }
 
 func (f *chunkedFile) load(i int) error {
-	content, err := f.source.load(&f.file.Chunks[i], f.content)
+	content, err := f.take(i)
 	if err != nil && f.reload != nil { // the version may have been detached from its repository since it was opened
 		if now, failed := f.reload(); failed == nil && i < len(now.Chunks) && now.Chunks[i].Frame != f.file.Chunks[i].Frame {
-			f.file = now
+			f.file, f.ahead = now, nil
 			content, err = f.source.load(&f.file.Chunks[i], nil)
 		}
 	}
@@ -108,12 +119,48 @@ func (f *chunkedFile) load(i int) error {
 	return err
 }
 
-func (f *chunkedFile) open() File { return sectionFile{io.NewSectionReader(f, 0, f.file.sizeBytes())} }
+// take returns a chunk. While they are taken in order, later ones are loaded on other processors, in groups that fill the lanes of SHA-256.
+func (f *chunkedFile) take(i int) ([]byte, error) {
+	if f.content == nil || i != f.current+1 {
+		f.ahead = nil
+		return f.source.load(&f.file.Chunks[i], f.content)
+	}
+	f.spare = append(f.spare, f.content)
+	if len(f.ahead) <= digest.Lanes {
+		for next := i + len(f.ahead); next < min(i+2*digest.Lanes, len(f.file.Chunks)); next++ {
+			l, c := &loading{done: make(chan struct{})}, &f.file.Chunks[next]
+			if n := len(f.spare); n > 0 {
+				l.content, f.spare = f.spare[n-1], f.spare[:n-1]
+			}
+			f.ahead = append(f.ahead, l)
+			f.loads.Go(func() {
+				l.content, l.err = f.source.load(c, l.content)
+				close(l.done)
+			})
+		}
+	}
+	l := f.ahead[0]
+	f.ahead = f.ahead[1:]
+	<-l.done
+	return l.content, l.err
+}
 
-type sectionFile struct{ *io.SectionReader }
+// Close waits for the chunks that are being loaded.
+func (f *chunkedFile) Close() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.loads.Wait()
+	return nil
+}
 
-// Close implements [io.Closer].
-func (sectionFile) Close() error { return nil }
+func (f *chunkedFile) open() File {
+	return sectionFile{io.NewSectionReader(f, 0, f.file.sizeBytes()), f}
+}
+
+type sectionFile struct {
+	*io.SectionReader
+	io.Closer
+}
 
 // onceReader opens its file with the first Read and forgets it at the end: a backup has a reader for every file of a version at once.
 type onceReader struct {
