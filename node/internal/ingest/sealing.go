@@ -141,11 +141,13 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 	if err != nil {
 		return nil, bag, err
 	}
-	one := *a.Sub
-	one.Records = []intake.Record{*rec}
-	description, err := intake.ID(&one)
-	if err != nil {
-		return nil, bag, err
+	description := a.ID // that of a submission with this record alone
+	if len(a.Sub.Records) > 1 {
+		one := *a.Sub
+		one.Records = []intake.Record{*rec}
+		if description, err = intake.ID(&one); err != nil {
+			return nil, bag, err
+		}
 	}
 	hidden := keyring.Hidden{Seed: hiddenSeed, Fields: map[string]string{
 		tlog.FieldRegistrant.String():     hiddenRegistrant(a.Sub.Registrant, registrantName),
