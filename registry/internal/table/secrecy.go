@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"dengbei/registry/internal/checkbox"
 	"dengbei/registry/typed"
@@ -165,18 +166,55 @@ func (s *Sheet) choiceColumns() map[int]bool {
 // markWords are words of which every text has one in which [Sheet.Levels] can find something, once its blanks are removed.
 var markWords = []string{"密级", "密級", "涉密", "保密", "定密", "密件", "秘密", "祕密", "机密", "機密", "绝密", "絕密", "絶密", "secrecy", "security", "&#"}
 
-var pinyinLevel = regexp.MustCompile(`\bmj\b`)
+// hasPinyinLevel reports whether a text has "mj" as a word.
+func hasPinyinLevel(text string) bool {
+	inWord := func(at int) bool {
+		return at >= 0 && at < len(text) && strings.IndexByte("abcdefghijklmnopqrstuvwxyz0123456789_", text[at]) >= 0
+	}
+	for at := 0; ; at += len("mj") {
+		n := strings.Index(text[at:], "mj")
+		if at += n; n < 0 || !inWord(at-1) && !inWord(at+len("mj")) {
+			return n >= 0
+		}
+	}
+}
+
+// asciiFolded is [fold] of each ASCII character, or utf8.RuneSelf for one that is left out.
+var asciiFolded = func() (table [utf8.RuneSelf]byte) {
+	for c := range table {
+		table[c] = (strings.ToLower(typed.Compact(string(rune(c)))) + "\x80")[0]
+	}
+	return table
+}()
+
+// fold is [typed.Compact] in lower case. Every text file passes here, so ASCII goes through a table.
+func fold(text []byte) string {
+	out := make([]byte, 0, len(text))
+	for at := 0; at < len(text); {
+		from := at
+		if at++; text[from] >= utf8.RuneSelf {
+			for at < len(text) && text[at] >= utf8.RuneSelf {
+				at++
+			}
+			out = append(out, strings.ToLower(typed.Compact(string(text[from:at])))...)
+		} else if c := asciiFolded[text[from]]; c < utf8.RuneSelf {
+			out = append(out, c)
+		}
+	}
+	return string(out)
+}
 
 // MayBeMarked is the quick test whether a text file is worth reading for [Sheet.Levels].
 func MayBeMarked(content []byte, names Names) bool {
 	decoded, _ := typed.Decode(content)
-	text := strings.ToLower(typed.Compact(string(decoded)))
+	text := fold(decoded)
 	for heading := range names {
 		if names.Element(heading) == Level && strings.Contains(text, strings.ToLower(typed.Compact(heading))) {
 			return true
 		}
 	}
-	return slices.ContainsFunc(markWords, func(word string) bool { return strings.Contains(text, word) }) || pinyinLevel.MatchString(text[:min(len(text), HeadBytes)])
+	return slices.ContainsFunc(markWords, func(word string) bool { return strings.Contains(text, word) }) ||
+		hasPinyinLevel(text[:min(len(text), HeadBytes)])
 }
 
 // IsKnownText reports whether all of a text file is in one of the encodings that are read.
