@@ -212,16 +212,24 @@ func (w *jpegWalk) unpack() bool {
 // piece reads the blocks of so many units, which must take all that was unpacked.
 func (w *jpegWalk) piece(units int) bool {
 	at, end := uint(0), uint(len(w.data)-jpegRoom)
-	for range units {
+	for ; units > 0; units-- {
+		from := at
 		for _, t := range w.blocks {
 			var ok bool
 			if at, ok = t.block(w.data, at); !ok || at > 8*end {
 				return false
 			}
 		}
+		// Blank paper repeats one short unit, and the same bits need not be looked up again.
+		for n := at - from; n <= 56 && units > 1 && at+n <= 8*end && (w.peek(from)^w.peek(at))>>(64-n) == 0; {
+			at, units = at+n, units-1
+		}
 	}
 	return (at+7)/8 == end
 }
+
+// peek returns at least 57 bits from a bit on, the first one highest.
+func (w *jpegWalk) peek(at uint) uint64 { return binary.BigEndian.Uint64(w.data[at/8:]) << (at % 8) }
 
 // block reads the block that begins at a bit of data, and returns the bit behind it. Each look-up waits for the one before, so the bits are kept in a
 // register, and more are fetched beside that.

@@ -5,6 +5,7 @@ import (
 	"image"
 	"image/jpeg"
 	"math/rand/v2"
+	"slices"
 	"testing"
 )
 
@@ -34,6 +35,18 @@ func picture(t testing.TB, width, height, quality int, gray bool) []byte {
 	return b.Bytes()
 }
 
+// blankPage returns a JPEG of even paper with one speck.
+func blankPage(t testing.TB) []byte {
+	t.Helper()
+	page := image.NewGray(image.Rect(0, 0, 400, 200))
+	page.Pix[len(page.Pix)/2] = 255
+	var b bytes.Buffer
+	if err := jpeg.Encode(&b, page, nil); err != nil {
+		t.Fatal(err)
+	}
+	return b.Bytes()
+}
+
 // inRestarts returns an even picture of three units whose codes begin anew behind each.
 func inRestarts(t testing.TB) []byte {
 	t.Helper()
@@ -56,7 +69,8 @@ func isSound(b []byte) bool {
 }
 
 func TestIsSoundJPEG(t *testing.T) {
-	restarts := inRestarts(t)
+	restarts, blank := inRestarts(t), blankPage(t)
+	end := len(blank) - 20
 	for _, tt := range []struct {
 		name string
 		give []byte
@@ -65,6 +79,9 @@ func TestIsSoundJPEG(t *testing.T) {
 		{"colours", picture(t, 100, 70, 75, false), true},
 		{"one unit", picture(t, 1, 1, 75, false), true},
 		{"grey, with the longest codes", picture(t, 300, 200, 100, true), true},
+		{"a blank page", blank, true},
+		{"four blank units too few", slices.Concat(blank[:end], blank[end+3:]), false},
+		{"four blank units too many", slices.Concat(blank[:end+3], blank[end:]), false},
 		{"restarts", restarts, true},
 		{"restarts in another order", bytes.Replace(restarts, []byte{0xff, 0xd1}, []byte{0xff, 0xd2}, 1), false},
 		{"without its end", picture(t, 100, 70, 75, false)[:2000], false},
@@ -85,7 +102,7 @@ func TestIsSoundJPEG(t *testing.T) {
 func TestSoundJPEGIsDecoded(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	sound, damaged := 0, 0
-	for _, whole := range [][]byte{picture(t, 40, 30, 75, false), picture(t, 40, 30, 100, true), inRestarts(t)} {
+	for _, whole := range [][]byte{picture(t, 40, 30, 75, false), picture(t, 40, 30, 100, true), inRestarts(t), blankPage(t)} {
 		for range 1500 {
 			b := bytes.Clone(whole)
 			for range 1 + r.IntN(3) {
