@@ -37,7 +37,7 @@ type arrival struct {
 	Record    int    `json:"record"`
 	File      int    `json:"file"`             // in path order
 	SizeBytes int64  `json:"size"`             // [lostBytes] if the disk did not return what had arrived
-	Hashes    []byte `json:"hashes,omitempty"` // the state of [digest.Pair] after these bytes; none if the file is whole
+	Hashes    []byte `json:"hashes,omitempty"` // the state of [digest.Pair] after these bytes, unless the file is batched; none if it is whole
 }
 
 const lostBytes = -1

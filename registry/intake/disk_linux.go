@@ -4,9 +4,54 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
+
+// openBeneath opens a file below dir, by a path without symbolic links.
+func openBeneath(dir, name string, flag int, perm os.FileMode) (*os.File, error) {
+	top, err := unix.Open(dir, unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer unix.Close(top)
+	fd, err := unix.Openat2(top, name, &unix.OpenHow{Flags: uint64(flag | unix.O_CLOEXEC | unix.O_LARGEFILE), Mode: uint64(perm),
+		Resolve: unix.RESOLVE_BENEATH | unix.RESOLVE_NO_SYMLINKS})
+	if err != nil {
+		return nil, err
+	}
+	return os.NewFile(uintptr(fd), filepath.Join(dir, name)), nil
+}
+
+// setTimes is [SetModTime] for an open file. It fails before Linux 5.8.
+func setTimes(f *os.File, t time.Time) error {
+	ts, err := unix.TimeToTimespec(t)
+	if err != nil {
+		return err
+	}
+	return unix.UtimesNanoAt(int(f.Fd()), "", []unix.Timespec{ts, ts}, unix.AT_EMPTY_PATH)
+}
+
+// syncFileSystem syncs all that is on the file system of dir. It returns [errors.ErrUnsupported] unless that is a local one: over FUSE or a
+// network, syncfs may not reach the disk.
+func syncFileSystem(dir string) error {
+	f, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	var fs unix.Statfs_t
+	if err := unix.Fstatfs(int(f.Fd()), &fs); err != nil {
+		return err
+	}
+	switch uint32(fs.Type) {
+	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC:
+		return unix.Syncfs(int(f.Fd()))
+	}
+	return errors.ErrUnsupported
+}
 
 // dropCache makes the next read of f come from the disk instead of from memory. It is advice: on failure the read is
 // only less of a proof.

@@ -2,9 +2,21 @@
 
 package intake
 
-import "os"
+import (
+	"errors"
+	"os"
+	"time"
+)
 
-// A centre runs on Linux; other systems only describe deliveries and need neither.
+// A centre runs on Linux; other systems only describe deliveries and need none of these.
+
+func openBeneath(string, string, int, os.FileMode) (*os.File, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func setTimes(*os.File, time.Time) error { return errors.ErrUnsupported }
+
+func syncFileSystem(string) error { return errors.ErrUnsupported }
 
 func dropCache(*os.File) {}
 

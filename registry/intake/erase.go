@@ -48,6 +48,7 @@ func (q *Quarantine) erase(id digest.Digest) error {
 	q.index.remove(id)
 	delete(q.damaged, id)
 	delete(q.lacks, id)
+	q.checksums.forget(id)
 	q.mu.Unlock()
 	return errors.Join(q.root.RemoveAll(doomed), q.syncParent())
 }

@@ -295,7 +295,7 @@ func hashFile(ctx context.Context, root *os.Root, f *File, sums *digest.Pairs, c
 	changed := func() error {
 		return &RuleError{Rule: RuleContent, Item: f.Path, Code: "changed", What: "file changed while it was read", Way: "close the program that writes it, then try again"}
 	}
-	h, err := root.Open(f.Path)
+	h, err := OpenInRoot(root.Name(), f.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return changed()
 	}

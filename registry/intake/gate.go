@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 
 	"dengbei/chunkstore/digest"
 )
@@ -23,7 +24,7 @@ func (in *Incoming) pass(ctx context.Context) error {
 		return nil
 	}
 	err := in.q.gate(ctx, in.id, in.sub, func(record int, path string) (io.ReadCloser, error) {
-		return in.part.Open(payloadPath(record, path))
+		return in.openFile(payloadPath(record, path), os.O_RDONLY, 0)
 	})
 	var refusal *RuleError
 	if in.continues && errors.As(err, &refusal) { // another delivery is removed as whenever it fails

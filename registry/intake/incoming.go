@@ -32,7 +32,7 @@ type Incoming struct {
 	part      *os.Root
 	ctx       context.Context // ends when the reception fails
 	cancel    context.CancelCauseFunc
-	syncs     sync.WaitGroup // files being synced in the background
+	syncs     sync.WaitGroup // syncing and reading back in the background
 	gone      chan struct{}  // closed when it has ended, and what stays on disk is what shall
 	resumes   bool           // what arrived outlives a break
 	at        time.Time      // when the part began
@@ -44,20 +44,21 @@ type Incoming struct {
 	cause   error // why phase is failed
 	active  int   // Puts and Commits inside
 	arrived [][]bool
+	checks  [][]check // one that has arrived belongs to whoever reads its file back
 	missing int
 	dirs    map[string]struct{} // folders below part, slash separated
 	dirty   map[string]struct{} // those of them that were changed and not synced since
 
 	suspended bool               // what arrived stays
 	begun     map[[2]int]arrival // by record and file: what is here of files that broke off
+	unsynced  [][2]int           // files that have arrived since the last sync
 	synced    []any              // arrivals that are not written down yet
 	unsettled int64              // bytes that arrived since something was written down
-	settling  bool               // something is being written down
-	unread    [][2]int           // batched files that are synced and wait for a full batch
-	readEarly map[[2]int]bool    // those that were read back as described
+	settling  bool               // something is being written down or read back
+	unread    [][2]int           // files that are synced and wait to be read back
 
-	lost      []arrival // what the disk did not return as it arrived
-	lostCause error     // why the first of them was lost
+	lost      int   // files that have to come again, of which the caller was not told yet
+	lostCause error // why the first of them does
 }
 
 type incomingPhase uint8
@@ -127,10 +128,11 @@ func (q *Quarantine) receive(sub *Submission, signature []byte, receivedAt time.
 // incoming returns a reception of sub of which nothing has arrived.
 func (q *Quarantine) incoming(id digest.Digest, sub *Submission, resumes bool) *Incoming {
 	in := &Incoming{q: q, id: id, sub: ordered(sub), gone: make(chan struct{}), resumes: resumes,
-		dirs: map[string]struct{}{}, dirty: map[string]struct{}{}, begun: map[[2]int]arrival{}, readEarly: map[[2]int]bool{}}
+		dirs: map[string]struct{}{}, dirty: map[string]struct{}{}, begun: map[[2]int]arrival{}}
 	in.ctx, in.cancel = context.WithCancelCause(context.Background())
 	for i := range sub.Records {
 		in.arrived = append(in.arrived, make([]bool, len(sub.Records[i].Files)))
+		in.checks = append(in.checks, make([]check, len(sub.Records[i].Files)))
 		in.missing += len(sub.Records[i].Files)
 	}
 	return in
@@ -233,13 +235,24 @@ func (in *Incoming) reopen() error {
 	}
 	in.part, in.kept = part, kept
 	in.recall(all)
+	// A sender goes on with the first file that is lacking, and sends all that follow it.
+	record, file, _ := in.Wanted()
+	for at := range standing(all) {
+		if slices.Compare(at[:], []int{record, file}) > 0 && in.describes(at) {
+			in.forget(at)
+		}
+	}
 	return nil
+}
+
+func (in *Incoming) describes(at [2]int) bool {
+	return at[0] >= 0 && at[0] < len(in.arrived) && at[1] >= 0 && at[1] < len(in.arrived[at[0]])
 }
 
 // recall takes in what is written down about the files that are here.
 func (in *Incoming) recall(all []arrival) {
 	for key, a := range standing(all) {
-		if a.Record < 0 || a.Record >= len(in.arrived) || a.File < 0 || a.File >= len(in.arrived[a.Record]) {
+		if !in.describes(key) {
 			continue // it is no file of this submission, so it is sent again
 		}
 		if a.Hashes == nil {
@@ -247,7 +260,7 @@ func (in *Incoming) recall(all []arrival) {
 			in.missing--
 			continue
 		}
-		info, err := in.part.Lstat(payloadPath(a.Record, in.sub.Records[a.Record].Files[a.File].Path))
+		info, err := in.part.Lstat(in.nameOf(key))
 		if err == nil && info.Size() >= a.SizeBytes { // else it was removed, as other content than declared
 			in.begun[key] = a
 		}
@@ -286,7 +299,8 @@ func (in *Incoming) HereBytes() (n int64) {
 // Put stores one announced file from r, which must hold exactly its bytes, after [Quarantine.Resume] or [Quarantine.Continue] those from
 // the offset on that [Incoming.Wanted] or [Incoming.Lacking] tells; r is not read past one byte more. A file that differs from its
 // description is removed and refused as a [*RuleError], and may be put again. A full disk gives [ErrFull] and ends the whole reception. After
-// nil the bytes are on their way to the disk; [Incoming.Commit] confirms, and may be the first to refuse a wrong SM3.
+// nil the bytes are on their way to the disk; [Incoming.Commit] confirms. The digests of a file that is one of many are compared in a batch, so
+// its refusal comes from a later Put, which then stores nothing, or from Commit.
 func (in *Incoming) Put(ctx context.Context, record int, path string, r io.Reader) error {
 	i, err := in.find(record, path)
 	if err != nil {
@@ -296,8 +310,12 @@ func (in *Incoming) Put(ctx context.Context, record int, path string, r io.Reade
 		return err
 	}
 	defer in.leave()
+	if err := in.takeLost(); err != nil {
+		return err
+	}
 	before := in.hereOf(record, i)
-	if err := in.store(ctx, record, i, r); err != nil {
+	checked, err := in.store(ctx, record, i, r)
+	if err != nil {
 		if errors.Is(err, ErrFull) {
 			in.fail(err)
 		}
@@ -305,15 +323,19 @@ func (in *Incoming) Put(ctx context.Context, record int, path string, r io.Reade
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
+	if !in.arrived[record][i] {
+		in.arrived[record][i], in.checks[record][i] = true, checked
+		in.missing--
+		in.unsynced = append(in.unsynced, [2]int{record, i})
+	}
 	if in.phase == incomingFailed {
 		return in.cause
 	}
-	if !in.arrived[record][i] {
-		in.arrived[record][i] = true
-		in.missing--
-	}
 	if in.continues {
 		in.q.noteArrived(in.id, in.sub.Records[record].Files[i].SizeBytes-before, in.at)
+	}
+	if in.due(BlockBytes) {
+		in.settleLater()
 	}
 	return nil
 }
@@ -438,51 +460,30 @@ func (in *Incoming) Suspend() bool {
 	return in.suspended
 }
 
-// store writes one file and hands it to the background sync.
-func (in *Incoming) store(ctx context.Context, record, i int, r io.Reader) error {
+// store writes one file, and returns what is known of its bytes.
+func (in *Incoming) store(ctx context.Context, record, i int, r io.Reader) (check, error) {
 	f := &in.sub.Records[record].Files[i]
 	name := payloadPath(record, f.Path)
 	w, err := in.open(record, i, name)
 	if err != nil {
-		return err
+		return check{}, err
 	}
-	h := w.h
-	breakOff := func(err error) error {
-		h.Close()
+	if err := in.fill(ctx, w, f, r); err != nil {
+		w.h.Close()
 		if !in.resumes || errors.Is(err, ErrRule) || errors.Is(err, ErrFull) || !in.leaveOff(w) {
 			_ = in.part.Remove(name)
 		}
-		return err
+		return check{}, err
 	}
-	if err := in.fill(ctx, w, f, r); err != nil {
-		return breakOff(err)
-	}
-	if !f.ModTime.IsZero() {
-		// Only a convenience for whoever restores; the description holds the exact value.
+	// Only a convenience for whoever restores; the description holds the exact value.
+	if !f.ModTime.IsZero() && setTimes(w.h, f.ModTime) != nil {
 		_ = SetModTime(in.part, name, f.ModTime)
 	}
-	if err := in.slot(ctx); err != nil {
-		return breakOff(err)
+	if err := w.h.Close(); err != nil {
+		_ = in.part.Remove(name)
+		return check{}, fullOr(fmt.Errorf("store %q: %w", f.Path, err))
 	}
-	in.syncs.Add(1)
-	go func() {
-		defer in.syncs.Done()
-		defer func() { <-in.q.slots }()
-		err := h.Sync()
-		if err == nil {
-			dropCache(h)
-			in.noteSynced(arrival{Record: record, File: i, SizeBytes: f.SizeBytes})
-		}
-		if cerr := h.Close(); err == nil {
-			err = cerr
-		}
-		if err != nil {
-			in.failLater(fullOr(fmt.Errorf("sync %q: %w", f.Path, err)))
-		} else if in.batched(f) {
-			in.readBackEarly(record, i)
-		}
-	}()
-	return nil
+	return w.check(), nil
 }
 
 // failLater is fail for the background: removing waits for all syncs, so it must not run inside one.
@@ -499,7 +500,7 @@ func (in *Incoming) failLater(cause error) {
 	}
 }
 
-// fill copies r into w and compares size and digests with the description.
+// fill copies r into w and compares its size with the description, and its digests unless they are left to the read-back.
 func (in *Incoming) fill(ctx context.Context, w *inflow, f *File, r io.Reader) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -518,12 +519,14 @@ func (in *Incoming) fill(ctx context.Context, w *inflow, f *File, r io.Reader) e
 		}
 		return &RuleError{Rule: RuleBytes, Item: f.Path, What: fmt.Sprintf("%s bytes received, %d declared", got, f.SizeBytes), Way: "describe the delivery again and send it while nobody changes it"}
 	}
-	return compare(f, w.pair)
+	if w.pair == nil {
+		return nil
+	}
+	return f.compare(w.pair.Sums())
 }
 
-// compare refuses content that is not what was declared.
-func compare(f *File, pair *digest.Pair) error {
-	sha, sm := pair.Sums()
+// compare refuses content that is not what was declared. A zero digest was not computed.
+func (f *File) compare(sha, sm digest.Digest) error {
 	for _, d := range [][2]digest.Digest{{f.SHA256, sha}, {f.SM3, sm}} {
 		if !d[1].IsZero() && d[0] != d[1] {
 			return &RuleError{Rule: RuleDigest, Item: f.Path, What: fmt.Sprintf("%s declared, %s received", d[0], d[1]), Err: digest.ErrMismatch,
@@ -556,8 +559,8 @@ func (in *Incoming) mkdirs(name string) error {
 // Commit confirms the submission: every announced file has arrived, was synced, and hashes to its digests as read back;
 // description, signature and state are durable. After nil the submission is in phase [Received] and survives power loss
 // (stage S0). A missing file gives a [*RuleError] and can still be put; running Puts give [ErrBusy]; every other error
-// ends the reception and removes it, or suspends it if that is possible and ctx has ended. Of an announced submission only files go
-// that the disk does not return as they arrived; they are lacking again.
+// ends the reception and removes it, or suspends it if that is possible and ctx has ended or a file is refused. Of an announced submission
+// only files go that the disk does not return as they arrived; they are lacking again.
 func (in *Incoming) Commit(ctx context.Context) error {
 	in.mu.Lock()
 	switch {
@@ -571,8 +574,12 @@ func (in *Incoming) Commit(ctx context.Context) error {
 		defer in.mu.Unlock()
 		return fmt.Errorf("submission %s: %w: files are still arriving", in.id.Hex(), ErrBusy)
 	case in.missing > 0:
-		defer in.mu.Unlock()
-		return in.missingError()
+		err := in.missingError()
+		in.mu.Unlock()
+		if lost := in.takeLost(); lost != nil {
+			return lost
+		}
+		return err
 	}
 	in.phase = incomingCommitting
 	in.active++
@@ -584,7 +591,7 @@ func (in *Incoming) Commit(ctx context.Context) error {
 func (in *Incoming) conclude(ctx context.Context, confirm func(context.Context) error) error {
 	err := confirm(ctx)
 	if err != nil {
-		if ctx.Err() != nil && in.resumes {
+		if (ctx.Err() != nil || errors.Is(err, errLost)) && in.resumes {
 			in.mu.Lock()
 			in.suspended = in.phase == incomingCommitting
 			in.mu.Unlock()
@@ -597,6 +604,11 @@ func (in *Incoming) conclude(ctx context.Context, confirm func(context.Context) 
 	in.phase = incomingDone
 	in.active--
 	in.mu.Unlock()
+	if in.state.Phase != Announced {
+		in.q.mu.Lock()
+		in.q.checksums.keep(in.id, in.checks)
+		in.q.mu.Unlock()
+	}
 	in.cancel(nil)
 	in.q.release(in.id)
 	close(in.gone)
@@ -621,7 +633,10 @@ func (in *Incoming) confirm(ctx context.Context) error {
 	if err := context.Cause(in.ctx); err != nil { // a background sync failed
 		return err
 	}
-	if err := in.readBack(ctx); err != nil {
+	if err := in.sync(); err != nil {
+		return err
+	}
+	if err := in.readBackRest(ctx); err != nil {
 		return err
 	}
 	if err := in.pass(ctx); err != nil {
@@ -649,7 +664,7 @@ func (in *Incoming) slot(ctx context.Context) error {
 	}
 }
 
-// describe writes what stands beside the payload and syncs every folder once.
+// describe writes what stands beside the payload, and syncs the folders that are not synced yet.
 func (in *Incoming) describe(ctx context.Context) error {
 	desc, err := Encode(in.sub)
 	if err != nil {
@@ -660,7 +675,6 @@ func (in *Incoming) describe(ctx context.Context) error {
 		return err
 	}
 	g, gctx := errgroup.WithContext(ctx)
-	g.SetLimit(8)
 	do := func(f func() error) {
 		g.Go(func() error {
 			if err := in.slot(gctx); err != nil {
@@ -673,9 +687,7 @@ func (in *Incoming) describe(ctx context.Context) error {
 	do(func() error { return writeSynced(in.part, submissionName, desc) })
 	do(func() error { return writeSynced(in.part, signatureName, in.signature) })
 	do(func() error { return writeSynced(in.part, stateName, state) })
-	for dir := range in.dirty {
-		do(func() error { return syncDir(in.part, filepath.FromSlash(dir)) })
-	}
+	g.Go(func() error { return in.sync() })
 	if err := g.Wait(); err != nil {
 		return err
 	}

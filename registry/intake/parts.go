@@ -2,11 +2,8 @@ package intake
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"path/filepath"
-	"syscall"
 	"time"
 
 	"dengbei/chunkstore/digest"
@@ -229,11 +226,6 @@ func (in *Incoming) hereOf(record, file int) int64 {
 
 // complete makes an announced submission a received one. Its files were read back.
 func (in *Incoming) complete() error {
-	for dir := range in.dirty {
-		if err := syncDir(in.part, filepath.FromSlash(dir)); err != nil {
-			return err
-		}
-	}
 	defer in.q.row(in.id)()
 	s, err := in.q.Load(in.id)
 	if err != nil {
@@ -246,35 +238,4 @@ func (in *Incoming) complete() error {
 	in.closePart()
 	_ = in.q.root.Remove(filepath.Join(in.id.Hex(), arrivalsName)) // nobody reads it any more
 	return nil
-}
-
-// lose remembers a file that the disk does not return as it arrived. Another error says nothing about the file and is returned.
-func (in *Incoming) lose(record, file int, err error) error {
-	if !errors.Is(err, digest.ErrMismatch) && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.EIO) && !errors.Is(err, syscall.EBADMSG) {
-		return err
-	}
-	in.mu.Lock()
-	defer in.mu.Unlock()
-	if len(in.lost) == 0 {
-		in.lostCause = err
-	}
-	in.lost = append(in.lost, arrival{Record: record, File: file, SizeBytes: lostBytes})
-	return nil
-}
-
-// giveUpLost lets the files be sent again that the disk did not return, and returns an error if there are any. The others stay.
-func (in *Incoming) giveUpLost() error {
-	if len(in.lost) == 0 {
-		return nil
-	}
-	lines := make([]any, 0, len(in.lost))
-	for _, a := range in.lost {
-		_ = in.part.Remove(payloadPath(a.Record, in.sub.Records[a.Record].Files[a.File].Path)) // else it is written over
-		lines = append(lines, a)
-	}
-	err := in.settle() // what is written down about them comes first
-	if err == nil && in.kept != nil {
-		err = in.kept.write(lines...)
-	}
-	return errors.Join(fmt.Errorf("%d files have to come again: %w", len(in.lost), in.lostCause), err)
 }

@@ -69,6 +69,7 @@ type Quarantine struct {
 	lacks     map[digest.Digest]Lack // what announced submissions lack
 	parts     map[digest.Digest]bool // deliveries that may have broken off, so that finding them lists no folder
 	described map[string]bool        // files of KeepDescription; some may be gone
+	checksums checksums
 
 	recalling chan struct{}            // one element while a description is read again; see turn
 	turns     map[string]chan struct{} // the same for each registrant
@@ -90,7 +91,8 @@ func OpenQuarantine(dir string) (*Quarantine, error) {
 	}
 	q := &Quarantine{dir: dir, root: root, slots: make(chan struct{}, parallelIO), settle: settleBytes,
 		index: newIndex(), receiving: map[digest.Digest]chan struct{}{}, damaged: map[digest.Digest]error{}, lacks: map[digest.Digest]Lack{},
-		recalling: make(chan struct{}, 1), turns: map[string]chan struct{}{}, described: map[string]bool{}, parts: map[digest.Digest]bool{}}
+		recalling: make(chan struct{}, 1), turns: map[string]chan struct{}{}, described: map[string]bool{}, parts: map[digest.Digest]bool{},
+		checksums: checksums{byID: map[digest.Digest][][]digest.Checksum{}}}
 	if q.lock, err = root.OpenFile(lockName, os.O_RDWR|os.O_CREATE, 0o600); err == nil {
 		if err = lockFile(q.lock); err == nil {
 			err = q.scan()
@@ -378,6 +380,9 @@ func (q *Quarantine) remember(s *State) {
 	if s.Phase != Announced {
 		delete(q.lacks, s.ID)
 	}
+	if s.Phase != Received {
+		q.checksums.forget(s.ID)
+	}
 	q.mu.Unlock()
 }
 
@@ -524,7 +529,7 @@ func (q *Quarantine) Open(id digest.Digest, record int, path string) (*os.File, 
 	if err := CheckPath(path); err != nil {
 		return nil, err
 	}
-	f, err := q.root.Open(filepath.Join(id.Hex(), payloadPath(record, path)))
+	f, err := OpenInRoot(q.dir, filepath.Join(id.Hex(), payloadPath(record, path)))
 	if err != nil {
 		return nil, missing(fmt.Sprintf("submission %s record %d file %q", id.Hex(), record, path), err)
 	}

@@ -71,9 +71,11 @@ func (in *Incoming) ExpectChanges(sizeBytes int64) error {
 func (in *Incoming) CommitChanges(ctx context.Context, open func(path string) (io.ReadCloser, error)) error {
 	in.dropChangesCache()
 	for i := range in.sub.Records[0].Files {
-		if err := compareFrom(ctx, &in.sub.Records[0].Files[i], open); err != nil {
+		var sum digest.Checksummer
+		if err := compareFrom(ctx, &in.sub.Records[0].Files[i], open, &sum); err != nil {
 			return err
 		}
+		in.checks[0][i].sum = sum.Sum()
 	}
 	if err := in.enter(); err != nil {
 		return err
@@ -110,19 +112,19 @@ func (in *Incoming) dropChangesCache() {
 	}
 }
 
-func compareFrom(ctx context.Context, f *File, open func(path string) (io.ReadCloser, error)) error {
+func compareFrom(ctx context.Context, f *File, open func(path string) (io.ReadCloser, error), sum *digest.Checksummer) error {
 	r, err := open(f.Path)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
 	pair := digest.NewPair()
-	n, err := copyContext(ctx, pair, r)
+	n, err := copyContext(ctx, io.MultiWriter(pair, sum), r)
 	if err != nil {
 		return err
 	}
 	if n != f.SizeBytes {
 		return &RuleError{Rule: RuleBytes, Item: f.Path, What: fmt.Sprintf("%d bytes received, %d declared", n, f.SizeBytes), Way: "submit it again"}
 	}
-	return compare(f, pair)
+	return f.compare(pair.Sums())
 }

@@ -35,11 +35,11 @@ type relay struct {
 func (r relay) Context() context.Context          { return r.ctx }
 func (r relay) Send(m *nodepb.RestoreReply) error { return r.take(proto.CloneOf(m)) }
 
-// TestFlippedBitIsCaughtAtEachStage takes enough files of a size that their digests are checked in batches.
+// TestFlippedBitIsCaughtAtEachStage takes enough files that their digests are checked in batches.
 func TestFlippedBitIsCaughtAtEachStage(t *testing.T) {
 	t.Parallel()
 	for flipped, want := range map[string]string{
-		"nothing": "", "upload": "arrival", "declared SM3": "receipt", "quarantine before the receipt": "receipt", "quarantine after it": "registration",
+		"nothing": "", "upload": "receipt", "declared SM3": "receipt", "quarantine before the receipt": "receipt", "quarantine after it": "registration",
 		"pack": "node", "download": "recipient", "sent SM3": "read-back", "target": "read-back",
 	} {
 		t.Run(flipped, func(t *testing.T) {
@@ -97,15 +97,13 @@ func (p flippedPath) submit() (number, caughtBy string) {
 	fixture.Must(t, err)
 	defer in.Abort()
 	for i, f := range files {
-		if err := in.Put(t.Context(), 0, f.Path, bytes.NewReader(p.flip("upload", contents[i]))); errors.Is(err, digest.ErrMismatch) {
-			return "", "arrival"
-		}
+		fixture.Must(t, in.Put(t.Context(), 0, f.Path, bytes.NewReader(p.flip("upload", contents[i]))))
 		if i == 0 {
 			p.flipFiles("quarantine before the receipt", p.Config.Path("quarantine"))
 		}
 	}
 	if err := in.Commit(t.Context()); errors.Is(err, digest.ErrMismatch) {
-		if errors.Is(err, intake.ErrRule) != (p.flipped == "declared SM3") {
+		if errors.Is(err, intake.ErrRule) != (p.flipped == "declared SM3" || p.flipped == "upload") {
 			t.Errorf("the wrong side is blamed: %v", err)
 		}
 		return "", "receipt"
