@@ -60,12 +60,12 @@ func Foresee(ctx context.Context, p Package) ([]Question, error) {
 			})
 		}
 	}
-	p.Received, p.Readings = true, slices.Clone(p.Readings) // no digest is compared, so the slow ones are not computed
+	p.Readings = slices.Clone(p.Readings) // no digest is compared, so none is computed
 	for i := range p.Readings {
 		p.Readings[i].Digests = DeclaredDigests{}
 	}
 	scheme := Scheme{Link: Transfer, Version: "1", Blocking: []string{"X-1", "X-2"}}
-	report, err := Inspect(ctx, p, scheme, Options{Formats: &Formats{disabled: true}})
+	report, err := Inspect(ctx, p, scheme, Options{Formats: &Formats{disabled: true}, noDigests: true})
 	if err != nil {
 		return nil, err
 	}

@@ -43,6 +43,9 @@ type Package struct {
 	// Received says that each file was compared with both of its described digests when it arrived. A file that still has its SHA-256 then has
 	// its SM3 too, which takes five times as long to compute and is computed only for the others.
 	Received bool
+	// Checksums are by record, in the order of its files, and count only with Received. Each was taken from bytes that had the described
+	// digests, and is compared in place of the SHA-256 unless it is zero. Nil: there are none.
+	Checksums [][]digest.Checksum
 	// List returns every path that was stored for a record. Nil means that files beyond the description cannot exist.
 	List func(record int) ([]string, error)
 	// Readings are what others found out about the same package; their order is the report's.
@@ -102,6 +105,8 @@ type Options struct {
 	Custody   *CustodyChange // nil unless this is a transfer to the archive
 	// NameUnread has X-2 name the files whose text was not read, for the officer who is asked to look at them.
 	NameUnread bool
+
+	noDigests bool // the described ones are taken for true, since no item compares them
 }
 
 // Progress counts what was read. Calls never overlap.
@@ -549,11 +554,12 @@ func (in *inspection) list() error {
 
 // reader holds the memory one worker needs.
 type reader struct {
-	capture *capture
-	buf     []byte
-	held    unpack.Spool // a file whose content can be read once only
-	sums    digest.Pairs
-	sha256  hash.Hash // instead of sums; see [Package.Received]
+	capture  *capture
+	buf      []byte
+	held     unpack.Spool // a file whose content can be read once only
+	sums     digest.Pairs
+	sha256   hash.Hash          // instead of sums; see [Package.Received]
+	checksum digest.Checksummer // instead of either; see [Package.Checksums]
 }
 
 func newReader() *reader {
@@ -595,12 +601,7 @@ func (in *inspection) examine(ctx context.Context, o opened, r *reader) error {
 	defer f.Close()
 	scan := in.watch(in.looking)
 	defer scan.close()
-	r.sums.Begin()
-	var hashed io.Writer = &r.sums
-	if in.p.Received {
-		r.sha256.Reset()
-		hashed = r.sha256
-	}
+	hashed, endSums := in.beginSums(e, r)
 	others := newSums(in.declared.of(e))
 	err = r.read(ctx, f, func(b []byte) {
 		_, _ = hashed.Write(b) // hashing does not fail
@@ -608,7 +609,7 @@ func (in *inspection) examine(ctx context.Context, o opened, r *reader) error {
 		scan.write(b)
 	})
 	if err == nil {
-		err = in.endSums(e, r)
+		err = endSums()
 	}
 	if errors.Is(err, ErrUnreadable) {
 		e.missing, e.damaged = true, true
@@ -632,25 +633,37 @@ func (in *inspection) examine(ctx context.Context, o opened, r *reader) error {
 	return nil
 }
 
-// endSums gives a file that was read its digests, at the latest when the reader's sums are flushed.
-func (in *inspection) endSums(e *examined, r *reader) error {
-	if in.p.Received {
-		if e.sha256 = digest.FromHash(digest.SHA256, r.sha256); e.sha256 == e.file.SHA256 {
-			e.sm3 = e.file.SM3
+// beginSums returns what the bytes of a file are written to. end gives the file its digests, at the latest when the reader's sums are flushed.
+func (in *inspection) beginSums(e *examined, r *reader) (to io.Writer, end func() error) {
+	switch sums := in.p.Checksums; {
+	case in.opt.noDigests:
+		return io.Discard, func() error { return in.endSums(e, true) }
+	case !in.p.Received:
+		r.sums.Begin()
+		return &r.sums, func() error {
+			r.sums.End(&e.sha256, &e.sm3)
 			return nil
 		}
-		f, err := in.p.Open(e.record, e.file.Path)
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		sm3 := digest.SM3.New()
-		_, err = io.Copy(sm3, f)
-		e.sm3 = digest.FromHash(digest.SM3, sm3)
-		return err
+	case sums != nil && !sums[e.record][e.ordinal].IsZero():
+		r.checksum.Reset()
+		return &r.checksum, func() error { return in.endSums(e, r.checksum.Sum() == sums[e.record][e.ordinal]) }
 	}
-	r.sums.End(&e.sha256, &e.sm3)
-	return nil
+	r.sha256.Reset()
+	return r.sha256, func() error { return in.endSums(e, digest.FromHash(digest.SHA256, r.sha256) == e.file.SHA256) }
+}
+
+// endSums gives a file the described digests if it is unchanged. Otherwise it reads the file again, for those that it has now.
+func (in *inspection) endSums(e *examined, unchanged bool) error {
+	if unchanged {
+		e.sha256, e.sm3 = e.file.SHA256, e.file.SM3
+		return nil
+	}
+	now := digest.ReadEach(1, func(int) (io.ReadCloser, error) { return in.p.Open(e.record, e.file.Path) }, digest.SHA256, digest.SM3)[0]
+	if now.Err == nil && now.SHA256 == e.file.SHA256 { // what was examined is not the file
+		return fmt.Errorf("two readings gave different bytes, check the disk: %w", digest.ErrMismatch)
+	}
+	e.sha256, e.sm3 = now.SHA256, now.SM3
+	return now.Err
 }
 
 // note keeps what was found in a file, as far as reports list it.

@@ -127,6 +127,38 @@ func TestReceivedFilesGetTheSameReport(t *testing.T) {
 	}
 }
 
+func TestChecksumsStandInForDigests(t *testing.T) {
+	files := map[string][]byte{"完好.txt": []byte("intact"), "损坏.txt": []byte("damaged"), "未知.txt": []byte("unknown")}
+	p := pack(t, files)
+	p.Received, p.Checksums = true, [][]digest.Checksum{make([]digest.Checksum, len(files))}
+	for i, f := range p.Submission.Records[0].Files {
+		if f.Path != "未知.txt" {
+			p.Checksums[0][i] = digest.ChecksumOf(files[f.Path])
+		}
+	}
+	files["损坏.txt"][0] ^= 1
+	files["未知.txt"][0] ^= 1
+	plain := p
+	plain.Received = false
+	if got, want := inspect(t, p), inspect(t, plain); !reflect.DeepEqual(got, want) || len(found(got)) != 4 {
+		t.Errorf("findings %v; want both digests of two files, as in %v", found(got), found(want))
+	}
+
+	// What was examined counts, even if the disk returns the right bytes afterwards.
+	open := p.Open
+	p.Open = func(record int, path string) (io.ReadCloser, error) {
+		if path != "损坏.txt" {
+			return open(record, path)
+		}
+		defer func() { files[path][0] = 'd' }()
+		return io.NopCloser(bytes.NewReader(bytes.Clone(files[path]))), nil
+	}
+	_, err := Inspect(t.Context(), p, schemeOf(t, Transfer), Options{Formats: sharedFormats(), Workers: 1})
+	if !errors.Is(err, digest.ErrMismatch) || !strings.Contains(err.Error(), "损坏.txt") {
+		t.Errorf("Inspect = %v; want a mismatch of 损坏.txt", err)
+	}
+}
+
 func TestInspectFindings(t *testing.T) {
 	png := corpus.File(t, "image.png")
 	odt := corpus.File(t, "text.odt")

@@ -570,6 +570,7 @@ func (d *Pipeline) read(ctx context.Context, id digest.Digest, sub *intake.Submi
 		Open:       func(record int, path string) (io.ReadCloser, error) { return d.quarantine.Open(id, record, path) },
 		Local:      true,
 		Received:   true,
+		Checksums:  d.quarantine.Checksums(id),
 		List:       func(record int) ([]string, error) { return d.quarantine.Paths(id, record) },
 	}
 	err = reading.Add(ctx, &p)
