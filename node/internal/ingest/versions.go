@@ -52,7 +52,7 @@ func (s *Service) receiveVersion(stream *Attended, v *Upload, id digest.Digest, 
 		s.log.Warn("a version is received whole: the repository of its series cannot be read", "submission", id.Hex(), "err", err)
 	}
 	err = s.pipeline.quarantine.Receive(s.admission.open, series.Reception{
-		Stream: stream, Record: &sub.Records[0], Incoming: in, Base: base, Arrived: v.Arrived,
+		ID: id, Stream: stream, Record: &sub.Records[0], Incoming: in, Base: base, Arrived: v.Arrived,
 		LongList: func() error {
 			if slices.Contains(v.taken, v.queue.long) {
 				return nil

@@ -62,6 +62,8 @@ type chunk struct {
 type frame struct {
 	Offset    int64
 	SizeBytes int32
+
+	checksum digest.Checksum // of the chunk, if this process has received it and compared it with its ID; gob leaves it out
 }
 
 func (f *listedFile) sizeBytes() int64 {
@@ -125,13 +127,14 @@ var encoder = sync.OnceValues(func() (*zstd.Encoder, error) {
 })
 
 // unpack returns the chunk in a frame, in buf if that is large enough, or an error matching [digest.ErrMismatch].
-func unpack(id repository.ID, compressed, buf []byte, maxBytes int) ([]byte, error) {
+// A checksum that is not zero is compared in place of the ID.
+func unpack(id repository.ID, checksum digest.Checksum, compressed, buf []byte, maxBytes int) ([]byte, error) {
 	d, err := decoder()
 	if err != nil {
 		return nil, err
 	}
 	b, err := d.DecodeAll(compressed, slices.Grow(buf[:0], maxBytes))
-	if err != nil || sha256.Sum256(b) != id {
+	if known := !checksum.IsZero(); err != nil || known && digest.ChecksumOf(b) != checksum || !known && sha256.Sum256(b) != id {
 		return nil, fmt.Errorf("chunk %s: %w", id, errors.Join(digest.ErrMismatch, err))
 	}
 	return b, nil
@@ -148,7 +151,7 @@ func readFrame(dir string, c *chunk, buf []byte) ([]byte, error) {
 	if _, err := f.ReadAt(compressed, c.Frame.Offset); err != nil {
 		return nil, orLost(fmt.Errorf("chunk %s: %w", c.ID, err))
 	}
-	b, err := unpack(c.ID, compressed, buf, int(c.SizeBytes))
+	b, err := unpack(c.ID, c.Frame.checksum, compressed, buf, int(c.SizeBytes))
 	return b, orLost(err)
 }
 
@@ -173,10 +176,10 @@ func soundFrames(dir string) (frames map[repository.ID]frame, end int64) {
 		if _, err := io.ReadFull(r, compressed[:size]); err != nil {
 			return frames, end
 		}
-		if _, err := unpack(id, compressed[:size], buf, maxChunkBytes); err != nil {
+		if _, err := unpack(id, digest.Checksum{}, compressed[:size], buf, maxChunkBytes); err != nil {
 			return frames, end
 		}
-		frames[id] = frame{end + frameHeaderBytes, int32(size)}
+		frames[id] = frame{Offset: end + frameHeaderBytes, SizeBytes: int32(size)}
 		end += frameHeaderBytes + int64(size)
 	}
 }
@@ -205,7 +208,7 @@ func (w *frameWriter) add(id repository.ID, compressed []byte) (frame, error) {
 		return frame{}, orFull(err)
 	}
 	w.end += int64(len(entry))
-	return frame{w.end - int64(len(compressed)), int32(len(compressed))}, nil
+	return frame{Offset: w.end - int64(len(compressed)), SizeBytes: int32(len(compressed))}, nil
 }
 
 // close makes the frames durable.

@@ -79,11 +79,15 @@ func (q *Quarantine) list(id digest.Digest) (*chunkList, error) {
 	if err != nil {
 		return nil, err
 	}
-	q.forget(id)
+	q.cache(cachedList{id, info, l})
+	return l, nil
+}
+
+func (q *Quarantine) cache(c cachedList) {
+	q.forget(c.id)
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.lists = append([]cachedList{{id, info, l}}, q.lists[:min(len(q.lists), cachedLists-1)]...)
-	return l, nil
+	q.lists = append([]cachedList{c}, q.lists[:min(len(q.lists), cachedLists-1)]...)
 }
 
 func (q *Quarantine) forget(id digest.Digest) {

@@ -6,7 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/node/internal/storage"
 	"dengbei/node/nodepb"
@@ -34,6 +37,7 @@ type Stream interface {
 
 // Reception is one attempt to receive a version.
 type Reception struct {
+	ID       digest.Digest
 	Stream   Stream
 	Record   *intake.Record // with its files in the order of their paths
 	Incoming *intake.Incoming
@@ -71,7 +75,11 @@ func (q *Quarantine) Receive(ctx context.Context, r Reception) error {
 		if err := x.fetch(lacks); err != nil {
 			return err
 		}
+		saved, statErr := os.Stat(filepath.Join(x.source.dir, listName))
 		err := q.whileCommitting(x.list.Repository, func() error { return r.Incoming.CommitChanges(ctx, x.open) })
+		if err == nil && statErr == nil {
+			q.cache(cachedList{r.ID, saved, x.list}) // with the checksums of its chunks
+		}
 		if !errors.Is(err, errRead) || errors.Is(err, rpc.ErrInvalid) || round == maxRounds || ctx.Err() != nil {
 			return err
 		}
@@ -196,13 +204,15 @@ func (x *receiver) readChunks(wanted []*chunk, w *frameWriter) error {
 		if len(compressed) > frameLimit(c) {
 			return fmt.Errorf("chunk %s of %d bytes takes %d compressed: %w", c.ID, c.SizeBytes, len(compressed), rpc.ErrInvalid)
 		}
-		if content, err := unpack(c.ID, compressed, buf, maxChunkBytes); err != nil || len(content) != int(c.SizeBytes) {
+		content, err := unpack(c.ID, digest.Checksum{}, compressed, buf, maxChunkBytes)
+		if err != nil || len(content) != int(c.SizeBytes) {
 			return fmt.Errorf("what came is not chunk %s of %d bytes, the next one wanted: %w", c.ID, c.SizeBytes, rpc.ErrInvalid)
 		}
 		f, err := w.add(c.ID, compressed)
 		if err != nil {
 			return err
 		}
+		f.checksum = digest.ChecksumOf(content)
 		x.frames[c.ID] = f
 		x.Arrived(frameLimit(c) + frameHeaderBytes)
 	}
