@@ -103,16 +103,6 @@ func inspect(ctx context.Context, a *cli.App, path string, o inspectOptions, rea
 	if err != nil {
 		return nil, err
 	}
-	root, err := os.OpenRoot(dir)
-	if err != nil {
-		return nil, fmt.Errorf("inspect %s: %w", path, err)
-	}
-	defer root.Close()
-	top, err := root.Open(".")
-	if err != nil {
-		return nil, fmt.Errorf("inspect %s: %w", path, err)
-	}
-	defer top.Close()
 	progress := a.NewProgress("inspecting", 0, true)
 	defer progress.End()
 	options.Now = time.Now().UTC()
@@ -131,10 +121,8 @@ func inspect(ctx context.Context, a *cli.App, path string, o inspectOptions, rea
 	}
 	p := fournature.Package{
 		Submission: &intake.Submission{Records: []intake.Record{*record}},
-		Open: func(_ int, name string) (io.ReadCloser, error) {
-			return openBeneath(root, top, filepath.FromSlash(name))
-		},
-		Local: true,
+		Open:       func(_ int, name string) (io.ReadCloser, error) { return from.Open(name) },
+		Local:      true,
 	}
 	if err := reading.Add(ctx, &p); err != nil {
 		return nil, fmt.Errorf("inspect %s: %w", path, err)

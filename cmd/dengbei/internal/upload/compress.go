@@ -26,6 +26,9 @@ type compressing struct {
 	frame   []byte
 	skip    int // pieces until the next attempt
 	backoff int // doubles with each attempt that fails
+
+	within bool    // the next piece is not the first of its file
+	magic  [4]byte // the first bytes of the last file
 }
 
 // compressIf returns stream itself for a centre that has not said that it takes compressed pieces.
@@ -40,6 +43,9 @@ func compressIf(taken bool, stream submitStream) submitStream {
 func (c *compressing) Send(m *nodepb.SubmitRequest) error {
 	f := m.GetFile()
 	if plain := f.GetData(); len(plain) >= minCompressed {
+		if !c.within && c.magic != [4]byte(plain) { // a file of another kind
+			c.magic, c.skip = [4]byte(plain), 0
+		}
 		shrunk, err := c.compress(plain)
 		if err != nil {
 			return err
@@ -48,9 +54,7 @@ func (c *compressing) Send(m *nodepb.SubmitRequest) error {
 			f.Data, f.PlainBytes = c.frame, uint32(len(plain))
 		}
 	}
-	if f.GetLast() { // the next file may be of another kind
-		c.skip = 0
-	}
+	c.within = !f.GetLast()
 	return c.submitStream.Send(m)
 }
 

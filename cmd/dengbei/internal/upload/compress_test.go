@@ -64,3 +64,24 @@ func TestCompressionWhereItPays(t *testing.T) {
 		})
 	}
 }
+
+func TestCompressionIsTriedAgainForAnotherKindOfFile(t *testing.T) {
+	var w wire
+	c, random := &compressing{submitStream: &w}, rand.NewChaCha8([32]byte{})
+	send := func(content []byte) {
+		if err := c.Send(&nodepb.SubmitRequest{Part: &nodepb.SubmitRequest_File{File: &nodepb.FileData{Data: content, Last: true}}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range 3 {
+		scan := make([]byte, 4096)
+		_, _ = random.Read(scan[copy(scan, "\xff\xd8\xff\xe0"):])
+		send(scan)
+	}
+	if c.backoff != 3 {
+		t.Errorf("backoff after three scans = %d; want that of two attempts", c.backoff)
+	}
+	if send(bytes.Repeat([]byte("text "), 1000)); w.compressed != 1 {
+		t.Error("a text after scans is not compressed")
+	}
+}

@@ -134,14 +134,12 @@ func (s *part) send(stream submitStream, runs []uint32, begun map[[2]uint32]uint
 }
 
 func (s *part) sendFile(stream submitStream, at location, f *nodepb.LackingFile, begun uint64, buf []byte) error {
-	root, err := os.OpenRoot(at.root)
-	if err != nil {
+	if _, err := os.Stat(at.root); err != nil {
 		return fmt.Errorf("folder %s: %w", at.root, err)
 	}
-	defer root.Close()
 	file := &intake.File{Path: at.path, SizeBytes: int64(min(f.GetSizeBytes(), intake.MaxFileBytes))}
 	offset := min(int64(min(begun, intake.MaxFileBytes)), file.SizeBytes)
-	return sendFile(stream, root, file, f.GetRecord(), f.GetFile(), offset, buf, func(n int) {
+	return sendFile(stream, at.root, file, f.GetRecord(), f.GetFile(), offset, buf, func(n int) {
 		s.ackedBytes += int64(n)
 		s.sent(n)
 	})

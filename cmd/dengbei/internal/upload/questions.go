@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"path"
 
 	"dengbei/cmd/dengbei/term"
@@ -21,7 +20,7 @@ func (p *Prepared) questions(ctx context.Context) ([]fournature.Question, error)
 		if from.holes[name] {
 			return io.NopCloser(bytes.NewReader(nil)), nil
 		}
-		return os.OpenInRoot(from.Root, name)
+		return from.Open(name)
 	})
 }
 

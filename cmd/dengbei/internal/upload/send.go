@@ -218,11 +218,10 @@ func (p *Prepared) sendFiles(stream submitStream, from *nodepb.Wanted, progress 
 
 // sendRecord sends the files of a record, of the first of them only what comes after offset.
 func (p *Prepared) sendRecord(stream submitStream, record, first int, offset int64, buf []byte, sent func(int)) error {
-	root, err := os.OpenRoot(p.sources[record].Root)
-	if err != nil {
+	root := p.sources[record].Root
+	if _, err := os.Stat(root); err != nil {
 		return fmt.Errorf("folder %s: %w", p.sources[record].Path, err)
 	}
-	defer root.Close()
 	files := p.Submission.Records[record].Files
 	for i := first; i < len(files); i++ {
 		sent(int(offset))
@@ -236,11 +235,11 @@ func (p *Prepared) sendRecord(stream submitStream, record, first int, offset int
 
 // sendFile sends exactly as many bytes as were hashed, and refuses a file that has another length by now. That the bytes are the
 // same ones is for the centre to check, against the signed description.
-func sendFile(stream submitStream, root *os.Root, f *intake.File, record, file uint32, offset int64, buf []byte, sent func(int)) error {
+func sendFile(stream submitStream, root string, f *intake.File, record, file uint32, offset int64, buf []byte, sent func(int)) error {
 	changed := func(err error) error {
 		return &intake.RuleError{Rule: intake.RuleContent, Item: f.Path, What: "file changed after it was read", Way: "close the program that writes it, then try again", Err: err}
 	}
-	h, err := root.Open(f.Path)
+	h, err := intake.OpenInRoot(root, f.Path)
 	if err != nil {
 		return changed(err)
 	}

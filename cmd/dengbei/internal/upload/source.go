@@ -29,12 +29,7 @@ func (s *Source) fillHoles(ctx context.Context) error {
 	if s.Root != s.Path {
 		return nil
 	}
-	root, err := os.OpenRoot(s.Root)
-	if err != nil {
-		return fmt.Errorf("read %s: %w", s.Path, err)
-	}
-	defer root.Close()
-	absent, err := reader.Absent(ctx, reader.Tree{Files: s.Files, Open: func(p string) (io.ReadCloser, error) { return root.Open(p) }})
+	absent, err := reader.Absent(ctx, reader.Tree{Files: s.Files, Open: s.Open})
 	if err != nil || len(absent) == 0 {
 		return err
 	}
@@ -60,15 +55,12 @@ func readSource(ctx context.Context, path string, k Sender) (*Source, error) {
 	return &Source{Path: path, Root: path, Files: files}, nil
 }
 
+// Open opens one of its files.
+func (s *Source) Open(path string) (io.ReadCloser, error) { return intake.OpenInRoot(s.Root, path) }
+
 // Examine reads the package.
 func (s *Source) Examine(ctx context.Context, opt reader.Options) (*reader.Delivery, error) {
-	root, err := os.OpenRoot(s.Root)
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", s.Path, err)
-	}
-	defer root.Close()
-	open := func(p string) (io.ReadCloser, error) { return root.Open(p) }
-	tree := reader.Tree{Files: s.Files, Open: open}
+	tree := reader.Tree{Files: s.Files, Open: s.Open}
 	found, err := reader.Read(ctx, tree, opt)
 	if err == nil && !opt.Skim && !found.Failed() { // who skims has the inspection look for them
 		var secrets []reader.Fault

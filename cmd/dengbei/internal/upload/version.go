@@ -2,15 +2,16 @@ package upload
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"slices"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/restic/chunker"
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
@@ -83,7 +84,7 @@ const maxChunkBytes = 2 << 20
 // versionTransfer is one upload of a version as its changes.
 type versionTransfer struct {
 	*transfer
-	root    *os.Root
+	root    string
 	encoder *zstd.Encoder
 
 	chunking *nodepb.Chunking // by which chunks were cut; nil until all files are
@@ -91,7 +92,8 @@ type versionTransfer struct {
 }
 
 type chunk struct {
-	sum       [sha256.Size]byte
+	sum       digest.Digest
+	checksum  digest.Checksum // of the same bytes
 	file      int
 	start     int64
 	sizeBytes int
@@ -109,12 +111,11 @@ func (s *transfer) send(ctx context.Context, c *rpc.Client) (*nodepb.SubmitReply
 
 // sendVersion sends only the chunks that the centre asks for.
 func (s *transfer) sendVersion(ctx context.Context, c *rpc.Client) (*nodepb.SubmitReply, error) {
-	root, err := os.OpenRoot(s.sources[0].Root)
-	if err != nil {
+	root := s.sources[0].Root
+	if _, err := os.Stat(root); err != nil {
 		return nil, fmt.Errorf("folder %s: %w", s.sources[0].Path, err)
 	}
-	defer root.Close()
-	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false))
+	encoder, err := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(min(runtime.GOMAXPROCS(0), 8)), zstd.WithEncoderCRC(false))
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +150,7 @@ func (v *versionTransfer) sendList(stream submitStream, chunking *nodepb.Chunkin
 		for batch := range slices.Chunk(v.chunks[listed:], chunksPerMessage) {
 			list := &nodepb.ChunkList{}
 			for _, c := range batch {
-				list.Sha256, list.SizeBytes = append(list.Sha256, c.sum[:]...), append(list.SizeBytes, uint32(c.sizeBytes))
+				list.Sha256, list.SizeBytes = append(list.Sha256, c.sum.Bytes()...), append(list.SizeBytes, uint32(c.sizeBytes))
 			}
 			if err := stream.Send(&nodepb.SubmitRequest{Part: &nodepb.SubmitRequest_ChunkList{ChunkList: list}}); err != nil {
 				return err
@@ -195,30 +196,36 @@ func (v *versionTransfer) cut(c *nodepb.Chunking, found func(chunk) error) error
 
 func (v *versionTransfer) cutFile(finder *boundary.Finder, file int, buf []byte, found func(chunk) error) error {
 	f := &v.Submission.Records[0].Files[file]
-	h, err := v.root.Open(f.Path)
+	h, err := intake.OpenInRoot(v.root, f.Path)
 	if err != nil {
 		return fileChanged(f, err)
 	}
 	defer h.Close()
 	var rest []byte // read and not cut yet
 	for start, unread := int64(0), f.SizeBytes; start < f.SizeBytes; {
-		size, ok := finder.Cut(rest, 0)
-		if !ok && unread > 0 {
-			kept := copy(buf, rest)
-			more := int(min(unread, int64(len(buf)-kept)))
-			if _, err := io.ReadFull(h, buf[kept:kept+more]); err != nil {
-				return fileChanged(f, err)
+		kept := copy(buf, rest)
+		more := int(min(unread, int64(len(buf)-kept)))
+		if _, err := io.ReadFull(h, buf[kept:kept+more]); err != nil {
+			return fileChanged(f, err)
+		}
+		rest, unread = buf[:kept+more], unread-int64(more)
+		var contents [][]byte
+		for len(rest) > 0 {
+			size, ok := finder.Cut(rest, 0)
+			if !ok && unread > 0 {
+				break
 			}
-			rest, unread = buf[:kept+more], unread-int64(more)
-			continue
+			if !ok {
+				size = len(rest)
+			}
+			contents, rest = append(contents, rest[:size]), rest[size:]
 		}
-		if !ok {
-			size = len(rest)
+		for i, sum := range digest.OfEach(contents) {
+			if err := found(chunk{sum, digest.ChecksumOf(contents[i]), file, start, len(contents[i])}); err != nil {
+				return err
+			}
+			start += int64(len(contents[i]))
 		}
-		if err := found(chunk{sha256.Sum256(rest[:size]), file, start, size}); err != nil {
-			return err
-		}
-		rest, start = rest[size:], start+int64(size)
 	}
 	if extra, _ := h.Read(buf[:1]); extra > 0 {
 		return fileChanged(f, nil)
@@ -240,33 +247,47 @@ func (v *versionTransfer) sendChunks(stream submitStream, wanted []byte) error {
 	if len(wanted) != (len(v.chunks)+7)/8 {
 		return fmt.Errorf("submit: the centre answers a list of %d chunks with %d bytes", len(v.chunks), len(wanted))
 	}
-	buf, done := make([]byte, maxChunkBytes), int64(0)
-	for i, c := range v.chunks {
-		if wanted[i/8]&(1<<(i%8)) != 0 {
-			if err := v.readChunk(c, buf[:c.sizeBytes]); err != nil {
-				return err
+	done := int64(0)
+	for first := 0; first < len(v.chunks); first += 8 {
+		batch := v.chunks[first:min(first+8, len(v.chunks))] // those of one byte of the bitmap are compressed side by side
+		frames := make([][]byte, len(batch))
+		var g errgroup.Group
+		for i, c := range batch {
+			if wanted[first/8]&(1<<i) != 0 {
+				g.Go(func() (err error) {
+					frames[i], err = v.compress(c)
+					return err
+				})
 			}
-			frame := v.encoder.EncodeAll(buf[:c.sizeBytes], nil)
-			if err := stream.Send(&nodepb.SubmitRequest{Part: &nodepb.SubmitRequest_Chunk{Chunk: frame}}); err != nil {
-				return err
+		}
+		if err := g.Wait(); err != nil {
+			return err
+		}
+		for i, frame := range frames {
+			if frame != nil {
+				if err := stream.Send(&nodepb.SubmitRequest{Part: &nodepb.SubmitRequest_Chunk{Chunk: frame}}); err != nil {
+					return err
+				}
 			}
 			v.ChangesBytes += int64(len(frame))
+			done += int64(batch[i].sizeBytes)
+			v.progress(done)
 		}
-		done += int64(c.sizeBytes)
-		v.progress(done)
 	}
 	return nil
 }
 
-func (v *versionTransfer) readChunk(c chunk, into []byte) error {
+// compress reads a chunk again and returns its frame.
+func (v *versionTransfer) compress(c chunk) ([]byte, error) {
 	f := &v.Submission.Records[0].Files[c.file]
-	h, err := v.root.Open(f.Path)
+	h, err := intake.OpenInRoot(v.root, f.Path)
 	if err != nil {
-		return fileChanged(f, err)
+		return nil, fileChanged(f, err)
 	}
 	defer h.Close()
-	if _, err := h.ReadAt(into, c.start); err != nil || sha256.Sum256(into) != c.sum {
-		return fileChanged(f, err)
+	content := make([]byte, c.sizeBytes)
+	if _, err := h.ReadAt(content, c.start); err != nil || digest.ChecksumOf(content) != c.checksum {
+		return nil, fileChanged(f, err)
 	}
-	return nil
+	return v.encoder.EncodeAll(content, nil), nil
 }
