@@ -14,6 +14,7 @@ import (
 	"hash"
 	"io"
 	"strings"
+	"sync"
 
 	"github.com/emmansun/gmsm/sm3"
 )
@@ -173,11 +174,22 @@ func NewPair() *Pair { return &Pair{sha: SHA256.New(), sm: SM3.New()} }
 // SkipSM3 is for a caller that checks the SM3 in another pass: [Pair.Sums] returns a zero one. It is no part of the marshalled state.
 func (p *Pair) SkipSM3() { p.skipSM3 = true }
 
-// Write implements [io.Writer]; it never fails.
+// sideBySideBytes is from what length on a piece is worth waking a second processor.
+const sideBySideBytes = 32 << 10
+
+// Write implements [io.Writer]; it never fails. The two digests of a long piece are computed side by side.
 func (p *Pair) Write(b []byte) (int, error) {
-	p.sha.Write(b)
-	if !p.skipSM3 {
+	switch {
+	case p.skipSM3:
+		p.sha.Write(b)
+	case len(b) < sideBySideBytes:
+		p.sha.Write(b)
 		p.sm.Write(b)
+	default:
+		var sha sync.WaitGroup
+		sha.Go(func() { p.sha.Write(b) })
+		p.sm.Write(b)
+		sha.Wait()
 	}
 	return len(b), nil
 }
