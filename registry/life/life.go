@@ -84,19 +84,20 @@ const (
 	VersionConfirmed Event = "VERSION_CONFIRMED" // it was a suspect version of a series, and an officer found it right
 
 	OpeningDecided Event = "OPENING_DECIDED" // 开放审核: items of it were opened, kept closed or withdrawn
+	MarkReviewed   Event = "MARK_REVIEWED"   // 密级标志核实: an item of it was withheld for a possible secrecy mark, or an officer has answered
 )
 
 // Events returns every event in the order above.
 func Events() []Event {
 	return []Event{Announce, Submit, Inspect, Reinspect, Recognise, Accept, Return, Refuse, BackUp, BackUpAgain, Register, Certify, Amend, Prepare, Cancel,
 		Appraise, Hold, Lift, Assigned, Transferred, Destroy, DestroyItems, Verified, Restored, Drilled, FixityOK, FixityFailed, Carried, Audited, AuditFailed, Converted,
-		TransferInspected, ConversionDiffers, ReloadFailed, VersionConfirmed, OpeningDecided}
+		TransferInspected, ConversionDiffers, ReloadFailed, VersionConfirmed, OpeningDecided, MarkReviewed}
 }
 
 // Observations returns the events that never change a state.
 func Observations() []Event {
 	return []Event{Verified, Restored, Drilled, FixityOK, FixityFailed, Carried, Audited, AuditFailed, Converted, TransferInspected, ConversionDiffers,
-		ReloadFailed, VersionConfirmed, OpeningDecided}
+		ReloadFailed, VersionConfirmed, OpeningDecided, MarkReviewed}
 }
 
 // PREMIS returns what an event is in the vocabulary of event types of PREMIS 3.0, and its outcome; nothing for steps of the office work. An
@@ -109,6 +110,7 @@ func (e Event) PREMIS() (eventType, outcome string) {
 		Submit: "transfer", Inspect: "validation", Accept: "accession", BackUp: "replication", Register: "ingestion",
 		Certify: "digital signature generation", Amend: "modification", Cancel: "deaccession", Appraise: "appraisal", Destroy: "deletion",
 		DestroyItems: "deletion", ReloadFailed: "validation", VersionConfirmed: "validation", OpeningDecided: "policy assignment",
+		MarkReviewed: "policy assignment",
 	}[e]
 	switch {
 	case eventType == "":
@@ -231,6 +233,7 @@ var table = []Transition{
 	{registered, ReloadFailed, None, nil},
 	{registered, VersionConfirmed, None, nil},
 	{registered, OpeningDecided, None, nil},
+	{registered, MarkReviewed, None, nil},
 }
 
 // Holds says which guards hold. One that is not in it does not.
