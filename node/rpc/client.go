@@ -110,6 +110,7 @@ type Client struct {
 	OfflineSets    nodepb.OfflineSetsClient
 	Openings       nodepb.OpeningsClient
 	ItemSearch     nodepb.ItemSearchClient
+	FullText       nodepb.FullTextClient
 	Series         nodepb.SeriesClient
 	CAEscrow       nodepb.CAEscrowClient
 
@@ -244,6 +245,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		OfflineSets:    nodepb.NewOfflineSetsClient(conn),
 		Openings:       nodepb.NewOpeningsClient(conn),
 		ItemSearch:     nodepb.NewItemSearchClient(conn),
+		FullText:       nodepb.NewFullTextClient(conn),
 		Series:         nodepb.NewSeriesClient(conn),
 		CAEscrow:       nodepb.NewCAEscrowClient(conn),
 		conn:           conn,
