@@ -270,7 +270,7 @@ type ListedFile struct {
 	Reference     string                 `protobuf:"bytes,7,opt,name=reference,proto3" json:"reference,omitempty"`   // how the audit log names the file
 	Destroyed     bool                   `protobuf:"varint,75,opt,name=destroyed,proto3" json:"destroyed,omitempty"` // by order, with its item
 	Title         string                 `protobuf:"bytes,8,opt,name=title,proto3" json:"title,omitempty"`           // of its item, if a catalogue gives one
-	Closed        string                 `protobuf:"bytes,9,opt,name=closed,proto3" json:"closed,omitempty"`         // of a record: why the caller cannot view it now: request, trade-secret, limits or unavailable
+	Closed        string                 `protobuf:"bytes,9,opt,name=closed,proto3" json:"closed,omitempty"`         // of a record: why the caller cannot view it now: request, trade-secret, withheld, limits or unavailable
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -531,9 +531,10 @@ type RecordPageRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
 	Path          string                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
-	Page          uint32                 `protobuf:"varint,3,opt,name=page,proto3" json:"page,omitempty"`   // from 1; default 1
-	Large         bool                   `protobuf:"varint,4,opt,name=large,proto3" json:"large,omitempty"` // twice the resolution
-	Use           string                 `protobuf:"bytes,5,opt,name=use,proto3" json:"use,omitempty"`      // ID of the request for use; default: one of the caller's own that covers the file
+	Page          uint32                 `protobuf:"varint,3,opt,name=page,proto3" json:"page,omitempty"`                                    // from 1; default 1
+	Large         bool                   `protobuf:"varint,4,opt,name=large,proto3" json:"large,omitempty"`                                  // twice the resolution
+	Use           string                 `protobuf:"bytes,5,opt,name=use,proto3" json:"use,omitempty"`                                       // ID of the request for use; default: one of the caller's own that covers the file
+	WithheldItem  string                 `protobuf:"bytes,6,opt,name=withheld_item,json=withheldItem,proto3" json:"withheld_item,omitempty"` // ID; in the place of a request, to answer for a mark in this file
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -599,6 +600,13 @@ func (x *RecordPageRequest) GetLarge() bool {
 func (x *RecordPageRequest) GetUse() string {
 	if x != nil {
 		return x.Use
+	}
+	return ""
+}
+
+func (x *RecordPageRequest) GetWithheldItem() string {
+	if x != nil {
+		return x.WithheldItem
 	}
 	return ""
 }
@@ -738,13 +746,14 @@ const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\x06record\x18\x02 \x01(\rR\x06record\x12\x12\n" +
 	"\x04path\x18\x03 \x01(\tR\x04path\x12\x12\n" +
 	"\x04page\x18\x04 \x01(\rR\x04page\x12\x14\n" +
-	"\x05large\x18\x05 \x01(\bR\x05large\"{\n" +
+	"\x05large\x18\x05 \x01(\bR\x05large\"\xa0\x01\n" +
 	"\x11RecordPageRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x12\n" +
 	"\x04page\x18\x03 \x01(\rR\x04page\x12\x14\n" +
 	"\x05large\x18\x04 \x01(\bR\x05large\x12\x10\n" +
-	"\x03use\x18\x05 \x01(\tR\x03use\"\x95\x01\n" +
+	"\x03use\x18\x05 \x01(\tR\x03use\x12#\n" +
+	"\rwithheld_item\x18\x06 \x01(\tR\fwithheldItem\"\x95\x01\n" +
 	"\rFilePageReply\x12\x12\n" +
 	"\x04jpeg\x18\x01 \x01(\fR\x04jpeg\x12\x12\n" +
 	"\x04page\x18\x02 \x01(\rR\x04page\x12\x14\n" +
