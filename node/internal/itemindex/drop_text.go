@@ -29,12 +29,13 @@ func (w *writer) dropText(record uint64, ordinals []uint32) error {
 	for _, ordinal := range ordinals {
 		var e entry
 		err := w.tx.QueryRow(selectEntry+"i.id = ?", keyOf(record, int(ordinal))).Scan(e.fields()...)
-		if errors.Is(err, sql.ErrNoRows) || err == nil && !e.pending && !e.hasText {
+		if errors.Is(err, sql.ErrNoRows) {
 			continue
 		}
 		if err != nil {
 			return err
 		}
+		w.dropScans(e.key, e.key)
 		w.setText(&e, "", false)
 	}
 	return nil

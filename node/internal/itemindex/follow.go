@@ -203,7 +203,9 @@ func (w *writer) destroy(seq uint64) error {
 // discard hides a record's items at once, and leaves their deletion to [Index.Purge].
 func (w *writer) discard(seq uint64) error {
 	items, err := w.uncount(seq)
+	w.exec("DELETE FROM question WHERE id BETWEEN ? AND ?", keyOf(seq, 0), keyOf(seq, maxOrdinal))
 	if items > 0 {
+		w.dropScans(keyOf(seq, 0), keyOf(seq, maxOrdinal))
 		w.exec("INSERT OR IGNORE INTO purging VALUES (?)", seq)
 		w.exec("DELETE FROM pending WHERE id BETWEEN ? AND ?", keyOf(seq, 0), keyOf(seq, maxOrdinal))
 	}

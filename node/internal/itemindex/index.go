@@ -1,6 +1,6 @@
 // Package itemindex finds the items (件) of a centre's records by words and filters.
 //
-// The index is derived from the registry's log and the item lists, so deleting its directory loses nothing. Every page that is read is
+// The index is derived from the registry's log and the item lists, so deleting its directory loses only work. Every page that is read is
 // checked. A damaged file is replaced by an empty one, and every answer says what is not indexed yet.
 //
 // Hits are not ranked. After the exact ones they come sorted by a field, or newest record first and then in the order of its list. A
@@ -98,6 +98,9 @@ INSERT INTO metadata_terms (metadata_terms, rank) VALUES ('secure-delete', 1), (
 INSERT INTO text_terms (text_terms, rank) VALUES ('secure-delete', 1), ('pgsz', 1000), ('hashsize', 4000000);
 `
 
+// addedSchemas are those that an index of any version may lack.
+const addedSchemas = assignmentSchema + scanSchema + questionSchema
+
 // errEmptied is returned by an operation during which the index was emptied. It may be repeated.
 var errEmptied = fmt.Errorf("the item index was emptied: %w", registry.ErrRebuilding)
 
@@ -167,7 +170,7 @@ func (x *Index) resume() error {
 	if err := x.file.Damage(); err != nil {
 		return err
 	}
-	if _, err := x.write.Exec(assignmentSchema); err != nil || missing == "" {
+	if _, err := x.write.Exec(addedSchemas); err != nil || missing == "" {
 		return err
 	}
 	return x.commit(func(tx *sql.Tx) error { return x.upgrade(tx, missing) })
@@ -186,7 +189,7 @@ func (x *Index) create(damage error) error {
 		x.commits = 0
 		err = x.connect(file, func() error {
 			return x.commit(func(tx *sql.Tx) error {
-				_, err := tx.Exec(schema+schema2+schema3+schema4+assignmentSchema+
+				_, err := tx.Exec(schema+schema2+schema3+schema4+addedSchemas+
 					"INSERT INTO progress (format, commits, watermark) VALUES (?, 0, 0)", x.format(schemaVersion))
 				return err
 			})

@@ -289,7 +289,7 @@ func (a *archive) onDisk(text string) bool {
 
 func TestEndedRecords(t *testing.T) {
 	a := sample(t)
-	traces := []string{"欧阳明", "科长", "欧", "scan", "0456"}
+	traces := []string{"欧阳明", "科长", "欧", "can0", "0456"}
 	for _, text := range traces[:3] {
 		if !a.onDisk(text) {
 			t.Fatalf("%s is not in the files to begin with", text)

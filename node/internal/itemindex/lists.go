@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -53,7 +54,12 @@ func (x *Index) Add(ctx context.Context, list List, read func(add func(item.ID, 
 		if err != nil {
 			return err
 		}
-		years := map[int]bool{}
+		withheld, err := column[key](context.WithoutCancel(ctx), w.tx, "SELECT id FROM question WHERE id BETWEEN ? AND ?",
+			keyOf(list.Record, 0), keyOf(list.Record, maxOrdinal))
+		if err != nil {
+			return err
+		}
+		years, inForce := map[int]bool{}, e.counted
 		err = read(func(id item.ID, it *item.Item) error {
 			if it.Accompanying {
 				return nil
@@ -66,6 +72,7 @@ func (x *Index) Add(ctx context.Context, list List, read func(add func(item.ID, 
 				w.exec("INSERT OR IGNORE INTO date_year VALUES (?)", year)
 			}
 			e.key, e.item, e.pending = keyOf(list.Record, id.Ordinal), *it, len(it.Files) > 0
+			e.counted = inForce && !slices.Contains(withheld, e.key)
 			return errors.Join(w.insert(&e), ctx.Err())
 		})
 		w.exec("DELETE FROM waiting WHERE seq = ?", list.Record)

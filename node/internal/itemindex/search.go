@@ -124,13 +124,14 @@ func (m match) has(ctx context.Context, tx *sql.Tx, k key) (bool, error) {
 	return len(keys) > 0, err
 }
 
-// shown returns SQL that keeps a column of keys to the records that are searched.
+// shown returns SQL that keeps a column of keys to the records that are searched, and to their items that are not withheld.
 func (m match) shown(column string) string {
 	seq := fmt.Sprintf("%d - (%s >> %d)", maxSeq, column, ordinalBits)
+	shown := column + " NOT IN (SELECT id FROM question) AND " + seq + " NOT IN purging"
 	if m.ended {
-		return seq + " NOT IN purging"
+		return shown
 	}
-	return seq + " NOT IN purging AND " + seq + " NOT IN ended"
+	return shown + " AND " + seq + " NOT IN ended"
 }
 
 // keys returns the first keys that match.

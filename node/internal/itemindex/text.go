@@ -29,22 +29,34 @@ type Extraction struct {
 	Text    string    // empty: the item has none
 	Partial bool      // something in its files was not read
 	RetryAt time.Time // if set, this attempt failed and the item stays pending
+
+	// Its scanned pages; those that wait for OCR; and those that were not read in full, whether they wait or not.
+	Scanned, Waiting, Unread int
+	File                     int // at which OCR goes on
 }
+
+func (e *Extraction) key() key { return keyOf(e.Record, e.Ordinal) }
 
 // Pending returns items whose text is not extracted and not postponed beyond now, newest record first.
 func (x *Index) Pending(ctx context.Context, now time.Time, limit int) ([]Extraction, error) {
-	type pending struct {
-		key      key
-		failures int
-		item     storedItem
-	}
-	rows, err := view(ctx, x, func(tx *sql.Tx) ([]pending, error) {
-		return collect(ctx, tx, func(p *pending) []any { return []any{&p.key, &p.failures, &p.item} },
-			"SELECT id, failures, json FROM pending CROSS JOIN item USING (id) WHERE due <= ? ORDER BY due, id LIMIT ?", now.UnixMilli(), limit)
+	return view(ctx, x, func(tx *sql.Tx) ([]Extraction, error) {
+		return extractions(ctx, tx, "SELECT id, failures, json, 0, 0, 0, 0 FROM pending CROSS JOIN item USING (id) WHERE due <= ? ORDER BY due, id LIMIT ?",
+			now.UnixMilli(), limit)
 	})
-	out := make([]Extraction, len(rows))
-	for i, p := range rows {
-		out[i] = Extraction{Record: p.key.seq(), Ordinal: p.key.ordinal(), Files: p.item.Files, Failures: p.failures}
+}
+
+func extractions(ctx context.Context, tx *sql.Tx, query string, args ...any) (out []Extraction, _ error) {
+	type row struct {
+		Extraction
+		id   key
+		item item.Item
+	}
+	rows, err := collect(ctx, tx, func(r *row) []any {
+		return []any{&r.id, &r.Failures, inJSON[item.Item]{&r.item}, &r.Scanned, &r.Waiting, &r.Unread, &r.File}
+	}, query, args...)
+	for _, r := range rows {
+		r.Record, r.Ordinal, r.Files = r.id.seq(), r.id.ordinal(), r.item.Files
+		out = append(out, r.Extraction)
 	}
 	return out, err
 }
@@ -78,7 +90,7 @@ func (x *Index) PutText(ctx context.Context, done []Extraction) error {
 }
 
 func (w *writer) putText(e *entry, d Extraction) {
-	if !d.RetryAt.IsZero() {
+	if !d.RetryAt.IsZero() && d.Waiting == 0 {
 		w.exec("UPDATE pending SET due = ?, failures = ? WHERE id = ?", d.RetryAt.UnixMilli(), d.Failures, e.key)
 		return
 	}
@@ -96,6 +108,9 @@ func (w *writer) putText(e *entry, d Extraction) {
 		text = ""
 	}
 	w.setText(e, text, partial)
+	if d.Scanned+d.Unread > 0 {
+		w.putScanned(e, d)
+	}
 }
 
 // setText replaces or, with "", deletes an item's text. The item is then no longer pending.
@@ -145,10 +160,24 @@ func indexedLength(text string) int {
 
 func blank(r rune) bool { return r <= ' ' || r == 0x7f || r == '\u3000' }
 
-// TextOf returns the text that was extracted from an item's files; nothing if there is none, or none yet.
-func (x *Index) TextOf(ctx context.Context, seq uint64, ordinal int) (string, error) {
-	return view(ctx, x, func(tx *sql.Tx) (text string, err error) {
-		err = tx.QueryRow("SELECT coalesce((SELECT content FROM text WHERE id = ?), '')", keyOf(seq, ordinal)).Scan(&text)
-		return text, err
+// Known is what the index has of an item, also of a withheld one.
+type Known struct {
+	ID          item.ID // zero if it is not indexed
+	Item        item.Item
+	Text        string // nothing if there is none, or none yet
+	UnreadPages int
+}
+
+// Item returns what is known of an item.
+func (x *Index) Item(ctx context.Context, seq uint64, ordinal int) (Known, error) {
+	return view(ctx, x, func(tx *sql.Tx) (k Known, _ error) {
+		found, err := collect(ctx, tx, (*entry).fields, selectEntry+"i.id = ?", keyOf(seq, ordinal))
+		if len(found) == 0 {
+			return k, err
+		}
+		k.ID, k.Item = found[0].id(), found[0].item
+		err = tx.QueryRow("SELECT ifnull((SELECT content FROM text WHERE id = ?1), ''), ifnull((SELECT unread FROM scanned WHERE id = ?1), 0)",
+			found[0].key).Scan(&k.Text, &k.UnreadPages)
+		return k, err
 	})
 }

@@ -45,23 +45,25 @@ var selectEntry = fmt.Sprintf(`SELECT i.id, r.number, r.unit, `+keeperOf+`, `+tr
 	EXISTS (SELECT 1 FROM partial WHERE id = i.id),
 	EXISTS (SELECT 1 FROM pending WHERE id = i.id), EXISTS (SELECT 1 FROM text WHERE id = i.id),
 	NOT EXISTS (SELECT 1 FROM ended WHERE seq = r.seq) AND NOT EXISTS (SELECT 1 FROM purging WHERE seq = r.seq)
+		AND NOT EXISTS (SELECT 1 FROM question WHERE id = i.id)
 	FROM item i CROSS JOIN record r ON r.seq = %d - (i.id >> %d) WHERE `, maxSeq, ordinalBits)
 
 func (e *entry) fields() []any {
 	return []any{
-		&e.key, &e.number, &e.unit, &e.keeper, &e.secrets, (*storedItem)(&e.item),
+		&e.key, &e.number, &e.unit, &e.keeper, &e.secrets, inJSON[item.Item]{&e.item},
 		&e.stale, &e.outdated, &e.sortable, &e.partial, &e.pending, &e.hasText, &e.counted,
 	}
 }
 
 func (e *entry) id() item.ID { return item.ID{Record: e.number, Ordinal: e.key.ordinal()} }
 
-type storedItem item.Item
+// inJSON scans a column into the value that it encodes.
+type inJSON[T any] struct{ value *T }
 
 // Scan implements [sql.Scanner].
-func (s *storedItem) Scan(src any) error {
+func (j inJSON[T]) Scan(src any) error {
 	b, _ := src.([]byte)
-	return json.Unmarshal(b, (*item.Item)(s))
+	return json.Unmarshal(b, j.value)
 }
 
 func textOf(tx *sql.Tx, k key) (text string, err error) {

@@ -147,6 +147,9 @@ func (m *medium) papersOf(ctx context.Context, r *readable, view *recordView) ([
 
 // addReadable is [medium.addRecord] for a readable set. Only a record that is larger than a medium is cut.
 func (m *medium) addReadable(ctx context.Context, rec *registrypb.Record, first uint64) (end uint64, _ error) {
+	if err := m.c.Retrieval.NoneWithheld(ctx, rec); err != nil {
+		return 0, err
+	}
 	r, err := m.openReadable(ctx, rec)
 	if err != nil {
 		return 0, err

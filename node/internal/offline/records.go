@@ -6,6 +6,7 @@ import (
 	"syscall"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/retrieval"
 	"dengbei/node/internal/storage"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -34,6 +35,8 @@ func omissionOf(err error) string {
 		return "destroyed"
 	case errors.Is(err, errTradeSecret):
 		return "trade_secret"
+	case errors.Is(err, retrieval.ErrWithheld):
+		return "withheld"
 	case errors.Is(err, errTooLarge), errors.Is(err, syscall.EFBIG), errors.Is(err, syscall.ENAMETOOLONG):
 		return "too_large"
 	case errors.Is(err, rpc.ErrNotPublished):

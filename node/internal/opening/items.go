@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/beijing"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/search"
 	"dengbei/node/internal/storage"
 	"dengbei/node/internal/transfer"
 	"dengbei/node/nodepb"
@@ -83,12 +84,16 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 	if err != nil || rec.GetEnded() != nil || storage.NotDestroyed(rec) != nil {
 		return err
 	}
-	decided, _, err := s.decisions(rec.GetSeq())
+	decided, err := s.decisions(rec.GetSeq())
 	if err != nil || len(decided) == 0 && (state == stateOpened || state == stateClosed) {
 		return cmp.Or(err, ctx.Err())
 	}
 	hidden, err := s.c.Keys.OpenRecord(rec)
 	label := cmp.Or(hidden.Fields[keyring.SealedLabel], intake.SecrecyPublic)
+	var withheld search.Withheld
+	if err == nil {
+		withheld, err = s.c.Search.Withheld(ctx, rec)
+	}
 	if err == nil && label != intake.TradeSecret {
 		err = s.c.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
 			e := entry{held: h, id: id, it: it, due: dueAt(it, rec), state: stateEarly, restricted: it.Restricted || label != intake.SecrecyPublic}
@@ -96,6 +101,9 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 				e.state, e.reason = d.State, d.Reason
 			} else if !e.due.After(time.Now()) {
 				e.state = stateDue
+			}
+			if withheld.Has(id.Ordinal) {
+				e.state = stateWithheld
 			}
 			if !it.Accompanying && !it.TradeSecret && registry.ItemDestroyedAt(rec, id.Ordinal) == 0 && e.state == cmp.Or(state, e.state) {
 				visit(e)
@@ -130,7 +138,8 @@ func (s *Service) find(ctx context.Context, req *nodepb.ListOpeningsRequest) (fo
 		before := len(found)
 		err := s.each(ctx, h, req.GetState(), func(e entry) {
 			own := e.id.String()
-			if len(found) <= batchSize && (e.id.Record != after.Record || e.id.Ordinal > after.Ordinal) && named(func(id string) bool { return id == e.id.Record || id == own }) {
+			if e.state != stateWithheld && len(found) <= batchSize &&
+				(e.id.Record != after.Record || e.id.Ordinal > after.Ordinal) && named(func(id string) bool { return id == e.id.Record || id == own }) {
 				found = append(found, e)
 			}
 		})
@@ -161,7 +170,9 @@ func (s *Service) view(ctx context.Context, e entry) *nodepb.OpeningItem {
 		Item: &nodepb.ReviewedItem{Id: e.id.String(), Title: call.Clip(e.it.Title, 150)}, Code: e.it.Code, Date: e.it.Date, State: e.state, Reason: e.reason,
 		DueMillis: e.due.UnixMilli(), Opinion: transfer.OpeningOf(e.it, e.GetOpening()), OpinionReason: reason, Disclosure: declared[0], Reclassification: declared[1],
 	}
-	text, _ := s.c.Text(ctx, e.GetSeq(), e.id.Ordinal) // the officers are told that it was not read
+	known, _ := s.c.Index.Item(ctx, e.GetSeq(), e.id.Ordinal) // the officers are told that it was not read
+	text := known.Text
+	v.Item.UnreadPages = uint64(known.UnreadPages)
 	for warning, applies := range map[string]bool{
 		"early": e.due.After(time.Now()), "controlled": v.GetOpinion() == intake.OpeningControlled, "no_opinion": v.GetOpinion() == "", "restricted": e.restricted,
 		"personal_catalogue": describesPerson(e.it),

@@ -10,13 +10,16 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/call"
+	"dengbei/node/internal/itemindex"
 	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/recordinfo"
+	"dengbei/node/internal/search"
 	"dengbei/node/internal/storage"
 	"dengbei/node/internal/transfer"
 	"dengbei/node/nodepb"
+	"dengbei/registry/life"
 )
 
 // Config is what a [Service] works with.
@@ -30,14 +33,14 @@ type Config struct {
 	Lists        *itemlist.Lists
 	Info         *recordinfo.Reader
 	Transfers    *transfer.Service
-
-	// Text returns the text of an item's files, as far as it is known.
-	Text func(ctx context.Context, seq uint64, ordinal int) (string, error)
+	Index        *itemindex.Index
+	Search       *search.Service
 }
 
 // Service reviews and publishes. It is safe for concurrent use.
 type Service struct {
 	c        Config
+	events   ledger.SignedEvents[decision]
 	deciding sync.Mutex // held while a decision is registered
 	wake     chan struct{}
 	dueSince atomic.Int64 // of an item that waits for its review; 0: none does
@@ -47,7 +50,10 @@ type Service struct {
 }
 
 // New returns the service. It reminds of nothing before its job has run.
-func New(c Config) *Service { return &Service{c: c, wake: make(chan struct{}, 1)} }
+func New(c Config) *Service {
+	events := ledger.SignedEvents[decision]{Outbox: c.Outbox, Keys: c.Keys, Kind: life.OpeningDecided, Domain: "dengbei/opening/v1"}
+	return &Service{c: c, events: events, wake: make(chan struct{}, 1)}
+}
 
 // Server answers the calls of the Openings service.
 type Server struct {
@@ -61,6 +67,8 @@ const (
 	stateEarly  = "early"
 	stateOpened = "opened"
 	stateClosed = "closed"
+
+	stateWithheld = "withheld" // for a secrecy mark; such an item is not listed
 )
 
 // batchSize is the most items on a page and in a decision.

@@ -69,9 +69,16 @@ func (s *Service) addLists(ctx context.Context) (done int, err error) {
 	if recovering, err := s.cfg.Repositories.Recovering(); err != nil || recovering {
 		return 0, err
 	}
+	contended := s.busy()
+	if s.listsYield.to(contended) {
+		lists = slices.DeleteFunc(lists, s.isLarge)
+	}
 	for ; done < len(lists) && time.Since(began) < turn; done++ {
 		seq := lists[done].Record
-		err := s.addList(ctx, lists[done])
+		err := s.addList(ctx, lists[done], !contended)
+		if errors.Is(err, errYielded) {
+			break
+		}
 		if err == nil {
 			delete(s.listFailures, seq)
 			s.lastAdded.Store(time.Now().UnixMilli())
@@ -89,7 +96,18 @@ func (s *Service) addLists(ctx context.Context) (done int, err error) {
 	return done, nil
 }
 
-func (s *Service) addList(ctx context.Context, list itemindex.List) error {
+// isLarge is false for a record that cannot be read, which addList reports.
+func (s *Service) isLarge(list itemindex.List) bool {
+	rec, _ := s.cfg.Ledger.State().RecordBySeq(list.Record)
+	hidden, _ := s.cfg.Keys.OpenHidden(rec.GetContent().GetSealed())
+	files, sizeBytes := hidden.Payload()
+	return files > fewFiles || sizeBytes > fewBytes
+}
+
+var errYielded = errors.New("other work has begun")
+
+// addList gives up a large list with errYielded if it is to yield.
+func (s *Service) addList(ctx context.Context, list itemindex.List, yield bool) error {
 	rec, err := s.cfg.Ledger.State().RecordBySeq(list.Record)
 	if err != nil {
 		return err
@@ -97,11 +115,17 @@ func (s *Service) addList(ctx context.Context, list itemindex.List) error {
 	if rec.GetDestroyedAtMillis() != 0 {
 		return s.cfg.Index.Destroy(ctx, list.Record)
 	}
+	if _, err := s.settle(ctx, list.Record); err != nil { // first, so that a new index shows no withheld item
+		return err
+	}
 	// An account that is limited to public records sees no item of another record, whatever the item says of itself.
 	hidden, err := s.cfg.Keys.OpenHidden(rec.GetContent().GetSealed())
 	public := err == nil && hidden.Fields[keyring.SealedLabel] == intake.SecrecyPublic
 	return s.cfg.Index.Add(ctx, list, func(add func(item.ID, *item.Item) error) error {
 		return s.cfg.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+			if yield && id.Ordinal%fewFiles == 0 && s.busy() && s.isLarge(list) {
+				return errYielded
+			}
 			it.Restricted = it.Restricted || !public
 			return add(id, it)
 		})

@@ -255,6 +255,7 @@ func (s *Service) await(ctx context.Context, scope itemindex.Scope, text bool) e
 		if !lists && !texts {
 			return nil
 		}
+		s.lastAwaited.Store(time.Now().UnixMilli())
 		select {
 		case <-changed:
 		case <-timeout:

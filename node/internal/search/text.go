@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"dengbei/node/internal/payload"
 	"dengbei/node/internal/render"
 	"dengbei/registry"
+	"dengbei/registry/fournature"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
@@ -36,7 +38,7 @@ func (s *Service) textJob(ctx context.Context) (time.Duration, error) {
 	return max(job.Now, min(time.Since(began)/2, 5*time.Second)), nil
 }
 
-// IndexText extracts and indexes the text of some items, and returns how many it looked at.
+// IndexText indexes the text of some items, and returns how many it looked at. It leaves scanned pages to [Service.ReadScans].
 func (s *Service) IndexText(ctx context.Context) (int, error) {
 	pending, err := s.cfg.Index.Pending(ctx, time.Now(), textsAtOnce)
 	if err != nil || len(pending) == 0 {
@@ -45,15 +47,20 @@ func (s *Service) IndexText(ctx context.Context) (int, error) {
 	if recovering, err := s.cfg.Repositories.Recovering(); err != nil || recovering {
 		return 0, err
 	}
-	if err := s.cfg.Repositories.Urgent.Wait(ctx); err != nil {
-		return 0, err
+	large := isBacklog(pending)
+	contended := large && s.busy()
+	if s.textYield.to(contended) {
+		return 0, nil
 	}
 	began, done, sizeBytes := time.Now(), 0, 0
 	files := recordFiles{Service: s}
 	defer files.close()
 	for ; done < len(pending) && sizeBytes < textBytesAtOnce && time.Since(began) < textTurn; done++ {
+		if large && !contended && s.busy() { // other work has just begun
+			break
+		}
 		e := &pending[done]
-		e.Text, err = files.text(ctx, e)
+		err = files.text(ctx, e)
 		if ctx.Err() != nil {
 			return 0, ctx.Err()
 		}
@@ -61,10 +68,22 @@ func (s *Service) IndexText(ctx context.Context) (int, error) {
 			e.Failures++
 			e.RetryAt = retryAt(e.Failures)
 			files.warn(e, err)
+		} else {
+			e.Failures = 0 // OCR has attempts of its own
 		}
 		sizeBytes += len(e.Text)
 	}
 	return done, s.cfg.Index.PutText(ctx, pending[:done])
+}
+
+func isBacklog(pending []itemindex.Extraction) bool {
+	files, sizeBytes := 0, int64(0)
+	for _, e := range pending {
+		for _, f := range e.Files {
+			files, sizeBytes = files+1, sizeBytes+f.SizeBytes
+		}
+	}
+	return files > fewFiles || sizeBytes > fewBytes
 }
 
 // recordFiles keeps the payload of one record open from item to item.
@@ -75,6 +94,7 @@ type recordFiles struct {
 	payload *itemlist.Payload
 	err     error // of opening the record
 	warned  bool
+	cleared func() []fournature.Finding
 }
 
 func (r *recordFiles) close() {
@@ -94,6 +114,7 @@ func (r *recordFiles) open(ctx context.Context, seq uint64) error {
 		r.payload, err = r.cfg.Lists.OpenPayload(ctx, rec)
 	}
 	r.record, r.opened, r.err = seq, rec, err
+	r.cleared = sync.OnceValue(func() []fournature.Finding { return r.clearedBefore(ctx, rec) })
 	return err
 }
 
@@ -105,54 +126,74 @@ func (r *recordFiles) warn(e *itemindex.Extraction, err error) {
 	r.warned = true
 }
 
-// text returns the text of an item's files, and notes in e if it is partial.
+// text notes in e the text of an item's files and their scanned pages. Before that, it withholds the item for the marks on those pages.
 //
 // An error means that it is to be tried again: for ever if the repository cannot be read, and a
 // few times if the extractor fails for a reason that may pass. Any other file that fails has no text.
-func (r *recordFiles) text(ctx context.Context, e *itemindex.Extraction) (string, error) {
-	if err := r.open(ctx, e.Record); err != nil {
-		return "", err
-	}
-	if registry.ItemDestroyedAt(r.opened, e.Ordinal) != 0 {
-		return "", nil
+func (r *recordFiles) text(ctx context.Context, e *itemindex.Extraction) error {
+	if err := r.open(ctx, e.Record); err != nil || registry.ItemDestroyedAt(r.opened, e.Ordinal) != 0 {
+		return err
 	}
 	var all strings.Builder
-	for _, f := range e.Files {
-		if all.Len() >= render.MaxTextBytes {
-			e.Partial = true
-			break
-		}
-		text, errRead, err := r.extract(ctx, f)
-		e.Partial = e.Partial || text.Partial || err != nil
-		final := errors.Is(err, render.ErrDamaged) || errors.Is(err, render.ErrEncrypted) || errors.Is(err, render.ErrUnsupported)
+	var scanned, waiting, unread int
+	for i := range e.Files {
+		text, errRead, err := r.extract(ctx, e, i)
+		e.Partial = e.Partial || text.Partial || err != nil || all.Len() >= render.MaxTextBytes
 		switch {
 		case errRead != nil:
-			return "", errRead
-		case err == nil:
+			return errRead
+		case err != nil && !isFinal(err) && e.Failures+1 < textAttempts:
+			return err
+		case err == nil && all.Len() < render.MaxTextBytes:
 			all.WriteString(text.Text + "\n")
-		case !final && e.Failures+1 < textAttempts:
-			return "", err
 		}
+		scanned, waiting, unread = scanned+text.Scanned, waiting+text.Waiting, unread+text.Unread
 	}
-	return all.String(), nil
+	if r.cfg.Recognise == nil {
+		waiting = 0
+	}
+	e.Text, e.Scanned, e.Waiting, e.Unread = all.String(), scanned, waiting, unread
+	return nil
 }
 
-// extract tells a failure to read the file from one of the extractor, which would take the former for damage.
-func (r *recordFiles) extract(ctx context.Context, f item.File) (text render.Extract, errRead, err error) {
+func isFinal(err error) bool {
+	return errors.Is(err, render.ErrDamaged) || errors.Is(err, render.ErrEncrypted) || errors.Is(err, render.ErrUnsupported)
+}
+
+// extract returns the text of one of an item's files, with what OCR has read of it so far.
+func (r *recordFiles) extract(ctx context.Context, e *itemindex.Extraction, file int) (text render.Extract, errRead, err error) {
+	f := e.Files[file]
+	var errIndex error
+	errRead, err = r.read(f, func(content io.ReaderAt) (err error) {
+		if text, err = r.cfg.Text(ctx, f.Path, content, f.SizeBytes, nil); text.Waiting == 0 || r.cfg.Recognise == nil {
+			return err
+		}
+		var known []render.Scan
+		if known, errIndex = r.cfg.Index.Scans(ctx, e, f.SHA256); len(known) > 0 {
+			errIndex = r.ask(ctx, e, file, known...)
+			text, err = r.cfg.Text(ctx, f.Path, content, f.SizeBytes, known)
+		}
+		return err
+	})
+	return text, errors.Join(errRead, errIndex), err
+}
+
+// read gives a file to an extractor. It tells a failure to read the file from one of the extractor, which would take the former for damage.
+func (r *recordFiles) read(f item.File, extractor func(io.ReaderAt) error) (errRead, err error) {
 	content, errRead := r.payload.Open(f)
 	if errors.Is(errRead, payload.ErrDamaged) { // it was submitted like that
-		return render.Extract{Partial: true}, nil, nil
+		return nil, render.ErrDamaged
 	}
 	if errRead != nil {
-		return text, errRead, nil
+		return errRead, nil
 	}
 	defer content.Close()
 	watched := &watchedReader{ReaderAt: content}
-	text, err = r.cfg.Text(ctx, f.Path, watched, f.SizeBytes)
+	err = extractor(watched)
 	if failed := watched.err.Load(); failed != nil {
 		errRead = *failed
 	}
-	return text, errRead, err
+	return errRead, err
 }
 
 // watchedReader keeps the first error of its reads.

@@ -154,8 +154,12 @@ func (s *Server) RecordPage(ctx context.Context, req *nodepb.RecordPageRequest) 
 	if err != nil {
 		return nil, err
 	}
-	check := s.c.Retrieval.Viewing(ctx, rec, req.GetUse(), nodepb.ReadLevel_LINEARIZABLE) // an approval may just have been withdrawn
-	permit, err := check(req.GetPath())
+	permit := retrieval.Permit{Item: req.GetWithheldItem()}
+	if permit.Item != "" {
+		err = s.c.Search.MayLook(ctx, req)
+	} else { // an approval may just have been withdrawn
+		permit, err = s.c.Retrieval.Viewing(ctx, rec, req.GetUse(), nodepb.ReadLevel_LINEARIZABLE)(req.GetPath())
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/retrieval"
+	"dengbei/node/internal/search"
 	"dengbei/node/internal/storage"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
@@ -27,6 +28,7 @@ type Config struct {
 	Renderer     *render.Renderer
 	Records      *records.Service
 	Retrieval    *retrieval.Service
+	Search       *search.Service
 	Ingest       *ingest.Service
 	Lists        *itemlist.Lists
 	Audit        func(logbook.Entry) error // returns when the entry is durable

@@ -32,6 +32,7 @@ func openingListCommand(a *cli.App) *cobra.Command {
 		Due      string   `json:"due_at"`
 		Opinion  string   `json:"opinion"`
 		Warnings []string `json:"warnings"`
+		Unread   uint64   `json:"unread_pages"`
 	}
 	req := &nodepb.ListOpeningsRequest{}
 	cmd := &cobra.Command{Use: "list [NUMBER…]", Short: "list up to 100 items, with the unit's opinion and the warnings"}
@@ -48,11 +49,15 @@ func openingListCommand(a *cli.App) *cobra.Command {
 			Next  string `json:"next_after,omitempty"`
 		}{[]row{}, r.GetNextAfter()}
 		for _, x := range r.GetItems() {
-			v.Items = append(v.Items, row{x.GetItem().GetId(), x.GetItem().GetTitle(), term.Instant(x.GetDueMillis()), x.GetOpinion(), term.OrEmpty(x.GetItem().GetWarnings())})
+			v.Items = append(v.Items, row{x.GetItem().GetId(), x.GetItem().GetTitle(), term.Instant(x.GetDueMillis()), x.GetOpinion(), term.OrEmpty(x.GetItem().GetWarnings()),
+				x.GetItem().GetUnreadPages()})
 		}
 		return a.Print(v, func(w io.Writer) {
 			fmt.Fprintln(w, "ITEM\tDUE\tOPINION\tWARNINGS\tTITLE")
 			for _, x := range v.Items {
+				if x.Unread > 0 {
+					x.Warnings = append(x.Warnings, fmt.Sprint("unread_pages=", x.Unread))
+				}
 				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", x.ID, x.Due, x.Opinion, strings.Join(x.Warnings, ","), term.Safe(x.Title))
 			}
 			if v.Next != "" {
