@@ -65,6 +65,20 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.waits("parts", staff)
 			o.waits("own_parts", "unit")
 		},
+		"mark classified": func(t *testing.T, o *office) {
+			rec := o.Delivered(t, intake.Record{Title: "文书"}, map[string]string{"章程.txt": servicetest.Scanned("海塘", servicetest.MarkedPage)})
+			o.ListItems(t)
+			o.WithOCR().ReadAll(t)
+			page := "/full-text/answer?id=" + servicetest.ItemID(rec, 1)
+			o.waits("mark", staff, page, "文书")
+			o.says(o.page("custodian", "/full-text"), page, "待核实")
+			o.says(o.page("custodian", page), "机密★10年", "查看第 2 页", `name="marks" value="0.1.2"`)
+			o.open("custodian", page, "marks=0.1.2&mark_answer=confirmed&reason=", http.StatusConflict)
+			o.open("custodian", page, "marks=0.1.2&mark_answer=confirmed&reason=确系涉密", http.StatusOK)
+			o.waits("mark", "")
+			o.waits("classified", staff, page)
+			o.says(o.page("registrar", page), "records/purge?id="+rec.GetNumber())
+		},
 		"certificate use request approval verification": func(t *testing.T, o *office) {
 			o.Accepted(t, "尚未发证")
 			o.Register(t)

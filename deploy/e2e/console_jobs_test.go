@@ -49,7 +49,7 @@ func (s *shift) jobs(t *testing.T) {
 		do   func(*testing.T)
 	}{
 		{"Home", s.homes}, {"Agreements", s.agreementJobs}, {"Units", s.unitJobs}, {"Transfers", s.transferJobs}, {"Reports", s.reportJobs}, {"Accounts", s.accountJobs},
-		{"Disposal", s.disposalJobs}, {"Conversion", s.conversionJobs},
+		{"Disposal", s.disposalJobs}, {"Conversion", s.conversionJobs}, {"FullText", s.fullTextJobs},
 		{"Records", s.recordJobs}, {"Escrow", s.escrowJobs}, {"Settings", s.settingsJobs}, {"Administration", s.administrationJobs}, {"Media", s.mediaJobs}, {"Keys", s.keyJobs},
 		{"Divisions", s.divisionJobs}, {"Addresses", s.addressJobs}, {"Closure", s.closureJobs}, {"Members", s.memberJobs},
 	} {
@@ -69,6 +69,17 @@ func (s *shift) jobs(t *testing.T) {
 			t.Errorf("nobody has submitted %s", path)
 		}
 	}
+}
+
+// fullTextJobs uses a centre without OCR, at which no item is withheld.
+func (s *shift) fullTextJobs(*testing.T) {
+	s.visit(identity.Registrar, "full-text").sees("扫描页没有全文")
+	s.done(identity.Custodian, "full-text/pause")
+	s.done(identity.Custodian, "full-text/resume")
+	s.done(identity.Registrar, "full-text/limit", "scan_from", "20", "scan_until", "6")
+	s.visit(identity.Registrar, "full-text/answer").sees("没有待核实的件").text(`fetch(location.href, {method: "POST", body: new URLSearchParams()})
+		.then(r => r.text()).then(page => { window.answer = page; return "" })`)
+	s.b.until(`window.answer.includes("没有待核实的件")`)
 }
 
 // visit opens a page, and checks it the first time.

@@ -55,10 +55,10 @@ func fileKinds() []fileKind {
 		{name: "outbox", patterns: "events/*", tolerated: lost}, // an event is a note about work that is done
 		{name: "audit logs", patterns: "logbooks/*/*.jsonl", inPlace: true},
 		{name: "configuration digest", patterns: "logbooks/configuration"},
-		{name: "reviews", patterns: "reviews/*.json", tolerated: lost},                                                                                                      // the officer asks again
-		{name: "auto-approval policy", patterns: "policies/*.json", tolerated: lost},                                                                                        // officers decide
-		{name: "progress", patterns: "scrubbed/* audited/* drilled/* listed/* conversion/* purged/* openings/* recovered/* drills/* disposal/* history/*", tolerated: lost}, // the job starts again
-		{name: "alarms", patterns: "alarms.json", tolerated: lost},                                                                                                          // they stay in the node's log
+		{name: "reviews", patterns: "reviews/*.json", tolerated: lost},                                                                                                                  // the officer asks again
+		{name: "auto-approval policy", patterns: "policies/*.json", tolerated: lost},                                                                                                    // officers decide
+		{name: "progress", patterns: "scrubbed/* audited/* drilled/* listed/* conversion/* purged/* openings/* full-text/* recovered/* drills/* disposal/* history/*", tolerated: lost}, // the job starts again
+		{name: "alarms", patterns: "alarms.json", tolerated: lost},                                                                                                                      // they stay in the node's log
 		{name: "announced head", patterns: "logbook-head.json"},
 		{name: "reserve", patterns: "reserve", tolerated: []fault{flipped, zeroed}}, // only its size matters
 		{name: "Raft snapshot", patterns: "raft/snapshots/*/*", fixed: true},

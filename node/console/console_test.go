@@ -44,7 +44,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 		"drill":  "copies keys back failed not_run", "use": "open approved refused withdrawn expired used-up", "imported": "entered known new refused",
 		"share": "none preparing ready collected lost wanted presented", "checklist": "officers recovery sheet escrow ca address unit record copies notifications stand_in",
 		"grounds": "4-1 4-2 4-7 X-2",
-		"closed":  "request trade-secret limits unavailable",
+		"closed":  "request trade-secret withheld limits unavailable",
 		"find":    "items audit pages",
 		"part":    "proof items transfer digests backup inspection lists report list certificate kit sheet",
 		"suspect": "empty collapsed reload-failed",

@@ -153,6 +153,9 @@ func (j jobConsole) Explain(err error) string {
 // Size implements [routine.Console].
 func (j jobConsole) Size(bytes uint64) string { return size(bytes) }
 
+// Span implements [routine.Console].
+func (j jobConsole) Span(seconds float64) string { return j.v.l.span(seconds) }
+
 // May implements [routine.Console].
 func (j jobConsole) May(method string) bool { return j.c.may(method) }
 

@@ -92,7 +92,7 @@ func (r *renderer) functions() template.FuncMap {
 		"awaited":      func() []string { return r.c.awaited(r.v) },
 		"notice":       func() string { return jobNotice(r.v) },
 		"within":       func(address string) string { return r.c.prefix + address },
-		"inline":       inline, "headings": openTable,
+		"inline":       inline, "jpeg": inlineJPEG, "headings": openTable,
 		"leaves": func() bool { return r.c.door && r.c.me.GetSession() != "" },
 	}
 }

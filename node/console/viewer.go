@@ -135,8 +135,10 @@ func (p *viewerPage) neighbours(v *visit, around *nodepb.FileListReply) {
 }
 
 // Image is the page itself. It is part of the HTML, so that one view is one call and one entry in the audit log.
-func (p viewerPage) Image() template.URL {
-	return template.URL("data:image/jpeg;base64," + base64.StdEncoding.EncodeToString(p.GetJpeg()))
+func (p viewerPage) Image() template.URL { return inlineJPEG(p.GetJpeg()) }
+
+func inlineJPEG(b []byte) template.URL {
+	return template.URL("data:image/jpeg;base64," + base64.StdEncoding.EncodeToString(b))
 }
 
 // Previous and Next are 0 if there is no such page.
@@ -173,13 +175,16 @@ func (c *console) viewRecord(v *visit) (err error) {
 	p := viewerPage{Path: v.path(), Number: v.part("number"), Back: c.path("records", v.part("number"))}
 	p.FilePageReply, err = c.Viewer.RecordPage(v.ctx, &nodepb.RecordPageRequest{
 		Number: p.Number, Path: p.Path, Page: v.count("page"), Large: v.value("large") != "", Use: v.value("use"),
+		WithheldItem: v.value("withheld"),
 	})
 	if status.Code(err) == codes.PermissionDenied && c.may("Viewer/RecordPage") {
 		p.Refusal = messageOf(err)
 		c.render(v, http.StatusForbidden, "viewer", p)
 		return nil
 	}
-	if err == nil {
+	if id := v.value("withheld"); id != "" {
+		p.Back = c.path("full-text", "answer") + "?id=" + url.QueryEscape(id)
+	} else if err == nil {
 		around, _ := c.Viewer.RecordFiles(v.ctx, &nodepb.RecordFilesRequest{Number: p.Number, Around: p.Path})
 		p.neighbours(v, around)
 	}

@@ -36,7 +36,9 @@ func Sections() []Section {
 	optional := func(path, starts string) Tab { return Tab{path, whenUsed, starts} }
 	return []Section{
 		{"due", []Tab{page("due"), page("calendar")}, []string{"reviews", "alarms"}},
-		{"items", []Tab{page("items"), page("records"), optional("series", ""), page("disposals"), optional("conversions", "Conversions/Start")}, nil},
+		{"items", []Tab{
+			page("items"), page("records"), optional("series", ""), page("disposals"), optional("conversions", "Conversions/Start"), page("full-text"),
+		}, nil},
 		{"submissions", []Tab{page("hand-in"), page("submissions"), page("transfers"), page("policy")}, []string{"inspection", "decision"}},
 		{"uses", []Tab{page("uses"), optional("restore", ""), page("openings"), optional("verifications", "Verifications/Ask")}, []string{"reader"}},
 		{"units", []Tab{

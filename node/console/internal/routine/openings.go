@@ -34,6 +34,14 @@ func (r *Request) unitsView(x *nodepb.OpeningItem) string {
 	return strings.Join(slices.DeleteFunc(said, func(s string) bool { return s == "" }), " · ")
 }
 
+func (r *Request) warningsOf(it *nodepb.ReviewedItem) string {
+	all := []string{r.listOf("opening_warning", it.GetWarnings())}
+	if it.GetUnreadPages() > 0 {
+		all = append(all, r.Text("openings.unread_pages", it.GetUnreadPages()))
+	}
+	return r.list(slices.DeleteFunc(all, func(s string) bool { return s == "" }))
+}
+
 func listOpenings(r *Request) error {
 	all, query, err := r.openings("due")
 	if err != nil {
@@ -55,7 +63,7 @@ func listOpenings(r *Request) error {
 	s := r.table("opening_state."+state, "openings.none", "column.title", "catalogue_field.date", "openings.opinion", "openings.warnings")
 	for _, x := range all.GetItems() {
 		s.row(Cell{Text: x.GetItem().GetTitle(), Note: x.GetCode(), Href: "items/" + x.GetItem().GetId()}, text(x.GetDate()), text(r.unitsView(x)),
-			Cell{Text: r.listOf("opening_warning", x.GetItem().GetWarnings()), Note: x.GetReason()})
+			Cell{Text: r.warningsOf(x.GetItem()), Note: x.GetReason()})
 	}
 	if query.Set("after", all.GetNextAfter()); all.GetNextAfter() != "" {
 		s.Actions = []Link{{Text: r.Text("next"), Href: "openings?" + query.Encode()}}
@@ -90,7 +98,7 @@ func (r *Request) chooseOpenings(tick bool) (f *Form, chosen []*nodepb.ReviewedI
 	for _, x := range all.GetItems() {
 		it := x.GetItem()
 		c := Choice{Value: strings.Join(append([]string{it.GetId()}, it.GetWarnings()...), " "), Text: it.GetTitle(), Href: "items/" + it.GetId(),
-			Warning: r.listOf("opening_warning", it.GetWarnings()), Note: r.Text("openings.about", x.GetCode(), x.GetDate(), r.unitsView(x))}
+			Warning: r.warningsOf(it), Note: r.Text("openings.about", x.GetCode(), x.GetDate(), r.unitsView(x))}
 		if choices, shown[c.Value] = append(choices, c), it; tick && c.Warning == "" {
 			ticked = append(ticked, c.Value)
 		}

@@ -33,6 +33,7 @@ type Section struct {
 	Mood    Mood
 	Text    []string
 	Facts   []Fact
+	Image   []byte // a page of a file as JPEG, below the table
 	Secret  string // shown once, to be copied
 	Files   []File // given once, to be saved
 	Columns []string

@@ -30,6 +30,8 @@ type Console interface {
 	KnownDivisions() *registry.DivisionTable
 	// Size returns a number of bytes for people.
 	Size(bytes uint64) string
+	// Span says how long something takes.
+	Span(seconds float64) string
 	// May reports whether the person may call a method.
 	May(method string) bool
 	// Download has send write a large file to the browser, to the writer that begin returns. An error before begin is shown as any other.

@@ -38,6 +38,8 @@ func Kinds() map[string]Kind {
 		"inspection": {"Records/Inspect", "records", "records/{}", alarm.Inspection, InBatches},
 		"transfer":   {"Custody/Open", "transfers", "", "", InBatches},
 		"custody":    {"Custody/Accept", "transfers/show?id={}", "", "", 0},
+		"mark":       {"FullText/Answer", "full-text/answer?id={}", "", "", 0},
+		"classified": {"FullText/Answer", "full-text/answer?id={}", "", "", 0},
 		"opening":    {"Openings/Decide", "openings", "", "", 0},
 
 		"use":          {"Uses/Decide", "uses?waiting=1", "uses/{}", "", 0},
