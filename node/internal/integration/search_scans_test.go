@@ -205,10 +205,11 @@ func TestAMarkOnALaterPageWithholdsItsItem(t *testing.T) {
 	if len(marks) != 2 || marks[0].GetPage() != 3 || marks[1].GetPath() != "A.txt" {
 		t.Fatalf("marks %v; want those on pages 3 and 4", marks)
 	}
+	byUnit := errorOf(c.Viewer.RecordPage(unit, &nodepb.RecordPageRequest{Number: rec.GetNumber(), Path: "A.txt", WithheldItem: id}))
 	wantErrors(t, []refusal{
 		{"an unknown answer", answer("maybe", marks[0].GetId()), rpc.ErrInvalid},
 		{"an answer for no mark", answer("cleared", "9.9.9"), rpc.ErrState},
-		{"a unit at the page in question", errorOf(c.Viewer.RecordPage(unit, &nodepb.RecordPageRequest{Number: rec.GetNumber(), Path: "A.txt", WithheldItem: id})), rpc.ErrDenied},
+		{"a unit at the page in question", byUnit, rpc.ErrDenied},
 	})
 	must(t, answer("cleared", marks[0].GetId()))
 	check("one of two is cleared", true)

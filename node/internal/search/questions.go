@@ -200,9 +200,11 @@ func (s *Service) clearedBefore(ctx context.Context, rec *registrypb.Record) (cl
 	return cleared
 }
 
-// isAbout reports whether a finding of the inspection is about a mark's page. One in a text stands for the pages that repeat it.
+// isAbout reports whether a finding of the inspection is about a mark's page. A mark that runs on from page to page has one finding:
+// in a text for all pages, and in a scan for the two that are read.
 func isAbout(f fournature.Finding, m itemindex.Mark) bool {
 	page, inText := f.Params["page"], f.Code == "secrecy_mark_text"
+	runsOn := f.Params["mark"] == m.Text && (inText || page == "1" && m.Page == 2)
 	return path.Join(f.Path, f.Params["member"], f.Params["attachment"]) == path.Join(m.Path, m.Member) &&
-		(page == strconv.Itoa(m.Page) || inText && f.Params["mark"] == m.Text || !inText && page == "" && m.Page == 1)
+		(page == strconv.Itoa(m.Page) || runsOn || !inText && page == "" && m.Page == 1)
 }
