@@ -129,6 +129,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterConversionsServer(s, conversion.Server{Service: n.services.Conversion})
 	nodepb.RegisterRecordsServer(s, n.recordsService())
 	nodepb.RegisterItemSearchServer(s, search.Server{Service: n.services.Search})
+	nodepb.RegisterFullTextServer(s, search.FullTextServer{Service: n.services.Search})
 	nodepb.RegisterVerificationsServer(s, verification.VerificationsServer{Service: n.services.Verifications})
 	nodepb.RegisterUsesServer(s, retrieval.UsesServer{Service: n.services.Retrieval})
 	nodepb.RegisterReadersServer(s, retrieval.ReadersServer{Service: n.services.Retrieval})

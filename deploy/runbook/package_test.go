@@ -81,7 +81,9 @@ func (m *machine) upgradeFromRelease() string {
 
 // viewAndConvert uses LibreOffice and Tesseract, which no file names.
 func (m *machine) viewAndConvert(number string) {
-	m.says(dengbei("item list --text 养老保险"), number)
+	found := dengbei("item list --text 养老保险")
+	m.run(fmt.Sprintf("for i in $(seq 240); do if %s | grep -q %s; then break; fi; sleep 1; done", found, number)) // OCR runs behind other work
+	m.says(found, number)
 	var page struct {
 		JPEG  []byte
 		Notes []string

@@ -33,6 +33,7 @@ type Admission struct {
 	reserve int64                   // bytes that stay free on the disk
 	free    func() (int64, error)   // bytes that are
 	waits   func(unit string) int64 // bytes on it of a registrant's submissions that come in parts and are not whole
+	moved   func(sizeBytes int)     // is told what arrives
 
 	descriptions chan struct{} // one element for each long description that is being read
 	parsing      sync.Mutex    // held while a short one is parsed
@@ -63,6 +64,7 @@ type queue struct {
 // NewAdmission returns an admission that keeps reserve bytes free. free says how many are, and waits how many a registrant's incomplete deliveries take.
 func NewAdmission(reserve int64, free func() (int64, error), waits func(unit string) int64) *Admission {
 	r := &Admission{reserve: reserve, free: free, waits: waits, descriptions: make(chan struct{}, maxLongDescriptions), units: map[string]*queue{}, lines: map[line]*Attended{}}
+	r.moved = func(int) {}
 	r.open, r.Close = context.WithCancel(context.Background())
 	return r
 }
@@ -183,6 +185,7 @@ func (v *Upload) expect(sizeBytes int64) {
 
 // Arrived says that so many of the bytes expected are on the disk, where they count by themselves.
 func (v *Upload) Arrived(sizeBytes int) {
+	v.moved(sizeBytes)
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.expect(-min(int64(sizeBytes), v.due))

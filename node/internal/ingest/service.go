@@ -54,11 +54,13 @@ type Service struct {
 
 // New returns the service. Nothing runs before its jobs are started.
 func New(c Config) *Service {
-	return &Service{
+	s := &Service{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, serverID: c.ServerID, keys: c.Keys, ledger: c.Ledger, losses: c.Losses,
 		repos: c.Repositories, quarantine: c.Quarantine, pipeline: c.Pipeline, info: c.Info, noteReceipt: c.NoteReceipt,
 		admission: NewAdmission(c.Node.ReserveBytes, c.FreeBytes, c.Quarantine.WaitingBytes),
 	}
+	s.admission.moved = c.Repositories.Urgent.Moved
+	return s
 }
 
 // Jobs returns the background jobs of the service and of its pipeline.

@@ -49,6 +49,7 @@ func FetchFlow(ctx context.Context, l *links.Links, serverID string, bytes int) 
 
 // ServeFlow holds what copies take from here to calendar and pauses. An owner asks for its own files only to recover or to heal them.
 func (s *Service) ServeFlow(ctx context.Context, repository string, bytes int) error {
+	s.repos.Urgent.Moved(bytes)
 	r, err := s.ledger.State().Repository(repository)
 	if err != nil {
 		return err

@@ -20,7 +20,7 @@ type extractCase struct {
 func checkExtracts(t *testing.T, r *Renderer, cases []extractCase) {
 	t.Helper()
 	for _, tt := range cases {
-		got, err := r.Extract(t.Context(), tt.name, strings.NewReader(tt.content), int64(len(tt.content)))
+		got, err := fullTextOf(t, r, tt.name, []byte(tt.content))
 		if err != nil || !strings.Contains(got.Text, tt.want) || got.Partial != tt.partial {
 			t.Errorf("Extract(%s) = %.300q, partial %t, %v; want %q, %t", tt.name, got.Text, got.Partial, err, tt.want, tt.partial)
 		}

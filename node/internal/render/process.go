@@ -101,6 +101,10 @@ func (p *process) exchange(req request, content io.ReaderAt, timer *time.Timer) 
 		switch {
 		case m.Result != nil:
 			return *m.Result, nil
+		case m.Scan != nil:
+			if !req.Recognise || p.enc.Encode(req.keep(*m.Scan)) != nil {
+				return result{}, p.crash()
+			}
 		case m.Read == nil:
 			timer.Reset(m.Step)
 		case m.Read.Block < 0 || m.Read.Block > req.SizeBytes/blockBytes:

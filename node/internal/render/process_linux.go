@@ -19,6 +19,11 @@ func killGroup(p *os.Process) {
 	_ = syscall.Kill(-p.Pid, syscall.SIGKILL) // it may have ended already
 }
 
+// lowerPriority gives all threads of a worker, and the programs that it starts, the lowest priority.
+func lowerPriority(p *os.Process) {
+	_ = syscall.Setpriority(syscall.PRIO_PGRP, p.Pid, 19) // where that is forbidden, it still yields between pages
+}
+
 // memoryOf returns the resident memory of a process that is not backed by files, or 0 if it is unknown. See proc_pid_statm(5).
 //
 // It is polled, because a resource limit does not hold for Go: the runtime reserves its heap beforehand.

@@ -11,6 +11,8 @@ func executable() (string, error) { return os.Executable() }
 
 func isolate(*exec.Cmd) {}
 
+func lowerPriority(*os.Process) {}
+
 func killGroup(p *os.Process) {
 	_ = p.Kill() // it may have ended already
 }

@@ -23,12 +23,17 @@ type request struct {
 	FirstPage bool  // asks for what OCR reads on it instead
 	Widen     bool  // with Freeze
 	Freeze    bool  // asks for the frozen copy of an Office file, or the update of the fonts of a PDF
+
+	Known     []Scan // with the text
+	Recognise bool   // has OCR read the other scanned pages
+	keep      func(Scan) bool
 }
 
 // message has one of its fields set.
 type message struct {
 	Read   *read         // the parent answers with the block's bytes
 	Step   time.Duration // a new step begins, which may take so long
+	Scan   *Scan         // the parent answers whether to go on
 	Result *result
 }
 

@@ -55,6 +55,8 @@ type Renderer struct {
 	// Separate workers, so that neither a person nor a submission waits behind background indexing.
 	pages, texts, scans *worker
 	fallbackFont        atomic.Pointer[string]
+
+	fullText *worker
 }
 
 // New returns a renderer. It starts no process yet.
@@ -63,7 +65,7 @@ func New(c Config) *Renderer {
 	c.MemoryBytes = cmp.Or(c.MemoryBytes, 1<<30)
 	c.CacheDir = cmp.Or(c.CacheDir, defaultCacheDir())
 	c.FontDir = cmp.Or(c.FontDir, "/usr/local/share/fonts")
-	return &Renderer{cfg: c, pages: newWorker(c), texts: newWorker(c), scans: newWorker(c)}
+	return &Renderer{cfg: c, pages: newWorker(c), texts: newWorker(c), scans: newWorker(c), fullText: newBackgroundWorker(c)}
 }
 
 // FontDirs returns the system's font directories and the configured one.
@@ -94,6 +96,7 @@ func defaultCacheDir() string {
 
 // Close ends the workers. Calls under way and later calls fail.
 func (r *Renderer) Close() error {
+	r.fullText.close()
 	r.pages.close()
 	r.texts.close()
 	r.scans.close()
@@ -103,9 +106,24 @@ func (r *Renderer) Close() error {
 // Extract is the text of a file, and whether anything is missing from it.
 type Extract = document.Extract
 
-// Extract returns the text of a file and of the files inside it as valid UTF-8, cut at [MaxTextBytes]. An unsupported format and, without
-// Tesseract, a scan give an empty, partial text and no error. Plain text needs no process.
-func (r *Renderer) Extract(ctx context.Context, name string, content io.ReaderAt, size int64) (Extract, error) {
+// Extract returns the text of a file and of the files inside it as valid UTF-8, cut at [MaxTextBytes]. It runs no OCR: a scanned page
+// has text only if it is known. An unsupported format gives an empty, partial text and no error. Plain text needs no process.
+func (r *Renderer) Extract(ctx context.Context, name string, content io.ReaderAt, size int64, known []Scan) (Extract, error) {
+	return r.extract(ctx, r.texts, request{Name: name, SizeBytes: size, Known: known}, content)
+}
+
+// Scan is what OCR has read on one page.
+type Scan = document.Scan
+
+// Recognise has Tesseract read the scanned pages of a file that are not known, at the lowest priority. It gives each to keep, and ends
+// when that reports false.
+func (r *Renderer) Recognise(ctx context.Context, name string, content io.ReaderAt, size int64, known []Scan, keep func(Scan) bool) error {
+	_, err := r.extract(ctx, r.fullText, request{Name: name, SizeBytes: size, Known: known, Recognise: true, keep: keep}, content)
+	return err
+}
+
+func (r *Renderer) extract(ctx context.Context, w *worker, req request, content io.ReaderAt) (Extract, error) {
+	name, size := req.Name, req.SizeBytes
 	kind, err := document.Detect(name, content, size)
 	switch {
 	case err != nil:
@@ -113,10 +131,13 @@ func (r *Renderer) Extract(ctx context.Context, name string, content io.ReaderAt
 	case kind == document.Plain && !document.IsMarkup(name, io.NewSectionReader(content, 0, size)), kind == document.Delimited:
 		text, truncated, err := document.PlainText(content, size, MaxTextBytes)
 		return Extract{Text: text, Partial: truncated}, err
-	case kind == document.Unknown && !delivery.IsArchive(content, size), kind.IsImage() && r.cfg.Tesseract == "":
+	case kind == document.Unknown && !delivery.IsArchive(content, size):
 		return Extract{Partial: true}, nil
+	case kind.IsImage() && kind != document.TIFF && req.Known == nil && !req.Recognise:
+		return Extract{Partial: true, Scanned: 1, Waiting: 1, Unread: 1}, nil
 	}
-	res, err := r.texts.do(ctx, request{Name: name, Kind: kind, SizeBytes: size}, content)
+	req.Kind = kind
+	res, err := w.do(ctx, req, content)
 	return res.Extract, err
 }
 

@@ -24,6 +24,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func open(t *testing.T, c Config) *Renderer {
 	r := New(c)
+	r.fullText.background = false // beside other tests it would get no time
 	t.Cleanup(func() { r.Close() })
 	return r
 }
@@ -47,8 +48,20 @@ func zipOf(t *testing.T, members map[string]string) []byte {
 }
 
 func textOf(t *testing.T, r *Renderer, name string, b []byte) (string, error) {
-	got, err := r.Extract(t.Context(), name, bytes.NewReader(b), int64(len(b)))
+	got, err := fullTextOf(t, r, name, b)
 	return got.Text, err
+}
+
+// fullTextOf includes what OCR reads, if it is configured.
+func fullTextOf(t *testing.T, r *Renderer, name string, b []byte) (Extract, error) {
+	var known []Scan
+	if r.cfg.Tesseract != "" {
+		keep := func(s Scan) bool { known = append(known, s); return true }
+		if err := r.Recognise(t.Context(), name, bytes.NewReader(b), int64(len(b)), nil, keep); err != nil {
+			return Extract{}, err
+		}
+	}
+	return r.Extract(t.Context(), name, bytes.NewReader(b), int64(len(b)), known)
 }
 
 func pageOf(t *testing.T, r *Renderer, name string, b []byte, v View) (Page, image.Image) {

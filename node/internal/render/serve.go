@@ -42,6 +42,13 @@ func (p *parent) send(m message) {
 	}
 }
 
+func (p *parent) keep(s Scan) (more bool) {
+	if p.send(message{Scan: &s}); p.err == nil {
+		p.err = p.dec.Decode(&more)
+	}
+	return more
+}
+
 // serve answers requests until the parent closes the connection.
 func serve(in io.Reader, out io.Writer, tempDir string) error {
 	p := &parent{enc: gob.NewEncoder(out), dec: gob.NewDecoder(in)}
@@ -63,13 +70,13 @@ func serve(in io.Reader, out io.Writer, tempDir string) error {
 			return err
 		}
 		content := &remoteFile{parent: p, sizeBytes: req.SizeBytes, blocks: map[int64][]byte{}}
-		res := answer(engine, req, document.File{Name: req.Name, Kind: req.Kind, Content: io.NewSectionReader(content, 0, req.SizeBytes)})
+		res := answer(engine, p, req, document.File{Name: req.Name, Kind: req.Kind, Content: io.NewSectionReader(content, 0, req.SizeBytes)})
 		p.send(message{Result: &res})
 	}
 	return p.err
 }
 
-func answer(engine *document.Engine, req request, f document.File) (res result) {
+func answer(engine *document.Engine, p *parent, req request, f document.File) (res result) {
 	var err error
 	if v := req.View; v != nil {
 		var page document.Page
@@ -84,7 +91,11 @@ func answer(engine *document.Engine, req request, f document.File) (res result) 
 	} else if req.FirstPage {
 		res.Text, err = engine.RecogniseFirstPage(f)
 	} else {
-		res.Extract, err = engine.Extract(f)
+		scans := document.Scans{Known: req.Known}
+		if req.Recognise {
+			scans.Keep = p.keep
+		}
+		res.Extract, err = engine.Extract(f, scans)
 	}
 	if err != nil {
 		res.fail(err)

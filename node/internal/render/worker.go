@@ -24,6 +24,8 @@ type worker struct {
 	closed context.Context
 	stop   context.CancelFunc
 
+	background bool // its process has the lowest priority
+
 	turn chan struct{} // holding its one slot guards the fields below
 	proc *process
 	idle *time.Timer
@@ -32,6 +34,14 @@ type worker struct {
 func newWorker(c Config) *worker {
 	w := &worker{cfg: c, turn: make(chan struct{}, 1)}
 	w.closed, w.stop = context.WithCancel(context.Background())
+	return w
+}
+
+// newBackgroundWorker allows for a machine that leaves it little time.
+func newBackgroundWorker(c Config) *worker {
+	c.Timeout *= 10
+	w := newWorker(c)
+	w.background = true
 	return w
 }
 
@@ -102,6 +112,9 @@ func (w *worker) run(ctx context.Context, req request, content io.ReaderAt) (_ r
 	if w.proc == nil {
 		if w.proc, err = startProcess(ctx, w.cfg); err != nil {
 			return result{}, fmt.Errorf("start render worker: %w", err)
+		}
+		if w.background {
+			lowerPriority(w.proc.cmd.Process)
 		}
 	}
 	p := w.proc

@@ -15,6 +15,15 @@ func (s *Service) GiveOut(ctx context.Context, positions []uint64, note string, 
 	if err := s.units.Permitted(positions); err != nil {
 		return err
 	}
+	for _, seq := range positions {
+		rec, err := s.ledger.State().RecordBySeq(seq)
+		if err == nil {
+			err = s.NoneWithheld(ctx, rec)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	g := &grant{by: call.AskerOf(rpc.CallerOf(ctx).Subject), note: note}
 	r, err := s.begin(ctx, &nodepb.RestoreRequest{}, g, &selection{records: positions}, s.ledger.State().Size())
 	if err != nil {

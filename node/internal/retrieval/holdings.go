@@ -55,10 +55,17 @@ type labels struct {
 func (s *Service) readLabels(ctx context.Context, by string, rec *registrypb.Record) *labels {
 	l := &labels{closed: map[string]error{}, holding: map[string]error{}, items: map[string]item.ID{}, gone: map[string]bool{}}
 	own := registry.ReadsTradeSecrets(by, rec)
+	withheld, err := s.search.Withheld(ctx, rec)
+	if l.err = err; err != nil {
+		return l
+	}
 	l.err = s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
 		why := withinClearance(ctx, id, it.Restricted)
 		if it.TradeSecret && !own {
 			why = fmt.Errorf("item %s is a trade secret (商业秘密), which is shown to %s alone: %w", id, secretReader(rec), errSecret)
+		}
+		if withheld.Has(id.Ordinal) {
+			why = errWithheld(id)
 		}
 		if why != nil {
 			l.holding["."] = why // also if it has no files
@@ -90,7 +97,7 @@ func enclosing[T any](byPath map[string]T, name string) (value T, ok bool) {
 	return value, ok
 }
 
-// check refuses a file of an item that is a trade secret or beyond the account's clearance, and a container that holds one.
+// check refuses a file of an item that is a trade secret, withheld or beyond the account's clearance, and a container that holds one.
 func (l *labels) check(name string) error {
 	if why, ok := enclosing(l.closed, name); ok {
 		return why

@@ -66,6 +66,9 @@ func (s *Service) covers(ctx context.Context, g *grant, items []*itemlist.Entry)
 		if e.Item.TradeSecret && !registry.ReadsTradeSecrets(g.by, e.Record) {
 			return errTradeSecret(e.ID, secretReader(e.Record))
 		}
+		if err := s.NoneWithheld(ctx, e.Record, e.ID.Ordinal); err != nil {
+			return err
+		}
 	}
 	if g.use == nil {
 		return nil
@@ -85,23 +88,30 @@ func errTradeSecret(id item.ID, unit string) error {
 	return fmt.Errorf("item %s is a trade secret (商业秘密), which is given out to %s alone: %w", id, unit, rpc.ErrDenied)
 }
 
-// withheld returns the files of a record, by their paths in its bag, that a restore leaves out because of an item's own label, and why.
+// withheld returns the files of a record, by their paths in its bag, that a restore leaves out because of an item's own label or a
+// secrecy mark, and why. The unit that keeps a record gets all of it back.
 // If the record has no list, or the list is lost, the record's own label counts alone.
 func (s *Service) withheld(ctx context.Context, rec *registrypb.Record, g *grant) (map[string]error, error) {
 	unit := secretReader(rec)
 	if registry.ReadsTradeSecrets(g.by, rec) {
 		return nil, nil
 	}
+	marked, err := s.search.Withheld(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
 	files := map[string]error{}
-	err := s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
-		if it.TradeSecret {
-			for _, f := range it.Files {
-				files[BagPayload+intake.StoredPath(cmp.Or(f.Container, f.Path))] = errTradeSecret(id, unit)
+	err = s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+		for _, f := range it.Files {
+			if name := BagPayload + intake.StoredPath(cmp.Or(f.Container, f.Path)); it.TradeSecret {
+				files[name] = errTradeSecret(id, unit)
+			} else if marked.Has(id.Ordinal) {
+				files[name] = errWithheld(id)
 			}
 		}
 		return nil
 	})
-	if errors.Is(err, rpc.ErrNotPublished) || errors.Is(err, rpc.ErrLost) {
+	if len(marked) == 0 && (errors.Is(err, rpc.ErrNotPublished) || errors.Is(err, rpc.ErrLost)) {
 		err = nil
 	}
 	return files, err

@@ -69,7 +69,9 @@ func (s *Service) forReader(ctx context.Context, names []string) ([]*itemlist.En
 	}
 	found, err := s.entries(ctx, ids...)
 	for _, e := range found {
-		switch {
+		switch withheld := s.NoneWithheld(ctx, e.Record, e.ID.Ordinal); {
+		case withheld != nil:
+			return nil, withheld
 		case e.Item.TradeSecret:
 			return nil, message.New("use.secret_item", "item", e.ID.String()).Wrap(rpc.ErrDenied)
 		case registry.ItemDestroyedAt(e.Record, e.ID.Ordinal) != 0:

@@ -38,6 +38,8 @@ func WhyClosed(err error) string {
 		return ""
 	case errors.Is(err, errSecret):
 		return "trade-secret"
+	case errors.Is(err, ErrWithheld):
+		return "withheld"
 	case errors.Is(err, errNoRequest):
 		return "request"
 	case errors.Is(err, rpc.ErrDenied):
@@ -70,7 +72,7 @@ func (s *Service) Viewing(ctx context.Context, rec *registrypb.Record, id string
 		return func(string) (Permit, error) { return Permit{}, err }
 	}
 	l := &labels{}
-	if !own || rpc.CallerOf(ctx).Limits.PublicOnly {
+	if !own || rpc.CallerOf(ctx).Limits.PublicOnly || s.NoneWithheld(ctx, rec) != nil {
 		l = s.readLabels(ctx, by, rec)
 	}
 	holding := s.isStaff(caller) && s.inCustody(rec)

@@ -11,6 +11,8 @@ type Precedence struct {
 	mu    sync.Mutex    // guards the rest, held for an instant
 	under int           // so much of it is under way
 	over  chan struct{} // closed when none is any more
+	last  time.Time     // when some last ended
+	moved int           // bytes since then
 }
 
 // Begin notes that such work is under way until the function that it returns is called, once.
@@ -23,10 +25,33 @@ func (p *Precedence) Begin() (end func()) {
 	return func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
+		p.last = time.Now()
 		if p.under--; p.under == 0 {
 			close(p.over)
 		}
 	}
+}
+
+// A transfer counts as work for a few seconds after each so many bytes. So a fast one does all the time, and one over a slow link seldom.
+const (
+	movedAtOnce = 16 << 20
+	linger      = 5 * time.Second // also bridges the steps of a delivery
+)
+
+// Moved notes bytes of an upload or of an off-site copy.
+func (p *Precedence) Moved(sizeBytes int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.moved += sizeBytes; p.moved >= movedAtOnce {
+		p.moved, p.last = 0, time.Now()
+	}
+}
+
+// Busy reports whether such work or a fast transfer is under way, or was a moment ago.
+func (p *Precedence) Busy() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.under > 0 || time.Since(p.last) < linger
 }
 
 // yield is how long what can wait lets the rest go first each time: whoever never ends a restore slows it down, and does not stop it.

@@ -6,6 +6,27 @@ import (
 	"time"
 )
 
+func TestOnlyFastTransfersKeepACentreBusy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p Precedence
+		for _, step := range []struct {
+			name string
+			do   func()
+			busy bool
+		}{
+			{"a little has arrived", func() { p.Moved(movedAtOnce - 1) }, false},
+			{"much has", func() { p.Moved(1) }, true},
+			{"a while later", func() { time.Sleep(linger) }, false},
+			{"a restore has just ended", func() { p.Begin()() }, true},
+			{"one lasts", func() { p.Begin(); time.Sleep(time.Hour) }, true},
+		} {
+			if step.do(); p.Busy() != step.busy {
+				t.Errorf("%s: Busy = %t", step.name, p.Busy())
+			}
+		}
+	})
+}
+
 func TestWhatCanWaitLetsRestoresGoFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var p Precedence

@@ -53,6 +53,7 @@ import (
 	"dengbei/node/message"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
+	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"
 )
@@ -109,6 +110,7 @@ func (s *Services) BuildParts(p *Parts) error {
 		BytesPerSecond: p.Core.Config.PullBytesPerSecond, RetryMin: 500 * time.Millisecond, RetryMax: 30 * time.Second,
 		Observer: p.Observer,
 		Flow: func(ctx context.Context, serverID string, bytes int) error {
+			s.Base.Repos.Urgent.Moved(bytes)
 			return offsite.FetchFlow(ctx, s.Links, serverID, bytes)
 		},
 	})
@@ -209,7 +211,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Series = s.Ingest.SeriesServer(series.Server{Ledger: c.Ledger, Info: s.Info, Quarantine: p.Quarantine, Describe: s.Records.RecordPage})
 	s.Viewer = viewer.New(viewer.Config{
 		Node: c.Config, Quarantine: p.Quarantine, Repositories: l.Repos, Renderer: s.Renderer, Records: s.Records,
-		Retrieval: s.Retrieval, Ingest: s.Ingest, Lists: s.Lists, Audit: p.Oversight.Note,
+		Retrieval: s.Retrieval, Search: s.Search, Ingest: s.Ingest, Lists: s.Lists, Audit: p.Oversight.Note,
 	})
 	s.Conversion, err = conversion.Open(conversion.Config{
 		Node: c.Config, Log: c.Log, Ledger: c.Ledger, Repositories: l.Repos, Catalogue: s.Catalogue, Lists: s.Lists, Records: s.Records,
@@ -267,7 +269,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	s.Openings = opening.New(opening.Config{
 		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos, Lists: s.Lists,
-		Info: s.Info, Transfers: s.Transfers, Text: s.ItemIndex.TextOf,
+		Info: s.Info, Transfers: s.Transfers, Index: s.ItemIndex, Search: s.Search,
 	})
 	s.Offline = offline.New(offline.Config{
 		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses, Repositories: l.Repos, Lists: s.Lists,
@@ -290,10 +292,17 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 // SearchConfig returns the configuration of the item search.
 func (s *Services) SearchConfig(p *Parts) search.Config {
 	c, l := p.Core, s.Base
-	return search.Config{
+	cfg := search.Config{
 		Centre: c.Config.Centre, Log: c.Log, Keys: c.Keys, Peers: p.Peers, Ledger: c.Ledger, Repositories: l.Repos, Lists: s.Lists,
-		Index: s.ItemIndex, Text: s.Renderer.Extract,
+		Node: c.Config, Outbox: l.Outbox, Index: s.ItemIndex, Text: s.Renderer.Extract,
+		Busy: func() bool {
+			return l.Repos.Urgent.Busy() || len(s.Pipeline.Due(intake.Filter{Phases: []intake.Phase{intake.Received, intake.Accepted}})) > 0
+		},
 	}
+	if c.Config.Viewer.Tesseract != "" {
+		cfg.Recognise = s.Renderer.Recognise
+	}
+	return cfg
 }
 
 // SuperiorConfig returns the configuration of what officers of a superior centre do.

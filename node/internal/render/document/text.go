@@ -17,7 +17,7 @@ import (
 
 // Limits of one file with all that it contains. Beyond them its text is partial.
 const (
-	maxOCRTime       = 20 * time.Minute
+	maxScannedBytes  = 32 * MaxTextBytes // of text: pages beyond what is indexed are still read for their marks
 	maxTextTime      = 24 * time.Minute
 	maxNesting       = 8
 	maxUnpackedBytes = 4 << 30
@@ -27,28 +27,38 @@ const (
 type Extract struct {
 	Text    string
 	Partial bool // a page, a picture or a member was not read, or the text is cut
+
+	// The scanned pages; those of them that OCR has not read; and all pages that were not read in full, also illegible ones.
+	Scanned, Waiting, Unread int
 }
 
 // extractor collects the text of a file and of the files inside it.
 type extractor struct {
 	*Engine
 	began         time.Time
-	depth         int
 	unpackedBytes int64
 	text          strings.Builder
 	partial       bool
 	failure       error
+
+	scans   Scans
+	result  Extract  // its counts
+	names   []string // of the files around the present one
+	picture int      // which of a file's pictures is being read, from 1
+	stopped bool
 }
 
-// Extract returns the text of a file. Scans go through Tesseract if it is configured. It fails only if nothing could be read, or if this
+// Extract returns the text of a file. It fails only if nothing could be read, or if this
 // machine is at fault.
-func (e *Engine) Extract(f File) (Extract, error) {
-	x := extractor{Engine: e, began: time.Now()}
+func (e *Engine) Extract(f File, scans Scans) (Extract, error) {
+	x := extractor{Engine: e, scans: scans, began: time.Now()}
 	x.note(x.file(f))
+	x.result.Partial = x.partial || x.text.Len() > MaxTextBytes || x.result.Unread > 0
 	if errors.Is(x.failure, errSetup) || x.text.Len() == 0 {
-		return Extract{Partial: x.partial}, x.failure
+		return x.result, x.failure
 	}
-	return Extract{trim(x.text.String(), MaxTextBytes), x.partial || x.text.Len() > MaxTextBytes}, nil
+	x.result.Text = trim(x.text.String(), MaxTextBytes)
+	return x.result, nil
 }
 
 // note records that something was not read. The rest is still worth finding.
@@ -63,7 +73,8 @@ func (x *extractor) note(err error) {
 // proceed begins the next page or member, unless a limit is reached.
 func (x *extractor) proceed() bool {
 	x.cfg.Step(x.cfg.Timeout)
-	ok := x.text.Len() < MaxTextBytes && x.unpackedBytes < maxUnpackedBytes && time.Since(x.began) < maxTextTime && !errors.Is(x.failure, errSetup)
+	room := x.text.Len() < MaxTextBytes || x.result.Scanned > 0 && x.text.Len() < maxScannedBytes
+	ok := room && !x.stopped && x.unpackedBytes < maxUnpackedBytes && time.Since(x.began) < maxTextTime && !errors.Is(x.failure, errSetup)
 	x.partial = x.partial || !ok
 	return ok
 }
@@ -77,8 +88,6 @@ func (x *extractor) write(text string) {
 func (x *extractor) file(f File) (err error) {
 	defer blame(&err)
 	switch {
-	case f.Kind.IsImage() && x.cfg.Tesseract == "":
-		return ErrUnsupported
 	case f.Kind == Mail:
 		return x.mail(f)
 	case f.Kind == Plain && IsMarkup(f.Name, f.Content):
@@ -103,13 +112,13 @@ func (x *extractor) file(f File) (err error) {
 // inner reads a file inside the present one.
 func (x *extractor) inner(name string, content *io.SectionReader) {
 	kind, err := Detect(name, content, content.Size())
-	if x.depth++; x.depth > maxNesting {
+	if len(x.names) >= maxNesting {
 		err = ErrLimit
 	}
-	if err == nil && x.proceed() {
+	if x.names = append(x.names, name); err == nil && x.proceed() {
 		err = x.file(File{Name: name, Kind: kind, Content: content})
 	}
-	x.depth--
+	x.names = x.names[:len(x.names)-1]
 	x.note(err)
 }
 
@@ -187,7 +196,9 @@ func (x *extractor) flow(f File, content *flow) {
 	if content.frozen != nil {
 		f = *content.frozen
 	}
+	defer func(outer int) { x.picture = outer }(x.picture)
 	for picture, err := range pastedPictures(f) {
+		x.picture++
 		if err != nil || !x.proceed() {
 			x.partial = true
 			return
@@ -202,11 +213,14 @@ func (x *extractor) pages(doc document) []File {
 	defer doc.close()
 	var bodies []pageText
 	for page := 0; page < doc.pages() && x.proceed(); page++ {
-		before := x.text.Len()
+		before, unread := x.text.Len(), x.result.Unread
 		body, err := x.page(doc, page)
-		x.note(err)
+		if x.note(err); err != nil {
+			x.result.Unread = unread + 1
+		}
 		bodies = append(bodies, pageText{body, strings.TrimSpace(x.text.String()[before:]) != strings.TrimSpace(joinLines(body))})
 	}
+	x.result.Unread += doc.pages() - len(bodies)
 	x.write(acrossPages(bodies))
 	attachments, err := attachmentsOf(doc)
 	x.note(err)
@@ -229,22 +243,13 @@ func (x *extractor) page(doc document, page int) (body string, err error) {
 		x.partial = x.partial || !pdf.legible(page)
 	}
 	graphics, err := graphicsOf(doc, page)
-	switch ocr := x.cfg.Tesseract != "" && time.Since(x.began) < maxOCRTime; {
-	case err != nil, !graphics.scanned(text), graphics.transcribed(text, ocr):
-		return text, err
-	case !ocr:
-		return text, ErrUnsupported
-	}
-	var notes Notes
-	img, err := doc.draw(page, ocrPixels, &notes)
-	if err != nil {
+	if err != nil || !graphics.scanned(text) || graphics.transcribed(text, x.cfg.Tesseract != "") {
 		return text, err
 	}
-	read, err := x.recognise(img, 0)
-	x.partial = x.partial || notes.Incomplete || notes.Truncated || !read.legible
-	body = strings.Join(read.lines, "\n")
+	read, err := x.scan(doc, page)
+	body = strings.Join(read.Lines, "\n")
 	x.write(joinLines(body))
-	x.write(strings.Join(read.variants, "\t"))
+	x.write(strings.Join(read.Variants, "\t"))
 	if len(body) < 3*len(text)/2 {
 		body = text
 	}
