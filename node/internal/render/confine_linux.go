@@ -136,22 +136,27 @@ func supervise(memoryBytes uint64, program string, args []string) error {
 	return err
 }
 
-// confinedOutput is [exec.Cmd.Output] for a program of the viewer, confined like a converter. One that the operator has installed outside the
+// confinedStart is [exec.Cmd.Start] for a program of the viewer, confined like a converter. One that the operator has installed outside the
 // system's directories may need files anywhere, and is not.
-func confinedOutput(cmd *exec.Cmd, program, workDir string) (out []byte, err error) {
+func confinedStart(cmd *exec.Cmd, program, workDir string) (err error) {
 	program, _ = filepath.EvalSymlinks(program)
 	if !strings.HasPrefix(program, "/usr/") && !strings.HasPrefix(program, "/opt/libreoffice") {
-		return cmd.Output()
+		return cmd.Start()
 	}
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		runtime.LockOSThread() // and never unlocked, so the confined thread ends here
 		if err = confine(workDir, installation(program), os.Getenv("TESSDATA_PREFIX")); err == nil {
-			out, err = cmd.Output()
+			err = cmd.Start()
 		}
 	})
 	wg.Wait()
-	return out, err
+	return err
+}
+
+func memoryFile() (*os.File, error) {
+	fd, err := unix.MemfdCreate("image", unix.MFD_CLOEXEC)
+	return os.NewFile(uintptr(fd), "image"), os.NewSyscallError("memfd_create", err)
 }
 
 // confine restricts this thread and all that it starts. It needs neither privileges nor namespaces, which the service does not have.

@@ -18,9 +18,12 @@ func TestViewerProgramsAreConfined(t *testing.T) {
 		t.Fatal(err)
 	}
 	cmd := exec.Command("/usr/bin/env", "cat", "/proc/self/status", own, key)
-	out, err := confinedOutput(cmd, cmd.Path, work)
+	var printed strings.Builder
+	cmd.Stdout = &printed
+	err := errors.Join(confinedStart(cmd, cmd.Path, work), cmd.Wait())
+	out := printed.String()
 	_, _, noLandlock := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, 0, 0, unix.LANDLOCK_CREATE_RULESET_VERSION)
-	if !strings.Contains(string(out), "Seccomp:\t2") || noLandlock == 0 && !strings.HasSuffix(string(out), "\nown") {
+	if !strings.Contains(out, "Seccomp:\t2") || noLandlock == 0 && !strings.HasSuffix(out, "\nown") {
 		t.Errorf("it has read %s: %v", out, err)
 	}
 	if _, err := os.ReadFile(key); err != nil {

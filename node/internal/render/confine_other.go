@@ -4,7 +4,9 @@ package render
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 )
 
@@ -13,4 +15,6 @@ func runConfined(context.Context, string, int64, string, []string) (outcome, err
 	return outcome{}, fmt.Errorf("%w: converters run on Linux only", ErrNotInstalled)
 }
 
-func confinedOutput(cmd *exec.Cmd, _, _ string) ([]byte, error) { return cmd.Output() }
+func confinedStart(cmd *exec.Cmd, _, _ string) error { return cmd.Start() }
+
+func memoryFile() (*os.File, error) { return nil, errors.New("OCR runs on Linux only") }

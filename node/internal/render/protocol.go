@@ -18,11 +18,11 @@ type request struct {
 	Name      string
 	Kind      document.Kind
 	SizeBytes int64
-	View      *View // nil asks for the text
-	Measure   bool  // asks for that instead
-	FirstPage bool  // asks for what OCR reads on it instead
-	Widen     bool  // with Freeze
-	Freeze    bool  // asks for the frozen copy of an Office file, or the update of the fonts of a PDF
+	View      *View      // nil asks for the text
+	Measure   bool       // asks for that instead
+	Heads     *HeadQuery // asks for those instead
+	Widen     bool       // with Freeze
+	Freeze    bool       // asks for the frozen copy of an Office file, or the update of the fonts of a PDF
 
 	Known     []Scan // with the text
 	Recognise bool   // has OCR read the other scanned pages
@@ -43,6 +43,7 @@ type result struct {
 	Extract
 	Page    Page
 	Measure Measure
+	Heads   Heads
 	Frozen  []byte
 	Failure string
 	Cause   int // of Failure: an index into causes, from 1; 0 if the file is not the cause

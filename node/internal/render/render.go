@@ -13,6 +13,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -53,10 +54,10 @@ type Config struct {
 type Renderer struct {
 	cfg Config
 	// Separate workers, so that neither a person nor a submission waits behind background indexing.
-	pages, texts, scans *worker
-	fallbackFont        atomic.Pointer[string]
-
-	fullText *worker
+	pages, texts, fullText *worker
+	scans                  []*worker
+	idleScans              chan *worker
+	fallbackFont           atomic.Pointer[string]
 }
 
 // New returns a renderer. It starts no process yet.
@@ -65,7 +66,12 @@ func New(c Config) *Renderer {
 	c.MemoryBytes = cmp.Or(c.MemoryBytes, 1<<30)
 	c.CacheDir = cmp.Or(c.CacheDir, defaultCacheDir())
 	c.FontDir = cmp.Or(c.FontDir, "/usr/local/share/fonts")
-	return &Renderer{cfg: c, pages: newWorker(c), texts: newWorker(c), scans: newWorker(c), fullText: newBackgroundWorker(c)}
+	r := &Renderer{cfg: c, pages: newWorker(c), texts: newWorker(c), fullText: newBackgroundWorker(c), idleScans: make(chan *worker, HeadReaders())}
+	for i := range cap(r.idleScans) {
+		r.scans = append(r.scans, newWorker(c))
+		r.idleScans <- r.scans[i]
+	}
+	return r
 }
 
 // FontDirs returns the system's font directories and the configured one.
@@ -99,7 +105,9 @@ func (r *Renderer) Close() error {
 	r.fullText.close()
 	r.pages.close()
 	r.texts.close()
-	r.scans.close()
+	for _, w := range r.scans {
+		w.close()
+	}
 	return nil
 }
 
@@ -141,19 +149,37 @@ func (r *Renderer) extract(ctx context.Context, w *worker, req request, content 
 	return res.Extract, err
 }
 
-// RecogniseFirstPage returns the lines that OCR reads on the first page of a scan, turned upright, from the top down. A scan is an image, a
-// PDF or OFD page with a large picture, or a picture in an Office file. A wide gap in a line is a tab, and a line that was hard to read may
-// come in several readings. It returns "" and nil for any other file, and without Tesseract.
-func (r *Renderer) RecogniseFirstPage(ctx context.Context, name string, content io.ReaderAt, size int64) (text string, err error) {
+// The arguments and results of [Renderer.ReadHeads].
+type (
+	HeadQuery = document.HeadQuery
+	Heads     = document.Heads
+	Head      = document.Head
+)
+
+// HeadReaders is how many calls of [Renderer.ReadHeads] run at once: one for each processor, within a bound on memory.
+func HeadReaders() int { return min(runtime.GOMAXPROCS(0), 16) }
+
+// ReadHeads has OCR read the lines at the heads of scanned pages that may hold a secrecy mark, however the pages are turned. It returns
+// nothing for a file that is no scan, and without Tesseract.
+func (r *Renderer) ReadHeads(ctx context.Context, name string, content io.ReaderAt, size int64, q HeadQuery) (Heads, error) {
 	if r.cfg.Tesseract == "" {
-		return "", nil
+		return Heads{}, nil
 	}
 	kind, err := document.Detect(name, content, size)
-	if err != nil || kind == document.Unknown || kind == document.Plain || kind == document.Delimited || kind == document.Workbook {
-		return "", err
+	switch {
+	case err != nil, kind == document.Unknown, kind == document.Plain, kind == document.Delimited, kind == document.Workbook:
+		return Heads{}, err
+	case q.Later && !q.Every && (kind == document.Image || kind == document.JPEG2000):
+		return Heads{Pages: 1}, nil
 	}
-	res, err := r.scans.do(ctx, request{Name: name, Kind: kind, SizeBytes: size, FirstPage: true}, content)
-	return res.Text, err
+	select {
+	case w := <-r.idleScans:
+		defer func() { r.idleScans <- w }()
+		res, err := w.do(ctx, request{Name: name, Kind: kind, SizeBytes: size, Heads: &q}, content)
+		return res.Heads, err
+	case <-ctx.Done():
+		return Heads{}, ctx.Err()
+	}
 }
 
 // View says which page to draw, and how.

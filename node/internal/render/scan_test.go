@@ -1,13 +1,11 @@
 package render
 
 import (
-	"bytes"
 	"fmt"
 	"image"
 	"image/jpeg"
 	"math"
 	"math/rand/v2"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -75,11 +73,7 @@ func TestExtractOfPDFWithoutOCR(t *testing.T) {
 }
 
 func TestScansAreRecognised(t *testing.T) {
-	chunktest.Long(t)
-	r := open(t, Config{Tesseract: "tesseract", Timeout: 5 * time.Minute})
-	if languages, _ := exec.Command("tesseract", "--list-langs").Output(); r.FallbackFont() == "" || !bytes.Contains(languages, []byte("chi_sim")) {
-		t.Skip("needs a Chinese font and tesseract with chi_sim")
-	}
+	r := openWithOCR(t)
 	body := pdfLines(60, 400, "关于档案工作的通知", "请按照有关规定认真组织实施，确保工程质量。")
 	scan := func(degrees int, more string) string {
 		page, _ := pageOf(t, r, "a.pdf", []byte(squarePDF("", fmt.Sprint("/Rotate ", degrees), body+more)), View{Page: 1})
@@ -109,9 +103,9 @@ func TestScansAreRecognised(t *testing.T) {
 		"stamp.docx": {docxShowing(t, scan(0, stamp)), "秘密"},
 		"text.pdf":   {squarePDF("", "", body), ""},
 	} {
-		got, err := r.RecogniseFirstPage(t.Context(), name, strings.NewReader(tt.content), int64(len(tt.content)))
-		if at := slices.Index(strings.Split(got, "\n"), tt.line); err != nil || at < 0 || at > 1 {
-			t.Errorf("RecogniseFirstPage(%s) = %q, %v; want %q at its head", name, got, err, tt.line)
+		got := headText(t, r, name, []byte(tt.content))
+		if at := slices.Index(strings.Split(got, "\n"), tt.line); at < 0 || at > 1 {
+			t.Errorf("ReadHeads(%s) = %q; want %q at its head", name, got, tt.line)
 		}
 	}
 }

@@ -61,7 +61,7 @@ func serve(in io.Reader, out io.Writer, tempDir string) error {
 	debug.SetMemoryLimit(c.MemoryBytes / 2)
 	engine := document.NewEngine(document.Config{
 		Timeout: c.Timeout, MemoryBytes: c.MemoryBytes, CacheDir: c.CacheDir, TempDir: tempDir, FontDirs: [2]string{"/usr/share/fonts", c.FontDir},
-		Tesseract: c.Tesseract, LibreOffice: c.LibreOffice, Output: confinedOutput,
+		Tesseract: c.Tesseract, LibreOffice: c.LibreOffice, Start: confinedStart, MemoryFile: memoryFile,
 		Step: func(d time.Duration) { p.send(message{Step: d}) },
 	})
 	for p.send(message{}); p.err == nil; {
@@ -88,8 +88,8 @@ func answer(engine *document.Engine, p *parent, req request, f document.File) (r
 		res.Frozen, err = engine.Freeze(f, req.Widen)
 	} else if req.Measure {
 		res.Measure, err = engine.Measure(f)
-	} else if req.FirstPage {
-		res.Text, err = engine.RecogniseFirstPage(f)
+	} else if req.Heads != nil {
+		res.Heads, err = engine.ReadHeads(f, *req.Heads)
 	} else {
 		scans := document.Scans{Known: req.Known}
 		if req.Recognise {

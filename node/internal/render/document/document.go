@@ -9,6 +9,7 @@ import (
 	"image"
 	"image/jpeg"
 	"io"
+	"os"
 	"os/exec"
 	"strings"
 	"time"
@@ -50,22 +51,24 @@ type Config struct {
 	CacheDir, TempDir      string
 	FontDirs               [2]string // PDFium looks in two
 	Tesseract, LibreOffice string
-	// Output runs one of those programs, which may write to workDir.
-	Output func(cmd *exec.Cmd, program, workDir string) ([]byte, error)
-	Step   func(limit time.Duration) // announces a step that has its own time limit
+	// Start starts one of those programs, which may write to workDir.
+	Start      func(cmd *exec.Cmd, program, workDir string) error
+	MemoryFile func() (*os.File, error)  // returns a file that is on no disk
+	Step       func(limit time.Duration) // announces a step that has its own time limit
 }
 
-// Engine reads one file at a time. It loads fonts and the PDF engine when they are first needed.
+// Engine reads one file at a time. It loads fonts, the PDF engine and Tesseract when they are first needed.
 type Engine struct {
-	cfg       Config
-	fontSet   *fonts.Set
-	pdfPool   pdfium.Pool
-	pdf       pdfium.Pdfium
-	converted conversion
+	cfg        Config
+	fontSet    *fonts.Set
+	pdfPool    pdfium.Pool
+	pdf        pdfium.Pdfium
+	converted  conversion
+	tesseracts map[string]*tesseract // by segmentation mode
 }
 
 // NewEngine returns an engine.
-func NewEngine(c Config) *Engine { return &Engine{cfg: c} }
+func NewEngine(c Config) *Engine { return &Engine{cfg: c, tesseracts: map[string]*tesseract{}} }
 
 func (e *Engine) fonts() *fonts.Set {
 	if e.fontSet == nil {

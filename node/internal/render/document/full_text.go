@@ -40,7 +40,7 @@ func (x *extractor) scan(doc document, page int) (s Scan, err error) {
 		if err != nil {
 			return s, err
 		}
-		read, err := x.recognise(img, 0)
+		read, err := x.recognise(img)
 		if err != nil {
 			return s, err
 		}

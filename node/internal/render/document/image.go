@@ -68,7 +68,11 @@ func (p picture) draw(_, pixels int, notes *Notes) (*image.RGBA, error) {
 	}
 	h := readImageHeader(p.content)
 	notes.Truncated = h.animated
-	return orient(stretch(shrink(img, pixels), h.aspect, pixels), h.orientation), nil
+	return h.apply(img, pixels), nil
+}
+
+func (h imageHeader) apply(img image.Image, pixels int) *image.RGBA {
+	return orient(stretch(shrink(img, pixels), h.aspect, pixels), h.orientation)
 }
 
 // stretch makes pixels square whose height is aspect times their width.
@@ -96,20 +100,26 @@ func shrink(src image.Image, pixels int) *image.RGBA {
 	limit := pixels * 3 / 2
 	factor := (max(b.Dx(), b.Dy()) + limit - 1) / limit
 	dst := blank((b.Dx()+factor-1)/factor, (b.Dy()+factor-1)/factor)
-	row, sums := blank(b.Dx(), 1), make([]int, dst.Stride)
+	if factor == 1 {
+		draw.Draw(dst, dst.Rect, src, b.Min, draw.Over)
+		return dst
+	}
+	row, sums := blank(b.Dx(), 1), make([]uint32, dst.Stride)
 	for y := range dst.Rect.Dy() {
 		clear(sums)
 		rows := min(factor, b.Dy()-y*factor)
 		for i := range rows {
 			draw.Draw(row, row.Rect, image.White, image.Point{}, draw.Src)
 			draw.Draw(row, row.Rect, src, b.Min.Add(image.Pt(0, y*factor+i)), draw.Over)
-			for x := range b.Dx() {
-				sum, pixel := sums[x/factor*4:][:4], row.Pix[x*4:][:4]
-				sum[0], sum[1], sum[2] = sum[0]+int(pixel[0]), sum[1]+int(pixel[1]), sum[2]+int(pixel[2])
+			for first := range factor {
+				for from, to := 4*first, 0; from < len(row.Pix); from, to = from+4*factor, to+4 {
+					sum, pixel := sums[to:to+3], row.Pix[from:from+3]
+					sum[0], sum[1], sum[2] = sum[0]+uint32(pixel[0]), sum[1]+uint32(pixel[1]), sum[2]+uint32(pixel[2])
+				}
 			}
 		}
 		for x := range dst.Rect.Dx() {
-			count := rows * min(factor, b.Dx()-x*factor)
+			count := uint32(rows * min(factor, b.Dx()-x*factor))
 			for c := range 3 {
 				dst.Pix[y*dst.Stride+x*4+c] = uint8(sums[x*4+c] / count)
 			}

@@ -9,12 +9,6 @@ import (
 	"unicode/utf8"
 )
 
-// Tesseract's page segmentation modes.
-const (
-	segmentPage    = "3"
-	segmentRawLine = "13"
-)
-
 // Tesseract gives upright print a confidence of about 90, and the same page upside down about 20.
 const (
 	sureConfidence = 85
@@ -28,7 +22,6 @@ type ocrLine struct {
 	box        image.Rectangle
 	chars, sum int  // sum is of the characters' confidences
 	doubtful   bool // a word has a low confidence
-	image      int  // of those that Tesseract was given, from 0
 }
 
 func (l ocrLine) reaches(confidence int) bool { return l.sum >= confidence*l.chars }
@@ -41,8 +34,8 @@ type reading struct {
 }
 
 // recognise reads a page. Tesseract's layout analysis drops or garbles short lines, stamps and table cells, so what it has not read well is
-// cut out and read again line by line. Another reading of at most inlineChars characters follows its line.
-func (e *Engine) recognise(page *image.RGBA, inlineChars int) (r reading, err error) {
+// cut out and read again line by line.
+func (e *Engine) recognise(page *image.RGBA) (r reading, err error) {
 	page, lines, err := e.readUpright(page)
 	blank := err == nil && len(lines) == 0 && !removeGrain(page)
 	if err == nil && len(lines) == 0 && !blank { // Tesseract may have taken the grain of the paper for ink
@@ -51,17 +44,22 @@ func (e *Engine) recognise(page *image.RGBA, inlineChars int) (r reading, err er
 	if err != nil {
 		return r, err
 	}
-	strips := unreadLines(page, lines)
-	more, err := e.tesseract(segmentRawLine, strips...)
-	if err != nil {
-		return r, err
+	var more []ocrLine
+	for _, strip := range unreadLines(page, lines) {
+		read, err := e.ocr(segmentRawLine, strip)
+		if err != nil {
+			return r, err
+		}
+		for _, l := range read {
+			l.box = strip.Rect
+			more = append(more, l)
+		}
 	}
 	for _, l := range more {
-		l.box = strips[l.image].Rect
 		overlaps := func(old ocrLine) bool { return old.box.Overlaps(l.box) }
 		switch {
 		case !l.reaches(poorConfidence), slices.ContainsFunc(lines, func(old ocrLine) bool { return overlaps(old) && old.text == l.text }):
-		case l.chars > inlineChars && slices.ContainsFunc(lines, overlaps):
+		case slices.ContainsFunc(lines, overlaps):
 			r.variants = slices.Compact(append(r.variants, l.text))
 		default:
 			at := slices.IndexFunc(lines, func(old ocrLine) bool {
@@ -87,7 +85,7 @@ func (e *Engine) readUpright(page *image.RGBA) (upright *image.RGBA, lines []ocr
 	best := -1
 	for _, orientation := range []uint32{1, 6, 8, 3} {
 		turned := orient(page, orientation)
-		read, err := e.tesseract(segmentPage, grey(turned))
+		read, err := e.ocr(segmentPage, grey(turned))
 		if err != nil {
 			return nil, nil, err
 		}
@@ -110,17 +108,9 @@ func (e *Engine) readUpright(page *image.RGBA) (upright *image.RGBA, lines []ocr
 	return upright, lines, nil
 }
 
-func (e *Engine) tesseract(mode string, images ...*image.Gray) ([]ocrLine, error) {
-	if len(images) == 0 {
-		return nil, nil
-	}
-	out, err := e.run(e.cfg.Tesseract, greyTIFF(images), "stdin", "stdout", "-l", "chi_sim", "--psm", mode, "-c", "tessedit_create_tsv=1")
-	return parseTSV(string(out)), err
-}
-
 // parseTSV reads Tesseract's table of lines and words. A wide gap in a line becomes a tab.
 func parseTSV(tsv string) (lines []ocrLine) {
-	const level, page, left, top, width, height, confidence, text = 0, 1, 6, 7, 8, 9, 10, 11
+	const level, left, top, width, height, confidence, text = 0, 6, 7, 8, 9, 10, 11
 	const lineLevel, wordLevel = "4", "5"
 	end := 0 // of the word before
 	for row := range strings.Lines(tsv) {
@@ -131,7 +121,7 @@ func parseTSV(tsv string) (lines []ocrLine) {
 		number := func(column int) int { n, _ := strconv.ParseFloat(cells[column], 64); return int(n) }
 		box := image.Rect(0, 0, number(width), number(height)).Add(image.Pt(number(left), number(top)))
 		if cells[level] == lineLevel {
-			lines, end = append(lines, ocrLine{box: box, image: number(page) - 1}), 0
+			lines, end = append(lines, ocrLine{box: box}), 0
 		}
 		word := strings.TrimSpace(cells[text])
 		if cells[level] != wordLevel || word == "" || len(lines) == 0 {

@@ -15,33 +15,21 @@ import (
 func grey(src *image.RGBA) *image.Gray {
 	dst := image.NewGray(src.Rect)
 	for i := range dst.Pix {
-		dst.Pix[i] = min(src.Pix[4*i], src.Pix[4*i+1], src.Pix[4*i+2])
+		c := binary.LittleEndian.Uint32(src.Pix[4*i:])
+		dst.Pix[i] = uint8(min(c&0xFF, c>>8&0xFF, c>>16&0xFF))
 	}
 	return dst
 }
 
-// greyTIFF encodes images as the pages of one file, so that Tesseract starts only once.
-func greyTIFF(images []*image.Gray) []byte {
-	const width, height, bits, photometric, stripOffset, stripBytes, long = 256, 257, 258, 262, 273, 279, 4
-	le, b := binary.LittleEndian, []byte("II*\x00")
-	for _, img := range images {
-		start := len(b) + 4
-		b = append(le.AppendUint32(b, uint32(start+len(img.Pix))), img.Pix...)
-		tags := [][2]int{{width, img.Rect.Dx()}, {height, img.Rect.Dy()}, {bits, 8}, {photometric, 1}, {stripOffset, start}, {stripBytes, len(img.Pix)}}
-		b = le.AppendUint16(b, uint16(len(tags)))
-		for _, tag := range tags {
-			b = le.AppendUint32(le.AppendUint32(le.AppendUint16(le.AppendUint16(b, uint16(tag[0])), long), 1), uint32(tag[1]))
-		}
-	}
-	return le.AppendUint32(b, 0)
-}
+const minCharPixels, speckPixels, framePixels = 12, 6, 36
 
-const minCharPixels, speckPixels = 12, 6
+// redness is by how much red exceeds green in the ink of a stamp.
+const redness = 60
 
 // unreadLines cuts out the lines of a page that were not read well, from the top down. Each keeps its coordinates, and comes a
 // second time condensed, where Tesseract makes other mistakes.
 func unreadLines(page *image.RGBA, read []ocrLine) (strips []*image.Gray) {
-	const redness, shortLine, maxComponents, maxStrips = 60, 4, 20_000, 400
+	const shortLine, maxStrips = 4, 400
 	img := grey(page)
 	paper := medianOf(img)
 	for _, l := range read {
@@ -54,27 +42,25 @@ func unreadLines(page *image.RGBA, read []ocrLine) (strips []*image.Gray) {
 			}
 		}
 	}
-	removeFrames(img, paper)
-	var boxes []image.Rectangle
-	eachComponent(img, paper, func(c component) {
-		if len(c.pixels) > speckPixels && len(boxes) < maxComponents {
-			boxes = append(boxes, c.box)
-		}
-	})
-	for _, box := range groupIntoLines(boxes) {
+	for _, box := range groupIntoLines(strokesOf(img, paper)) {
 		if box.Dy() >= minCharPixels && 2*box.Dx() > 3*box.Dy() && len(strips) < maxStrips {
 			strip := image.NewGray(box.Inset(-box.Dy() / 5)) // Tesseract reads worse with a wider or a narrower margin
 			draw.Draw(strip, strip.Rect, image.NewUniform(color.Gray{Y: paper}), image.Point{}, draw.Src)
 			draw.Draw(strip, box.Inset(-1), img, box.Inset(-1).Min, draw.Src)
-			condensed := image.NewGray(image.Rectangle{Min: strip.Rect.Min, Max: strip.Rect.Max.Sub(image.Pt(strip.Rect.Dx()/8, 0))})
-			draw.CatmullRom.Scale(condensed, condensed.Rect, strip, strip.Rect, draw.Src, nil)
-			strips = append(strips, strip, condensed)
+			strips = append(strips, strip, widen(strip, -1))
 		}
 	}
 	return strips
 }
 
-// groupIntoLines merges the boxes of strokes that stand side by side.
+// widen makes a strip wider by so many eighths.
+func widen(strip *image.Gray, eighths int) *image.Gray {
+	dst := image.NewGray(image.Rectangle{Min: strip.Rect.Min, Max: strip.Rect.Max.Add(image.Pt(strip.Rect.Dx()*eighths/8, 0))})
+	draw.CatmullRom.Scale(dst, dst.Rect, strip, strip.Rect, draw.Src, nil)
+	return dst
+}
+
+// groupIntoLines merges the boxes of strokes that stand side by side, or above each other in one character.
 func groupIntoLines(boxes []image.Rectangle) []image.Rectangle {
 	for before := 0; before != len(boxes); {
 		before = len(boxes)
@@ -83,7 +69,12 @@ func groupIntoLines(boxes []image.Rectangle) []image.Rectangle {
 		for _, b := range boxes {
 			middle := b.Min.Y + b.Dy()/2
 			i := slices.IndexFunc(lines, func(l image.Rectangle) bool {
-				return max(l.Min.Y-middle, middle-l.Max.Y) <= l.Dy()/8 && max(l.Min.X-b.Max.X, b.Min.X-l.Max.X) <= 3*l.Dy()/2
+				if max(l.Min.X-b.Max.X, b.Min.X-l.Max.X) > 3*l.Dy()/2 || max(l.Min.Y-b.Max.Y, b.Min.Y-l.Max.Y) > l.Dy() {
+					return false
+				}
+				both := l.Union(b)
+				stacked := both.Dx() < 2*both.Dy() && 5*both.Dy() < 6*both.Dx() && b.Inset(-both.Dx()/12).Overlaps(l)
+				return stacked || max(l.Min.Y-middle, middle-l.Max.Y) <= l.Dy()/8
 			})
 			if i < 0 {
 				lines = append(lines, b)
@@ -97,18 +88,24 @@ func groupIntoLines(boxes []image.Rectangle) []image.Rectangle {
 	return boxes
 }
 
-// removeFrames erases table rules and the frames of stamps, and turns framed stamps level.
-func removeFrames(img *image.Gray, paper uint8) {
+// strokesOf returns the boxes of the strokes on a page, the largest first. It erases table rules and the frames of stamps, and turns framed stamps level.
+func strokesOf(img *image.Gray, paper uint8) (boxes []image.Rectangle) {
+	const maxStrokes = 20_000
 	var tilted []component
 	eachComponent(img, paper, func(c component) {
-		stamp := c.box.Dy() > 4*minCharPixels && 3*c.box.Dx() > 4*c.box.Dy() && c.hollow
-		if !stamp && max(c.box.Dx(), c.box.Dy()) < max(img.Rect.Dx(), img.Rect.Dy(), pagePixels)/10 {
+		long, short := max(c.box.Dx(), c.box.Dy()), min(c.box.Dx(), c.box.Dy())
+		stamp := 5*long > 6*short && c.hollow
+		if !stamp && long < max(img.Rect.Dx(), img.Rect.Dy(), pagePixels)/10 {
+			if len(c.pixels) > speckPixels {
+				boxes = append(boxes, c.box)
+			}
 			return
 		}
 		for _, at := range c.pixels {
 			img.Pix[at] = paper
 		}
-		if stamp && math.Abs(c.tilt) > 0.04 {
+		inner := slices.ContainsFunc(tilted, func(outer component) bool { return c.box.In(outer.box) })
+		if c.tilt = math.Remainder(c.tilt, math.Pi/2); stamp && !inner && math.Abs(c.tilt) > 0.04 {
 			tilted = append(tilted, c)
 		}
 	})
@@ -118,7 +115,16 @@ func removeFrames(img *image.Gray, paper uint8) {
 		sin, cos := math.Sincos(-c.tilt)
 		x, y := float64(c.box.Min.X+c.box.Max.X)/2, float64(c.box.Min.Y+c.box.Max.Y)/2
 		draw.BiLinear.Transform(img, f64.Aff3{cos, -sin, x - cos*x + sin*y, sin, cos, y - sin*x - cos*y}, stamp, c.box, draw.Src, nil)
+		draw.Draw(stamp, c.box, img, c.box.Min, draw.Src)
+		boxes = slices.DeleteFunc(boxes, func(b image.Rectangle) bool { return b.In(c.box) })
+		eachComponent(stamp, paper, func(c component) {
+			if len(c.pixels) > speckPixels {
+				boxes = append(boxes, c.box)
+			}
+		})
 	}
+	slices.SortStableFunc(boxes, func(a, b image.Rectangle) int { return b.Dx() + b.Dy() - a.Dx() - a.Dy() })
+	return boxes[:min(len(boxes), maxStrokes)]
 }
 
 // removeGrain whitens the paper of a page, and reports whether more than specks are left.
@@ -149,29 +155,36 @@ func medianOf(img *image.Gray) uint8 {
 type component struct {
 	pixels []int32 // offsets into the image
 	box    image.Rectangle
-	hollow bool    // it has no ink in its middle
+	hollow bool    // it is large enough for a frame, and has no ink in its middle
 	tilt   float64 // of its long axis, in radians
 }
 
 // eachComponent visits the connected areas that are clearly darker than the paper.
 func eachComponent(img *image.Gray, paper uint8, visit func(component)) {
 	seen, threshold := make([]bool, len(img.Pix)), paper-paper/4
-	point := func(at int32) image.Point { return image.Pt(int(at)%img.Stride, int(at)/img.Stride) }
-	for start := range img.Pix {
-		if seen[start] || img.Pix[start] >= threshold {
+	point := func(at int32) image.Point {
+		return image.Pt(int(at%int32(img.Stride)), int(at/int32(img.Stride))).Add(img.Rect.Min)
+	}
+	for start, shade := range img.Pix {
+		if shade >= threshold || seen[start] {
 			continue
 		}
 		seen[start] = true
-		c := component{pixels: []int32{int32(start)}, hollow: true}
+		c := component{pixels: []int32{int32(start)}}
 		for i := 0; i < len(c.pixels); i++ {
 			p := point(c.pixels[i])
-			c.box = c.box.Union(image.Rect(p.X, p.Y, p.X+1, p.Y+1))
+			c.box = c.box.Union(image.Rectangle{p, p.Add(image.Pt(1, 1))})
 			for _, q := range [...]image.Point{{p.X - 1, p.Y}, {p.X + 1, p.Y}, {p.X, p.Y - 1}, {p.X, p.Y + 1}} {
-				if at := img.PixOffset(q.X, q.Y); q.In(img.Rect) && !seen[at] && img.Pix[at] < threshold {
+				if at := img.PixOffset(q.X, q.Y); q.In(img.Rect) && img.Pix[at] < threshold && !seen[at] {
 					seen[at], c.pixels = true, append(c.pixels, int32(at))
 				}
 			}
 		}
+		if min(c.box.Dx(), c.box.Dy()) <= framePixels {
+			visit(c)
+			continue
+		}
+		c.hollow = true
 		centre, reach := c.box.Min.Add(c.box.Max).Div(2), c.box.Dy()/5
 		var sides [4]bool // a frame crosses both axes on both sides; a stroke such as 宀 does not
 		var xx, xy, yy int

@@ -101,7 +101,7 @@ func (e *Engine) runLibreOffice(content []byte) ([]byte, error) {
 	if err := errors.Join(err, os.WriteFile(source, content, 0o600)); err != nil {
 		return nil, err
 	}
-	if _, err := e.run(e.cfg.LibreOffice, nil, args...); err != nil {
+	if err := e.run(e.cfg.LibreOffice, args...); err != nil {
 		return nil, err
 	}
 	return os.ReadFile(source + ".pdf")

@@ -1,9 +1,7 @@
 package document
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"os/exec"
 	"time"
@@ -12,32 +10,52 @@ import (
 // programPages is how many times the limit of one page Tesseract or LibreOffice may take.
 const programPages = 4
 
-// run runs a program and returns its output.
-func (e *Engine) run(program string, stdin []byte, args ...string) ([]byte, error) {
+// run runs a program to its end.
+func (e *Engine) run(program string, args ...string) error {
 	e.cfg.Step((programPages + 1) * e.cfg.Timeout)
 	defer e.cfg.Step(e.cfg.Timeout)
 	ctx, cancel := context.WithTimeout(context.Background(), programPages*e.cfg.Timeout)
 	defer cancel()
 	program, err := exec.LookPath(program)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", err, errSetup)
+		return fmt.Errorf("%w: %w", err, errSetup)
 	}
+	cmd := e.command(ctx, append([]string{program}, args...)...)
+	if err = e.cfg.Start(cmd, program, e.cfg.TempDir); err == nil {
+		err = cmd.Wait()
+	}
+	return programError(cmd, program, err, ctx.Err() != nil)
+}
+
+// command prepares a program with its arguments.
+func (e *Engine) command(ctx context.Context, args ...string) *exec.Cmd {
 	// Go cannot set a child's limits before it runs. The shell can, and it passes the arguments on without reading them.
 	limited := fmt.Sprintf(`ulimit -d %d 2>/dev/null; exec "$0" "$@"`, e.cfg.MemoryBytes>>10)
-	cmd := exec.CommandContext(ctx, "/bin/sh", append([]string{"-c", limited, program}, args...)...)
+	cmd := exec.CommandContext(ctx, "/bin/sh", append([]string{"-c", limited}, args...)...)
 	cmd.Env = append(cmd.Environ(), "OMP_THREAD_LIMIT=1", "HOME="+e.cfg.TempDir, "TMPDIR="+e.cfg.TempDir)
-	cmd.Stdin, cmd.WaitDelay = bytes.NewReader(stdin), time.Second
-	out, err := e.cfg.Output(cmd, program, e.cfg.TempDir)
-	exit, ran := errors.AsType[*exec.ExitError](err)
+	cmd.Stderr, cmd.WaitDelay = new(complaint), time.Second
+	return cmd
+}
+
+// complaint keeps the beginning of a program's standard error.
+type complaint []byte
+
+func (c *complaint) Write(b []byte) (int, error) {
+	*c = append(*c, b[:min(len(b), 200-len(*c))]...)
+	return len(b), nil
+}
+
+// programError blames the file for a program that was late or crashed, and the machine for any other failure.
+func programError(cmd *exec.Cmd, program string, err error, late bool) error {
 	switch {
 	case err == nil:
-		return out, nil
-	case ctx.Err() != nil:
-		return nil, fmt.Errorf("%w: %s takes too long", ErrLimit, program)
-	case ran && !exit.Exited():
-		return nil, fmt.Errorf("%s: %w", program, err)
-	case ran:
-		return nil, fmt.Errorf("%s: %.200s: %w", program, exit.Stderr, errSetup)
+		return nil
+	case late:
+		return fmt.Errorf("%w: %s takes too long", ErrLimit, program)
+	case cmd.ProcessState == nil:
+		return fmt.Errorf("%w: %w", err, errSetup)
+	case !cmd.ProcessState.Exited():
+		return fmt.Errorf("%s: %w", program, err)
 	}
-	return nil, fmt.Errorf("%w: %w", err, errSetup)
+	return fmt.Errorf("%s: %s: %w", program, *cmd.Stderr.(*complaint), errSetup)
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"math"
 	"slices"
-	"strings"
 	"unicode"
 
 	"github.com/klippa-app/go-pdfium/enums"
@@ -112,62 +111,4 @@ func (d *pdfDocument) addGraphics(g *pageGraphics, object references.FPDF_PAGEOB
 		return err
 	}
 	return nil
-}
-
-// RecogniseFirstPage returns the lines that Tesseract reads on the first page of a scan, or "" if the file is no scan.
-func (e *Engine) RecogniseFirstPage(f File) (_ string, err error) {
-	defer blame(&err)
-	doc, content, err := e.open(f)
-	switch {
-	case errors.Is(err, ErrUnsupported) && !f.Kind.IsImage():
-		return "", nil
-	case err != nil:
-		return "", err
-	case content != nil:
-		return e.recogniseFirstPictures(f)
-	}
-	defer doc.close()
-	if doc.pages() == 0 {
-		return "", errors.New("it has no pages")
-	}
-	text, errText := doc.text(0)
-	graphics, err := graphicsOf(doc, 0)
-	if err := errors.Join(errText, err); err != nil || !graphics.scanned(text) {
-		return "", err
-	}
-	var notes Notes
-	img, err := doc.draw(0, ocrPixels, &notes)
-	if err != nil {
-		return "", err
-	}
-	const markChars = 12
-	r, err := e.recognise(img, markChars)
-	if err == nil && len(r.lines) == 0 && notes.Incomplete {
-		err = ErrUnsupported
-	}
-	return trim(strings.Join(append(r.lines, r.variants...), "\n"), MaxTextBytes), err
-}
-
-// recogniseFirstPictures reads the first picture that has the size of a page, and a few letterheads or stamps before it.
-func (e *Engine) recogniseFirstPictures(f File) (string, error) {
-	const maxSmall, minPagePixels = 2, 600
-	var texts []string
-	for p, err := range pastedPictures(f) {
-		if err != nil {
-			return "", err
-		}
-		side, known := shorterSide(p)
-		small := known && side < minPagePixels
-		if !p.Kind.IsImage() || small && len(texts) == maxSmall {
-			continue
-		}
-		text, err := e.RecogniseFirstPage(p)
-		if err != nil {
-			return "", err
-		}
-		if texts = append(texts, text); !small {
-			break
-		}
-	}
-	return trim(strings.Join(texts, "\n"), MaxTextBytes), nil
 }

@@ -1,0 +1,126 @@
+package document
+
+import "errors"
+
+// HeadQuery says which pages of a file are searched for a secrecy mark. The zero value means the first two.
+type HeadQuery struct {
+	Later bool // the file follows the first two images of its item: none, if it is one more single image
+	Every bool // all, a few at a time
+	From  int  // with Every: [Heads.Next] of the call before
+}
+
+// Heads is what OCR has read of a file. Only scans count: images, PDF or OFD pages with a large picture, and pictures in an Office file.
+type Heads struct {
+	Heads     []Head
+	Pages     int // of the file, TextPages among them; 0 if its first two pages are no scans and no others were asked for
+	TextPages int // that this call has found to be no scans
+	Next      int // 0 if all that was asked for is done
+}
+
+// Head is the head of a scanned page.
+type Head struct {
+	Page    int    // from 1; 0 for a picture in an Office file
+	Text    string // the lines that may hold a mark, some in several readings
+	Failure string // why it was not read
+}
+
+const firstPages, pagesAtOnce = 2, 16
+
+// ReadHeads reads the heads of scanned pages.
+func (e *Engine) ReadHeads(f File, q HeadQuery) (h Heads, err error) {
+	defer blame(&err)
+	doc, content, err := e.open(f)
+	switch {
+	case errors.Is(err, ErrUnsupported) && !f.Kind.IsImage():
+		return h, nil
+	case err != nil:
+		return h, err
+	case content != nil:
+		return e.pastedHeads(f, q)
+	}
+	defer doc.close()
+	h.Pages = doc.pages()
+	end := firstPages
+	switch {
+	case h.Pages == 0:
+		return h, errors.New("it has no pages")
+	case q.Every:
+		if end = q.From + pagesAtOnce; end < h.Pages {
+			h.Next = end
+		}
+	case q.Later && f.Kind.IsImage() && h.Pages == 1:
+		return h, nil
+	}
+	for page := q.From; page < min(end, h.Pages); page++ {
+		e.cfg.Step(e.cfg.Timeout)
+		switch text, scanned, err := e.readHead(doc, page); {
+		case err != nil:
+			h.Heads = append(h.Heads, Head{Page: page + 1, Failure: err.Error()})
+		case scanned:
+			h.Heads = append(h.Heads, Head{Page: page + 1, Text: text})
+		default:
+			h.TextPages++
+		}
+	}
+	if len(h.Heads) == 0 && !q.Every {
+		return Heads{}, nil
+	}
+	return h, nil
+}
+
+func (e *Engine) readHead(doc document, page int) (_ string, scanned bool, err error) {
+	defer blame(&err)
+	text, errText := doc.text(page)
+	graphics, err := graphicsOf(doc, page)
+	if err := errors.Join(errText, err); err != nil || !graphics.scanned(text) {
+		return "", false, err
+	}
+	var notes Notes
+	inks, err := drawInks(doc, page, &notes)
+	if err == nil {
+		text, err = e.markLines(inks)
+	}
+	if err == nil && text == "" && notes.Incomplete {
+		err = ErrUnsupported
+	}
+	return text, true, err
+}
+
+// pastedHeads reads the first pictures that have the size of a page, and a few letterheads or stamps before them.
+func (e *Engine) pastedHeads(f File, q HeadQuery) (h Heads, _ error) {
+	const maxSmall, minPagePixels = 2, 600
+	large, small := 0, 0
+	for p, err := range pastedPictures(f) {
+		if e.cfg.Step(e.cfg.Timeout); err != nil {
+			if h.Pages++; large < firstPages || q.Every {
+				h.Heads = append(h.Heads, Head{Failure: err.Error()})
+			}
+			break
+		}
+		if !p.Kind.IsImage() {
+			continue
+		}
+		wanted := large < firstPages
+		if side, known := shorterSide(p); known && side < minPagePixels {
+			small++
+			wanted = wanted && small <= maxSmall
+		} else {
+			large++
+		}
+		if h.Pages++; q.Every {
+			if wanted = h.Pages > q.From && h.Pages <= q.From+pagesAtOnce; h.Pages > q.From+pagesAtOnce {
+				h.Next = q.From + pagesAtOnce
+			}
+		}
+		if !wanted {
+			continue
+		}
+		if read, err := e.ReadHeads(p, HeadQuery{}); err != nil {
+			h.Heads = append(h.Heads, Head{Failure: err.Error()})
+		} else {
+			read.Heads[0].Page = 0
+			h.Heads = append(h.Heads, read.Heads[0])
+		}
+	}
+	return h, nil
+}

@@ -1,0 +1,96 @@
+package document
+
+import (
+	"image"
+	"slices"
+)
+
+const white = 255
+
+// drawInks returns a page as [inksOf] does. A grey image that needs no change is spared the way through colour, a quarter of its cost.
+func drawInks(doc document, page int, notes *Notes) ([]*image.Gray, error) {
+	const pixels = ocrPixels * 2 / 3 // 150 to 300 dpi on A4
+	p, isPicture := doc.(picture)
+	if !isPicture {
+		img, err := doc.draw(page, pixels, notes)
+		if err != nil {
+			return nil, err
+		}
+		return inksOf(grey(img), img), nil
+	}
+	img, err := decodeImage(p.content)
+	if err != nil {
+		return nil, err
+	}
+	h, size := readImageHeader(p.content), img.Bounds().Size()
+	if g, ok := img.(*image.Gray); ok && max(size.X, size.Y) < ocrPixels && h.orientation <= 1 && (h.aspect == 0 || h.aspect == 1) {
+		ink := image.NewGray(g.Rect) // without the decoder's padding
+		for y := range size.Y {
+			copy(ink.Pix[y*size.X:][:size.X], g.Pix[y*g.Stride:])
+		}
+		return inksOf(ink, nil), nil
+	}
+	colour := h.apply(img, pixels)
+	return inksOf(grey(colour), colour), nil
+}
+
+// inksOf returns a page with white paper. A stamp may lie across print, so red ink comes again by itself, and a dark page also as a negative.
+func inksOf(page *image.Gray, colour *image.RGBA) []*image.Gray {
+	inks := []*image.Gray{page}
+	if medianOf(page) < white/2 {
+		negative := image.NewGray(page.Rect)
+		for i, shade := range page.Pix {
+			negative.Pix[i] = white - shade
+		}
+		inks = append(inks, negative)
+	}
+	for _, ink := range inks {
+		whiten(ink)
+	}
+	if colour == nil {
+		return inks
+	}
+	var red *image.Gray
+	for i, shade := range page.Pix {
+		if shade < inkShade && int(colour.Pix[4*i])-int(colour.Pix[4*i+1]) >= redness {
+			if red == nil {
+				red = whiteImage(page.Rect)
+				inks = append(inks, red)
+			}
+			red.Pix[i] = shade
+		}
+	}
+	return inks
+}
+
+// inkShade is the threshold of [eachComponent] on white paper.
+const inkShade = white - white/4
+
+func whiteImage(box image.Rectangle) *image.Gray {
+	return &image.Gray{Pix: slices.Repeat([]uint8{white}, box.Dx()*box.Dy()), Stride: box.Dx(), Rect: box}
+}
+
+// whiten brightens each tile of a page until its paper is white, which also removes stains and shadows.
+func whiten(img *image.Gray) {
+	const side, step, darkest = 96, 16, 48
+	var sample []uint8
+	for top := 0; top < img.Rect.Dy(); top += side {
+		for left := 0; left < img.Rect.Dx(); left += side {
+			tile := image.Rect(left, top, left+side, top+side).Intersect(img.Rect)
+			sample = sample[:0]
+			for y := top; y < tile.Max.Y; y += step {
+				for x := left; x < tile.Max.X; x += step {
+					sample = append(sample, img.GrayAt(x, y).Y)
+				}
+			}
+			slices.Sort(sample)
+			gain := white << 16 / max(int(sample[len(sample)*4/5]), darkest)
+			for y := top; y < tile.Max.Y; y++ {
+				row := img.Pix[img.PixOffset(left, y):][:tile.Dx()]
+				for x, shade := range row {
+					row[x] = uint8(min(int(shade)*gain>>16, white))
+				}
+			}
+		}
+	}
+}

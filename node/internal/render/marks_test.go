@@ -1,0 +1,161 @@
+package render
+
+import (
+	"bytes"
+	"encoding/gob"
+	"flag"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dengbei/chunkstore/chunktest"
+	"dengbei/node/internal/render/document"
+	"dengbei/registry/fournature"
+	"dengbei/registry/structure/structuretest"
+)
+
+var (
+	markItems   = flag.Int("marks.items", 0, "generate so many marked items, and not the usual few")
+	markSeed    = flag.Uint64("marks.seed", 1, "of the items")
+	markFonts   = flag.String("marks.fonts", "", "pattern of font files beside Noto CJK")
+	markRelease = flag.String("marks.release", "", "the program of release 0.3, to compare with")
+)
+
+func openWithOCR(t *testing.T) *Renderer {
+	chunktest.Long(t)
+	r := open(t, Config{Tesseract: "tesseract", Timeout: 5 * time.Minute})
+	if languages, _ := exec.Command("tesseract", "--list-langs").Output(); r.FallbackFont() == "" || !bytes.Contains(languages, []byte("chi_sim")) {
+		t.Skip("needs a Chinese font and tesseract with chi_sim")
+	}
+	return r
+}
+
+func headsOf(t *testing.T, r *Renderer, name string, b []byte, q HeadQuery) Heads {
+	t.Helper()
+	heads, err := r.ReadHeads(t.Context(), name, bytes.NewReader(b), int64(len(b)), q)
+	if err != nil || slices.ContainsFunc(heads.Heads, func(h Head) bool { return h.Failure != "" }) {
+		t.Fatalf("ReadHeads(%s) = %+v, %v", name, heads, err)
+	}
+	return heads
+}
+
+func headText(t *testing.T, r *Renderer, name string, b []byte) (text string) {
+	t.Helper()
+	for _, h := range headsOf(t, r, name, b, HeadQuery{}).Heads {
+		text += h.Text + "\n"
+	}
+	return text
+}
+
+// releasedReader starts a render worker of release 0.3, and returns what has it read a JPEG page.
+func releasedReader(t *testing.T, program string) func([]byte) string {
+	cmd := exec.CommandContext(t.Context(), program)
+	cmd.Env = append(os.Environ(), workerMark+"="+t.TempDir())
+	in, _ := cmd.StdinPipe()
+	out, _ := cmd.StdoutPipe()
+	must := func(err error) {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	must(cmd.Start())
+	t.Cleanup(func() { _ = cmd.Wait() })
+	enc, dec := gob.NewEncoder(in), gob.NewDecoder(out)
+	must(enc.Encode(Config{Timeout: 5 * time.Minute, MemoryBytes: 1 << 30, Tesseract: "tesseract"}))
+	return func(page []byte) string {
+		must(enc.Encode(struct {
+			Kind      document.Kind
+			SizeBytes int
+			FirstPage bool
+		}{document.Image, len(page), true}))
+		for {
+			var m message
+			if must(dec.Decode(&m)); m.Result != nil {
+				return m.Result.Text
+			}
+			if m.Read != nil {
+				block, _ := io.ReadAll(io.NewSectionReader(bytes.NewReader(page), m.Read.Block*blockBytes, blockBytes))
+				must(enc.Encode(block))
+			}
+		}
+	}
+}
+
+func TestMarksOnGeneratedPages(t *testing.T) {
+	r := openWithOCR(t)
+	fonts := chineseFonts(t, "/usr/share/fonts/opentype/noto/Noto*CJK-*.ttc", *markFonts)
+	if len(fonts) == 0 {
+		t.Skip("needs fonts-noto-cjk")
+	}
+	items := []int{7, 8, 11, 16, 19} // of low resolution
+	if *markItems > 0 {
+		items = nil
+		for i := range *markItems {
+			items = append(items, i)
+		}
+	}
+	released := func([]byte) string { return "" }
+	if *markRelease != "" {
+		released = releasedReader(t, *markRelease)
+	}
+	found, foundBefore, alarms := 0, 0, 0
+	for n, item := range items {
+		page := 1 + item/len(markStyles)%2
+		marked := newSample(fonts, *markSeed, item, page, markStyles[item%len(markStyles)])
+		if text := headText(t, r, "a.jpg", marked.jpeg); fournature.RecognisedMark(text) != "" {
+			found++
+		} else {
+			t.Logf("missed: %s: %q", marked.about, text)
+		}
+		if fournature.RecognisedMark(released(marked.jpeg)) != "" {
+			foundBefore++
+		}
+		if n > 0 && *markItems == 0 {
+			continue
+		}
+		plain := newSample(fonts, *markSeed, item, 3-page, "")
+		if text := headText(t, r, "a.jpg", plain.jpeg); fournature.RecognisedMark(text) != "" {
+			alarms++
+			t.Logf("false alarm: %s: %q", plain.about, text)
+		}
+	}
+	t.Logf("%d items in %d fonts: %d marks found, %d by the release, %d false alarms", len(items), len(fonts), found, foundBefore, alarms)
+	if found < max(foundBefore, len(items)-len(items)/10) || alarms > len(items)/50 {
+		t.Error("too few marks, or too many false alarms")
+	}
+}
+
+func TestWhichHeadsAreRead(t *testing.T) {
+	r := openWithOCR(t)
+	page, _ := pageOf(t, r, "a.pdf", []byte(squarePDF("", "", pdfLines(40, 560, "机")+pdfLines(40, 540, "密"))), View{Page: 1})
+	scan, text := string(page.JPEG), pdfLines(20, 500, "通知")
+	for _, tt := range []struct {
+		name, content string
+		query         HeadQuery
+		pages, next   int
+		read          []int
+	}{
+		{"downwards.jpg", scan, HeadQuery{}, 1, 0, []int{1}},
+		{"third.jpg", scan, HeadQuery{Later: true}, 1, 0, nil},
+		{"third.tif", string(structuretest.ScannedTIFF()), HeadQuery{Later: true}, 2, 0, []int{1, 2}},
+		{"cover.pdf", squarePDF(scan, "", text, "/S Do", "/S Do"), HeadQuery{}, 2, 0, []int{2}},
+		{"text.pdf", squarePDF("", "", text, text, text), HeadQuery{}, 0, 0, nil},
+		{"long.pdf", squarePDF(scan, "", append(slices.Repeat([]string{text}, 16), "/S Do")...), HeadQuery{Every: true}, 1, 16, nil},
+		{"long.pdf", squarePDF(scan, "", append(slices.Repeat([]string{text}, 16), "/S Do")...), HeadQuery{Every: true, From: 16}, 17, 0, []int{17}},
+	} {
+		got := headsOf(t, r, tt.name, []byte(tt.content), tt.query)
+		var read []int
+		for _, h := range got.Heads {
+			if read = append(read, h.Page); fournature.RecognisedMark(h.Text) != "机密" && !strings.HasSuffix(tt.name, ".tif") {
+				t.Errorf("%s: %+v; want the mark", tt.name, h)
+			}
+		}
+		if got.Pages-got.TextPages != tt.pages || got.Next != tt.next || !slices.Equal(read, tt.read) {
+			t.Errorf("%s: %+v; want %+v", tt.name, got, []any{tt.pages, tt.next, tt.read})
+		}
+	}
+}
