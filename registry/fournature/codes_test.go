@@ -43,7 +43,7 @@ func codesInSources(t *testing.T) []string {
 					add("page.", n.Args[0])
 				}
 				switch sel, _ := n.Fun.(*ast.SelectorExpr); {
-				case sel != nil && sel.Sel.Name == "find":
+				case sel != nil && (sel.Sel.Name == "find" || sel.Sel.Name == "note"):
 					add("finding.", n.Args[0])
 				case sel != nil && sel.Sel.Name == "leave":
 					add("left.", n.Args[1])

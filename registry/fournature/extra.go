@@ -81,7 +81,8 @@ func (in *inspection) marks(i *ItemResult) {
 	}
 	in.noteScans(i, "secrecy_scan_unread", false)
 	i.Files = len(in.formats)
-	if unread(i, len(in.textless) > 0); i.Code != textUnread || !in.opt.NameUnread {
+	unread(i, len(in.textless) > 0 || in.p.ScanPages.Total > 0) // of a page that OCR has read, only the head was
+	if in.noteScanPages(i); i.Code != textUnread || !in.opt.NameUnread {
 		return
 	}
 	for _, f := range in.textless[:min(len(in.textless), maxUnexamined)] {

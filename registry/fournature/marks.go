@@ -17,7 +17,11 @@ type HeldScan struct {
 	Path   string
 	structure.Location
 	Mark string // from [RecognisedMark]; "" if the scan was not read
+	Page int    // from 1; 0 if it is not known
 }
+
+// ScanPages counts the scanned pages of a submission, and those whose head OCR has read.
+type ScanPages struct{ Read, Total int }
 
 // RecognisedMark returns the secrecy mark in the lines that OCR has read from a page, or "".
 func RecognisedMark(text string) string { return secrecy.Recognised(text) }
@@ -114,8 +118,22 @@ func markProblem(m structure.Mark) problem {
 func (in *inspection) noteScans(i *ItemResult, code string, marked bool) {
 	for _, s := range in.p.Scans {
 		if (s.Mark != "") == marked {
-			i.find(code, Open, s.Record, s.Path, markParams(structure.Mark{Location: s.Location, Text: s.Mark}))
+			i.find(code, Open, s.Record, s.Path, markParams(structure.Mark{Location: s.Location, Text: s.Mark, Page: s.Page}))
 		}
+	}
+}
+
+// noteScanPages says how much of the scans was read. It is no question, so it holds nothing up.
+func (in *inspection) noteScanPages(i *ItemResult) {
+	isImage := func(f FileFormat) bool { return strings.HasPrefix(f.MIME, "image/") }
+	mayBeScan := func(f fileOf) bool {
+		return slices.Contains([]string{".pdf", ".ofd"}, strings.ToLower(path.Ext(f.path)))
+	}
+	switch pages := in.p.ScanPages; {
+	case pages.Total > 0:
+		i.note("pages_read", -1, "", map[string]string{"read": strconv.Itoa(pages.Read), "pages": strconv.Itoa(pages.Total)})
+	case !in.p.OCR && in.opt.NameUnread && (slices.ContainsFunc(in.formats, isImage) || slices.ContainsFunc(in.textless, mayBeScan)):
+		i.note("pages_not_read", -1, "", nil)
 	}
 }
 
