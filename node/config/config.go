@@ -311,6 +311,9 @@ type Inspection struct {
 	// officer. 0: 26214400 (25 MB).
 	ClamdMaxBytes int64 `yaml:"clamd_max_bytes"`
 
+	// OCREveryPage has OCR look for a secrecy mark at the head of every scanned page before the decision. false: of each item's first two.
+	OCREveryPage bool `yaml:"ocr_every_page"`
+
 	// SignatureRoots is a PEM file with the root certificates that vouch for signatures and seals in files. Empty: officers have to.
 	SignatureRoots string `yaml:"signature_roots" is:"path"`
 }

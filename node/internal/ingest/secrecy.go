@@ -106,7 +106,7 @@ func (d *Pipeline) recheck(ctx context.Context, id digest.Digest, sub *intake.Su
 	if err != nil {
 		return err
 	}
-	p.Scans = scans
+	p.Scans = scans.held
 	scheme := fournature.Scheme{Link: fournature.Transfer, Version: "1", Others: []string{"X-1", "X-2"}}
 	report, err := fournature.Inspect(ctx, p, scheme, fournature.Options{Workers: 1, Formats: d.UseFormats()})
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/approval"
+	"dengbei/node/internal/render"
 	"dengbei/node/logbook"
 	"dengbei/node/rpc"
 	"dengbei/registry/fournature"
@@ -24,16 +25,32 @@ import (
 // scanOf returns an image from which the OCR of restartWithOCR reads a text. It fails on an empty one.
 func scanOf(text string) string { return string(structuretest.ScannedTIFF()) + "text:" + text }
 
+// readScanOf is OCR for images from scanOf, with a form feed between pages. It reads one page in each call for every page.
+func readScanOf(_ context.Context, _ string, content io.ReaderAt, size int64, q render.HeadQuery) (render.Heads, error) {
+	b, err := io.ReadAll(io.NewSectionReader(content, 0, size))
+	_, text, _ := strings.Cut(string(b), "text:")
+	if text == "" {
+		return render.Heads{}, errors.New("the worker has crashed")
+	}
+	pages := strings.Split(text, "\f")
+	heads := render.Heads{Pages: len(pages)}
+	if q.Every {
+		heads.Next = (q.From + 1) % len(pages)
+	}
+	for n, page := range pages {
+		if q.Every && n == q.From || !q.Every && n < 2 && (!q.Later || len(pages) > 1) {
+			heads.Heads = append(heads.Heads, render.Head{Page: n + 1, Text: page, Failure: map[string]string{"": "tesseract has crashed"}[page]})
+		}
+	}
+	return heads, err
+}
+
 func (c *testCentre) restartWithOCR(t *testing.T, calls *int) {
 	c.Rewire(t)
 	c.Pipeline.OCRTurn = 0
-	c.Pipeline.OCR = func(_ context.Context, _ string, content io.ReaderAt, size int64) (string, error) {
+	c.Pipeline.OCR = func(ctx context.Context, name string, content io.ReaderAt, size int64, q render.HeadQuery) (render.Heads, error) {
 		*calls++
-		b, err := io.ReadAll(io.NewSectionReader(content, 0, size))
-		if _, text, _ := strings.Cut(string(b), "text:"); text != "" {
-			return text, err
-		}
-		return "", errors.New("tesseract has crashed")
+		return readScanOf(ctx, name, content, size, q)
 	}
 }
 
@@ -154,11 +171,11 @@ func TestLargeDeliveriesOfScansLetOthersPass(t *testing.T) {
 	small := c.Received(t, "通知\n")
 	var calls atomic.Int32
 	c.Pipeline.OCRTurn = 0
-	c.Pipeline.OCR = func(ctx context.Context, _ string, _ io.ReaderAt, _ int64) (string, error) {
+	c.Pipeline.OCR = func(ctx context.Context, _ string, _ io.ReaderAt, _ int64, _ render.HeadQuery) (render.Heads, error) {
 		if calls.Add(1) > 6 { // the rest takes for ever
 			<-ctx.Done()
 		}
-		return "", nil
+		return render.Heads{}, nil
 	}
 	ctx, stop := context.WithTimeout(t.Context(), 3*time.Minute)
 	var running sync.WaitGroup

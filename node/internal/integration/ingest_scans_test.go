@@ -1,0 +1,118 @@
+package integration
+
+import (
+	"context"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/approval"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/render"
+	"dengbei/registry/fournature"
+	"dengbei/registry/intake"
+)
+
+// scanFindings gives a submission turns until it has a report, and returns what X-2 says of its scans.
+func (c *testCentre) scanFindings(t *testing.T, id digest.Digest) string {
+	t.Helper()
+	for turn := 0; turn < 50 && c.State(t, id).Phase == intake.Received; turn++ {
+		c.inspectOnce(t, id)
+	}
+	items := c.reportOf(t, id).Items
+	item := items[slices.IndexFunc(items, func(i fournature.ItemResult) bool { return i.ID == "X-2" })]
+	found := []string{string(item.Result)}
+	for _, f := range item.Findings {
+		if p := f.Params; f.Code != "text_unread" {
+			found = append(found, strings.Join(strings.Fields(strings.Join([]string{f.Code, p["member"], p["page"], p["read"], p["pages"]}, " ")), " "))
+		}
+	}
+	return strings.Join(found, ", ")
+}
+
+func TestTheFirstTwoPagesOfEachItemAreRead(t *testing.T) {
+	t.Parallel()
+	const catalogue = "档号,题名\nJ001-WS-0002,通知\nJ001-WS-0003,报告\n"
+	plain, marked := scanOf("通知"), scanOf("机密")
+	pages := zipOf(t, "目录.csv", catalogue, "J001-WS-0002/1.tif", plain, "J001-WS-0002/10.tif", marked, "J001-WS-0002/2.tif", marked,
+		"J001-WS-0003/1.tif", scanOf("通知\f\f绝密\f绝密"))
+	const second, tenth, unread = "secrecy_mark_scan J001-WS-0002/2.tif 1, ", "secrecy_mark_scan J001-WS-0002/10.tif 1, ", "secrecy_scan_unread J001-WS-0003/1.tif 2, "
+	for _, tt := range []struct {
+		form  string
+		every bool
+		want  []string
+	}{
+		{"table+zip", false, []string{second, unread, "pages_read 3 7"}},
+		{"zip", false, []string{tenth, second, unread, "pages_read 4 7"}},
+		{"table+zip", true, []string{tenth, second, "secrecy_mark_scan J001-WS-0003/1.tif 3, ", unread, "pages_read 6 7"}},
+	} {
+		c := newTestCentre(t)
+		c.Config.Inspection.OCREveryPage = tt.every
+		c.restartWithOCR(t, new(int))
+		id := c.Hand(t, "330000/unit", intake.Record{Title: "扫描件", Form: tt.form}, "a.zip", pages, time.Now())
+		if got, want := c.scanFindings(t, id), "MANUAL, "+strings.Join(tt.want, ""); got != want {
+			t.Errorf("%s, every page %t: %s; want %s", tt.form, tt.every, got, want)
+		}
+	}
+}
+
+func TestUnreadPagesNeitherPassNorBlock(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	fixture.Must(t, c.Cluster.SignApproval(approval.Policy{Name: "all", Registrant: "*", Results: []string{"WARN"}, ValidUntil: time.Now().Add(time.Hour)}))
+	for _, want := range []string{"MANUAL, pages_not_read", "MANUAL, pages_read 2 3"} {
+		id := c.Received(t, scanOf(want+"\f通知\f机密"))
+		if got := c.scanFindings(t, id); got != want || c.State(t, id).Phase != intake.Accepted {
+			t.Errorf("%s, %s; want %s, accepted", got, c.State(t, id).Phase, want)
+		}
+		c.restartWithOCR(t, new(int))
+	}
+}
+
+func TestTheJournalOfRelease03KeepsItsMarks(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	c.restartWithOCR(t, new(int))
+	for journal, want := range map[string]string{
+		`"read":true,"mark":"绝密"}`: "MANUAL, secrecy_mark_scan 1, secrecy_mark_scan 2, pages_read 2 2",
+		`"read":true}`:             "MANUAL, secrecy_mark_scan 2, pages_read 2 2",
+		`"read":false}`:            "MANUAL, secrecy_mark_scan 2, pages_read 2 2",
+	} {
+		id := c.Hand(t, "330000/unit", intake.Record{Title: "扫描件"}, "a.tif", scanOf(strings.Repeat("文", len(journal))+"\f机密"), time.Now())
+		line := "\n" + `{"record":0,"path":"a.tif","index":1,` + journal
+		fixture.Must(t, os.WriteFile(c.Config.Path("quarantine", id.Hex(), "records", "ocr.jsonl"), []byte(line), 0o600))
+		if got := c.scanFindings(t, id); got != want {
+			t.Errorf("after %s: %s; want %s", journal, got, want)
+		}
+	}
+}
+
+func TestScansAreReadSideBySide(t *testing.T) {
+	t.Parallel()
+	if render.HeadReaders() < 2 {
+		t.Skip("needs two processors")
+	}
+	c := newTestCentre(t)
+	var calls atomic.Int32
+	both := make(chan struct{})
+	c.Pipeline.OCRTurn = time.Hour
+	c.Pipeline.OCR = func(ctx context.Context, name string, content io.ReaderAt, size int64, q render.HeadQuery) (render.Heads, error) {
+		if calls.Add(1) == 2 {
+			close(both)
+		}
+		select {
+		case <-both:
+		case <-time.After(3 * time.Minute):
+			t.Error("one scan waits for the other")
+		}
+		return readScanOf(ctx, name, content, size, q)
+	}
+	if got := c.scanFindings(t, c.Received(t, scanOf("通知"), scanOf("报告"))); got != "MANUAL, pages_read 2 2" {
+		t.Error(got)
+	}
+}
