@@ -63,9 +63,10 @@ type Package struct {
 	// SecrecyDoubts returns what Classified found in a record: the questions of X-1, and as failures the places in the files that it named.
 	// Nil: nothing.
 	SecrecyDoubts func(record int) []Finding
-	// OCR says that the first pages of the scans were given to OCR, and Scans are those that an officer has to look at.
-	OCR   bool
-	Scans []HeldScan
+	// OCR says that the scans were given to OCR, and Scans are the pages that an officer has to look at.
+	OCR       bool
+	Scans     []HeldScan
+	ScanPages ScanPages
 	// Registered returns the number of the record in force, but for one that the given record amends, that has an archival code (档号) without
 	// blanks; "" if there is none. With it may come an error matching [ErrUnread], which is a finding; any other ends the inspection. Nil: nobody
 	// here has a registry.

@@ -522,7 +522,7 @@ func (d *Pipeline) inspect(ctx context.Context, id digest.Digest) error {
 }
 
 // report inspects a submission.
-func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Submission, scans []fournature.HeldScan) (*fournature.Report, error) {
+func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Submission, scans scanFindings) (*fournature.Report, error) {
 	scheme, options, err := inspection.OfUnit(d.cfg.Current().Inspection, sub.Registrant)
 	if err != nil {
 		return nil, err
@@ -539,7 +539,7 @@ func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Sub
 	} else if len(state.Carriers) > 0 {
 		p.Readings = append(p.Readings, fournature.CarrierReading(state.Carriers))
 	}
-	p.OCR, p.Scans = d.usesOCR(sub), scans
+	p.OCR, p.Scans, p.ScanPages = d.usesOCR(sub), scans.held, scans.pages
 	p.Registered = d.files.Registered(ctx, sub)
 	options.Now, options.Workers, options.Formats = time.Now().UTC(), d.inspectionWorkers(), d.UseFormats()
 	options.CaseYears, options.NameUnread = d.cfg.CaseDeadlineYears, true

@@ -129,7 +129,7 @@ func (s *Services) BuildPipeline(p *Parts) {
 	s.Pipeline = ingest.NewPipeline(ingest.PipelineConfig{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses,
 		Repositories: l.Repos, Documents: c.Docs, Files: s.FileLists, Quarantine: p.Quarantine, Restricted: p.Rollback.Restricted,
-		OCR: s.Renderer.RecogniseFirstPage, Audit: p.Oversight.Note,
+		OCR: s.Renderer.ReadHeads, Audit: p.Oversight.Note,
 	})
 	s.asks = call.NewLimiter(verification.AsksAtOnce, verification.AsksPerSec)
 }
