@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -23,15 +24,15 @@ const (
 	aheadItems = 256
 )
 
-// streamed is a part of a stream: the beginning of an entry, or a blob of the entry that began last.
+// streamed is a part of a stream: the beginning of an entry, or blobs of the entry that began last.
 type streamed struct {
 	path string
-	node *repository.Node // nil for a blob
+	node *repository.Node // nil for blobs
 
-	id     repository.ID
+	ids    []repository.ID
 	weight int64
-	buf    *[]byte
-	loaded chan struct{} // closed when buf or err is set
+	buf    *[]byte       // with an error, the blobs before it
+	loaded chan struct{} // closed when buf and err are set
 	err    error
 }
 
@@ -83,11 +84,17 @@ func (s *stream) load(ctx context.Context, item *streamed) {
 	case buf = <-s.spare:
 	default:
 	}
-	b, err := s.repo.LoadBlob(ctx, repository.DataBlob, item.id, *buf)
-	if err == nil {
-		*buf = b
+	room := slices.Grow((*buf)[:0], int(item.weight))
+	item.buf, *buf = buf, room
+	inPlace := true
+	for i, b := range s.repo.LoadBlobs(ctx, room[:cap(room)], item.ids) {
+		if inPlace = inPlace && b != nil; !inPlace { // this one may overwrite those that follow
+			if b, item.err = s.repo.LoadBlob(ctx, repository.DataBlob, item.ids[i], nil); item.err != nil {
+				return
+			}
+		}
+		*buf = append(*buf, b...)
 	}
-	item.buf, item.err = buf, err
 }
 
 // pass waits for item, hands it on and takes its memory back.
@@ -100,11 +107,11 @@ func (s *stream) pass(ctx context.Context, item *streamed, consume func(*streame
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if item.err != nil {
-		return fmt.Errorf("%s: %w", item.path, item.err)
-	}
 	if err := consume(item); err != nil {
 		return err
+	}
+	if item.err != nil {
+		return fmt.Errorf("%s: %w", item.path, item.err)
 	}
 	select {
 	case s.spare <- item.buf:
@@ -123,12 +130,10 @@ func (s *stream) entry(ctx context.Context, at string, n *repository.Node) error
 	if n.Type != repository.TypeFile {
 		return nil
 	}
-	for _, id := range n.Content {
-		size := int64(1)
-		if l := s.repo.Locate(repository.DataBlob, id); len(l) > 0 {
-			size = l[0].Blob.PlainBytes()
-		}
-		item := &streamed{path: at, id: id, weight: min(max(size, 1), aheadBytes), loaded: make(chan struct{})}
+	for rest := n.Content; len(rest) > 0; {
+		count, size := s.group(rest)
+		item := &streamed{path: at, ids: rest[:count], weight: min(size, aheadBytes), loaded: make(chan struct{})}
+		rest = rest[count:]
 		if err := s.budget.Acquire(ctx, item.weight); err != nil {
 			return err
 		}
@@ -140,6 +145,21 @@ func (s *stream) entry(ctx context.Context, at string, n *repository.Node) error
 		}
 	}
 	return nil
+}
+
+// group returns how many of the first blobs one worker loads and hashes together, one at least, and their size.
+func (s *stream) group(ids []repository.ID) (count int, sizeBytes int64) {
+	for _, id := range ids {
+		size := int64(1)
+		if l := s.repo.Locate(repository.DataBlob, id); len(l) > 0 {
+			size = max(l[0].Blob.PlainBytes(), 1)
+		}
+		if count > 0 && sizeBytes+size > aheadBytes/int64(workers()) {
+			break
+		}
+		count, sizeBytes = count+1, sizeBytes+size
+	}
+	return count, sizeBytes
 }
 
 func (s *stream) send(ctx context.Context, to chan<- *streamed, item *streamed) error {
