@@ -1,12 +1,11 @@
 // Package dispatch gives the files of restored records out: in one order, from any place on, and none before it is known to be the one that
-// was certified. It knows no repository and no network.
+// was certified, unless [Options.Stream] is set. It knows no repository and no network.
 package dispatch
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"iter"
 	"slices"
 
@@ -33,6 +32,9 @@ type File struct {
 	// same bytes each time or an error.
 	Read func(ctx context.Context, from int64, write func([]byte) error) error
 
+	// Blobs are the SHA-256 of the pieces in which the content is stored, for [Record.Load]. They may be left out.
+	Blobs []digest.Digest
+
 	// Err says why there is nothing to read. The file is passed over, and named.
 	Err error
 }
@@ -41,6 +43,10 @@ type File struct {
 type Record struct {
 	Number string
 	Files  iter.Seq2[*File, error]
+
+	// Load, if set, returns the contents of the blobs of many files, each checked against its SHA-256, or nil for one that [File.Read] has to
+	// read. They lie one behind the other in room.
+	Load func(ctx context.Context, room []byte, blobs []digest.Digest) [][]byte
 }
 
 // Place is what a recipient had last, and how many bytes of the next file. The zero Place is the beginning.
@@ -55,7 +61,7 @@ type Recipient interface {
 	// File begins a file, whose bytes from offset on follow.
 	File(number string, f *File, offset int64) error
 	Data(b []byte) error
-	// Missing stands for a file, or with an empty path for the record or what is left of it.
+	// Missing stands for a file, or with an empty path for the record or what is left of it. With [Options.Stream] the file may have begun.
 	Missing(number, path string, why error) error
 }
 
@@ -76,10 +82,14 @@ func Send(ctx context.Context, records iter.Seq2[*Record, error], behind Place, 
 
 // Options tune [Options.Send].
 type Options struct {
-	// Ahead is how many files of a record are read and compared while an earlier one is sent. Above 0, calls of [File.Read] are concurrent.
+	// Ahead is how many batches of files, of up to 16 MiB each, are read and compared while an earlier one is sent. Above 0, calls of
+	// [File.Read] and [Record.Load] are concurrent.
 	Ahead int
 	// SkipSM3 leaves the SM3 to the recipient, for files that have a certified SHA-256.
 	SkipSM3 bool
+	// Stream is for a recipient that compares both digests and can discard a file. It spares the SHA-256 of a file whose blobs were
+	// checked, and a file above 8 MiB is read only once.
+	Stream bool
 }
 
 // Send is [Send] with options.
@@ -88,8 +98,8 @@ func (o Options) Send(ctx context.Context, records iter.Seq2[*Record, error], be
 	s := sender{Options: o, ctx: ctx, to: to, behind: behind}
 	defer func() {
 		cancel()
-		for _, c := range s.queue {
-			<-c.done
+		for _, b := range s.queue {
+			<-b.done
 		}
 	}()
 	for r, err := range records {
@@ -115,39 +125,43 @@ type sender struct {
 	to     Recipient
 	behind Place // zero once it was passed
 	tally  Tally
-	queue  []*comparison // oldest first
+	next   batch    // that is being filled
+	queue  []*batch // oldest first
 	spare  []byte
 }
 
-// comparison is a file that is compared before its turn to be sent.
-type comparison struct {
-	*File
-	offset  int64
-	done    chan struct{} // closed when the rest is set
-	content []byte        // of a small file
-	err     error
-}
-
-// enqueue begins to compare a file.
-func (s *sender) enqueue(f *File) {
-	c := &comparison{File: f, offset: s.behind.Offset, done: make(chan struct{}), content: s.spare[:0], err: f.Err}
-	s.behind, s.spare, s.queue = Place{}, nil, append(s.queue, c)
-	go func() {
-		defer close(c.done)
-		if c.err == nil {
-			c.err = s.compare(c)
-		}
-	}()
-}
-
-// drain sends files until the queue has at most keep.
-func (s *sender) drain(number string, keep int) error {
-	for len(s.queue) > max(keep, 0) {
-		c := s.queue[0]
-		<-c.done
-		s.queue, s.spare = slices.Delete(s.queue, 0, 1), c.content
-		if err := s.file(number, c); err != nil {
+// enqueue adds a file to the next batch, and sends earlier ones if that is full.
+func (s *sender) enqueue(r *Record, f *File) error {
+	c := &comparison{File: f, offset: s.behind.Offset, err: f.Err}
+	s.behind = Place{}
+	if len(s.next.files) == batchFiles || s.next.sizeBytes+c.weight() > batchBytes {
+		if err := s.drain(r, s.Ahead); err != nil {
 			return err
+		}
+	}
+	s.next.files, s.next.sizeBytes = append(s.next.files, c), s.next.sizeBytes+c.weight()
+	return nil
+}
+
+// drain begins to compare the next batch, and sends batches until the queue has at most keep.
+func (s *sender) drain(r *Record, keep int) error {
+	if len(s.next.files) > 0 {
+		b := new(s.next)
+		b.room, b.done = s.spare, make(chan struct{})
+		s.next, s.spare, s.queue = batch{}, nil, append(s.queue, b)
+		go func() {
+			defer close(b.done)
+			s.compareBatch(r, b)
+		}()
+	}
+	for len(s.queue) > max(keep, 0) {
+		b := s.queue[0]
+		<-b.done
+		s.queue, s.spare = slices.Delete(s.queue, 0, 1), b.room
+		for _, c := range b.files {
+			if err := s.file(r.Number, c); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -166,7 +180,7 @@ func (s *sender) record(r *Record) error {
 			return cerr
 		}
 		if err != nil {
-			if err := s.drain(r.Number, 0); err != nil {
+			if err := s.drain(r, 0); err != nil {
 				return err
 			}
 			s.behind = Place{}
@@ -178,15 +192,14 @@ func (s *sender) record(r *Record) error {
 			}
 			continue
 		}
-		s.enqueue(f)
-		if err := s.drain(r.Number, s.Ahead); err != nil {
+		if err := s.enqueue(r, f); err != nil {
 			return err
 		}
 	}
 	if s.behind.Number != "" {
 		return fmt.Errorf("%s of record %s: %w", s.behind.Path, r.Number, ErrPlace)
 	}
-	return s.drain(r.Number, 0)
+	return s.drain(r, 0)
 }
 
 func (s *sender) missing(number, path string, why error) error {
@@ -222,46 +235,16 @@ func (s *sender) file(number string, c *comparison) error {
 		return s.to.Data(c.content[offset:])
 	}
 	var refused error
-	err = f.Read(s.ctx, offset, func(b []byte) error {
+	err = f.read(s.ctx, offset, func(b []byte) error {
 		refused = s.to.Data(b)
 		return refused
 	})
-	if err != nil && refused == nil && s.ctx.Err() == nil {
-		return fmt.Errorf("%s of record %s: %w: %w", f.Path, number, ErrBroken, err)
-	}
-	return err
-}
-
-// compare reads a file and holds it to what was certified. A small one is in the buffer then.
-func (s *sender) compare(f *comparison) error {
-	pair, size := digest.NewPair(), int64(0)
-	if s.SkipSM3 && !f.SHA256.IsZero() {
-		pair.SkipSM3()
-	}
-	if f.SizeBytes <= held {
-		f.content = slices.Grow(f.content, int(max(f.SizeBytes, 0)))
-	}
-	err := f.Read(s.ctx, 0, func(b []byte) error {
-		if size += int64(len(b)); size > f.SizeBytes {
-			return io.ErrShortBuffer
-		}
-		if f.SizeBytes <= held {
-			f.content = append(f.content, b...)
-		}
-		_, err := pair.Write(b)
+	switch {
+	case err == nil || refused != nil || s.ctx.Err() != nil:
 		return err
-	})
-	if err != nil && !errors.Is(err, io.ErrShortBuffer) {
-		return err
+	case s.leaves(f):
+		s.tally.Files--
+		return s.missing(number, f.Path, err)
 	}
-	if size != f.SizeBytes {
-		return fmt.Errorf("has other than its %d bytes: %w", f.SizeBytes, digest.ErrMismatch)
-	}
-	sha, sm := pair.Sums()
-	for _, x := range [][2]digest.Digest{{f.SHA256, sha}, {f.SM3, sm}} {
-		if want, got := x[0], x[1]; !want.IsZero() && !got.IsZero() && got != want {
-			return fmt.Errorf("is %s, certified is %s: %w", got, want, digest.ErrMismatch)
-		}
-	}
-	return nil
+	return fmt.Errorf("%s of record %s: %w: %w", f.Path, number, ErrBroken, err)
 }

@@ -177,3 +177,62 @@ func TestOptions(t *testing.T) {
 		}
 	}
 }
+
+// Files are loaded together; only what that does not yield as certified is read alone.
+func TestLoad(t *testing.T) {
+	stored, read := map[digest.Digest]string{}, ""
+	in := func(f *File, blobs ...string) *File {
+		for _, blob := range blobs {
+			f.Blobs, stored[digest.Of([]byte(blob))] = append(f.Blobs, digest.Of([]byte(blob))), blob
+		}
+		alone := f.Read
+		f.Read = func(ctx context.Context, from int64, write func([]byte) error) error {
+			read += f.Path
+			return alone(ctx, from, write)
+		}
+		return f
+	}
+	wrongSM3 := in(file("f", "ff", "ff"), "ff")
+	wrongSM3.SM3 = digest.OfSM3(nil)
+	r := record("1", nil, in(file("a", "aa", "aa"), "aa"), in(file("b", "b1b2", "b1b2"), "b1", "b2"), in(file("c", "cc", "cb"), "cb"),
+		in(file("d", "d1d2", "d1d3"), "d1", "d3"), in(file("e", "e1e2", "e1e2"), "e1", "e2"), wrongSM3)
+	delete(stored, digest.Of([]byte("e2"))) // reading it alone heals it
+	r.Load = func(_ context.Context, room []byte, blobs []digest.Digest) [][]byte {
+		contents := make([][]byte, len(blobs))
+		for i, id := range blobs {
+			if n := copy(room, stored[id]); n > 0 {
+				contents[i], room = room[:n], room[n:]
+			}
+		}
+		return contents
+	}
+	for o, f := range map[Options][2]string{{}: {" missing (differs)", "cdef"}, {SkipSM3: true}: {"@0:ff", "cde"}} {
+		var got notes
+		read = ""
+		_, err := o.Send(t.Context(), all(r), Place{}, &got)
+		want := " 1/a@0:aa 1/b@0:b1b2 1/c missing (differs) 1/d missing (differs) 1/e@0:e1e2 1/f" + f[0]
+		if err != nil || got.String() != want || read != f[1] {
+			t.Errorf("%+v: %q, %v, read alone %q; want %q, %q", o, got.String(), err, read, want, f[1])
+		}
+	}
+	var got notes
+	_, err := Options{SkipSM3: true, Stream: true}.Send(t.Context(), all(r), Place{}, &got)
+	if want := "1/c missing (differs) 1/d@0:d1d3"; err != nil || !strings.Contains(got.String(), want) {
+		t.Errorf("%q, %v; want %q: the recipient compares a file of several blobs", got.String(), err, want)
+	}
+}
+
+func TestStreamReadsALargeFileOnce(t *testing.T) {
+	big, reads := strings.Repeat("x", held+1), 0
+	broken, manifest := file("a", big, big), file("b", big, "y"+big[1:])
+	broken.Read = func(_ context.Context, _ int64, write func([]byte) error) error {
+		reads++
+		return errors.Join(write([]byte("x")), errGone)
+	}
+	manifest.SM3 = digest.Digest{} // the recipient is told no digest of it
+	var got notes
+	tally, err := Options{Stream: true}.Send(t.Context(), all(record("1", nil, broken, manifest, file("c", "cc", "cc"))), Place{}, &got)
+	if want := " 1/a@0:x 1/a missing 1/b missing (differs) 1/c@0:cc"; err != nil || got.String() != want || reads != 1 || tally.Files != 1 {
+		t.Errorf("%q, %v, %+v after %d reads; want %q", got.String(), err, tally, reads, want)
+	}
+}

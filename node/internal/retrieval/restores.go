@@ -350,11 +350,11 @@ func (a *asked) id() []byte {
 	return a.GetId()
 }
 
-// maxFilesAhead bounds the memory of a restore: each file that is compared ahead takes up to 24 MiB.
-const maxFilesAhead = 4
+// maxBatchesAhead bounds the memory of a restore: each batch of files that is compared ahead takes up to 24 MiB.
+const maxBatchesAhead = 4
 
-// Restore streams files of this centre's records. Nothing is sent that does not equal its certificate; what is damaged here is healed from
-// carriers and holders on the way and named at the end.
+// Restore streams files of this centre's records. Nothing is sent that does not equal its certificate, unless the caller is [rpc.Discarding];
+// what is damaged here is healed from carriers and holders on the way and named at the end.
 func (s UsesServer) Restore(req *nodepb.RestoreRequest, stream nodepb.Uses_RestoreServer) error {
 	g, err := s.grant(stream.Context(), req)
 	if err != nil {
@@ -405,7 +405,8 @@ func (s UsesServer) Restore(req *nodepb.RestoreRequest, stream nodepb.Uses_Resto
 		records = records[at:]
 	}
 	out := &outlet{service: s.Service, stream: stream, whole: !g.partly() && from == nil}
-	options := dispatch.Options{Ahead: min(runtime.GOMAXPROCS(0), maxFilesAhead), SkipSM3: rpc.CallerChecksSM3(ctx)}
+	options := dispatch.Options{Ahead: min((runtime.GOMAXPROCS(0)+1)/2, maxBatchesAhead), SkipSM3: rpc.CallerChecksSM3(ctx),
+		Stream: rpc.CallerDiscards(ctx)}
 	tally, err := options.Send(ctx, s.outgoing(ctx, records, &g, req.GetPayload()), dispatch.Place{Number: from.GetNumber(), Path: from.GetPath(),
 		Offset: int64(min(from.GetOffset(), intake.MaxFileBytes))}, out)
 	out.settle("")
@@ -471,6 +472,7 @@ type outlet struct {
 	whole   bool // everything of the records is given out
 	payload uint64
 	number  string // of the record under way
+	begun   string // its payload file that began last
 	lost    bool   // something of it is
 	gap     bool   // something of it is not given out, lost or not
 	ask     []string
@@ -487,7 +489,7 @@ func (o *outlet) settle(next string) {
 			o.service.losses.Mark(rec, o.lost)
 		}
 	}
-	o.number, o.lost, o.gap, o.ask = next, false, false, nil
+	o.number, o.begun, o.lost, o.gap, o.ask = next, "", false, false, nil
 }
 
 // File implements [dispatch.Recipient].
@@ -496,7 +498,7 @@ func (o *outlet) File(number string, f *dispatch.File, offset int64) error {
 	out := &nodepb.RestoredFile{Number: number, Path: f.Path, SizeBytes: uint64(f.SizeBytes), Offset: uint64(offset), Mode: f.Mode,
 		ModifiedAtMillis: f.ModifiedAt}
 	if strings.HasPrefix(f.Path, BagPayload) {
-		o.payload++
+		o.payload, o.begun = o.payload+1, f.Path
 		out.Sha256, out.Sm3 = f.SHA256.Bytes(), f.SM3.Bytes()
 	}
 	return o.stream.Send(&nodepb.RestoreReply{Part: &nodepb.RestoreReply_File{File: out}})
@@ -515,6 +517,9 @@ func (o *outlet) Data(b []byte) error {
 // Missing implements [dispatch.Recipient].
 func (o *outlet) Missing(number, path string, why error) error {
 	o.settle(number)
+	if path != "" && path == o.begun { // it broke off
+		o.payload--
+	}
 	o.failed = o.failed || isFailure(why)
 	lost := errors.Is(why, rpc.ErrLost) || errors.Is(why, digest.ErrMismatch)
 	missing := &nodepb.MissingFile{Number: number, Path: path, Why: why.Error(), Reason: rpc.ReasonOf(why)}
@@ -549,11 +554,26 @@ func (s *Service) outgoing(ctx context.Context, records []uint64, g *grant, payl
 			}
 			supply.bring(ctx, next)
 			for _, rec := range next {
-				if !yield(&dispatch.Record{Number: rec.GetNumber(), Files: s.outgoingFiles(ctx, rec, g, payload)}, nil) {
+				if !yield(&dispatch.Record{Number: rec.GetNumber(), Files: s.outgoingFiles(ctx, rec, g, payload), Load: s.loader(rec)}, nil) {
 					return
 				}
 			}
 		}
+	}
+}
+
+// loader returns the [dispatch.Record.Load] of a record.
+func (s *Service) loader(rec *registrypb.Record) func(context.Context, []byte, []digest.Digest) [][]byte {
+	return func(ctx context.Context, room []byte, blobs []digest.Digest) [][]byte {
+		own, err := s.repos.Readable(ctx, rec.GetRepository())
+		if err != nil { // reading each file says why
+			return make([][]byte, len(blobs))
+		}
+		ids := make([]repository.ID, len(blobs))
+		for i, sum := range blobs {
+			ids[i] = repository.IDOf(sum)
+		}
+		return own.Repo.LoadBlobs(ctx, room, ids)
 	}
 }
 
@@ -602,6 +622,9 @@ func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *
 					return nil
 				}
 				f.Err = withheld[name]
+			}
+			for _, id := range node.Content {
+				f.Blobs = append(f.Blobs, id.Digest())
 			}
 			f.Read = func(ctx context.Context, from int64, write func([]byte) error) error {
 				return readFrom(ctx, bag.Check.Repo, node, from, write)
