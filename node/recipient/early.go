@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"strings"
+	"strconv"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -18,115 +18,184 @@ import (
 )
 
 const (
-	// maxEarlyBytes is the size above which a file's SM3 is computed as it arrives: no others would be hashed beside it.
+	// maxEarlyBytes is the size above which a file's digests are computed as it arrives: no others would be hashed beside it.
 	maxEarlyBytes = 32 << 20
 	// A batch ends after batchFiles, or after batchBytes and a multiple of eight files, or after batchAge. A kill loses two at most.
-	batchFiles, batchBytes, batchAge = 256, 32 << 20, time.Second
+	batchFiles, batchBytes, batchAge = 512, 32 << 20, time.Second
 	// syncsAtOnce lets the syncs of a batch share commits of the file system's journal.
 	syncsAtOnce = 16
+	// minSyncAllFiles is from how many files on the whole file system is synced, although that waits for what others have written too.
+	minSyncAllFiles = 64
 )
 
-// ReadBackEarly has payload files synced and read back in batches while later ones arrive. Their SHA-256 is then compared on arrival and
-// their SM3 as read back, so the restore counts only if [Folder.ReadBack] succeeds. Call it before the first file.
+// ReadBackEarly has files synced and read back in batches while later ones arrive. Their digests are then compared as read back, and they
+// get their names and are counted after that. So [ErrAgain] may be about an earlier file, and the restore counts only if [Folder.ReadBack]
+// succeeds. Call it before the first file.
 func (f *Folder) ReadBackEarly() {
-	f.early = &earlyCheck{dir: f.dir, adopted: f.Files, failed: map[string]error{}}
+	f.early = &earlyCheck{dir: f.dir, adopted: f.entries, failed: map[string]error{}, unread: map[string]digest.Checksum{}}
 	f.dir.early = f.early
 }
 
-// earlyCheck enters files in the journal once they are synced and read back. One batch is checked while the next fills.
+// arrival is a file that is whole, under a temporary name, with the sums of the bytes that arrived.
+type arrival struct {
+	file *file
+	temp string
+	digest.Sums
+}
+
+// earlyCheck names files once they are synced, read back and compared. One batch is read while the next fills.
 type earlyCheck struct {
 	dir     *folder
-	adopted uint64 // payload files of earlier runs
+	adopted int // entries of earlier runs
+	serial  int // of the last temporary name
 
-	batch     []entry
-	files     int // that the batch reads back
+	batch     []arrival
 	sizeBytes int64
 	began     time.Time
 
 	running errgroup.Group
-	failed  map[string]error // by path below the target; written by the running batch
+	reading []arrival
+	read    []digest.Sums // of reading; written by running
+
+	// By path below the target.
+	failed map[string]error
+	unread map[string]digest.Checksum // files of this run that were compared on arrival
 }
 
 // takes reports whether a file is checked here. c may be nil.
-func (c *earlyCheck) takes(path string, sizeBytes int64) bool {
-	return c != nil && strings.HasPrefix(path, payload) && sizeBytes <= maxEarlyBytes
+func (c *earlyCheck) takes(sizeBytes int64) bool { return c != nil && sizeBytes <= maxEarlyBytes }
+
+func (c *earlyCheck) nextName() string {
+	c.serial++
+	return partName + strconv.Itoa(c.serial)
 }
 
-func (c *earlyCheck) add(e entry) error {
+// newest returns the last file that waits, or nil. c may be nil.
+func (c *earlyCheck) newest() *file {
+	switch {
+	case c != nil && len(c.batch) > 0:
+		return c.batch[len(c.batch)-1].file
+	case c != nil && len(c.reading) > 0:
+		return c.reading[len(c.reading)-1].file
+	}
+	return nil
+}
+
+// add returns the entries of earlier files that are due.
+func (c *earlyCheck) add(a arrival) ([]entry, error) {
 	if len(c.batch) == 0 {
 		c.began = time.Now()
 	}
-	c.batch, c.sizeBytes = append(c.batch, e), c.sizeBytes+e.SizeBytes
-	if c.takes(e.Path, e.SizeBytes) {
-		c.files++
+	c.batch, c.sizeBytes = append(c.batch, a), c.sizeBytes+a.file.SizeBytes
+	if len(c.batch) >= batchFiles || c.sizeBytes >= batchBytes && len(c.batch)%digest.Lanes == 0 || time.Since(c.began) > batchAge {
+		return c.turn()
 	}
-	if len(c.batch) >= batchFiles || c.sizeBytes >= batchBytes && c.files%8 == 0 || time.Since(c.began) > batchAge {
-		return c.start()
-	}
-	return nil
+	return nil, nil
 }
 
-func (c *earlyCheck) start() error {
-	batch := c.batch
-	c.batch, c.files, c.sizeBytes = nil, 0, 0
-	if err := c.running.Wait(); err != nil || len(batch) == 0 {
-		return err
+// flush returns the entries of all files that wait. c may be nil.
+func (c *earlyCheck) flush() ([]entry, error) {
+	if c.newest() == nil {
+		return nil, nil
 	}
-	c.running.Go(func() error { return c.check(batch) })
-	return nil
+	entries, err := c.turn()
+	if err != nil {
+		return entries, err
+	}
+	rest, err := c.turn()
+	return append(entries, rest...), err
 }
 
-// flush returns when the journal has every entry. c may be nil.
-func (c *earlyCheck) flush() error {
+// turn begins to read the next batch, and names the files of the one before. After an error no file waits any more.
+func (c *earlyCheck) turn() (entries []entry, err error) {
+	err = c.running.Wait()
+	done, sums, next := c.reading, c.read, c.batch
+	c.reading, c.batch, c.sizeBytes = next, nil, 0
+	if err == nil && len(next) > 0 {
+		c.running.Go(func() (err error) {
+			c.read, err = c.readBack(next)
+			return err
+		})
+	}
+	for i := 0; i < len(done) && err == nil; i++ {
+		var e entry
+		if e, err = c.settle(done[i], sums[i]); err == nil {
+			entries = append(entries, e)
+		}
+	}
+	if err != nil {
+		err = errors.Join(err, c.discard(done[len(entries):]...))
+	}
+	return entries, err
+}
+
+// discard removes these files and all that wait, since the journal must have no hole. They come again. c may be nil.
+func (c *earlyCheck) discard(files ...arrival) (err error) {
 	if c == nil {
 		return nil
 	}
-	if err := c.start(); err != nil {
-		return err
+	_ = c.running.Wait() // the next turn reports it
+	for _, a := range slices.Concat(files, c.reading, c.batch) {
+		err = errors.Join(err, durable.RemoveAllIn(c.dir.root, a.temp))
 	}
-	return c.running.Wait()
+	c.reading, c.batch, c.sizeBytes = nil, nil, 0
+	return err
 }
 
-// check removes the files that differ, so that no later run adopts them.
-func (c *earlyCheck) check(batch []entry) error {
-	files := slices.DeleteFunc(slices.Clone(batch), func(e entry) bool { return e.Gap != nil || !c.takes(e.Path, e.SizeBytes) })
+// settle names a file if it was read back as certified. One that the medium has changed is removed, so that no later run adopts it.
+func (c *earlyCheck) settle(a arrival, read digest.Sums) (entry, error) {
+	if read.Checksum != a.Checksum {
+		c.failed[a.file.name] = cmp.Or(read.Err, errChanged)
+		return a.file.placed(a.file.name, a.file.SHA256, a.file.SM3), durable.RemoveAllIn(c.dir.root, a.temp)
+	}
+	if err := a.file.compare(read.SHA256, read.SM3); err != nil {
+		return entry{}, err
+	}
+	a.Sums = read
+	return c.dir.name(a)
+}
+
+// readBack syncs files, and hashes what the medium gives back.
+func (c *earlyCheck) readBack(batch []arrival) (_ []digest.Sums, err error) {
+	synced := false
+	if len(batch) >= minSyncAllFiles {
+		if synced, err = syncAll(c.dir.journal); err != nil {
+			return nil, err
+		}
+	}
 	var syncs errgroup.Group
-	syncs.SetLimit(syncsAtOnce)
-	for _, e := range files {
-		syncs.Go(func() error { return c.sync(e.actual) })
-	}
-	if err := syncs.Wait(); err != nil {
-		return err
-	}
-	sums, errs := digest.SM3Each(len(files), func(i int) (io.ReadCloser, error) { return c.dir.root.Open(files[i].actual) })
-	for i, e := range files {
-		if sums[i] == e.SM3 {
-			continue
-		}
-		c.failed[e.actual] = cmp.Or(errs[i], fmt.Errorf("it has %s, want %s: %w", sums[i], e.SM3, digest.ErrMismatch))
-		if err := durable.RemoveIn(c.dir.root, e.actual); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("%w: %w", ErrReadBack, err)
-		}
-	}
-	for _, e := range batch {
-		if err := c.dir.line(e); err != nil {
+	files := make([]*os.File, len(batch))
+	for first := range min(syncsAtOnce, len(batch)) {
+		syncs.Go(func() (err error) {
+			for i := first; i < len(batch) && err == nil; i += syncsAtOnce {
+				files[i], err = c.reopen(batch[i].temp, synced)
+			}
 			return err
-		}
+		})
 	}
-	return nil
+	err = syncs.Wait()
+	return digest.ReadEach(len(files), func(i int) (io.ReadCloser, error) { // which closes them
+		if files[i] == nil {
+			return nil, fs.ErrNotExist
+		}
+		return files[i], nil
+	}, digest.SHA256, digest.SM3), err
 }
 
-func (c *earlyCheck) sync(name string) error {
-	f, err := c.dir.root.OpenFile(name, os.O_RDWR, 0)
+// reopen returns a file that is synced and will be read from the medium, or nil if it is gone.
+func (c *earlyCheck) reopen(name string, synced bool) (*os.File, error) {
+	f, err := c.dir.root.OpenFile(name, os.O_RDWR|unpolled, 0)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // the read-back reports it
+		return nil, nil
 	} else if err != nil {
-		return err
+		return nil, err
 	}
-	err = f.Sync()
+	if !synced {
+		err = f.Sync()
+	}
 	dropCache(f)
 	readAhead(f)
-	return errors.Join(err, f.Close())
+	return f, err
 }
 
 // result returns why a file failed its check, or that it has since been removed or cut, as a virus scanner may do.

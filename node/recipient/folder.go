@@ -3,6 +3,7 @@ package recipient
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -24,7 +25,7 @@ import (
 // Names in the directory of a restore under way. No record has such a folder, and no bag such a file.
 const (
 	journalName = ".restore" // what has come, a line for each item
-	partName    = ".part"    // the file under way
+	partName    = ".part"    // the file under way; with a number, one that waits for its read-back
 	probeName   = ".probe"   // an empty directory in which names are tried
 )
 
@@ -58,7 +59,7 @@ func OpenFolder(target, of string, layout Layout, alone string) (*Folder, error)
 	if err := os.Mkdir(partial, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, err
 	}
-	d := &folder{tags: map[string]digest.Digest{}}
+	d := &folder{tags: map[string]digest.Digest{}, temp: partName}
 	f := &Folder{Recipient: newRecipient(d, layout, alone), dir: d, target: abs, partial: partial}
 	if d.root, err = os.OpenRoot(partial); err == nil {
 		d.names = namer{root: d.root, dirs: map[string]string{".": "."}, kept: map[string]bool{}}
@@ -121,7 +122,8 @@ func (f *Folder) takeUp(of string) (err error) {
 		return nil
 	}
 	if err == nil {
-		f.have, err = io.Copy(f.pair, part)
+		d.hashes.reset(digest.SHA256, digest.SM3)
+		f.have, err = io.Copy(&d.hashes, part)
 		err = errors.Join(err, part.Close())
 	}
 	return err
@@ -197,7 +199,7 @@ func (f *Folder) Settle() error {
 func (f *Folder) Partial() string { return f.partial }
 
 // Close keeps what is there for the next run.
-func (f *Folder) Close() error { return f.dir.close() }
+func (f *Folder) Close() error { return errors.Join(f.noteAll(f.early.flush()), f.dir.close()) }
 
 // Remove takes away what is there. After [Folder.Settle] it does nothing.
 func (f *Folder) Remove() error { return errors.Join(f.Close(), durable.RemoveAll(f.partial)) }
@@ -244,23 +246,26 @@ type folder struct {
 	early   *earlyCheck
 	tags    map[string]digest.Digest // SHA-256 of the files that describe the others
 	f       *os.File                 // under way
+	temp    string                   // its name
+	hashes  hashes                   // of its bytes so far
 	refused error                    // why the rest of the file under way is thrown away
 }
 
-func (d *folder) begin(_ string, it *Item) (err error) {
+func (d *folder) begin(f *file) (err error) {
 	if d.f != nil || d.refused != nil { // the line broke, and it goes on
 		return nil
 	}
-	if it.SizeBytes > maxEarlyBytes { // a large file can only be resumed if the journal has all before it
-		if err := d.early.flush(); err != nil {
-			return err
-		}
+	flag := os.O_WRONLY | os.O_APPEND
+	switch {
+	case f.Offset > 0:
+	case d.early.takes(f.SizeBytes):
+		flag, d.temp = os.O_WRONLY|os.O_CREATE|os.O_EXCL, d.early.nextName()
+		d.hashes.reset()
+	default:
+		flag, d.temp = os.O_WRONLY|os.O_CREATE|os.O_TRUNC, partName
+		d.hashes.reset(digest.SHA256, digest.SM3)
 	}
-	flag := os.O_WRONLY | os.O_CREATE | os.O_TRUNC
-	if it.Offset > 0 {
-		flag = os.O_WRONLY | os.O_APPEND
-	}
-	d.f, err = d.root.OpenFile(partName, flag, 0o600)
+	d.f, err = d.root.OpenFile(d.temp, flag|unpolled, 0o600)
 	return err
 }
 
@@ -268,6 +273,7 @@ func (d *folder) write(b []byte) error {
 	if d.refused != nil {
 		return nil
 	}
+	_, _ = d.hashes.Write(b) // hashing does not fail
 	_, err := d.f.Write(b)
 	if errors.Is(err, syscall.EFBIG) || slices.ContainsFunc(systemSizeErrors, func(size error) bool { return errors.Is(err, size) }) { // FAT32 ends at 4 GiB
 		err = d.drop()
@@ -279,7 +285,7 @@ func (d *folder) write(b []byte) error {
 func (d *folder) drop() error {
 	d.refused = nil
 	err := d.end()
-	if rerr := durable.RemoveIn(d.root, partName); rerr != nil && !errors.Is(rerr, fs.ErrNotExist) {
+	if rerr := durable.RemoveIn(d.root, d.temp); rerr != nil && !errors.Is(rerr, fs.ErrNotExist) {
 		err = errors.Join(err, rerr)
 	}
 	return err
@@ -294,39 +300,56 @@ func (d *folder) end() error {
 	return f.Close()
 }
 
-func (d *folder) commit(name string, it *Item) (string, error) {
+func (d *folder) commit(f *file) ([]entry, error) {
 	if refused := d.refused; refused != nil {
 		d.refused = nil
-		return "", refused
+		before, err := d.early.flush()
+		if err != nil {
+			return before, err
+		}
+		return append(before, f.refused(refused)), nil
 	}
-	err := d.f.Chmod(it.Mode&0o755 | 0o600) // never writable for others, always for the owner
+	sums := digest.Sums{SHA256: d.hashes.sum(digest.SHA256), SM3: d.hashes.sum(digest.SM3), Checksum: d.hashes.checksum.Sum()}
+	a, waits := arrival{f, d.temp, sums}, d.temp != partName
+	if err := f.compare(a.SHA256, a.SM3); err != nil && !waits {
+		return nil, errors.Join(err, d.drop())
+	}
+	err := d.f.Chmod(f.Mode&0o755 | 0o600) // never writable for others, always for the owner
 	if durable.IsUnsupported(err) {
 		err = nil
 	}
-	if err == nil && !d.early.takes(it.Path, it.SizeBytes) {
+	if err == nil && !waits {
 		err = d.f.Sync()
 	}
 	if err = errors.Join(err, d.end()); err != nil {
-		return "", err
+		return nil, err
 	}
-	if it.ModifiedAt.UnixMilli() != 0 && !it.ModifiedAt.IsZero() {
-		_ = intake.SetModTime(d.root, partName, it.ModifiedAt) // not certified, and many targets let only their owner set it
+	if f.ModifiedAt.UnixMilli() != 0 && !f.ModifiedAt.IsZero() {
+		_ = intake.SetModTime(d.root, a.temp, f.ModifiedAt) // not certified, and many targets let only their owner set it
 	}
-	actual, err := d.names.move(partName, name)
-	if errors.Is(err, errRefused) {
-		if err := d.drop(); err != nil {
-			return "", err
-		}
+	if waits {
+		return d.early.add(a)
 	}
-	return actual, err
+	e, err := d.name(a)
+	if err != nil {
+		return nil, err
+	}
+	if d.early != nil {
+		d.early.unread[cmp.Or(e.As, f.name)] = a.Checksum
+	}
+	return []entry{e}, nil
 }
 
-func (d *folder) note(e entry) error {
-	if d.early != nil {
-		return d.early.add(e)
+// name gives a file that was synced and compared its name.
+func (d *folder) name(a arrival) (entry, error) {
+	actual, err := d.names.move(a.temp, a.file.name)
+	if errors.Is(err, errRefused) {
+		return a.file.refused(err), durable.RemoveIn(d.root, a.temp)
 	}
-	return d.line(e)
+	return a.file.placed(actual, a.SHA256, a.SM3), err
 }
+
+func (d *folder) note(e entry) error { return d.line(e) }
 
 func (d *folder) line(x any) error {
 	b, err := json.Marshal(x)
@@ -339,9 +362,6 @@ func (d *folder) line(x any) error {
 
 // finish writes the list of files, unless they are a record's own bag, and has all names on disk.
 func (d *folder) finish(tags []intake.TagFile) error {
-	if err := d.early.flush(); err != nil {
-		return err
-	}
 	for _, t := range tags {
 		if err := d.tag(t.Name, bytes.NewReader(t.Content)); err != nil {
 			return err
@@ -352,7 +372,7 @@ func (d *folder) finish(tags []intake.TagFile) error {
 			return err
 		}
 	}
-	if err := durable.RemoveAllIn(d.root, probeName); err != nil {
+	if err := errors.Join(durable.RemoveAllIn(d.root, probeName), durable.RemoveAllIn(d.root, partName)); err != nil {
 		return err
 	}
 	for _, dir := range d.names.dirs {
@@ -415,7 +435,7 @@ func (d *folder) entries(each func(entry) error) error {
 }
 
 func (d *folder) close() error {
-	err := errors.Join(d.early.flush(), d.end())
+	err := d.end()
 	if d.journal != nil {
 		err = errors.Join(err, d.journal.Close())
 		d.journal = nil

@@ -10,4 +10,8 @@ func isMountPoint(string) bool { return false }
 
 var systemMediumErrors, systemSizeErrors []error
 
+const unpolled = 0
+
 func readAhead(*os.File) {}
+
+func syncAll(*os.File) (bool, error) { return false, nil }

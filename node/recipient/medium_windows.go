@@ -28,4 +28,8 @@ var (
 	systemSizeErrors = []error{windows.ERROR_FILE_TOO_LARGE, windows.ERROR_FILE_SYSTEM_LIMITATION}
 )
 
+const unpolled = 0
+
 func readAhead(*os.File) {}
+
+func syncAll(*os.File) (bool, error) { return false, nil }

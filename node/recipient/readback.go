@@ -15,12 +15,14 @@ import (
 // ErrReadBack is returned when the target does not give back what was written to it.
 var ErrReadBack = errors.New("the target does not give back what was written")
 
+var errChanged = fmt.Errorf("it has other bytes than were written: %w", digest.ErrMismatch)
+
 // ReadBack reads every file again, after [Recipient.Finish], and compares it with the SHA-256 that it had when it arrived; for a payload
 // file that is the certified one. read is told of the bytes. Files that differ are removed, so that the next run fetches them again.
-// Of files that [Folder.ReadBackEarly] had read in this run, it reports that result.
+// Of files that [Folder.ReadBackEarly] had read in this run, it reports that result; its large files are compared by their checksums.
 func (f *Folder) ReadBack(ctx context.Context, read func(n int)) error {
 	var first error
-	bad, files := 0, uint64(0)
+	bad, entries, files := 0, 0, uint64(0)
 	count := func(name string, err error) error {
 		if err == nil || ctx.Err() != nil {
 			return ctx.Err()
@@ -31,15 +33,17 @@ func (f *Folder) ReadBack(ctx context.Context, read func(n int)) error {
 		_ = durable.RemoveIn(f.dir.root, name) // one that stays fails again
 		return nil
 	}
-	check := func(name string, want digest.Digest) error {
+	check := func(name string, want digest.Digest, checksum digest.Checksum) error {
 		file, err := f.dir.root.Open(name)
-		if err == nil {
+		if err == nil && checksum.IsZero() {
 			err = errors.Join(ReadBackFile(ctx, file, want, read), file.Close())
+		} else if err == nil {
+			err = errors.Join(ReadBackChecksum(ctx, file, checksum, read), file.Close())
 		}
 		return count(name, err)
 	}
 	err := f.dir.entries(func(e entry) error {
-		if e.Gap != nil {
+		if entries++; e.Gap != nil {
 			return nil
 		}
 		_, actual, err := f.where(e)
@@ -49,15 +53,18 @@ func (f *Folder) ReadBack(ctx context.Context, read func(n int)) error {
 		if strings.HasPrefix(e.Path, payload) {
 			files++
 		}
-		if f.early.takes(e.Path, e.SizeBytes) && files > f.early.adopted {
-			read(int(e.SizeBytes))
-			return count(actual, f.early.result(actual, e.SizeBytes))
+		if f.early == nil || entries <= f.early.adopted {
+			return check(actual, e.SHA256, digest.Checksum{})
 		}
-		return check(actual, e.SHA256)
+		if checksum, ok := f.early.unread[actual]; ok {
+			return check(actual, e.SHA256, checksum)
+		}
+		read(int(e.SizeBytes))
+		return count(actual, f.early.result(actual, e.SizeBytes))
 	})
 	for name, sum := range f.dir.tags {
 		if err == nil {
-			err = check(name, sum)
+			err = check(name, sum, digest.Checksum{})
 		}
 	}
 	if err == nil && bad > 0 {
@@ -71,20 +78,35 @@ func (f *Folder) ReadBack(ctx context.Context, read func(n int)) error {
 
 // ReadBackFile compares a file that was synced with its SHA-256, reading from the medium as far as the system allows.
 func ReadBackFile(ctx context.Context, f *os.File, want digest.Digest, read func(n int)) error {
-	dropCache(f)
 	sum := digest.SHA256.New()
-	for {
-		n, err := io.CopyN(sum, f, 4<<20)
-		read(int(n))
-		if errors.Is(err, io.EOF) {
-			break
-		}
-		if err = errors.Join(err, ctx.Err()); err != nil {
-			return err
-		}
+	if err := readMedium(ctx, f, sum, read); err != nil {
+		return err
 	}
 	if got := digest.FromHash(digest.SHA256, sum); got != want {
 		return fmt.Errorf("it has %s, want %s: %w", got, want, digest.ErrMismatch)
 	}
 	return nil
+}
+
+// ReadBackChecksum is [ReadBackFile] for a file that this process has written, from bytes that it has compared with their digests.
+func ReadBackChecksum(ctx context.Context, f *os.File, want digest.Checksum, read func(n int)) error {
+	var sum digest.Checksummer
+	if err := readMedium(ctx, f, &sum, read); err != nil || sum.Sum() == want {
+		return err
+	}
+	return errChanged
+}
+
+func readMedium(ctx context.Context, f *os.File, to io.Writer, read func(n int)) error {
+	dropCache(f)
+	for {
+		n, err := io.CopyN(to, f, 4<<20)
+		read(int(n))
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return err
+		}
+	}
 }

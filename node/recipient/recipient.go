@@ -64,13 +64,43 @@ type Item struct {
 	SM3        digest.Digest
 }
 
+// file is an item that has begun.
+type file struct {
+	Item
+	name string // where it should lie below the target
+}
+
+// compare returns ErrAgain unless these are the certified digests, or there are none.
+func (f *file) compare(sha256, sm3 digest.Digest) error {
+	if !f.SHA256.IsZero() && (sha256 != f.SHA256 || sm3 != f.SM3) {
+		return fmt.Errorf("%s of record %s: %w", f.Path, f.Number, ErrAgain)
+	}
+	return nil
+}
+
+// placed returns the entry of a file that has these digests and lies at actual.
+func (f *file) placed(actual string, sha256, sm3 digest.Digest) entry {
+	e := entry{Number: f.Number, Path: f.Path, SizeBytes: f.SizeBytes, SHA256: sha256, SM3: sm3}
+	if actual != f.name {
+		e.As = actual
+	}
+	return e
+}
+
+// refused returns the entry of a file that the target cannot hold.
+func (f *file) refused(why error) entry {
+	gap := &Gap{Number: f.Number, Path: f.Path, Why: why.Error(), Reason: "TARGET", Ask: []string{"restore it to another file system"}}
+	return entry{Number: f.Number, Path: f.Path, Gap: gap}
+}
+
 // place is where files are written, one after the other.
 type place interface {
 	// begin makes a file, or with an offset goes on with the last one that began.
-	begin(name string, it *Item) error
+	begin(f *file) error
 	write(b []byte) error
-	// commit ends the file, which is whole, for good, and returns where it lies. After errRefused nothing of it is kept.
-	commit(name string, it *Item) (string, error)
+	// commit ends the file, which is whole, and compares it with its digests unless it waits for its read-back. It returns the entries that
+	// are due, in order, also with an error.
+	commit(f *file) ([]entry, error)
 	// drop takes back what there is of the file that began.
 	drop() error
 	// note keeps what became of an item, after a commit or for one that is missing.
@@ -86,12 +116,12 @@ type Recipient struct {
 	to     place
 	early  *earlyCheck // nil unless files are read back while later ones arrive
 
-	last  entry // what was noted last
-	at    *Item // begun
-	have  int64 // bytes of it; without at, of the file behind last
-	pair  *digest.Pair
-	list  hash.Hash
-	files []intake.File // for one bag
+	entries int   // that were noted
+	last    entry // of these
+	at      *file // begun
+	have    int64 // bytes of it; without at, of the file behind last
+	list    hash.Hash
+	files   []intake.File // for one bag
 
 	Summary
 }
@@ -121,11 +151,14 @@ type Gap struct {
 }
 
 func newRecipient(to place, layout Layout, alone string) *Recipient {
-	return &Recipient{layout: layout, alone: alone, to: to, pair: digest.NewPair(), list: sha256.New()}
+	return &Recipient{layout: layout, alone: alone, to: to, list: sha256.New()}
 }
 
 // Behind returns what came last, and how many bytes of the next file are here.
 func (r *Recipient) Behind() (number, path string, offset int64) {
+	if f := r.early.newest(); f != nil {
+		return f.Number, f.Path, r.have
+	}
 	return r.last.Number, r.last.Path, r.have
 }
 
@@ -169,21 +202,21 @@ func (r *Recipient) Next(it Item) error {
 	if it.Offset != 0 && it.Offset != r.have {
 		return fmt.Errorf("%w: %q from byte %d on, here are %d", ErrNode, it.Path, it.Offset, r.have)
 	}
-	if it.Offset == 0 {
-		if r.have > 0 {
-			if err := r.to.drop(); err != nil {
-				return err
-			}
+	if it.Offset == 0 && r.have > 0 {
+		if err := r.Forget(); err != nil {
+			return err
 		}
-		r.have, r.pair = 0, digest.NewPair()
 	}
-	if err := r.to.begin(name, &it); err != nil {
+	if !r.early.takes(it.SizeBytes) { // a large file can only be resumed if the journal has all before it
+		if err := r.noteAll(r.early.flush()); err != nil {
+			return err
+		}
+	}
+	f := &file{it, name}
+	if err := r.to.begin(f); err != nil {
 		return err
 	}
-	if r.early.takes(it.Path, it.SizeBytes) {
-		r.pair.SkipSM3()
-	}
-	r.at = &it
+	r.at = f
 	return r.whole()
 }
 
@@ -199,41 +232,27 @@ func (r *Recipient) Write(b []byte) (int, error) {
 		return 0, err
 	}
 	r.have += int64(len(b))
-	_, _ = r.pair.Write(b) // hashing does not fail
 	return len(b), r.whole()
 }
 
 // whole ends the file under way if all of it is there.
 func (r *Recipient) whole() error {
-	it := r.at
-	if r.have < it.SizeBytes {
+	f := r.at
+	if r.have < f.SizeBytes {
 		return nil
 	}
-	sha, sm := r.pair.Sums()
-	if r.early.takes(it.Path, it.SizeBytes) {
-		sm = it.SM3 // the read-back compares it
+	r.at, r.have = nil, 0
+	return r.noteAll(r.to.commit(f))
+}
+
+// noteAll notes entries, and then returns the error that came with them.
+func (r *Recipient) noteAll(entries []entry, after error) error {
+	for _, e := range entries {
+		if err := r.note(e, true); err != nil {
+			return errors.Join(err, r.early.discard())
+		}
 	}
-	r.at, r.have, r.pair = nil, 0, digest.NewPair()
-	if !it.SHA256.IsZero() && (sha != it.SHA256 || sm != it.SM3) {
-		return errors.Join(fmt.Errorf("%s of record %s: %w", it.Path, it.Number, ErrAgain), r.to.drop())
-	}
-	name, err := r.name(it)
-	if err != nil {
-		return err
-	}
-	actual, err := r.to.commit(name, it)
-	if errors.Is(err, errRefused) {
-		return r.Missing(Gap{Number: it.Number, Path: it.Path, Why: err.Error(), Reason: "TARGET", Ask: []string{"restore it to another file system"}})
-	}
-	if err != nil {
-		return err
-	}
-	e := entry{Number: it.Number, Path: it.Path, SizeBytes: it.SizeBytes, SHA256: sha, SM3: sm}
-	e.actual = actual
-	if actual != name {
-		e.As = actual
-	}
-	return r.note(e, true)
+	return after
 }
 
 // where returns the path below the target that a file should have, and the one that it has.
@@ -252,7 +271,7 @@ func (r *Recipient) Forget() error {
 	if r.at == nil && r.have == 0 {
 		return nil
 	}
-	r.at, r.have, r.pair = nil, 0, digest.NewPair()
+	r.at, r.have = nil, 0
 	return r.to.drop()
 }
 
@@ -262,6 +281,9 @@ func (r *Recipient) Missing(g Gap) error {
 		return fmt.Errorf("%w: record %.40q", ErrNode, g.Number)
 	}
 	if err := r.Forget(); err != nil {
+		return err
+	}
+	if err := r.noteAll(r.early.flush()); err != nil {
 		return err
 	}
 	return r.note(entry{Number: g.Number, Path: g.Path, Gap: &g}, true)
@@ -274,7 +296,7 @@ func (r *Recipient) note(e entry, keep bool) error {
 			return err
 		}
 	}
-	r.last = e
+	r.last, r.entries = e, r.entries+1
 	if len(r.Records) == 0 || r.Records[len(r.Records)-1] != e.Number {
 		r.Records = append(r.Records, e.Number)
 	}
@@ -310,6 +332,9 @@ func (r *Recipient) List() digest.Digest { return digest.FromHash(digest.SHA256,
 func (r *Recipient) Finish(at time.Time) error {
 	if r.at != nil || r.have > 0 {
 		return fmt.Errorf("%w: the end in the middle of a file", ErrNode)
+	}
+	if err := r.noteAll(r.early.flush()); err != nil {
+		return err
 	}
 	var tags []intake.TagFile
 	if len(r.Gaps) > 0 {
@@ -348,8 +373,6 @@ type entry struct {
 	SHA256    digest.Digest `json:"sha256"`
 	SM3       digest.Digest `json:"sm3"`
 	Gap       *Gap          `json:"gap,omitempty"` // it is missing
-
-	actual string // where it lies below the target; set for files of this run
 }
 
 // inBag writes a path as manifests of bags have it.

@@ -280,6 +280,19 @@ func TestTarEndsWhereItIsWrong(t *testing.T) {
 	}
 }
 
+func TestAnArchiveFindsAFlippedBit(t *testing.T) {
+	download := NewZip(io.Discard, Records)
+	download.SkipSHA256()
+	for _, r := range []*Recipient{NewTar(io.Discard, Records, one), download} {
+		if err := take(r, one, "data/a", "a"); err != nil {
+			t.Fatal(err)
+		}
+		if err := takeFlipped(r, "data/b", "b"); !errors.Is(err, ErrAgain) || !strings.Contains(err.Error(), "data/b") {
+			t.Errorf("%v; want ErrAgain for data/b", err)
+		}
+	}
+}
+
 func FuzzTakeUp(f *testing.F) {
 	f.Add([]byte(`{"restore":"1","of":"x"}` + "\n" + `{"number":"` + one + `","path":"data/a","size_bytes":0,"sha256":"` + digest.Of(nil).String() + `","sm3":"` + digest.OfSM3(nil).String() + `"}` + "\n"))
 	f.Add([]byte(`{"restore":"1","of":"x"}` + "\n" + `{"number":"..","path":"../../etc/passwd"}` + "\n{"))

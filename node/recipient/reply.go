@@ -13,7 +13,9 @@ import (
 // Take takes a node's next reply. What the start and the end of a restore say is for the caller.
 func (r *Recipient) Take(m *nodepb.RestoreReply) (err error) {
 	switch part := m.GetPart().(type) {
-	case *nodepb.RestoreReply_Start, *nodepb.RestoreReply_End:
+	case *nodepb.RestoreReply_Start:
+	case *nodepb.RestoreReply_End: // a file can still be asked for again
+		err = r.noteAll(r.early.flush())
 	case *nodepb.RestoreReply_File:
 		err = r.nextFile(part.File)
 	case *nodepb.RestoreReply_Data:

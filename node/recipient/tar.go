@@ -3,6 +3,7 @@ package recipient
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/registry/intake"
 )
 
@@ -42,25 +44,45 @@ type archive struct {
 	begun bool
 	list  *os.File
 	named bool // list still has its name: Windows removes no open file
+
+	hashes  hashes
+	onlySM3 bool
 }
 
-func (a *archive) begin(name string, it *Item) (err error) {
+// SkipSHA256 is for an archive that is written in the process of the node, which has compared each file with its SHA-256. The SM3 is still
+// compared here. It does nothing for a directory.
+func (r *Recipient) SkipSHA256() {
+	if a, ok := r.to.(*archive); ok {
+		a.onlySM3 = true
+	}
+}
+
+func (a *archive) begin(f *file) (err error) {
 	if a.begun { // the line broke, and it goes on
 		return nil
 	}
 	a.begun = true
-	a.entry, err = a.w.create(name, it)
+	if a.onlySM3 {
+		a.hashes.reset(digest.SM3)
+	} else {
+		a.hashes.reset(digest.SHA256, digest.SM3)
+	}
+	a.entry, err = a.w.create(f.name, &f.Item)
 	return err
 }
 
 func (a *archive) write(b []byte) error {
+	_, _ = a.hashes.Write(b) // hashing does not fail
 	_, err := a.w.Write(b)
 	return err
 }
 
-func (a *archive) commit(string, *Item) (string, error) {
+func (a *archive) commit(f *file) ([]entry, error) {
+	if err := f.compare(cmp.Or(a.hashes.sum(digest.SHA256), f.SHA256), a.hashes.sum(digest.SM3)); err != nil {
+		return nil, errors.Join(err, errSent)
+	}
 	a.begun = false
-	return a.entry, nil
+	return []entry{f.placed(a.entry, f.SHA256, f.SM3)}, nil
 }
 
 func (a *archive) drop() error { return errSent }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/klauspost/compress/flate"
+
 	"dengbei/node/internal/beijing"
 	"dengbei/registry/intake"
 	"dengbei/registry/restored"
@@ -17,6 +19,11 @@ import (
 // Windows could not unpack under its own name gets a safe one.
 func NewZip(w io.Writer, layout Layout) *Recipient {
 	z := &zipFormat{file: zip.NewWriter(w), placed: map[string]string{".": "."}, taken: map[string]bool{}}
+	deflate, _ := flate.NewWriter(nil, flate.BestSpeed) // the level is valid; it passes quickly over what is compressed already
+	z.file.RegisterCompressor(zip.Deflate, func(w io.Writer) (io.WriteCloser, error) {
+		deflate.Reset(w)
+		return deflate, nil
+	})
 	return newRecipient(&archive{w: z}, layout, "")
 }
 

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -58,6 +59,8 @@ type restoreOptions struct {
 
 	target string // a directory
 	output string // a tar file, or - for standard output
+
+	differed bool // a file arrived otherwise than certified: the node is to compare both digests before it sends
 }
 
 func restoreCommand(a *cli.App) *cobra.Command {
@@ -67,8 +70,8 @@ func restoreCommand(a *cli.App) *cobra.Command {
 	cmd := a.WithTargetFlags(&cobra.Command{
 		Use:   "restore [NUMBER…] [--use ID] --target DIR | -o FILE.tar | --drill | --dry-run",
 		Short: "get records back: files, records, a fonds, a case, all of a unit or of the centre",
-		Long: `Write records to a new directory DIR, or as a tar archive to a file or, with -o -, to standard output. Every file was compared with its certificate
-in SHA-256 before it is sent, and in both digests here. What is damaged or missing at the centre comes from carriers that are loaded there and from all holders
+		Long: `Write records to a new directory DIR, or as a tar archive to a file or, with -o -, to standard output. Every file is compared with its certificate
+in both digests here, and for an archive also in SHA-256 before it is sent. What is damaged or missing at the centre comes from carriers that are loaded there and from all holders
 at once, and is named. What cannot be had is named too, with whom to ask; the rest is written, and the exit status is 1.
 
 A request for use (利用申请) that the archive has approved says what may be restored: see "dengbei use". --use names it; numbers and the other flags take
@@ -104,6 +107,7 @@ also compared with its certificate here. With --drill (演练) all of this is do
 				return term.Usagef("--policy compares bags in a directory: leave --layout and -o out")
 			}
 			r.req.Payload = r.layout != string(recipient.Records)
+			defer debug.SetGCPercent(debug.SetGCPercent(400)) // every message is garbage, and little else is on the heap
 			return a.WithNode(cmd.Context(), cli.AsCustodian, func(c *rpc.Client) error {
 				if dry {
 					return planRestore(cmd.Context(), a, c, &r.req)
@@ -239,11 +243,10 @@ func restoreFolder(ctx context.Context, a *cli.App, c *rpc.Client, r *restoreOpt
 	if err == nil {
 		return v, nil
 	}
-	if f.Files == 0 {
+	if err = errors.Join(err, f.Close()); f.Files == 0 {
 		return v, errors.Join(err, f.Remove())
 	}
-	return v, errors.Join(fmt.Errorf("%w; %d files are here: run the same command again to go on, or remove %s to begin anew", err, f.Files,
-		f.Partial()), f.Close())
+	return v, fmt.Errorf("%w; %d files are here: run the same command again to go on, or remove %s to begin anew", err, f.Files, f.Partial())
 }
 
 func restoreTar(ctx context.Context, a *cli.App, c *rpc.Client, r *restoreOptions) error {
@@ -272,13 +275,13 @@ func restoreTar(ctx context.Context, a *cli.App, c *rpc.Client, r *restoreOption
 
 // writeArchive has write make a new file, and reads that back. A file that does not read back is removed.
 func writeArchive(ctx context.Context, path string, write func(io.Writer) error) error {
-	sum := digest.SHA256.New()
+	sum := new(digest.Checksummer)
 	if err := cli.StreamFileDurable(path, 0o600, false, func(w io.Writer) error { return write(io.MultiWriter(w, sum)) }); err != nil {
 		return err
 	}
 	f, err := os.Open(path)
 	if err == nil {
-		err = errors.Join(recipient.ReadBackFile(ctx, f, digest.FromHash(digest.SHA256, sum), func(int) {}), f.Close())
+		err = errors.Join(recipient.ReadBackChecksum(ctx, f, sum.Sum(), func(int) {}), f.Close())
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("%s: %w: %w", path, recipient.ErrReadBack, err), os.Remove(path))
@@ -312,7 +315,9 @@ func receive(ctx context.Context, a *cli.App, c *rpc.Client, r *restoreOptions, 
 				return v, err
 			}
 			continue
-		case errors.Is(err, recipient.ErrAgain), rpc.Reason(err) == "OUTCOME_UNKNOWN":
+		case errors.Is(err, recipient.ErrAgain) && r.output == "": // an archive cannot take a file back
+			r.differed = true
+		case rpc.Reason(err) == "OUTCOME_UNKNOWN":
 		case status.Code(err) != codes.Unavailable || rpc.Reason(err) != "" || reached.IsZero():
 			return v, fmt.Errorf("restore: %w", err)
 		}
@@ -338,11 +343,16 @@ func receiveOnce(ctx context.Context, c *rpc.Client, r *restoreOptions, to *reci
 	if number, path, have := to.Behind(); number != "" || have > 0 {
 		r.req.Behind = &nodepb.RestorePlace{Number: number, Path: path, Offset: uint64(have)}
 	}
-	stream, err := c.Uses.Restore(rpc.CheckingSM3(ctx), &r.req)
+	if !r.differed {
+		if ctx = rpc.CheckingSM3(ctx); r.output == "" {
+			ctx = rpc.Discarding(ctx)
+		}
+	}
+	stream, err := c.Uses.Restore(ctx, &r.req)
 	if err != nil {
 		return nil, err
 	}
-	var total int64
+	total, done := int64(0), int64(to.SizeBytes+r.req.GetBehind().GetOffset())
 	for {
 		m, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -360,15 +370,14 @@ func receiveOnce(ctx context.Context, c *rpc.Client, r *restoreOptions, to *reci
 			v.Differ = part.Start.GetDifferingConversions()
 			err = began(part.Start.GetRestore())
 		case *nodepb.RestoreReply_End:
-			return part.End, nil
+			return part.End, to.Take(m)
 		default:
 			err = to.Take(m)
 		}
 		if err != nil {
 			return nil, err
 		}
-		_, _, have := to.Behind()
-		done := int64(to.SizeBytes) + have
+		done += int64(len(m.GetData()))
 		p.Set(done, max(total, done))
 	}
 }
