@@ -33,7 +33,9 @@ func (r *Repository) LoadBlobs(ctx context.Context, room []byte, ids []ID) [][]b
 			slots, room = append(slots, slot{places[0], room[:n:len(room)], &contents[i]}), room[n:]
 		}
 	}
-	slices.SortFunc(slots, func(a, b slot) int { return cmp.Or(a.Pack.ID.Compare(b.Pack.ID), cmp.Compare(a.Blob.Offset, b.Blob.Offset)) })
+	slices.SortFunc(slots, func(a, b slot) int {
+		return cmp.Or(a.Pack.ID.Compare(b.Pack.ID), cmp.Compare(a.Blob.Offset, b.Blob.Offset))
+	})
 	for len(slots) > 0 {
 		first, n := slots[0], 1
 		for ; n < len(slots) && slots[n].Pack == first.Pack && slots[n].end()-int64(first.Blob.Offset) <= spanBytes; n++ {

@@ -59,6 +59,7 @@ func (c *console) sendRestore(v *visit, req *nodepb.RestoreRequest) error {
 	if v.value("as") == "tar" || strings.Contains(v.r.Header.Get("Accept"), "application/x-tar") {
 		to, ending, media = recipient.NewTar(v, layout, ""), ".tar", "application/x-tar"
 	}
+	to.SkipSHA256() // the node compares that one
 	stream, err := c.Uses.Restore(rpc.CheckingSM3(v.ctx), req)
 	err = each(stream, err, func(m *nodepb.RestoreReply) error {
 		if ended = m.GetEnd() != nil; m.GetStart() != nil {

@@ -96,14 +96,19 @@ func TestRecordDownloadsAsAZipNamedAfterIt(t *testing.T) {
 		t.Errorf("a program that asks for tar gets %q with %v, %v", nameOf(w), h, err)
 	}
 
-	broken := node(1)
+	broken, flipped := node(1), node(1)
 	broken.replies = broken.replies[:3]
-	defer func() {
-		if p := recover(); p != http.ErrAbortHandler {
-			t.Errorf("a restore without its end gives %v; want the connection ended", p)
-		}
-	}()
-	broken.post("", (*console).restore)
+	flipped.replies[2] = &nodepb.RestoreReply{Part: &nodepb.RestoreReply_Data{Data: append([]byte{content[0] ^ 1}, content[1:]...)}}
+	for name, n := range map[string]*usesNode{"without its end": broken, "with a flipped bit": flipped} {
+		func() {
+			defer func() {
+				if p := recover(); p != http.ErrAbortHandler {
+					t.Errorf("a restore %s gives %v; want the connection ended", name, p)
+				}
+			}()
+			n.post("", (*console).restore)
+		}()
+	}
 }
 
 func TestRefusalStandsAtItsFieldAndKeepsWhatWasTyped(t *testing.T) {

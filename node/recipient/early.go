@@ -15,6 +15,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/durable"
+	"dengbei/registry/intake"
 )
 
 const (
@@ -159,7 +160,8 @@ func (c *earlyCheck) settle(a arrival, read digest.Sums) (entry, error) {
 func (c *earlyCheck) readBack(batch []arrival) (_ []digest.Sums, err error) {
 	synced := false
 	if len(batch) >= minSyncAllFiles {
-		if synced, err = syncAll(c.dir.journal); err != nil {
+		err = intake.SyncFileSystem(c.dir.root.Name())
+		if synced = err == nil; !synced && !errors.Is(err, errors.ErrUnsupported) {
 			return nil, err
 		}
 	}

@@ -3,7 +3,6 @@ package recipient
 import (
 	"os"
 	"path/filepath"
-	"slices"
 
 	"golang.org/x/sys/unix"
 )
@@ -16,16 +15,6 @@ func dropCache(f *os.File) { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTN
 
 // readAhead has the medium begin to read a file.
 func readAhead(f *os.File) { _ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_WILLNEED) }
-
-// syncAll syncs the file system of f, if that is known to be as good as a sync of each file. On FUSE and network shares it is not.
-func syncAll(f *os.File) (synced bool, err error) {
-	var fs unix.Statfs_t
-	if unix.Fstatfs(int(f.Fd()), &fs) != nil ||
-		!slices.Contains([]uint32{unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC}, uint32(fs.Type)) {
-		return false, nil
-	}
-	return true, os.NewSyscallError("syncfs", unix.Syncfs(int(f.Fd())))
-}
 
 // isMountPoint reports whether dir is the top of another file system than its parent.
 func isMountPoint(dir string) bool {

@@ -13,5 +13,3 @@ var systemMediumErrors, systemSizeErrors []error
 const unpolled = 0
 
 func readAhead(*os.File) {}
-
-func syncAll(*os.File) (bool, error) { return false, nil }

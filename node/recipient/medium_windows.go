@@ -31,5 +31,3 @@ var (
 const unpolled = 0
 
 func readAhead(*os.File) {}
-
-func syncAll(*os.File) (bool, error) { return false, nil }

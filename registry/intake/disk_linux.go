@@ -34,9 +34,9 @@ func setTimes(f *os.File, t time.Time) error {
 	return unix.UtimesNanoAt(int(f.Fd()), "", []unix.Timespec{ts, ts}, unix.AT_EMPTY_PATH)
 }
 
-// syncFileSystem syncs all that is on the file system of dir. It returns [errors.ErrUnsupported] unless that is a local one: over FUSE or a
+// SyncFileSystem syncs all that is on the file system of dir. It returns [errors.ErrUnsupported] unless that is a local one: over FUSE or a
 // network, syncfs may not reach the disk.
-func syncFileSystem(dir string) error {
+func SyncFileSystem(dir string) error {
 	f, err := os.Open(dir)
 	if err != nil {
 		return err

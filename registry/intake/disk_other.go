@@ -16,7 +16,8 @@ func openBeneath(string, string, int, os.FileMode) (*os.File, error) {
 
 func setTimes(*os.File, time.Time) error { return errors.ErrUnsupported }
 
-func syncFileSystem(string) error { return errors.ErrUnsupported }
+// SyncFileSystem returns [errors.ErrUnsupported]: only Linux has such a call.
+func SyncFileSystem(string) error { return errors.ErrUnsupported }
 
 func dropCache(*os.File) {}
 

@@ -89,7 +89,7 @@ func (in *Incoming) sync(begun ...arrival) error {
 
 func (in *Incoming) syncAll(names []string) error {
 	if len(names) > maxSingleSyncs {
-		if err := syncFileSystem(in.q.dir); !errors.Is(err, errors.ErrUnsupported) {
+		if err := SyncFileSystem(in.q.dir); !errors.Is(err, errors.ErrUnsupported) {
 			return err
 		}
 	}

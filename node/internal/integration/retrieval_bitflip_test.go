@@ -40,7 +40,7 @@ func TestFlippedBitIsCaughtAtEachStage(t *testing.T) {
 	t.Parallel()
 	for flipped, want := range map[string]string{
 		"nothing": "", "upload": "receipt", "declared SM3": "receipt", "quarantine before the receipt": "receipt", "quarantine after it": "registration",
-		"pack": "node", "download": "recipient", "sent SM3": "read-back", "target": "read-back",
+		"pack": "node", "download": "recipient", "sent SM3": "recipient", "target": "read-back",
 	} {
 		t.Run(flipped, func(t *testing.T) {
 			t.Parallel()
