@@ -115,8 +115,8 @@ func runs(dengbei string) []run {
 			rows: pathRows("scans"), peers: []string{"restic"},
 		},
 		{
-			name: "path of other workloads", program: "path", args: []string{"--workloads", "many,large,download", "--scans", "1", "--dengbei", dengbei},
-			rows: pathRows("many", "large", "download"), peers: []string{"restic"},
+			name: "path of other workloads", program: "path", args: []string{"--workloads", "pages,many,large,download", "--scans", "1", "--dengbei", dengbei},
+			rows: pathRows("pages", "many", "large", "download"), peers: []string{"restic"},
 		},
 		{
 			name: "recovery", program: "path", args: []string{"--workloads", "recovery", "--scans", "1", "--dengbei", dengbei},

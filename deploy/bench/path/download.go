@@ -1,6 +1,7 @@
 package main
 
 import (
+	"archive/zip"
 	"context"
 	"errors"
 	"os"
@@ -15,7 +16,7 @@ func download(megabytes int) workload {
 	return w
 }
 
-// download fetches the tar archive that a custodian's browser gets for an approved request.
+// download fetches the ZIP file that a custodian's browser gets for an approved request.
 func (c *centres) download(ctx context.Context, numbers []string, target string) (result, error) {
 	var request struct{ ID string }
 	err := c.network.CLI(ctx, &request, "use", "request", numbers[0], "--purpose", "measuring",
@@ -35,7 +36,10 @@ func (c *centres) download(ctx context.Context, numbers []string, target string)
 		return err
 	})
 	if err == nil { // a page with a refusal is no download
-		_, err = measure(exec.CommandContext(ctx, "tar", "--list", "--file", target, numbers[0]+"/data"))
+		var archive *zip.ReadCloser
+		if archive, err = zip.OpenReader(target); err == nil {
+			err = archive.Close()
+		}
 	}
 	return r, err
 }
