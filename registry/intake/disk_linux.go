@@ -12,17 +12,24 @@ import (
 
 // openBeneath opens a file below dir, by a path without symbolic links.
 func openBeneath(dir, name string, flag int, perm os.FileMode) (*os.File, error) {
+	how := unix.OpenHow{Flags: uint64(flag | unix.O_CLOEXEC | unix.O_LARGEFILE), Mode: uint64(perm), Resolve: unix.RESOLVE_NO_SYMLINKS}
+	path := dir + "/" + name
+	if dir != "" && filepath.IsLocal(name) { // without any link on the way, such a name cannot lead out
+		if fd, err := unix.Openat2(unix.AT_FDCWD, path, &how); err == nil {
+			return os.NewFile(uintptr(fd), path), nil
+		}
+	}
 	top, err := unix.Open(dir, unix.O_PATH|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
 	if err != nil {
 		return nil, err
 	}
 	defer unix.Close(top)
-	fd, err := unix.Openat2(top, name, &unix.OpenHow{Flags: uint64(flag | unix.O_CLOEXEC | unix.O_LARGEFILE), Mode: uint64(perm),
-		Resolve: unix.RESOLVE_BENEATH | unix.RESOLVE_NO_SYMLINKS})
+	how.Resolve |= unix.RESOLVE_BENEATH
+	fd, err := unix.Openat2(top, name, &how)
 	if err != nil {
 		return nil, err
 	}
-	return os.NewFile(uintptr(fd), filepath.Join(dir, name)), nil
+	return os.NewFile(uintptr(fd), path), nil
 }
 
 // setTimes is [SetModTime] for an open file. It fails before Linux 5.8.

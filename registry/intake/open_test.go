@@ -16,6 +16,12 @@ func TestNothingIsOpenedOutsideTheFolder(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if err := os.Symlink("inside", filepath.Join(top, "linked")); err != nil {
+		t.Fatal(err)
+	}
+	if f, err := OpenInRoot(filepath.Join(top, "linked"), "卷/件"); err != nil || f.Close() != nil {
+		t.Errorf("below a folder that is itself a link: %v", err)
+	}
 	for name, want := range map[string]string{"卷/件": "件", "../outside": "", "link": "", filepath.Join(top, "outside"): ""} {
 		var got []byte
 		f, err := OpenInRoot(inside, name)
