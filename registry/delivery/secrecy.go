@@ -20,9 +20,16 @@ func Classified(ctx context.Context, t Tree, columns map[string]string) ([]Fault
 }
 
 func searchTree(ctx context.Context, t Tree, columns map[string]string, everyFile bool) ([]Fault, error) {
-	found := newReading(ctx, t, Options{})
-	err := newReading(ctx, t, Options{Columns: columns}).search(nesting{everyFile: everyFile, found: found})
-	return found.out.Faults, err
+	r, at := newReading(ctx, t, Options{Columns: columns}), nesting{everyFile: everyFile, found: newReading(ctx, t, Options{})}
+	for i, clean := range r.cleanFiles(everyFile) {
+		if clean {
+			continue
+		}
+		if err := r.searchFile(i, at); err != nil {
+			return at.found.out.Faults, err
+		}
+	}
+	return at.found.out.Faults, nil
 }
 
 // MayDescribe reports by its name alone whether [Classified] opens a file.
@@ -78,35 +85,37 @@ func (n nesting) affords(f intake.File) bool {
 
 // search notes declarations and questions. What else is wrong with the files is noted in r, and for the reader of a form to say.
 func (r *reading) search(at nesting) error {
-	for i, f := range r.files {
-		if !MayDescribe(f) && !at.everyFile {
-			continue
-		}
-		if !at.affords(f) {
-			at.ask("secrecy_archive_unread", f.Path)
-			continue
-		}
-		if err := r.ctx.Err(); err != nil {
-			return err
-		}
-		if kind := r.archiveKind(i); kind != "" {
-			if err := r.searchWithin(i, string(kind), at); err != nil {
-				return err
-			}
-			if unpack.KindByName(f.Path) != "" { // any other may be a workbook too
-				continue
-			}
-		}
-		before := len(at.found.out.Faults)
-		read, err := r.searchDescription(i, at)
-		if err == nil && !read && len(at.found.out.Faults) == before {
-			err = r.searchTable(i, at)
-		}
-		if err != nil {
+	for i := range r.files {
+		if err := r.searchFile(i, at); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (r *reading) searchFile(i int, at nesting) error {
+	f := r.files[i]
+	if !MayDescribe(f) && !at.everyFile {
+		return nil
+	}
+	if !at.affords(f) {
+		at.ask("secrecy_archive_unread", f.Path)
+		return nil
+	}
+	if err := r.ctx.Err(); err != nil {
+		return err
+	}
+	if kind := r.archiveKind(i); kind != "" {
+		if err := r.searchWithin(i, string(kind), at); err != nil || unpack.KindByName(f.Path) != "" { // any other may be a workbook too
+			return err
+		}
+	}
+	before := len(at.found.out.Faults)
+	read, err := r.searchDescription(i, at)
+	if err == nil && !read && len(at.found.out.Faults) == before {
+		err = r.searchTable(i, at)
+	}
+	return err
 }
 
 // searchWithin is search in a file that is a container.
