@@ -134,7 +134,7 @@ func unpack(id repository.ID, checksum digest.Checksum, compressed, buf []byte, 
 		return nil, err
 	}
 	b, err := d.DecodeAll(compressed, slices.Grow(buf[:0], maxBytes))
-	if known := !checksum.IsZero(); err != nil || known && digest.ChecksumOf(b) != checksum || !known && sha256.Sum256(b) != id {
+	if known := !checksum.IsZero(); err != nil || known && digest.ChecksumOf(b) != checksum || !known && repository.IDOf(digest.OfShared(b)) != id {
 		return nil, fmt.Errorf("chunk %s: %w", id, errors.Join(digest.ErrMismatch, err))
 	}
 	return b, nil
