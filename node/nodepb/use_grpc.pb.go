@@ -50,7 +50,7 @@ type UsesClient interface {
 	// Plan says how much a restore would give out, where it lies, and how long that takes. Nothing is given out.
 	Plan(ctx context.Context, in *RestoreRequest, opts ...grpc.CallOption) (*RestorePlan, error)
 	// Restore streams files. Each was compared with its certificate before its first byte is sent; what does not equal it, or cannot be had, is
-	// named in its place.
+	// named in its place. A caller that sends the metadata `dengbei-discards` compares both digests itself; only the blobs are checked for it.
 	Restore(ctx context.Context, in *RestoreRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[RestoreReply], error)
 	// Confirm registers what the recipient says that it has. After that the restore cannot be continued.
 	Confirm(ctx context.Context, in *ConfirmRestoreRequest, opts ...grpc.CallOption) (*Restored, error)
@@ -172,7 +172,7 @@ type UsesServer interface {
 	// Plan says how much a restore would give out, where it lies, and how long that takes. Nothing is given out.
 	Plan(context.Context, *RestoreRequest) (*RestorePlan, error)
 	// Restore streams files. Each was compared with its certificate before its first byte is sent; what does not equal it, or cannot be had, is
-	// named in its place.
+	// named in its place. A caller that sends the metadata `dengbei-discards` compares both digests itself; only the blobs are checked for it.
 	Restore(*RestoreRequest, grpc.ServerStreamingServer[RestoreReply]) error
 	// Confirm registers what the recipient says that it has. After that the restore cannot be continued.
 	Confirm(context.Context, *ConfirmRestoreRequest) (*Restored, error)
