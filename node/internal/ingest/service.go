@@ -59,7 +59,7 @@ func New(c Config) *Service {
 		repos: c.Repositories, quarantine: c.Quarantine, pipeline: c.Pipeline, info: c.Info, noteReceipt: c.NoteReceipt,
 		admission: NewAdmission(c.Node.ReserveBytes, c.FreeBytes, c.Quarantine.WaitingBytes),
 	}
-	s.admission.moved = c.Repositories.Urgent.Moved
+	s.admission.moved = func(sizeBytes int) { s.repos.Urgent.Moved(sizeBytes) }
 	return s
 }
 
