@@ -51,13 +51,13 @@ func TestReadBackFindsWhatTheMediumChanged(t *testing.T) {
 	}
 }
 
-// The limit of the process stands in for FAT32's 4 GiB: both give EFBIG.
+// The limit of the process stands in for FAT32's 4 GiB: both give EFBIG. It also binds the log of opened files that go test keeps.
 func TestAFileThatIsTooLargeStopsNoOther(t *testing.T) {
 	var before syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_FSIZE, &before); err != nil {
 		t.Fatal(err)
 	}
-	if err := syscall.Setrlimit(syscall.RLIMIT_FSIZE, &syscall.Rlimit{Cur: 1 << 20, Max: before.Max}); err != nil {
+	if err := syscall.Setrlimit(syscall.RLIMIT_FSIZE, &syscall.Rlimit{Cur: 16 << 20, Max: before.Max}); err != nil {
 		t.Fatal(err)
 	}
 	defer syscall.Setrlimit(syscall.RLIMIT_FSIZE, &before)
@@ -66,7 +66,7 @@ func TestAFileThatIsTooLargeStopsNoOther(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = errors.Join(f.Began("1"), take(f.Recipient, one, "data/a", strings.Repeat("a", 2<<20)), take(f.Recipient, one, "data/b", "b"),
+	err = errors.Join(f.Began("1"), take(f.Recipient, one, "data/a", strings.Repeat("a", 17<<20)), take(f.Recipient, one, "data/b", "b"),
 		f.Finish(time.Now()), f.ReadBack(t.Context(), func(int) {}), f.Settle())
 	if err != nil || f.Files != 1 || len(f.Gaps) != 1 || f.Gaps[0].Reason != "TARGET" {
 		t.Fatalf("%+v, %v; want one file, and one missing because of the target", f.Summary, err)
