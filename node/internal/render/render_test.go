@@ -104,7 +104,7 @@ func TestPlainTextNeedsNoProcess(t *testing.T) {
 		t.Errorf("Text of a long file = %d bytes, %v", len(got), err)
 	}
 	for name, b := range map[string][]byte{
-		"empty.txt": nil, "a.bin": {1, 2, 0, 0, 3, 4, 0, 0}, "scan.tif": structuretest.ScannedTIFF(),
+		"empty.txt": nil, "a.bin": {1, 2, 0, 0, 3, 4, 0, 0}, "scan.jpg": {0xff, 0xd8, 0xff, 0xe0, 0, 16, 'J', 'F', 'I', 'F', 0},
 	} {
 		if got, err := textOf(t, r, name, b); got != "" || err != nil {
 			t.Errorf("Text(%s) = %q, %v; want none", name, got, err)
@@ -112,6 +112,10 @@ func TestPlainTextNeedsNoProcess(t *testing.T) {
 	}
 	if r.texts.proc != nil {
 		t.Error("a worker was started")
+	}
+	// A TIFF file may have several pages, which a worker counts.
+	if got, err := fullTextOf(t, r, "scan.tif", structuretest.ScannedTIFF()); got.Text != "" || got.Unread == 0 || err != nil {
+		t.Errorf("a TIFF file without OCR = %+v, %v; want unread pages and no text", got, err)
 	}
 }
 
