@@ -213,6 +213,9 @@ type Config struct {
 	// CompareEvery is how often the node compares the content of its registry with a voter's. It reads 4 MiB a second. Default 24h; 0 = never.
 	CompareEvery time.Duration `yaml:"compare_every"`
 
+	// Import says where the holdings of an earlier system may be read.
+	Import Import `yaml:"import"`
+
 	// Carriers says how often copies on media are read.
 	Carriers Carriers `yaml:"carriers"`
 
