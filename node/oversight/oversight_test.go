@@ -149,6 +149,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterSuperiorsServer(server, nodepb.UnimplementedSuperiorsServer{})
 	nodepb.RegisterAccountRescueServer(server, nodepb.UnimplementedAccountRescueServer{})
 	nodepb.RegisterFullTextServer(server, nodepb.UnimplementedFullTextServer{})
+	nodepb.RegisterImportsServer(server, nodepb.UnimplementedImportsServer{})
 	nodepb.RegisterItemSearchServer(server, nodepb.UnimplementedItemSearchServer{})
 	nodepb.RegisterSuspectVersionsServer(server, nodepb.UnimplementedSuspectVersionsServer{})
 	nodepb.RegisterSeriesServer(server, nodepb.UnimplementedSeriesServer{})

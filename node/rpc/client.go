@@ -111,6 +111,7 @@ type Client struct {
 	Openings       nodepb.OpeningsClient
 	ItemSearch     nodepb.ItemSearchClient
 	FullText       nodepb.FullTextClient
+	Imports        nodepb.ImportsClient
 	Series         nodepb.SeriesClient
 	CAEscrow       nodepb.CAEscrowClient
 
@@ -246,6 +247,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Openings:       nodepb.NewOpeningsClient(conn),
 		ItemSearch:     nodepb.NewItemSearchClient(conn),
 		FullText:       nodepb.NewFullTextClient(conn),
+		Imports:        nodepb.NewImportsClient(conn),
 		Series:         nodepb.NewSeriesClient(conn),
 		CAEscrow:       nodepb.NewCAEscrowClient(conn),
 		conn:           conn,
