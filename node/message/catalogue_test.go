@@ -132,10 +132,36 @@ func TestSourceAndCatalogueAgree(t *testing.T) {
 				t.Errorf("%s: the node no longer says %q", code, text)
 			}
 		default:
-			if !slices.Contains(used, code) {
+			if !slices.Contains(used, code) && !labelCode.MatchString(code) {
 				t.Errorf("%s is not used", code)
 			}
 		}
+	}
+}
+
+func TestLabelsAreThoseOfTheProtocol(t *testing.T) {
+	proto, err := os.ReadFile("../nodepb/import.proto")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var want, got []string
+	for group, field := range map[string]string{"state": "state = 2", "kind": "kind = 1", "advice": "kind = 1"} {
+		comment := regexp.MustCompile(`((?:  //.*\n)+)  string ` + field).FindSubmatch(proto)[1]
+		for _, value := range strings.Fields(regexp.MustCompile(`\(.*?\)|//|,| or `).ReplaceAllString(string(comment), " ")) {
+			want = append(want, "import."+group+"."+value)
+		}
+	}
+	for code := range catalogue()[english] {
+		if labelCode.MatchString(code) {
+			got = append(got, code)
+		}
+	}
+	slices.Sort(want)
+	if slices.Sort(got); !slices.Equal(got, want) {
+		t.Errorf("labels %q; want %q", got, want)
+	}
+	if zh, unknown := Code("import.kind.page_count").Label(""), Code("import.kind.newer").Label("en"); zh != "页数不符" || unknown != "newer" {
+		t.Errorf("labels %q and %q; want 页数不符 and newer", zh, unknown)
 	}
 }
 

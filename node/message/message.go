@@ -7,6 +7,7 @@
 package message
 
 import (
+	"cmp"
 	"embed"
 	"fmt"
 	"regexp"
@@ -29,6 +30,17 @@ var placeholder = regexp.MustCompile(`\{([a-z]+)(\??)\}`)
 
 // Code is a key of the catalogue. Codes and the names of their parameters are stored and sent: add, never rename.
 type Code string
+
+// Label returns the text of a code that names a value, such as import.kind.no_files: in English for "en", and else in Chinese. A code that
+// this build does not know gives the value itself.
+func (c Code) Label(lang string) string {
+	if lang != english {
+		lang = chinese
+	}
+	return cmp.Or(catalogue()[lang][string(c)], string(c[strings.LastIndex(string(c), ".")+1:]))
+}
+
+var labelCode = regexp.MustCompile(`^import\.(state|kind|advice)\.`)
 
 // Params has the values of placeholders by name.
 type Params map[string]string

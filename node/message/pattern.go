@@ -74,6 +74,9 @@ var released = sync.OnceValue(func() map[string]string {
 // patterns has the released and the present English, the most specific first.
 var patterns = sync.OnceValue(func() (all []pattern) {
 	for code, text := range catalogue()[english] {
+		if labelCode.MatchString(code) { // never part of a message
+			continue
+		}
 		all = append(all, newPattern(code, text))
 		if former, ok := released()[code]; ok && former != text {
 			all = append(all, newPattern(code, former))
