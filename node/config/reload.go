@@ -32,6 +32,7 @@ func (c Config) withKeysOf(next *Config) Config {
 		c.AutomaticVerification, c.UnitsViewOwn = next.AutomaticVerification, next.UnitsViewOwn
 		c.Coverage, c.Inspection.Units, c.StandingStatement = next.Coverage, next.Inspection.Units, next.StandingStatement
 		c.Longitude, c.Latitude, c.HazardZone = next.Longitude, next.Latitude, next.HazardZone
+		c.Import = next.Import
 	}
 	return c
 }

@@ -9,12 +9,16 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
 	"dengbei/node/config"
 	"dengbei/node/internal/approval"
 	"dengbei/node/internal/call"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -53,6 +57,7 @@ func view(f *file) *nodepb.EditableSettings {
 			HazardZone: c.HazardZone, Longitude: c.Longitude, Latitude: c.Latitude, PullBytesPerSecond: c.PullBytesPerSecond,
 			ScrubEverySeconds: int64(c.ScrubEvery / time.Second), AuditEverySeconds: int64(c.AuditEvery / time.Second),
 			DrillEverySeconds: int64(c.DrillEvery / time.Second), PublicUrl: &c.PublicURL, AutomaticVerification: &c.AutomaticVerification, UnitsViewOwn: &c.UnitsViewOwn,
+			ImportFolders: &nodepb.AllowedFolders{Paths: c.Import.Folders},
 		},
 	}
 	for _, r := range c.Notifications.Rules {
@@ -122,12 +127,31 @@ func (s *Server) Change(ctx context.Context, req *nodepb.ChangeSettingsRequest) 
 			every("scrub_every", old.GetScrubEverySeconds(), v.GetScrubEverySeconds()),
 			every("audit_every", old.GetAuditEverySeconds(), v.GetAuditEverySeconds()),
 			every("drill_every", old.GetDrillEverySeconds(), v.GetDrillEverySeconds()),
+			allowFolders(f, cmp.Or(v.ImportFolders, old.ImportFolders).GetPaths()),
 		)
 	}, func(f *file) {
 		if req.GetRestart() && s.Config.NeedsRestart(f.config.Volumes) {
 			s.Restart(f.config)
 		}
 	})
+}
+
+// allowFolders checks only the new ones: a NAS that is away must not block other changes.
+func allowFolders(f *file, paths []string) error {
+	if slices.Equal(paths, f.config.Import.Folders) {
+		return nil
+	}
+	for _, path := range paths {
+		if !slices.Contains(f.config.Import.Folders, path) && !readableDir(path) {
+			return message.New("input.import_folder", "path", fmt.Sprintf("%.200s", path)).Wrap(rpc.ErrInvalid)
+		}
+	}
+	return f.node("import.folders").Encode(paths)
+}
+
+func readableDir(path string) bool {
+	dir, err := os.OpenRoot(path)
+	return err == nil && dir.Close() == nil && filepath.IsAbs(path)
 }
 
 // AutoApproval implements [nodepb.SettingsServer].
