@@ -445,6 +445,7 @@ type EverydaySettings struct {
 	PublicUrl             *string                `protobuf:"bytes,13,opt,name=public_url,json=publicUrl,proto3,oneof" json:"public_url,omitempty"` // this and the next two stay as they are unless given
 	AutomaticVerification *bool                  `protobuf:"varint,14,opt,name=automatic_verification,json=automaticVerification,proto3,oneof" json:"automatic_verification,omitempty"`
 	UnitsViewOwn          *bool                  `protobuf:"varint,15,opt,name=units_view_own,json=unitsViewOwn,proto3,oneof" json:"units_view_own,omitempty"`
+	ImportFolders         *AllowedFolders        `protobuf:"bytes,16,opt,name=import_folders,json=importFolders,proto3" json:"import_folders,omitempty"` // they stay as they are unless given
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache
 }
@@ -584,6 +585,57 @@ func (x *EverydaySettings) GetUnitsViewOwn() bool {
 	return false
 }
 
+func (x *EverydaySettings) GetImportFolders() *AllowedFolders {
+	if x != nil {
+		return x.ImportFolders
+	}
+	return nil
+}
+
+type AllowedFolders struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Paths         []string               `protobuf:"bytes,1,rep,name=paths,proto3" json:"paths,omitempty"` // full paths on the node's machine
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AllowedFolders) Reset() {
+	*x = AllowedFolders{}
+	mi := &file_node_nodepb_settings_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AllowedFolders) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AllowedFolders) ProtoMessage() {}
+
+func (x *AllowedFolders) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_settings_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AllowedFolders.ProtoReflect.Descriptor instead.
+func (*AllowedFolders) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *AllowedFolders) GetPaths() []string {
+	if x != nil {
+		return x.Paths
+	}
+	return nil
+}
+
 type ChangeSettingsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Revision      string                 `protobuf:"bytes,1,opt,name=revision,proto3" json:"revision,omitempty"`
@@ -595,7 +647,7 @@ type ChangeSettingsRequest struct {
 
 func (x *ChangeSettingsRequest) Reset() {
 	*x = ChangeSettingsRequest{}
-	mi := &file_node_nodepb_settings_proto_msgTypes[8]
+	mi := &file_node_nodepb_settings_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -607,7 +659,7 @@ func (x *ChangeSettingsRequest) String() string {
 func (*ChangeSettingsRequest) ProtoMessage() {}
 
 func (x *ChangeSettingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_settings_proto_msgTypes[8]
+	mi := &file_node_nodepb_settings_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -620,7 +672,7 @@ func (x *ChangeSettingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeSettingsRequest.ProtoReflect.Descriptor instead.
 func (*ChangeSettingsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ChangeSettingsRequest) GetRevision() string {
@@ -661,7 +713,7 @@ type AlarmRecipient struct {
 
 func (x *AlarmRecipient) Reset() {
 	*x = AlarmRecipient{}
-	mi := &file_node_nodepb_settings_proto_msgTypes[9]
+	mi := &file_node_nodepb_settings_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -673,7 +725,7 @@ func (x *AlarmRecipient) String() string {
 func (*AlarmRecipient) ProtoMessage() {}
 
 func (x *AlarmRecipient) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_settings_proto_msgTypes[9]
+	mi := &file_node_nodepb_settings_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -686,7 +738,7 @@ func (x *AlarmRecipient) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AlarmRecipient.ProtoReflect.Descriptor instead.
 func (*AlarmRecipient) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *AlarmRecipient) GetName() string {
@@ -758,7 +810,7 @@ type MailServer struct {
 
 func (x *MailServer) Reset() {
 	*x = MailServer{}
-	mi := &file_node_nodepb_settings_proto_msgTypes[10]
+	mi := &file_node_nodepb_settings_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -770,7 +822,7 @@ func (x *MailServer) String() string {
 func (*MailServer) ProtoMessage() {}
 
 func (x *MailServer) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_settings_proto_msgTypes[10]
+	mi := &file_node_nodepb_settings_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -783,7 +835,7 @@ func (x *MailServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MailServer.ProtoReflect.Descriptor instead.
 func (*MailServer) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *MailServer) GetServer() string {
@@ -836,7 +888,7 @@ type ChangeNotificationsRequest struct {
 
 func (x *ChangeNotificationsRequest) Reset() {
 	*x = ChangeNotificationsRequest{}
-	mi := &file_node_nodepb_settings_proto_msgTypes[11]
+	mi := &file_node_nodepb_settings_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -848,7 +900,7 @@ func (x *ChangeNotificationsRequest) String() string {
 func (*ChangeNotificationsRequest) ProtoMessage() {}
 
 func (x *ChangeNotificationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_settings_proto_msgTypes[11]
+	mi := &file_node_nodepb_settings_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -861,7 +913,7 @@ func (x *ChangeNotificationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeNotificationsRequest.ProtoReflect.Descriptor instead.
 func (*ChangeNotificationsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ChangeNotificationsRequest) GetRevision() string {
@@ -935,7 +987,7 @@ type AutoApprovalRequest struct {
 
 func (x *AutoApprovalRequest) Reset() {
 	*x = AutoApprovalRequest{}
-	mi := &file_node_nodepb_settings_proto_msgTypes[12]
+	mi := &file_node_nodepb_settings_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -947,7 +999,7 @@ func (x *AutoApprovalRequest) String() string {
 func (*AutoApprovalRequest) ProtoMessage() {}
 
 func (x *AutoApprovalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_settings_proto_msgTypes[12]
+	mi := &file_node_nodepb_settings_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -960,7 +1012,7 @@ func (x *AutoApprovalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AutoApprovalRequest.ProtoReflect.Descriptor instead.
 func (*AutoApprovalRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{13}
 }
 
 type AutoApprovalPolicy struct {
@@ -976,7 +1028,7 @@ type AutoApprovalPolicy struct {
 
 func (x *AutoApprovalPolicy) Reset() {
 	*x = AutoApprovalPolicy{}
-	mi := &file_node_nodepb_settings_proto_msgTypes[13]
+	mi := &file_node_nodepb_settings_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -988,7 +1040,7 @@ func (x *AutoApprovalPolicy) String() string {
 func (*AutoApprovalPolicy) ProtoMessage() {}
 
 func (x *AutoApprovalPolicy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_settings_proto_msgTypes[13]
+	mi := &file_node_nodepb_settings_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1001,7 +1053,7 @@ func (x *AutoApprovalPolicy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AutoApprovalPolicy.ProtoReflect.Descriptor instead.
 func (*AutoApprovalPolicy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_settings_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *AutoApprovalPolicy) GetName() string {
@@ -1073,7 +1125,7 @@ const file_node_nodepb_settings_proto_rawDesc = "" +
 	"recipients\x18\x04 \x03(\v2\x1f.dengbei.node.v1.AlarmRecipientR\n" +
 	"recipients\x12<\n" +
 	"\vmail_server\x18\x05 \x01(\v2\x1b.dengbei.node.v1.MailServerR\n" +
-	"mailServer\"\x8b\x05\n" +
+	"mailServer\"\xd3\x05\n" +
 	"\x10EverydaySettings\x12+\n" +
 	"\x11certificate_title\x18\x01 \x01(\tR\x10certificateTitle\x12\x12\n" +
 	"\x04site\x18\x02 \x01(\tR\x04site\x12\x14\n" +
@@ -1092,10 +1144,13 @@ const file_node_nodepb_settings_proto_rawDesc = "" +
 	"\n" +
 	"public_url\x18\r \x01(\tH\x00R\tpublicUrl\x88\x01\x01\x12:\n" +
 	"\x16automatic_verification\x18\x0e \x01(\bH\x01R\x15automaticVerification\x88\x01\x01\x12)\n" +
-	"\x0eunits_view_own\x18\x0f \x01(\bH\x02R\funitsViewOwn\x88\x01\x01B\r\n" +
+	"\x0eunits_view_own\x18\x0f \x01(\bH\x02R\funitsViewOwn\x88\x01\x01\x12F\n" +
+	"\x0eimport_folders\x18\x10 \x01(\v2\x1f.dengbei.node.v1.AllowedFoldersR\rimportFoldersB\r\n" +
 	"\v_public_urlB\x19\n" +
 	"\x17_automatic_verificationB\x11\n" +
-	"\x0f_units_view_own\"\x88\x01\n" +
+	"\x0f_units_view_own\"&\n" +
+	"\x0eAllowedFolders\x12\x14\n" +
+	"\x05paths\x18\x01 \x03(\tR\x05paths\"\x88\x01\n" +
 	"\x15ChangeSettingsRequest\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\tR\brevision\x129\n" +
 	"\x06values\x18\x02 \x01(\v2!.dengbei.node.v1.EverydaySettingsR\x06values\x12\x18\n" +
@@ -1169,7 +1224,7 @@ func file_node_nodepb_settings_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_settings_proto_rawDescData
 }
 
-var file_node_nodepb_settings_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
+var file_node_nodepb_settings_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_node_nodepb_settings_proto_goTypes = []any{
 	(*AdministeredSettings)(nil),       // 0: dengbei.node.v1.AdministeredSettings
 	(*InstitutionNames)(nil),           // 1: dengbei.node.v1.InstitutionNames
@@ -1179,46 +1234,48 @@ var file_node_nodepb_settings_proto_goTypes = []any{
 	(*ShowSettingsRequest)(nil),        // 5: dengbei.node.v1.ShowSettingsRequest
 	(*EditableSettings)(nil),           // 6: dengbei.node.v1.EditableSettings
 	(*EverydaySettings)(nil),           // 7: dengbei.node.v1.EverydaySettings
-	(*ChangeSettingsRequest)(nil),      // 8: dengbei.node.v1.ChangeSettingsRequest
-	(*AlarmRecipient)(nil),             // 9: dengbei.node.v1.AlarmRecipient
-	(*MailServer)(nil),                 // 10: dengbei.node.v1.MailServer
-	(*ChangeNotificationsRequest)(nil), // 11: dengbei.node.v1.ChangeNotificationsRequest
-	(*AutoApprovalRequest)(nil),        // 12: dengbei.node.v1.AutoApprovalRequest
-	(*AutoApprovalPolicy)(nil),         // 13: dengbei.node.v1.AutoApprovalPolicy
+	(*AllowedFolders)(nil),             // 8: dengbei.node.v1.AllowedFolders
+	(*ChangeSettingsRequest)(nil),      // 9: dengbei.node.v1.ChangeSettingsRequest
+	(*AlarmRecipient)(nil),             // 10: dengbei.node.v1.AlarmRecipient
+	(*MailServer)(nil),                 // 11: dengbei.node.v1.MailServer
+	(*ChangeNotificationsRequest)(nil), // 12: dengbei.node.v1.ChangeNotificationsRequest
+	(*AutoApprovalRequest)(nil),        // 13: dengbei.node.v1.AutoApprovalRequest
+	(*AutoApprovalPolicy)(nil),         // 14: dengbei.node.v1.AutoApprovalPolicy
 }
 var file_node_nodepb_settings_proto_depIdxs = []int32{
 	1,  // 0: dengbei.node.v1.AdministeredSettings.names:type_name -> dengbei.node.v1.InstitutionNames
 	2,  // 1: dengbei.node.v1.AdministeredSettings.targets:type_name -> dengbei.node.v1.CoverageTarget
 	3,  // 2: dengbei.node.v1.AdministeredSettings.code_rules:type_name -> dengbei.node.v1.CodeRule
 	7,  // 3: dengbei.node.v1.EditableSettings.values:type_name -> dengbei.node.v1.EverydaySettings
-	9,  // 4: dengbei.node.v1.EditableSettings.recipients:type_name -> dengbei.node.v1.AlarmRecipient
-	10, // 5: dengbei.node.v1.EditableSettings.mail_server:type_name -> dengbei.node.v1.MailServer
-	7,  // 6: dengbei.node.v1.ChangeSettingsRequest.values:type_name -> dengbei.node.v1.EverydaySettings
-	9,  // 7: dengbei.node.v1.ChangeNotificationsRequest.add:type_name -> dengbei.node.v1.AlarmRecipient
-	10, // 8: dengbei.node.v1.ChangeNotificationsRequest.mail_server:type_name -> dengbei.node.v1.MailServer
-	5,  // 9: dengbei.node.v1.Settings.Show:input_type -> dengbei.node.v1.ShowSettingsRequest
-	8,  // 10: dengbei.node.v1.Settings.Change:input_type -> dengbei.node.v1.ChangeSettingsRequest
-	11, // 11: dengbei.node.v1.Settings.ChangeNotifications:input_type -> dengbei.node.v1.ChangeNotificationsRequest
-	12, // 12: dengbei.node.v1.Settings.AutoApproval:input_type -> dengbei.node.v1.AutoApprovalRequest
-	5,  // 13: dengbei.node.v1.Administration.Show:input_type -> dengbei.node.v1.ShowSettingsRequest
-	1,  // 14: dengbei.node.v1.Administration.ChangeNames:input_type -> dengbei.node.v1.InstitutionNames
-	2,  // 15: dengbei.node.v1.Administration.PutTarget:input_type -> dengbei.node.v1.CoverageTarget
-	3,  // 16: dengbei.node.v1.Administration.PutCodeRule:input_type -> dengbei.node.v1.CodeRule
-	4,  // 17: dengbei.node.v1.Administration.AddVolume:input_type -> dengbei.node.v1.NewVolume
-	6,  // 18: dengbei.node.v1.Settings.Show:output_type -> dengbei.node.v1.EditableSettings
-	6,  // 19: dengbei.node.v1.Settings.Change:output_type -> dengbei.node.v1.EditableSettings
-	6,  // 20: dengbei.node.v1.Settings.ChangeNotifications:output_type -> dengbei.node.v1.EditableSettings
-	13, // 21: dengbei.node.v1.Settings.AutoApproval:output_type -> dengbei.node.v1.AutoApprovalPolicy
-	0,  // 22: dengbei.node.v1.Administration.Show:output_type -> dengbei.node.v1.AdministeredSettings
-	0,  // 23: dengbei.node.v1.Administration.ChangeNames:output_type -> dengbei.node.v1.AdministeredSettings
-	0,  // 24: dengbei.node.v1.Administration.PutTarget:output_type -> dengbei.node.v1.AdministeredSettings
-	0,  // 25: dengbei.node.v1.Administration.PutCodeRule:output_type -> dengbei.node.v1.AdministeredSettings
-	0,  // 26: dengbei.node.v1.Administration.AddVolume:output_type -> dengbei.node.v1.AdministeredSettings
-	18, // [18:27] is the sub-list for method output_type
-	9,  // [9:18] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	10, // 4: dengbei.node.v1.EditableSettings.recipients:type_name -> dengbei.node.v1.AlarmRecipient
+	11, // 5: dengbei.node.v1.EditableSettings.mail_server:type_name -> dengbei.node.v1.MailServer
+	8,  // 6: dengbei.node.v1.EverydaySettings.import_folders:type_name -> dengbei.node.v1.AllowedFolders
+	7,  // 7: dengbei.node.v1.ChangeSettingsRequest.values:type_name -> dengbei.node.v1.EverydaySettings
+	10, // 8: dengbei.node.v1.ChangeNotificationsRequest.add:type_name -> dengbei.node.v1.AlarmRecipient
+	11, // 9: dengbei.node.v1.ChangeNotificationsRequest.mail_server:type_name -> dengbei.node.v1.MailServer
+	5,  // 10: dengbei.node.v1.Settings.Show:input_type -> dengbei.node.v1.ShowSettingsRequest
+	9,  // 11: dengbei.node.v1.Settings.Change:input_type -> dengbei.node.v1.ChangeSettingsRequest
+	12, // 12: dengbei.node.v1.Settings.ChangeNotifications:input_type -> dengbei.node.v1.ChangeNotificationsRequest
+	13, // 13: dengbei.node.v1.Settings.AutoApproval:input_type -> dengbei.node.v1.AutoApprovalRequest
+	5,  // 14: dengbei.node.v1.Administration.Show:input_type -> dengbei.node.v1.ShowSettingsRequest
+	1,  // 15: dengbei.node.v1.Administration.ChangeNames:input_type -> dengbei.node.v1.InstitutionNames
+	2,  // 16: dengbei.node.v1.Administration.PutTarget:input_type -> dengbei.node.v1.CoverageTarget
+	3,  // 17: dengbei.node.v1.Administration.PutCodeRule:input_type -> dengbei.node.v1.CodeRule
+	4,  // 18: dengbei.node.v1.Administration.AddVolume:input_type -> dengbei.node.v1.NewVolume
+	6,  // 19: dengbei.node.v1.Settings.Show:output_type -> dengbei.node.v1.EditableSettings
+	6,  // 20: dengbei.node.v1.Settings.Change:output_type -> dengbei.node.v1.EditableSettings
+	6,  // 21: dengbei.node.v1.Settings.ChangeNotifications:output_type -> dengbei.node.v1.EditableSettings
+	14, // 22: dengbei.node.v1.Settings.AutoApproval:output_type -> dengbei.node.v1.AutoApprovalPolicy
+	0,  // 23: dengbei.node.v1.Administration.Show:output_type -> dengbei.node.v1.AdministeredSettings
+	0,  // 24: dengbei.node.v1.Administration.ChangeNames:output_type -> dengbei.node.v1.AdministeredSettings
+	0,  // 25: dengbei.node.v1.Administration.PutTarget:output_type -> dengbei.node.v1.AdministeredSettings
+	0,  // 26: dengbei.node.v1.Administration.PutCodeRule:output_type -> dengbei.node.v1.AdministeredSettings
+	0,  // 27: dengbei.node.v1.Administration.AddVolume:output_type -> dengbei.node.v1.AdministeredSettings
+	19, // [19:28] is the sub-list for method output_type
+	10, // [10:19] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_settings_proto_init() }
@@ -1228,7 +1285,7 @@ func file_node_nodepb_settings_proto_init() {
 	}
 	file_node_nodepb_rule_proto_init()
 	file_node_nodepb_settings_proto_msgTypes[7].OneofWrappers = []any{}
-	file_node_nodepb_settings_proto_msgTypes[11].OneofWrappers = []any{
+	file_node_nodepb_settings_proto_msgTypes[12].OneofWrappers = []any{
 		(*ChangeNotificationsRequest_Add)(nil),
 		(*ChangeNotificationsRequest_Remove)(nil),
 		(*ChangeNotificationsRequest_MailServer)(nil),
@@ -1239,7 +1296,7 @@ func file_node_nodepb_settings_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_settings_proto_rawDesc), len(file_node_nodepb_settings_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   14,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   2,
 		},
