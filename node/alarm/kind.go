@@ -51,6 +51,8 @@ const (
 	Signer      Kind = "signer"
 	Secrecy     Kind = "secrecy"
 	StandIn     Kind = "stand-in"
+	Import      Kind = "import"
+	Classified  Kind = "classified"
 )
 
 // Severity says how soon somebody has to act.
@@ -102,6 +104,8 @@ var kinds = map[Kind]struct {
 	Signer:      {Critical, Node},
 	Secrecy:     {Critical, Security},
 	StandIn:     {Warning, Security},
+	Import:      {Warning, Records},
+	Classified:  {Critical, Security},
 	Volume:      {Critical, Records},
 	Rollback:    {Critical, Node},
 	Interrupted: {Notice, Node},                                                                     // nothing that was acknowledged is lost by it

@@ -22,6 +22,7 @@ import (
 	"dengbei/node/internal/declaration"
 	"dengbei/registry/certificate"
 	"dengbei/registry/locale"
+	"dengbei/registry/page"
 )
 
 // The catalogue describes a request by its method's name, and a message inside it by its type's name. For a KEY of these it has:
@@ -31,8 +32,8 @@ import (
 //	KEY FIELD      is added if the field is set and has no place in the main text
 //	KEY !FIELD     is added if the field is not set
 //
-// The formats are person, centre, unit, degrees, start (of a long ID), and the name of a family of words: {role:role} looks up "role.custodian".
-// That of a message is one of its fields: {records:number}.
+// The formats are person, centre, unit, degrees, size, start (of a long ID), and the name of a family of words: {role:role} looks up
+// "role.custodian". That of a message is one of its fields: {records:number}.
 //
 //go:embed locale/*.json
 var localeFiles embed.FS
@@ -135,6 +136,8 @@ func (w writer) value(f protoreflect.FieldDescriptor, v protoreflect.Value, form
 		return w.duration(int64(v.Uint()))
 	case strings.HasSuffix(name, "_seconds"):
 		return w.duration(v.Int())
+	case format == "size":
+		return page.Size(uint64(max(v.Int(), 0)))
 	case format == "degrees":
 		return strconv.FormatFloat(float64(v.Int())/1e6, 'f', -1, 64) + "°"
 	}
