@@ -735,11 +735,15 @@ func (x *ListImportsReply) GetImports() []*ImportStatus {
 	return nil
 }
 
+// StartImportRequest repeats what its officer has seen, so that the second officer approves that and nothing else.
 type StartImportRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Plan          string                 `protobuf:"bytes,2,opt,name=plan,proto3" json:"plan,omitempty"`     // digest of the plan that the officers have seen
 	Limits        *ImportLimits          `protobuf:"bytes,3,opt,name=limits,proto3" json:"limits,omitempty"` // absent = as they are
+	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`     // as in the settings
+	Folder        string                 `protobuf:"bytes,5,opt,name=folder,proto3" json:"folder,omitempty"` // likewise
+	Sums          *ImportSums            `protobuf:"bytes,6,opt,name=sums,proto3" json:"sums,omitempty"`     // as in ImportStatus
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -791,6 +795,27 @@ func (x *StartImportRequest) GetPlan() string {
 func (x *StartImportRequest) GetLimits() *ImportLimits {
 	if x != nil {
 		return x.Limits
+	}
+	return nil
+}
+
+func (x *StartImportRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *StartImportRequest) GetFolder() string {
+	if x != nil {
+		return x.Folder
+	}
+	return ""
+}
+
+func (x *StartImportRequest) GetSums() *ImportSums {
+	if x != nil {
+		return x.Sums
 	}
 	return nil
 }
@@ -1900,11 +1925,14 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x12DiscardImportReply\"\x14\n" +
 	"\x12ListImportsRequest\"K\n" +
 	"\x10ListImportsReply\x127\n" +
-	"\aimports\x18\x01 \x03(\v2\x1d.dengbei.node.v1.ImportStatusR\aimports\"o\n" +
+	"\aimports\x18\x01 \x03(\v2\x1d.dengbei.node.v1.ImportStatusR\aimports\"\xcc\x01\n" +
 	"\x12StartImportRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04plan\x18\x02 \x01(\tR\x04plan\x125\n" +
-	"\x06limits\x18\x03 \x01(\v2\x1d.dengbei.node.v1.ImportLimitsR\x06limits\"[\n" +
+	"\x06limits\x18\x03 \x01(\v2\x1d.dengbei.node.v1.ImportLimitsR\x06limits\x12\x12\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\x12\x16\n" +
+	"\x06folder\x18\x05 \x01(\tR\x06folder\x12/\n" +
+	"\x04sums\x18\x06 \x01(\v2\x1b.dengbei.node.v1.ImportSumsR\x04sums\"[\n" +
 	"\x12LimitImportRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x125\n" +
 	"\x06limits\x18\x02 \x01(\v2\x1d.dengbei.node.v1.ImportLimitsR\x06limits\"f\n" +
@@ -2080,50 +2108,51 @@ var file_node_nodepb_import_proto_depIdxs = []int32{
 	2,  // 5: dengbei.node.v1.PlanImportRequest.settings:type_name -> dengbei.node.v1.ImportSettings
 	15, // 6: dengbei.node.v1.ListImportsReply.imports:type_name -> dengbei.node.v1.ImportStatus
 	14, // 7: dengbei.node.v1.StartImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
-	14, // 8: dengbei.node.v1.LimitImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
-	2,  // 9: dengbei.node.v1.ImportStatus.settings:type_name -> dengbei.node.v1.ImportSettings
-	14, // 10: dengbei.node.v1.ImportStatus.limits:type_name -> dengbei.node.v1.ImportLimits
-	16, // 11: dengbei.node.v1.ImportStatus.sums:type_name -> dengbei.node.v1.ImportSums
-	18, // 12: dengbei.node.v1.ImportStatus.groups:type_name -> dengbei.node.v1.ImportGroup
-	19, // 13: dengbei.node.v1.ImportStatus.problems:type_name -> dengbei.node.v1.ImportProblemCount
-	26, // 14: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
-	17, // 15: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
-	17, // 16: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
-	17, // 17: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
-	17, // 18: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
-	17, // 19: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
-	17, // 20: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
-	22, // 21: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
-	26, // 22: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
-	0,  // 23: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
-	2,  // 24: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
-	7,  // 25: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
-	10, // 26: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
-	8,  // 27: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
-	20, // 28: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
-	12, // 29: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
-	13, // 30: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
-	23, // 31: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
-	24, // 32: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
-	8,  // 33: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
-	8,  // 34: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
-	1,  // 35: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
-	4,  // 36: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
-	15, // 37: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
-	11, // 38: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
-	15, // 39: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
-	21, // 40: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
-	15, // 41: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
-	15, // 42: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
-	27, // 43: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
-	15, // 44: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
-	25, // 45: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
-	9,  // 46: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
-	35, // [35:47] is the sub-list for method output_type
-	23, // [23:35] is the sub-list for method input_type
-	23, // [23:23] is the sub-list for extension type_name
-	23, // [23:23] is the sub-list for extension extendee
-	0,  // [0:23] is the sub-list for field type_name
+	16, // 8: dengbei.node.v1.StartImportRequest.sums:type_name -> dengbei.node.v1.ImportSums
+	14, // 9: dengbei.node.v1.LimitImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
+	2,  // 10: dengbei.node.v1.ImportStatus.settings:type_name -> dengbei.node.v1.ImportSettings
+	14, // 11: dengbei.node.v1.ImportStatus.limits:type_name -> dengbei.node.v1.ImportLimits
+	16, // 12: dengbei.node.v1.ImportStatus.sums:type_name -> dengbei.node.v1.ImportSums
+	18, // 13: dengbei.node.v1.ImportStatus.groups:type_name -> dengbei.node.v1.ImportGroup
+	19, // 14: dengbei.node.v1.ImportStatus.problems:type_name -> dengbei.node.v1.ImportProblemCount
+	26, // 15: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
+	17, // 16: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
+	17, // 17: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
+	17, // 18: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
+	17, // 19: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
+	17, // 20: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
+	17, // 21: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
+	22, // 22: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
+	26, // 23: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
+	0,  // 24: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
+	2,  // 25: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
+	7,  // 26: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
+	10, // 27: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
+	8,  // 28: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
+	20, // 29: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
+	12, // 30: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
+	13, // 31: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
+	23, // 32: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
+	24, // 33: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
+	8,  // 34: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
+	8,  // 35: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
+	1,  // 36: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
+	4,  // 37: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
+	15, // 38: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
+	11, // 39: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
+	15, // 40: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
+	21, // 41: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
+	15, // 42: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
+	15, // 43: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
+	27, // 44: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
+	15, // 45: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
+	25, // 46: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
+	9,  // 47: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
+	36, // [36:48] is the sub-list for method output_type
+	24, // [24:36] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_import_proto_init() }
