@@ -40,6 +40,9 @@ var (
 	ErrConfig = errors.New("incomplete configuration")
 )
 
+// errAwaited ends an attempt after which only the files of awaited manifests are missing.
+var errAwaited = errors.New("the rest comes on carriers")
+
 // IncompleteError matches [ErrIncomplete] and tells what is lost from what may be had another time.
 type IncompleteError struct {
 	// Absent is what every source answered not to have in good order, sorted. Documents are "documents/<hex>" here.

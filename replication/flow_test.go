@@ -3,6 +3,7 @@ package replication_test
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -148,5 +149,46 @@ func TestAllot(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// TestRunLeavesAwaitedFiles: of three backups the first two come on carriers, and one of their files never does.
+func TestRunLeavesAwaitedFiles(t *testing.T) {
+	owner := newCentre(t, "owner-1", nil)
+	bk := newBackup()
+	first, second := bk.add(t, owner, sized(3, 1<<20)), bk.add(t, owner, sized(1, 100_000))
+	newer := bk.add(t, owner, sized(2, 1000))
+	net := newNetwork(owner)
+	net.holdings = []replication.Holding{bk.holding()}
+	h := newHolder(t, net)
+	var through atomic.Uint64
+	through.Store(2)
+	h.start(t, func(c *replication.Config) {
+		c.Awaited = func(_ string, sequence uint64) bool { return sequence <= through.Load() }
+	})
+	until(t, "status awaiting", func() bool { return h.status(t).State == replication.StateAwaiting })
+	wantFiles(t, h.store, owner.store, newer)
+	if served, s := owner.served.Load(), h.status(t); served > 10_000 || len(net.confirmed()) > 0 || s.LastError != nil {
+		t.Errorf("%d bytes served, %d receipts, %v; want the newest backup alone, and no receipt", served, len(net.confirmed()), s.LastError)
+	}
+	for _, f := range first {
+		r, err := owner.store.Open(t.Context(), f.Name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		in, err := h.store.Receive(t.Context(), f)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := io.Copy(in, r); errors.Join(err, in.Commit(t.Context()), r.Close()) != nil {
+			t.Fatalf("%s was not stored: %v", f.Name, err)
+		}
+	}
+	through.Store(0)
+	h.r.Reconsider("")
+	h.confirms(t, 3)
+	wantFiles(t, h.store, owner.store, second)
+	if served := owner.served.Load(); served > 110_000 {
+		t.Errorf("%d bytes served; want only the file that no carrier had", served)
 	}
 }

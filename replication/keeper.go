@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,8 +42,9 @@ type keeper struct {
 	check []manifest.File // stored, by an earlier run or another replicator, but not yet compared with their leaf roots
 
 	seen   map[string]bool // names looked at in this attempt
-	absent map[string]bool // not stored: released later and not worth fetching, or lost
+	absent map[string]bool // not stored: released later and not worth fetching, awaited, or lost
 	lost   error           // files that no source delivered
+	waits  bool            // files were left to carriers
 
 	mu    sync.Mutex // guards progress.verified and quick
 	quick string     // who delivered the last document
@@ -59,13 +61,18 @@ func (k *keeper) run(ctx context.Context) (err error) {
 	if err := k.registered(); err != nil {
 		return err
 	}
-	// Neither is worth a look at a million files in every attempt.
+	// None of these is worth a look at a million files in every attempt.
 	if k.h.Full && k.h.Receipted >= k.h.UpTo && !k.mending {
 		return k.quota()
 	}
 	if err := k.open(ctx); err != nil {
 		return err
 	}
+	byLine, awaits := k.byLine()
+	if awaits && !k.mending && (len(byLine) == 0 || slices.Equal(byLine, k.p.fetched)) {
+		return cmp.Or(k.quota(), errAwaited)
+	}
+	k.p.fetched = nil
 	if k.store, err = k.r.c.OpenStore(ctx, k.h.Repository); err != nil {
 		return fmt.Errorf("store of %s: %w", k.h.Repository, err)
 	}
@@ -109,7 +116,27 @@ func (k *keeper) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	return errors.Join(k.lost, noDocument, k.quota())
+	if err := errors.Join(k.lost, noDocument, k.quota()); err != nil || !k.waits {
+		return err
+	}
+	k.p.fetched = byLine
+	return errAwaited
+}
+
+// byLine returns the manifests after the receipt that are not awaited, and whether there are others.
+func (k *keeper) byLine() (sequences []uint64, awaits bool) {
+	for _, m := range k.h.Manifests {
+		if k.awaited(m) {
+			awaits = true
+		} else if m.Sequence > k.h.Receipted {
+			sequences = append(sequences, m.Sequence)
+		}
+	}
+	return sequences, awaits
+}
+
+func (k *keeper) awaited(m ManifestRef) bool {
+	return m.Sequence > k.h.Receipted && k.r.c.Awaited(k.h.Repository, m.Sequence)
 }
 
 // quota says what waits because its owner has no room left here, nil if nothing does.
@@ -219,7 +246,7 @@ func (k *keeper) cached(ctx context.Context, whole bool, docs []manifest.Documen
 		files = slices.Values(released)
 	}
 	for f := range files {
-		if err := k.want(ctx, f, false); err != nil {
+		if err := k.want(ctx, f, false, false); err != nil {
 			return err
 		}
 	}
@@ -229,9 +256,10 @@ func (k *keeper) cached(ctx context.Context, whole bool, docs []manifest.Documen
 
 // step adds one manifest to the segment.
 func (k *keeper) step(ctx context.Context, ref ManifestRef, d manifest.Document) error {
+	awaited := k.awaited(ref)
 	for _, f := range d.Added {
 		// What an earlier receipt vouches for was compared then.
-		if err := k.want(ctx, f, ref.Sequence > k.h.Receipted); err != nil {
+		if err := k.want(ctx, f, ref.Sequence > k.h.Receipted, awaited); err != nil {
 			return err
 		}
 	}
@@ -240,7 +268,7 @@ func (k *keeper) step(ctx context.Context, ref ManifestRef, d manifest.Document)
 }
 
 // want sorts f into what has to be fetched, compared, or left.
-func (k *keeper) want(ctx context.Context, f manifest.File, fresh bool) error {
+func (k *keeper) want(ctx context.Context, f manifest.File, fresh, awaited bool) error {
 	if k.seen[f.Name] {
 		return nil
 	}
@@ -254,10 +282,10 @@ func (k *keeper) want(ctx context.Context, f manifest.File, fresh bool) error {
 		if fresh && !k.p.verified[f.Name] {
 			k.check = append(k.check, f)
 		}
-	case stays:
+	case stays && !awaited:
 		k.need = append(k.need, f)
 	default:
-		k.absent[f.Name] = true
+		k.absent[f.Name], k.waits = true, k.waits || stays
 		return nil // it may be added again and stay
 	}
 	k.seen[f.Name] = true

@@ -61,6 +61,10 @@ type Config struct {
 	// Flow limits what comes from each source. Nil for no limit.
 	Flow Flow
 
+	// Awaited reports whether the files that a manifest adds come on carriers, so that they are fetched from nobody. Those of other
+	// manifests are, though no receipt is due before a set is whole. Nil for none; see [Replicator.Reconsider].
+	Awaited func(repository string, sequence uint64) bool
+
 	// RetryMin and RetryMax bound the pause before a repository that failed is tried again; it doubles from one to the
 	// other and is spread by half. Defaults 2 s and 5 min.
 	RetryMin, RetryMax time.Duration
@@ -114,6 +118,9 @@ func New(c Config) (*Replicator, error) {
 	if c.Flow == nil {
 		c.Flow = free
 	}
+	if c.Awaited == nil {
+		c.Awaited = func(string, uint64) bool { return false }
+	}
 	if c.Observer == nil {
 		c.Observer = silent{}
 	}
@@ -150,6 +157,18 @@ func (r *Replicator) Mend(repository string) error {
 
 // Again has everything tried now that waits after a failure, because its cause is gone.
 func (r *Replicator) Again() { r.again("") }
+
+// Reconsider has the work on an owner's repositories begun anew, because other manifests are awaited now. What has arrived stays.
+func (r *Replicator) Reconsider(owner string) {
+	r.mu.Lock()
+	for id, a := range r.running {
+		if r.repos[id].owner == owner {
+			a.cancel(errPreempted)
+		}
+	}
+	r.mu.Unlock()
+	r.again(owner)
+}
 
 // again is Again for the repositories of one owner, or of all if that is empty.
 func (r *Replicator) again(owner string) {
@@ -299,7 +318,7 @@ func (r *Replicator) work(ctx, turn context.Context, h Holding, p *progress) {
 	k := keeper{r: r, h: h, p: p, mending: mending}
 	err := k.run(turn)
 	if mending {
-		r.mended(h.Repository, err == nil)
+		r.mended(h.Repository, err == nil || errors.Is(err, errAwaited))
 	}
 	switch {
 	case err == nil:
@@ -316,7 +335,7 @@ func (r *Replicator) work(ctx, turn context.Context, h Holding, p *progress) {
 	default:
 		again := p.fail(err, r.c.RetryMin, r.c.RetryMax)
 		level := slog.LevelWarn
-		if errors.Is(err, ErrPaused) {
+		if errors.Is(err, ErrPaused) || errors.Is(err, errAwaited) {
 			level = slog.LevelDebug // somebody wanted it so
 		}
 		if errors.Is(err, ErrFull) || errors.Is(err, ErrQuota) || errors.Is(err, ErrInconsistent) || errors.Is(err, manifest.ErrChain) {

@@ -21,6 +21,7 @@ const (
 	StateFailed   State = "failed"   // the last attempt failed; Status.Retry tells when the next one is
 	StateFull     State = "full"     // it failed for lack of room, on the disk or in its owner's quota
 	StatePaused   State = "paused"   // nothing may be copied from any source now
+	StateAwaiting State = "awaiting" // all that is missing comes on carriers: see [Config.Awaited]
 )
 
 // Status is a snapshot of one repository.
@@ -37,9 +38,10 @@ type Status struct {
 	// Left is about how much is still to come until the newest manifest is confirmed.
 	Left int64
 
-	BytesPerSecond float64   // mean of this attempt, on the wire
-	LastError      error     // of the last attempt that failed; nil after a success
-	Retry          time.Time // when a failed repository is tried again, zero otherwise
+	BytesPerSecond float64       // mean of this attempt, on the wire
+	Elapsed        time.Duration // of that attempt
+	LastError      error         // of the last attempt that failed; nil after a success
+	Retry          time.Time     // when a failed repository is tried again, zero otherwise
 }
 
 // Status returns a snapshot of every repository assigned, sorted by name.
@@ -78,6 +80,9 @@ type progress struct {
 	// lost file is not read again in every attempt. Of the keeper that runs.
 	verified map[string]bool
 
+	// fetched are the manifests after the receipt that were not awaited when an attempt last ended with errAwaited. Of the keeper that runs.
+	fetched []uint64
+
 	saved uint64 // sequence of the set in the cache on disk, 0 if unknown. Of the keeper that runs.
 }
 
@@ -104,8 +109,8 @@ func (p *progress) snapshot() Status {
 	if p.s.Sequence < p.s.Target {
 		s.Left = max(0, p.newest-p.held-(p.wire-p.before))
 	}
-	if d := end.Sub(p.began).Seconds(); d > 0 {
-		s.BytesPerSecond = float64(p.wire) / d
+	if d := end.Sub(p.began); d > 0 {
+		s.BytesPerSecond, s.Elapsed = float64(p.wire)/d.Seconds(), d
 	}
 	return s
 }
@@ -234,6 +239,8 @@ func (p *progress) fail(err error, low, high time.Duration) time.Duration {
 		p.s.State = StateFull
 	case errors.Is(err, ErrPaused):
 		p.s.State = StatePaused
+	case errors.Is(err, errAwaited):
+		p.s.State, p.s.LastError = StateAwaiting, nil
 	}
 	return again
 }

@@ -12,9 +12,17 @@ import (
 // SetFor returns the name of the set that lies with the holder by media of a code.
 func SetFor(holder string) string { return "at-" + holder }
 
-// Away reports whether a carrier is of a set for a holder by media, who reads it.
-func (c Carrier) Away() bool {
-	holder, ok := strings.CutPrefix(c.Set, SetFor(""))
+// SeedFor returns the name of the set that brings an online holder what it lacks. Such a set is no copy of its own.
+func SeedFor(holder string) string { return "seed-" + holder }
+
+// Seeds reports whether a carrier is of a set for an online holder.
+func (c Carrier) Seeds() bool { return c.isFor(SeedFor) }
+
+// Away reports whether a carrier is of a set for a holder, who reads it.
+func (c Carrier) Away() bool { return c.isFor(SetFor) || c.Seeds() }
+
+func (c Carrier) isFor(setFor func(holder string) string) bool {
+	holder, ok := strings.CutPrefix(c.Set, setFor(""))
 	return ok && centre.MatchString(holder)
 }
 
