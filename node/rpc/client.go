@@ -108,6 +108,7 @@ type Client struct {
 	Shares         nodepb.SharesClient
 	ShareFiles     nodepb.ShareFilesClient
 	OfflineSets    nodepb.OfflineSetsClient
+	Seedings       nodepb.SeedingsClient
 	Openings       nodepb.OpeningsClient
 	ItemSearch     nodepb.ItemSearchClient
 	FullText       nodepb.FullTextClient
@@ -244,6 +245,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Shares:         nodepb.NewSharesClient(conn),
 		ShareFiles:     nodepb.NewShareFilesClient(conn),
 		OfflineSets:    nodepb.NewOfflineSetsClient(conn),
+		Seedings:       nodepb.NewSeedingsClient(conn),
 		Openings:       nodepb.NewOpeningsClient(conn),
 		ItemSearch:     nodepb.NewItemSearchClient(conn),
 		FullText:       nodepb.NewFullTextClient(conn),
