@@ -519,6 +519,8 @@ type OfflineRun struct {
 	Failure        string                 `protobuf:"bytes,8,opt,name=failure,proto3" json:"failure,omitempty"`                                                                                   // in English
 	Images         bool                   `protobuf:"varint,9,opt,name=images,proto3" json:"images,omitempty"`                                                                                    // its media are disc images
 	Incomplete     map[string]uint64      `protobuf:"bytes,10,rep,name=incomplete,proto3" json:"incomplete,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"` // as omitted, for records of which the set has files, but not all of them or no proofs
+	Holder         string                 `protobuf:"bytes,11,opt,name=holder,proto3" json:"holder,omitempty"`                                                                                    // for which it writes drives, in the place of a set
+	Loaded         *LoadedFiles           `protobuf:"bytes,12,opt,name=loaded,proto3" json:"loaded,omitempty"`                                                                                    // if it loads the drives of other centres
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -623,6 +625,96 @@ func (x *OfflineRun) GetIncomplete() map[string]uint64 {
 	return nil
 }
 
+func (x *OfflineRun) GetHolder() string {
+	if x != nil {
+		return x.Holder
+	}
+	return ""
+}
+
+func (x *OfflineRun) GetLoaded() *LoadedFiles {
+	if x != nil {
+		return x.Loaded
+	}
+	return nil
+}
+
+type LoadedFiles struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Taken         uint64                 `protobuf:"varint,1,opt,name=taken,proto3" json:"taken,omitempty"`
+	Present       uint64                 `protobuf:"varint,2,opt,name=present,proto3" json:"present,omitempty"` // here before
+	Damaged       uint64                 `protobuf:"varint,3,opt,name=damaged,proto3" json:"damaged,omitempty"` // or missing on their carrier: they come by line
+	Refused       uint64                 `protobuf:"varint,4,opt,name=refused,proto3" json:"refused,omitempty"` // no registered manifest names them, or an order has deleted them
+	Foreign       []string               `protobuf:"bytes,5,rep,name=foreign,proto3" json:"foreign,omitempty"`  // carriers of repositories that this centre is not to hold
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LoadedFiles) Reset() {
+	*x = LoadedFiles{}
+	mi := &file_node_nodepb_offline_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LoadedFiles) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LoadedFiles) ProtoMessage() {}
+
+func (x *LoadedFiles) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_offline_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LoadedFiles.ProtoReflect.Descriptor instead.
+func (*LoadedFiles) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_offline_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *LoadedFiles) GetTaken() uint64 {
+	if x != nil {
+		return x.Taken
+	}
+	return 0
+}
+
+func (x *LoadedFiles) GetPresent() uint64 {
+	if x != nil {
+		return x.Present
+	}
+	return 0
+}
+
+func (x *LoadedFiles) GetDamaged() uint64 {
+	if x != nil {
+		return x.Damaged
+	}
+	return 0
+}
+
+func (x *LoadedFiles) GetRefused() uint64 {
+	if x != nil {
+		return x.Refused
+	}
+	return 0
+}
+
+func (x *LoadedFiles) GetForeign() []string {
+	if x != nil {
+		return x.Foreign
+	}
+	return nil
+}
+
 type CheckMediumRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Folder        string                 `protobuf:"bytes,1,opt,name=folder,proto3" json:"folder,omitempty"`                               // one of the loaded
@@ -633,7 +725,7 @@ type CheckMediumRequest struct {
 
 func (x *CheckMediumRequest) Reset() {
 	*x = CheckMediumRequest{}
-	mi := &file_node_nodepb_offline_proto_msgTypes[8]
+	mi := &file_node_nodepb_offline_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -645,7 +737,7 @@ func (x *CheckMediumRequest) String() string {
 func (*CheckMediumRequest) ProtoMessage() {}
 
 func (x *CheckMediumRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_offline_proto_msgTypes[8]
+	mi := &file_node_nodepb_offline_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -658,7 +750,7 @@ func (x *CheckMediumRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckMediumRequest.ProtoReflect.Descriptor instead.
 func (*CheckMediumRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_offline_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_offline_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CheckMediumRequest) GetFolder() string {
@@ -684,7 +776,7 @@ type ImageRequest struct {
 
 func (x *ImageRequest) Reset() {
 	*x = ImageRequest{}
-	mi := &file_node_nodepb_offline_proto_msgTypes[9]
+	mi := &file_node_nodepb_offline_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -696,7 +788,7 @@ func (x *ImageRequest) String() string {
 func (*ImageRequest) ProtoMessage() {}
 
 func (x *ImageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_offline_proto_msgTypes[9]
+	mi := &file_node_nodepb_offline_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -709,7 +801,7 @@ func (x *ImageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImageRequest.ProtoReflect.Descriptor instead.
 func (*ImageRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_offline_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_offline_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ImageRequest) GetNumber() string {
@@ -728,7 +820,7 @@ type FilePiece struct {
 
 func (x *FilePiece) Reset() {
 	*x = FilePiece{}
-	mi := &file_node_nodepb_offline_proto_msgTypes[10]
+	mi := &file_node_nodepb_offline_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -740,7 +832,7 @@ func (x *FilePiece) String() string {
 func (*FilePiece) ProtoMessage() {}
 
 func (x *FilePiece) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_offline_proto_msgTypes[10]
+	mi := &file_node_nodepb_offline_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -753,7 +845,7 @@ func (x *FilePiece) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FilePiece.ProtoReflect.Descriptor instead.
 func (*FilePiece) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_offline_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_offline_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *FilePiece) GetData() []byte {
@@ -773,7 +865,7 @@ type PrintSetRequest struct {
 
 func (x *PrintSetRequest) Reset() {
 	*x = PrintSetRequest{}
-	mi := &file_node_nodepb_offline_proto_msgTypes[11]
+	mi := &file_node_nodepb_offline_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -785,7 +877,7 @@ func (x *PrintSetRequest) String() string {
 func (*PrintSetRequest) ProtoMessage() {}
 
 func (x *PrintSetRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_offline_proto_msgTypes[11]
+	mi := &file_node_nodepb_offline_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -798,7 +890,7 @@ func (x *PrintSetRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrintSetRequest.ProtoReflect.Descriptor instead.
 func (*PrintSetRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_offline_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_offline_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *PrintSetRequest) GetSet() string {
@@ -828,7 +920,7 @@ type DestroyCarrierRequest struct {
 
 func (x *DestroyCarrierRequest) Reset() {
 	*x = DestroyCarrierRequest{}
-	mi := &file_node_nodepb_offline_proto_msgTypes[12]
+	mi := &file_node_nodepb_offline_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -840,7 +932,7 @@ func (x *DestroyCarrierRequest) String() string {
 func (*DestroyCarrierRequest) ProtoMessage() {}
 
 func (x *DestroyCarrierRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_offline_proto_msgTypes[12]
+	mi := &file_node_nodepb_offline_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -853,7 +945,7 @@ func (x *DestroyCarrierRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DestroyCarrierRequest.ProtoReflect.Descriptor instead.
 func (*DestroyCarrierRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_offline_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_offline_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DestroyCarrierRequest) GetNumber() string {
@@ -905,7 +997,7 @@ type CarrierDestruction struct {
 
 func (x *CarrierDestruction) Reset() {
 	*x = CarrierDestruction{}
-	mi := &file_node_nodepb_offline_proto_msgTypes[13]
+	mi := &file_node_nodepb_offline_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -917,7 +1009,7 @@ func (x *CarrierDestruction) String() string {
 func (*CarrierDestruction) ProtoMessage() {}
 
 func (x *CarrierDestruction) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_offline_proto_msgTypes[13]
+	mi := &file_node_nodepb_offline_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -930,7 +1022,7 @@ func (x *CarrierDestruction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarrierDestruction.ProtoReflect.Descriptor instead.
 func (*CarrierDestruction) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_offline_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_offline_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CarrierDestruction) GetNumber() string {
@@ -1018,7 +1110,7 @@ const file_node_nodepb_offline_proto_rawDesc = "" +
 	"\x05media\x18\x03 \x01(\x04R\x05media\x12\x1a\n" +
 	"\bescrowed\x18\x04 \x01(\bR\bescrowed\x12\x1a\n" +
 	"\breplaces\x18\x05 \x03(\tR\breplaces\x12\x1c\n" +
-	"\tverifiers\x18\x06 \x03(\tR\tverifiers\"\xf1\x03\n" +
+	"\tverifiers\x18\x06 \x03(\tR\tverifiers\"\xbf\x04\n" +
 	"\n" +
 	"OfflineRun\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x10\n" +
@@ -1035,13 +1127,21 @@ const file_node_nodepb_offline_proto_rawDesc = "" +
 	"\n" +
 	"incomplete\x18\n" +
 	" \x03(\v2+.dengbei.node.v1.OfflineRun.IncompleteEntryR\n" +
-	"incomplete\x1a:\n" +
+	"incomplete\x12\x16\n" +
+	"\x06holder\x18\v \x01(\tR\x06holder\x124\n" +
+	"\x06loaded\x18\f \x01(\v2\x1c.dengbei.node.v1.LoadedFilesR\x06loaded\x1a:\n" +
 	"\fOmittedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\x1a=\n" +
 	"\x0fIncompleteEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"O\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\x8b\x01\n" +
+	"\vLoadedFiles\x12\x14\n" +
+	"\x05taken\x18\x01 \x01(\x04R\x05taken\x12\x18\n" +
+	"\apresent\x18\x02 \x01(\x04R\apresent\x12\x18\n" +
+	"\adamaged\x18\x03 \x01(\x04R\adamaged\x12\x18\n" +
+	"\arefused\x18\x04 \x01(\x04R\arefused\x12\x18\n" +
+	"\aforeign\x18\x05 \x03(\tR\aforeign\"O\n" +
 	"\x12CheckMediumRequest\x12\x16\n" +
 	"\x06folder\x18\x01 \x01(\tR\x06folder\x12!\n" +
 	"\fdelete_image\x18\x02 \x01(\bR\vdeleteImage\"&\n" +
@@ -1108,7 +1208,7 @@ func file_node_nodepb_offline_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_offline_proto_rawDescData
 }
 
-var file_node_nodepb_offline_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_node_nodepb_offline_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_node_nodepb_offline_proto_goTypes = []any{
 	(*ShowOfflineSetsRequest)(nil), // 0: dengbei.node.v1.ShowOfflineSetsRequest
 	(*OfflineSetsReply)(nil),       // 1: dengbei.node.v1.OfflineSetsReply
@@ -1118,48 +1218,50 @@ var file_node_nodepb_offline_proto_goTypes = []any{
 	(*WriteSetRequest)(nil),        // 5: dengbei.node.v1.WriteSetRequest
 	(*OfflinePlan)(nil),            // 6: dengbei.node.v1.OfflinePlan
 	(*OfflineRun)(nil),             // 7: dengbei.node.v1.OfflineRun
-	(*CheckMediumRequest)(nil),     // 8: dengbei.node.v1.CheckMediumRequest
-	(*ImageRequest)(nil),           // 9: dengbei.node.v1.ImageRequest
-	(*FilePiece)(nil),              // 10: dengbei.node.v1.FilePiece
-	(*PrintSetRequest)(nil),        // 11: dengbei.node.v1.PrintSetRequest
-	(*DestroyCarrierRequest)(nil),  // 12: dengbei.node.v1.DestroyCarrierRequest
-	(*CarrierDestruction)(nil),     // 13: dengbei.node.v1.CarrierDestruction
-	nil,                            // 14: dengbei.node.v1.OfflineRun.OmittedEntry
-	nil,                            // 15: dengbei.node.v1.OfflineRun.IncompleteEntry
+	(*LoadedFiles)(nil),            // 8: dengbei.node.v1.LoadedFiles
+	(*CheckMediumRequest)(nil),     // 9: dengbei.node.v1.CheckMediumRequest
+	(*ImageRequest)(nil),           // 10: dengbei.node.v1.ImageRequest
+	(*FilePiece)(nil),              // 11: dengbei.node.v1.FilePiece
+	(*PrintSetRequest)(nil),        // 12: dengbei.node.v1.PrintSetRequest
+	(*DestroyCarrierRequest)(nil),  // 13: dengbei.node.v1.DestroyCarrierRequest
+	(*CarrierDestruction)(nil),     // 14: dengbei.node.v1.CarrierDestruction
+	nil,                            // 15: dengbei.node.v1.OfflineRun.OmittedEntry
+	nil,                            // 16: dengbei.node.v1.OfflineRun.IncompleteEntry
 }
 var file_node_nodepb_offline_proto_depIdxs = []int32{
 	2,  // 0: dengbei.node.v1.OfflineSetsReply.sets:type_name -> dengbei.node.v1.OfflineSet
 	4,  // 1: dengbei.node.v1.OfflineFolders.targets:type_name -> dengbei.node.v1.OfflineFolder
 	4,  // 2: dengbei.node.v1.OfflineFolders.loaded:type_name -> dengbei.node.v1.OfflineFolder
-	14, // 3: dengbei.node.v1.OfflineRun.omitted:type_name -> dengbei.node.v1.OfflineRun.OmittedEntry
-	15, // 4: dengbei.node.v1.OfflineRun.incomplete:type_name -> dengbei.node.v1.OfflineRun.IncompleteEntry
-	0,  // 5: dengbei.node.v1.OfflineSets.Show:input_type -> dengbei.node.v1.ShowOfflineSetsRequest
-	0,  // 6: dengbei.node.v1.OfflineSets.Folders:input_type -> dengbei.node.v1.ShowOfflineSetsRequest
-	5,  // 7: dengbei.node.v1.OfflineSets.Plan:input_type -> dengbei.node.v1.WriteSetRequest
-	5,  // 8: dengbei.node.v1.OfflineSets.Write:input_type -> dengbei.node.v1.WriteSetRequest
-	5,  // 9: dengbei.node.v1.OfflineSets.WriteTradeSecrets:input_type -> dengbei.node.v1.WriteSetRequest
-	8,  // 10: dengbei.node.v1.OfflineSets.Check:input_type -> dengbei.node.v1.CheckMediumRequest
-	0,  // 11: dengbei.node.v1.OfflineSets.Run:input_type -> dengbei.node.v1.ShowOfflineSetsRequest
-	0,  // 12: dengbei.node.v1.OfflineSets.Stop:input_type -> dengbei.node.v1.ShowOfflineSetsRequest
-	9,  // 13: dengbei.node.v1.OfflineSets.Image:input_type -> dengbei.node.v1.ImageRequest
-	11, // 14: dengbei.node.v1.OfflineSets.Print:input_type -> dengbei.node.v1.PrintSetRequest
-	12, // 15: dengbei.node.v1.OfflineSets.Destroy:input_type -> dengbei.node.v1.DestroyCarrierRequest
-	1,  // 16: dengbei.node.v1.OfflineSets.Show:output_type -> dengbei.node.v1.OfflineSetsReply
-	3,  // 17: dengbei.node.v1.OfflineSets.Folders:output_type -> dengbei.node.v1.OfflineFolders
-	6,  // 18: dengbei.node.v1.OfflineSets.Plan:output_type -> dengbei.node.v1.OfflinePlan
-	7,  // 19: dengbei.node.v1.OfflineSets.Write:output_type -> dengbei.node.v1.OfflineRun
-	7,  // 20: dengbei.node.v1.OfflineSets.WriteTradeSecrets:output_type -> dengbei.node.v1.OfflineRun
-	7,  // 21: dengbei.node.v1.OfflineSets.Check:output_type -> dengbei.node.v1.OfflineRun
-	7,  // 22: dengbei.node.v1.OfflineSets.Run:output_type -> dengbei.node.v1.OfflineRun
-	7,  // 23: dengbei.node.v1.OfflineSets.Stop:output_type -> dengbei.node.v1.OfflineRun
-	10, // 24: dengbei.node.v1.OfflineSets.Image:output_type -> dengbei.node.v1.FilePiece
-	10, // 25: dengbei.node.v1.OfflineSets.Print:output_type -> dengbei.node.v1.FilePiece
-	13, // 26: dengbei.node.v1.OfflineSets.Destroy:output_type -> dengbei.node.v1.CarrierDestruction
-	16, // [16:27] is the sub-list for method output_type
-	5,  // [5:16] is the sub-list for method input_type
-	5,  // [5:5] is the sub-list for extension type_name
-	5,  // [5:5] is the sub-list for extension extendee
-	0,  // [0:5] is the sub-list for field type_name
+	15, // 3: dengbei.node.v1.OfflineRun.omitted:type_name -> dengbei.node.v1.OfflineRun.OmittedEntry
+	16, // 4: dengbei.node.v1.OfflineRun.incomplete:type_name -> dengbei.node.v1.OfflineRun.IncompleteEntry
+	8,  // 5: dengbei.node.v1.OfflineRun.loaded:type_name -> dengbei.node.v1.LoadedFiles
+	0,  // 6: dengbei.node.v1.OfflineSets.Show:input_type -> dengbei.node.v1.ShowOfflineSetsRequest
+	0,  // 7: dengbei.node.v1.OfflineSets.Folders:input_type -> dengbei.node.v1.ShowOfflineSetsRequest
+	5,  // 8: dengbei.node.v1.OfflineSets.Plan:input_type -> dengbei.node.v1.WriteSetRequest
+	5,  // 9: dengbei.node.v1.OfflineSets.Write:input_type -> dengbei.node.v1.WriteSetRequest
+	5,  // 10: dengbei.node.v1.OfflineSets.WriteTradeSecrets:input_type -> dengbei.node.v1.WriteSetRequest
+	9,  // 11: dengbei.node.v1.OfflineSets.Check:input_type -> dengbei.node.v1.CheckMediumRequest
+	0,  // 12: dengbei.node.v1.OfflineSets.Run:input_type -> dengbei.node.v1.ShowOfflineSetsRequest
+	0,  // 13: dengbei.node.v1.OfflineSets.Stop:input_type -> dengbei.node.v1.ShowOfflineSetsRequest
+	10, // 14: dengbei.node.v1.OfflineSets.Image:input_type -> dengbei.node.v1.ImageRequest
+	12, // 15: dengbei.node.v1.OfflineSets.Print:input_type -> dengbei.node.v1.PrintSetRequest
+	13, // 16: dengbei.node.v1.OfflineSets.Destroy:input_type -> dengbei.node.v1.DestroyCarrierRequest
+	1,  // 17: dengbei.node.v1.OfflineSets.Show:output_type -> dengbei.node.v1.OfflineSetsReply
+	3,  // 18: dengbei.node.v1.OfflineSets.Folders:output_type -> dengbei.node.v1.OfflineFolders
+	6,  // 19: dengbei.node.v1.OfflineSets.Plan:output_type -> dengbei.node.v1.OfflinePlan
+	7,  // 20: dengbei.node.v1.OfflineSets.Write:output_type -> dengbei.node.v1.OfflineRun
+	7,  // 21: dengbei.node.v1.OfflineSets.WriteTradeSecrets:output_type -> dengbei.node.v1.OfflineRun
+	7,  // 22: dengbei.node.v1.OfflineSets.Check:output_type -> dengbei.node.v1.OfflineRun
+	7,  // 23: dengbei.node.v1.OfflineSets.Run:output_type -> dengbei.node.v1.OfflineRun
+	7,  // 24: dengbei.node.v1.OfflineSets.Stop:output_type -> dengbei.node.v1.OfflineRun
+	11, // 25: dengbei.node.v1.OfflineSets.Image:output_type -> dengbei.node.v1.FilePiece
+	11, // 26: dengbei.node.v1.OfflineSets.Print:output_type -> dengbei.node.v1.FilePiece
+	14, // 27: dengbei.node.v1.OfflineSets.Destroy:output_type -> dengbei.node.v1.CarrierDestruction
+	17, // [17:28] is the sub-list for method output_type
+	6,  // [6:17] is the sub-list for method input_type
+	6,  // [6:6] is the sub-list for extension type_name
+	6,  // [6:6] is the sub-list for extension extendee
+	0,  // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_offline_proto_init() }
@@ -1174,7 +1276,7 @@ func file_node_nodepb_offline_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_offline_proto_rawDesc), len(file_node_nodepb_offline_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

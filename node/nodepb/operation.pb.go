@@ -403,6 +403,7 @@ type SafetyReply struct {
 	Escrow           string                 `protobuf:"bytes,11,opt,name=escrow,proto3" json:"escrow,omitempty"`                                             // none, outdated (keys were made since), uncollected or held
 	DrilledAtMillis  int64                  `protobuf:"varint,12,opt,name=drilled_at_millis,json=drilledAtMillis,proto3" json:"drilled_at_millis,omitempty"` // of the last drill of copies; 0 = there was none
 	DrillResult      string                 `protobuf:"bytes,13,opt,name=drill_result,json=drillResult,proto3" json:"drill_result,omitempty"`                // back, failed or not_run; empty if its report cannot be opened
+	Drives           *SeedingsReply         `protobuf:"bytes,14,opt,name=drives,proto3" json:"drives,omitempty"`                                             // copies that travel by drive, or should
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -526,6 +527,13 @@ func (x *SafetyReply) GetDrillResult() string {
 		return x.DrillResult
 	}
 	return ""
+}
+
+func (x *SafetyReply) GetDrives() *SeedingsReply {
+	if x != nil {
+		return x.Drives
+	}
+	return nil
 }
 
 type HoldingsTotal struct {
@@ -1120,7 +1128,7 @@ var File_node_nodepb_operation_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_operation_proto_rawDesc = "" +
 	"\n" +
-	"\x1bnode/nodepb/operation.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x1bnode/nodepb/placement.proto\x1a\x16node/nodepb/rule.proto\"\x0f\n" +
+	"\x1bnode/nodepb/operation.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x1bnode/nodepb/placement.proto\x1a\x16node/nodepb/rule.proto\x1a\x19node/nodepb/seeding.proto\"\x0f\n" +
 	"\rAlarmsRequest\"\x82\x01\n" +
 	"\vAlarmsReply\x12.\n" +
 	"\x06alarms\x18\x01 \x03(\v2\x16.dengbei.node.v1.AlarmR\x06alarms\x12C\n" +
@@ -1141,7 +1149,7 @@ const file_node_nodepb_operation_proto_rawDesc = "" +
 	"\x12AcknowledgeRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"\x0f\n" +
 	"\rNotifyRequest\"\x0f\n" +
-	"\rSafetyRequest\"\xe9\x04\n" +
+	"\rSafetyRequest\"\xa1\x05\n" +
 	"\vSafetyReply\x12-\n" +
 	"\x13backed_up_at_millis\x18\x01 \x01(\x03R\x10backedUpAtMillis\x12(\n" +
 	"\x10proven_at_millis\x18\x02 \x01(\x03R\x0eprovenAtMillis\x12E\n" +
@@ -1158,7 +1166,8 @@ const file_node_nodepb_operation_proto_rawDesc = "" +
 	" \x01(\v2\x1e.dengbei.node.v1.HoldingsTotalR\bholdings\x12\x16\n" +
 	"\x06escrow\x18\v \x01(\tR\x06escrow\x12*\n" +
 	"\x11drilled_at_millis\x18\f \x01(\x03R\x0fdrilledAtMillis\x12!\n" +
-	"\fdrill_result\x18\r \x01(\tR\vdrillResult\"\x9e\x01\n" +
+	"\fdrill_result\x18\r \x01(\tR\vdrillResult\x126\n" +
+	"\x06drives\x18\x0e \x01(\v2\x1e.dengbei.node.v1.SeedingsReplyR\x06drives\"\x9e\x01\n" +
 	"\rHoldingsTotal\x12\x1d\n" +
 	"\arecords\x18\x01 \x01(\x04H\x00R\arecords\x88\x01\x01\x12\x1d\n" +
 	"\n" +
@@ -1263,7 +1272,8 @@ var file_node_nodepb_operation_proto_goTypes = []any{
 	(*MetricsReply)(nil),       // 16: dengbei.node.v1.MetricsReply
 	(*MessagePart)(nil),        // 17: dengbei.node.v1.MessagePart
 	(*CopyStanding)(nil),       // 18: dengbei.node.v1.CopyStanding
-	(*PlanShortfall)(nil),      // 19: dengbei.node.v1.PlanShortfall
+	(*SeedingsReply)(nil),      // 19: dengbei.node.v1.SeedingsReply
+	(*PlanShortfall)(nil),      // 20: dengbei.node.v1.PlanShortfall
 }
 var file_node_nodepb_operation_proto_depIdxs = []int32{
 	2,  // 0: dengbei.node.v1.AlarmsReply.alarms:type_name -> dengbei.node.v1.Alarm
@@ -1275,26 +1285,27 @@ var file_node_nodepb_operation_proto_depIdxs = []int32{
 	9,  // 6: dengbei.node.v1.SafetyReply.outlook:type_name -> dengbei.node.v1.RepositorySafety
 	18, // 7: dengbei.node.v1.SafetyReply.sets:type_name -> dengbei.node.v1.CopyStanding
 	8,  // 8: dengbei.node.v1.SafetyReply.holdings:type_name -> dengbei.node.v1.HoldingsTotal
-	18, // 9: dengbei.node.v1.RepositorySafety.standings:type_name -> dengbei.node.v1.CopyStanding
-	19, // 10: dengbei.node.v1.RepositorySafety.shortfalls:type_name -> dengbei.node.v1.PlanShortfall
-	14, // 11: dengbei.node.v1.SettingsReply.settings:type_name -> dengbei.node.v1.Setting
-	0,  // 12: dengbei.node.v1.Operation.Alarms:input_type -> dengbei.node.v1.AlarmsRequest
-	4,  // 13: dengbei.node.v1.Operation.Acknowledge:input_type -> dengbei.node.v1.AcknowledgeRequest
-	5,  // 14: dengbei.node.v1.Operation.Notify:input_type -> dengbei.node.v1.NotifyRequest
-	6,  // 15: dengbei.node.v1.Operation.Safety:input_type -> dengbei.node.v1.SafetyRequest
-	12, // 16: dengbei.node.v1.Operation.Settings:input_type -> dengbei.node.v1.SettingsRequest
-	15, // 17: dengbei.node.v1.Operation.Metrics:input_type -> dengbei.node.v1.MetricsRequest
-	1,  // 18: dengbei.node.v1.Operation.Alarms:output_type -> dengbei.node.v1.AlarmsReply
-	1,  // 19: dengbei.node.v1.Operation.Acknowledge:output_type -> dengbei.node.v1.AlarmsReply
-	1,  // 20: dengbei.node.v1.Operation.Notify:output_type -> dengbei.node.v1.AlarmsReply
-	7,  // 21: dengbei.node.v1.Operation.Safety:output_type -> dengbei.node.v1.SafetyReply
-	13, // 22: dengbei.node.v1.Operation.Settings:output_type -> dengbei.node.v1.SettingsReply
-	16, // 23: dengbei.node.v1.Operation.Metrics:output_type -> dengbei.node.v1.MetricsReply
-	18, // [18:24] is the sub-list for method output_type
-	12, // [12:18] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	19, // 9: dengbei.node.v1.SafetyReply.drives:type_name -> dengbei.node.v1.SeedingsReply
+	18, // 10: dengbei.node.v1.RepositorySafety.standings:type_name -> dengbei.node.v1.CopyStanding
+	20, // 11: dengbei.node.v1.RepositorySafety.shortfalls:type_name -> dengbei.node.v1.PlanShortfall
+	14, // 12: dengbei.node.v1.SettingsReply.settings:type_name -> dengbei.node.v1.Setting
+	0,  // 13: dengbei.node.v1.Operation.Alarms:input_type -> dengbei.node.v1.AlarmsRequest
+	4,  // 14: dengbei.node.v1.Operation.Acknowledge:input_type -> dengbei.node.v1.AcknowledgeRequest
+	5,  // 15: dengbei.node.v1.Operation.Notify:input_type -> dengbei.node.v1.NotifyRequest
+	6,  // 16: dengbei.node.v1.Operation.Safety:input_type -> dengbei.node.v1.SafetyRequest
+	12, // 17: dengbei.node.v1.Operation.Settings:input_type -> dengbei.node.v1.SettingsRequest
+	15, // 18: dengbei.node.v1.Operation.Metrics:input_type -> dengbei.node.v1.MetricsRequest
+	1,  // 19: dengbei.node.v1.Operation.Alarms:output_type -> dengbei.node.v1.AlarmsReply
+	1,  // 20: dengbei.node.v1.Operation.Acknowledge:output_type -> dengbei.node.v1.AlarmsReply
+	1,  // 21: dengbei.node.v1.Operation.Notify:output_type -> dengbei.node.v1.AlarmsReply
+	7,  // 22: dengbei.node.v1.Operation.Safety:output_type -> dengbei.node.v1.SafetyReply
+	13, // 23: dengbei.node.v1.Operation.Settings:output_type -> dengbei.node.v1.SettingsReply
+	16, // 24: dengbei.node.v1.Operation.Metrics:output_type -> dengbei.node.v1.MetricsReply
+	19, // [19:25] is the sub-list for method output_type
+	13, // [13:19] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_operation_proto_init() }
@@ -1305,6 +1316,7 @@ func file_node_nodepb_operation_proto_init() {
 	file_node_nodepb_message_proto_init()
 	file_node_nodepb_placement_proto_init()
 	file_node_nodepb_rule_proto_init()
+	file_node_nodepb_seeding_proto_init()
 	file_node_nodepb_operation_proto_msgTypes[8].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -431,14 +431,15 @@ func (x *OffsiteCopy) GetProgress() *CopyProgress {
 
 // CopyProgress is what a holder says of itself.
 type CopyProgress struct {
-	state          protoimpl.MessageState `protogen:"open.v1"`
-	Repository     string                 `protobuf:"bytes,1,opt,name=repository,proto3" json:"repository,omitempty"`
-	State          string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`                                            // waiting, fetching, kept, failed, full or paused
-	LeftBytes      uint64                 `protobuf:"varint,3,opt,name=left_bytes,json=leftBytes,proto3" json:"left_bytes,omitempty"`                  // about as much is still to come
-	BytesPerSecond uint64                 `protobuf:"varint,4,opt,name=bytes_per_second,json=bytesPerSecond,proto3" json:"bytes_per_second,omitempty"` // mean of the present attempt, or the last one
-	Reason         string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`                                          // why it does not get on
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Repository      string                 `protobuf:"bytes,1,opt,name=repository,proto3" json:"repository,omitempty"`
+	State           string                 `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`                                             // waiting, fetching, kept, failed, full, paused or awaiting (drives)
+	LeftBytes       uint64                 `protobuf:"varint,3,opt,name=left_bytes,json=leftBytes,proto3" json:"left_bytes,omitempty"`                   // about as much is still to come
+	BytesPerSecond  uint64                 `protobuf:"varint,4,opt,name=bytes_per_second,json=bytesPerSecond,proto3" json:"bytes_per_second,omitempty"`  // mean of the present attempt, or the last one
+	Reason          string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`                                           // why it does not get on
+	MeasuredSeconds uint32                 `protobuf:"varint,6,opt,name=measured_seconds,json=measuredSeconds,proto3" json:"measured_seconds,omitempty"` // over which bytes_per_second is the mean
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *CopyProgress) Reset() {
@@ -506,6 +507,13 @@ func (x *CopyProgress) GetReason() string {
 	return ""
 }
 
+func (x *CopyProgress) GetMeasuredSeconds() uint32 {
+	if x != nil {
+		return x.MeasuredSeconds
+	}
+	return 0
+}
+
 type ProgressRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -545,6 +553,8 @@ func (*ProgressRequest) Descriptor() ([]byte, []int) {
 type ProgressReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Copies        []*CopyProgress        `protobuf:"bytes,1,rep,name=copies,proto3" json:"copies,omitempty"`
+	Seeding       *Seeding               `protobuf:"bytes,2,opt,name=seeding,proto3" json:"seeding,omitempty"`         // absent unless it waits for the caller's drives
+	Limits        []int64                `protobuf:"zigzag64,3,rep,packed,name=limits,proto3" json:"limits,omitempty"` // its bytes per second from the caller, for each hour of the week from Monday in UTC+8; 0 = closed, -1 = no limit
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -586,11 +596,25 @@ func (x *ProgressReply) GetCopies() []*CopyProgress {
 	return nil
 }
 
+func (x *ProgressReply) GetSeeding() *Seeding {
+	if x != nil {
+		return x.Seeding
+	}
+	return nil
+}
+
+func (x *ProgressReply) GetLimits() []int64 {
+	if x != nil {
+		return x.Limits
+	}
+	return nil
+}
+
 var File_node_nodepb_transport_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_transport_proto_rawDesc = "" +
 	"\n" +
-	"\x1bnode/nodepb/transport.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\">\n" +
+	"\x1bnode/nodepb/transport.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\x1a\x19node/nodepb/seeding.proto\">\n" +
 	"\fPauseRequest\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"'\n" +
@@ -619,7 +643,7 @@ const file_node_nodepb_transport_proto_rawDesc = "" +
 	"\vbehind_more\x18\a \x01(\bR\n" +
 	"behindMore\x12.\n" +
 	"\x13behind_since_millis\x18\b \x01(\x03R\x11behindSinceMillis\x129\n" +
-	"\bprogress\x18\t \x01(\v2\x1d.dengbei.node.v1.CopyProgressR\bprogress\"\xa5\x01\n" +
+	"\bprogress\x18\t \x01(\v2\x1d.dengbei.node.v1.CopyProgressR\bprogress\"\xd0\x01\n" +
 	"\fCopyProgress\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
@@ -628,10 +652,13 @@ const file_node_nodepb_transport_proto_rawDesc = "" +
 	"\n" +
 	"left_bytes\x18\x03 \x01(\x04R\tleftBytes\x12(\n" +
 	"\x10bytes_per_second\x18\x04 \x01(\x04R\x0ebytesPerSecond\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"\x11\n" +
-	"\x0fProgressRequest\"F\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12)\n" +
+	"\x10measured_seconds\x18\x06 \x01(\rR\x0fmeasuredSeconds\"\x11\n" +
+	"\x0fProgressRequest\"\x92\x01\n" +
 	"\rProgressReply\x125\n" +
-	"\x06copies\x18\x01 \x03(\v2\x1d.dengbei.node.v1.CopyProgressR\x06copies2\xfa\x02\n" +
+	"\x06copies\x18\x01 \x03(\v2\x1d.dengbei.node.v1.CopyProgressR\x06copies\x122\n" +
+	"\aseeding\x18\x02 \x01(\v2\x18.dengbei.node.v1.SeedingR\aseeding\x12\x16\n" +
+	"\x06limits\x18\x03 \x03(\x12R\x06limits2\xfa\x02\n" +
 	"\tTransport\x12Z\n" +
 	"\x05Pause\x12\x1d.dengbei.node.v1.PauseRequest\x1a\x1c.dengbei.node.v1.PausesReply\"\x14\u0083\x1c\x10\n" +
 	"\x01\x03\x12\x01\x02\x18\x03\"\x06centre\x12\\\n" +
@@ -666,25 +693,27 @@ var file_node_nodepb_transport_proto_goTypes = []any{
 	(*CopyProgress)(nil),    // 7: dengbei.node.v1.CopyProgress
 	(*ProgressRequest)(nil), // 8: dengbei.node.v1.ProgressRequest
 	(*ProgressReply)(nil),   // 9: dengbei.node.v1.ProgressReply
+	(*Seeding)(nil),         // 10: dengbei.node.v1.Seeding
 }
 var file_node_nodepb_transport_proto_depIdxs = []int32{
-	3, // 0: dengbei.node.v1.PausesReply.pauses:type_name -> dengbei.node.v1.LinkPause
-	6, // 1: dengbei.node.v1.CopiesReply.copies:type_name -> dengbei.node.v1.OffsiteCopy
-	7, // 2: dengbei.node.v1.OffsiteCopy.progress:type_name -> dengbei.node.v1.CopyProgress
-	7, // 3: dengbei.node.v1.ProgressReply.copies:type_name -> dengbei.node.v1.CopyProgress
-	0, // 4: dengbei.node.v1.Transport.Pause:input_type -> dengbei.node.v1.PauseRequest
-	1, // 5: dengbei.node.v1.Transport.Resume:input_type -> dengbei.node.v1.ResumeRequest
-	4, // 6: dengbei.node.v1.Transport.Copies:input_type -> dengbei.node.v1.CopiesRequest
-	8, // 7: dengbei.node.v1.Transport.Progress:input_type -> dengbei.node.v1.ProgressRequest
-	2, // 8: dengbei.node.v1.Transport.Pause:output_type -> dengbei.node.v1.PausesReply
-	2, // 9: dengbei.node.v1.Transport.Resume:output_type -> dengbei.node.v1.PausesReply
-	5, // 10: dengbei.node.v1.Transport.Copies:output_type -> dengbei.node.v1.CopiesReply
-	9, // 11: dengbei.node.v1.Transport.Progress:output_type -> dengbei.node.v1.ProgressReply
-	8, // [8:12] is the sub-list for method output_type
-	4, // [4:8] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	3,  // 0: dengbei.node.v1.PausesReply.pauses:type_name -> dengbei.node.v1.LinkPause
+	6,  // 1: dengbei.node.v1.CopiesReply.copies:type_name -> dengbei.node.v1.OffsiteCopy
+	7,  // 2: dengbei.node.v1.OffsiteCopy.progress:type_name -> dengbei.node.v1.CopyProgress
+	7,  // 3: dengbei.node.v1.ProgressReply.copies:type_name -> dengbei.node.v1.CopyProgress
+	10, // 4: dengbei.node.v1.ProgressReply.seeding:type_name -> dengbei.node.v1.Seeding
+	0,  // 5: dengbei.node.v1.Transport.Pause:input_type -> dengbei.node.v1.PauseRequest
+	1,  // 6: dengbei.node.v1.Transport.Resume:input_type -> dengbei.node.v1.ResumeRequest
+	4,  // 7: dengbei.node.v1.Transport.Copies:input_type -> dengbei.node.v1.CopiesRequest
+	8,  // 8: dengbei.node.v1.Transport.Progress:input_type -> dengbei.node.v1.ProgressRequest
+	2,  // 9: dengbei.node.v1.Transport.Pause:output_type -> dengbei.node.v1.PausesReply
+	2,  // 10: dengbei.node.v1.Transport.Resume:output_type -> dengbei.node.v1.PausesReply
+	5,  // 11: dengbei.node.v1.Transport.Copies:output_type -> dengbei.node.v1.CopiesReply
+	9,  // 12: dengbei.node.v1.Transport.Progress:output_type -> dengbei.node.v1.ProgressReply
+	9,  // [9:13] is the sub-list for method output_type
+	5,  // [5:9] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_transport_proto_init() }
@@ -693,6 +722,7 @@ func file_node_nodepb_transport_proto_init() {
 		return
 	}
 	file_node_nodepb_rule_proto_init()
+	file_node_nodepb_seeding_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
