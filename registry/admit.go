@@ -500,15 +500,19 @@ func (s *State) registered(c *registrypb.RegisterSubmission) bool {
 
 // admitHandingIn checks who handed a submission in.
 func (s *State) admitHandingIn(c *registrypb.RegisterSubmission) error {
-	registrant, err := s.Registrant(c.GetRegistrant())
+	find, own := s.Registrant, ownStatement(c)
+	if own != nil {
+		find = s.Submitter
+	}
+	registrant, err := find(c.GetRegistrant())
 	if errors.Is(err, ErrNotFound) || (err == nil && registrant.GetAuthority() != c.GetAuthority()) {
 		return fmt.Errorf("registrant %.80q: %w", c.GetRegistrant(), ErrUnknownRegistrant)
 	}
 	if err != nil {
 		return err
 	}
-	if c.GetConverts() != "" {
-		return s.admitConversion(c)
+	if own != nil {
+		return s.admitOwn(c, own)
 	}
 	if !SignedBy(registrant, SubmissionStatement(c.GetSubmission()), c.GetRegistrantSignature()) {
 		return fmt.Errorf("submission %x of %s: %w", c.GetSubmission(), c.GetRegistrant(), ErrSignature)

@@ -72,8 +72,8 @@ func (t *tx) registerSubmission(c *registrypb.RegisterSubmission) Result {
 	if c.GetVkey() != "" && c.GetVkey() != m.GetAuthorityVkey() {
 		return refuse(RejectUnknownKey, "submission %x: decision of %s with %q", c.GetSubmission(), c.GetAuthority(), c.GetVkey())
 	}
-	registrant, ok := load(t, key(keyRegistrant, c.GetRegistrant()), &registrypb.Registrant{})
-	if !ok || registrant.GetAuthority() != c.GetAuthority() {
+	registrant := t.submitter(c)
+	if registrant.GetAuthority() != c.GetAuthority() {
 		return refuse(RejectUnknownRegistrant, "submission %x: registrant %q", c.GetSubmission(), c.GetRegistrant())
 	}
 	if !decidedWithBoth(t.authorityKey(m.GetAuthorityVkey()), c) {
@@ -109,6 +109,10 @@ func (t *tx) registerSubmission(c *registrypb.RegisterSubmission) Result {
 		count: uint32(len(c.GetRecords())), sequence: sequence}
 	o.serial = t.takeSerials(o.authority, o.year, len(c.GetRecords()))
 	r := o.result()
+	var inCustodySince int64
+	if c.GetImport() != nil {
+		inCustodySince = t.meta.now
+	}
 	for i, content := range c.GetRecords() {
 		t.addRecord(&registrypb.Record{
 			Seq: r.Records[i].Seq, Number: r.Records[i].Number, Authority: c.GetAuthority(), Registrant: c.GetRegistrant(),
@@ -116,6 +120,7 @@ func (t *tx) registerSubmission(c *registrypb.RegisterSubmission) Result {
 			ReceivedAtMillis: c.GetReceivedAtMillis(), Class: c.GetClass(), Content: content,
 			Repository: repository.GetId(), ManifestSequence: sequence, Snapshot: manifest.GetSnapshot(), SealedCase: c.GetSealedCase(),
 			Series: c.GetSeries(), Version: t.addVersion(c, r.Records[i].Seq), Assignments: t.assignmentsOf(c.GetConverts()),
+			Import: c.GetImport(), TransferredAtMillis: inCustodySince,
 		}, o.number(uint32(i)))
 	}
 	t.supersede(c, amended, r)
@@ -127,7 +132,8 @@ func (t *tx) registerSubmission(c *registrypb.RegisterSubmission) Result {
 func validSubmission(c *registrypb.RegisterSubmission) bool {
 	m := c.GetManifest()
 	if !validCode(c.GetAuthority()) || !validID(c.GetRegistrant()) || !validID(c.GetClass()) || !validMillis(c.GetReceivedAtMillis()) ||
-		len(c.GetRecords()) == 0 || !validManifest(m) || !validID(m.GetRepository()) || m.GetSequence() != 0 || !validVersion(c) {
+		len(c.GetRecords()) == 0 || !validManifest(m) || !validID(m.GetRepository()) || m.GetSequence() != 0 || !validVersion(c) ||
+		!validImport(c) {
 		return false
 	}
 	for _, r := range c.GetRecords() {

@@ -75,7 +75,7 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		r := k.PutRepository.GetRepository()
 		return max(unknownIn(k.PutRepository, r, r.GetSeries()), unknownInEach(r.GetFiles()))
 	case *registrypb.Command_RegisterSubmission:
-		n := unknownIn(k.RegisterSubmission, k.RegisterSubmission.GetManifest())
+		n := unknownIn(k.RegisterSubmission, k.RegisterSubmission.GetManifest(), k.RegisterSubmission.GetImport())
 		for _, r := range k.RegisterSubmission.GetRecords() {
 			n = max(n, unknownIn(r))
 			if a := r.GetAmendment(); a != nil {

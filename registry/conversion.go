@@ -1,10 +1,8 @@
 package registry
 
 import (
-	"crypto/ed25519"
 	"encoding/binary"
 	"encoding/hex"
-	"fmt"
 
 	"dengbei/registry/registrypb"
 )
@@ -22,30 +20,13 @@ func ConversionStatement(submission []byte, original string) []byte {
 	return Lines("dengbei/conversion-submission/v1", [2]string{"submission", hex.EncodeToString(submission)}, [2]string{"converts", original})
 }
 
-// admitConversion does not ask whether the unit may still submit: the records of one that has ended need converting too.
-func (s *State) admitConversion(c *registrypb.RegisterSubmission) error {
-	if _, err := ParseNumber(c.GetConverts()); err != nil {
-		return fmt.Errorf("conversion %x: %w", c.GetSubmission(), err)
-	}
-	m, err := s.Member(c.GetAuthority())
-	if err != nil {
-		return fmt.Errorf("conversion %x of %s: %w", c.GetSubmission(), c.GetAuthority(), ErrNotMember)
-	}
-	key := m.GetReceiptKey()
-	if len(key) != ed25519.PublicKeySize || !ed25519.Verify(key, ConversionStatement(c.GetSubmission(), c.GetConverts()), c.GetRegistrantSignature()) {
-		return fmt.Errorf("conversion %x of %s: %w", c.GetSubmission(), c.GetAuthority(), ErrSignature)
-	}
-	return nil
-}
-
 // mayConvert lets an authority add to a registrant's records only the conversion of one that is in force.
 func (t *tx) mayConvert(c *registrypb.RegisterSubmission) Result {
 	if c.GetConverts() == "" {
 		return Result{}
 	}
 	number, err := ParseNumber(c.GetConverts())
-	records := c.GetRecords()
-	if err != nil || len(records) != 1 || records[0].GetAmendment() != nil || records[0].GetReportYear() != 0 || c.GetSeries() != "" {
+	if err != nil || !onePlainRecord(c) {
 		return refuse(RejectMalformed, "conversion %x", c.GetSubmission())
 	}
 	var original *registrypb.Record

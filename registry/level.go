@@ -10,7 +10,7 @@ import (
 
 // BuildLevel is how new this build is. It rises with each release that has a kind of command, or a field of one, which the release before
 // cannot read; what came with it is then named in levelOf.
-const BuildLevel = 5
+const BuildLevel = 6
 
 // divisionsLevel is the level from which on the table of divisions is in the registry.
 const divisionsLevel = 4
@@ -67,6 +67,9 @@ func levelOf(c *registrypb.Command) uint32 {
 			return seriesLevel
 		}
 	case *registrypb.Command_RegisterSubmission:
+		if k.RegisterSubmission.GetImport() != nil {
+			return importLevel
+		}
 		if k.RegisterSubmission.GetSeries() != "" {
 			return seriesLevel
 		}

@@ -97,6 +97,8 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	for _, c := range testPurge(g.t, g.s, started+20, "old", 2) {
 		add(entry(c))
 	}
+	add(entry(cmd(started+20, testUnit(ArchiveUnit(shangcheng))),
+		cmd(started+20, testImport("import", shangcheng, 1, max(1, g.next(RepositoryID(shangcheng, "standard", 1)))))))
 	for most := 100 * n; n > 0 || len(reached) < outcomes; {
 		if n < -most {
 			g.t.Fatalf("%d commands reached only the outcomes %v", most, reached)
