@@ -3240,7 +3240,10 @@ type RegisterSubmission struct {
 	Series              string                 `protobuf:"bytes,110,opt,name=series,proto3" json:"series,omitempty"`                                                    // the only record is the next version of the registrant's series of this name; empty = it is none
 	// The authority made the only record itself, by converting an item of the registrant's record with this number. registrant_signature is then
 	// that of the authority's receipt key over the conversion statement.
-	Converts      string `protobuf:"bytes,65,opt,name=converts,proto3" json:"converts,omitempty"`
+	Converts string `protobuf:"bytes,65,opt,name=converts,proto3" json:"converts,omitempty"`
+	// The authority made the only record itself, of its archive's holdings. registrant is the archive's own unit, and registrant_signature that of
+	// the authority's receipt key over the import statement. Level 6.
+	Import        *Import `protobuf:"bytes,66,opt,name=import,proto3" json:"import,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3359,6 +3362,66 @@ func (x *RegisterSubmission) GetConverts() string {
 	return ""
 }
 
+func (x *RegisterSubmission) GetImport() *Import {
+	if x != nil {
+		return x.Import
+	}
+	return nil
+}
+
+// Import marks a record of the holdings that an archive already had (存量导入). It outlives a purge, so it holds no text.
+type Import struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Plan          []byte                 `protobuf:"bytes,1,opt,name=plan,proto3" json:"plan,omitempty"`   // SHA-256 of the plan that two officers have approved
+	Group         []byte                 `protobuf:"bytes,2,opt,name=group,proto3" json:"group,omitempty"` // 8 bytes that are the same for all records of one fonds, year and retention term
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Import) Reset() {
+	*x = Import{}
+	mi := &file_registry_registrypb_command_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Import) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Import) ProtoMessage() {}
+
+func (x *Import) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_command_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Import.ProtoReflect.Descriptor instead.
+func (*Import) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *Import) GetPlan() []byte {
+	if x != nil {
+		return x.Plan
+	}
+	return nil
+}
+
+func (x *Import) GetGroup() []byte {
+	if x != nil {
+		return x.Group
+	}
+	return nil
+}
+
 // RelocateSubmission says that the bytes of a registered submission lie in another backup: those that it was registered with
 // were lost, and its registrant has handed it in again. Numbers, leaves and certificates stay as they are.
 type RelocateSubmission struct {
@@ -3373,7 +3436,7 @@ type RelocateSubmission struct {
 
 func (x *RelocateSubmission) Reset() {
 	*x = RelocateSubmission{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[26]
+	mi := &file_registry_registrypb_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3385,7 +3448,7 @@ func (x *RelocateSubmission) String() string {
 func (*RelocateSubmission) ProtoMessage() {}
 
 func (x *RelocateSubmission) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[26]
+	mi := &file_registry_registrypb_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3398,7 +3461,7 @@ func (x *RelocateSubmission) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelocateSubmission.ProtoReflect.Descriptor instead.
 func (*RelocateSubmission) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{26}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *RelocateSubmission) GetSubmission() []byte {
@@ -3448,7 +3511,7 @@ type NewRecord struct {
 
 func (x *NewRecord) Reset() {
 	*x = NewRecord{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[27]
+	mi := &file_registry_registrypb_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3460,7 +3523,7 @@ func (x *NewRecord) String() string {
 func (*NewRecord) ProtoMessage() {}
 
 func (x *NewRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[27]
+	mi := &file_registry_registrypb_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3473,7 +3536,7 @@ func (x *NewRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewRecord.ProtoReflect.Descriptor instead.
 func (*NewRecord) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{27}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *NewRecord) GetOpenSeed() []byte {
@@ -3565,7 +3628,7 @@ type PutItemRoots struct {
 
 func (x *PutItemRoots) Reset() {
 	*x = PutItemRoots{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[28]
+	mi := &file_registry_registrypb_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3577,7 +3640,7 @@ func (x *PutItemRoots) String() string {
 func (*PutItemRoots) ProtoMessage() {}
 
 func (x *PutItemRoots) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[28]
+	mi := &file_registry_registrypb_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3590,7 +3653,7 @@ func (x *PutItemRoots) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutItemRoots.ProtoReflect.Descriptor instead.
 func (*PutItemRoots) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{28}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *PutItemRoots) GetAuthority() string {
@@ -3627,7 +3690,7 @@ type Amendment struct {
 
 func (x *Amendment) Reset() {
 	*x = Amendment{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[29]
+	mi := &file_registry_registrypb_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3639,7 +3702,7 @@ func (x *Amendment) String() string {
 func (*Amendment) ProtoMessage() {}
 
 func (x *Amendment) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[29]
+	mi := &file_registry_registrypb_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3652,7 +3715,7 @@ func (x *Amendment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amendment.ProtoReflect.Descriptor instead.
 func (*Amendment) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{29}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Amendment) GetNumber() string {
@@ -3702,7 +3765,7 @@ type Notice struct {
 
 func (x *Notice) Reset() {
 	*x = Notice{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[30]
+	mi := &file_registry_registrypb_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3714,7 +3777,7 @@ func (x *Notice) String() string {
 func (*Notice) ProtoMessage() {}
 
 func (x *Notice) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[30]
+	mi := &file_registry_registrypb_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3727,7 +3790,7 @@ func (x *Notice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notice.ProtoReflect.Descriptor instead.
 func (*Notice) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{30}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Notice) GetSeq() uint64 {
@@ -3818,7 +3881,7 @@ type PrepareCancellation struct {
 
 func (x *PrepareCancellation) Reset() {
 	*x = PrepareCancellation{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[31]
+	mi := &file_registry_registrypb_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3830,7 +3893,7 @@ func (x *PrepareCancellation) String() string {
 func (*PrepareCancellation) ProtoMessage() {}
 
 func (x *PrepareCancellation) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[31]
+	mi := &file_registry_registrypb_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3843,7 +3906,7 @@ func (x *PrepareCancellation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareCancellation.ProtoReflect.Descriptor instead.
 func (*PrepareCancellation) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{31}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *PrepareCancellation) GetAuthority() string {
@@ -3925,7 +3988,7 @@ type CancelRecord struct {
 
 func (x *CancelRecord) Reset() {
 	*x = CancelRecord{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[32]
+	mi := &file_registry_registrypb_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3937,7 +4000,7 @@ func (x *CancelRecord) String() string {
 func (*CancelRecord) ProtoMessage() {}
 
 func (x *CancelRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[32]
+	mi := &file_registry_registrypb_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3950,7 +4013,7 @@ func (x *CancelRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRecord.ProtoReflect.Descriptor instead.
 func (*CancelRecord) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{32}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *CancelRecord) GetAuthority() string {
@@ -4020,7 +4083,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[33]
+	mi := &file_registry_registrypb_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4032,7 +4095,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[33]
+	mi := &file_registry_registrypb_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4045,7 +4108,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{33}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Event) GetId() []byte {
@@ -4128,7 +4191,7 @@ type Verification struct {
 
 func (x *Verification) Reset() {
 	*x = Verification{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[34]
+	mi := &file_registry_registrypb_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4140,7 +4203,7 @@ func (x *Verification) String() string {
 func (*Verification) ProtoMessage() {}
 
 func (x *Verification) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[34]
+	mi := &file_registry_registrypb_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4153,7 +4216,7 @@ func (x *Verification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verification.ProtoReflect.Descriptor instead.
 func (*Verification) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{34}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Verification) GetId() []byte {
@@ -4234,6 +4297,7 @@ type Record struct {
 	Assignments         []*RecordAssignment    `protobuf:"bytes,195,rep,name=assignments,proto3" json:"assignments,omitempty"`                                              // oldest first; the last one names its keeper, and without one that is its registrant
 	Transfer            []byte                 `protobuf:"bytes,60,opt,name=transfer,proto3" json:"transfer,omitempty"`                                                     // ID of the transfer to the archive that it is or was in; empty = none
 	TransferredAtMillis int64                  `protobuf:"varint,61,opt,name=transferred_at_millis,json=transferredAtMillis,proto3" json:"transferred_at_millis,omitempty"` // since when the archive has custody; 0 = its unit has
+	Import              *Import                `protobuf:"bytes,66,opt,name=import,proto3" json:"import,omitempty"`                                                         // as in its registration; the archive has had custody since then, without a transfer
 	Disposal            []byte                 `protobuf:"bytes,96,opt,name=disposal,proto3" json:"disposal,omitempty"`                                                     // of the appraisal or order by which its content was destroyed; empty = it was not
 	Expired             bool                   `protobuf:"varint,100,opt,name=expired,proto3" json:"expired,omitempty"`                                                     // its content went by the retention rule of its series
 	DestroyedAtMillis   int64                  `protobuf:"varint,97,opt,name=destroyed_at_millis,json=destroyedAtMillis,proto3" json:"destroyed_at_millis,omitempty"`
@@ -4248,7 +4312,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[35]
+	mi := &file_registry_registrypb_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4260,7 +4324,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[35]
+	mi := &file_registry_registrypb_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4273,7 +4337,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{35}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Record) GetSeq() uint64 {
@@ -4458,6 +4522,13 @@ func (x *Record) GetTransferredAtMillis() int64 {
 	return 0
 }
 
+func (x *Record) GetImport() *Import {
+	if x != nil {
+		return x.Import
+	}
+	return nil
+}
+
 func (x *Record) GetDisposal() []byte {
 	if x != nil {
 		return x.Disposal
@@ -4534,7 +4605,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[36]
+	mi := &file_registry_registrypb_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4546,7 +4617,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[36]
+	mi := &file_registry_registrypb_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4559,7 +4630,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{36}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Receipt) GetRepository() string {
@@ -4648,7 +4719,7 @@ type PutReceipt struct {
 
 func (x *PutReceipt) Reset() {
 	*x = PutReceipt{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[37]
+	mi := &file_registry_registrypb_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4660,7 +4731,7 @@ func (x *PutReceipt) String() string {
 func (*PutReceipt) ProtoMessage() {}
 
 func (x *PutReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[37]
+	mi := &file_registry_registrypb_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4673,7 +4744,7 @@ func (x *PutReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutReceipt.ProtoReflect.Descriptor instead.
 func (*PutReceipt) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{37}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *PutReceipt) GetReceipt() *Receipt {
@@ -4695,7 +4766,7 @@ type PublishCheckpoint struct {
 
 func (x *PublishCheckpoint) Reset() {
 	*x = PublishCheckpoint{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[38]
+	mi := &file_registry_registrypb_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4707,7 +4778,7 @@ func (x *PublishCheckpoint) String() string {
 func (*PublishCheckpoint) ProtoMessage() {}
 
 func (x *PublishCheckpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[38]
+	mi := &file_registry_registrypb_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4720,7 +4791,7 @@ func (x *PublishCheckpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishCheckpoint.ProtoReflect.Descriptor instead.
 func (*PublishCheckpoint) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{38}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PublishCheckpoint) GetSize() uint64 {
@@ -4758,7 +4829,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[39]
+	mi := &file_registry_registrypb_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4770,7 +4841,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[39]
+	mi := &file_registry_registrypb_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4783,7 +4854,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{39}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Checkpoint) GetSize() uint64 {
@@ -4833,7 +4904,7 @@ type SignStatement struct {
 
 func (x *SignStatement) Reset() {
 	*x = SignStatement{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[40]
+	mi := &file_registry_registrypb_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4845,7 +4916,7 @@ func (x *SignStatement) String() string {
 func (*SignStatement) ProtoMessage() {}
 
 func (x *SignStatement) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[40]
+	mi := &file_registry_registrypb_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4858,7 +4929,7 @@ func (x *SignStatement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignStatement.ProtoReflect.Descriptor instead.
 func (*SignStatement) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{40}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SignStatement) GetAuthority() string {
@@ -4892,7 +4963,7 @@ type StatementSignature struct {
 
 func (x *StatementSignature) Reset() {
 	*x = StatementSignature{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[41]
+	mi := &file_registry_registrypb_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4904,7 +4975,7 @@ func (x *StatementSignature) String() string {
 func (*StatementSignature) ProtoMessage() {}
 
 func (x *StatementSignature) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[41]
+	mi := &file_registry_registrypb_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4917,7 +4988,7 @@ func (x *StatementSignature) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementSignature.ProtoReflect.Descriptor instead.
 func (*StatementSignature) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{41}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *StatementSignature) GetSeq() uint64 {
@@ -4950,7 +5021,7 @@ type PutEscrow struct {
 
 func (x *PutEscrow) Reset() {
 	*x = PutEscrow{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[42]
+	mi := &file_registry_registrypb_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4962,7 +5033,7 @@ func (x *PutEscrow) String() string {
 func (*PutEscrow) ProtoMessage() {}
 
 func (x *PutEscrow) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[42]
+	mi := &file_registry_registrypb_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4975,7 +5046,7 @@ func (x *PutEscrow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutEscrow.ProtoReflect.Descriptor instead.
 func (*PutEscrow) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{42}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *PutEscrow) GetCode() string {
@@ -5036,7 +5107,7 @@ type Escrow struct {
 
 func (x *Escrow) Reset() {
 	*x = Escrow{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[43]
+	mi := &file_registry_registrypb_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5048,7 +5119,7 @@ func (x *Escrow) String() string {
 func (*Escrow) ProtoMessage() {}
 
 func (x *Escrow) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[43]
+	mi := &file_registry_registrypb_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5061,7 +5132,7 @@ func (x *Escrow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Escrow.ProtoReflect.Descriptor instead.
 func (*Escrow) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{43}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Escrow) GetCode() string {
@@ -5132,7 +5203,7 @@ type MoveCA struct {
 
 func (x *MoveCA) Reset() {
 	*x = MoveCA{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[44]
+	mi := &file_registry_registrypb_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5144,7 +5215,7 @@ func (x *MoveCA) String() string {
 func (*MoveCA) ProtoMessage() {}
 
 func (x *MoveCA) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[44]
+	mi := &file_registry_registrypb_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5157,7 +5228,7 @@ func (x *MoveCA) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveCA.ProtoReflect.Descriptor instead.
 func (*MoveCA) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{44}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *MoveCA) GetCode() string {
@@ -5197,7 +5268,7 @@ type RecoverNetwork struct {
 
 func (x *RecoverNetwork) Reset() {
 	*x = RecoverNetwork{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[45]
+	mi := &file_registry_registrypb_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5209,7 +5280,7 @@ func (x *RecoverNetwork) String() string {
 func (*RecoverNetwork) ProtoMessage() {}
 
 func (x *RecoverNetwork) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[45]
+	mi := &file_registry_registrypb_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5222,7 +5293,7 @@ func (x *RecoverNetwork) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverNetwork.ProtoReflect.Descriptor instead.
 func (*RecoverNetwork) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{45}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *RecoverNetwork) GetSurvivor() string {
@@ -5280,7 +5351,7 @@ type PutSM2Key struct {
 
 func (x *PutSM2Key) Reset() {
 	*x = PutSM2Key{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[46]
+	mi := &file_registry_registrypb_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5292,7 +5363,7 @@ func (x *PutSM2Key) String() string {
 func (*PutSM2Key) ProtoMessage() {}
 
 func (x *PutSM2Key) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[46]
+	mi := &file_registry_registrypb_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5305,7 +5376,7 @@ func (x *PutSM2Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSM2Key.ProtoReflect.Descriptor instead.
 func (*PutSM2Key) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{46}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *PutSM2Key) GetAuthority() string {
@@ -5347,7 +5418,7 @@ type SM2Key struct {
 
 func (x *SM2Key) Reset() {
 	*x = SM2Key{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[47]
+	mi := &file_registry_registrypb_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5359,7 +5430,7 @@ func (x *SM2Key) String() string {
 func (*SM2Key) ProtoMessage() {}
 
 func (x *SM2Key) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[47]
+	mi := &file_registry_registrypb_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5372,7 +5443,7 @@ func (x *SM2Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SM2Key.ProtoReflect.Descriptor instead.
 func (*SM2Key) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{47}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *SM2Key) GetVkey() string {
@@ -5409,7 +5480,7 @@ type Timestamp struct {
 
 func (x *Timestamp) Reset() {
 	*x = Timestamp{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[48]
+	mi := &file_registry_registrypb_command_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5421,7 +5492,7 @@ func (x *Timestamp) String() string {
 func (*Timestamp) ProtoMessage() {}
 
 func (x *Timestamp) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[48]
+	mi := &file_registry_registrypb_command_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5434,7 +5505,7 @@ func (x *Timestamp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timestamp.ProtoReflect.Descriptor instead.
 func (*Timestamp) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{48}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Timestamp) GetAuthority() string {
@@ -5535,7 +5606,7 @@ type Network struct {
 
 func (x *Network) Reset() {
 	*x = Network{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[49]
+	mi := &file_registry_registrypb_command_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5547,7 +5618,7 @@ func (x *Network) String() string {
 func (*Network) ProtoMessage() {}
 
 func (x *Network) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[49]
+	mi := &file_registry_registrypb_command_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5560,7 +5631,7 @@ func (x *Network) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Network.ProtoReflect.Descriptor instead.
 func (*Network) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{49}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Network) GetName() string {
@@ -5712,7 +5783,7 @@ type PolicyNote struct {
 
 func (x *PolicyNote) Reset() {
 	*x = PolicyNote{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[50]
+	mi := &file_registry_registrypb_command_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5724,7 +5795,7 @@ func (x *PolicyNote) String() string {
 func (*PolicyNote) ProtoMessage() {}
 
 func (x *PolicyNote) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[50]
+	mi := &file_registry_registrypb_command_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5737,7 +5808,7 @@ func (x *PolicyNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyNote.ProtoReflect.Descriptor instead.
 func (*PolicyNote) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{50}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *PolicyNote) GetSeq() uint64 {
@@ -5801,7 +5872,7 @@ type AuthorityKey struct {
 
 func (x *AuthorityKey) Reset() {
 	*x = AuthorityKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[51]
+	mi := &file_registry_registrypb_command_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5813,7 +5884,7 @@ func (x *AuthorityKey) String() string {
 func (*AuthorityKey) ProtoMessage() {}
 
 func (x *AuthorityKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[51]
+	mi := &file_registry_registrypb_command_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5826,7 +5897,7 @@ func (x *AuthorityKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthorityKey.ProtoReflect.Descriptor instead.
 func (*AuthorityKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{51}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *AuthorityKey) GetCode() string {
@@ -5865,7 +5936,7 @@ type RotateKeys struct {
 
 func (x *RotateKeys) Reset() {
 	*x = RotateKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[52]
+	mi := &file_registry_registrypb_command_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5877,7 +5948,7 @@ func (x *RotateKeys) String() string {
 func (*RotateKeys) ProtoMessage() {}
 
 func (x *RotateKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[52]
+	mi := &file_registry_registrypb_command_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5890,7 +5961,7 @@ func (x *RotateKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeys.ProtoReflect.Descriptor instead.
 func (*RotateKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{52}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *RotateKeys) GetCode() string {
@@ -5947,7 +6018,7 @@ type RotateLogKey struct {
 
 func (x *RotateLogKey) Reset() {
 	*x = RotateLogKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[53]
+	mi := &file_registry_registrypb_command_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5959,7 +6030,7 @@ func (x *RotateLogKey) String() string {
 func (*RotateLogKey) ProtoMessage() {}
 
 func (x *RotateLogKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[53]
+	mi := &file_registry_registrypb_command_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5972,7 +6043,7 @@ func (x *RotateLogKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateLogKey.ProtoReflect.Descriptor instead.
 func (*RotateLogKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{53}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *RotateLogKey) GetVkey() string {
@@ -6007,7 +6078,7 @@ type LogKeyCopy struct {
 
 func (x *LogKeyCopy) Reset() {
 	*x = LogKeyCopy{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[54]
+	mi := &file_registry_registrypb_command_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6019,7 +6090,7 @@ func (x *LogKeyCopy) String() string {
 func (*LogKeyCopy) ProtoMessage() {}
 
 func (x *LogKeyCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[54]
+	mi := &file_registry_registrypb_command_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6032,7 +6103,7 @@ func (x *LogKeyCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogKeyCopy.ProtoReflect.Descriptor instead.
 func (*LogKeyCopy) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{54}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *LogKeyCopy) GetCode() string {
@@ -6069,7 +6140,7 @@ type ConfirmLogKey struct {
 
 func (x *ConfirmLogKey) Reset() {
 	*x = ConfirmLogKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[55]
+	mi := &file_registry_registrypb_command_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6081,7 +6152,7 @@ func (x *ConfirmLogKey) String() string {
 func (*ConfirmLogKey) ProtoMessage() {}
 
 func (x *ConfirmLogKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[55]
+	mi := &file_registry_registrypb_command_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6094,7 +6165,7 @@ func (x *ConfirmLogKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmLogKey.ProtoReflect.Descriptor instead.
 func (*ConfirmLogKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{55}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ConfirmLogKey) GetCode() string {
@@ -6134,7 +6205,7 @@ type NoteKeys struct {
 
 func (x *NoteKeys) Reset() {
 	*x = NoteKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[56]
+	mi := &file_registry_registrypb_command_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6146,7 +6217,7 @@ func (x *NoteKeys) String() string {
 func (*NoteKeys) ProtoMessage() {}
 
 func (x *NoteKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[56]
+	mi := &file_registry_registrypb_command_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6159,7 +6230,7 @@ func (x *NoteKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteKeys.ProtoReflect.Descriptor instead.
 func (*NoteKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{56}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{57}
 }
 
 // Invitation is a token that was given out.
@@ -6173,7 +6244,7 @@ type Invitation struct {
 
 func (x *Invitation) Reset() {
 	*x = Invitation{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[57]
+	mi := &file_registry_registrypb_command_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6185,7 +6256,7 @@ func (x *Invitation) String() string {
 func (*Invitation) ProtoMessage() {}
 
 func (x *Invitation) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[57]
+	mi := &file_registry_registrypb_command_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6198,7 +6269,7 @@ func (x *Invitation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invitation.ProtoReflect.Descriptor instead.
 func (*Invitation) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{57}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Invitation) GetInvite() *InviteMember {
@@ -6228,7 +6299,7 @@ type RewriteBackup struct {
 
 func (x *RewriteBackup) Reset() {
 	*x = RewriteBackup{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[58]
+	mi := &file_registry_registrypb_command_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6240,7 +6311,7 @@ func (x *RewriteBackup) String() string {
 func (*RewriteBackup) ProtoMessage() {}
 
 func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[58]
+	mi := &file_registry_registrypb_command_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6253,7 +6324,7 @@ func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewriteBackup.ProtoReflect.Descriptor instead.
 func (*RewriteBackup) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{58}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RewriteBackup) GetAuthority() string {
@@ -6305,7 +6376,7 @@ type ReleaseRecords struct {
 
 func (x *ReleaseRecords) Reset() {
 	*x = ReleaseRecords{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[59]
+	mi := &file_registry_registrypb_command_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6317,7 +6388,7 @@ func (x *ReleaseRecords) String() string {
 func (*ReleaseRecords) ProtoMessage() {}
 
 func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[59]
+	mi := &file_registry_registrypb_command_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6330,7 +6401,7 @@ func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRecords.ProtoReflect.Descriptor instead.
 func (*ReleaseRecords) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{59}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ReleaseRecords) GetAuthority() string {
@@ -6423,7 +6494,7 @@ type AuthorityChain struct {
 
 func (x *AuthorityChain) Reset() {
 	*x = AuthorityChain{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[60]
+	mi := &file_registry_registrypb_command_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6435,7 +6506,7 @@ func (x *AuthorityChain) String() string {
 func (*AuthorityChain) ProtoMessage() {}
 
 func (x *AuthorityChain) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[60]
+	mi := &file_registry_registrypb_command_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6448,7 +6519,7 @@ func (x *AuthorityChain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthorityChain.ProtoReflect.Descriptor instead.
 func (*AuthorityChain) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{60}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *AuthorityChain) GetAuthority() string {
@@ -6766,7 +6837,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\vbytes_added\x18\v \x01(\x04R\n" +
 	"bytesAdded\x12\x14\n" +
 	"\x05scope\x18P \x01(\tR\x05scope\x12\x1a\n" +
-	"\bdisposal\x18` \x01(\fR\bdisposal\"\xc7\x03\n" +
+	"\bdisposal\x18` \x01(\fR\bdisposal\"\xfc\x03\n" +
 	"\x12RegisterSubmission\x12\x1e\n" +
 	"\n" +
 	"submission\x18\x01 \x01(\fR\n" +
@@ -6784,7 +6855,11 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\vsealed_case\x18Z \x01(\fR\n" +
 	"sealedCase\x12\x16\n" +
 	"\x06series\x18n \x01(\tR\x06series\x12\x1a\n" +
-	"\bconverts\x18A \x01(\tR\bconverts\"\xb2\x01\n" +
+	"\bconverts\x18A \x01(\tR\bconverts\x123\n" +
+	"\x06import\x18B \x01(\v2\x1b.dengbei.registry.v1.ImportR\x06import\"2\n" +
+	"\x06Import\x12\x12\n" +
+	"\x04plan\x18\x01 \x01(\fR\x04plan\x12\x14\n" +
+	"\x05group\x18\x02 \x01(\fR\x05group\"\xb2\x01\n" +
 	"\x12RelocateSubmission\x12\x1e\n" +
 	"\n" +
 	"submission\x18\x01 \x01(\fR\n" +
@@ -6867,8 +6942,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06answer\x18\x04 \x01(\fR\x06answer\x12\x18\n" +
 	"\arecords\x18\x05 \x03(\x04R\arecords\x12&\n" +
 	"\x0fasked_at_millis\x18\x06 \x01(\x03R\raskedAtMillis\x12,\n" +
-	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\xe5\n" +
-	"\n" +
+	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\x9a\v\n" +
 	"\x06Record\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x12\x1c\n" +
@@ -6904,7 +6978,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"replacedBy\x12H\n" +
 	"\vassignments\x18\xc3\x01 \x03(\v2%.dengbei.registry.v1.RecordAssignmentR\vassignments\x12\x1a\n" +
 	"\btransfer\x18< \x01(\fR\btransfer\x122\n" +
-	"\x15transferred_at_millis\x18= \x01(\x03R\x13transferredAtMillis\x12\x1a\n" +
+	"\x15transferred_at_millis\x18= \x01(\x03R\x13transferredAtMillis\x123\n" +
+	"\x06import\x18B \x01(\v2\x1b.dengbei.registry.v1.ImportR\x06import\x12\x1a\n" +
 	"\bdisposal\x18` \x01(\fR\bdisposal\x12\x18\n" +
 	"\aexpired\x18d \x01(\bR\aexpired\x12.\n" +
 	"\x13destroyed_at_millis\x18a \x01(\x03R\x11destroyedAtMillis\x12*\n" +
@@ -7101,7 +7176,7 @@ func file_registry_registrypb_command_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_command_proto_rawDescData
 }
 
-var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
+var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
 var file_registry_registrypb_command_proto_goTypes = []any{
 	(*Entry)(nil),               // 0: dengbei.registry.v1.Entry
 	(*Command)(nil),             // 1: dengbei.registry.v1.Command
@@ -7129,82 +7204,83 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*PutRepository)(nil),       // 23: dengbei.registry.v1.PutRepository
 	(*Manifest)(nil),            // 24: dengbei.registry.v1.Manifest
 	(*RegisterSubmission)(nil),  // 25: dengbei.registry.v1.RegisterSubmission
-	(*RelocateSubmission)(nil),  // 26: dengbei.registry.v1.RelocateSubmission
-	(*NewRecord)(nil),           // 27: dengbei.registry.v1.NewRecord
-	(*PutItemRoots)(nil),        // 28: dengbei.registry.v1.PutItemRoots
-	(*Amendment)(nil),           // 29: dengbei.registry.v1.Amendment
-	(*Notice)(nil),              // 30: dengbei.registry.v1.Notice
-	(*PrepareCancellation)(nil), // 31: dengbei.registry.v1.PrepareCancellation
-	(*CancelRecord)(nil),        // 32: dengbei.registry.v1.CancelRecord
-	(*Event)(nil),               // 33: dengbei.registry.v1.Event
-	(*Verification)(nil),        // 34: dengbei.registry.v1.Verification
-	(*Record)(nil),              // 35: dengbei.registry.v1.Record
-	(*Receipt)(nil),             // 36: dengbei.registry.v1.Receipt
-	(*PutReceipt)(nil),          // 37: dengbei.registry.v1.PutReceipt
-	(*PublishCheckpoint)(nil),   // 38: dengbei.registry.v1.PublishCheckpoint
-	(*Checkpoint)(nil),          // 39: dengbei.registry.v1.Checkpoint
-	(*SignStatement)(nil),       // 40: dengbei.registry.v1.SignStatement
-	(*StatementSignature)(nil),  // 41: dengbei.registry.v1.StatementSignature
-	(*PutEscrow)(nil),           // 42: dengbei.registry.v1.PutEscrow
-	(*Escrow)(nil),              // 43: dengbei.registry.v1.Escrow
-	(*MoveCA)(nil),              // 44: dengbei.registry.v1.MoveCA
-	(*RecoverNetwork)(nil),      // 45: dengbei.registry.v1.RecoverNetwork
-	(*PutSM2Key)(nil),           // 46: dengbei.registry.v1.PutSM2Key
-	(*SM2Key)(nil),              // 47: dengbei.registry.v1.SM2Key
-	(*Timestamp)(nil),           // 48: dengbei.registry.v1.Timestamp
-	(*Network)(nil),             // 49: dengbei.registry.v1.Network
-	(*PolicyNote)(nil),          // 50: dengbei.registry.v1.PolicyNote
-	(*AuthorityKey)(nil),        // 51: dengbei.registry.v1.AuthorityKey
-	(*RotateKeys)(nil),          // 52: dengbei.registry.v1.RotateKeys
-	(*RotateLogKey)(nil),        // 53: dengbei.registry.v1.RotateLogKey
-	(*LogKeyCopy)(nil),          // 54: dengbei.registry.v1.LogKeyCopy
-	(*ConfirmLogKey)(nil),       // 55: dengbei.registry.v1.ConfirmLogKey
-	(*NoteKeys)(nil),            // 56: dengbei.registry.v1.NoteKeys
-	(*Invitation)(nil),          // 57: dengbei.registry.v1.Invitation
-	(*RewriteBackup)(nil),       // 58: dengbei.registry.v1.RewriteBackup
-	(*ReleaseRecords)(nil),      // 59: dengbei.registry.v1.ReleaseRecords
-	(*AuthorityChain)(nil),      // 60: dengbei.registry.v1.AuthorityChain
-	(*PutUnit)(nil),             // 61: dengbei.registry.v1.PutUnit
-	(*Declaration)(nil),         // 62: dengbei.registry.v1.Declaration
-	(*PrepareProtection)(nil),   // 63: dengbei.registry.v1.PrepareProtection
-	(*DecideProtection)(nil),    // 64: dengbei.registry.v1.DecideProtection
-	(*NoteSilence)(nil),         // 65: dengbei.registry.v1.NoteSilence
-	(*Appraisal)(nil),           // 66: dengbei.registry.v1.Appraisal
-	(*DecideAppraisal)(nil),     // 67: dengbei.registry.v1.DecideAppraisal
-	(*HoldRecord)(nil),          // 68: dengbei.registry.v1.HoldRecord
-	(*LiftHold)(nil),            // 69: dengbei.registry.v1.LiftHold
-	(*Deletion)(nil),            // 70: dengbei.registry.v1.Deletion
-	(*Drill)(nil),               // 71: dengbei.registry.v1.Drill
-	(*Plan)(nil),                // 72: dengbei.registry.v1.Plan
-	(*LogbookHead)(nil),         // 73: dengbei.registry.v1.LogbookHead
-	(*Profile)(nil),             // 74: dengbei.registry.v1.Profile
-	(*RefundRestore)(nil),       // 75: dengbei.registry.v1.RefundRestore
-	(*Use)(nil),                 // 76: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 77: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 78: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 79: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 80: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 81: dengbei.registry.v1.RotateGossipKey
-	(*ChangeBrowsers)(nil),      // 82: dengbei.registry.v1.ChangeBrowsers
-	(*Step)(nil),                // 83: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 84: dengbei.registry.v1.Doubt
-	(*TransferStep)(nil),        // 85: dengbei.registry.v1.TransferStep
-	(*AssignRecords)(nil),       // 86: dengbei.registry.v1.AssignRecords
-	(*ChangeDivisions)(nil),     // 87: dengbei.registry.v1.ChangeDivisions
-	(*ConsentDivisions)(nil),    // 88: dengbei.registry.v1.ConsentDivisions
-	(*ClosureStep)(nil),         // 89: dengbei.registry.v1.ClosureStep
-	(*BlockRecord)(nil),         // 90: dengbei.registry.v1.BlockRecord
-	(*DecidePurge)(nil),         // 91: dengbei.registry.v1.DecidePurge
-	(*ConfirmPurge)(nil),        // 92: dengbei.registry.v1.ConfirmPurge
-	(*Division)(nil),            // 93: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 94: dengbei.registry.v1.Browser
-	(*ItemRoot)(nil),            // 95: dengbei.registry.v1.ItemRoot
-	(*RecordAssignment)(nil),    // 96: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 97: dengbei.registry.v1.ItemVerdict
-	(OrderReason)(0),            // 98: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 99: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 100: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 101: dengbei.registry.v1.OrderTerms
+	(*Import)(nil),              // 26: dengbei.registry.v1.Import
+	(*RelocateSubmission)(nil),  // 27: dengbei.registry.v1.RelocateSubmission
+	(*NewRecord)(nil),           // 28: dengbei.registry.v1.NewRecord
+	(*PutItemRoots)(nil),        // 29: dengbei.registry.v1.PutItemRoots
+	(*Amendment)(nil),           // 30: dengbei.registry.v1.Amendment
+	(*Notice)(nil),              // 31: dengbei.registry.v1.Notice
+	(*PrepareCancellation)(nil), // 32: dengbei.registry.v1.PrepareCancellation
+	(*CancelRecord)(nil),        // 33: dengbei.registry.v1.CancelRecord
+	(*Event)(nil),               // 34: dengbei.registry.v1.Event
+	(*Verification)(nil),        // 35: dengbei.registry.v1.Verification
+	(*Record)(nil),              // 36: dengbei.registry.v1.Record
+	(*Receipt)(nil),             // 37: dengbei.registry.v1.Receipt
+	(*PutReceipt)(nil),          // 38: dengbei.registry.v1.PutReceipt
+	(*PublishCheckpoint)(nil),   // 39: dengbei.registry.v1.PublishCheckpoint
+	(*Checkpoint)(nil),          // 40: dengbei.registry.v1.Checkpoint
+	(*SignStatement)(nil),       // 41: dengbei.registry.v1.SignStatement
+	(*StatementSignature)(nil),  // 42: dengbei.registry.v1.StatementSignature
+	(*PutEscrow)(nil),           // 43: dengbei.registry.v1.PutEscrow
+	(*Escrow)(nil),              // 44: dengbei.registry.v1.Escrow
+	(*MoveCA)(nil),              // 45: dengbei.registry.v1.MoveCA
+	(*RecoverNetwork)(nil),      // 46: dengbei.registry.v1.RecoverNetwork
+	(*PutSM2Key)(nil),           // 47: dengbei.registry.v1.PutSM2Key
+	(*SM2Key)(nil),              // 48: dengbei.registry.v1.SM2Key
+	(*Timestamp)(nil),           // 49: dengbei.registry.v1.Timestamp
+	(*Network)(nil),             // 50: dengbei.registry.v1.Network
+	(*PolicyNote)(nil),          // 51: dengbei.registry.v1.PolicyNote
+	(*AuthorityKey)(nil),        // 52: dengbei.registry.v1.AuthorityKey
+	(*RotateKeys)(nil),          // 53: dengbei.registry.v1.RotateKeys
+	(*RotateLogKey)(nil),        // 54: dengbei.registry.v1.RotateLogKey
+	(*LogKeyCopy)(nil),          // 55: dengbei.registry.v1.LogKeyCopy
+	(*ConfirmLogKey)(nil),       // 56: dengbei.registry.v1.ConfirmLogKey
+	(*NoteKeys)(nil),            // 57: dengbei.registry.v1.NoteKeys
+	(*Invitation)(nil),          // 58: dengbei.registry.v1.Invitation
+	(*RewriteBackup)(nil),       // 59: dengbei.registry.v1.RewriteBackup
+	(*ReleaseRecords)(nil),      // 60: dengbei.registry.v1.ReleaseRecords
+	(*AuthorityChain)(nil),      // 61: dengbei.registry.v1.AuthorityChain
+	(*PutUnit)(nil),             // 62: dengbei.registry.v1.PutUnit
+	(*Declaration)(nil),         // 63: dengbei.registry.v1.Declaration
+	(*PrepareProtection)(nil),   // 64: dengbei.registry.v1.PrepareProtection
+	(*DecideProtection)(nil),    // 65: dengbei.registry.v1.DecideProtection
+	(*NoteSilence)(nil),         // 66: dengbei.registry.v1.NoteSilence
+	(*Appraisal)(nil),           // 67: dengbei.registry.v1.Appraisal
+	(*DecideAppraisal)(nil),     // 68: dengbei.registry.v1.DecideAppraisal
+	(*HoldRecord)(nil),          // 69: dengbei.registry.v1.HoldRecord
+	(*LiftHold)(nil),            // 70: dengbei.registry.v1.LiftHold
+	(*Deletion)(nil),            // 71: dengbei.registry.v1.Deletion
+	(*Drill)(nil),               // 72: dengbei.registry.v1.Drill
+	(*Plan)(nil),                // 73: dengbei.registry.v1.Plan
+	(*LogbookHead)(nil),         // 74: dengbei.registry.v1.LogbookHead
+	(*Profile)(nil),             // 75: dengbei.registry.v1.Profile
+	(*RefundRestore)(nil),       // 76: dengbei.registry.v1.RefundRestore
+	(*Use)(nil),                 // 77: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 78: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 79: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 80: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 81: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 82: dengbei.registry.v1.RotateGossipKey
+	(*ChangeBrowsers)(nil),      // 83: dengbei.registry.v1.ChangeBrowsers
+	(*Step)(nil),                // 84: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 85: dengbei.registry.v1.Doubt
+	(*TransferStep)(nil),        // 86: dengbei.registry.v1.TransferStep
+	(*AssignRecords)(nil),       // 87: dengbei.registry.v1.AssignRecords
+	(*ChangeDivisions)(nil),     // 88: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 89: dengbei.registry.v1.ConsentDivisions
+	(*ClosureStep)(nil),         // 90: dengbei.registry.v1.ClosureStep
+	(*BlockRecord)(nil),         // 91: dengbei.registry.v1.BlockRecord
+	(*DecidePurge)(nil),         // 92: dengbei.registry.v1.DecidePurge
+	(*ConfirmPurge)(nil),        // 93: dengbei.registry.v1.ConfirmPurge
+	(*Division)(nil),            // 94: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 95: dengbei.registry.v1.Browser
+	(*ItemRoot)(nil),            // 96: dengbei.registry.v1.ItemRoot
+	(*RecordAssignment)(nil),    // 97: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 98: dengbei.registry.v1.ItemVerdict
+	(OrderReason)(0),            // 99: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 100: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 101: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 102: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -7215,108 +7291,110 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	18,  // 5: dengbei.registry.v1.Command.put_agreement:type_name -> dengbei.registry.v1.PutAgreement
 	23,  // 6: dengbei.registry.v1.Command.put_repository:type_name -> dengbei.registry.v1.PutRepository
 	25,  // 7: dengbei.registry.v1.Command.register_submission:type_name -> dengbei.registry.v1.RegisterSubmission
-	37,  // 8: dengbei.registry.v1.Command.put_receipt:type_name -> dengbei.registry.v1.PutReceipt
-	38,  // 9: dengbei.registry.v1.Command.publish_checkpoint:type_name -> dengbei.registry.v1.PublishCheckpoint
-	40,  // 10: dengbei.registry.v1.Command.sign_statement:type_name -> dengbei.registry.v1.SignStatement
-	42,  // 11: dengbei.registry.v1.Command.put_escrow:type_name -> dengbei.registry.v1.PutEscrow
-	26,  // 12: dengbei.registry.v1.Command.relocate_submission:type_name -> dengbei.registry.v1.RelocateSubmission
-	31,  // 13: dengbei.registry.v1.Command.prepare_cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	32,  // 14: dengbei.registry.v1.Command.cancel_record:type_name -> dengbei.registry.v1.CancelRecord
-	33,  // 15: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
-	44,  // 16: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
+	38,  // 8: dengbei.registry.v1.Command.put_receipt:type_name -> dengbei.registry.v1.PutReceipt
+	39,  // 9: dengbei.registry.v1.Command.publish_checkpoint:type_name -> dengbei.registry.v1.PublishCheckpoint
+	41,  // 10: dengbei.registry.v1.Command.sign_statement:type_name -> dengbei.registry.v1.SignStatement
+	43,  // 11: dengbei.registry.v1.Command.put_escrow:type_name -> dengbei.registry.v1.PutEscrow
+	27,  // 12: dengbei.registry.v1.Command.relocate_submission:type_name -> dengbei.registry.v1.RelocateSubmission
+	32,  // 13: dengbei.registry.v1.Command.prepare_cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	33,  // 14: dengbei.registry.v1.Command.cancel_record:type_name -> dengbei.registry.v1.CancelRecord
+	34,  // 15: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
+	45,  // 16: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
 	8,   // 17: dengbei.registry.v1.Command.report_level:type_name -> dengbei.registry.v1.ReportLevel
 	9,   // 18: dengbei.registry.v1.Command.change_vote:type_name -> dengbei.registry.v1.ChangeVote
 	10,  // 19: dengbei.registry.v1.Command.drain_member:type_name -> dengbei.registry.v1.DrainMember
 	11,  // 20: dengbei.registry.v1.Command.prepare_removal:type_name -> dengbei.registry.v1.PrepareRemoval
 	12,  // 21: dengbei.registry.v1.Command.remove_member:type_name -> dengbei.registry.v1.RemoveMember
-	46,  // 22: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
-	48,  // 23: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
-	61,  // 24: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
-	52,  // 25: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
-	53,  // 26: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	55,  // 27: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
-	56,  // 28: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
-	34,  // 29: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
-	45,  // 30: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
-	62,  // 31: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
-	63,  // 32: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
-	64,  // 33: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
-	65,  // 34: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
-	66,  // 35: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
-	67,  // 36: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
-	68,  // 37: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
-	69,  // 38: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
-	58,  // 39: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
-	59,  // 40: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
-	70,  // 41: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
-	71,  // 42: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
-	72,  // 43: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
-	73,  // 44: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
-	74,  // 45: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
-	75,  // 46: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
+	47,  // 22: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
+	49,  // 23: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
+	62,  // 24: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
+	53,  // 25: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
+	54,  // 26: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	56,  // 27: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
+	57,  // 28: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
+	35,  // 29: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
+	46,  // 30: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
+	63,  // 31: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
+	64,  // 32: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
+	65,  // 33: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
+	66,  // 34: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
+	67,  // 35: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
+	68,  // 36: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
+	69,  // 37: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
+	70,  // 38: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
+	59,  // 39: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
+	60,  // 40: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
+	71,  // 41: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
+	72,  // 42: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
+	73,  // 43: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
+	74,  // 44: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
+	75,  // 45: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
+	76,  // 46: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
 	4,   // 47: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
-	60,  // 48: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
-	76,  // 49: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	77,  // 50: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	78,  // 51: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	79,  // 52: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	80,  // 53: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	81,  // 54: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	61,  // 48: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
+	77,  // 49: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	78,  // 50: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	79,  // 51: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	80,  // 52: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	81,  // 53: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	82,  // 54: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
 	17,  // 55: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	82,  // 56: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
-	83,  // 57: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	84,  // 58: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
-	28,  // 59: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	85,  // 60: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
-	86,  // 61: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
-	87,  // 62: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
-	88,  // 63: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
-	89,  // 64: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
-	90,  // 65: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
-	91,  // 66: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
-	92,  // 67: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
+	83,  // 56: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
+	84,  // 57: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	85,  // 58: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	29,  // 59: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
+	86,  // 60: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
+	87,  // 61: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
+	88,  // 62: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	89,  // 63: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	90,  // 64: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
+	91,  // 65: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
+	92,  // 66: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
+	93,  // 67: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
 	3,   // 68: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	93,  // 69: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	94,  // 69: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
 	5,   // 70: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
 	11,  // 71: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
 	3,   // 72: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	94,  // 73: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	95,  // 73: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
 	13,  // 74: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
 	16,  // 75: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	36,  // 76: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	37,  // 76: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
 	15,  // 77: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
 	22,  // 78: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
 	20,  // 79: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
 	20,  // 80: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
 	19,  // 81: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	27,  // 82: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	28,  // 82: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
 	24,  // 83: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 84: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	29,  // 85: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	95,  // 86: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 87: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	27,  // 88: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	30,  // 89: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	31,  // 90: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	96,  // 91: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	68,  // 92: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	97,  // 93: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	36,  // 94: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	41,  // 95: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 96: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	54,  // 97: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 98: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 99: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	98,  // 100: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	99,  // 101: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 102: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	100, // 103: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	101, // 104: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	105, // [105:105] is the sub-list for method output_type
-	105, // [105:105] is the sub-list for method input_type
-	105, // [105:105] is the sub-list for extension type_name
-	105, // [105:105] is the sub-list for extension extendee
-	0,   // [0:105] is the sub-list for field type_name
+	26,  // 84: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	24,  // 85: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	30,  // 86: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	96,  // 87: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 88: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	28,  // 89: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	31,  // 90: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	32,  // 91: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	97,  // 92: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	26,  // 93: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	69,  // 94: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	98,  // 95: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	37,  // 96: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	42,  // 97: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 98: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	55,  // 99: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 100: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 101: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	99,  // 102: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	100, // 103: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 104: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	101, // 105: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	102, // 106: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	107, // [107:107] is the sub-list for method output_type
+	107, // [107:107] is the sub-list for method input_type
+	107, // [107:107] is the sub-list for extension type_name
+	107, // [107:107] is the sub-list for extension extendee
+	0,   // [0:107] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -7413,7 +7491,7 @@ func file_registry_registrypb_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_command_proto_rawDesc), len(file_registry_registrypb_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   61,
+			NumMessages:   62,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
