@@ -124,9 +124,11 @@ func (r *Report) Confirm(item string, c Confirmation) error {
 // Doubted reports whether a signature, seal or time-stamp does not hold for all of its file. An archive may have to take a record so, but
 // that is for an officer to decide.
 func (r *Report) Doubted() bool {
-	return slices.ContainsFunc(r.Items, func(i ItemResult) bool {
-		return slices.Contains([]string{"1-1b", "1-1c", "1-1d"}, i.ID) && (i.Result == Warn || i.Result == Open && i.warns())
-	})
+	return slices.ContainsFunc(r.Items, func(i ItemResult) bool { return i.doubted() })
+}
+
+func (i *ItemResult) doubted() bool {
+	return slices.Contains([]string{"1-1b", "1-1c", "1-1d"}, i.ID) && (i.Result == Warn || i.Result == Open && i.warns())
 }
 
 // OpenItems returns the IDs of the items that nobody has settled, and that no standing statement covers.
@@ -212,7 +214,7 @@ func (r Result) rank() int {
 // find notes a finding, with its text from the catalogue. Record is -1 for the submission as a whole.
 func (i *ItemResult) find(code string, result Result, record int, path string, params map[string]string) {
 	f := Finding{Code: code, Result: result, Record: record, Path: path, Params: params}
-	if len(i.Findings) < MaxFindings || f.isQuestion() {
+	if len(i.Findings) < MaxFindings || f.isQuestion() || result == Fail && i.lastWarning() >= 0 {
 		f.Message = message(f.textKey(), params)
 	}
 	i.add(f)
@@ -241,9 +243,25 @@ func (i *ItemResult) add(f Finding) {
 	}
 	if len(i.Findings) >= MaxFindings {
 		i.Omitted++
-		return
+		if f.Result != Fail {
+			return
+		}
+		n := i.lastWarning() // warnings hide no failure
+		if n < 0 {
+			return
+		}
+		i.Findings = slices.Delete(i.Findings, n, n+1)
 	}
 	i.Findings = append(i.Findings, f)
+}
+
+// lastWarning returns the place of the last finding that is a warning, or -1.
+func (i *ItemResult) lastWarning() int {
+	n := len(i.Findings) - 1
+	for n >= 0 && i.Findings[n].Result != Warn {
+		n--
+	}
+	return n
 }
 
 // take gives an item without findings those that were noted before it was looked at; nil if nothing was.
