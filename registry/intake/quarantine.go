@@ -222,6 +222,8 @@ type Filter struct {
 	After      Place   // only those that stand behind it in a list; the zero Place for all
 	Unfreed    bool    // only those whose payload is still here
 
+	Except func(*Summary) bool // not those for which it is true; it must not call the quarantine. Nil for none
+
 	Uncorrected bool // only those that no other one corrects
 	NewestFirst bool
 	Limit       int // 0 for all
@@ -241,7 +243,7 @@ func (p Place) Compare(o Place) int {
 func (f *Filter) match(s *Summary) bool {
 	return (f.Phases == nil || slices.Contains(f.Phases, s.Phase)) && (f.Registrant == "" || f.Registrant == s.Registrant) &&
 		(f.Batch == "" || f.Batch == s.Batch) && (f.IDPrefix == "" || strings.HasPrefix(s.ID.Hex(), f.IDPrefix)) &&
-		!(f.Unfreed && s.Freed)
+		!(f.Unfreed && s.Freed) && (f.Except == nil || !f.Except(s))
 }
 
 // List returns what f selects, in the order of [Place.Compare].
