@@ -5,14 +5,13 @@
 package drill
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
+	"dengbei/registry/internal/envelope"
 	"dengbei/registry/tlog"
 )
 
@@ -119,98 +118,28 @@ type Report struct {
 const System = "system"
 
 const (
-	header = "dengbei/drill/v1\n"
-
 	// MaxSize bounds a report in bytes.
 	MaxSize = 128 << 10
 	// MaxDetail bounds [Trial.Detail] in bytes, MaxTrials the trials of a report.
 	MaxDetail, MaxTrials = 240, 200
 )
 
-// statement is what the centre signs: the first two lines of the file.
-func (r *Report) statement() ([]byte, error) {
-	if err := r.check(); err != nil {
-		return nil, err
-	}
-	b, err := json.Marshal(r)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrForm, err)
-	}
-	return append(append([]byte(header), b...), '\n'), nil
+var format = envelope.Format[Report]{
+	Header: "dengbei/drill/v1\n", MaxSize: MaxSize, ErrForm: ErrForm, ErrSignature: ErrSignature, Check: (*Report).check,
+	Signer: func(r *Report) (string, string, uint64) { return r.Origin, r.Centre, r.LogSize },
 }
-
-// position is the last position of the log that the report knows of: it is what the signature is about.
-func (r *Report) position() uint64 { return max(r.LogSize, 1) - 1 }
 
 // Sign returns the report as a file. sign signs for the authority with vkey and what stands beside it, as [tlog.AuthorityKey.Verify] wants it.
 func (r *Report) Sign(vkey string, sign func(position uint64, statement []byte) (signature string, err error)) ([]byte, error) {
-	statement, err := r.statement()
-	if err != nil {
-		return nil, err
-	}
-	signature, err := sign(r.position(), statement)
-	if err != nil {
-		return nil, fmt.Errorf("sign drill report: %w", err)
-	}
-	raw := append(statement, vkey+"\n"+signature+"\n"...)
-	if _, err := Parse(raw); err != nil {
-		return nil, err
-	}
-	return raw, nil
+	return format.Sign(r, vkey, sign)
 }
 
 // Parse reads what [Report.Sign] writes and nothing else; it does not look at the signature. Every refusal matches [ErrForm].
-func Parse(raw []byte) (*Report, error) {
-	r, _, _, err := parse(raw)
-	return r, err
-}
-
-func parse(raw []byte) (r *Report, vkey, signature string, err error) {
-	if len(raw) > MaxSize {
-		return nil, "", "", fmt.Errorf("%w: more than %d bytes", ErrForm, MaxSize)
-	}
-	lines := strings.SplitN(string(raw), "\n", 5)
-	if !strings.HasPrefix(string(raw), header) || len(lines) != 5 || lines[4] != "" {
-		return nil, "", "", fmt.Errorf("%w: want four lines, the first %q", ErrForm, strings.TrimSpace(header))
-	}
-	r = &Report{}
-	if err := json.Unmarshal([]byte(lines[1]), r); err != nil {
-		return nil, "", "", fmt.Errorf("%w: %w", ErrForm, err)
-	}
-	statement, err := r.statement()
-	if err != nil {
-		return nil, "", "", err
-	}
-	if !bytes.HasPrefix(raw, statement) {
-		return nil, "", "", fmt.Errorf("%w: not in its only spelling; it was changed, get the original", ErrForm)
-	}
-	return r, lines[2], lines[3], nil
-}
+func Parse(raw []byte) (*Report, error) { return format.Parse(raw) }
 
 // Verify is [Parse], and wants the signature of the centre that the report names, by the keys of a policy. If that fails the error matches
 // [ErrSignature].
-func Verify(raw []byte, policy *tlog.Policy) (*Report, error) {
-	r, vkey, signature, err := parse(raw)
-	if err != nil {
-		return nil, err
-	}
-	if r.Origin != policy.Origin() {
-		return nil, fmt.Errorf("%w: it is about log %s, the policy about %s", ErrSignature, r.Origin, policy.Origin())
-	}
-	keys := policy.AuthorityKeys(r.Centre, r.position())
-	at := slices.IndexFunc(keys, func(k tlog.AuthorityKey) bool { return k.VKey == vkey })
-	if at < 0 {
-		return nil, fmt.Errorf("%w: the policy knows no key %.80q of %s; get the network's current policy file", ErrSignature, vkey, r.Centre)
-	}
-	statement, err := r.statement()
-	if err == nil {
-		err = keys[at].Verify(r.position(), statement, signature)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrSignature, err)
-	}
-	return r, nil
-}
+func Verify(raw []byte, policy *tlog.Policy) (*Report, error) { return format.Verify(raw, policy) }
 
 // check wants a report that contradicts itself nowhere.
 func (r *Report) check() error {
