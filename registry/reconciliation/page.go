@@ -1,0 +1,127 @@
+package reconciliation
+
+import (
+	"embed"
+	"fmt"
+	"io"
+	"path"
+	"strconv"
+	"strings"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/registry/item"
+	"dengbei/registry/page"
+)
+
+//go:embed page.html
+var pageHTML string
+
+//go:embed locale/*.json
+var localeFiles embed.FS
+
+var texts = page.Builtin(localeFiles)
+
+// Render writes the page of a report: raw is the file, r what [Verify] made of it, name that of the centre for people.
+func Render(w io.Writer, raw []byte, r *Report, name, lang string) error {
+	c, err := page.Load(localeFiles, lang)
+	if err != nil {
+		return err
+	}
+	return page.Render(w, pageHTML, view{Catalogue: c, R: r, Name: name, Digest: digest.Of(raw).Hex()})
+}
+
+// Summary says what a report comes to, and then what is not registered, a sentence each.
+func (r *Report) Summary(lang string) []string { return view{Catalogue: texts(lang), R: r}.Summary() }
+
+// view is what the template asks.
+type view struct {
+	*page.Catalogue
+	R            *Report
+	Name, Digest string
+}
+
+func (v view) Summary() []string {
+	r := v.R
+	lines := []string{v.T("lead."+string(r.Verdict()), "registry", v.amount(r.Registry), "unread", r.Unread)}
+	add := func(key string, c Count) {
+		if c != (Count{}) {
+			lines = append(lines, v.T(key, "amount", v.amount(c)))
+		}
+	}
+	add("lead.difference", r.Difference())
+	add("lead.unaccounted", r.Source.unaccounted())
+	add("lead.waiting", r.Source.Waiting)
+	add("lead.set_aside", r.Source.SetAside)
+	add("lead.missing", r.Source.Missing)
+	return lines
+}
+
+func (v view) amount(c Count) string {
+	return v.T("amount", "rows", v.N(c.Rows), "items", v.N(c.Items), "files", v.N(c.Files), "bytes", v.N(c.SizeBytes))
+}
+
+// N writes a number in groups of three digits.
+func (view) N(n int64) string {
+	s := strconv.FormatInt(n, 10)
+	for i := len(s) - 3; i > 0 && s[i-1] != '-'; i -= 3 {
+		s = s[:i] + "," + s[i:]
+	}
+	return s
+}
+
+// line is a row of a table of counts.
+type line struct {
+	Key string
+	Count
+}
+
+// Lines returns the parts of s, the registry's count, and the difference. Unless all is set, what is empty is left out.
+func (view) Lines(s Sums, registry Count, all bool) (lines []line) {
+	for _, l := range []line{
+		{"total", s.Total}, {"registered", s.Registered}, {"set_aside", s.SetAside}, {"missing", s.Missing}, {"waiting", s.Waiting},
+		{"registry", registry}, {"difference", registry.minus(s.Registered)},
+	} {
+		if all || l.Count != (Count{}) {
+			lines = append(lines, l)
+		}
+	}
+	return lines
+}
+
+func (v view) Term(retention string) string {
+	if _, err := strconv.Atoi(retention); err == nil {
+		return v.T("years", "n", retention)
+	}
+	if retention == item.Permanent {
+		return v.T("permanent")
+	}
+	return retention
+}
+
+// Named lists the rows of a kind, and says how many are left out. Each catalogue is named once.
+func (v view) Named(p Problem) string {
+	var names []string
+	var last Row
+	for _, x := range v.R.Rows {
+		if x.Kind != p.Kind {
+			continue
+		}
+		name := ""
+		if x.Catalogue > 0 && x.Catalogue <= len(v.R.Catalogues) && (x.Catalogue != last.Catalogue || x.Sheet != last.Sheet) {
+			name = fmt.Sprint(path.Base(v.R.Catalogues[x.Catalogue-1].Path), " ", x.Sheet, " ")
+		}
+		if x.Number > 0 {
+			name += v.T("row", "n", x.Number)
+		}
+		if x.Record != "" {
+			name += v.T("in_record", "number", x.Record)
+		}
+		if name = strings.TrimSpace(name); name != "" {
+			names, last = append(names, name), x
+		}
+	}
+	if n := uint64(len(names)); n > 0 && n < p.Count {
+		names = append(names, v.T("more_rows", "n", p.Count-n))
+	}
+	return strings.Join(names, v.T("separator"))
+}
