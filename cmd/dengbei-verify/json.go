@@ -18,9 +18,10 @@ type result struct {
 	Rule       string                  `json:"rule,omitempty"`  // rule that is broken
 	Error      string                  `json:"error,omitempty"` // why it is refused or could not be read
 	Proven     *proven                 `json:"proven,omitempty"`
-	Ended      *ended                  `json:"ended,omitempty"`     // the record counts no longer, as a status file proves
-	Report     *reported               `json:"report,omitempty"`    // of a verification report: what it answers
-	Item       *provenItem             `json:"item,omitempty"`      // of the proof of an item
+	Ended      *ended                  `json:"ended,omitempty"`  // the record counts no longer, as a status file proves
+	Report     *reported               `json:"report,omitempty"` // of a verification report: what it answers
+	Item       *provenItem             `json:"item,omitempty"`   // of the proof of an item
+	Sums       *reconciled             `json:"reconciliation,omitempty"`
 	Certified  *certificate.Certified  `json:"certified,omitempty"` // with --ca-roots
 	Files      *certificate.FileReport `json:"files,omitempty"`
 	FilesHold  *bool                   `json:"files_hold,omitempty"` // absent = not asked for, or not known
@@ -138,6 +139,9 @@ func printJSON(w io.Writer, out outcome) error {
 	}
 	if out.report != nil {
 		r.Report = newReported(out.report)
+	}
+	if out.sums != nil {
+		r.Sums = &reconciled{out.sums.Verdict(), out.sums}
 	}
 	if out.ended != nil {
 		r.Ended = newEnded(out.ended)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"dengbei/registry/certificate"
+	"dengbei/registry/reconciliation"
 	"dengbei/registry/timestamp"
 	"dengbei/registry/tlog"
 )
@@ -23,6 +24,7 @@ type outcome struct {
 	ended    *certificate.Ended        // what a status file says about its record
 	report   *certificate.Report       // in place of a certificate
 	item     *certificate.VerifiedItem // in place of a certificate; verified is then its record
+	sums     *reconciliation.Report    // in place of a certificate
 	err      error                     // refusal or reading error of the certificate
 	dir      string
 	files    *certificate.FileReport
@@ -143,6 +145,9 @@ func (o *options) one(ctx context.Context, path string, policies []policy, roots
 		out.err = err
 		return out
 	}
+	if reconciliation.IsReport(raw) {
+		return o.reconciliation(out, raw, policies)
+	}
 	raw, out.attachedChain = certificate.FromPaper(raw), certificate.AttachedChain(raw)
 	if certificate.IsReport(raw) {
 		return o.report(out, raw, policies)
@@ -250,6 +255,8 @@ func (out outcome) exit() int {
 		return exitUnread
 	case out.report != nil: // a script asks what it says, not only whether it is genuine
 		return map[certificate.Result]int{certificate.Yes: exitHolds, certificate.No: exitDoesNotHold, certificate.Unknown: exitUnread}[out.report.Answer()]
+	case out.sums != nil:
+		return verdictExits[out.sums.Verdict()]
 	case out.files != nil && out.files.Undecided():
 		return exitUnread
 	case out.files != nil && !out.files.Holds():
@@ -286,6 +293,8 @@ func (o *options) printProof(w io.Writer, out outcome) error {
 		text = t.Text("verify.unread", "file", out.file, "error", out.err.Error())
 	case out.report != nil:
 		text = o.reportLines(out)
+	case out.sums != nil:
+		text = t.Text("verify.report", "file", out.file) + strings.Join(out.sums.Summary(t.Lang()), "\n  ")
 	case out.item != nil:
 		text = o.itemLine(out)
 	default:
