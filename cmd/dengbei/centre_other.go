@@ -12,6 +12,7 @@ import (
 	"dengbei/cmd/dengbei/internal/backup"
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/internal/demo"
+	"dengbei/cmd/dengbei/internal/imports"
 	"dengbei/cmd/dengbei/internal/submission"
 	"dengbei/cmd/dengbei/repo"
 	"dengbei/node"
@@ -20,7 +21,7 @@ import (
 // addCentreCommands adds the commands that run or operate a centre. The Windows client has none of them.
 func addCentreCommands(root *cobra.Command, a *cli.App) {
 	root.AddCommand(slices.Concat(backup.Commands(a), admin.Commands(a))...)
-	root.AddCommand(submission.InspectCommand(a, node.InspectionOf), demo.Command(a, run), repo.Command(a.Console))
+	root.AddCommand(submission.InspectCommand(a, node.InspectionOf), imports.Command(a), demo.Command(a, run), repo.Command(a.Console))
 }
 
 const repoExitHelp = repo.ExitHelp

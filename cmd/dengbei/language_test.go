@@ -66,7 +66,7 @@ func TestChineseErrorsKeepExitCodesAndJSON(t *testing.T) {
 }
 
 func TestClerksHelpIsChinese(t *testing.T) {
-	clerks := strings.Fields("submit pack inspect certificate record submission item restore use verification disposal report due")
+	clerks := strings.Fields("submit pack inspect certificate record submission item restore use verification disposal report due import")
 	sentence := regexp.MustCompile(`\b(the|of|to|with|that|for|is) [a-z]+`)
 	for all := newRoot().Commands(); len(all) > 0; all = append(all[1:], all[0].Commands()...) {
 		path := strings.Fields(all[0].CommandPath())[1:]

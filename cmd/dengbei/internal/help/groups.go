@@ -15,7 +15,7 @@ type group struct{ key, title, commands string }
 var groups = []group{
 	{"start", "To begin", "start demo console"},
 	{"unit", "Units: submit records and get them back", "pack inspect submit agent certificate item use restore verification report"},
-	{"desk", "Registrars and custodians: accept, look up and dispose of records", "due submission record registrant disposal supervision policy protection"},
+	{"desk", "Registrars and custodians: accept, look up and dispose of records", "due submission import record registrant disposal supervision policy protection"},
 	{"copies", "Custodians and operators: copies and recovery", "agreement backup carrier shipment drill escrow plan recover"},
 	{"operator", "Operators: the node and the network", "node network config alarm key repo"},
 	{"people", "All officers, security administrators and auditors", "account review logbook"},

@@ -286,7 +286,7 @@ func (c *agentCentre) Pack(ctx context.Context, r agent.Request) (*agent.Parcel,
 	for _, name := range slices.Sorted(maps.Keys(r.Job.Metadata)) {
 		d.Metadata = append(d.Metadata, intake.Element{Name: name, Value: r.Job.Metadata[name]})
 	}
-	if d.Columns, err = readColumns(r.Job.Columns); err != nil {
+	if d.Columns, err = ReadColumns(r.Job.Columns); err != nil {
 		return nil, err
 	}
 	if r.Corrects != "" {

@@ -95,7 +95,7 @@ func inspect(ctx context.Context, a *cli.App, path string, o inspectOptions, rea
 	if err != nil {
 		return nil, err
 	}
-	columns, err := readColumns(o.columns)
+	columns, err := ReadColumns(o.columns)
 	if err != nil {
 		return nil, err
 	}

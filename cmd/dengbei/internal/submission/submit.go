@@ -308,8 +308,8 @@ func columnsVar(cmd *cobra.Command, file *string) {
 	cmd.Flags().StringVar(file, "columns", "", "`FILE` that says what columns of your catalogues stand for, as 文件标题=题名 on each line")
 }
 
-// readColumns reads the file that columnsVar names, if any.
-func readColumns(file string) (map[string]string, error) {
+// ReadColumns reads the file that columnsVar names, if any.
+func ReadColumns(file string) (map[string]string, error) {
 	if file == "" {
 		return nil, nil
 	}
@@ -327,7 +327,7 @@ func readColumns(file string) (map[string]string, error) {
 // readFiles takes in the files that describe a delivery.
 func (o Options) readFiles(d *upload.Request) error {
 	var err error
-	if d.Columns, err = readColumns(o.columns); err != nil {
+	if d.Columns, err = ReadColumns(o.columns); err != nil {
 		return err
 	}
 	if o.describe != "" {

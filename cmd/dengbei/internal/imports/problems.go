@@ -1,0 +1,127 @@
+package imports
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/term"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/node/sheet"
+)
+
+type problemsView struct {
+	Problems []problemView `json:"problems"`
+	More     bool          `json:"more"`
+}
+
+type problemView struct {
+	Kind      string `json:"kind"`
+	Item      string `json:"item,omitempty"`
+	Catalogue string `json:"catalogue,omitempty"`
+	Sheet     string `json:"sheet,omitempty"`
+	Row       uint32 `json:"row,omitempty"`
+	Code      string `json:"code,omitempty"`
+	Title     string `json:"title,omitempty"`
+	Path      string `json:"path,omitempty"`
+	Page      uint32 `json:"page,omitempty"`
+	Detail    string `json:"detail,omitempty"`
+	Record    string `json:"record,omitempty"`
+}
+
+func (v problemsView) text(w io.Writer) {
+	for i, p := range v.Problems {
+		if i == 0 || p.Kind != v.Problems[i-1].Kind {
+			fmt.Fprintf(w, "%s: %s\n", p.Kind, message.Code("import.advice."+p.Kind).Label("en"))
+		}
+		words := []string{"", p.Code, p.Title, p.Path, p.Detail, p.Record}
+		if p.Row > 0 {
+			words[0] = fmt.Sprintf("%s row %d", strings.TrimSpace(filepath.Base(p.Catalogue)+" "+p.Sheet), p.Row)
+		}
+		if p.Item != "" && (p.Kind == "question" || p.Kind == "after_deletion") { // these take an answer
+			words = append(words, "item "+p.Item)
+		}
+		fmt.Fprintf(w, "  %s\n", term.Safe(strings.Join(slices.DeleteFunc(words, func(s string) bool { return s == "" }), " | ")))
+	}
+	if v.More {
+		fmt.Fprintln(w, "there are more: give --limit 0, or -o FILE.xlsx")
+	} else if len(v.Problems) == 0 {
+		fmt.Fprintln(w, "no problem is listed")
+	}
+}
+
+// errEnough ends a list at its limit.
+var errEnough = errors.New("enough problems")
+
+func problemsCommand(a *cli.App) *cobra.Command {
+	var kind, out, lang string
+	var limit int
+	cmd := a.WithClient(cli.AsCustodian, &cobra.Command{
+		Use: "problems ID", Short: "list what is set aside, missing or changed, or write it as a workbook", Args: cobra.ExactArgs(1),
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		if out != "" {
+			if !strings.EqualFold(filepath.Ext(out), ".xlsx") || kind != "" {
+				return term.Usagef("-o writes a workbook with all kinds: give a name that ends with .xlsx, and no --kind")
+			}
+			return a.SaveFile(out, func(w io.Writer) error {
+				_, err := sheet.ImportProblems(ctx, c.Imports, args[0], lang, w)
+				return err
+			})
+		}
+		v := problemsView{Problems: []problemView{}}
+		err := sheet.EachImportProblem(ctx, c.Imports, &nodepb.ListImportProblemsRequest{Id: args[0], Kind: kind}, func(p *nodepb.ImportProblem) error {
+			if v.More = limit > 0 && len(v.Problems) == limit; v.More {
+				return errEnough
+			}
+			v.Problems = append(v.Problems, problemView{
+				p.GetKind(), p.GetItem(), p.GetCatalogue(), p.GetSheet(), p.GetRow(), p.GetCode(), p.GetTitle(), p.GetPath(), p.GetPage(), p.GetDetail(), p.GetRecord(),
+			})
+			return nil
+		})
+		if err != nil && !v.More {
+			return err
+		}
+		return a.Print(v, v.text)
+	})
+	f := cmd.Flags()
+	f.StringVar(&kind, "kind", "", "only problems of this `KIND`, such as question or no_files")
+	f.IntVar(&limit, "limit", 200, "list at most `N`; 0 = all")
+	f.StringVarP(&out, "output", "o", "", "write all problems to `FILE.xlsx`")
+	addLanguage(cmd, &lang)
+	return cmd
+}
+
+func answerCommand(a *cli.App) *cobra.Command {
+	var req nodepb.AnswerImportRequest
+	var cleared, confirmed bool
+	cmd := a.WithClient(cli.AsCustodian, &cobra.Command{
+		Use: "answer ID ITEM...", Short: "answer the secrecy question of items that are set aside", Args: cobra.MinimumNArgs(2),
+		Long: `Answer for items as "dengbei import problems" names them. Look at the page in question first: the console shows it from the source.`,
+	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		if cleared == confirmed {
+			return term.Usage(message.New("usage.import_answer"))
+		}
+		if req.Id, req.Items, req.Answer = args[0], args[1:], "confirmed"; cleared {
+			req.Answer = "cleared"
+		}
+		s, err := c.Imports.Answer(ctx, &req)
+		if err != nil {
+			return err
+		}
+		return printStatus(ctx, a, c, s, false)
+	})
+	f := cmd.Flags()
+	f.BoolVar(&cleared, "cleared", false, "they are not classified, and are to be imported")
+	f.BoolVar(&confirmed, "confirmed", false, "they are classified, and stay out")
+	f.StringVar(&req.Reason, "reason", "", "the `REASON`")
+	return cmd
+}
