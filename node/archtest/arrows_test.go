@@ -43,29 +43,31 @@ func arrows() map[string][]string {
 
 		"chunkstore/internal/atomicfile": {},
 
-		"registry":                {"registry/internal/division", "registry/internal/durable", "chunkstore/digest", "registry/life", "registry/registrypb", "registry/tlog"},
-		"registry/life":           {},
-		"registry/registrypb":     {"registry/life"},
-		"registry/tlog":           {"chunkstore/digest"},
-		"registry/item":           {"registry/tlog"},
-		"registry/certificate":    {"registry/page", "registry/internal/cms", "registry/typed", "registry/item", "registry/restored", "registry/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
-		"registry/appraisal":      {"registry/page", "registry/item", "registry/typed", "registry/internal/table", "registry/locale"}, // what people write down, whatever a registry is
-		"registry/annual":         {"registry/typed"},                                                                                 // a form that people fill in, whatever a registry is
-		"registry/intake":         {"registry/typed", "registry/internal/durable", "chunkstore/digest", "registry/life"},
-		"registry/delivery":       {"registry/typed", "registry/internal/table", "registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer", "registry/internal/unpack", "registry/internal/email", "registry/internal/secrecy"},
-		"registry/plainxml":       {},
-		"registry/transfer":       {}, // names that whoever packs and whoever reads share
-		"registry/fournature":     {"registry/typed", "registry/locale", "chunkstore/digest", "registry/intake", "registry/structure", "registry/internal/litter", "registry/internal/unpack", "registry/internal/secrecy"},
-		"registry/structure":      {"registry/internal/cms", "registry/internal/litter", "registry/plainxml", "registry/timestamp", "registry/typed", "registry/internal/email", "registry/internal/secrecy", "registry/internal/table", "registry/internal/unpack"},
-		"registry/page":           {"registry/locale"}, // how paper looks, whatever stands on it
-		"registry/drill":          {"chunkstore/digest", "registry/page", "registry/tlog"},
-		"registry/supervision":    {"registry/internal/division", "registry/page", "registry/tlog"},
-		"registry/plan":           {"registry", "registry/page", "registry/registrypb"},
-		"registry/divisionlist":   {"registry", "registry/internal/table", "registry/registrypb", "registry/typed"},
-		"registry/certificatepdf": {"registry/certificate"},
-		"registry/form":           {"registry/page", "registry/locale", "chunkstore/digest", "registry/fournature"},  // prints what an inspection has found
-		"registry/reading":        {"registry/typed", "registry/delivery", "registry/fournature", "registry/intake"}, // brings the two together
-		"registry/catalogue":      {"chunkstore/digest", "registry", "registry/internal/pagesum", "registry/registrypb", "registry/tlog"},
+		"registry":                   {"registry/internal/division", "registry/internal/durable", "chunkstore/digest", "registry/life", "registry/registrypb", "registry/tlog"},
+		"registry/life":              {},
+		"registry/registrypb":        {"registry/life"},
+		"registry/tlog":              {"chunkstore/digest"},
+		"registry/item":              {"registry/tlog"},
+		"registry/certificate":       {"registry/page", "registry/internal/cms", "registry/typed", "registry/item", "registry/restored", "registry/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
+		"registry/appraisal":         {"registry/page", "registry/item", "registry/typed", "registry/internal/table", "registry/locale"}, // what people write down, whatever a registry is
+		"registry/annual":            {"registry/typed"},                                                                                 // a form that people fill in, whatever a registry is
+		"registry/intake":            {"registry/typed", "registry/internal/durable", "chunkstore/digest", "registry/life"},
+		"registry/delivery":          {"registry/typed", "registry/internal/table", "registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer", "registry/internal/unpack", "registry/internal/email", "registry/internal/secrecy"},
+		"registry/plainxml":          {},
+		"registry/transfer":          {}, // names that whoever packs and whoever reads share
+		"registry/fournature":        {"registry/typed", "registry/locale", "chunkstore/digest", "registry/intake", "registry/structure", "registry/internal/litter", "registry/internal/unpack", "registry/internal/secrecy"},
+		"registry/structure":         {"registry/internal/cms", "registry/internal/litter", "registry/plainxml", "registry/timestamp", "registry/typed", "registry/internal/email", "registry/internal/secrecy", "registry/internal/table", "registry/internal/unpack"},
+		"registry/page":              {"registry/locale"}, // how paper looks, whatever stands on it
+		"registry/drill":             {"chunkstore/digest", "registry/internal/envelope", "registry/page", "registry/tlog"},
+		"registry/reconciliation":    {"chunkstore/digest", "registry/internal/envelope", "registry/item", "registry/page", "registry/tlog"},
+		"registry/internal/envelope": {"registry/tlog"},
+		"registry/supervision":       {"registry/internal/division", "registry/page", "registry/tlog"},
+		"registry/plan":              {"registry", "registry/page", "registry/registrypb"},
+		"registry/divisionlist":      {"registry", "registry/internal/table", "registry/registrypb", "registry/typed"},
+		"registry/certificatepdf":    {"registry/certificate"},
+		"registry/form":              {"registry/page", "registry/locale", "chunkstore/digest", "registry/fournature"},  // prints what an inspection has found
+		"registry/reading":           {"registry/typed", "registry/delivery", "registry/fournature", "registry/intake"}, // brings the two together
+		"registry/catalogue":         {"chunkstore/digest", "registry", "registry/internal/pagesum", "registry/registrypb", "registry/tlog"},
 
 		"registry/restored":            {}, // names that a restore writes and the verifier reads
 		"registry/typed":               {}, // values as people type them, so that all readers agree
@@ -199,6 +201,10 @@ func arrows() map[string][]string {
 			"chunkstore/digest", "cmd/dengbei/internal/cli", "cmd/dengbei/term", "node/durable", "node/identity", "node/nodepb", "node/recipient",
 			"node/rpc", "node/sheet", "node/use", "registry/...",
 		},
+		"cmd/dengbei/internal/imports": {
+			"cmd/dengbei/internal/cli", "cmd/dengbei/internal/submission", "cmd/dengbei/term", "node/nodepb", "node/rpc", "node/sheet",
+			"registry/page", "registry/reconciliation",
+		},
 		"cmd/dengbei/internal/backup": {
 			"node/recipient", "chunkstore", "cmd/dengbei/internal/cli", "cmd/dengbei/internal/record", "cmd/dengbei/internal/upload", "cmd/dengbei/term",
 			"node/durable", "node/escrow", "node/identity", "node/nodepb", "node/rpc", "registry", "replication/carrier", "replication/manifest",
@@ -222,7 +228,7 @@ func arrows() map[string][]string {
 		"cmd/dengbei": {
 			"cmd/dengbei/...", "node", "node/account", "node/identity", "node/recipient", "node/rpc", "node/version", "registry",
 		},
-		"cmd/dengbei-verify": {"chunkstore/digest", "registry/certificate", "registry/item", "registry/timestamp", "registry/tlog"},
+		"cmd/dengbei-verify": {"chunkstore/digest", "registry/certificate", "registry/item", "registry/reconciliation", "registry/timestamp", "registry/tlog"},
 
 		// Outside the product: they start it, measure it or check its files, and nothing imports them.
 		"deploy/...": {"deploy/bench/process", "deploy/bench/report", "deploy/e2e/network", "deploy/internal/netns", "deploy/internal/startup", "node", "node/...", "chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/..."},

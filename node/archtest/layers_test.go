@@ -16,7 +16,7 @@ func nodeLayers() []string {
 		"declaration", "areacode", "incident", "job", "datadir", "call", "inspection", "render", "reserve", "signer", "keyring", "approval", "ledger",
 		"programs", "forwarded", "webcert", "syslog", "reach", "chain", "sso", "features", "staffing", "superior",
 		"suspect", "volumes", "objectstore",
-		"storage", "payload", "scheduling", "checkpoint", "recordinfo", "certificates", "itemlist", "filelist", "series", "ingest",
+		"storage", "payload", "scheduling", "checkpoint", "recordinfo", "certificates", "itemlist", "importreport", "filelist", "series", "ingest",
 		"cluster", "integrity", "offsite", "browserkey", "records", "units", "matters", "verification", "succession", "itemindex", "search",
 		"papercheck", "retrieval", "viewer", "conversion", "preservation", "recovery", "transfer", "opening", "offline",
 		"setup", "rollback", "replica", "purge", "dualcontrol", "settings", "reinstate", "centres", "dossier", "wiring/base", "wiring",
