@@ -175,6 +175,9 @@ func (t *tx) addRecord(r *registrypb.Record, n Number) {
 	t.set(seqKey(keyLeaf, r.GetSeq()), leaf)
 	t.set(numberKey(n), seq)
 	t.set(unsignedKey(r.GetAuthority(), r.GetSeq()), []byte{})
+	if r.GetImport() != nil {
+		t.set(key(keyImported, r.GetAuthority(), r.GetSeq()), []byte{})
+	}
 	t.noteReport(r)
 	t.meta.size++
 }

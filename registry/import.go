@@ -34,3 +34,15 @@ func validImport(c *registrypb.RegisterSubmission) bool {
 	return x == nil || len(x.GetPlan()) == sha256.Size && len(x.GetGroup()) == ImportGroupBytes &&
 		c.GetRegistrant() == ArchiveUnit(c.GetAuthority()) && c.GetConverts() == "" && onePlainRecord(c)
 }
+
+// Imported gives the records that an authority has imported to f, oldest first, from a position on, until f returns false. Those that have
+// ended are among them. f must not call the reader.
+func (r *Reader) Imported(authority string, from uint64, f func(*registrypb.Record) bool) error {
+	prefix := key(keyImported, authority)
+	return r.at(func(db keyReader) error {
+		return scan(db, prefix, key(keyImported, authority, from), func(k, _ []byte) (bool, error) {
+			rec, err := recordAt(db, decodeCount(k[len(prefix):]))
+			return err == nil && f(rec), err
+		})
+	})
+}

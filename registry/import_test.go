@@ -82,4 +82,10 @@ func TestAuthorityImportsUnderItsArchivesUnit(t *testing.T) {
 	if r = must(l.s.RecordBySeq(r.GetSeq()))(t); r.GetPurgedAtMillis() == 0 || !proto.Equal(r.GetImport(), sound().GetImport()) {
 		t.Errorf("record %v; want it purged, with its plan and group", r)
 	}
+	for from, want := range map[uint64]int{r.GetSeq(): 1, r.GetSeq() + 1: 0} {
+		got := 0
+		if err := l.s.Imported(shangcheng, from, func(*registrypb.Record) bool { got++; return true }); err != nil || got != want {
+			t.Errorf("Imported from %d = %d records, %v; want %d", from, got, err, want)
+		}
+	}
 }

@@ -50,6 +50,8 @@ const (
 	keyLastAssigned = 0xe6 // one value: the last such place
 	keyOrigin       = 0xe7 // keeper, 0, registrant of a record that was assigned to it → nothing
 
+	keyImported = 0xe8 // authority, seq of a record that it has imported → nothing
+
 	keyBrowserCode = 0x98 // ID of a unit → its BrowserCode, until that is used
 
 	keySM2          = 'V' // Ed25519 public key of an authority → SM2Key that stands beside it
