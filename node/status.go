@@ -86,7 +86,10 @@ func (s networkService) Status(ctx context.Context, _ *nodepb.StatusRequest) (*n
 	if detailed {
 		reply.Jobs = n.jobStatus()
 	}
-	reply.WaitingSubmissions, reply.Queues = uint64(n.services.Pipeline.Waiting()), n.services.Pipeline.Queues(time.Now())
+	reply.Queues = n.services.Pipeline.Queues(time.Now())
+	for _, q := range reply.GetQueues() {
+		reply.WaitingSubmissions += uint64(q.GetWaiting())
+	}
 	if reply.Recovering, err = n.base.Repos.Recovering(); err != nil {
 		return nil, err
 	}

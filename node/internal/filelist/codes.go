@@ -2,11 +2,18 @@ package filelist
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/job"
+	"dengbei/node/internal/recordinfo"
+	"dengbei/node/message"
+	"dengbei/registry"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
+	"dengbei/registry/registrypb"
 )
 
 // codeKey is what the catalogue finds an archival code (档号) by, as it finds a file by its digest.
@@ -15,11 +22,12 @@ func codeKey(code string) digest.Digest { return digest.Of([]byte("dengbei/archi
 // CodesTime is how long the codes of one delivery are looked up, or gathered again.
 const CodesTime = 5 * time.Minute
 
-// Registered returns what looks up, for the inspection of a submission, whether an archival code is registered in the same fonds. Those of a record are
-// found some seconds after its registration.
+// Registered returns what looks up, for the inspection of a submission, whether an archival code is registered in the same fonds; for an import,
+// in any. Those of a record are found some seconds after its registration.
 func (f *Lists) Registered(ctx context.Context, sub *intake.Submission) func(record int, code string) (string, error) {
 	var until time.Time
 	var unread error
+	imported := recordinfo.IsImport(sub.Batch)
 	return func(record int, code string) (string, error) {
 		if until.IsZero() {
 			if f.ledger.AwaitReplay(ctx) != nil {
@@ -38,7 +46,7 @@ func (f *Lists) Registered(ctx context.Context, sub *intake.Submission) func(rec
 		if time.Now().After(until) {
 			return "", fournature.ErrUnread
 		}
-		number, err := f.numberOf(ctx, sub.Registrant, code, sub.Records[record].Amends)
+		number, err := f.numberOf(ctx, sub.Registrant, code, sub.Records[record].Amends, imported)
 		if err != nil {
 			return "", err
 		}
@@ -71,8 +79,47 @@ func (f *Lists) IsBehind(ctx context.Context, registrant string) (bool, error) {
 	return oldest != 0 && oldest < longAgo, err
 }
 
+// AwaitUnitsCodes waits a while until the codes of all that units have registered here can be looked up, as far as they can be read.
+func (f *Lists) AwaitUnitsCodes(ctx context.Context) error {
+	for until := time.Now().Add(30 * time.Second); ctx.Err() == nil; job.Sleep(ctx, 100*time.Millisecond) {
+		if lacking, err := f.lacksUnitsCodes(ctx); err != nil || !lacking {
+			return err
+		}
+		if time.Now().After(until) {
+			return message.New("submission.import_codes").Wrap(registry.ErrRebuilding)
+		}
+	}
+	return ctx.Err()
+}
+
+func (f *Lists) lacksUnitsCodes(ctx context.Context) (bool, error) {
+	const most = 256
+	state := f.ledger.State()
+	watermark, err := f.catalogue.Watermark(ctx)
+	if err != nil {
+		return false, err
+	}
+	lacking, err := state.Records(watermark, most)
+	if err != nil {
+		return false, err
+	}
+	seqs, err := f.catalogue.Unlisted(ctx, time.Now(), most)
+	if err != nil {
+		return false, err
+	}
+	for _, seq := range seqs {
+		rec, err := state.RecordBySeq(seq)
+		if err != nil {
+			return false, err
+		}
+		lacking = append(lacking, rec)
+	}
+	ofUnit := func(rec *registrypb.Record) bool { return rec.GetImport() == nil && state.Keeps(f.centre, rec) }
+	return len(lacking) >= most || slices.ContainsFunc(lacking, ofUnit), nil
+}
+
 // numberOf returns the number of a record in force, but for the one that is amended, that has an archival code in the fonds of a registrant.
-func (f *Lists) numberOf(ctx context.Context, registrant, code, amended string) (string, error) {
+func (f *Lists) numberOf(ctx context.Context, registrant, code, amended string, anyFonds bool) (string, error) {
 	const most = 1 << 16 // units that number their records from 1 have the same codes
 	state := f.ledger.State()
 	seqs, _, err := f.catalogue.Holding(ctx, codeKey(code), "", most)
@@ -87,7 +134,7 @@ func (f *Lists) numberOf(ctx context.Context, registrant, code, amended string) 
 		if rec.GetEnded() != nil || rec.GetNumber() == amended {
 			continue
 		}
-		if rec.GetRegistrant() == registrant {
+		if rec.GetRegistrant() == registrant || anyFonds && state.Keeps(f.centre, rec) {
 			return rec.GetNumber(), nil
 		}
 		own, err := state.Unit(registrant)
@@ -98,7 +145,8 @@ func (f *Lists) numberOf(ctx context.Context, registrant, code, amended string) 
 		if err != nil {
 			return "", err
 		}
-		if own.GetFonds() != "" && own.GetFonds() == other.GetFonds() {
+		// An imported record may be of any fonds, which its codes begin with.
+		if own.GetFonds() != "" && (own.GetFonds() == other.GetFonds() || rec.GetImport() != nil && strings.HasPrefix(code, own.GetFonds()+"-")) {
 			return rec.GetNumber(), nil
 		}
 	}

@@ -186,9 +186,14 @@ func (v *Upload) expect(sizeBytes int64) {
 // Arrived says that so many of the bytes expected are on the disk, where they count by themselves.
 func (v *Upload) Arrived(sizeBytes int) {
 	v.moved(sizeBytes)
+	v.stored(int64(sizeBytes))
+}
+
+// stored is Arrived for bytes that other work need not yield to.
+func (v *Upload) stored(sizeBytes int64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.expect(-min(int64(sizeBytes), v.due))
+	v.expect(-min(sizeBytes, v.due))
 }
 
 // GoOn says that stream is where a delivery of the registrant goes on, now and after a break. An earlier stream of it ends first:

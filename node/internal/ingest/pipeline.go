@@ -286,6 +286,11 @@ func (d *Pipeline) Due(f intake.Filter) []intake.Summary {
 	})
 }
 
+// Busy reports whether submissions other than those of imports are due to be inspected or registered.
+func (d *Pipeline) Busy() bool {
+	return len(d.Due(intake.Filter{Phases: []intake.Phase{intake.Received, intake.Accepted}, Except: recordinfo.Importing})) > 0
+}
+
 // LastError returns why a submission is not getting on, empty if it is.
 func (d *Pipeline) LastError(id digest.Digest) string { return d.lastError(id).Text }
 
@@ -444,6 +449,13 @@ func (d *Pipeline) Inspect(ctx context.Context, id digest.Digest) error {
 }
 
 func (d *Pipeline) inspect(ctx context.Context, id digest.Digest) error {
+	if s, here := d.quarantine.Summary(id); !here { // it was erased after it was listed
+		return nil
+	} else if recordinfo.Importing(&s) { // a crash has left it, or a call of [Service.Import] would hold it
+		if accepted, err := d.eraseUnaccepted(id); !accepted {
+			return err
+		}
+	}
 	if err := d.cite(id); err != nil { // a policy may be about to accept it
 		return err
 	}
@@ -459,53 +471,9 @@ func (d *Pipeline) inspect(ctx context.Context, id digest.Digest) error {
 		return d.recheck(ctx, id, sub)
 	}
 	if state.Phase == intake.Received {
-		// What is registered was decided on: its registrant hands in again what was lost.
-		o, err := d.ledger.State().Outcome(d.cfg.Centre, id.Bytes())
-		if err == nil {
-			if err := d.codesAgain(ctx, id, sub); err != nil && ctx.Err() == nil { // the records themselves matter more
-				d.log.Warn("archival codes of a lost record do not come back with it", "submission", id.Hex(), "err", err)
-			}
-			return d.SetState(id, func(s *intake.State) error {
-				s.Phase, s.DecidedBy, s.Numbers = intake.Accepted, "registry", numbersOf(o)
-				return nil
-			})
-		}
-		if !errors.Is(err, registry.ErrNotFound) {
+		report, err := d.inspectReceived(ctx, id, sub)
+		if err != nil || report == nil {
 			return err
-		}
-		if returned, err := d.checkForm(id, sub); err != nil || returned {
-			return err
-		}
-		scans, err := d.readScans(ctx, id, sub)
-		if err != nil {
-			return fmt.Errorf("read scans: %w", err)
-		}
-		limit := d.timeFor(sub)
-		inTime, cancel := context.WithTimeout(ctx, limit)
-		defer cancel()
-		report, err := d.report(inTime, id, sub, scans)
-		if err != nil && inTime.Err() != nil && ctx.Err() == nil {
-			return d.TurnBack(id, "system", intake.Reason{Item: "TIME", Record: -1, Text: fmt.Sprintf("the inspection took longer than %s", limit),
-				Way: "hand it in as several smaller deliveries"})
-		}
-		if err != nil {
-			return fmt.Errorf("inspect: %w", err)
-		}
-		text, err := report.Encode()
-		if err != nil {
-			return fmt.Errorf("inspect: %w", err)
-		}
-		sum, err := d.quarantine.PutReport(id, text)
-		if err != nil {
-			return fmt.Errorf("keep report: %w", err)
-		}
-		err = d.SetState(id, func(s *intake.State) error {
-			s.Phase, s.Report, s.Inspection = intake.Inspected, sum, string(report.Overall)
-			s.OfficerOnly = s.OfficerOnly || report.Doubted()
-			return nil
-		})
-		if err != nil {
-			return fmt.Errorf("keep report: %w", err)
 		}
 		_ = os.Remove(d.journalPath(id)) // so that another inspection tries unread scans again
 		if err := d.refuseClassified(id, report); err != nil {
@@ -521,13 +489,66 @@ func (d *Pipeline) inspect(ctx context.Context, id digest.Digest) error {
 	return d.DecideByPolicy(id, sub, state)
 }
 
+// inspectReceived inspects a submission and stores the report. That is nil if the submission was accepted or returned without one.
+func (d *Pipeline) inspectReceived(ctx context.Context, id digest.Digest, sub *intake.Submission) (*fournature.Report, error) {
+	// What is registered was decided on: its registrant hands in again what was lost.
+	o, err := d.ledger.State().Outcome(d.cfg.Centre, id.Bytes())
+	if err == nil {
+		if err := d.codesAgain(ctx, id, sub); err != nil && ctx.Err() == nil { // the records themselves matter more
+			d.log.Warn("archival codes of a lost record do not come back with it", "submission", id.Hex(), "err", err)
+		}
+		return nil, d.SetState(id, func(s *intake.State) error {
+			s.Phase, s.DecidedBy, s.Numbers = intake.Accepted, "registry", numbersOf(o)
+			return nil
+		})
+	}
+	if !errors.Is(err, registry.ErrNotFound) {
+		return nil, err
+	}
+	if returned, err := d.checkForm(id, sub); err != nil || returned {
+		return nil, err
+	}
+	scans, err := d.readScans(ctx, id, sub)
+	if err != nil {
+		return nil, fmt.Errorf("read scans: %w", err)
+	}
+	limit := d.timeFor(sub)
+	inTime, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	report, err := d.report(inTime, id, sub, scans)
+	if err != nil && inTime.Err() != nil && ctx.Err() == nil {
+		return nil, d.TurnBack(id, "system", intake.Reason{Item: "TIME", Record: -1, Text: fmt.Sprintf("the inspection took longer than %s", limit),
+			Way: "hand it in as several smaller deliveries"})
+	}
+	if err != nil {
+		return nil, fmt.Errorf("inspect: %w", err)
+	}
+	text, err := report.Encode()
+	if err != nil {
+		return nil, fmt.Errorf("inspect: %w", err)
+	}
+	sum, err := d.quarantine.PutReport(id, text)
+	if err != nil {
+		return nil, fmt.Errorf("keep report: %w", err)
+	}
+	err = d.SetState(id, func(s *intake.State) error {
+		s.Phase, s.Report, s.Inspection = intake.Inspected, sum, string(report.Overall)
+		s.OfficerOnly = s.OfficerOnly || report.Doubted()
+		return nil
+	})
+	if err != nil {
+		return nil, fmt.Errorf("keep report: %w", err)
+	}
+	return report, nil
+}
+
 // report inspects a submission.
 func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Submission, scans scanFindings) (*fournature.Report, error) {
 	scheme, options, err := inspection.OfUnit(d.cfg.Current().Inspection, sub.Registrant)
 	if err != nil {
 		return nil, err
 	}
-	if isOwnConversion(sub) { // the unit's rules are for what the unit submits
+	if isOwn(sub) { // the unit's rules are for what the unit submits
 		options.Metadata = nil
 	}
 	p, codes, err := d.read(ctx, id, sub)
@@ -538,6 +559,9 @@ func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Sub
 		return nil, err
 	} else if len(state.Carriers) > 0 {
 		p.Readings = append(p.Readings, fournature.CarrierReading(state.Carriers))
+	}
+	if recordinfo.IsImport(sub.Batch) {
+		dropArtefacts(p.Readings)
 	}
 	p.OCR, p.Scans, p.ScanPages = d.usesOCR(sub), scans.held, scans.pages
 	p.Registered = d.files.Registered(ctx, sub)
@@ -582,7 +606,7 @@ var errChanged = errors.New("the submission has changed meanwhile")
 
 // DecideByPolicy accepts an inspected submission if the auto-approval policy covers it.
 func (d *Pipeline) DecideByPolicy(id digest.Digest, sub *intake.Submission, state intake.State) error {
-	if state.OfficerOnly || d.isRestricted() {
+	if state.OfficerOnly || d.isRestricted() || recordinfo.IsImport(sub.Batch) {
 		return nil
 	}
 	keys, err := d.keys.Deciding()
@@ -593,8 +617,13 @@ func (d *Pipeline) DecideByPolicy(id digest.Digest, sub *intake.Submission, stat
 	if err != nil || policy == nil {
 		return err
 	}
+	return d.acceptUnder(policy, id, sub, state)
+}
+
+// acceptUnder accepts an inspected submission if a policy covers it.
+func (d *Pipeline) acceptUnder(policy *approval.Policy, id digest.Digest, sub *intake.Submission, state intake.State) error {
 	next, err := life.Next(state.Phase, life.Accept, life.Holds{life.Sound: sound(state.Inspection), life.Disinterested: true})
-	if err != nil || !policy.Covers(sub, state.Inspection, time.Now()) {
+	if err != nil || d.isRestricted() || !policy.Covers(sub, state.Inspection, time.Now()) {
 		return nil // it is left to an officer
 	}
 	err = d.SetState(id, func(s *intake.State) error {
@@ -632,7 +661,7 @@ func numbersOf(r registry.Result) []string {
 	return out
 }
 
-// Waiting counts what was received and is neither registered nor closed.
+// Waiting counts what was received and is neither registered nor closed. Unlike [Pipeline.Queues] it counts those of imports.
 func (d *Pipeline) Waiting() int {
 	return len(d.quarantine.List(intake.Filter{Phases: recordinfo.WaitingPhases()}))
 }
@@ -653,7 +682,7 @@ func (d *Pipeline) Queues(now time.Time) []*nodepb.QueueStatus {
 		}
 		return byScope[scope]
 	}
-	for _, s := range d.quarantine.List(intake.Filter{Phases: recordinfo.WaitingPhases()}) {
+	for _, s := range d.quarantine.List(intake.Filter{Phases: recordinfo.WaitingPhases(), Except: recordinfo.Importing}) {
 		q := queue(s.Registrant)
 		if q.Waiting++; q.OldestMillis == 0 { // the list is oldest first
 			q.OldestMillis = s.ReceivedAt.UnixMilli()

@@ -8,6 +8,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -64,7 +65,7 @@ func (d *Pipeline) questionsOf(s *intake.Summary) openQuestions {
 // OverdueQuestions returns an alarm if submissions have had an open secrecy question for too long. It names the oldest, and no file.
 func (d *Pipeline) OverdueQuestions(now time.Time) []error {
 	var overdue []digest.Digest
-	for _, s := range d.quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Inspected}}) {
+	for _, s := range d.quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Inspected}, Except: recordinfo.Importing}) {
 		if open := d.questionsOf(&s); open.count > 0 && now.Sub(open.since) >= answerTime {
 			overdue = append(overdue, s.ID)
 		}

@@ -16,6 +16,7 @@ import (
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/scheduling"
 	"dengbei/node/internal/storage"
 	"dengbei/node/message"
@@ -107,12 +108,22 @@ type Accepted struct {
 	Command func(*registrypb.Manifest) *registrypb.Command // registers it under a backup; nil if there is nothing to register
 }
 
-// NextBatch picks the most urgent accepted submission and others of its class, within the limits of a batch.
+// NextBatch picks the most urgent accepted submission and others of its class, within the limits of a batch. Those of imports
+// come last, and apart.
 func (d *Pipeline) NextBatch(ctx context.Context) (class string, ready []Accepted) {
 	now := time.Now()
 	maps.DeleteFunc(d.backClasses, func(_ string, until time.Time) bool { return !now.Before(until) })
+	due := d.Due(intake.Filter{Phases: []intake.Phase{intake.Accepted}})
+	ofUnits := slices.DeleteFunc(slices.Clone(due), func(s intake.Summary) bool { return recordinfo.Importing(&s) })
+	if class, ready = d.batchOf(ctx, ofUnits); len(ready) > 0 {
+		return class, ready
+	}
+	return d.batchOf(ctx, slices.DeleteFunc(due, func(s intake.Summary) bool { return !recordinfo.Importing(&s) }))
+}
+
+func (d *Pipeline) batchOf(ctx context.Context, due []intake.Summary) (class string, ready []Accepted) {
 	var size int64
-	for _, s := range d.Due(intake.Filter{Phases: []intake.Phase{intake.Accepted}}) {
+	for _, s := range due {
 		alone, anew := d.apart(s.ID)
 		if alone = alone || s.Series != ""; alone && len(ready) > 0 || d.needsRecheck(s.ID) {
 			continue
@@ -236,6 +247,9 @@ func (d *Pipeline) backUp(ctx context.Context, w *storage.Writer, own *storage.R
 
 // ScopeOf returns the most urgent scope of the units that some submissions are of.
 func (d *Pipeline) ScopeOf(all []Accepted) registry.Scope {
+	if recordinfo.IsImport(all[0].Sub.Batch) {
+		return "" // their copies are fetched last too
+	}
 	units := scheduling.NewPriority(d.ledger)
 	first := slices.MinFunc(all, func(a, b Accepted) int {
 		return units.Scope(a.Sub.Registrant).Priority() - units.Scope(b.Sub.Registrant).Priority()
@@ -392,7 +406,7 @@ func (d *Pipeline) Proposal(ctx context.Context, id digest.Digest) (*registrypb.
 		if r.RegistrantSignature, err = d.quarantine.Signature(id); err != nil {
 			return nil, err
 		}
-		if err := d.signConversion(r, state.Batch); err != nil {
+		if err := d.signOwn(r, state.Batch); err != nil {
 			return nil, err
 		}
 	}

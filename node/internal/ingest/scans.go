@@ -101,15 +101,10 @@ func (d *Pipeline) readScans(ctx context.Context, id digest.Digest, sub *intake.
 		return found, err
 	}
 	defer journal.Close()
-	r := scanReader{Pipeline: d, id: id, journal: journal, known: map[scanKey]scanResult{}, began: time.Now()}
+	r := scanReader{Pipeline: d, id: id, journal: journal, began: time.Now()}
 	r.calls.SetLimit(render.HeadReaders())
 	lines, err := io.ReadAll(journal)
-	for line := range bytes.Lines(lines) {
-		var result scanResult
-		if json.Unmarshal(line, &result) == nil {
-			r.known[result.scanKey] = result
-		}
-	}
+	r.known = parseJournal(lines)
 	for n := 0; n < len(sub.Records) && err == nil; n++ {
 		err = r.record(ctx, n, &sub.Records[n])
 	}
@@ -120,6 +115,18 @@ func (d *Pipeline) readScans(ctx context.Context, id digest.Digest, sub *intake.
 		found.add(s, r.known)
 	}
 	return found, nil
+}
+
+// parseJournal leaves out the lines that are torn.
+func parseJournal(lines []byte) map[scanKey]scanResult {
+	known := map[scanKey]scanResult{}
+	for line := range bytes.Lines(lines) {
+		var result scanResult
+		if json.Unmarshal(line, &result) == nil {
+			known[result.scanKey] = result
+		}
+	}
+	return known
 }
 
 // add counts the pages of a scan and holds those that an officer has to look at; a mark that runs on from page to page only once.

@@ -59,7 +59,7 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 	if err != nil {
 		return nil, err
 	}
-	registrant, err := state.Registrant(a.Sub.Registrant)
+	registrant, err := state.Submitter(a.Sub.Registrant)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +67,7 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 	if err != nil {
 		return nil, err
 	}
-	if !isOwnConversion(a.Sub) && !signedBy(registrant, a.ID, a.Signature) {
+	if !isOwn(a.Sub) && !signedBy(registrant, a.ID, a.Signature) {
 		return nil, registry.ErrSignature // before anything of it enters a repository
 	}
 	report, err := d.quarantine.Report(a.ID)

@@ -171,14 +171,14 @@ func (d *Pipeline) awaitRecheck(id digest.Digest) error {
 	}
 }
 
-// toInspect lists the submissions for the inspectors. One that needs a recheck counts as received, and those that have had a turn at OCR
-// come last.
+// toInspect lists the submissions for the inspectors. One that needs a recheck or is left of an import counts as received, and those that
+// have had a turn at OCR come last.
 func (d *Pipeline) toInspect() []intake.Summary {
 	waiting := d.Due(intake.Filter{Phases: append([]intake.Phase{intake.Received}, inspectedPhases...)})
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for i := range waiting {
-		if _, inherited := d.inherited[waiting[i].ID]; inherited {
+		if _, inherited := d.inherited[waiting[i].ID]; inherited || waiting[i].Phase == intake.Inspected && recordinfo.Importing(&waiting[i]) {
 			waiting[i].Phase = intake.Received
 		}
 	}

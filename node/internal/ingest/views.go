@@ -209,6 +209,9 @@ func (s *Service) keeperOf(id digest.Digest, registrant string) string {
 
 // shown returns a submission that the caller may know of.
 func (s *Service) shown(ctx context.Context, id digest.Digest) (*nodepb.Submission, error) {
+	if sum, _ := s.quarantine.Summary(id); recordinfo.Importing(&sum) {
+		return nil, message.New("about.submission", "id", id.Hex()).Wrap(rpc.ErrNotFound)
+	}
 	var keeper string
 	v, err := s.view(id)
 	if err == nil {
@@ -233,7 +236,7 @@ func (s SubmissionsServer) List(ctx context.Context, req *nodepb.ListSubmissions
 	if req.GetLimit() > call.MaxPageSize {
 		return nil, fmt.Errorf("at most %d submissions in one answer, ask for the next page: %w", call.MaxPageSize, rpc.ErrInvalid)
 	}
-	filter := intake.Filter{Registrant: req.GetRegistrant(), IDPrefix: req.GetIdPrefix(), Batch: req.GetBatch()}
+	filter := intake.Filter{Registrant: req.GetRegistrant(), IDPrefix: req.GetIdPrefix(), Batch: req.GetBatch(), Except: recordinfo.Importing}
 	if prefix, ok := intake.ReceiptPrefix(filter.IDPrefix); ok && strings.Contains(filter.IDPrefix, "-") {
 		filter.IDPrefix = prefix
 	}
@@ -338,6 +341,9 @@ func (s SubmissionsServer) Show(ctx context.Context, req *nodepb.ShowSubmissionR
 		var contents *item.Contents
 		contents, unlisted = s.contentsOf(ctx, id, v)
 		v.Contents, v.ArchiveName = rpc.ContentsMessage(contents), s.info.ArchiveAt(v.GetCentre(), v.GetReceivedAtMillis())
+		if recordinfo.IsImport(v.GetBatch()) { // the forms are named after it
+			v.Batch = "存量导入（登记备份中心代为签名）"
+		}
 	}
 	if !req.GetPackages() {
 		return v, nil

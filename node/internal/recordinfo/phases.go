@@ -9,10 +9,10 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// Unsettled returns the submissions that are on their way, and those that were returned and not handed in again.
+// Unsettled returns the submissions that are on their way, and those that were returned and not handed in again. Imports have none.
 func (s *Reader) Unsettled() []intake.Summary {
-	return append(s.c.Quarantine.List(intake.Filter{Phases: append(WaitingPhases(), intake.Announced)}),
-		s.c.Quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Returned}, Uncorrected: true})...)
+	return append(s.c.Quarantine.List(intake.Filter{Phases: append(WaitingPhases(), intake.Announced), Except: Importing}),
+		s.c.Quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Returned}, Uncorrected: true, Except: Importing})...)
 }
 
 // PhaseName is how a state is called in answers.

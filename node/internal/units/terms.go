@@ -9,9 +9,11 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"dengbei/node/internal/call"
+	"dengbei/node/internal/recordinfo"
 	"dengbei/node/internal/scheduling"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -89,7 +91,7 @@ func (s *Service) DueTerms(ctx context.Context, now, horizon time.Time) ([]*node
 				items.add(kind, f.Registrant, until, f.Records, text)
 			}
 		}
-		if units.Scope(f.Registrant) != registry.Voluntary {
+		if units.Scope(f.Registrant) != registry.Voluntary && !strings.HasSuffix(f.Registrant, "/"+recordinfo.ArchiveUnit) {
 			add("transfer", registry.Transfer(f.Formed, f.Digitised, here.Level), message.New("due.transfer_day"))
 		}
 		if f.Retention > 0 {

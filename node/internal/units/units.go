@@ -492,5 +492,18 @@ func (s *Service) NameArchive(ctx context.Context, name string) error {
 	return err
 }
 
+// EnterArchive enters this centre's archive as a unit, named after the division, unless it is there. ctx is that of an officer's call.
+func (s *Service) EnterArchive(ctx context.Context) error {
+	state := s.c.Ledger.State()
+	if _, err := state.Unit(registry.ArchiveUnit(s.c.Node.Centre)); !errors.Is(err, registry.ErrNotFound) {
+		return err
+	}
+	here, err := state.Divisions().Of(s.c.Node.Centre)
+	if err != nil {
+		return err
+	}
+	return s.NameArchive(ctx, here.Name+"档案馆")
+}
+
 // RegistrationServer answers the call of the Network service that adds a registrant.
 type RegistrationServer struct{ *Service }
