@@ -35,7 +35,8 @@ type held struct {
 	transfer *registrypb.Transfer
 }
 
-// holdings returns the records of all completed transfers, oldest first.
+// holdings returns the records of all completed transfers and the imported ones, oldest first. Each of the latter counts as a transfer
+// without an opinion.
 func (s *Service) holdings() (all []held, err error) {
 	state := s.c.Ledger.State()
 	for _, centre := range state.Kept(s.c.Node.Centre) {
@@ -45,6 +46,10 @@ func (s *Service) holdings() (all []held, err error) {
 					all = append(all, held{r, x})
 				}
 			}
+			return true
+		}), state.Imported(centre, 0, func(rec *registrypb.Record) bool {
+			r := &registrypb.TransferredRecord{Seq: rec.GetSeq(), Number: rec.GetNumber()}
+			all = append(all, held{r, &registrypb.Transfer{Id: rec.GetSubmission(), Records: []*registrypb.TransferredRecord{r}}})
 			return true
 		}))
 	}
