@@ -44,6 +44,7 @@ func (c *Client) PrintableCertificate(ctx context.Context, number, lang string) 
 	}
 	page.Brief, page.Changes = r.GetBrief(), new(LaterOf(r.GetStatus().GetChanges()))
 	page.ConversionDiffers, page.Chain = r.GetConversionDiffers(), string(r.GetChain())
+	page.Imported = r.GetImported()
 	page.AuthorityNow, page.Contents, page.Check = r.GetAuthorityNameNow(), ContentsOf(r.GetContents()), checkOf(r.GetCheck())
 	return held, page, nil
 }

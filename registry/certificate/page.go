@@ -29,6 +29,7 @@ type Page struct {
 	Since     int    // year in which that was
 
 	ConversionDiffers bool // the record is a conversion that differs from its original
+	Imported          bool // no unit has submitted the record: the centre has signed for its archive's holdings
 
 	// Brief words and sets a certificate so that its face stands alone. Without it, it prints as releases up to 0.3 have printed it.
 	Brief            bool

@@ -151,8 +151,12 @@ func (v *Verified) lead(t *Texts, authority string, page Page) string {
 	} else if v.Decision.Checked {
 		accepted = t.Text("certificate.lead_accepted")
 	}
-	return t.Text("certificate.lead", "registrant", registrant, "title", title, "payload", payload, "accepted", accepted,
-		"authority", authority, "time", v.RegisteredAt.Format(time.DateTime), "number", v.Number)
+	params := []string{"registrant", registrant, "title", title, "payload", payload,
+		"authority", authority, "time", v.RegisteredAt.Format(time.DateTime), "number", v.Number}
+	if page.Imported {
+		return t.Text("certificate.lead_imported", params...)
+	}
+	return t.Text("certificate.lead", append(params, "accepted", accepted)...)
 }
 
 // rows returns every field of the certificate.

@@ -37,6 +37,7 @@ func (s *Server) Certificate(ctx context.Context, req *nodepb.ShowRecordRequest)
 		return nil, err
 	}
 	reply := &nodepb.CertificateReply{Certificate: b, Number: rec.GetNumber(), Status: s.statusFor(rec, true), Brief: s.Info.Brief(rec)}
+	reply.Imported = rec.GetImport() != nil
 	reply.AuthorityName, _ = s.Info.NamesOf(rec)
 	if now := s.Node.Current(); rec.GetAuthority() == s.Node.Centre {
 		if reply.Title = now.CertificateTitle; now.AuthorityName != reply.GetAuthorityName() {

@@ -115,6 +115,7 @@ type bundle struct {
 	rootsText   []byte
 	held        *certificate.Verified
 	brief       bool // its layout on paper
+	imported    bool
 	record      recordView
 	restored    restoreView
 	holds       certificate.Evidence
@@ -135,7 +136,7 @@ func (b *bundle) proofs(ctx context.Context, c *rpc.Client) error {
 	if b.held, err = verifyUnderAny(cert.GetCertificate(), b.policies); err != nil {
 		return err
 	}
-	b.brief = cert.GetBrief()
+	b.brief, b.imported = cert.GetBrief(), cert.GetImported()
 	if b.holds.Chain = len(cert.GetChain()) > 0; b.holds.Chain {
 		err = b.write(certificate.ChainFileName, cert.GetChain())
 	}
@@ -250,7 +251,7 @@ func (b *bundle) report(ctx context.Context, c *rpc.Client) error {
 }
 
 func (b *bundle) explain() error {
-	page := certificate.Page{Authority: cli.AreaOf(b.held.Authority), Changes: new(rpc.LaterOf(b.changes)), Brief: b.brief}
+	page := certificate.Page{Authority: cli.AreaOf(b.held.Authority), Changes: new(rpc.LaterOf(b.changes)), Brief: b.brief, Imported: b.imported}
 	for _, page.Lang = range certificate.Languages() {
 		var out bytes.Buffer
 		if err := certificate.RenderHTML(&out, b.held, page); err != nil {

@@ -65,6 +65,7 @@ type recordView struct {
 	AssignedTo  string `json:"assigned_to,omitempty"`    // who keeps it in the place of its ended unit
 	Transfer    string `json:"transfer,omitempty"`       // ID of the transfer to the archive that it is or was in
 	Transferred string `json:"transferred_at,omitempty"` // since when the archive has custody
+	ImportPlan  string `json:"import_plan,omitempty"`    // digest of the plan under which the archive has imported it
 
 	Destroyed string `json:"destroyed_at,omitempty"` // its content
 
@@ -133,6 +134,7 @@ func recordOf(r *nodepb.Record) recordView {
 	v.AssignedTo = registry.LastAssignment(x).GetTo()
 	v.Blocked, v.Purged = term.Instant(x.GetBlockedAtMillis()), term.Instant(x.GetPurgedAtMillis())
 	v.Transfer, v.Transferred = hex.EncodeToString(x.GetTransfer()), term.Instant(x.GetTransferredAtMillis())
+	v.ImportPlan = hex.EncodeToString(x.GetImport().GetPlan())
 	for _, o := range r.GetVersions() {
 		v.Versions = append(v.Versions, versionView{o.GetNumber(), term.Instant(o.GetRegisteredAtMillis()), o.GetState()})
 	}
@@ -246,7 +248,10 @@ func (v recordView) text(w io.Writer) {
 	if v.DestroyedItems > 0 {
 		fmt.Fprintf(w, "items destroyed by order\t%d\n", v.DestroyedItems)
 	}
-	if v.Transferred != "" {
+	if v.ImportPlan != "" {
+		fmt.Fprintf(w, "imported (存量导入)\tby the archive under plan %s; the centre has signed, and no unit\n", v.ImportPlan)
+		fmt.Fprintf(w, "custody (馆藏)\tthe archive's since %s\n", v.Transferred)
+	} else if v.Transferred != "" {
 		fmt.Fprintf(w, "custody (已进馆)\tthe archive's since %s, by transfer %s\n", v.Transferred, v.Transfer)
 	} else if v.Transfer != "" {
 		fmt.Fprintf(w, "custody\tthe unit's until transfer %s is complete\n", v.Transfer)
