@@ -6476,6 +6476,7 @@ type CertificateReply struct {
 	AuthorityNameNow  string                 `protobuf:"bytes,8,opt,name=authority_name_now,json=authorityNameNow,proto3" json:"authority_name_now,omitempty"` // if it has changed since the registration
 	Chain             []byte                 `protobuf:"bytes,9,opt,name=chain,proto3" json:"chain,omitempty"`                                                 // PEM: an outside CA's certificates for the key that signed; may be empty
 	Brief             bool                   `protobuf:"varint,10,opt,name=brief,proto3" json:"brief,omitempty"`                                               // it prints on one page; false = as release 0.3 or an earlier one has printed it
+	Imported          bool                   `protobuf:"varint,11,opt,name=imported,proto3" json:"imported,omitempty"`                                         // it is of the archive's holdings, which the centre has signed for under an approved plan
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -6583,6 +6584,13 @@ func (x *CertificateReply) GetChain() []byte {
 func (x *CertificateReply) GetBrief() bool {
 	if x != nil {
 		return x.Brief
+	}
+	return false
+}
+
+func (x *CertificateReply) GetImported() bool {
+	if x != nil {
+		return x.Imported
 	}
 	return false
 }
@@ -12102,7 +12110,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x05owner\x18\x03 \x01(\bR\x05owner\x12,\n" +
 	"\x12verified_at_millis\x18\x04 \x01(\x03R\x10verifiedAtMillis\x12:\n" +
 	"\x06domain\x18\x05 \x01(\v2\".dengbei.registry.v1.FailureDomainR\x06domain\x129\n" +
-	"\bstanding\x18\x06 \x01(\v2\x1d.dengbei.node.v1.CopyStandingR\bstanding\"\xb3\x03\n" +
+	"\bstanding\x18\x06 \x01(\v2\x1d.dengbei.node.v1.CopyStandingR\bstanding\"\xcf\x03\n" +
 	"\x10CertificateReply\x12 \n" +
 	"\vcertificate\x18\x01 \x01(\fR\vcertificate\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x125\n" +
@@ -12115,7 +12123,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x12authority_name_now\x18\b \x01(\tR\x10authorityNameNow\x12\x14\n" +
 	"\x05chain\x18\t \x01(\fR\x05chain\x12\x14\n" +
 	"\x05brief\x18\n" +
-	" \x01(\bR\x05brief\"@\n" +
+	" \x01(\bR\x05brief\x12\x1a\n" +
+	"\bimported\x18\v \x01(\bR\bimported\"@\n" +
 	"\x12FindRecordsRequest\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\tR\x06digest\x12\x12\n" +
 	"\x04here\x18\x02 \x01(\bR\x04here\"\x97\x01\n" +
