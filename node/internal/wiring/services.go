@@ -53,7 +53,6 @@ import (
 	"dengbei/node/message"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
-	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"
 )
@@ -296,7 +295,7 @@ func (s *Services) SearchConfig(p *Parts) search.Config {
 		Centre: c.Config.Centre, Log: c.Log, Keys: c.Keys, Peers: p.Peers, Ledger: c.Ledger, Repositories: l.Repos, Lists: s.Lists,
 		Node: c.Config, Outbox: l.Outbox, Index: s.ItemIndex, Text: s.Renderer.Extract,
 		Busy: func() bool {
-			return l.Repos.Urgent.Busy() || len(s.Pipeline.Due(intake.Filter{Phases: []intake.Phase{intake.Received, intake.Accepted}})) > 0
+			return l.Repos.Urgent.Busy() || s.Pipeline.Busy()
 		},
 	}
 	if c.Config.Viewer.Tesseract != "" {
