@@ -2,6 +2,7 @@ package table
 
 import (
 	_ "embed"
+	"slices"
 	"strings"
 	"sync"
 
@@ -56,6 +57,16 @@ var usual = sync.OnceValue(func() synonyms {
 	}
 	return s
 })
+
+// Elements returns all that headings can stand for, the most used first.
+func Elements() (all []string) {
+	for line := range strings.Lines(headingsText + specialText) {
+		if element, _, ok := strings.Cut(line, ":"); ok && line[0] != '#' && !slices.Contains(all, element) {
+			all = append(all, element)
+		}
+	}
+	return all
+}
 
 // maxHeadingBytes is more than a heading with its hint takes.
 const maxHeadingBytes = 200

@@ -31,6 +31,17 @@ type Headings struct {
 	first map[string]int // column by element
 }
 
+// Literal returns headings that each stand for the element of their own name.
+func Literal(row int, cells []string) *Headings {
+	h := &Headings{Row: row, LastRow: row, first: map[string]int{}}
+	for column, cell := range cells {
+		if h.Columns = append(h.Columns, Column{cell, cell, true}); h.Index(cell) < 0 {
+			h.first[cell] = column
+		}
+	}
+	return h
+}
+
 // Index returns the first column of an element, or -1.
 func (h *Headings) Index(element string) int {
 	if column, ok := h.first[element]; ok {

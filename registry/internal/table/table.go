@@ -134,7 +134,10 @@ func ReadFormatted(ctx context.Context, content []byte, budget *Budget, format F
 	if len(content) > MaxBytes {
 		return nil, fmt.Errorf("%w: more than %d MB", ErrTooLarge, MaxBytes>>20)
 	}
-	b := &builder{ctx: ctx, budget: budget, format: format}
+	return (&builder{ctx: ctx, budget: budget, format: format}).read(content)
+}
+
+func (b *builder) read(content []byte) ([]Sheet, error) {
 	var err error
 	switch Sniff(content) {
 	case Zip:
@@ -169,6 +172,7 @@ type builder struct {
 	ctx    context.Context
 	budget *Budget
 	format Formatter // may be nil
+	large  bool      // see [ReadLarge]
 	sheets []Sheet
 	sheet  Sheet
 	merges []merge

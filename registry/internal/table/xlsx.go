@@ -76,17 +76,21 @@ func (b *builder) zipped(content []byte) error {
 	case "ods":
 		return b.openDocument(z)
 	}
+	if b.large && slices.ContainsFunc(z.File, func(f *zip.File) bool { return f.UncompressedSize64 > maxHeldPart }) {
+		return b.largeXLSX(z)
+	}
 	var unpacked uint64
 	for _, f := range z.File {
 		if unpacked += min(f.UncompressedSize64, maxUnpacked+1); unpacked > maxUnpacked {
 			return fmt.Errorf("%w: more than %d MB unpacked", ErrTooLarge, maxUnpacked>>20)
 		}
 	}
-	return b.xlsx(content)
+	return b.xlsx(content, nil)
 }
 
-// xlsx takes the values of cells from the library, and what its streaming reader does not tell from a survey of the parts.
-func (b *builder) xlsx(content []byte) (err error) {
+// xlsx takes the values of cells from the library, and what its streaming reader does not tell from a survey of the parts. If cells is
+// set, it reads the part of each sheet instead.
+func (b *builder) xlsx(content []byte, cells func(part string, s *survey) error) (err error) {
 	defer func() { // the library expects what Excel writes
 		if p := recover(); p != nil {
 			err = damaged(fmt.Errorf("%v", p))
@@ -117,6 +121,12 @@ func (b *builder) xlsx(content []byte) (err error) {
 		}
 		if err := b.beginSheet(sheet.Name, sheet.State != "" && sheet.State != "visible"); err != nil {
 			return err
+		}
+		if cells != nil {
+			if err := cells(targets[sheet.ID], s); err != nil {
+				return err
+			}
+			continue
 		}
 		b.merges = part.merges
 		if err := b.xlsxRows(f, sheet.Name); err != nil {
@@ -304,10 +314,7 @@ func (b *builder) surveyPart(s *survey, name string, d *xml.Decoder) error {
 			case "si", "is":
 				inText, textSize = true, 0
 			case "mergeCell":
-				first, last, _ := strings.Cut(attribute(t, "ref"), ":")
-				c, top, _ := excelize.CellNameToCoordinates(first)
-				_, bottom, _ := excelize.CellNameToCoordinates(last)
-				p.merges = append(p.merges, merge{top - 1, bottom - 1, c - 1})
+				p.merges = append(p.merges, mergeOf(attribute(t, "ref")))
 			case "workbookPr":
 				s.from1904 = s.from1904 || attribute(t, "date1904") == "1" || attribute(t, "date1904") == "true"
 			case "Relationship":
@@ -327,6 +334,14 @@ func (b *builder) surveyPart(s *survey, name string, d *xml.Decoder) error {
 			}
 		}
 	}
+}
+
+// mergeOf reads a range such as A2:A5.
+func mergeOf(ref string) merge {
+	first, last, _ := strings.Cut(ref, ":")
+	c, top, _ := excelize.CellNameToCoordinates(first)
+	_, bottom, _ := excelize.CellNameToCoordinates(last)
+	return merge{top - 1, bottom - 1, c - 1}
 }
 
 func attribute(e xml.StartElement, name string) string {
