@@ -56,6 +56,7 @@ type catalogue struct {
 	naming   naming
 	depth    int   // folders between it and the top
 	misnamed bool  // an older workbook or a text under the name of XLSX
+	imported bool  // an import has written it, see [WriteImported]
 	problem  error // why it cannot be read
 	sheets   []*catalogueSheet
 	others   []Sheet // without their rows: not read as a catalogue
@@ -119,6 +120,10 @@ func (r *reading) findCatalogues(wanted bool) *catalogues {
 		r.catalogues = map[string]*catalogues{}
 	}
 	r.catalogues[r.base] = found
+	if file, ok := r.find(r.opt.Columns[columnImported]); ok {
+		found.err = r.readImported(found, file)
+		return found
+	}
 	budget := table.Budget(table.MaxMemory)
 	var opened []*catalogue
 	// Those with the name of a list first: what they list need not be opened.
@@ -243,6 +248,21 @@ func (r *reading) openCatalogue(c *catalogue, budget *table.Budget) error {
 		return nil
 	}
 	c.misnamed = strings.EqualFold(path.Ext(c.path), ".xlsx") && table.Sniff(content) != table.Zip
+	r.takeSheets(c, sheets)
+	for _, sheet := range c.sheets {
+		for n := range sheet.Entries {
+			c.rows = append(c.rows, &row{Entry: &sheet.Entries[n], catalogue: c, sheet: sheet})
+		}
+	}
+	if len(c.sheets) > 0 {
+		*budget = left
+	}
+	return nil
+}
+
+// takeSheets gives c those of its sheets that look most like a catalogue, and names the others.
+func (r *reading) takeSheets(c *catalogue, sheets []Sheet) {
+	var names table.Names
 	layouts, best := make([]table.Layout, len(sheets)), 0
 	special := make([]table.Special, len(sheets))
 	transferred := slices.ContainsFunc(sheets, func(s Sheet) bool { return strings.Contains(s.Name, "移交清册") })
@@ -274,14 +294,7 @@ func (r *reading) openCatalogue(c *catalogue, budget *table.Budget) error {
 		}
 		sheet := &catalogueSheet{Layout: layouts[i], name: s.Name, special: special[i], volumes: describesVolumes(path.Base(c.path), s.Name, layouts[i].Headings[0])}
 		c.sheets = append(c.sheets, sheet)
-		for n := range sheet.Entries {
-			c.rows = append(c.rows, &row{Entry: &sheet.Entries[n], catalogue: c, sheet: sheet})
-		}
 	}
-	if len(c.sheets) > 0 {
-		*budget = left
-	}
-	return nil
 }
 
 // namesFor returns what the headings of a sheet stand for.

@@ -169,9 +169,9 @@ func wordsOf(s string) (w words) {
 }
 
 // keyTree leads word by word to the row that has a key.
-type keyTree struct {
+type keyTree[Row comparable] struct {
 	next map[keyStep]int32
-	rows []*row // by node; nil where no key ends, or where several rows have it
+	rows []Row // by node; zero where no key ends, or where several rows have it
 	ends []bool
 }
 
@@ -180,32 +180,35 @@ type keyStep struct {
 	word string
 }
 
-func newKeyTree() *keyTree {
-	return &keyTree{next: map[keyStep]int32{}, rows: []*row{nil}, ends: []bool{false}}
+func newKeyTree[Row comparable]() *keyTree[Row] {
+	return &keyTree[Row]{next: map[keyStep]int32{}, rows: make([]Row, 1), ends: []bool{false}}
 }
 
-// add enters a key. One that comes again stays with its first row if keepFirst, and else leads nowhere.
-func (t *keyTree) add(key []string, r *row, keepFirst bool) {
+// add enters a key, and returns the row that it leads to. One that comes again stays with its first row if keepFirst, and else leads nowhere.
+func (t *keyTree[Row]) add(key []string, r Row, keepFirst bool) Row {
 	var node int32
+	var none Row
 	for _, word := range key {
 		next, ok := t.next[keyStep{node, word}]
 		if !ok {
 			next = int32(len(t.rows))
-			t.next[keyStep{node, word}], t.rows, t.ends = next, append(t.rows, nil), append(t.ends, false)
+			t.next[keyStep{node, word}], t.rows, t.ends = next, append(t.rows, none), append(t.ends, false)
 		}
 		node = next
 	}
 	if !t.ends[node] {
 		t.rows[node], t.ends[node] = r, true
 	} else if !keepFirst {
-		t.rows[node] = nil
+		t.rows[node] = none
 	}
+	return t.rows[node]
 }
 
 // longest returns the row with the longest key that path begins with. With pages, a code may have a page number of three or four digits
 // joined to it.
-func (t *keyTree) longest(path []string, pages bool) (r *row, length int) {
+func (t *keyTree[Row]) longest(path []string, pages bool) (r Row, length int) {
 	var node int32
+	var none Row
 	for n, word := range path {
 		next, ok := t.next[keyStep{node, word}]
 		for digits := 3; !ok && pages && n > 1 && digits <= 4 && len(word) > digits+1 && word[0] <= '9'; digits++ {
@@ -214,7 +217,7 @@ func (t *keyTree) longest(path []string, pages bool) (r *row, length int) {
 		if !ok {
 			break
 		}
-		if node = next; t.rows[node] != nil {
+		if node = next; t.rows[node] != none {
 			r, length = t.rows[node], n+1
 		}
 	}
@@ -227,7 +230,7 @@ func (m *matcher) byCode(rows []*row, code func(*row) string) {
 
 // byKey gives each file below a folder that has no row yet to the row with the longest key in its path, and reports whether there was one.
 func (m *matcher) byKey(folder string, rows []*row, key func(*row) string, isCode bool) (found bool) {
-	exact, loose := newKeyTree(), newKeyTree()
+	exact, loose := newKeyTree[*row](), newKeyTree[*row]()
 	for _, r := range rows {
 		if w := wordsOf(key(r)); len(w.exact) > 0 {
 			exact.add(w.exact, r, isCode)
@@ -246,7 +249,8 @@ func (m *matcher) byKey(folder string, rows []*row, key func(*row) string, isCod
 		if !isCode {
 			name = name[max(len(folder), len(m.base)):]
 		}
-		if r := m.bestRow(wordsOf(withoutExtension(name)), exact, loose, isCode); r != nil && (!m.own[i] || isOwnContent(name, key(r))) {
+		r, _ := bestRow(wordsOf(withoutExtension(name)), exact, loose, isCode, m.identifiers)
+		if r != nil && (!m.own[i] || isOwnContent(name, key(r))) {
 			m.take(r, i)
 			found = true
 		}
@@ -262,19 +266,57 @@ func isOwnContent(name, key string) bool {
 // leastInnerWords is how many words a key must have to count in the middle of a name, as in "001_Z109-WS·2024·Y-0001".
 const leastInnerWords = 4
 
-// bestRow prefers the longest key, then the outermost, since files in the folder of an item are its pages.
-func (m *matcher) bestRow(w words, exact, loose *keyTree, isCode bool) (best *row) {
+// bestRow prefers the longest key, then the outermost, since files in the folder of an item are its pages. end is the word behind that key.
+func bestRow[Row comparable](w words, exact, loose *keyTree[Row], isCode, identifiers bool) (best Row, end int) {
 	most := 0
 	for start := range w.exact {
 		r, length := exact.longest(w.exact[start:], isCode)
 		if other, n := loose.longest(w.loose[start:], false); n > length {
 			r, length = other, n
 		}
-		if length > most && (w.begins[start] || length >= leastInnerWords || m.identifiers && length > 1 && w.exact[start][0] > '9') {
-			best, most = r, length
+		if length > most && (w.begins[start] || length >= leastInnerWords || identifiers && length > 1 && w.exact[start][0] > '9') {
+			best, most, end = r, length, start+length
 		}
 	}
-	return best
+	return best, end
+}
+
+// Keys leads from the path of a file to a row, one file at a time, as the codes of a catalogue do. Rows are numbered from 1.
+type Keys struct {
+	exact, loose *keyTree[int32]
+	composed     bool
+}
+
+// NewKeys returns an empty set of archival codes or, if composed, of keys that are made of several cells. In those, leading zeros never count.
+func NewKeys(composed bool) *Keys { return &Keys{newKeyTree[int32](), newKeyTree[int32](), composed} }
+
+// Add enters the key of a row, and returns the first row that has it; 0 for a key without letters and digits.
+func (k *Keys) Add(key string, row int32) (first int32) {
+	w := wordsOf(key)
+	switch {
+	case len(w.exact) == 0:
+		return 0
+	case k.composed:
+		return k.loose.add(w.loose, row, true)
+	}
+	if first = k.exact.add(w.exact, row, true); first == row {
+		k.loose.add(w.loose, row, false)
+	}
+	return first
+}
+
+// Find returns the row with the longest key in a path, or 0. numbered says that a number above 0 follows, as of a page or of an item in a volume.
+func (k *Keys) Find(path string) (row int32, numbered bool) {
+	if len(k.loose.next) == 0 {
+		return 0, false
+	}
+	w, outer := wordsOf(withoutExtension(path)), true
+	for i := 0; k.composed && i < len(w.begins); i++ { // or the key 3/1 would have the first page of 5/3
+		isNumber := w.begins[i] && w.loose[i][0] <= '9'
+		w.begins[i], outer = w.begins[i] && (outer || !isNumber), outer && !isNumber
+	}
+	row, end := bestRow(w, k.exact, k.loose, true, false)
+	return row, row != 0 && end < len(w.loose) && w.loose[end] > "0" && w.loose[end][0] <= '9'
 }
 
 // withoutExtension keeps what follows a dot if that is a number, as in Z109.2024.0001.

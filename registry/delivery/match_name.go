@@ -61,37 +61,55 @@ func (m *matcher) indexNames() *nameIndex {
 
 // byName gives a row the files that its cell names, one or several.
 func (m *matcher) byName(r *row) {
-	cell := r.Value(table.FileName)
-	if cell == "" || m.ctx.Err() != nil || m.takeNamed(r, cell) {
-		return
+	if m.ctx.Err() == nil {
+		r.missing = SplitNames(r.Value(table.FileName), func(name string) bool { return m.takeNamed(r, name) })
+	}
+}
+
+// SplitNames offers take a cell that names files, and then ever smaller parts of what it does not take. It returns the names that are left.
+func SplitNames(cell string, take func(name string) bool) (missing []string) {
+	if cell == "" || take(cell) {
+		return nil
 	}
 	seen := map[string]bool{} // a cell can name a document in many formats thousands of times
 	for name := range strings.FieldsFuncSeq(cell, func(c rune) bool { return strings.ContainsRune(";；|\r\n", c) }) {
 		if name = strings.TrimSpace(name); name == "" || seen[name] {
 			continue
 		}
-		if seen[name] = true; m.takeNamed(r, name) {
+		if seen[name] = true; take(name) {
 			continue
 		}
 		// Commas may be part of a name, so they separate only names with extensions.
 		parts := strings.FieldsFunc(name, func(c rune) bool { return strings.ContainsRune(",，、", c) })
 		if len(parts) < 2 || slices.ContainsFunc(parts, func(p string) bool { return path.Ext(p) == "" }) {
-			r.missing = append(r.missing, name)
+			missing = append(missing, name)
 			continue
 		}
 		for _, part := range parts {
-			if !m.takeNamed(r, part) {
-				r.missing = append(r.missing, part)
+			if !take(part) {
+				missing = append(missing, part)
 			}
 		}
 	}
+	return missing
 }
 
 var absolutePath = regexp.MustCompile(`^(?:file:/*)?(?:[A-Za-z]:)?/+`)
 
+func slashed(name string) string {
+	return strings.TrimRight(strings.ReplaceAll(strings.Trim(name, ` "`), `\`, "/"), "/")
+}
+
+// NameKey returns a path, or a name in a cell, as the two are compared, and whether it is a path on another machine.
+func NameKey(name string) (key string, absolute bool) {
+	name = slashed(name)
+	return nameKey(strings.TrimPrefix(name, "./")), absolutePath.MatchString(typed.Narrow(name))
+}
+
 // takeNamed finds a path from the catalogue or from the top, then the end of a path, and for a path on the sender's machine its longest end.
 func (m *matcher) takeNamed(r *row, name string) bool {
-	name = strings.TrimRight(strings.ReplaceAll(strings.Trim(name, ` "`), `\`, "/"), "/")
+	written := name
+	name = slashed(name)
 	beside := path.Join(path.Dir(m.name(r.catalogue.file)), name)
 	for _, p := range []string{beside, strings.TrimPrefix(name, "./")} {
 		if i, ok := m.alike(p); ok {
@@ -102,7 +120,7 @@ func (m *matcher) takeNamed(r *row, name string) bool {
 	if m.names == nil {
 		m.names = m.indexNames()
 	}
-	key, absolute := nameKey(strings.TrimPrefix(name, "./")), absolutePath.MatchString(typed.Narrow(name))
+	key, absolute := NameKey(written)
 	ends := []string{nameKey(m.base + beside), key}
 	if absolute {
 		ends = endings(key)

@@ -23,18 +23,11 @@ func (m *matcher) byPages(onlyPlain bool) {
 	var volumes []*row // one for each, which collects its files
 	volumeOf := map[*row]string{}
 	for _, r := range m.rows {
-		pages := wordsOf(r.Value("页号")).loose
-		if len(r.files) > 0 || len(pages) == 0 {
+		first, last, ok := pagesOf(r.Entry)
+		if len(r.files) > 0 || !ok {
 			continue
 		}
-		code := typed.CodeKey(r.Value(table.Code))
-		volume := cmp.Or(typed.CodeKey(r.Value(table.VolumeCode)), code[:max(strings.LastIndexByte(code, '-'), 0)], looseKey(r.volume))
-		p := pageRange{row: r}
-		if p.first, _ = typed.ParseCount(pages[0]); len(pages) > 1 {
-			p.last, _ = typed.ParseCount(pages[1])
-		} else if n, _ := typed.ParseCount(r.Value("页数")); n > 0 {
-			p.last = p.first + n - 1
-		}
+		p, volume := pageRange{first, last, r}, cmp.Or(volumeCode(r.Entry), looseKey(r.volume))
 		if byVolume[volume] == nil {
 			v := &row{catalogue: r.catalogue}
 			volumes, volumeOf[v] = append(volumes, v), volume
@@ -47,7 +40,7 @@ func (m *matcher) byPages(onlyPlain bool) {
 		numbers := map[int]bool{}
 		for _, i := range v.files {
 			m.listed[i] = false
-			if page, ok := pageOf(m.files[i].Path, volumeOf[v]); ok {
+			if page, ok := PageOf(m.files[i].Path, volumeOf[v]); ok {
 				pages[i], numbers[page] = page, true
 			}
 		}
@@ -77,8 +70,28 @@ func (m *matcher) byPages(onlyPlain bool) {
 	}
 }
 
-// pageOf returns the number of an image that follows directly on the code of its volume, as in Z1-7/003.jpg or Z1-7-P003.tif.
-func pageOf(file, volume string) (int, bool) {
+// pagesOf returns the first page of an entry in its volume, and the last or 0.
+func pagesOf(e *table.Entry) (first, last int, ok bool) {
+	pages := wordsOf(e.Value("页号")).loose
+	if len(pages) == 0 {
+		return 0, 0, false
+	}
+	if first, _ = typed.ParseCount(pages[0]); len(pages) > 1 {
+		last, _ = typed.ParseCount(pages[1])
+	} else if n, _ := typed.ParseCount(e.Value("页数")); n > 0 {
+		last = first + n - 1
+	}
+	return first, last, true
+}
+
+// volumeCode returns the code of an entry's volume, from its own column or from the entry's code.
+func volumeCode(e *table.Entry) string {
+	code := typed.CodeKey(e.Value(table.Code))
+	return cmp.Or(typed.CodeKey(e.Value(table.VolumeCode)), code[:max(strings.LastIndexByte(code, '-'), 0)])
+}
+
+// PageOf returns the number of an image that follows directly on the code of its volume, as in Z1-7/003.jpg or Z1-7-P003.tif.
+func PageOf(file, volume string) (int, bool) {
 	if !slices.Contains([]string{".jpg", ".jpeg", ".tif", ".tiff", ".jp2", ".png", ".bmp"}, strings.ToLower(path.Ext(file))) {
 		return 0, false
 	}

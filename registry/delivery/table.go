@@ -173,7 +173,8 @@ func sheetNote(name string) string {
 	return ", " + name
 }
 
-func (l *listing) read(r *row) error {
+// item returns what a row says, without its files.
+func (l *listing) item(r *row) Item {
 	it := Item{Path: r.place()}
 	for column, cell := range r.Cells[:min(len(r.Cells), len(r.Columns))] {
 		if name := r.Columns[column].Element; name != "" && (!typed.IsPlaceholder(cell) || name == table.Title && cell == "无") {
@@ -196,6 +197,11 @@ func (l *listing) read(r *row) error {
 	if r.sheet.volumes && value(it.Metadata, elementLevel) == "" {
 		it.Metadata = append(it.Metadata, intake.Element{Name: elementLevel, Value: levelVolume})
 	}
+	return it
+}
+
+func (l *listing) read(r *row) error {
+	it := l.item(r)
 	twice := l.identity(r, &it)
 	l.belongs(r, &it)
 	for _, i := range r.files {
@@ -310,7 +316,7 @@ func (l *listing) identity(r *row, it *Item) (twice bool) {
 		l.look(rule, 1, 0)
 	}
 	for _, name := range []string{elementCode, elementTitle} {
-		if value(it.Metadata, name) == "" && (name == elementTitle || r.Index(name) >= 0) {
+		if value(it.Metadata, name) == "" && (name == elementTitle || r.Index(name) >= 0 && !r.catalogue.imported) {
 			l.cell("cell_empty", r, name)
 		}
 	}
@@ -319,6 +325,9 @@ func (l *listing) identity(r *row, it *Item) (twice bool) {
 			l.cell("cell_code_twice", r, elementCode, "value", code)
 		}
 		l.codes[codeKey(code)] = true
+	}
+	if r.catalogue.imported { // its rows are picked from a longer catalogue, so their numbers have gaps and come again
+		return twice && len(r.missing) == 0
 	}
 	if drawing := value(it.Metadata, "图号"); drawing != "" {
 		key := value(it.Metadata, "项目号") + "\x00" + drawing + "\x00" + value(it.Metadata, "版本") + "\x00" + value(it.Metadata, "图别")
