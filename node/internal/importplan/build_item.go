@@ -1,0 +1,269 @@
+package importplan
+
+import (
+	"slices"
+	"strconv"
+
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/registry/delivery"
+	"dengbei/registry/intake"
+)
+
+// volumePrefix stands before the name of each element that an item has from the row of its volume.
+const volumePrefix = "案卷级"
+
+const insertItem = "INSERT INTO item VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)"
+
+// draft is an item before it is stored.
+type draft struct {
+	*row
+	id          int64
+	metadata    []intake.Element
+	faults      []delivery.Fault
+	fields      delivery.Fields
+	key         []byte // nil if it has none, or must not be known by it
+	fingerprint Fingerprint
+	known       Known
+
+	state    State
+	placed   bool // it has a record in the plan
+	problems []*nodepb.ImportProblem
+	accepted []*nodepb.ImportProblem
+}
+
+func (d *draft) note(kind string, detail *message.Message) {
+	if detail == nil {
+		d.problems = append(d.problems, NewProblem(kind, "", nil))
+	} else {
+		d.problems = append(d.problems, NewProblem(kind, "", detail))
+	}
+}
+
+func (d *draft) number(field string) (int64, bool) {
+	at := slices.IndexFunc(d.metadata, func(e intake.Element) bool { return e.Name == field })
+	if at < 0 {
+		return 0, false
+	}
+	n, err := strconv.ParseInt(d.metadata[at].Value, 10, 64)
+	return n, err == nil && n > 0
+}
+
+// isPartOfItems reports a volume that has no files of its own, and is registered as a part of its items' metadata.
+func (b *builder) isPartOfItems(r *row) bool { return r.hasItems && r.files == 0 && !b.isClassified(r) }
+
+func (b *builder) addItem(n int64) error {
+	r := &b.rows[n]
+	if b.isPartOfItems(r) {
+		return nil
+	}
+	d, err := b.draft(n)
+	if err != nil {
+		return err
+	}
+	if err := b.judge(d); err != nil {
+		return err
+	}
+	count := &nodepb.ImportCount{Rows: 1, Items: 1, Files: uint64(r.files), SizeBytes: r.sizeBytes}
+	if volume := &b.rows[r.volume]; r.volume != 0 && b.isPartOfItems(volume) && !volume.counted {
+		count.Rows, volume.counted = 2, true
+	}
+	b.summary.Sums.Total.Items++
+	add(b.summary.of(d.state), count, 1)
+	return b.store(d, count)
+}
+
+// draft reads a row, and looks it up.
+func (b *builder) draft(n int64) (d *draft, err error) {
+	r := &b.rows[n]
+	it, faults := r.sheet.Item(int(r.entry))
+	d = &draft{row: r, id: n, faults: faults, fields: it.Fields()}
+	if volume := &b.rows[r.volume]; r.volume != 0 && !b.isClassified(volume) {
+		of, _ := volume.sheet.Item(int(volume.entry))
+		silent := map[string]bool{fieldFonds: d.fields.Fonds == "", fieldYear: d.fields.Year == 0, fieldRetention: d.fields.Retention == 0}
+		own := of.Fields()
+		valid := map[string]bool{fieldFonds: true, fieldYear: own.Year != 0, fieldRetention: own.Retention != 0}
+		for _, e := range of.Metadata {
+			if silent[e.Name] && valid[e.Name] {
+				it.Metadata = append(it.Metadata, e)
+			}
+			if e.Name != "聚合层次" {
+				it.Metadata = append(it.Metadata, intake.Element{Name: volumePrefix + e.Name, Value: e.Value})
+			}
+		}
+		d.fields = it.Fields()
+	}
+	d.metadata = it.Metadata
+	for _, e := range d.metadata {
+		r.identity.addElement(e.Name, e.Value)
+	}
+	if d.fingerprint = Fingerprint(r.identity.all); d.fields.Code == "" && r.files == 0 {
+		return d, nil
+	}
+	key := r.identity.key(d.fields.Code)
+	if d.key = key[:]; !r.isNew {
+		d.known, err = b.registered.Lookup(key, d.fields.Code)
+	}
+	if d.known.Standing != New {
+		b.seen[key] = true
+	}
+	return d, err
+}
+
+// judge gives an item its state and its problems.
+func (b *builder) judge(d *draft) error {
+	d.state = SetAside
+	switch standing := d.known.Standing; {
+	case b.isClassified(d.row) || standing == Confirmed:
+		d.state, d.key, d.fingerprint = Classified, nil, Fingerprint{}
+		d.note(KindClassified, nil)
+	case standing == Ended:
+		d.note(KindAfterDeletion, nil)
+	case standing == Elsewhere:
+		d.note(KindAlreadyRegistered, nil)
+	case standing != Imported:
+		return b.judgeNew(d)
+	case d.repeated && int64(d.rival) < d.id:
+		b.noteRival(d)
+	case d.files == 0:
+		d.state = Missing
+		d.note(KindGone, nil)
+	case d.fingerprint != d.known.Fingerprint:
+		d.note(KindChanged, nil)
+	default:
+		d.state, d.placed = Done, true
+		if b.settings.GetAcceptPageDifferences() {
+			return b.checkPages(d)
+		}
+	}
+	return nil
+}
+
+func (b *builder) noteRival(d *draft) {
+	rival := &b.rows[d.rival]
+	if line := strconv.Itoa(rival.line()); d.repeated {
+		d.note(KindRepeatedCode, message.New("import_plan.same_code", "n", line, "value", rival.sheet.place()))
+	} else {
+		d.note(KindSharedFile, message.New("import_plan.same_file", "n", line, "value", rival.sheet.place()))
+	}
+}
+
+// maxNamesListed is how many of the names in one cell that lead to no file are listed.
+const maxNamesListed = 20
+
+func (b *builder) judgeNew(d *draft) error {
+	for i := range d.faults {
+		d.note(KindBadValue, faultMessage(&d.faults[i]))
+	}
+	var missing []string
+	if b.hasNames(d.row) {
+		missing = b.names.missing(d.row)
+	}
+	for _, name := range missing[:min(len(missing), maxNamesListed)] {
+		d.note(KindNoFiles, message.New("import_plan.not_found", "value", short(name)))
+	}
+	stated, hasSize := d.number(fieldFileSize)
+	switch {
+	case d.rival != 0:
+		b.noteRival(d)
+	case d.files == 0 && !d.blocked:
+		if d.state = Missing; len(missing) == 0 {
+			d.note(KindNoFiles, b.whyNoFiles(d.row))
+		}
+	case d.files > maxItemFiles || d.pathBytes >= maxCatalogueBytes:
+		d.note(KindBadFile, message.New("import_plan.many_files", "n", strconv.Itoa(min(int(d.files)-1, maxItemFiles))))
+	case d.blocked || len(missing) > 0:
+	case hasSize && d.files == 1 && d.value(fieldFileName) != "" && stated != d.sizeBytes:
+		d.note(KindBadValue, message.New("import_plan.size", "want", strconv.FormatInt(stated, 10), "n", strconv.FormatInt(d.sizeBytes, 10)))
+	default:
+		if err := b.checkPages(d); err != nil {
+			return err
+		}
+	}
+	if d.blocked || len(d.problems) > 0 { // an officer is asked once it is repaired
+		return nil
+	}
+	d.placed = true
+	switch cleared := d.known.Standing == Cleared && d.known.Fingerprint == d.fingerprint; {
+	case !cleared && d.marked:
+		_, mark := d.sheet.Secrecy(int(d.entry))
+		d.note(KindQuestion, message.New("import_plan.mark", "value", mark))
+	case !cleared && d.volume != 0 && (b.isClassified(&b.rows[d.volume]) || b.rows[d.volume].marked):
+		d.note(KindQuestion, message.New("import_plan.volume_classified"))
+	default:
+		d.state = Waiting
+	}
+	return nil
+}
+
+func faultMessage(f *delivery.Fault) *message.Message {
+	return message.Worded(f.Text(delivery.LangEn), "import_plan.fault", "text", f.Text(delivery.LangZh))
+}
+
+func (b *builder) whyNoFiles(r *row) *message.Message {
+	key := r.code()
+	if b.match == matchPattern {
+		key = b.fill(r)
+	}
+	if key == "" {
+		return message.New("import_plan.no_key", "value", b.keyField())
+	}
+	return message.New("import_plan.not_found", "value", short(key))
+}
+
+func (b *builder) checkPages(d *draft) error {
+	var differs *message.Message
+	if stated, ok := d.number(fieldPages); d.missingPage > 0 {
+		differs = message.New("import_plan.page_missing", "n", strconv.Itoa(int(d.missingPage)))
+	} else if ok && !d.hasItems && stated < 1<<30 {
+		pages, err := countPages(b.ctx, b.source, d.formats, int32(stated), func() ([]File, error) {
+			var it Item
+			err := readContent(b.writer, d.id, &it)
+			return it.Files, err
+		})
+		if err != nil || pages == 0 {
+			return err
+		}
+		differs = message.New("import_plan.pages", "want", strconv.FormatInt(stated, 10), "n", strconv.Itoa(int(pages)))
+	}
+	if differs != nil && b.settings.GetAcceptPageDifferences() {
+		d.accepted = append(d.accepted, NewProblem(KindPageCount, "", differs))
+	} else if differs != nil {
+		d.note(KindPageCount, differs)
+	}
+	return nil
+}
+
+// store writes an item. Of one that is classified, or is or was registered, it erases what the walk has stored.
+func (b *builder) store(d *draft, count *nodepb.ImportCount) (err error) {
+	var content []byte
+	if d.state != Classified && (d.known.Standing == New || d.known.Standing == Cleared) {
+		content = pack(make([]byte, 0, 512), d.fields.Code, d.fields.Title)
+		for _, e := range d.metadata {
+			content = pack(content, e.Name, e.Value)
+		}
+		err = b.exec("INSERT INTO content VALUES (?, 0, ?)", d.id, content)
+	} else if d.stored {
+		if err = b.exec(eraseContent, d.id); err == nil {
+			err = b.eraseProblems(b.summary, d.id, true)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	for i, p := range slices.Concat(d.problems, d.accepted) {
+		if err := b.addProblem(b.summary, d.id, p, i >= len(d.problems)); err != nil {
+			return err
+		}
+	}
+	id, record := 0, d.known.Record
+	if content != nil {
+		record = ""
+	}
+	if d.placed {
+		in := b.division.place(&d.fields, record, count, len(content)+int(d.pathBytes))
+		id, in.waits = in.id, in.waits || d.state == Waiting
+	}
+	newer := d.state == Done && d.modNanos > d.known.At.UnixNano()
+	return b.exec(insertItem, d.id, d.key, d.fingerprint[:], int(d.state), id, d.sheet.id, d.line(), int64(count.Rows), d.files, d.sizeBytes, record, newer)
+}

@@ -1,0 +1,244 @@
+package importplan
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/registry/delivery"
+	"dengbei/registry/typed"
+)
+
+// maxCellMemory is what the cells of all catalogues of an import may take: a million rows of some twenty columns.
+const maxCellMemory = 1 << 30
+
+// sheet is one sheet of a catalogue.
+type sheet struct {
+	*delivery.Holdings
+	id        int
+	catalogue string // as the settings name it
+	dir       string // of the catalogue in the source, as a name is compared; "" if it lies elsewhere
+}
+
+// place names a sheet in a message.
+func (s *sheet) place() string {
+	return strings.TrimSuffix(filepath.Base(s.catalogue)+":"+s.Name, ":")
+}
+
+// column returns the first column that has a field or heading, or -1.
+func (s *sheet) column(name string) int {
+	for i, c := range s.Headings.Columns {
+		if c.Element == name || strings.EqualFold(c.Heading, name) {
+			return i
+		}
+	}
+	return -1
+}
+
+// catalogues are those of an import, in memory.
+type catalogues struct {
+	settings *nodepb.ImportSettings
+	sheets   []*sheet
+	match    string // as set, or else as proposed
+	digest   []byte // of their bytes
+}
+
+func readCatalogues(ctx context.Context, source *Source, settings *nodepb.ImportSettings) (*catalogues, error) {
+	if err := Check(settings); err != nil {
+		return nil, err
+	}
+	c, columns, memory, hash := &catalogues{settings: settings}, maps.Clone(oldHeadings), int64(maxCellMemory), sha256.New()
+	for _, column := range settings.GetColumns() {
+		columns[strings.Join(strings.Fields(column.GetHeading()), "")] = column.GetField()
+	}
+	for _, file := range settings.GetCatalogues() {
+		content, err := source.readCatalogue(ctx, file)
+		if err != nil {
+			return nil, err
+		}
+		hash.Write(content)
+		sheets, err := delivery.ReadHoldings(ctx, filepath.Base(file), content, columns, &memory)
+		switch {
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case errors.Is(err, delivery.ErrTableTooLarge):
+			return nil, invalid(message.New("import_plan.table_large", "path", file))
+		case errors.Is(err, delivery.ErrTableEncrypted):
+			return nil, invalid(message.New("import_plan.table_encrypted", "path", file))
+		case err != nil || len(sheets) == 0: // the reader's error may quote a cell
+			return nil, invalid(message.New("import_plan.table_damaged", "path", file))
+		}
+		dir := ""
+		if rel, ok := below(source.folder, file); ok {
+			dir, _ = delivery.NameKey(path.Dir(rel))
+		}
+		for _, h := range sheets {
+			c.sheets = append(c.sheets, &sheet{h, len(c.sheets) + 1, file, dir})
+		}
+	}
+	c.digest, c.match = hash.Sum(nil), cmp.Or(settings.GetMatch(), c.propose())
+	return c, nil
+}
+
+func (s *Source) readCatalogue(ctx context.Context, file string) ([]byte, error) {
+	dir, err := openFolder(ctx, s.cfg, filepath.Dir(file))
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	if dir.isProtected(filepath.Base(file)) {
+		return nil, invalid(message.New("import_plan.protected", "path", file))
+	}
+	var content []byte
+	f, err := dir.Open(ctx, filepath.Base(file))
+	if err == nil {
+		defer f.Close()
+		if f.Size() > delivery.MaxHoldingsBytes {
+			return nil, invalid(message.New("import_plan.table_large", "path", file))
+		}
+		content = make([]byte, f.Size())
+		_, err = io.ReadFull(f, content)
+	}
+	if err != nil && !errors.Is(err, ErrAway) && ctx.Err() == nil {
+		return nil, invalid(message.New("import_plan.not_there", "path", file))
+	}
+	return content, err
+}
+
+func (c *catalogues) propose() string {
+	has := func(field string) bool {
+		return slices.ContainsFunc(c.sheets, func(s *sheet) bool { return s.Taken && s.Headings.Index(field) >= 0 })
+	}
+	switch {
+	case c.settings.GetPattern() != "":
+		return matchPattern
+	case has(fieldFileName):
+		return matchPath
+	case has(fieldCode), has(fieldVolumeCode):
+		return matchCode
+	}
+	return matchPattern
+}
+
+// unread returns why the rows of a sheet cannot be imported with the settings, or nil.
+func (c *catalogues) unread(s *sheet) *message.Message {
+	lacks := func(name string) bool {
+		return s.column(name) < 0 && (len(s.Entries) == 0 || s.Entries[0].Stated[name] == "")
+	}
+	hasItems := slices.ContainsFunc(c.sheets, func(other *sheet) bool { return other.Taken && !other.Volumes })
+	switch {
+	case s.Guessed:
+		return message.New("import_plan.no_headings")
+	case !s.Taken:
+		return message.New("import_plan.sheet_unread")
+	case s.Volumes && hasItems: // the items have the files
+	case c.match == matchPattern && c.settings.GetPattern() == "":
+		return noPattern()
+	case c.match == matchPattern:
+		for _, field := range patternField.FindAllStringSubmatch(c.settings.GetPattern(), -1) {
+			if lacks(field[1]) && (lacks(fieldCode) || field[1] != fieldFonds && field[1] != fieldYear) {
+				return message.New("import_plan.no_column", "value", field[1])
+			}
+		}
+	case lacks(fieldCode) && lacks(fieldVolumeCode) && (c.match == matchCode || lacks(fieldFileName)):
+		return message.New("import_plan.no_column", "value", c.keyField())
+	}
+	return nil
+}
+
+// keyField returns what leads from a row to its files.
+func (c *catalogues) keyField() string {
+	return map[string]string{matchCode: fieldCode, matchPath: fieldFileName, matchPattern: c.settings.GetPattern()}[c.match]
+}
+
+// check returns an error if a catalogue has no sheet that can be imported, or a correction names no column.
+func (c *catalogues) check() error {
+	for _, column := range c.settings.GetColumns() {
+		heading := typed.Heading(column.GetHeading())
+		if !slices.ContainsFunc(c.sheets, func(s *sheet) bool {
+			for _, has := range s.Headings.Columns {
+				if typed.Heading(has.Heading) == heading {
+					return true
+				}
+			}
+			return false
+		}) {
+			return invalid(message.New("import_plan.no_heading", "value", short(column.GetHeading())))
+		}
+	}
+	for _, s := range c.sheets {
+		others := slices.ContainsFunc(c.sheets, func(other *sheet) bool { return other.catalogue == s.catalogue && other.Taken })
+		if why := c.unread(s); why != nil && (s.Taken || !others) {
+			return fmt.Errorf("%s: %w", s.place(), invalid(why))
+		}
+	}
+	return nil
+}
+
+// rows returns the first entries of each sheet, and all that have a secrecy level, also on sheets that are not imported. The first is a dummy.
+func (c *catalogues) rows(ctx context.Context, first int) ([]row, error) {
+	count := 1
+	for _, s := range c.sheets {
+		count += min(len(s.Entries), first)
+	}
+	rows := make([]row, 1, count)
+	for _, s := range c.sheets {
+		for n := 0; n < len(s.Entries) && !s.Guessed && ctx.Err() == nil; n++ {
+			if declared, mark := s.Secrecy(n); declared || s.Taken && n < first {
+				rows = append(rows, row{sheet: s, entry: int32(n), classified: declared, marked: mark != ""})
+			}
+		}
+	}
+	return rows, ctx.Err()
+}
+
+// row is an entry of a catalogue with what was found for it. Rows are known by their place in a list, and 0 is none.
+type row struct {
+	sheet *sheet
+	entry int32
+
+	volume int32 // the row that describes its volume
+	rival  int32 // a row with the same code or files
+
+	repeated   bool // the rival has the same code
+	classified bool // it has a secrecy level, or its rival has
+	marked     bool // an officer has to be asked
+	hasItems   bool // it is the volume of another row
+	counted    bool // it is such a volume without files, and an item has counted it
+
+	blocked  bool // one of its files has a problem
+	withheld bool // its paths are not stored
+	stored   bool // some of them are
+	isNew    bool // nothing is known of its code
+
+	missingPage int32
+	files       int32
+	pathBytes   int32
+	formats     formats
+	sizeBytes   int64
+	modNanos    int64 // of its newest file
+	identity    identity
+}
+
+func (r *row) value(field string) string { return r.sheet.Entries[r.entry].Value(field) }
+
+// line returns the number of the row as a spreadsheet shows it.
+func (r *row) line() int { return r.sheet.Entries[r.entry].Row + 1 }
+
+// code returns what the row's files are named by.
+func (r *row) code() string {
+	if code := r.value(fieldCode); code != "" || !r.sheet.Volumes {
+		return code
+	}
+	return r.value(fieldVolumeCode)
+}

@@ -1,0 +1,110 @@
+package importplan
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"dengbei/node/rpc"
+	"dengbei/registry/item"
+	"dengbei/registry/typed"
+)
+
+// Key identifies an item by its archival code or, without one, by the paths of its files.
+type Key [16]byte
+
+// String returns the key in hex.
+func (k Key) String() string { return hex.EncodeToString(k[:]) }
+
+// ParseKey is the inverse of [Key.String].
+func ParseKey(text string) (Key, error) {
+	b, err := hex.DecodeString(text)
+	if err != nil || len(b) != len(Key{}) {
+		return Key{}, fmt.Errorf("item %.40q: %w", text, rpc.ErrInvalid)
+	}
+	return Key(b), nil
+}
+
+// Fingerprint is a digest of an item's row and of the paths and sizes of its files, in any order.
+type Fingerprint [16]byte
+
+// Identify returns what a plan computes for the row and the files from which an item was registered.
+func Identify(it *item.Item) (Key, Fingerprint) {
+	var id identity
+	for _, e := range it.Metadata {
+		id.addElement(e.Name, e.Value)
+	}
+	for _, f := range it.Files {
+		id.addFile(f.Path, f.SizeBytes)
+	}
+	return id.key(it.Code), Fingerprint(id.all)
+}
+
+// sum is a digest of a set, which needs no order.
+type sum [16]byte
+
+func hashOf(kind, a, b string) sum {
+	h := sha256.Sum256([]byte(kind + a + "\x00" + b))
+	return sum(h[:16])
+}
+
+func (s *sum) add(h sum) {
+	for at := 0; at < len(s); at += 8 {
+		binary.BigEndian.PutUint64(s[at:], binary.BigEndian.Uint64(s[at:])+binary.BigEndian.Uint64(h[at:]))
+	}
+}
+
+// identity collects the key and the fingerprint of an item.
+type identity struct{ paths, all sum }
+
+// addElement leaves out what changes with other rows: the running number, and the description of the volume.
+func (id *identity) addElement(name, value string) {
+	if name != fieldSequence && !strings.HasPrefix(name, volumePrefix) {
+		id.all.add(hashOf("e", name, value))
+	}
+}
+
+func (id *identity) addFile(path string, sizeBytes int64) {
+	id.paths.add(hashOf("p", path, ""))
+	id.all.add(hashOf("f", path, strconv.FormatInt(sizeBytes, 10)))
+}
+
+func (id *identity) key(code string) Key {
+	if code == "" {
+		return Key(id.paths)
+	}
+	return Key(hashOf("c", typed.CodeKey(code), ""))
+}
+
+// Standing is what the registry, or an officer, says of an item.
+type Standing int
+
+// The standings.
+const (
+	New       Standing = iota
+	Imported           // it is in an imported record
+	Elsewhere          // another record of this centre has its code: already_registered
+	Ended              // it was cancelled, destroyed or purged: after_deletion
+	Confirmed          // an officer has confirmed that it is classified
+	Cleared            // an officer has cleared its question; this holds while the fingerprint is the same
+)
+
+// Known is what is known of an item outside the plan. The zero value is a new item.
+type Known struct {
+	Standing    Standing
+	Record      string      // registration number, if there is one
+	Fingerprint Fingerprint // with Imported and Cleared
+	At          time.Time   // of its registration, with Imported
+}
+
+// Registered tells [Build] what is not to be imported.
+type Registered interface {
+	// Lookup is called up to twice for each row. code is empty if the item has none.
+	Lookup(key Key, code string) (Known, error)
+	// All visits the items that were imported from this source and are still kept. Those that it no longer has are listed as gone.
+	All(visit func(key Key, record string) error) error
+}

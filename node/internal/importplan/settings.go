@@ -1,0 +1,100 @@
+package importplan
+
+import (
+	"cmp"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/registry/delivery"
+)
+
+// Elements of DA/T 46 that a plan depends on.
+const (
+	fieldCode       = "档号"
+	fieldTitle      = "题名"
+	fieldFonds      = "全宗号"
+	fieldYear       = "年度"
+	fieldRetention  = "保管期限"
+	fieldSequence   = "顺序号"
+	fieldVolumeCode = "案卷档号"
+	fieldVolume     = "案卷号"
+	fieldPages      = "页数"
+	fieldFileName   = "计算机文件名"
+	fieldFileSize   = "计算机文件大小"
+)
+
+// How a row finds its files.
+const (
+	matchCode    = "code"
+	matchPath    = "path"
+	matchPattern = "pattern"
+)
+
+// Bounds of a record.
+const (
+	defaultRecordItems = 1000
+	defaultRecordBytes = 1 << 30
+	maxRecordItems     = 20_000
+	recordFiles        = 10_000   // or ten for each item, if that is more
+	maxItemFiles       = 50_000   // the line of an item in its list has room for so many
+	maxCatalogueBytes  = 16 << 20 // of cells and paths; a quarter of what the reader takes, for quotation marks and empty cells
+)
+
+// Limits of the settings.
+const (
+	maxCatalogues   = 1000
+	maxPatternBytes = 500
+)
+
+// oldHeadings are those of earlier systems beyond the ones that every catalogue may have, in lower case.
+var oldHeadings = map[string]string{
+	"dah": fieldCode, "wjdh": fieldCode, "ajdh": fieldVolumeCode, "wjtm": fieldTitle, "ajtm": fieldTitle, "bt": fieldTitle, "fwzh": "文件编号",
+	"wjzh": "文件编号", "wjrq": "日期", "cwsj": "日期", "xcsj": "日期", "wjxcsj": "日期", "gdnd": fieldYear, "gdrq": "归档日期", "qx": fieldRetention,
+	"bmqx": "保密期限", "sbjh": "件号", "hh": "盒号", "js": "件数", "zys": fieldPages, "jgwt": "机构或问题", "ztc": "主题词", "gb": "稿本",
+	"wjm": fieldFileName, "wjlj": fieldFileName, "ywlj": fieldFileName, "qwlj": fieldFileName, "filepath": fieldFileName, "path": fieldFileName,
+}
+
+// patternField is a column in a pattern, and the digits that its number is filled to.
+var patternField = regexp.MustCompile(`\{([^{}:]+)(?::([0-9]{1,2}))?\}`)
+
+// Check reports what is wrong with settings, without looking at the source.
+func Check(s *nodepb.ImportSettings) error {
+	var catalogues []string
+	for _, c := range s.GetCatalogues() {
+		catalogues = append(catalogues, filepath.Clean(c))
+	}
+	slices.Sort(catalogues)
+	switch n := len(catalogues); {
+	case n == 0 || n > maxCatalogues || len(slices.Compact(catalogues)) < n:
+		return invalid(message.New("import_plan.catalogues", "n", strconv.Itoa(maxCatalogues)))
+	case !slices.Contains([]string{"", matchCode, matchPath, matchPattern}, s.GetMatch()):
+		return invalid(message.New("import_plan.match"))
+	case s.GetMaxRecordItems() > maxRecordItems || s.GetMaxRecordBytes() < 0:
+		return invalid(message.New("import_plan.bounds", "n", strconv.Itoa(maxRecordItems)))
+	case s.GetPattern() != "" && (len(s.GetPattern()) > maxPatternBytes || !patternField.MatchString(s.GetPattern()) ||
+		strings.ContainsAny(patternField.ReplaceAllString(s.GetPattern(), ""), "{}")):
+		return invalid(noPattern())
+	}
+	fields := delivery.Elements()
+	for _, c := range s.GetColumns() {
+		if c.GetHeading() == "" || c.GetField() != "" && !slices.Contains(fields, c.GetField()) {
+			return invalid(message.New("import_plan.field", "value", short(c.GetHeading()), "text", short(c.GetField())))
+		}
+	}
+	return nil
+}
+
+func noPattern() *message.Message {
+	return message.New("import_plan.pattern", "n", strconv.Itoa(maxPatternBytes))
+}
+
+// bounds returns the most that one record has.
+func bounds(s *nodepb.ImportSettings) *nodepb.ImportCount {
+	items := uint64(cmp.Or(s.GetMaxRecordItems(), defaultRecordItems))
+	return &nodepb.ImportCount{Items: items, Files: max(recordFiles, 10*items), SizeBytes: cmp.Or(s.GetMaxRecordBytes(), defaultRecordBytes)}
+}
