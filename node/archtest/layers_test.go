@@ -13,7 +13,7 @@ import (
 // sees the node itself.
 func nodeLayers() []string {
 	return []string{
-		"declaration", "areacode", "incident", "job", "datadir", "call", "inspection", "render", "reserve", "signer", "keyring", "approval", "ledger",
+		"declaration", "areacode", "incident", "job", "datadir", "call", "inspection", "render", "importplan", "reserve", "signer", "keyring", "approval", "ledger",
 		"programs", "forwarded", "webcert", "syslog", "reach", "chain", "sso", "features", "staffing", "superior",
 		"suspect", "volumes", "objectstore",
 		"storage", "payload", "scheduling", "checkpoint", "recordinfo", "certificates", "itemlist", "importreport", "filelist", "series", "ingest",
@@ -46,6 +46,7 @@ func nodeArrows() map[string][]string {
 	table[render] = []string{render + "/document", render + "/textdiff", "registry/certificatepdf", "registry/delivery"}
 	table[render+"/document"] = []string{render + "/fonts", render + "/ofd", render + "/office", render + "/textdiff", render + "/tiff", "registry/...",
 		render + "/pdffonts"}
+	table["node/internal/importplan"] = append(table["node/internal/importplan"], render+"/tiff") // it counts pages
 	table[render+"/pdffonts"] = nil
 	table[render+"/tiff"] = nil
 	table[render+"/ofd"] = []string{render + "/fonts", "registry/..."}
