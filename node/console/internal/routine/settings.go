@@ -68,7 +68,7 @@ func SettingsFacts(c Console, names *nodepb.InstitutionNames, v *nodepb.Everyday
 			x.Value = c.Text(map[bool]string{true: "settings.yes", false: "settings.no"}[x.Checked])
 		}
 		if x.Kind != "heading" {
-			facts = append(facts, Fact{Name: x.Label, Value: x.Value})
+			facts = append(facts, Fact{Name: x.Label, Value: f.r.list(strings.Split(x.Value, "\n"))})
 		}
 	}
 	return facts
@@ -81,6 +81,7 @@ func everydayFields(f *Form, v *nodepb.EverydaySettings) {
 	f.Want(v.GetPublicUrl() == "" || config.ValidPublicURL(v.GetPublicUrl()), "settings.bad_url")
 	v.AutomaticVerification = new(f.Check("automatic_verification", v.GetAutomaticVerification()))
 	v.UnitsViewOwn = new(f.Check("units_view_own", v.GetUnitsViewOwn()))
+	v.ImportFolders = &nodepb.AllowedFolders{Paths: f.Lines("import_folders", v.GetImportFolders().GetPaths(), optional)}
 	f.Heading("settings.place")
 	v.Site = f.Text("site", v.GetSite(), optional)
 	v.Power = f.Text("power", v.GetPower(), optional)
