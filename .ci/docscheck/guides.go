@@ -21,7 +21,7 @@ const (
 	guideTarget  = "node/console/static/guide"
 )
 
-var guideNames = []string{"clerk", "officer", "items", "operator", "recovery"}
+var guideNames = []string{"clerk", "officer", "items", "import", "operator", "recovery"}
 
 var guideLayout = template.Must(template.New("").Parse(`<!doctype html>
 <html lang="zh-CN">
