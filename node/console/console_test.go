@@ -45,6 +45,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 		"share": "none preparing ready collected lost wanted presented", "checklist": "officers recovery sheet escrow ca address unit record copies notifications stand_in",
 		"grounds": "4-1 4-2 4-7 X-2",
 		"closed":  "request trade-secret withheld limits unavailable",
+		"imports": "pattern_hint differences_hint name_hint most_items_hint most_bytes_hint rate_hint sure_hint",
 		"find":    "items audit pages",
 		"part":    "proof items transfer digests backup inspection lists report list certificate kit sheet",
 		"suspect": "empty collapsed reload-failed",

@@ -25,6 +25,8 @@ func guideName(path string, role identity.Role) string {
 		return "clerk"
 	}
 	switch first {
+	case "imports":
+		return "import"
 	case "recovery", "share":
 		return "recovery"
 	case "addresses", "agreements", "copies", "divisions", "escrow", "keys", "members", "network", "people", "recipients", "settings", "volumes":

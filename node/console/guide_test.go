@@ -18,8 +18,8 @@ func TestEveryPageHasAGuideThatWorksOffline(t *testing.T) {
 			guides[guideName(path, role)+".html"] = true
 		}
 	}
-	if len(guides) != 5 {
-		t.Errorf("pages link to %v; want all five guides", guides)
+	if len(guides) != 6 {
+		t.Errorf("pages link to %v; want all six guides", guides)
 	}
 	get := func(file string) string {
 		w := httptest.NewRecorder()

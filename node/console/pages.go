@@ -112,5 +112,5 @@ func Pages() []Page {
 		page("POST /people/{account}/unlock", "Accounts/Unlock", (*c).unlock),
 		page("POST /sessions/{id}/revoke", "Accounts/Revoke", (*c).revoke),
 		page("GET /settings", "Operation/Settings", (*c).settings),
-	}, jobPages()...)
+	}, append(importPages(), jobPages()...)...)
 }

@@ -25,6 +25,8 @@ type paper struct {
 	File  routine.Link     // the same as a file; Href is whole, or relative to the paper
 	Local string           // address in its QR code, if the public cannot reach that
 
+	Signed routine.File // in the place of File, if it cannot be made a second time
+
 	Head, Body template.HTML // of the page, around the tools
 }
 

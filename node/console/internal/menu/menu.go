@@ -39,7 +39,8 @@ func Sections() []Section {
 		{"items", []Tab{
 			page("items"), page("records"), optional("series", ""), page("disposals"), optional("conversions", "Conversions/Start"), page("full-text"),
 		}, nil},
-		{"submissions", []Tab{page("hand-in"), page("submissions"), page("transfers"), page("policy")}, []string{"inspection", "decision"}},
+		{"submissions", []Tab{page("hand-in"), page("submissions"), page("transfers"), page("imports"), page("policy")},
+			[]string{"inspection", "decision"}},
 		{"uses", []Tab{page("uses"), optional("restore", ""), page("openings"), optional("verifications", "Verifications/Ask")}, []string{"reader"}},
 		{"units", []Tab{
 			page("unit"), page("units"), page("reports"), page("statistics"), optional("supervision", "Registrants/Change"),
