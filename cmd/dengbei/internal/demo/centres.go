@@ -138,6 +138,9 @@ viewer: {tesseract: "", libreoffice: ""}
 log_level: info
 reserve_bytes: 0
 `, data, c.code, ports[0], ports[1], ports[2], c.place[0], c.place[1], c.code, c.code, c.code, c.code)
+	if d.opt.serve && c.code == servedCentre {
+		text += fmt.Sprintf("import: {folders: [%q]}\n", d.oldHoldings())
+	}
 	if err := os.WriteFile(c.file, []byte(text), 0o600); err != nil {
 		return err
 	}

@@ -16,6 +16,9 @@ import (
 // servedCentre is the one whose console --serve opens. It takes no part of the input, so its holdings are the samples alone.
 const servedCentre = "330200"
 
+// oldHoldings is the folder from which that centre's custodian can try an import.
+func (d *demo) oldHoldings() string { return filepath.Join(d.dir, "old-holdings") }
+
 // fill gives a centre holdings to browse and work that waits, and returns a unit of it.
 func (d *demo) fill(ctx context.Context, c *demoCentre) (*demoRegistrant, error) {
 	d.say("filling %s %s with sample holdings (示例档案)", c.code, c.name)
@@ -54,6 +57,9 @@ func (d *demo) fill(ctx context.Context, c *demoCentre) (*demoRegistrant, error)
 		g.Go(func() error { return d.hold(gctx, u, years, ttf) })
 	}
 	if err := g.Wait(); err != nil {
+		return nil, err
+	}
+	if _, err := units[0].write(d.oldHoldings(), sampleYear{now - 35, units[0].subjects, []string{".jpg"}}, ttf); err != nil {
 		return nil, err
 	}
 	waiting, err := units[0].write(filepath.Join(d.dir, "samples"), sampleYear{now - 1, units[0].subjects, []string{".pdf", ".docx"}}, ttf)
