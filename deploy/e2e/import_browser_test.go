@@ -1,0 +1,270 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/cdproto/emulation"
+	"github.com/chromedp/chromedp"
+
+	"dengbei/deploy/e2e/network"
+	"dengbei/node/console"
+	"dengbei/node/identity"
+	"dengbei/node/message"
+	"dengbei/registry/reconciliation"
+)
+
+// isImportPage reports whether a page is one that [TestImportInBrowser] has to use.
+func isImportPage(p console.Page) bool { return strings.Contains(p.Pattern, " /imports") }
+
+// importing is a lone centre whose custodian imports old holdings.
+type importing struct {
+	*shift
+	t     *testing.T
+	old   *oldHoldings
+	page  string          // of the import, below the console
+	shown strings.Builder // all pages and files that the officers have got
+}
+
+// TestImportInBrowser takes holdings with many kinds of mistakes from the choice of their folder to the report, and again after some repairs.
+func TestImportInBrowser(t *testing.T) {
+	t.Parallel()
+	if os.Getenv(network.EnvRun) != "1" {
+		t.Skipf("starts a node and a browser: set %s=1 to run it", network.EnvRun)
+	}
+	needs(t, "chromium")
+	x := newImporting(t)
+	b, h, repair := x.b, x.old, x.old.spoil()
+	x.allowFolder()
+	x.choose()
+
+	x.awaitState("planned").sees("预计用时")
+	x.look("import-plan")
+	b.fill("[name=rate]", "快", "[name=from]", "20").click("#start").
+		until(`document.querySelector("[name=rate][aria-invalid]")?.value == "快" && document.querySelector("[name=from]").value == "20"`)
+	b.fill("[name=rate]", "50", "[name=from]", "0").click("#save").until(`document.querySelector("[name=rate]:not([aria-invalid])").value == "50"`)
+	x.run(true)
+	x.answerQuestions()
+
+	mistakes := map[string][]string{ // a text of the problem's line, and the kinds that may name it
+		h.code(rowWithoutFiles): {"no_files"}, strayCode: {"no_row"}, h.code(rowRepeated): {"repeated_code"}, h.code(rowMiscounted): {"page_count"},
+		h.code(rowCutJPEG): {"inspection", "bad_file"}, h.code(rowEmptyFile): {"inspection", "bad_file"}, h.code(rowLinked): {"link"},
+		h.code(rowBadDate): {"bad_value"}, h.code(rowBadTerm): {"bad_value"}, h.code(rowGBK): {"bad_file"},
+	}
+	x.wantNamed(mistakes)
+	const spoilt = 11 // of the rows up to rowGBK, only the cleared one is registered
+	items := int64(len(h.rows) - 2)
+	x.wantReport(items-spoilt, 1)
+
+	repair()
+	x.as(identity.Custodian, x.page).click("#plan-again")
+	x.awaitState("planned").until(`document.querySelector("#progress .figures b").innerText == "4"`)
+	x.run(false)
+	for _, row := range []int{rowWithoutFiles, rowMiscounted, rowBadDate, rowCutJPEG} {
+		mistakes[h.code(row)] = nil
+	}
+	mistakes[h.code(rowChangedLater)] = []string{"changed"}
+	x.wantNamed(mistakes)
+	x.wantReport(items-spoilt+4, 0)
+	b.sees(h.code(rowChangedLater))
+
+	x.as(identity.Custodian, x.page).click("#change").until(`document.querySelectorAll("[name=field]")[1].value == "题名"`)
+	x.wantNoTrace(h.code(rowClassified), classifiedTitle)
+	x.inEnglish()
+	x.as(identity.Custodian, x.page).press("#discard summary").click("#discard button").until(`document.querySelector("#discard[open] .problem")`).
+		press("[name=sure]").click("#discard button").sees("还没有导入过")
+	x.as(identity.Custodian, "items?text="+h.code(rowCutJPEG)).sees(h.rows[rowCutJPEG][titleColumn])
+	x.wantGoodPages()
+}
+
+func newImporting(t *testing.T) *importing {
+	d := &doors{people: map[identity.Role]*person{}}
+	d.Network = network.Start(t, programs, []network.Spec{{Code: "330100", Name: "杭州市", Voter: true, Bare: true, More: "log_level: debug\n"}})
+	d.home = d.Centres[0]
+	s := &shift{doors: d, b: openBrowser(t), sites: map[identity.Role]string{}, contents: map[string]string{}}
+	for _, role := range []identity.Role{identity.Operator, identity.Registrar, identity.Custodian} {
+		d.people[role] = d.load(t, d.home.Config.Path("credentials"), string(role))
+		s.sites[role] = s.b.site(d.people[role])
+	}
+	s.b.lang, s.b.foreign = "zh-CN", map[string]string{}
+	s.b.do(chromedp.EmulateViewport(s.b.width(), 720))
+	return &importing{shift: s, t: t, old: digitise(t, filepath.Join(t.TempDir(), "扫描件", "县政府"))}
+}
+
+// look also holds a page to the width of a phone, and keeps it for [importing.wantNoTrace].
+func (x *importing) look(name string) *browser {
+	x.t.Helper()
+	x.shown.WriteString(x.shift.look(name).text("document.body.innerHTML"))
+	if x.b.do(chromedp.EmulateViewport(390, 720)).text("String(document.documentElement.scrollWidth > innerWidth)") == "true" {
+		x.t.Errorf("%s is too wide for a phone", name)
+	}
+	return x.b.do(chromedp.EmulateViewport(x.b.width(), 720))
+}
+
+func (x *importing) allowFolder() {
+	x.as(identity.Custodian, "items").click("#hits a[href$=imports]")
+	x.look("imports-empty").click("#new").sees("请系统管理员")
+	x.look("import-no-folder")
+	x.as(identity.Operator, "settings/change").fill("[name=import_folders]", "/没有这个文件夹").click("#job .main").sees("读不到文件夹").
+		fill("[name=import_folders]", filepath.Dir(x.old.dir)).click("#job .main").sees("已办结")
+}
+
+// choose goes through the first two steps without JavaScript, which looking at a page needs.
+func (x *importing) choose() {
+	b := x.as(identity.Custodian, "imports/new").do(emulation.SetScriptExecutionDisabled(true))
+	defer b.do(emulation.SetScriptExecutionDisabled(false))
+	b.click(".folder").click(".folder").press("[name=catalogue]").click(".main").sees("请打开存放扫描件的文件夹").
+		press("#this-folder").click(".folder").click("#up").until(`document.querySelectorAll(":checked").length == 2`)
+	x.look("import-source").click(".main").sees(unknownHeading).sees("不能导入")
+	b.fill("#columns tr:nth-child(2) select", "题名", "[name=pattern]", "{没有的字段}/{档号}").click("#preview").
+		until(`document.querySelector("[name=pattern][aria-invalid]")?.value == "{没有的字段}/{档号}"`).
+		fill("[name=match]", "code").click("[value=source]").click(".main").
+		until(`document.querySelectorAll("[name=field]")[1].value == "题名" && !document.querySelector(".problem")`).sees(x.old.code(rowRepeated) + "/001.jpg")
+	x.look("import-mapping").click(".main")
+	x.page = "imports/" + x.here()
+}
+
+// awaitState waits on the import's page, which has to follow by itself.
+func (x *importing) awaitState(state string) *browser {
+	x.t.Helper()
+	return x.b.until(`document.querySelector("#progress")?.dataset.state == %q && document.querySelector("#progress").dataset.stage.startsWith(%q)`,
+		state, map[bool]string{true: "running", false: state}[state == "paused"])
+}
+
+// run has two officers approve the plan, and waits for the end. With pausing, the rate keeps it going until it was paused once.
+func (x *importing) run(pausing bool) {
+	x.b.fill("[name=rate]", map[bool]string{true: "0.01", false: "500"}[pausing]).click("#start").sees("已提交复核")
+	x.look("import-approval")
+	x.as(identity.Registrar, x.page).click("#review a").sees("县政府").click("[value=approve]")
+	if x.as(identity.Custodian, x.page); pausing {
+		x.b.click("#pause")
+		x.awaitState("paused").sees("还需时间")
+		x.look("import-paused").fill("[name=rate]", "500").click("#save").click("#resume")
+	}
+	x.awaitState("done")
+}
+
+// answerQuestions confirms the mark in a title from the list, and clears that in a file beside its page.
+func (x *importing) answerQuestions() {
+	b, h := x.b, x.old
+	b.click("[data-kind=question] a").sees(h.code(rowMarked)).sees(h.code(rowMarkedInTitle))
+	x.shift.look("import-questions").fill("[name=reason]", "尚未解密").click("[value=confirmed]").sees("请先勾选").
+		until(`document.querySelector("[name=reason]").value == "尚未解密"`).
+		press(fmt.Sprintf("[name=item][aria-label$=%q]", h.code(rowMarkedInTitle))).click("[value=confirmed]").
+		until(`!document.querySelector("main").innerText.includes(%q)`, h.code(rowMarkedInTitle))
+	x.as(identity.Registrar, x.page).click("#answer").sees("机密").until(pageIsShown)
+	x.look("import-question").click("[value=cleared]").until(`document.querySelector("[name=reason][aria-invalid]")`).
+		fill("[name=reason]", "保密期限已满").click("[value=cleared]").
+		until(`document.querySelector("#sums tbody tr:nth-child(2) td:nth-child(3)")?.innerText == "0"`)
+	x.as(identity.Custodian, x.page)
+	x.awaitState("done")
+	x.look("import-done")
+}
+
+// wantNamed looks for each mistake in the workbook, and on the page of its kind. One without kinds must be in neither.
+func (x *importing) wantNamed(mistakes map[string][]string) {
+	x.t.Helper()
+	var lines []string
+	for _, row := range sheetRows(x.t, x.as(identity.Custodian, x.page).download("#workbook", "*.xlsx")) {
+		lines = append(lines, "\t"+strings.Join(row, "\t")+"\t")
+	}
+	x.shown.WriteString(strings.Join(lines, "\n"))
+	pages := map[string]string{}
+	for kind := range strings.FieldsSeq(x.b.text(`[...document.querySelectorAll("[data-kind]")].map(x => x.dataset.kind).join(" ")`)) {
+		pages[kind] = x.as(identity.Custodian, x.page+"/problems?kind="+kind).readLanguage().text(`document.querySelector("#problems").innerText`)
+		x.shown.WriteString(pages[kind])
+	}
+	x.look("import-problems")
+	for text, kinds := range mistakes {
+		named := slices.ContainsFunc(kinds, func(kind string) bool {
+			return strings.Contains(pages[kind], text) && slices.ContainsFunc(lines, func(line string) bool {
+				return strings.Contains(line, text) && strings.Contains(line, message.Code("import.kind."+kind).Label(""))
+			})
+		})
+		if !named && (kinds != nil || strings.Contains(strings.Join(lines, ""), text)) {
+			x.t.Errorf("want %s as %q in:\n%s", text, kinds, strings.Join(lines, "\n"))
+		}
+	}
+	for _, row := range []int{rowClassified, rowMarkedInTitle} {
+		if !strings.Contains(pages["classified"], fmt.Sprintf("第 %d 行", row+1)) || strings.Contains(pages["classified"], x.old.code(row)) {
+			x.t.Errorf("want row %d by its number alone in:\n%s", row+1, pages["classified"])
+		}
+	}
+}
+
+// wantReport opens the report, and holds its signed file against the source as the test counts it.
+func (x *importing) wantReport(registered, missing int64) {
+	x.t.Helper()
+	x.as(identity.Custodian, x.page).click("#report").sees("对账报告").sees("有文件、无目录")
+	x.shown.WriteString(x.shift.look("import-report").text("document.body.innerHTML"))
+	signed := textOf(x.t, x.b.download("#file", "*对账报告*"))
+	x.shown.WriteString(signed)
+	r, err := reconciliation.Parse([]byte(signed))
+	must(x.t, err)
+	files, size := x.old.measure()
+	if s := r.Source; r.Verdict() != reconciliation.Agrees || s.Total.Rows != int64(len(x.old.rows)-1) || s.Total.Files != files ||
+		s.Total.SizeBytes != size || r.Registry.Items != registered || s.Missing.Rows != missing || s.Waiting != (reconciliation.Count{}) {
+		x.t.Errorf("%s: source %+v, registry %+v; want %d rows, %d files and %d bytes, of which %d items are registered and %d rows missing",
+			r.Verdict(), s, r.Registry, len(x.old.rows)-1, files, size, registered, missing)
+	}
+}
+
+// wantNoTrace searches all that was shown, the node's log and every file of the node.
+func (x *importing) wantNoTrace(texts ...string) {
+	x.t.Helper()
+	places := map[string]string{"the pages": x.shown.String(), "the log": textOf(x.t, x.home.LogFile())}
+	must(x.t, filepath.WalkDir(x.home.Config.DataDir, func(path string, e fs.DirEntry, err error) error {
+		if err == nil && e.Type().IsRegular() {
+			content, _ := os.ReadFile(path) // the node may have removed it since
+			places[path] = string(content)
+		}
+		return nil
+	}))
+	for _, text := range texts {
+		for place, content := range places {
+			if strings.Contains(content, text) {
+				x.t.Errorf("%s is in %s", text, place)
+			}
+		}
+	}
+}
+
+func (x *importing) inEnglish() {
+	x.b.lang = "en"
+	x.b.do(chromedp.EmulateViewport(x.b.width(), 720))
+	x.as(identity.Custodian, "imports?lang=en").sees("Finished")
+	x.look("imports").click("td a").sees("Row")
+	x.look("import-english")
+	x.b.lang = "zh-CN"
+	x.b.do(chromedp.EmulateViewport(x.b.width(), 720))
+	x.as(identity.Custodian, "imports?lang=zh-CN")
+}
+
+func (x *importing) wantGoodPages() {
+	if x.b.axe != "" {
+		x.findBarriers(x.t)
+	}
+	x.b.mu.Lock()
+	defer x.b.mu.Unlock()
+	for _, found := range slices.Concat(x.b.barriers, x.b.troubles) {
+		x.t.Error(found)
+	}
+	for _, text := range slices.Sorted(maps.Keys(x.b.foreign)) {
+		x.t.Errorf("the Chinese page %s shows %s", x.b.foreign[text], text)
+	}
+	for _, p := range console.Pages() {
+		used := regexp.MustCompile(strings.NewReplacer(" ", " /console", "{id}", "[^/]+").Replace(p.Pattern) + "$").MatchString
+		if isImportPage(p) && !slices.ContainsFunc(x.b.asked, used) {
+			x.t.Errorf("nobody has used %s", p.Pattern)
+		}
+	}
+}
