@@ -143,6 +143,7 @@ func arrows() map[string][]string {
 			"node/access", "node/identity", "node/internal/declaration", "node/logbook", "node/nodepb", "node/rpc", "registry", "registry/...",
 		},
 		"node/console/internal/handin":  {"chunkstore/digest", "registry/..."},
+		"node/console/internal/imports": {"node/console/internal/routine", "node/nodepb", "node/rpc", "node/sheet", "registry/..."},
 		"node/console/internal/menu":    {},
 		"node/console/internal/picture": {"registry"},
 		"node/console/internal/tasks":   {"node/alarm"},
