@@ -167,6 +167,13 @@ func TestMapping(t *testing.T) {
 	}
 }
 
+func TestCatalogueWithoutCodesNamesTheColumn(t *testing.T) {
+	err := newHoldings(t, "题名,责任者\n甲,乙\n", "甲.jpg").build(nil)
+	if !errors.Is(err, rpc.ErrInvalid) || !strings.Contains(err.Error(), "without a column 档号") {
+		t.Errorf("Build: %v; want it to name the missing column", err)
+	}
+}
+
 func TestWrongSettings(t *testing.T) {
 	for name, change := range map[string]func(*nodepb.ImportSettings){
 		"no catalogue":        func(s *nodepb.ImportSettings) { s.Catalogues = nil },

@@ -143,6 +143,9 @@ func (c *catalogues) unread(s *sheet) *message.Message {
 		return message.New("import_plan.sheet_unread")
 	case s.Volumes && hasItems: // the items have the files
 	case c.match == matchPattern && c.settings.GetPattern() == "":
+		if c.settings.GetMatch() == "" { // it was only proposed, for want of a column
+			return message.New("import_plan.no_column", "value", fieldCode)
+		}
 		return noPattern()
 	case c.match == matchPattern:
 		for _, field := range patternField.FindAllStringSubmatch(c.settings.GetPattern(), -1) {
