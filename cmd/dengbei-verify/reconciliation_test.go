@@ -24,7 +24,7 @@ func TestReconciliationReport(t *testing.T) {
 		says       string
 	}{
 		{dir + "agrees.txt", "--lang=zh-CN", exitHolds, "签名成立。账目相符"},
-		{dir + "differs.txt", "--lang=en", exitDoesNotHold, "-200 rows, -200 items, -810 files"},
+		{dir + "differs.txt", "--lang=en", exitDoesNotHold, "-200 items, -810 files"},
 		{dir + "differs.txt", "--json", exitDoesNotHold, `"holds":true,"reconciliation":{"verdict":"differs"`},
 		{forged, "--json", exitDoesNotHold, `"holds":false,"rule":"statement"`},
 	} {

@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/registry/item"
 	"dengbei/registry/page"
 )
 
@@ -48,7 +47,8 @@ func (v view) Summary() []string {
 			lines = append(lines, v.T(key, "amount", v.amount(c)))
 		}
 	}
-	add("lead.difference", r.Difference())
+	add("lead.difference", difference(r.Source, r.Registry, r.Outdated))
+	add("lead.outdated", r.Outdated)
 	add("lead.unaccounted", r.Source.unaccounted())
 	add("lead.waiting", r.Source.Waiting)
 	add("lead.set_aside", r.Source.SetAside)
@@ -57,7 +57,11 @@ func (v view) Summary() []string {
 }
 
 func (v view) amount(c Count) string {
-	return v.T("amount", "rows", v.N(c.Rows), "items", v.N(c.Items), "files", v.N(c.Files), "bytes", v.N(c.SizeBytes))
+	amount := v.T("amount", "items", v.N(c.Items), "files", v.N(c.Files), "bytes", v.N(c.SizeBytes))
+	if c.Rows != 0 {
+		return v.T("amount_rows", "rows", v.N(c.Rows), "amount", amount)
+	}
+	return amount
 }
 
 // N writes a number in groups of three digits.
@@ -73,29 +77,21 @@ func (view) N(n int64) string {
 type line struct {
 	Key string
 	Count
+	HasRows bool
 }
 
 // Lines returns the parts of s, the registry's count, and the difference. Unless all is set, what is empty is left out.
-func (view) Lines(s Sums, registry Count, all bool) (lines []line) {
+func (view) Lines(s Sums, registry, outdated Count, all bool) (lines []line) {
 	for _, l := range []line{
-		{"total", s.Total}, {"registered", s.Registered}, {"set_aside", s.SetAside}, {"missing", s.Missing}, {"waiting", s.Waiting},
-		{"registry", registry}, {"difference", registry.minus(s.Registered)},
+		{"total", s.Total, true}, {"registered", s.Registered, true}, {"set_aside", s.SetAside, true}, {"missing", s.Missing, true},
+		{"waiting", s.Waiting, true}, {"registry", registry, false}, {"outdated", outdated, false},
+		{"difference", difference(s, registry, outdated), false},
 	} {
 		if all || l.Count != (Count{}) {
 			lines = append(lines, l)
 		}
 	}
 	return lines
-}
-
-func (v view) Term(retention string) string {
-	if _, err := strconv.Atoi(retention); err == nil {
-		return v.T("years", "n", retention)
-	}
-	if retention == item.Permanent {
-		return v.T("permanent")
-	}
-	return retention
 }
 
 // Named lists the rows of a kind, and says how many are left out. Each catalogue is named once.

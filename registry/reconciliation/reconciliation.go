@@ -22,7 +22,8 @@ var (
 // MaxSize bounds a report in bytes.
 const MaxSize = 4_000_000
 
-// Count is an amount of holdings. Only a difference has negative members.
+// Count is an amount of holdings. Only a difference has negative members. The registry has no rows: that of a volume becomes a part of
+// its items.
 type Count struct {
 	Rows      int64 `json:"rows"`
 	Items     int64 `json:"items"`
@@ -59,6 +60,7 @@ type Group struct {
 	Retention string `json:"retention"`
 	Source    Sums   `json:"source"`
 	Registry  Count  `json:"registry"`
+	Outdated  Count  `json:"outdated"`
 }
 
 // Problem counts the problems of one kind.
@@ -97,6 +99,7 @@ type Report struct {
 
 	Source   Sums      `json:"source"`
 	Registry Count     `json:"registry"` // from the item lists of the records, not from the plan
+	Outdated Count     `json:"outdated"` // the part of Registry that has changed in the source since, or is gone from it
 	Unread   uint64    `json:"unread"`   // records whose item list could not be read
 	Groups   []Group   `json:"groups,omitempty"`
 	Problems []Problem `json:"problems,omitempty"`
@@ -116,8 +119,12 @@ const (
 	Unknown Verdict = "unknown" // not every item list could be read
 )
 
-// Difference returns what the registry has more than the plan counts as registered.
-func (r *Report) Difference() Count { return r.Registry.minus(r.Source.Registered) }
+// difference returns what the registry has, and the source counts neither as registered nor as outdated.
+func difference(source Sums, registry, outdated Count) Count {
+	d := registry.minus(outdated).minus(source.Registered)
+	d.Rows = 0
+	return d
+}
 
 // unaccounted returns what the total has more than its parts.
 func (s Sums) unaccounted() Count {
@@ -131,7 +138,7 @@ func (r *Report) Verdict() Verdict {
 		return Differs
 	case r.Unread > 0:
 		return Unknown
-	case r.Difference() != Count{}:
+	case difference(r.Source, r.Registry, r.Outdated) != Count{}:
 		return Differs
 	}
 	return Agrees

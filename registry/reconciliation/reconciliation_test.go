@@ -21,21 +21,22 @@ func example() *Report {
 	at := time.Date(2027, 1, 5, 2, 30, 0, 0, time.UTC)
 	first, second := Count{1000, 1000, 4000, 1_300_000_000}, Count{200, 200, 810, 270_000_123}
 	both, aside, missing := first.Plus(second), Count{2, 2, 8, 2_600_000}, Count{Rows: 3, Items: 3}
+	kept := func(c Count) Count { return c.minus(Count{Rows: c.Rows}) }
 	return &Report{
 		Origin: origin, Centre: "330102", LogSize: 4711, IssuedAt: at, ReadAt: at.AddDate(0, 0, -3), Import: "0199c6ad0f7d8c1e",
 		Folder: "/mnt/nas/<扫描>", Catalogues: []Catalogue{{"/mnt/nas/目录.xlsx", strings.Repeat("0a", 32)}}, Plan: strings.Repeat("1b", 32),
 		ApprovedBy: []string{"custodian", "registrar"},
-		Source:     Sums{Total: both.Plus(aside).Plus(missing), Registered: both, SetAside: aside, Missing: missing}, Registry: both,
+		Source:     Sums{Total: both.Plus(aside).Plus(missing), Registered: both, SetAside: aside, Missing: missing}, Registry: kept(both),
 		Groups: []Group{
-			{"J001", 1990, "permanent", Sums{Total: first.Plus(missing), Registered: first, Missing: missing}, first},
-			{"J001", 1991, "30", Sums{Total: second, Registered: second}, second},
+			{"J001", 1990, "永久", Sums{Total: first.Plus(missing), Registered: first, Missing: missing}, kept(first), Count{}},
+			{"J001", 1991, "30年", Sums{Total: second, Registered: second}, kept(second), Count{}},
 		},
 		Problems: []Problem{{"classified", 2}, {"no_files", 3}, {"changed", 4}},
 		Rows: []Row{
 			{"classified", 1, "文书", 17, ""}, {"classified", 1, "文书", 230, ""},
 			{"changed", 1, "文书", 12, "330102-2027-000001-7"},
 		},
-		Records: []Record{{"330102-2027-000001-7", first}, {"330102-2027-000002-5", second}},
+		Records: []Record{{"330102-2027-000001-7", kept(first)}, {"330102-2027-000002-5", kept(second)}},
 	}
 }
 
@@ -90,8 +91,9 @@ func TestVerdict(t *testing.T) {
 		says   string
 	}{
 		{func(*Report) {}, Agrees, "Missing: 3 rows"},
-		{func(r *Report) { r.Registry.SizeBytes -= 123456 }, Differs, "as registered: 0 rows, 0 items, 0 files, -123,456 bytes"},
-		{func(r *Report) { r.Source.Total.Files++ }, Differs, "minus its parts: 0 rows, 0 items, 1 files"},
+		{func(r *Report) { r.Registry.SizeBytes -= 123456 }, Differs, "negative): 0 items, 0 files, -123,456 bytes"},
+		{func(r *Report) { r.Source.Total.Files++ }, Differs, "minus its parts: 0 items, 1 files"},
+		{func(r *Report) { r.Registry.Items, r.Outdated.Items = 1201, 1 }, Agrees, "since their registration: 1 items"},
 		{func(r *Report) { r.Unread = 2 }, Unknown, "lists of 2 records"},
 		{func(r *Report) { r.Source.Waiting, r.Source.Missing = r.Source.Missing, Count{} }, Agrees, "not finished"},
 	} {
@@ -139,7 +141,7 @@ func TestStoredReportAndItsPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	for lang, wants := range map[string][]string{
-		"":   {"账目相符", "1,570,000,123", "目录.xlsx 文书 第 17 行、第 230 行<", "另有 3 条", "&lt;扫描&gt;", "永久", "30 年", "330102-2027-000002-5"},
+		"":   {"账目相符", "1,570,000,123", "目录.xlsx 文书 第 17 行、第 230 行<", "另有 3 条", "&lt;扫描&gt;", "永久", "30年", "330102-2027-000002-5"},
 		"en": {"The sums agree", "row 12 (record 330102-2027-000001-7)"},
 	} {
 		var b strings.Builder
