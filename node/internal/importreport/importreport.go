@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/clip"
+	"dengbei/node/internal/importplan"
 	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
@@ -38,15 +39,16 @@ type Signer struct {
 
 // Figures is what an import knows of its source.
 type Figures struct {
-	Status     *nodepb.ImportStatus       // with its groups
+	Status     *nodepb.ImportStatus
+	Groups     []importplan.Group
 	Catalogues []reconciliation.Catalogue // as the plan has read them, under the paths that its problems have
 	Records    []string                   // numbers of the records with items of this source, whether or not they are in force
 	// Problems lists the plan's problems.
 	Problems func(*nodepb.ListImportProblemsRequest) (*nodepb.ListImportProblemsReply, error)
 }
 
-// Sign returns the report as a file. It reads the item list of every record. No record of the import may be registered meanwhile, or
-// before f was taken and after the plan was last told, or the report says that the two sides differ.
+// Sign returns the report as a file. It reads the item list of every record. The run must stand still, and the plan know of all that
+// is registered, or the report says that the two sides differ.
 func (s Signer) Sign(ctx context.Context, f Figures) ([]byte, error) {
 	state := s.Ledger.State()
 	network, err := state.Network()
@@ -54,10 +56,11 @@ func (s Signer) Sign(ctx context.Context, f Figures) ([]byte, error) {
 		return nil, err
 	}
 	r := sourceOf(f)
-	if r.Rows, err = namedRows(f); err != nil {
+	outdated, err := nameRows(r, f)
+	if err != nil {
 		return nil, err
 	}
-	if err := s.countRegistry(ctx, r, f.Records); err != nil {
+	if err := s.countRegistry(ctx, r, f.Records, outdated); err != nil {
 		return nil, err
 	}
 	r.Origin, r.Centre, r.LogSize, r.IssuedAt = network.GetOrigin(), s.Centre, state.Size(), time.Now().UTC().Truncate(time.Second)
@@ -91,8 +94,8 @@ func sourceOf(f Figures) *reconciliation.Report {
 		Import: s.GetId(), Folder: s.GetSettings().GetFolder(), Catalogues: f.Catalogues, Plan: s.GetPlan(),
 		ReadAt: time.Unix(s.GetPlannedAtMillis()/1000, 0).UTC(), ApprovedBy: s.GetApprovedBy(), Source: sumsOf(s.GetSums()),
 	}
-	for _, g := range s.GetGroups() {
-		r.Groups = append(r.Groups, reconciliation.Group{Fonds: short(g.GetFonds()), Year: g.GetYear(), Retention: short(g.GetRetention()), Source: sumsOf(nil)})
+	for _, g := range f.Groups {
+		r.Groups = append(r.Groups, reconciliation.Group{Fonds: g.Fonds, Year: uint32(g.Year), Retention: g.Retention, Source: sumsOf(g.Sums)})
 	}
 	for _, p := range s.GetProblems() {
 		r.Problems = append(r.Problems, reconciliation.Problem{Kind: p.GetKind(), Count: p.GetCount()})
@@ -100,36 +103,47 @@ func sourceOf(f Figures) *reconciliation.Report {
 	return r
 }
 
-// namedRows returns the first rows that are classified, and the first items that have changed since their registration.
-func namedRows(f Figures) (rows []reconciliation.Row, _ error) {
-	for _, kind := range []string{"classified", "changed", "gone"} {
-		page, err := f.Problems(&nodepb.ListImportProblemsRequest{Id: f.Status.GetId(), Kind: kind, PageSize: maxRows})
-		if err != nil {
-			return nil, err
-		}
-		for _, p := range page.GetProblems() {
-			row := reconciliation.Row{Kind: kind, Sheet: short(p.GetSheet()), Number: p.GetRow()}
-			row.Catalogue = 1 + slices.IndexFunc(f.Catalogues, func(c reconciliation.Catalogue) bool { return c.Path == p.GetCatalogue() })
-			if kind != "classified" {
-				row.Record = p.GetRecord()
+// nameRows adds to r the first rows that are classified, and the first items that have changed since their registration. It returns the
+// keys of all such items.
+func nameRows(r *reconciliation.Report, f Figures) (outdated map[string]bool, _ error) {
+	outdated = map[string]bool{}
+	for _, kind := range []string{importplan.KindClassified, importplan.KindChanged, importplan.KindGone} {
+		for req, n := (&nodepb.ListImportProblemsRequest{Kind: kind, PageSize: maxRows}), 0; n == 0 || req.PageToken != ""; {
+			page, err := f.Problems(req)
+			if err != nil {
+				return nil, err
 			}
-			rows = append(rows, row)
+			if len(page.GetProblems()) == 0 {
+				break
+			}
+			for _, p := range page.GetProblems() {
+				row := reconciliation.Row{Kind: kind, Sheet: short(p.GetSheet()), Number: p.GetRow()}
+				row.Catalogue = 1 + slices.IndexFunc(f.Catalogues, func(c reconciliation.Catalogue) bool { return c.Path == p.GetCatalogue() })
+				if kind != importplan.KindClassified {
+					outdated[p.GetItem()], row.Record = true, p.GetRecord()
+				}
+				if n++; n <= maxRows {
+					r.Rows = append(r.Rows, row)
+				}
+			}
+			req.PageToken = page.GetNextPageToken()
 		}
 	}
-	return rows, nil
+	return outdated, nil
 }
 
-// groupKey is what a group and its items have in common.
-type groupKey struct {
+// part is the items of one group that are, or are not, outdated.
+type part struct {
 	fonds     string
 	year      int
 	retention string
+	outdated  bool
 }
 
 // countRegistry adds to r what the records have in force.
-func (s Signer) countRegistry(ctx context.Context, r *reconciliation.Report, numbers []string) error {
+func (s Signer) countRegistry(ctx context.Context, r *reconciliation.Report, numbers []string, outdated map[string]bool) error {
 	s.Lists.Await(ctx)
-	groups := map[groupKey]reconciliation.Count{}
+	parts := map[part]reconciliation.Count{}
 	for _, number := range slices.Compact(slices.Sorted(slices.Values(numbers))) {
 		rec, err := s.Ledger.State().RecordByNumber(number)
 		if errors.Is(err, registry.ErrNotFound) { // the difference shows it
@@ -140,7 +154,7 @@ func (s Signer) countRegistry(ctx context.Context, r *reconciliation.Report, num
 		if standing := recordinfo.StandingOf(rec); !standing.InForce() || standing.Gone() {
 			continue
 		}
-		counts, err := s.countItems(ctx, rec)
+		counts, err := s.countItems(ctx, rec, outdated)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil {
@@ -148,8 +162,10 @@ func (s Signer) countRegistry(ctx context.Context, r *reconciliation.Report, num
 			continue
 		}
 		listed := reconciliation.Record{Number: number}
-		for key, c := range counts {
-			groups[key], listed.Count = groups[key].Plus(c), listed.Plus(c)
+		for p, c := range counts {
+			if parts[p], listed.Count = parts[p].Plus(c), listed.Plus(c); p.outdated {
+				r.Outdated = r.Outdated.Plus(c)
+			}
 		}
 		if r.Registry = r.Registry.Plus(listed.Count); len(r.Records) < maxRecords {
 			r.Records = append(r.Records, listed)
@@ -157,24 +173,30 @@ func (s Signer) countRegistry(ctx context.Context, r *reconciliation.Report, num
 			r.MoreRecords++
 		}
 	}
-	for i, g := range r.Groups {
-		r.Groups[i].Registry = groups[groupKey{g.Fonds, int(g.Year), g.Retention}]
+	for i := range r.Groups {
+		g := &r.Groups[i]
+		g.Outdated = parts[part{g.Fonds, int(g.Year), g.Retention, true}]
+		g.Registry = parts[part{g.Fonds, int(g.Year), g.Retention, false}].Plus(g.Outdated)
 	}
 	return nil
 }
 
-func (s Signer) countItems(ctx context.Context, rec *registrypb.Record) (map[groupKey]reconciliation.Count, error) {
-	counts := map[groupKey]reconciliation.Count{}
+func (s Signer) countItems(ctx context.Context, rec *registrypb.Record, outdated map[string]bool) (map[part]reconciliation.Count, error) {
+	counts := map[part]reconciliation.Count{}
 	return counts, s.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
 		if it.Accompanying || registry.ItemDestroyedAt(rec, id.Ordinal) != 0 {
 			return nil
 		}
-		c := reconciliation.Count{Rows: 1, Items: 1, Files: int64(len(it.Files))}
+		c := reconciliation.Count{Items: 1, Files: int64(len(it.Files))}
 		for _, f := range it.Files {
 			c.SizeBytes += f.SizeBytes
 		}
-		key := groupKey{short(it.Fonds), it.Year, short(it.Retention)}
-		counts[key] = counts[key].Plus(c)
+		var p part
+		if p.fonds, p.year, p.retention = importplan.GroupOf(it); len(outdated) > 0 {
+			key, _ := importplan.Identify(it)
+			p.outdated = outdated[key.String()]
+		}
+		counts[p] = counts[p].Plus(c)
 		return nil
 	})
 }
