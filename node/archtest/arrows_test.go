@@ -59,7 +59,7 @@ func arrows() map[string][]string {
 		"registry/structure":         {"registry/internal/cms", "registry/internal/litter", "registry/plainxml", "registry/timestamp", "registry/typed", "registry/internal/email", "registry/internal/secrecy", "registry/internal/table", "registry/internal/unpack"},
 		"registry/page":              {"registry/locale"}, // how paper looks, whatever stands on it
 		"registry/drill":             {"chunkstore/digest", "registry/internal/envelope", "registry/page", "registry/tlog"},
-		"registry/reconciliation":    {"chunkstore/digest", "registry/internal/envelope", "registry/item", "registry/page", "registry/tlog"},
+		"registry/reconciliation":    {"chunkstore/digest", "registry/internal/envelope", "registry/page", "registry/tlog"},
 		"registry/internal/envelope": {"registry/tlog"},
 		"registry/supervision":       {"registry/internal/division", "registry/page", "registry/tlog"},
 		"registry/plan":              {"registry", "registry/page", "registry/registrypb"},

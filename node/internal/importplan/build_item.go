@@ -263,6 +263,10 @@ func (b *builder) store(d *draft, count *nodepb.ImportCount) (err error) {
 	if d.placed {
 		in := b.division.place(&d.fields, record, count, len(content)+int(d.pathBytes))
 		id, in.waits = in.id, in.waits || d.state == Waiting
+	} else if key := groupKeyOf(&d.fields); d.state != Classified {
+		if err := b.exec("INSERT INTO unplaced VALUES (?, ?, ?, ?)", d.id, key.fonds, key.year, key.retention); err != nil {
+			return err
+		}
 	}
 	newer := d.state == Done && d.modNanos > d.known.At.UnixNano()
 	return b.exec(insertItem, d.id, d.key, d.fingerprint[:], int(d.state), id, d.sheet.id, d.line(), int64(count.Rows), d.files, d.sizeBytes, record, newer)

@@ -44,16 +44,25 @@ type batch struct {
 // fondsInCode finds the fonds of a code that has no year and term, such as Z109-1-001.
 var fondsInCode = regexp.MustCompile(`^([A-Za-z]?[0-9]{1,4})-`)
 
-func (d *division) group(f *delivery.Fields) *group {
+func newGroupKey(fonds, code string, year int, retention string) groupKey {
 	printable := func(s string) string {
 		return strings.Join(strings.FieldsFunc(clip.Bytes(s, 100), unicode.IsControl), "")
 	}
-	key := groupKey{printable(f.Fonds), printable(cmp.Or(f.EventTerm, f.Retention.String())), f.Year}
+	key := groupKey{printable(fonds), printable(retention), year}
 	if key.fonds == "" {
-		if m := fondsInCode.FindStringSubmatch(f.Code); m != nil && m[1] != strconv.Itoa(f.Year) {
+		if m := fondsInCode.FindStringSubmatch(code); m != nil && m[1] != strconv.Itoa(year) {
 			key.fonds = strings.ToUpper(m[1])
 		}
 	}
+	return key
+}
+
+func groupKeyOf(f *delivery.Fields) groupKey {
+	return newGroupKey(f.Fonds, f.Code, f.Year, cmp.Or(f.EventTerm, f.Retention.String()))
+}
+
+func (d *division) group(f *delivery.Fields) *group {
+	key := groupKeyOf(f)
 	g := d.groups[key]
 	if g == nil {
 		g = &group{registered: map[string]*batch{}}

@@ -25,6 +25,7 @@ const schema = `
 CREATE TABLE summary (version INTEGER, status BLOB);
 CREATE TABLE sheet (id INTEGER PRIMARY KEY, catalogue TEXT, name TEXT);
 CREATE TABLE batch (id INTEGER PRIMARY KEY, fonds TEXT, year INTEGER, retention TEXT, part INTEGER);
+CREATE TABLE unplaced (item INTEGER PRIMARY KEY, fonds TEXT, year INTEGER, retention TEXT);
 CREATE TABLE record (number TEXT PRIMARY KEY) WITHOUT ROWID;
 CREATE TABLE item (
 	id INTEGER PRIMARY KEY, key BLOB, fingerprint BLOB, state INTEGER, batch INTEGER, sheet INTEGER, line INTEGER,
