@@ -97,6 +97,7 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 	}
 	add(alarm.Stuck, n.services.Pipeline.Stuck()...)
 	add(alarm.Secrecy, n.services.Pipeline.OverdueQuestions(now)...)
+	add(alarm.Import, n.services.Imports.Alarms(now)...)
 	add(alarm.StandIn, n.services.Superior.Alarms(now)...)
 	add(alarm.Rollback, n.services.Rollbacks.Alarms()...)
 	add(alarm.Lost, n.losses.Alarms()...)

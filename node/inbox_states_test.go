@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -292,6 +293,19 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			fixture.RunUntilEnd(t, func(ctx context.Context) { _, _ = o.Offline.Job().Run(ctx) })
 			fixture.Until(t, "the run has failed", func() bool { return len(o.Offline.Due()) > 0 })
 			o.waits("offline", "operator custodian")
+		},
+		"import import_question": func(t *testing.T, o *office) {
+			folder := o.cfg.Import.Folders[0]
+			catalogue := filepath.Join(folder, "目录.csv")
+			fixture.Must(t, os.WriteFile(catalogue, []byte("档号,题名\nJ1-1,通知\nJ1-2,机密★10年\n"), 0o600))
+			for _, name := range []string{"J1-1.txt", "J1-2.txt"} {
+				fixture.Must(t, os.WriteFile(filepath.Join(folder, name), []byte("正文"), 0o600))
+			}
+			settings := &nodepb.ImportSettings{Name: "旧馆藏", Folder: folder, Catalogues: []string{catalogue}}
+			o.do(o.people["custodian"].Imports.Plan(t.Context(), &nodepb.PlanImportRequest{Settings: settings}))
+			fixture.Must(t, o.Imports.PlanAll(t.Context()))
+			o.waits("import", "custodian", "旧馆藏")
+			o.waits("import_question", staff, "旧馆藏")
 		},
 		"proposal receipt": func(t *testing.T, o *office) {
 			lost := digest.Of([]byte("lost")).Hex()

@@ -217,7 +217,7 @@ func TestEverythingThatWaitsIsInAnInbox(t *testing.T) {
 		t.Run(kinds, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			bring(t, newOffice(t, func(cfg *config.Config) { cfg.Carriers.Folders = []string{dir} }))
+			bring(t, newOffice(t, func(cfg *config.Config) { cfg.Carriers.Folders, cfg.Import.Folders = []string{dir}, []string{dir} }))
 		})
 	}
 }

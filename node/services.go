@@ -11,6 +11,7 @@ import (
 	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/conversion"
 	"dengbei/node/internal/dualcontrol"
+	"dengbei/node/internal/importer"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/matters"
 	"dengbei/node/internal/offline"
@@ -127,6 +128,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterSuspectVersionsServer(s, preservation.SuspectsServer{Service: n.services.Preservation})
 	nodepb.RegisterViewerServer(s, n.services.Viewer)
 	nodepb.RegisterConversionsServer(s, conversion.Server{Service: n.services.Conversion})
+	nodepb.RegisterImportsServer(s, importer.Server{Service: n.services.Imports})
 	nodepb.RegisterRecordsServer(s, n.recordsService())
 	nodepb.RegisterItemSearchServer(s, search.Server{Service: n.services.Search})
 	nodepb.RegisterFullTextServer(s, search.FullTextServer{Service: n.services.Search})

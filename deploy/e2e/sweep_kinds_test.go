@@ -55,7 +55,7 @@ func fileKinds() []fileKind {
 		{name: "outbox", patterns: "events/*", tolerated: lost}, // an event is a note about work that is done
 		{name: "audit logs", patterns: "logbooks/*/*.jsonl", inPlace: true},
 		{name: "configuration digest", patterns: "logbooks/configuration"},
-		{name: "reviews", patterns: "reviews/*.json", tolerated: lost},                                                                                                                  // the officer asks again
+		{name: "reviews", patterns: "reviews/*.json imports/*/state.json", tolerated: lost},                                                                                             // the officer asks again
 		{name: "auto-approval policy", patterns: "policies/*.json", tolerated: lost},                                                                                                    // officers decide
 		{name: "progress", patterns: "scrubbed/* audited/* drilled/* listed/* conversion/* purged/* openings/* full-text/* recovered/* drills/* disposal/* history/*", tolerated: lost}, // the job starts again
 		{name: "alarms", patterns: "alarms.json", tolerated: lost},                                                                                                                      // they stay in the node's log
@@ -66,7 +66,7 @@ func fileKinds() []fileKind {
 		{name: "Raft log", patterns: "raft/raft.*", inPlace: true, tolerated: allFaults(), alias: "/raft"},
 		{name: "state", patterns: "state/CURRENT_STATE state/*/*", inPlace: true, tolerated: allFaults(), alias: "/state/"},
 		{name: "catalogue", patterns: "catalogue.db*", inPlace: true, tolerated: allFaults()},
-		{name: "item index", patterns: "items/*", inPlace: true, tolerated: allFaults()},
+		{name: "item index", patterns: "items/* imports/*/*.db*", inPlace: true, tolerated: allFaults()},
 		{name: "appointments", patterns: "superior.json", tolerated: lost}, // the checklist asks again, and lower centres report again
 	}
 }

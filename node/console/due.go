@@ -52,6 +52,8 @@ func (c *console) handles(a alarmsOfKind) bool {
 		return false
 	case k == alarm.Conversion:
 		return c.may("Conversions/Stop")
+	case k == alarm.Import && c.may("Imports/Limit"), k == alarm.Classified && c.may("Imports/Answer"):
+		return true
 	case k == alarm.Inspection:
 		return c.is(identity.Custodian)
 	case k == alarm.Lost, k == alarm.Stuck:

@@ -124,7 +124,7 @@ func (b *builder) addSheets() error {
 		return err
 	}
 	for _, s := range b.sheets {
-		if err := b.exec("INSERT INTO sheet VALUES (?, ?, ?)", s.id, s.catalogue, s.Name); err != nil {
+		if err := b.exec("INSERT INTO sheet VALUES (?, ?, ?, ?)", s.id, s.catalogue, s.Name, s.sum[:]); err != nil {
 			return err
 		}
 		if why := b.unread(s); why != nil && len(s.Entries) > 0 {

@@ -26,8 +26,9 @@ const maxCellMemory = 1 << 30
 type sheet struct {
 	*delivery.Holdings
 	id        int
-	catalogue string // as the settings name it
-	dir       string // of the catalogue in the source, as a name is compared; "" if it lies elsewhere
+	catalogue string            // as the settings name it
+	dir       string            // of the catalogue in the source, as a name is compared; "" if it lies elsewhere
+	sum       [sha256.Size]byte // of the catalogue
 }
 
 // place names a sheet in a message.
@@ -66,7 +67,8 @@ func readCatalogues(ctx context.Context, source *Source, settings *nodepb.Import
 		if err != nil {
 			return nil, err
 		}
-		hash.Write(content)
+		sum := sha256.Sum256(content)
+		hash.Write(sum[:])
 		sheets, err := delivery.ReadHoldings(ctx, filepath.Base(file), content, columns, &memory)
 		switch {
 		case ctx.Err() != nil:
@@ -83,7 +85,7 @@ func readCatalogues(ctx context.Context, source *Source, settings *nodepb.Import
 			dir, _ = delivery.NameKey(path.Dir(rel))
 		}
 		for _, h := range sheets {
-			c.sheets = append(c.sheets, &sheet{h, len(c.sheets) + 1, file, dir})
+			c.sheets = append(c.sheets, &sheet{h, len(c.sheets) + 1, file, dir, sum})
 		}
 	}
 	c.digest, c.match = hash.Sum(nil), cmp.Or(settings.GetMatch(), c.propose())

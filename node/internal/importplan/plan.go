@@ -176,6 +176,30 @@ func (p *Plan) Newer(limit int) ([]*Item, error) {
 	return items(p.db, "newer ORDER BY i.id LIMIT ?", limit)
 }
 
+// Catalogues visits the path and the SHA-256 of each catalogue, as the plan has read it.
+func (p *Plan) Catalogues(visit func(path string, sha256 []byte)) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return each(p.db, "SELECT catalogue, sha256 FROM sheet GROUP BY catalogue ORDER BY min(id)", nil, func(rows *sql.Rows) error {
+		var path string
+		var sum []byte
+		err := rows.Scan(&path, &sum)
+		visit(path, sum)
+		return err
+	})
+}
+
+// Records returns the numbers of the records that have registered items of the plan.
+func (p *Plan) Records() (numbers []string, _ error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	err := each(p.db, "SELECT number FROM record", nil, func(rows *sql.Rows) error {
+		numbers = append(numbers, "")
+		return rows.Scan(&numbers[len(numbers)-1])
+	})
+	return numbers, err
+}
+
 // Outcome is what has become of an item.
 type Outcome struct {
 	Key    Key

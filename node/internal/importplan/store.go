@@ -23,7 +23,7 @@ const schemaVersion = 1
 // with as many zeros: SQLite leaves copies of rows behind when it moves them between pages.
 const schema = `
 CREATE TABLE summary (version INTEGER, status BLOB);
-CREATE TABLE sheet (id INTEGER PRIMARY KEY, catalogue TEXT, name TEXT);
+CREATE TABLE sheet (id INTEGER PRIMARY KEY, catalogue TEXT, name TEXT, sha256 BLOB);
 CREATE TABLE batch (id INTEGER PRIMARY KEY, fonds TEXT, year INTEGER, retention TEXT, part INTEGER);
 CREATE TABLE unplaced (item INTEGER PRIMARY KEY, fonds TEXT, year INTEGER, retention TEXT);
 CREATE TABLE record (number TEXT PRIMARY KEY) WITHOUT ROWID;

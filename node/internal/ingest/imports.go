@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -67,13 +68,20 @@ func (s *Service) MayImport() error {
 	return s.ledger.State().MayHandIn(registry.ArchiveUnit(s.cfg.Centre), time.Now().UnixMilli())
 }
 
+// SubmissionOf returns the submission that [Service.Import] makes of a record.
+func (s *Service) SubmissionOf(r *ImportRecord) *intake.Submission {
+	return &intake.Submission{Registrant: registry.ArchiveUnit(s.cfg.Centre), Authority: s.cfg.Centre, Class: r.Class,
+		Batch: recordinfo.ImportBatch(r.Import, r.Mark), Records: []intake.Record{r.Record}}
+}
+
+// Delivering reports whether a unit's delivery arrives quickly, or is due to be inspected or registered.
+func (s *Service) Delivering() bool { return s.uploads.Busy() || s.pipeline.Busy() }
+
 // Import copies a record into the quarantine and inspects it in the caller's goroutine, behind the units' submissions. It then accepts the
 // record under the plan, or erases it. An error is no fault of an item, so the same record is to be tried again later; it matches
 // [intake.ErrFull] if there is no room. Different records may be imported concurrently.
 func (s *Service) Import(ctx context.Context, r *ImportRecord) (result ImportResult, err error) {
-	d := s.pipeline
-	sub := &intake.Submission{Registrant: registry.ArchiveUnit(s.cfg.Centre), Authority: s.cfg.Centre, Class: r.Class,
-		Batch: recordinfo.ImportBatch(r.Import, r.Mark), Records: []intake.Record{r.Record}}
+	d, sub := s.pipeline, s.SubmissionOf(r)
 	if err := s.admitImport(ctx, sub, len(r.Items)); err != nil {
 		return result, err
 	}
@@ -258,10 +266,10 @@ func (s *Service) AwaitImport(ctx context.Context, id digest.Digest) (*registryp
 	for {
 		moved, applied := d.Changed(), s.ledger.State().Changed()
 		records, err := s.ledger.State().RecordsBySubmission(s.cfg.Centre, id.Bytes())
-		if err == nil {
+		if err == nil && !(s.losses.Has(records[0].GetNumber()) && slices.Contains(s.PendingImports(), id)) { // else it is being stored again
 			return records[0], nil
 		}
-		if !errors.Is(err, registry.ErrNotFound) {
+		if err != nil && !errors.Is(err, registry.ErrNotFound) {
 			return nil, err
 		}
 		if err := d.stillAccepted(id); err != nil {

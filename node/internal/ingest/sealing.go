@@ -168,9 +168,20 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 		}
 	}
 	hidden.SealTerms(rec, terms)
-	contents := &item.Contents{}
-	if d.survey(ctx, a.ID, a.Sub, ordinal, contents.Add) != nil { // papers then wait for the item list
+	contents, imported := &item.Contents{}, recordinfo.IsImport(a.Sub.Batch)
+	var tags []byte
+	err = d.survey(ctx, a.ID, a.Sub, ordinal, func(it *item.Item) {
+		if contents.Add(it); imported {
+			tags = appendTag(tags, it)
+		}
+	})
+	switch {
+	case err != nil && imported:
+		return nil, bag, err
+	case err != nil: // papers then wait for the item list
 		contents = nil
+	case imported:
+		hidden.Fields[sealedTags] = base64.StdEncoding.EncodeToString(tags)
 	}
 	if err := a.sealPackage(rec, contents, hidden); err != nil {
 		return nil, bag, err

@@ -48,6 +48,7 @@ type Service struct {
 
 	noteReceipt func(submission, registrant string)
 	admission   *Admission
+	uploads     storage.Precedence // of the units alone: that of the repositories also counts the snapshots of an import
 	titles      memo[string]
 	items       memo[uint64]
 }
@@ -59,7 +60,10 @@ func New(c Config) *Service {
 		repos: c.Repositories, quarantine: c.Quarantine, pipeline: c.Pipeline, info: c.Info, noteReceipt: c.NoteReceipt,
 		admission: NewAdmission(c.Node.ReserveBytes, c.FreeBytes, c.Quarantine.WaitingBytes),
 	}
-	s.admission.moved = func(sizeBytes int) { s.repos.Urgent.Moved(sizeBytes) }
+	s.admission.moved = func(sizeBytes int) {
+		s.repos.Urgent.Moved(sizeBytes)
+		s.uploads.Moved(sizeBytes)
+	}
 	return s
 }
 

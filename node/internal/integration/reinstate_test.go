@@ -61,7 +61,7 @@ func enrolCity(t *testing.T, c *servicetest.Centre, replaces, lines string) *cit
 
 	n.Service, err = reinstate.Open(reinstate.Config{
 		Node: cfg, ServerID: n.id, Log: c.Log, Keys: n.keys, Accounts: n.accounts, Ledger: c.Ledger, Repositories: c.Repos,
-		Volumes: c.Volumes, Pipeline: c.Pipeline, Ingest: c.Ingest, Conversion: c.Conversion, Settings: n.settings,
+		Volumes: c.Volumes, Pipeline: c.Pipeline, Ingest: c.Ingest, Conversion: c.Conversion, Imports: c.Imports, Settings: n.settings,
 		Restricted: c.Rollback.Restricted, Audit: c.Oversight.Note,
 	})
 	must(t, err)

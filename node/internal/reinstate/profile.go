@@ -22,8 +22,9 @@ import (
 
 // profile is sealed behind its Ed25519 signature: anybody can seal something to this centre.
 type profile struct {
-	Proposals []proposal      `json:"proposals"`
-	Run       json.RawMessage `json:"conversion,omitempty"`
+	Proposals []proposal        `json:"proposals"`
+	Run       json.RawMessage   `json:"conversion,omitempty"`
+	Imports   []json.RawMessage `json:"imports,omitempty"`
 }
 
 func signedText(text []byte) []byte { return append([]byte("dengbei/profile/v1\n"), text...) }
@@ -32,7 +33,7 @@ func signedText(text []byte) []byte { return append([]byte("dengbei/profile/v1\n
 // is not proposed after it. Without a quorum it leaves that to the job.
 func (s *Service) Changed(method string) {
 	service, _, _ := strings.Cut(access.Short(method), "/")
-	if !slices.Contains([]string{"Accounts", "Staffing", "Settings", "Statements", "Volumes", "Backups", "Reinstatement"}, service) {
+	if !slices.Contains([]string{"Accounts", "Staffing", "Settings", "Statements", "Volumes", "Backups", "Reinstatement", "Imports"}, service) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
@@ -86,6 +87,9 @@ func (s *Service) publish(ctx context.Context) error {
 	}
 	if s.last.Proposals = all; !bytes.Equal(run, s.last.Run) && (!active || time.Since(s.runAt) > time.Minute) {
 		s.last.Run, s.runAt = run, time.Now()
+	}
+	if s.last.Imports, err = s.c.Imports.Export(); err != nil {
+		return err
 	}
 	text, err := json.Marshal(s.last)
 	if err == nil && !bytes.Equal(text, s.published) {
@@ -157,6 +161,9 @@ func (s *Service) importProfile() error {
 		s.c.Log.Warn("the settings and officers of the lost node are not known", "err", unread)
 	}
 	if err := s.c.Conversion.ImportRun(p.Run); err != nil {
+		return err
+	}
+	if err := s.c.Imports.Reinstate(p.Imports); err != nil {
 		return err
 	}
 	inForce, _ := s.configured() // at worst more is proposed than needed

@@ -1,5 +1,5 @@
-// Package reinstate brings back what a lost centre had beside its records. Submission history, the last conversion run and the audit log
-// return by themselves. Settings and officers return as proposals, from a sealed profile that every centre keeps in the registry.
+// Package reinstate brings back what a lost centre had beside its records. Submission history, the last conversion run, imports and the audit
+// log return by themselves. Settings and officers return as proposals, from a sealed profile that every centre keeps in the registry.
 package reinstate
 
 import (
@@ -13,6 +13,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/conversion"
 	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/importer"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
@@ -39,6 +40,7 @@ type Config struct {
 	Pipeline     *ingest.Pipeline
 	Ingest       *ingest.Service
 	Conversion   *conversion.Service
+	Imports      *importer.Service
 	Settings     *settings.Server
 
 	Restricted func() bool // after a rollback

@@ -72,6 +72,12 @@ func (s *Server) show(ctx context.Context, files *payload.Files, req pageRequest
 	return reply, nil
 }
 
+// PageOf draws a page of files that are in no submission, and closes them. The caller has checked the right to see them. The audit log
+// names the file by its owner and its ordinal.
+func (s *Server) PageOf(ctx context.Context, files *payload.Files, req *nodepb.ImportPageRequest, owner string, ordinal int) (*nodepb.FilePageReply, error) {
+	return s.show(ctx, files, req, subject{owner: owner, reference: fmt.Sprint(ordinal)})
+}
+
 func (s *Server) draw(ctx context.Context, files *payload.Files, path string, view render.View) (render.Page, error) {
 	if err := acquire(ctx, s.open); err != nil {
 		return render.Page{}, err

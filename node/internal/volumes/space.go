@@ -67,6 +67,9 @@ func (s *Set) total(dir string, withUnreachable bool) (bytes int64, err error) {
 // RoomForCopies returns how many bytes of other centres' repositories the reachable volumes can take.
 func (s *Set) RoomForCopies() (int64, error) { return s.total(HeldDir, false) }
 
+// RoomForOwn is [Set.RoomForCopies] for this centre's repositories.
+func (s *Set) RoomForOwn() (int64, error) { return s.total(OwnDir, false) }
+
 // LimitAdmission lowers the free space of the quarantine's disk to what the volumes could store, with the reserve that admission
 // subtracts. An unreachable volume counts as it was last seen: submissions wait for it in the quarantine.
 func (s *Set) LimitAdmission(freeBytes int64) (int64, error) {

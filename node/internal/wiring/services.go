@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/conversion"
 	"dengbei/node/internal/dossier"
 	"dengbei/node/internal/filelist"
+	"dengbei/node/internal/importer"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/inspection"
 	"dengbei/node/internal/integrity"
@@ -220,6 +221,15 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	if err != nil {
 		return err
 	}
+	s.Imports, err = importer.Open(importer.Config{
+		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Losses: p.Losses,
+		Repositories: l.Repos, Lists: s.Lists, Units: s.Units, Ingest: s.Ingest, Viewer: s.Viewer, Restricted: p.Rollback.Restricted,
+		FreeBytes: p.FreeBytes, RoomBytes: l.VolumeSet.RoomForOwn, Audit: p.Oversight.Note,
+	})
+	if err != nil {
+		return err
+	}
+	onClose(s.Imports.Close)
 	s.Rollbacks = rollback.New(rollback.Config{
 		Centre: c.Config.Centre, ServerID: c.ServerID, Log: c.Log, Alarms: c.Alarms, Store: p.Rollback, Accounts: p.Accounts,
 		Logbook: p.Logbook, Oversight: p.Oversight, Ledger: c.Ledger, Pipeline: s.Pipeline, Digest: p.Digest,
@@ -241,7 +251,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Statements = settings.Statements{Administration: s.Administration, Changed: s.Pipeline.CiteStatement}
 	s.Reinstate, err = reinstate.Open(reinstate.Config{
 		Node: c.Config, ServerID: c.ServerID, Log: c.Log, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos,
-		Volumes: s.Volumes, Pipeline: s.Pipeline, Ingest: s.Ingest, Conversion: s.Conversion, Settings: s.Settings,
+		Volumes: s.Volumes, Pipeline: s.Pipeline, Ingest: s.Ingest, Conversion: s.Conversion, Imports: s.Imports, Settings: s.Settings,
 		Restricted: p.Rollback.Restricted, Audit: p.Oversight.Note, ReadCopy: p.ReadLogbookCopy,
 	})
 	if err != nil {

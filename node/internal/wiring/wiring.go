@@ -19,6 +19,7 @@ import (
 	"dengbei/node/internal/dossier"
 	"dengbei/node/internal/features"
 	"dengbei/node/internal/filelist"
+	"dengbei/node/internal/importer"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/integrity"
 	"dengbei/node/internal/itemindex"
@@ -138,6 +139,7 @@ type Services struct {
 	Series         ingest.SeriesServer
 	Viewer         *viewer.Server
 	Conversion     *conversion.Service
+	Imports        *importer.Service
 	Rollbacks      *rollback.Service
 	Preservation   *preservation.Service
 	Purge          *purge.Service

@@ -42,6 +42,9 @@ func Kinds() map[string]Kind {
 		"classified": {"FullText/Answer", "full-text/answer?id={}", "", "", 0},
 		"opening":    {"Openings/Decide", "openings", "", "", 0},
 
+		"import":          {"Imports/Start", "imports/{}", "", "", Explained},
+		"import_question": {"Imports/Answer", "imports/{}/problems?kind=question", "", "", Explained},
+
 		"use":          {"Uses/Decide", "uses?waiting=1", "uses/{}", "", 0},
 		"request":      {"", "uses/{}", "", "", Explained | SecondStep},
 		"approval":     {"", "uses/{}", "", "", 0},
@@ -109,7 +112,7 @@ func AlarmPage(k alarm.Kind) string {
 		alarm.Shortfall: "copies", alarm.Holder: "copies", alarm.Lag: "copies", alarm.Damaged: "copies", alarm.Lost: "media",
 		alarm.Escrow: "escrow", alarm.Recovering: "recovery", alarm.Space: "volumes", alarm.Volume: "volumes",
 		alarm.Inspection: "records", alarm.Version: "series", alarm.Conversion: "conversions",
-		alarm.Stuck: "submissions", alarm.Secrecy: "submissions",
+		alarm.Stuck: "submissions", alarm.Secrecy: "submissions", alarm.Import: "imports", alarm.Classified: "imports",
 		alarm.Line: "members/connections", alarm.Quorum: "members/connections", alarm.Unreachable: "members/connections",
 		alarm.Diverged: "network", alarm.LeftOut: "network", alarm.Keys: "keys", alarm.Address: "addresses", alarm.Web: "addresses",
 		alarm.Undelivered: "recipients", alarm.Forged: "audit", alarm.Logbook: "audit", alarm.Strangers: "audit",
