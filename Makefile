@@ -50,6 +50,7 @@ bench:
 	go run ./deploy/bench/replication $(BENCH_FLAGS)
 	go run ./deploy/bench/path $(BENCH_FLAGS)
 	go run ./deploy/bench/growth $(BENCH_FLAGS)
+	go run ./deploy/bench/holdings $(BENCH_FLAGS)
 
 lint:
 	bash .ci/run vet format lint

@@ -91,6 +91,10 @@ func runs(dengbei string) []run {
 				"encrypted set: peak memory of the owner", "readable set: peak memory of the owner"},
 		},
 		{
+			name: "holdings", program: "holdings", args: []string{"--rows", "100", "--items", "30", "--dengbei", dengbei},
+			rows: []string{"30 items: registered, for each", "30 items: peak memory of the node", "100 rows: plan"},
+		},
+		{
 			name: "items", program: "items", args: []string{"--items", "2000", "--searches", "20"},
 			rows: []string{"build: processor time", "on disk for each item", "an archival code: p95", "a common word: p95", "browsing: p95", "peak memory"},
 		},
