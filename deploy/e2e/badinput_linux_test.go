@@ -24,17 +24,31 @@ func mountVolume(t *testing.T, dir string) error {
 	if err := syscall.Mount("dengbei-e2e", dir, "tmpfs", 0, volumeOptions(volumeBytes)); err != nil {
 		return fmt.Errorf("mount a volume on %s: %w", dir, err)
 	}
-	t.Cleanup(func() {
-		if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil {
-			t.Error(err)
-		}
-	})
+	t.Cleanup(func() { detach(t, dir) })
 	for name, text := range kept {
 		if err := os.WriteFile(dir+"/"+name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 	return nil
+}
+
+// detach unmounts dir, unless that was done.
+func detach(t *testing.T, dir string) {
+	t.Helper()
+	if err := syscall.Unmount(dir, syscall.MNT_DETACH); err != nil && err != syscall.EINVAL {
+		t.Error(err)
+	}
+}
+
+// bindReadOnly mounts a directory on another, as a NAS is mounted.
+func bindReadOnly(t *testing.T, from, dir string) (unmount func()) {
+	t.Helper()
+	must(t, syscall.Mount(from, dir, "", syscall.MS_BIND, ""))
+	unmount = func() { detach(t, dir) }
+	t.Cleanup(unmount)
+	must(t, syscall.Mount("", dir, "", syscall.MS_REMOUNT|syscall.MS_BIND|syscall.MS_RDONLY, ""))
+	return unmount
 }
 
 func volumeOptions(bytes int64) string { return fmt.Sprintf("size=%d,mode=0700", bytes) }
