@@ -30,7 +30,7 @@ func (s *Service) destructible(ctx context.Context, req *nodepb.DestroyCarrierRe
 		err = message.New("offline.destroyed", "carrier", e.Number).Wrap(rpc.ErrState)
 	case strings.TrimSpace(req.GetMethod()) == "" || len(req.GetMethod()) > 1000:
 		err = fmt.Errorf("say how it was destroyed, in at most 1000 bytes: %w", rpc.ErrInvalid)
-	case !req.GetUnreplaced() && !req.GetLost():
+	case !req.GetUnreplaced() && !req.GetLost() && !e.Seeds():
 		err = s.checkReplaced(ctx, v, e)
 	}
 	return e, witnesses, err

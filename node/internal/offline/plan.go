@@ -3,7 +3,6 @@ package offline
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -58,25 +57,34 @@ func (s *Service) orderOf(ctx context.Context, req *nodepb.WriteSetRequest) (o o
 		return o, v, err
 	}
 	o = order{WriteSetRequest: req, mediumType: mediumTypes[req.GetMedium()]}
-	targets := s.targets()
-	i := slices.IndexFunc(targets, func(t *nodepb.OfflineFolder) bool { return t.GetPath() == filepath.Clean(req.GetFolder()) })
+	noTarget := s.findTarget(&o)
 	differs := func(e *carrier.Entry) bool {
 		return e.Set == req.GetSet() && !e.Gone && (e.Holds() && e.Medium != o.medium || (e.Kind == carrier.Readable) != req.GetReadable())
 	}
 	switch {
 	case !setName.MatchString(req.GetSet()), o.medium == "", len(req.GetPlace()) > 300:
 		return o, v, message.New("offline.request").Wrap(rpc.ErrInvalid)
-	case i < 0:
-		return o, v, message.New("offline.folder", "text", strings.Join(s.roots(), ", ")).Wrap(rpc.ErrInvalid)
+	case noTarget != nil:
+		return o, v, noTarget
 	case slices.ContainsFunc(v.all.Entries(), differs):
 		return o, v, message.New("offline.other_kind", "set", req.GetSet()).Wrap(rpc.ErrInvalid)
 	}
 	if _, err := exec.LookPath("xorriso"); o.disc() && err != nil {
 		return o, v, message.New("offline.no_xorriso").Wrap(rpc.ErrState)
 	}
-	o.target = targets[i]
-	o.capacity = int64(min(cmp.Or(uint64(o.capacity), o.target.GetFreeBytes()), cmp.Or(req.GetCapacityBytes(), 1<<60)))
 	return o, v, nil
+}
+
+// findTarget gives an order its folder and its capacity.
+func (s *Service) findTarget(o *order) error {
+	targets := s.targets()
+	i := slices.IndexFunc(targets, func(t *nodepb.OfflineFolder) bool { return t.GetPath() == filepath.Clean(o.GetFolder()) })
+	if i < 0 {
+		return message.New("offline.folder", "text", strings.Join(s.roots(), ", ")).Wrap(rpc.ErrInvalid)
+	}
+	o.target = targets[i]
+	o.capacity = int64(min(cmp.Or(uint64(o.capacity), o.target.GetFreeBytes()), cmp.Or(o.GetCapacityBytes(), 1<<60)))
+	return nil
 }
 
 func (s *Service) escrowed() (bool, error) {
@@ -93,21 +101,30 @@ func (s *Service) checkWrite(ctx context.Context, req *nodepb.WriteSetRequest) e
 		return cmp.Or(err, rpc.ErrRecovering)
 	}
 	escrowed, err := s.escrowed()
-	switch {
-	case !escrowed && !req.GetReadable() && !req.GetWithoutEscrow():
+	if !escrowed && !req.GetReadable() && !req.GetWithoutEscrow() {
 		return message.New("offline.no_escrow").Wrap(rpc.ErrState)
+	}
+	if err != nil {
+		return err
+	}
+	return s.checkTarget(o, v)
+}
+
+// checkTarget refuses a folder that must not or cannot be written to.
+func (s *Service) checkTarget(o order, v stock) error {
+	switch {
 	case !o.disc() && !o.target.GetOwnDisk() && slices.ContainsFunc(s.loaded(), func(l carrier.Loaded) bool {
 		return v.outdated[l.Number] && carrier.SameFileSystem(l.Dir(), o.target.GetPath())
 	}):
 		return message.New("offline.outdated_drive").Wrap(rpc.ErrState)
-	case !o.disc() && o.target.GetOwnDisk() && !req.GetOwnDisk():
+	case !o.disc() && o.target.GetOwnDisk() && !o.GetOwnDisk():
 		return message.New("offline.own_disk").Wrap(rpc.ErrState)
 	}
 	probe, denied := os.MkdirTemp(o.target.GetPath(), workPrefix)
 	if denied != nil {
 		return fmt.Errorf("%w (%v): %w", message.New("offline.unwritable"), denied, rpc.ErrState)
 	}
-	return errors.Join(err, os.Remove(probe))
+	return os.Remove(probe)
 }
 
 func (s *Service) checkTradeSecrets(ctx context.Context, req *nodepb.WriteSetRequest) error {

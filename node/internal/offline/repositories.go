@@ -61,20 +61,7 @@ func (m *medium) addPart(ctx context.Context, repository string, gap carrier.Gap
 		return err
 	}
 	w.Extras = carrier.Extras{Sheet: chunkstore.Sheet(), Escrow: m.extras.Escrow}
-	m.used += m.cost(int64(len(m.extras.Escrow))) + tagBytes/8
-	var ended error
-	first := m.files
-	end, err := m.c.Offsite.Fill(ctx, repository, gap, offsite.Target{
-		Fits: func(_ carrier.Mark, f manifest.File) (bool, error) {
-			ended = m.reserve(m.cost(f.SizeBytes))
-			return ended == nil && m.files-first < maxPartFiles, ctx.Err()
-		},
-		Add: func(f manifest.File, r io.Reader) error {
-			m.count(f.SizeBytes)
-			return w.Add(f, r)
-		},
-		Lost: func() { contents.Incomplete = true },
-	})
+	end, ended, err := m.fill(ctx, w, repository, gap, func() { contents.Incomplete = true })
 	if err != nil || end == gap.From {
 		return cmp.Or(errors.Join(err, m.w.Discard(part.Number)), ended, io.ErrNoProgress)
 	}
@@ -88,6 +75,24 @@ func (m *medium) addPart(ctx context.Context, repository string, gap carrier.Gap
 	m.parts, m.extras.Others = append(m.parts, report), append(m.extras.Others, part)
 	m.there.Add(part.Written, report)
 	return cmp.Or(err, ended)
+}
+
+// fill gives a carrier on the medium the files of a gap. ended says why there was no room for the next; lost is that of [offsite.Target].
+func (m *medium) fill(ctx context.Context, w *carrier.Writer, repository string, gap carrier.Gap, lost func()) (end carrier.Mark, ended, err error) {
+	m.used += m.cost(int64(len(m.extras.Escrow))) + tagBytes/8
+	first := m.files
+	end, err = m.c.Offsite.Fill(ctx, repository, gap, offsite.Target{
+		Fits: func(_ carrier.Mark, f manifest.File) (bool, error) {
+			ended = m.reserve(m.cost(f.SizeBytes))
+			return ended == nil && m.files-first < maxPartFiles, ctx.Err()
+		},
+		Add: func(f manifest.File, r io.Reader) error {
+			m.count(f.SizeBytes)
+			return w.Add(f, r)
+		},
+		Lost: lost,
+	})
+	return end, ended, err
 }
 
 func (m *medium) addPassword(repository string) error {

@@ -1,5 +1,5 @@
 // Package offline writes and reads complete offline sets (全套离线备份): media that prove and restore a centre's records by themselves.
-// docs/formats/carrier.md describes them.
+// docs/formats/carrier.md describes them. Its runs also write and load the drives that bring an online holder its copy.
 //
 // What a set lacks follows from the registered reports on its carriers, so a run that was killed is
 // simply started again.
@@ -59,6 +59,8 @@ type Service struct {
 	tasks chan func(context.Context)
 	done  atomic.Uint64 // bytes of the run
 
+	starting sync.Mutex // held while a run is begun
+
 	mu   sync.Mutex // guards the fields below
 	run  *nodepb.OfflineRun
 	stop context.CancelFunc // nil unless a run goes on
@@ -113,11 +115,23 @@ func (s *Service) Job() job.Job {
 
 // start has the job do work in the name of the caller.
 func (s *Service) start(ctx context.Context, run *nodepb.OfflineRun, work func(context.Context) error) (*nodepb.OfflineRun, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.stop != nil {
+	return s.startAfter(ctx, run, func() error { return nil }, work)
+}
+
+// startAfter is start with a first step, which is taken only if the run can begin and whose error refuses it.
+func (s *Service) startAfter(ctx context.Context, run *nodepb.OfflineRun, first func() error, work func(context.Context) error) (
+	*nodepb.OfflineRun, error) {
+	s.starting.Lock()
+	defer s.starting.Unlock()
+	busy := false
+	if s.update(func(*nodepb.OfflineRun) { busy = s.stop != nil }); busy {
 		return nil, message.New("offline.running").Wrap(rpc.ErrState)
 	}
+	if err := first(); err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	ctx, stop := context.WithCancel(rpc.WithCaller(context.Background(), rpc.CallerOf(ctx)))
 	s.run, s.stop = run, stop
 	s.done.Store(0)
@@ -183,10 +197,10 @@ func (s *Service) Preconditions() call.Checks {
 	}
 }
 
-// Due reminds of a run that has ended unfinished, until the next one begins.
+// Due reminds of a run on a set that has ended unfinished, until the next one begins. Drives for a holder have their own reminders.
 func (s *Service) Due() (items []*nodepb.DueItem) {
 	s.update(func(run *nodepb.OfflineRun) {
-		if state := run.GetState(); state == stateFull || state == stateDamaged || state == stateFailed {
+		if state := run.GetState(); run.GetSet() != "" && (state == stateFull || state == stateDamaged || state == stateFailed) {
 			items = append(items, call.Remind(&nodepb.DueItem{Kind: "offline", Subject: run.GetSet()}, message.New("due.offline_run", "text", run.GetSet())))
 		}
 	})

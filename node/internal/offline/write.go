@@ -242,7 +242,7 @@ func (m *medium) put(folder string, files ...intake.TagFile) error {
 	return nil
 }
 
-// finish registers the medium before it gets its name, so that a power failure leaves no copy that the registry does not know.
+// finish describes, registers and reads back the medium.
 func (m *medium) finish(ctx context.Context) error {
 	source, target := m.dir, filepath.Join(m.target.GetPath(), m.about.Number)
 	var parts []carrier.Carrier
@@ -277,10 +277,18 @@ func (m *medium) finish(ctx context.Context) error {
 	if err := m.refuseBlocked(); err != nil {
 		return err
 	}
-	if err := m.unfinished().Save(unfinished{written.Number, source, target}); err != nil {
+	report := carrier.Report{Carrier: written, Contents: &m.contents, Place: m.GetPlace(), ImageRead: m.disc()}
+	if err := m.publish(ctx, source, target, report); err != nil || m.disc() {
 		return err
 	}
-	report := carrier.Report{Carrier: written, Contents: &m.contents, Place: m.GetPlace(), ImageRead: m.disc()}
+	return m.readBack(ctx, target)
+}
+
+// publish registers the medium before it gets its name, so that a power failure leaves no copy that the registry does not know.
+func (m *medium) publish(ctx context.Context, source, target string, report carrier.Report) error {
+	if err := m.unfinished().Save(unfinished{report.Carrier.Number, source, target}); err != nil {
+		return err
+	}
 	patient, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute) // a stop must not come between these two steps
 	defer cancel()
 	if err := m.c.Offsite.Register(patient, append(m.parts, report)...); err != nil {
@@ -289,11 +297,8 @@ func (m *medium) finish(ctx context.Context) error {
 	if err := moveMedium(source, target); err != nil {
 		return err
 	}
-	m.update(func(run *nodepb.OfflineRun) { run.Media = append(run.Media, written.Number) })
-	if m.disc() {
-		return nil
-	}
-	return m.readBack(ctx, target)
+	m.update(func(run *nodepb.OfflineRun) { run.Media = append(run.Media, report.Carrier.Number) })
+	return nil
 }
 
 // refuseBlocked gives up a readable medium with a record that was blocked while it was written.

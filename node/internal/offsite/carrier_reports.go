@@ -39,10 +39,10 @@ func (s *Service) CarriersOf(code string) (*carrier.Inventory, error) {
 	if err != nil {
 		return nil, err
 	}
-	return all.Only(func(e *carrier.Entry) bool { return e.Kind == "" }), nil
+	return all.Only(func(e *carrier.Entry) bool { return e.Kind == "" && !e.Seeds() }), nil
 }
 
-// AllCarriers is [Service.CarrierIndex] with the media of complete sets.
+// AllCarriers is [Service.CarrierIndex] with the media of complete sets, and the drives for online holders.
 func (s *Service) AllCarriers() (*carrier.Inventory, error) { return s.inventory(s.cfg.Centre) }
 
 // inventory applies each report on a medium to its parts too. So a part counts only once its medium is registered.

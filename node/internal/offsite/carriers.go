@@ -53,7 +53,7 @@ func (s CarriersServer) List(ctx context.Context, _ *nodepb.ListCarriersRequest)
 		return nil, err
 	}
 	for _, r := range repositories {
-		for _, set := range all.Sets(r.GetId()) {
+		for _, set := range all.Only(func(e *carrier.Entry) bool { return !e.Seeds() }).Sets(r.GetId()) {
 			size, err := s.Unwritten(all, r.GetId(), set)
 			if err != nil {
 				return nil, err
@@ -201,7 +201,7 @@ func (s CarriersServer) Report(ctx context.Context, req *nodepb.ReportCarrierReq
 	return carrierOf(all.Find(r.Carrier.Number))
 }
 
-// DueCarriers are samples to be read, and carriers that are no copy as they are.
+// DueCarriers are samples to be read, carriers that are no copy as they are, and drives between centres.
 func (s *Service) DueCarriers(now, _ time.Time) ([]*nodepb.DueItem, error) {
 	all, err := s.AllCarriers()
 	if err != nil {
@@ -211,7 +211,10 @@ func (s *Service) DueCarriers(now, _ time.Time) ([]*nodepb.DueItem, error) {
 	if err != nil {
 		return nil, err
 	}
-	var items []*nodepb.DueItem
+	items, err := s.dueSeedings(all)
+	if err != nil {
+		return nil, err
+	}
 	for _, s := range samplings {
 		of, carriers := fmt.Sprint(s.Of), strings.Join(s.Carriers, ", ")
 		what := message.New("due.carrier_sample", "n", of, "carriers", carriers)

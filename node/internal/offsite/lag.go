@@ -14,6 +14,7 @@ import (
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
+	"dengbei/replication"
 )
 
 // Counting what holders lack reads much of the log and waits for them, so pages and metrics have the last count.
@@ -27,7 +28,8 @@ type lag struct {
 	mu     sync.Mutex            // guards the rest
 	copies []*nodepb.OffsiteCopy // of which none is changed
 	age    time.Duration
-	asked  bool // since, about a copy that lags
+	undue  time.Duration // the age without the copies that travel by drive
+	asked  bool          // since, about a copy that lags
 }
 
 // Age returns that of the oldest record that a holder lacked.
@@ -94,8 +96,13 @@ func (s *Service) NoteLag(ctx context.Context, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	var age time.Duration
+	pending, err := s.pendingSeedings()
+	if err != nil {
+		return err
+	}
+	var all, undue time.Duration
 	for _, c := range copies {
+		var age time.Duration
 		if c.GetBehindMore() { // older than all that was looked at
 			state := s.ledger.State()
 			oldest, err := state.Records(state.Size()-countedEntries, 1)
@@ -109,10 +116,15 @@ func (s *Service) NoteLag(ctx context.Context, now time.Time) error {
 		if c.GetBehindSinceMillis() > 0 {
 			age = max(age, now.Sub(time.UnixMilli(c.GetBehindSinceMillis())))
 		}
+		state := replication.State(c.GetProgress().GetState())
+		stuck := state == replication.StateFailed || state == replication.StateFull
+		if all = max(all, age); stuck || !travelsByDrive(pending[c.GetCentre()], c.GetRepository(), c.GetSequence()) {
+			undue = max(undue, age)
+		}
 	}
 	s.lagState.mu.Lock()
 	defer s.lagState.mu.Unlock()
-	s.lagState.copies, s.lagState.age = copies, age
+	s.lagState.copies, s.lagState.age, s.lagState.undue = copies, all, undue
 	return nil
 }
 
@@ -127,5 +139,9 @@ func (s *Service) countLag(ctx context.Context, copies []*nodepb.OffsiteCopy) (e
 	return s.lacking(copies)
 }
 
-// Lag returns the age of the oldest record that a holder lacked at the last count.
-func (s *Service) Lag() time.Duration { return s.lagState.Age() }
+// Lag returns the age of the oldest record that a holder lacked at the last count, unless it was waiting for drives.
+func (s *Service) Lag() time.Duration {
+	s.lagState.mu.Lock()
+	defer s.lagState.mu.Unlock()
+	return s.lagState.undue
+}

@@ -39,6 +39,9 @@ func (s *Service) Safety(ctx context.Context) (*nodepb.SafetyReply, error) {
 	if carriers, err := s.AllCarriers(); err == nil { // the page of carriers says why they cannot be listed
 		reply.Sets = setStandings(carriers, plans, time.Now())
 	}
+	if reply.Drives, err = s.seedings(plans); err != nil {
+		return nil, err
+	}
 	newest, _, err := s.catalogue.List(ctx, catalogue.Filter{Authorities: s.ledger.State().Kept(s.cfg.Centre), Limit: 1})
 	if err != nil {
 		return nil, err

@@ -63,13 +63,15 @@ type Service struct {
 
 	history          history
 	lagState         lag
+	waits            waits
+	heard            reports
 	recoveryProgress atomic.Pointer[nodepb.RecoveryProgress]
 	loads            carrierLoads
 	released         releasedFiles
 	reporting        sync.Mutex // held while a carrier is registered
 }
 
-// New reads the daily history of sizes and lag.
+// New reads the daily history of sizes and lag, and which drives are awaited.
 func New(c Config) (*Service, error) {
 	s := &Service{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, serverID: c.ServerID, network: c.Network, keys: c.Keys, raft: c.Raft,
@@ -79,7 +81,11 @@ func New(c Config) (*Service, error) {
 	if err := datadir.LoadProgress(c.Node, c.Log, "history", "days", &s.history.days); err != nil {
 		return nil, err
 	}
-	return s, nil
+	if err := datadir.LoadProgress(c.Node, c.Log, "seeding", "awaited", &s.waits.of); err != nil {
+		return nil, err
+	}
+	s.heard.progress = map[string]*nodepb.ProgressReply{}
+	return s, datadir.LoadProgress(c.Node, c.Log, "seeding", "reported", &s.heard.seedings)
 }
 
 // Jobs returns the background jobs of the service.

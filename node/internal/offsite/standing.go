@@ -30,6 +30,7 @@ type findings struct {
 	heardSince int64 // a holder that has shown nothing since does not count
 	readAt     int64 // when the own copy was last read whole
 	ownMissing bool
+	seedings   map[string]*nodepb.Seeding // by holder
 }
 
 func (s *Service) findings(p planned) (f findings, err error) {
@@ -48,6 +49,9 @@ func (s *Service) findings(p planned) (f findings, err error) {
 		return f, err
 	}
 	f.readAt = call.MillisOf(scrub.Whole)
+	if f.seedings, err = s.pendingSeedings(); err != nil {
+		return f, err
+	}
 	f.ownMissing, err = s.repos.Recovering()
 	return f, err
 }
@@ -67,7 +71,7 @@ func (p planned) assess(f findings, sequence uint64) *nodepb.RepositorySafety {
 	whole := map[string]bool{}
 	for _, c := range p.GetCopies() {
 		x, centre, unfit := p.standing(c, counted)
-		flaw := f.flaw(x, c, sequence)
+		flaw := f.flaw(x, c, p.GetRepository(), sequence)
 		if whole[x.GetCentre()] { // one archive has one copy, however that gets there
 			continue
 		}
@@ -119,7 +123,7 @@ func standingAt(s *placement.Situation, c placement.Candidate, counted []placeme
 }
 
 // flaw returns why a copy is not known to be whole, and notes in x when it was last checked.
-func (f findings) flaw(x *nodepb.CopyStanding, c *nodepb.PlannedCopy, sequence uint64) string {
+func (f findings) flaw(x *nodepb.CopyStanding, c *nodepb.PlannedCopy, repository string, sequence uint64) string {
 	var h *nodepb.Holder
 	i := slices.IndexFunc(f.holders, func(h *nodepb.Holder) bool { return h.GetCentre() == x.GetCentre() })
 	if i >= 0 && x.GetKind() == "centre" {
@@ -129,6 +133,8 @@ func (f findings) flaw(x *nodepb.CopyStanding, c *nodepb.PlannedCopy, sequence u
 	switch {
 	case h.GetFault() != "" || h.GetDrillProblem() != "":
 		return "failed"
+	case c.GetSequence() < sequence && x.GetKind() == "centre" && travelsByDrive(f.seedings[x.GetCentre()], repository, c.GetSequence()):
+		return "seeding"
 	case c.GetSequence() == 0 && sequence > 0:
 		return "no_receipt"
 	case c.GetSequence() < sequence:

@@ -135,13 +135,16 @@ func (s TransportServer) Progress(ctx context.Context, _ *nodepb.ProgressRequest
 		if err != nil {
 			return nil, err
 		}
-		p := &nodepb.CopyProgress{Repository: x.Repository, State: string(x.State), LeftBytes: uint64(x.Left), BytesPerSecond: uint64(x.BytesPerSecond)}
+		p := &nodepb.CopyProgress{Repository: x.Repository, State: string(x.State), LeftBytes: uint64(x.Left), BytesPerSecond: uint64(x.BytesPerSecond),
+			MeasuredSeconds: uint32(x.Elapsed.Seconds())}
 		if x.LastError != nil && x.State != replication.StateFetching {
 			p.Reason = ledger.ClipNote(x.LastError.Error())
 		}
 		reply.Copies = append(reply.Copies, p)
 	}
-	return reply, nil
+	seeding, err := s.awaitedFrom(caller)
+	reply.Seeding, reply.Limits = seeding, weekOf(s.cfg.Links, caller, s.cfg.PullBytesPerSecond)
+	return reply, err
 }
 
 // Copies implements the service.
@@ -272,11 +275,18 @@ func (s *Service) lacking(copies []*nodepb.OffsiteCopy) error {
 	return nil
 }
 
-// askProgress adds what holders say of the copies that are behind. Who does not answer in time has said nothing.
+// askProgress adds what holders say of the copies that are behind, and notes which drives they wait for. Who does not answer in time has
+// said nothing.
 func (s *Service) askProgress(ctx context.Context, copies []*nodepb.OffsiteCopy) {
+	s.heard.telling.RLock()
+	defer s.heard.telling.RUnlock()
 	ctx, cancel := context.WithTimeout(ctx, progressAnswer)
 	defer cancel()
 	behind := map[string][]*nodepb.OffsiteCopy{}
+	pending, _ := s.pendingSeedings() // those that are behind are asked all the same
+	for holder := range pending {
+		behind[holder] = nil
+	}
 	for _, c := range copies {
 		if c.GetSequence() < c.GetNewest() {
 			behind[c.GetCentre()] = append(behind[c.GetCentre()], c)
@@ -285,11 +295,18 @@ func (s *Service) askProgress(ctx context.Context, copies []*nodepb.OffsiteCopy)
 	var asked sync.WaitGroup
 	for centre, theirs := range behind {
 		asked.Go(func() {
-			progress, err := s.progressAt(ctx, centre)
+			reply, err := s.progressAt(ctx, centre)
+			s.heard.mu.Lock()
+			s.heard.progress[centre] = reply
+			s.heard.mu.Unlock()
 			if err != nil {
 				s.log.Debug("a holder does not say how it gets on", "peer", centre, "err", err)
 				return
 			}
+			if err := s.noteSeeding(centre, reply.GetSeeding()); err != nil {
+				s.log.Warn("which drives a holder waits for may be forgotten at the next restart", "peer", centre, "err", err)
+			}
+			progress := reply.GetCopies()
 			for _, c := range theirs {
 				i := slices.IndexFunc(progress, func(p *nodepb.CopyProgress) bool { return p.GetRepository() == c.GetRepository() })
 				if i >= 0 {
@@ -301,7 +318,7 @@ func (s *Service) askProgress(ctx context.Context, copies []*nodepb.OffsiteCopy)
 	asked.Wait()
 }
 
-func (s *Service) progressAt(ctx context.Context, centre string) ([]*nodepb.CopyProgress, error) {
+func (s *Service) progressAt(ctx context.Context, centre string) (*nodepb.ProgressReply, error) {
 	m, err := s.ledger.State().Member(centre)
 	if err != nil {
 		return nil, err
@@ -310,6 +327,5 @@ func (s *Service) progressAt(ctx context.Context, centre string) ([]*nodepb.Copy
 	if err != nil {
 		return nil, err
 	}
-	reply, err := nodepb.NewTransportClient(conn).Progress(ctx, &nodepb.ProgressRequest{})
-	return reply.GetCopies(), err
+	return nodepb.NewTransportClient(conn).Progress(ctx, &nodepb.ProgressRequest{})
 }
