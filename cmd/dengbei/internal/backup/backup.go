@@ -228,6 +228,7 @@ func safetyCommand(a *cli.App) *cobra.Command {
 				}
 				fmt.Fprintln(w)
 			}
+			printDrives(w, s.GetDrives())
 		})
 	})
 }

@@ -33,7 +33,8 @@ func carrierCommand(a *cli.App) *cobra.Command {
 "sha256sum" checks and stock restic reads, together with the other carriers of its repository.`,
 	}
 	cmd.AddCommand(carrierWriteCommand(a), carrierCheckCommand(a), carrierListCommand(a), carrierGiveUpCommand(a),
-		carrierRecoverCommand(a), carrierJoinCommand(a), carrierRestoreCommand(a), carrierSetCommand(a), carrierDestroyCommand(a))
+		carrierRecoverCommand(a), carrierJoinCommand(a), carrierRestoreCommand(a), carrierSetCommand(a), carrierSeedCommand(a),
+		carrierDestroyCommand(a))
 	return cmd
 }
 

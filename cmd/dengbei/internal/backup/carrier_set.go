@@ -153,15 +153,33 @@ func awaitRun(ctx context.Context, a *cli.App, c *rpc.Client) error {
 }
 
 func printRun(a *cli.App, run *nodepb.OfflineRun) error {
+	type loaded struct {
+		Taken   uint64   `json:"taken"`
+		Present uint64   `json:"present"`
+		Damaged uint64   `json:"damaged"`
+		Refused uint64   `json:"refused"`
+		Foreign []string `json:"foreign_carriers"`
+	}
 	v := struct {
 		State   string            `json:"state"`
 		Media   []string          `json:"media"`
 		Omitted map[string]uint64 `json:"omitted,omitempty"`
 
 		Incomplete map[string]uint64 `json:"incomplete,omitempty"`
-	}{run.GetState(), term.OrEmpty(run.GetMedia()), run.GetOmitted(), run.GetIncomplete()}
+		Files      *loaded           `json:"files,omitempty"`
+	}{run.GetState(), term.OrEmpty(run.GetMedia()), run.GetOmitted(), run.GetIncomplete(), nil}
+	if x := run.GetLoaded(); x != nil {
+		v.Files = &loaded{x.GetTaken(), x.GetPresent(), x.GetDamaged(), x.GetRefused(), term.OrEmpty(x.GetForeign())}
+	}
 	return a.Print(v, func(w io.Writer) {
 		fmt.Fprintf(w, "%s\t%s\n", v.State, strings.Join(v.Media, ", "))
+		if x := v.Files; x != nil {
+			fmt.Fprintf(w, "files\t%d taken, %d here before, %d damaged or missing (they come by line), %d not registered or deleted by order\n",
+				x.Taken, x.Present, x.Damaged, x.Refused)
+			for _, number := range x.Foreign {
+				fmt.Fprintf(w, "left out\t%s has nothing that this centre is to hold\n", number)
+			}
+		}
 		for _, reason := range slices.Sorted(maps.Keys(v.Omitted)) {
 			fmt.Fprintf(w, "left out\t%d records: %s\n", v.Omitted[reason], reason)
 		}
