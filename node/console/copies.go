@@ -19,6 +19,7 @@ type copiesPage struct {
 	Lacks               []string // shortfalls that neither the figures nor a row show
 	Alarms              []alarmsOfKind
 	Rows                []copyRow
+	Notices             []driveNotice
 	Actions             []routine.Link
 	Volumes, OwnVolumes []volume
 	Charts              []picture.Chart
@@ -29,6 +30,11 @@ type copiesPage struct {
 // SetsCounted is how many sets of carriers count.
 func (p copiesPage) SetsCounted() int {
 	return len(slices.DeleteFunc(slices.Clone(p.GetSets()), func(x *nodepb.CopyStanding) bool { return x.GetObstacle() != "" }))
+}
+
+type driveNotice struct {
+	Text  string
+	Links []routine.Link
 }
 
 type volume struct{ *nodepb.Volume }
@@ -74,6 +80,9 @@ func (c *console) copies(v *visit) error {
 		}
 	}
 	p.Rows, p.Actions = c.copyRows(v, repositories, p.GetSets()), c.jobLinks(v, "", []string{"agreements/propose", "copies/place"})
+	for _, n := range verdict.DriveNotices(jobConsole{c, v}, c.me.GetCode(), p.GetDrives()) {
+		p.Notices = append(p.Notices, driveNotice{n.Text, c.jobLinks(v, n.ID, n.Jobs)})
+	}
 	volumes := want(g, "Volumes/List", c.Volumes.List, nil)
 	for _, x := range volumes.GetVolumes() {
 		p.Volumes = append(p.Volumes, volume{x})

@@ -25,6 +25,9 @@ func mediaJobs() []Job {
 		form("media/offer", "Network/PutAgreement", "shipment accept OFFER", acceptOffer),
 		form("media/send", "Carriers/Ship", "shipment send CODE", sendCarriers),
 		form("media/receipt", "Carriers/Arrived", "shipment confirm RECEIPT", confirmArrival),
+		form("media/seed", "Seedings/Write", "carrier seed write HOLDER", seed),
+		form("media/load", "Seedings/Load", "carrier seed load", loadDrives),
+		form("media/seed-end", "Seedings/GiveUp", "carrier seed give-up", endSeeding),
 	}
 }
 
@@ -79,7 +82,7 @@ func media(r *Request) error {
 		if c.GetGivenUp() == "" {
 			jobs = append(jobs, "media/move", "media/give-up")
 		}
-		if c.GetDestruction() == nil && (c.GetOutdated() || c.GetGivenUp() != "") {
+		if c.GetDestruction() == nil && (c.GetOutdated() || c.GetGivenUp() != "" || d.Seeds()) {
 			jobs = append(jobs, "media/destroy")
 		}
 		kind := text(r.word("medium", string(d.Medium)))
@@ -89,6 +92,7 @@ func media(r *Request) error {
 		s.row(Cell{Text: d.Number, Note: r.Text("carrier.set", strings.ToUpper(d.Set), day(d.Written.UnixMilli()))}, kind,
 			text(r.Size(c.GetSizeBytes())), r.carrierState(c), text(c.GetPlace()), Cell{Links: r.links(d.Number, jobs...)})
 	}
+	r.seedings()
 	s = r.section("media.shipments")
 	s.Text, s.Actions = []string{r.Text("media.shipment_steps")}, r.links("", "media/offer", "media/send", "media/receipt")
 	return nil

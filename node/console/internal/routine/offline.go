@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"dengbei/node/console/internal/verdict"
 	"dengbei/node/nodepb"
 	"dengbei/node/recipient"
 )
@@ -193,15 +194,20 @@ func showRun(r *Request) error {
 		r.table("", "offline.no_run")
 		return err
 	}
-	s := r.section("offline_run." + run.GetState())
+	heading, texts, jobs := verdict.DriveRun(r, run)
+	s := r.section(heading)
 	s.Mood = map[string]Mood{"done": good, "full": look, "stopped": look, "damaged": bad, "failed": bad}[run.GetState()]
 	s.Progress = &Progress{Stage: run.GetState(), Ended: s.Mood != ""}
-	r.fact(s, "offline.set", r.Text("offline.named", strings.ToUpper(run.GetSet())))
+	if run.GetSet() != "" {
+		r.fact(s, "offline.set", r.Text("offline.named", strings.ToUpper(run.GetSet())))
+	}
 	r.fact(s, "carrier.number", r.list(run.GetMedia()))
 	switch {
 	case !s.Progress.Ended:
 		s.Progress.Done, s.Progress.Total, s.Actions = min(run.GetDoneBytes(), run.GetTotalBytes()), run.GetTotalBytes(), r.links("", "media/stop")
 		return nil
+	case run.GetSet() == "":
+		s.Text, s.Actions = texts, r.links("", jobs...)
 	case len(run.GetMedia()) > 0:
 		s.Actions = r.links(run.GetSet(), "media/print", "media/check")
 	case run.GetState() == "done":

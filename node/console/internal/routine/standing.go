@@ -25,7 +25,7 @@ func StandingOf(c Console, x *nodepb.CopyStanding) Standing {
 		s.Badge, s.Mood = c.Text("standing.not"), bad
 		if slices.Contains([]string{"spare", "ended"}, code) {
 			s.Mood = ""
-		} else if slices.Contains([]string{"no_receipt", "behind", "shared", "drive", "old"}, code) {
+		} else if slices.Contains([]string{"no_receipt", "behind", "seeding", "shared", "drive", "old"}, code) {
 			s.Mood = look
 		}
 		key := "obstacle." + x.GetKind() + "." + code

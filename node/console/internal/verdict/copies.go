@@ -26,7 +26,7 @@ func Remedies(x *nodepb.CopyStanding) (paths []string) {
 		return slices.ContainsFunc(x.GetNear(), func(code string) bool { return slices.Contains(codes, code) })
 	}
 	switch code := x.GetObstacle(); {
-	case code == "" || code == "spare":
+	case code == "" || code == "spare" || code == "seeding":
 	case x.GetKind() == "own":
 		return []string{"recovery"}
 	case x.GetKind() != "centre":
