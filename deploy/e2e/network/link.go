@@ -26,8 +26,9 @@ type Link struct {
 	conns map[net.Conn]bool
 	done  bool
 
-	rate int          // bytes a second in each direction; 0: any
-	free [2]time.Time // by direction, when all that was taken has passed
+	rate    int          // bytes a second in each direction; 0: any
+	carried [2]int64     // bytes, by direction
+	free    [2]time.Time // by direction, when all that was taken has passed
 
 	running sync.WaitGroup
 }
@@ -83,6 +84,13 @@ func (l *Link) Break() {
 	}
 }
 
+// Sent returns how many bytes the centre has sent to others, of whatever kind.
+func (l *Link) Sent() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.carried[outward]
+}
+
 // direction is where bytes go.
 type direction int
 
@@ -94,6 +102,7 @@ const (
 // carry returns when n more bytes have passed.
 func (l *Link) carry(d direction, n int) {
 	l.mu.Lock()
+	l.carried[d] += int64(n)
 	var wait time.Duration
 	if l.rate > 0 {
 		wait = max(0, time.Until(l.free[d])) + time.Duration(n)*time.Second/time.Duration(l.rate)
