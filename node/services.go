@@ -140,6 +140,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterBackupsServer(s, n.backupsService())
 	nodepb.RegisterCarriersServer(s, offsite.CarriersServer{Service: n.services.Offsite, Proofs: n.services.Offline.CarrierProofs})
 	nodepb.RegisterOfflineSetsServer(s, offline.Server{Service: n.services.Offline})
+	nodepb.RegisterSeedingsServer(s, n.services.Offline.SeedingsServer())
 	nodepb.RegisterOpeningsServer(s, opening.Server{Service: n.services.Openings})
 	nodepb.RegisterPlacementServer(s, offsite.PlacementServer{Service: n.services.Offsite})
 	nodepb.RegisterPeeringServer(s, cluster.PeeringServer{Service: n.services.Cluster})

@@ -151,7 +151,7 @@ func arrows() map[string][]string {
 		"node/console/internal/routine": {
 			"node/account", // for its test of similar names
 			"node/config", "node/rpc", "node/access", "node/escrow", "node/handover", "node/identity", "node/nodepb", "node/recipient", "node/sheet", "registry", "registry/...", "replication/carrier",
-			"node/internal/areacode",
+			"node/internal/areacode", "node/console/internal/verdict",
 		},
 		"node/rpc": {
 			"node/access", "node/identity", "node/logbook", "node/nodepb", "chunkstore", "chunkstore/digest", "registry", "registry/...", "replication",

@@ -57,7 +57,7 @@ func (s *Services) featureProbes(p *Parts) []features.Probe {
 		}},
 		{Name: "media", Method: "Carriers/List", Used: func(context.Context) (bool, error) {
 			all, err := s.Offsite.AllCarriers()
-			return err == nil && len(all.Entries()) > 0, err
+			return err == nil && len(all.Entries()) > 0 || s.Offsite.Seeding(), err
 		}},
 		{Name: "volumes", Method: "Volumes/List", Used: func(context.Context) (bool, error) {
 			return len(c.Config.Current().Volumes) > 0, nil

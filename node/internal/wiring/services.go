@@ -108,7 +108,7 @@ func (s *Services) Build(ctx context.Context, p *Parts, onClose func(func() erro
 func (s *Services) BuildParts(p *Parts) error {
 	err := s.Base.BuildRepositories(p.Core, replication.Config{
 		BytesPerSecond: p.Core.Config.PullBytesPerSecond, RetryMin: 500 * time.Millisecond, RetryMax: 30 * time.Second,
-		Observer: p.Observer,
+		Observer: p.Observer, Awaited: func(repository string, sequence uint64) bool { return s.Offsite.Awaited(repository, sequence) },
 		Flow: func(ctx context.Context, serverID string, bytes int) error {
 			s.Base.Repos.Urgent.Moved(bytes)
 			return offsite.FetchFlow(ctx, s.Links, serverID, bytes)
