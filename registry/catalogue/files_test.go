@@ -28,6 +28,9 @@ func TestFilesAreFoundOnceTheyAreEntered(t *testing.T) {
 		if got := fmt.Sprint(seqs, missing); err != nil || got != want {
 			t.Errorf("Holding(%s, %q) = %s, %v; want %s", d, registrant, got, err, want)
 		}
+		if registrant == "" {
+			wantFound(t, c, d, 2, seqs)
+		}
 	}
 	put := func(lists ...FileList) {
 		t.Helper()
@@ -113,4 +116,34 @@ func TestManyFiles(t *testing.T) {
 			t.Fatalf("Holding(%d) = %v, %v; want a record", i, seqs, err)
 		}
 	}
+}
+
+// wantFound requires a finder to give some positions.
+func wantFound(t *testing.T, c *Catalogue, file digest.Digest, limit int, want []uint64) {
+	t.Helper()
+	f, err := c.Finder(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, _, err := f.Holding(t.Context(), file, limit); err != nil || !slices.Equal(got, want) {
+		t.Errorf("a finder has %s at %v, %v; want %v", file, got, err, want)
+	}
+}
+
+func TestAFinderLooksIntoRunsAndWhatIsFresh(t *testing.T) {
+	c := openTest(t, filepath.Join(t.TempDir(), "catalogue.db"), Options{Listed: func(*registrypb.Record) bool { return true }})
+	catchUp(t, c, newRecords("甲", "乙"), 2)
+	var many []digest.Digest
+	for i := range runKeys {
+		many = append(many, digest.Of(fmt.Append(nil, i)))
+	}
+	for seq, files := range [][]digest.Digest{many, many[:1]} {
+		if err := c.PutFiles(t.Context(), FileList{Seq: uint64(seq), Digests: files}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	wantFound(t, c, many[0], 5, []uint64{0, 1})
+	wantFound(t, c, many[0], 1, []uint64{0})
+	wantFound(t, c, many[1], 5, []uint64{0})
+	wantFound(t, c, digest.Of([]byte("other")), 5, nil)
 }

@@ -209,15 +209,21 @@ func whole[T any](ctx context.Context, c *Catalogue, f func(*sql.Tx, progress) (
 // Rebuilding reports whether the catalogue, since it was last emptied, still lacks records that were registered before, and whether it
 // lacks the files of such records.
 func (c *Catalogue) Rebuilding(ctx context.Context) (records, files bool, err error) {
-	files, err = view(ctx, c, func(tx *sql.Tx, p progress) (unlisted bool, err error) {
+	files, err = view(ctx, c, func(tx *sql.Tx, p progress) (bool, error) {
 		records = p.missing() > 0
-		err = tx.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM unlisted WHERE due = 0 AND seq < ?)", p.goal).Scan(&unlisted)
-		return records || unlisted, err
+		return rebuildingFiles(ctx, tx, p)
 	})
 	if err != nil {
 		return false, false, fmt.Errorf("progress of the catalogue: %w", err)
 	}
 	return records, files, nil
+}
+
+func rebuildingFiles(ctx context.Context, tx *sql.Tx, p progress) (unlisted bool, err error) {
+	if p.goal > 0 {
+		err = tx.QueryRowContext(ctx, "SELECT EXISTS (SELECT 1 FROM unlisted WHERE due = 0 AND seq < ?)", p.goal).Scan(&unlisted)
+	}
+	return p.missing() > 0 || unlisted, err
 }
 
 // collect returns the rows of a query, each read by scan.

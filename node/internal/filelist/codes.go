@@ -11,6 +11,7 @@ import (
 	"dengbei/node/internal/recordinfo"
 	"dengbei/node/message"
 	"dengbei/registry"
+	"dengbei/registry/catalogue"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
@@ -18,6 +19,9 @@ import (
 
 // codeKey is what the catalogue finds an archival code (档号) by, as it finds a file by its digest.
 func codeKey(code string) digest.Digest { return digest.Of([]byte("dengbei/archival-code/v1 " + code)) }
+
+// maxWithCode bounds the records that are looked at for one code: units that number their records from 1 have the same codes.
+const maxWithCode = 1 << 16
 
 // CodesTime is how long the codes of one delivery are looked up, or gathered again.
 const CodesTime = 5 * time.Minute
@@ -27,6 +31,7 @@ const CodesTime = 5 * time.Minute
 func (f *Lists) Registered(ctx context.Context, sub *intake.Submission) func(record int, code string) (string, error) {
 	var until time.Time
 	var unread error
+	var finder *catalogue.Finder
 	imported := recordinfo.IsImport(sub.Batch)
 	return func(record int, code string) (string, error) {
 		if until.IsZero() {
@@ -41,23 +46,24 @@ func (f *Lists) Registered(ctx context.Context, sub *intake.Submission) func(rec
 			if behind {
 				unread = fournature.ErrUnread
 			}
+			if finder, err = f.catalogue.Finder(ctx); err != nil {
+				return "", err
+			}
 			until = time.Now().Add(CodesTime)
 		}
 		if time.Now().After(until) {
 			return "", fournature.ErrUnread
 		}
-		number, err := f.numberOf(ctx, sub.Registrant, code, sub.Records[record].Amends, imported)
+		seqs, rebuilding, err := finder.Holding(ctx, codeKey(code), maxWithCode)
 		if err != nil {
 			return "", err
 		}
-		if number == "" && unread == nil { // asked afterwards: the look-up itself may have found damage
-			_, rebuilding, err := f.catalogue.Rebuilding(ctx)
-			if err != nil {
-				return "", err
-			}
-			if rebuilding {
-				unread = fournature.ErrUnread
-			}
+		number, err := f.numberOf(seqs, sub.Registrant, code, sub.Records[record].Amends, imported)
+		if err != nil {
+			return "", err
+		}
+		if number == "" && rebuilding {
+			unread = fournature.ErrUnread
 		}
 		return number, unread
 	}
@@ -118,14 +124,9 @@ func (f *Lists) lacksUnitsCodes(ctx context.Context) (bool, error) {
 	return len(lacking) >= most || slices.ContainsFunc(lacking, ofUnit), nil
 }
 
-// numberOf returns the number of a record in force, but for the one that is amended, that has an archival code in the fonds of a registrant.
-func (f *Lists) numberOf(ctx context.Context, registrant, code, amended string, anyFonds bool) (string, error) {
-	const most = 1 << 16 // units that number their records from 1 have the same codes
+// numberOf returns the number of one of some records with an archival code: it is in force, not the amended one, and in a registrant's fonds.
+func (f *Lists) numberOf(seqs []uint64, registrant, code, amended string, anyFonds bool) (string, error) {
 	state := f.ledger.State()
-	seqs, _, err := f.catalogue.Holding(ctx, codeKey(code), "", most)
-	if err != nil {
-		return "", err
-	}
 	for _, seq := range seqs {
 		rec, err := state.RecordBySeq(seq)
 		if err != nil {
@@ -150,7 +151,7 @@ func (f *Lists) numberOf(ctx context.Context, registrant, code, amended string, 
 			return rec.GetNumber(), nil
 		}
 	}
-	if len(seqs) == most {
+	if len(seqs) == maxWithCode {
 		return "", fournature.ErrUnread
 	}
 	return "", nil
