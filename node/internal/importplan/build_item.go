@@ -119,8 +119,6 @@ func (b *builder) judge(d *draft) error {
 		d.note(KindClassified, nil)
 	case standing == Ended:
 		d.note(KindAfterDeletion, nil)
-	case standing == Elsewhere:
-		d.note(KindAlreadyRegistered, nil)
 	case standing != Imported:
 		return b.judgeNew(d)
 	case d.repeated && int64(d.rival) < d.id:

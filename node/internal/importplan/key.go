@@ -87,7 +87,6 @@ type Standing int
 const (
 	New       Standing = iota
 	Imported           // it is in an imported record
-	Elsewhere          // another record of this centre has its code: already_registered
 	Ended              // it was cancelled, destroyed or purged: after_deletion
 	Confirmed          // an officer has confirmed that it is classified
 	Cleared            // an officer has cleared its question; this holds while the fingerprint is the same

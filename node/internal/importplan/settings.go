@@ -39,7 +39,7 @@ const (
 const (
 	defaultRecordItems = 1000
 	defaultRecordBytes = 1 << 30
-	maxRecordItems     = 20_000
+	maxRecordItems     = 10_000   // a registration seals 11 bytes for each, and is at most 256 KiB
 	recordFiles        = 10_000   // or ten for each item, if that is more
 	maxItemFiles       = 50_000   // the line of an item in its list has room for so many
 	maxCatalogueBytes  = 16 << 20 // of cells and paths; a quarter of what the reader takes, for quotation marks and empty cells
