@@ -14,9 +14,9 @@ import (
 
 // What a run is assumed to take until it is measured. They are figures of a small server.
 const (
-	assumedBytesPerSecond = 40 << 20 // through inspection and registration
+	assumedBytesPerSecond = 30 << 20 // through inspection and registration
 	fileCostBytes         = 64 << 10 // a file takes as long as so many bytes more
-	ocrSecondsPerPage     = 1.0      // on one core
+	ocrSecondsPerPage     = 0.3      // on one core, for the head of a page
 	readsOfEachFile       = 2        // for its digests, and for its copy
 )
 
