@@ -27,12 +27,13 @@ var importKills = flag.Int("import.kills", 2, "how often TestImportSurvivesFault
 func TestImportSurvivesFaults(t *testing.T) {
 	t.Parallel()
 	const itemBytes, itemsPerSecond = 16 << 10, 30
-	items, nas, source := 240+30**importKills, t.TempDir(), t.TempDir()
+	items, nas, source := 240+40**importKills, t.TempDir(), t.TempDir()
 	n := network.Start(t, programs, []network.Spec{
 		{Code: "330100", Name: "杭州市", Voter: true, Bare: true},
+		{Code: "330000", Name: "浙江省", Voter: true, Bare: true},
 		{Code: "330102", Name: "上城区", Bare: true, Holders: []string{"330100"}, More: fmt.Sprintf("import: {folders: [%q]}\n", source)},
 	})
-	ctx, city, c := t.Context(), n.Centres[0], n.Centres[1]
+	ctx, city, c := t.Context(), n.Centres[0], n.Centres[2]
 	codes := writeTextHoldings(t, nas, items, itemBytes)
 	shares := splitEscrow(t, n, c)
 	moveToVolumes(t, n, c)
@@ -64,7 +65,7 @@ func TestImportSurvivesFaults(t *testing.T) {
 		}
 	}
 
-	run.awaitState(t, "running")
+	run.awaitRegistered(t, 1)
 	unmount()
 	unfinished("without the source", run.awaitState(t, "waiting"))
 	bindReadOnly(t, nas, source)
@@ -83,12 +84,13 @@ func TestImportSurvivesFaults(t *testing.T) {
 		time.Sleep(rand.N(1500 * time.Millisecond)) // the random moment
 		c.Kill(t)
 		c.Start(t)
-		unfinished(fmt.Sprint("after kill ", i+1), run.awaitState(t, "running"))
+		s := run.awaitState(t, "running")
+		if unfinished(fmt.Sprint("after kill ", i+1), s); i%2 == 0 { // else the next kill may come while the run finds its place
+			run.awaitRegistered(t, int(s.GetSums().GetRegistered().GetItems())+1)
+		}
 	}
 
-	unfinished("before the loss", run.await(t, "a third is registered", func(s *nodepb.ImportStatus) bool {
-		return s.GetSums().GetRegistered().GetItems() >= uint64(items/3)
-	}))
+	unfinished("before the loss", run.awaitRegistered(t, items/2))
 	c.Kill(t)
 	detach(t, c.Config.DataDir)
 	c.Destroy(t)
@@ -105,7 +107,10 @@ func TestImportSurvivesFaults(t *testing.T) {
 		t.Errorf("in the end the sums are %v; want %d items, all registered", sums, items)
 	}
 	network.Until(t, 2*time.Minute, "the holdings have every item once", func(ctx context.Context) error { return heldOnce(ctx, c, codes) })
-	must(t, n.CLI(ctx, nil, "backup", "check", "--read-data", "--config", c.File))
+	network.Until(t, time.Minute, "every file equals its certificate", func(ctx context.Context) error {
+		_, err := shares.recover(ctx, n, c)
+		return err
+	})
 }
 
 // writeTextHoldings writes a catalogue and a text file for each of its rows, and returns the codes.
@@ -182,4 +187,11 @@ func (r *importRun) await(t *testing.T, what string, done func(*nodepb.ImportSta
 func (r *importRun) awaitState(t *testing.T, state string) *nodepb.ImportStatus {
 	t.Helper()
 	return r.await(t, "the import is "+state, func(s *nodepb.ImportStatus) bool { return s.GetState() == state })
+}
+
+func (r *importRun) awaitRegistered(t *testing.T, items int) *nodepb.ImportStatus {
+	t.Helper()
+	return r.await(t, fmt.Sprint(items, " items are registered"), func(s *nodepb.ImportStatus) bool {
+		return s.GetSums().GetRegistered().GetItems() >= uint64(items)
+	})
 }
