@@ -3,6 +3,8 @@
 package e2e
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -47,6 +49,7 @@ func TestImportInBrowser(t *testing.T) {
 	x.allowFolder()
 	x.choose()
 
+	x.as(identity.Custodian, x.page) // with JavaScript
 	x.awaitState("planned").sees("预计用时")
 	x.look("import-plan")
 	b.fill("[name=rate]", "快", "[name=from]", "20").click("#start").
@@ -55,13 +58,13 @@ func TestImportInBrowser(t *testing.T) {
 	x.run(true)
 	x.answerQuestions()
 
-	mistakes := map[string][]string{ // a text of the problem's line, and the kinds that may name it
-		h.code(rowWithoutFiles): {"no_files"}, strayCode: {"no_row"}, h.code(rowRepeated): {"repeated_code"}, h.code(rowMiscounted): {"page_count"},
-		h.code(rowCutJPEG): {"inspection", "bad_file"}, h.code(rowEmptyFile): {"inspection", "bad_file"}, h.code(rowLinked): {"link"},
-		h.code(rowBadDate): {"bad_value"}, h.code(rowBadTerm): {"bad_value"}, h.code(rowGBK): {"bad_file"},
+	mistakes := map[string]string{ // a text of the problem's line, and its kind
+		h.code(rowWithoutFiles): "no_files", strayCode: "no_row", h.code(rowRepeated): "repeated_code", h.code(rowMiscounted): "page_count",
+		h.code(rowCutJPEG): "inspection", h.code(rowEmptyFile): "bad_file", h.code(rowLinked): "link",
+		h.code(rowBadDate): "bad_value", h.code(rowBadTerm): "bad_value", h.code(rowGBK): "",
 	}
 	x.wantNamed(mistakes)
-	const spoilt = 11 // of the rows up to rowGBK, only the cleared one is registered
+	const spoilt = 10 // the rows before rowGBK, except the cleared one
 	items := int64(len(h.rows) - 2)
 	x.wantReport(items-spoilt, 1)
 
@@ -70,19 +73,26 @@ func TestImportInBrowser(t *testing.T) {
 	x.awaitState("planned").until(`document.querySelector("#progress .figures b").innerText == "4"`)
 	x.run(false)
 	for _, row := range []int{rowWithoutFiles, rowMiscounted, rowBadDate, rowCutJPEG} {
-		mistakes[h.code(row)] = nil
+		mistakes[h.code(row)] = ""
 	}
-	mistakes[h.code(rowChangedLater)] = []string{"changed"}
 	x.wantNamed(mistakes)
 	x.wantReport(items-spoilt+4, 0)
-	b.sees(h.code(rowChangedLater))
+	b.until(`/登记后来源有改动\s+1\s.*第 %d 行（登记号 330100-/.test(document.body.innerText)`, rowChangedLater+1)
 
 	x.as(identity.Custodian, x.page).click("#change").until(`document.querySelectorAll("[name=field]")[1].value == "题名"`)
 	x.wantNoTrace(h.code(rowClassified), classifiedTitle)
 	x.inEnglish()
 	x.as(identity.Custodian, x.page).press("#discard summary").click("#discard button").until(`document.querySelector("#discard[open] .problem")`).
 		press("[name=sure]").click("#discard button").sees("还没有导入过")
-	x.as(identity.Custodian, "items?text="+h.code(rowCutJPEG)).sees(h.rows[rowCutJPEG][titleColumn])
+	var item string
+	network.Until(t, browserWait, "the index has the item with a name in GBK", func(context.Context) error {
+		x.as(identity.Custodian, "items?text="+h.code(rowGBK))
+		if item = b.text(`document.querySelector("#hits tbody:has(.badge.info) [name=items]")?.value ?? ""`); item == "" {
+			return errors.New(b.text("document.body.innerText"))
+		}
+		return nil
+	})
+	x.as(identity.Custodian, "items/"+item).sees("第二页.jpg")
 	x.wantGoodPages()
 }
 
@@ -125,8 +135,8 @@ func (x *importing) choose() {
 	b.click(".folder").click(".folder").press("[name=catalogue]").click(".main").sees("请打开存放扫描件的文件夹").
 		press("#this-folder").click(".folder").click("#up").until(`document.querySelectorAll(":checked").length == 2`)
 	x.look("import-source").click(".main").sees(unknownHeading).sees("不能导入")
-	b.fill("#columns tr:nth-child(2) select", "题名", "[name=pattern]", "{没有的字段}/{档号}").click("#preview").
-		until(`document.querySelector("[name=pattern][aria-invalid]")?.value == "{没有的字段}/{档号}"`).
+	b.fill("#columns tr:nth-child(2) select", "题名", "[name=pattern]", "{年度/{档号}").click("#preview").
+		until(`document.querySelector("[name=pattern][aria-invalid]")?.value == "{年度/{档号}"`).
 		fill("[name=match]", "code").click("[value=source]").click(".main").
 		until(`document.querySelectorAll("[name=field]")[1].value == "题名" && !document.querySelector(".problem")`).sees(x.old.code(rowRepeated) + "/001.jpg")
 	x.look("import-mapping").click(".main")
@@ -170,12 +180,14 @@ func (x *importing) answerQuestions() {
 	x.look("import-done")
 }
 
-// wantNamed looks for each mistake in the workbook, and on the page of its kind. One without kinds must be in neither.
-func (x *importing) wantNamed(mistakes map[string][]string) {
+// wantNamed looks for each mistake in the workbook, and on the page of its kind. One without a kind must not be listed.
+func (x *importing) wantNamed(mistakes map[string]string) {
 	x.t.Helper()
 	var lines []string
-	for _, row := range sheetRows(x.t, x.as(identity.Custodian, x.page).download("#workbook", "*.xlsx")) {
-		lines = append(lines, "\t"+strings.Join(row, "\t")+"\t")
+	for name, rows := range sheetRows(x.t, x.as(identity.Custodian, x.page).download("#workbook", "*.xlsx")) {
+		for _, row := range rows {
+			lines = append(lines, name+"\t"+strings.Join(row, "\t"))
+		}
 	}
 	x.shown.WriteString(strings.Join(lines, "\n"))
 	pages := map[string]string{}
@@ -184,14 +196,13 @@ func (x *importing) wantNamed(mistakes map[string][]string) {
 		x.shown.WriteString(pages[kind])
 	}
 	x.look("import-problems")
-	for text, kinds := range mistakes {
-		named := slices.ContainsFunc(kinds, func(kind string) bool {
-			return strings.Contains(pages[kind], text) && slices.ContainsFunc(lines, func(line string) bool {
-				return strings.Contains(line, text) && strings.Contains(line, message.Code("import.kind."+kind).Label(""))
-			})
+	for text, kind := range mistakes {
+		label := message.Code("import.kind." + kind).Label("")
+		listed := slices.ContainsFunc(lines, func(line string) bool {
+			return strings.Contains(line, text) && (kind == "" || strings.HasPrefix(line, label))
 		})
-		if !named && (kinds != nil || strings.Contains(strings.Join(lines, ""), text)) {
-			x.t.Errorf("want %s as %q in:\n%s", text, kinds, strings.Join(lines, "\n"))
+		if want := kind != ""; listed != want || want && !strings.Contains(pages[kind], text) {
+			x.t.Errorf("want %s as %q in:\n%s", text, kind, strings.Join(lines, "\n"))
 		}
 	}
 	for _, row := range []int{rowClassified, rowMarkedInTitle} {
@@ -242,7 +253,7 @@ func (x *importing) inEnglish() {
 	x.b.lang = "en"
 	x.b.do(chromedp.EmulateViewport(x.b.width(), 720))
 	x.as(identity.Custodian, "imports?lang=en").sees("Finished")
-	x.look("imports").click("td a").sees("Row")
+	x.look("imports").click("td a").sees("Changed since registration")
 	x.look("import-english")
 	x.b.lang = "zh-CN"
 	x.b.do(chromedp.EmulateViewport(x.b.width(), 720))

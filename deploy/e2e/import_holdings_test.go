@@ -10,6 +10,7 @@ import (
 	"image/draw"
 	"image/jpeg"
 	"io/fs"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -55,7 +56,7 @@ func digitise(t *testing.T, dir string) *oldHoldings {
 	h := &oldHoldings{t: t, dir: dir}
 	if made := os.Getenv(envDigitised); made != "" {
 		must(t, os.CopyFS(dir, os.DirFS(made)))
-		h.rows = sheetRows(t, filepath.Join(dir, "目录.xlsx"))
+		h.rows = slices.Concat(slices.Collect(maps.Values(sheetRows(t, filepath.Join(dir, "目录.xlsx"))))...)
 		return h
 	}
 	h.rows = [][]string{{"档号", "题名", "责任者", "文号", "日期", "页数", "保管期限", "密级"}}
@@ -71,15 +72,16 @@ func digitise(t *testing.T, dir string) *oldHoldings {
 	return h
 }
 
-// sheetRows returns the rows of all sheets of a workbook.
-func sheetRows(t *testing.T, file string) (all [][]string) {
+// sheetRows returns the rows of a workbook by the names of their sheets.
+func sheetRows(t *testing.T, file string) map[string][][]string {
+	all := map[string][][]string{}
 	book, err := excelize.OpenFile(file)
 	must(t, err)
 	defer book.Close()
 	for _, name := range book.GetSheetList() {
 		rows, err := book.GetRows(name)
 		must(t, err)
-		all = append(all, rows...)
+		all[name] = rows
 	}
 	return all
 }
@@ -107,11 +109,13 @@ func (h *oldHoldings) save() {
 	must(h.t, os.WriteFile(filepath.Join(h.dir, "目录.xlsx"), []byte(workbook(h.t, rows...)), 0o644))
 }
 
-// measure returns the regular files below the fonds, and their bytes.
+// measure returns the files and links below the fonds, and the bytes of the files.
 func (h *oldHoldings) measure() (files, size int64) {
 	must(h.t, filepath.WalkDir(filepath.Join(h.dir, "J001"), func(path string, e fs.DirEntry, err error) error {
-		if err == nil && e.Type().IsRegular() {
-			files, size = files+1, size+int64(len(textOf(h.t, path)))
+		if err == nil && !e.IsDir() {
+			if files++; e.Type().IsRegular() {
+				size += int64(len(textOf(h.t, path)))
+			}
 		}
 		return err
 	}))
