@@ -49,7 +49,7 @@ func report(r *Request) (Reply, error) {
 	}
 	return Reply{
 		Paper: func(w io.Writer) error {
-			return reconciliation.Render(w, signed, parsed, r.Centre(parsed.Centre), r.Lang)
+			return reconciliation.Render(w, signed, parsed, r.KnownDivisions().FullName(parsed.Centre), r.Lang)
 		},
 		Signed: routine.File{Name: r.Text("imports.step_report") + parsed.IssuedAt.Format("-20060102") + ".txt", Content: signed},
 	}, nil
