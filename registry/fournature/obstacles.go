@@ -6,7 +6,8 @@ import (
 )
 
 // Obstacles returns the findings that keep a policy from accepting what was inspected under a scheme: failures, what is open in an item
-// that blocks, and what [Report.Doubted] reports. A finding with record -1 stands in where an item names no finding, or not all.
+// that blocks, and what [Report.Doubted] reports. Damaged files are among them, since nobody reads the warnings of an import. A finding with
+// record -1 stands in where an item names no finding, or not all.
 func (r *Report) Obstacles(s Scheme) (all []Question) {
 	for n := range r.Items {
 		i := &r.Items[n]
@@ -35,6 +36,8 @@ func (i *ItemResult) obstacles(s Scheme) (found []Finding, complete bool) {
 	switch {
 	case i.Settled() == Fail:
 		holds, listed = func(f Finding) bool { return f.Result == Fail }, true
+	case i.Settled() != Pass && slices.ContainsFunc(i.Findings, Finding.Damaged):
+		holds = Finding.Damaged
 	case i.Settled() == Pass || !i.doubted() && !(i.Blocking && i.Settled() == Open):
 		return nil, true
 	case i.blocksByQuestions(s):
@@ -43,6 +46,9 @@ func (i *ItemResult) obstacles(s Scheme) (found []Finding, complete bool) {
 	found = slices.DeleteFunc(slices.Clone(i.Findings), func(f Finding) bool { return !holds(f) })
 	return found, listed && len(found) > 0
 }
+
+// Damaged reports the warning that a file is cut off or broken.
+func (f Finding) Damaged() bool { return f.Code == "structure_damaged" && f.Result == Warn }
 
 // blocksByQuestions reports an item that would not block without its secrecy questions.
 func (i *ItemResult) blocksByQuestions(s Scheme) bool {

@@ -56,3 +56,12 @@ func TestAnItemWithoutFindingsIsAnObstacleOfTheWhole(t *testing.T) {
 		}
 	}
 }
+
+func TestADamagedFileIsAnObstacle(t *testing.T) {
+	r := Report{Items: []ItemResult{{ID: "3-4", Result: Open, Findings: []Finding{
+		{Code: "not_examined", Result: Open, Path: "odd"}, {Code: "structure_damaged", Result: Warn, Path: "cut"},
+	}}}}
+	if all := r.Obstacles(Scheme{}); len(all) != 1 || all[0].Path != "cut" {
+		t.Errorf("obstacles %v; want the damaged file alone", all)
+	}
+}

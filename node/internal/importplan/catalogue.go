@@ -33,7 +33,7 @@ type sheet struct {
 
 // place names a sheet in a message.
 func (s *sheet) place() string {
-	return strings.TrimSuffix(filepath.Base(s.catalogue)+":"+s.Name, ":")
+	return strings.TrimSuffix(filepath.Base(s.catalogue)+" "+s.Name, " ")
 }
 
 // column returns the first column that has a field or heading, or -1.

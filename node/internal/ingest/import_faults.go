@@ -150,7 +150,7 @@ func concernsCentre(q fournature.Question) bool {
 
 func kindOf(q fournature.Question) FaultKind {
 	switch rule := intake.Rule(q.Item); {
-	case q.Result != fournature.Fail:
+	case q.Result != fournature.Fail && !q.Damaged():
 		return FaultQuestion
 	case rule == intake.RuleSecrecy:
 		return FaultClassified
