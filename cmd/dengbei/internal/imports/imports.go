@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -114,6 +115,10 @@ func (l *limitFlags) over(s *nodepb.ImportStatus) *nodepb.ImportLimits {
 	return limits
 }
 
+func isStarted(s *nodepb.ImportStatus) bool {
+	return len(s.GetApprovedBy()) > 0 && !slices.Contains([]string{"planning", "failed", "planned"}, s.GetState())
+}
+
 func startCommand(a *cli.App) *cobra.Command {
 	var limits limitFlags
 	var plan string
@@ -123,6 +128,10 @@ func startCommand(a *cli.App) *cobra.Command {
 		Long: `Approve the plan that "dengbei import show" shows. Once a second officer has approved too, the node runs it in the background, and
 goes on after a restart or when the source is back. "dengbei import show ID --wait" follows it.`,
 	}, func(ctx context.Context, c *rpc.Client, s *nodepb.ImportStatus) error {
+		if isStarted(s) && cmp.Or(plan, s.GetPlan()) == s.GetPlan() { // its sums have moved on, so a repeat would ask for a new approval
+			a.Note("this plan is approved already; `dengbei import limit` changes its hours and rate")
+			return printStatus(ctx, a, c, s, wait)
+		}
 		s, err := c.Imports.Start(ctx, &nodepb.StartImportRequest{
 			Id: s.GetId(), Plan: cmp.Or(plan, s.GetPlan()), Limits: limits.over(s),
 			Name: s.GetSettings().GetName(), Folder: s.GetSettings().GetFolder(), Sums: s.GetSums(),

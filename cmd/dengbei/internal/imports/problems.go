@@ -122,6 +122,6 @@ func answerCommand(a *cli.App) *cobra.Command {
 	f := cmd.Flags()
 	f.BoolVar(&cleared, "cleared", false, "they are not classified, and are to be imported")
 	f.BoolVar(&confirmed, "confirmed", false, "they are classified, and stay out")
-	f.StringVar(&req.Reason, "reason", "", "the `REASON`")
+	f.StringVar(&req.Reason, "reason", "", "the `REASON` (required)")
 	return cmd
 }
