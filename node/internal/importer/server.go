@@ -277,6 +277,9 @@ func (s *Service) report(ctx context.Context, t *task) ([]byte, error) {
 		return nil, err
 	}
 	f := importreport.Figures{Status: s.status(t), Problems: p.plan.Problems}
+	if f.Groups, err = p.plan.Groups(); err != nil {
+		return nil, err
+	}
 	if f.Records, err = p.plan.Records(); err != nil {
 		return nil, err
 	}
