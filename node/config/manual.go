@@ -73,7 +73,7 @@ func show(v reflect.Value, tag reflect.StructTag) string {
 
 // The comments of the structs are the English manual.
 //
-//go:embed config.go accounts.go conversion.go links.go network.go notifications.go oidc.go signer.go viewer.go volumes.go zh-CN.json
+//go:embed config.go accounts.go conversion.go import.go links.go network.go notifications.go oidc.go signer.go viewer.go volumes.go zh-CN.json
 var sources embed.FS
 
 // explanations has them by language, and there by "Type.Field".
