@@ -1,0 +1,45 @@
+package integration
+
+import (
+	"os"
+	"testing"
+
+	"dengbei/node/internal/importreport"
+	"dengbei/node/nodepb"
+	"dengbei/registry/reconciliation"
+)
+
+func TestAReportCountsTheRegistryApartFromThePlan(t *testing.T) {
+	t.Parallel()
+	h := newHoldings(t, 5)
+	h.register()
+	must(t, os.Remove(h.file(5)))
+	h.plan("")
+	h.start()
+	h.run()
+	h.write(2, "改动过的正文")
+	h.plan(h.id)
+	reply, err := h.imports.Report(h.ctx, &nodepb.ImportRequest{Id: h.id})
+	must(t, err)
+	r, err := reconciliation.Parse(reply.GetSigned())
+	must(t, err)
+	one := reconciliation.Count{Items: 1, Files: 1, SizeBytes: int64(len("正文2"))}
+	if r.Verdict() != reconciliation.Agrees || r.Registry.Items != 4 || r.Outdated != one || len(r.Rows) != 1 || r.Rows[0].Number != 3 {
+		t.Errorf("report %+v; want 4 items that agree, of which that of row 3 has changed", r)
+	}
+	if len(r.Groups) != 1 || r.Groups[0].Source != r.Source || r.Groups[0].Registry != r.Registry || r.Source.Missing.Rows != 1 {
+		t.Errorf("groups %+v; want one with all of %+v and %+v", r.Groups, r.Source, r.Registry)
+	}
+
+	// The plan's figures stay, and the registry is not asked for one of the records.
+	f := importreport.Figures{Status: h.show(), Records: []string{r.Records[0].Number}}
+	f.Problems = func(req *nodepb.ListImportProblemsRequest) (*nodepb.ListImportProblemsReply, error) {
+		req.Id = h.id
+		return h.imports.Problems(h.ctx, req)
+	}
+	raw, err := importreport.Signer{Centre: h.Config.Centre, Keys: h.Keys, Ledger: h.Ledger, Lists: h.Lists}.Sign(h.ctx, f)
+	must(t, err)
+	if short, err := reconciliation.Parse(raw); err != nil || short.Verdict() != reconciliation.Differs || short.Registry != r.Records[0].Count {
+		t.Errorf("without a record: %+v, %v; want sums that differ", short, err)
+	}
+}
