@@ -65,11 +65,21 @@ func (b *bench) measure(ctx context.Context, s source, register func(*centre, co
 		if err := c.awaitIndex(ctx); err != nil {
 			return err
 		}
-		_, peak, err := process.MemoryOf(c.PID())
-		figures = append(figures, perItem("searchable, for each"), figure{"peak memory of the node", "MiB", process.MiB(peak)})
+		used, err := c.used()
+		figures = append(append(figures, perItem("searchable, for each")), used...)
 		return err
 	})
 	return figures, err
+}
+
+// used returns what the node has needed since its start.
+func (c *centre) used() ([]figure, error) {
+	cpu, errCPU := process.CPU(c.PID())
+	_, peak, errMemory := process.MemoryOf(c.PID())
+	return []figure{
+		{"CPU of the node, for each", "ms", cpu.Seconds() * 1000 / float64(c.source.items)},
+		{"peak memory of the node", "MiB", process.MiB(peak)},
+	}, errors.Join(errCPU, errMemory)
 }
 
 func (c *centre) measurePlan(ctx context.Context) ([]figure, error) {
@@ -77,8 +87,8 @@ func (c *centre) measurePlan(ctx context.Context) ([]figure, error) {
 	if _, err := c.plan(ctx); err != nil {
 		return nil, err
 	}
-	_, peak, err := process.MemoryOf(c.PID())
-	return []figure{{"plan", "s", time.Since(began).Seconds()}, {"peak memory of the node", "MiB", process.MiB(peak)}}, err
+	used, err := c.used()
+	return append([]figure{{"plan", "s", time.Since(began).Seconds()}}, used...), err
 }
 
 func (c *centre) plan(ctx context.Context) (*nodepb.ImportStatus, error) {
