@@ -411,7 +411,15 @@ func TestAnImportMakesLostRecordsWholeAndAsksAfterAPurge(t *testing.T) {
 	comeBack(h.imports.Export())
 	h.want("running 0/6/0/0")
 	h.write(4, "正文0")
-	h.run()
+	// The registration first closes the damaged repository. The run reports that wait, and its job tries again.
+	for tries := 1; ; tries++ {
+		err := h.imports.RunAll(h.ctx)
+		if err == nil {
+			break
+		} else if tries == 60 {
+			t.Fatal(err)
+		}
+	}
 	h.want("done 3/0/3/0 changed:5 changed:6 changed:7")
 	h.write(4, "正文4")
 	h.plan(h.id)
