@@ -528,14 +528,16 @@ func (x *PresentCARequest) GetShare() []byte {
 }
 
 type SharesReply struct {
-	state            protoimpl.MessageState `protogen:"open.v1"`
-	Centre           *SplitStatus           `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"` // the newest split; not set if there is none
-	Ca               *SplitStatus           `protobuf:"bytes,2,opt,name=ca,proto3" json:"ca,omitempty"`         // of the present CA, or of a successor that waits here
-	CaHere           bool                   `protobuf:"varint,3,opt,name=ca_here,json=caHere,proto3" json:"ca_here,omitempty"`
-	CaReplacing      bool                   `protobuf:"varint,4,opt,name=ca_replacing,json=caReplacing,proto3" json:"ca_replacing,omitempty"`               // a successor waits for its shares to be collected
-	SuperiorOfficers []*ShareHolder         `protobuf:"bytes,5,rep,name=superior_officers,json=superiorOfficers,proto3" json:"superior_officers,omitempty"` // of whom one may hold a share of a small archive
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	state               protoimpl.MessageState `protogen:"open.v1"`
+	Centre              *SplitStatus           `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"` // the newest split; not set if there is none
+	Ca                  *SplitStatus           `protobuf:"bytes,2,opt,name=ca,proto3" json:"ca,omitempty"`         // of the present CA, or of a successor that waits here
+	CaHere              bool                   `protobuf:"varint,3,opt,name=ca_here,json=caHere,proto3" json:"ca_here,omitempty"`
+	CaReplacing         bool                   `protobuf:"varint,4,opt,name=ca_replacing,json=caReplacing,proto3" json:"ca_replacing,omitempty"`                             // a successor waits for its shares to be collected
+	SuperiorOfficers    []*ShareHolder         `protobuf:"bytes,5,rep,name=superior_officers,json=superiorOfficers,proto3" json:"superior_officers,omitempty"`               // of whom one may hold a share of a small archive
+	KeysRetiring        bool                   `protobuf:"varint,6,opt,name=keys_retiring,json=keysRetiring,proto3" json:"keys_retiring,omitempty"`                          // a new sealing key waits for its shares
+	KeysRetiredAtMillis int64                  `protobuf:"varint,7,opt,name=keys_retired_at_millis,json=keysRetiredAtMillis,proto3" json:"keys_retired_at_millis,omitempty"` // when the last one took effect; 0 = never
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *SharesReply) Reset() {
@@ -601,6 +603,20 @@ func (x *SharesReply) GetSuperiorOfficers() []*ShareHolder {
 		return x.SuperiorOfficers
 	}
 	return nil
+}
+
+func (x *SharesReply) GetKeysRetiring() bool {
+	if x != nil {
+		return x.KeysRetiring
+	}
+	return false
+}
+
+func (x *SharesReply) GetKeysRetiredAtMillis() int64 {
+	if x != nil {
+		return x.KeysRetiredAtMillis
+	}
+	return 0
 }
 
 type SplitStatus struct {
@@ -1004,13 +1020,15 @@ const file_node_nodepb_shares_proto_rawDesc = "" +
 	"\aholders\x18\x01 \x03(\tR\aholders\x12\x1c\n" +
 	"\tthreshold\x18\x02 \x01(\rR\tthreshold\"-\n" +
 	"\x10PresentCARequest\x12\x19\n" +
-	"\x05share\x18\x01 \x01(\fB\x03\x80\x01\x01R\x05share\"\xf8\x01\n" +
+	"\x05share\x18\x01 \x01(\fB\x03\x80\x01\x01R\x05share\"\xd2\x02\n" +
 	"\vSharesReply\x124\n" +
 	"\x06centre\x18\x01 \x01(\v2\x1c.dengbei.node.v1.SplitStatusR\x06centre\x12,\n" +
 	"\x02ca\x18\x02 \x01(\v2\x1c.dengbei.node.v1.SplitStatusR\x02ca\x12\x17\n" +
 	"\aca_here\x18\x03 \x01(\bR\x06caHere\x12!\n" +
 	"\fca_replacing\x18\x04 \x01(\bR\vcaReplacing\x12I\n" +
-	"\x11superior_officers\x18\x05 \x03(\v2\x1c.dengbei.node.v1.ShareHolderR\x10superiorOfficers\"\xd2\x02\n" +
+	"\x11superior_officers\x18\x05 \x03(\v2\x1c.dengbei.node.v1.ShareHolderR\x10superiorOfficers\x12#\n" +
+	"\rkeys_retiring\x18\x06 \x01(\bR\fkeysRetiring\x123\n" +
+	"\x16keys_retired_at_millis\x18\a \x01(\x03R\x13keysRetiredAtMillis\"\xd2\x02\n" +
 	"\vSplitStatus\x12\x1c\n" +
 	"\tthreshold\x18\x01 \x01(\rR\tthreshold\x12\x16\n" +
 	"\x06shares\x18\x02 \x01(\rR\x06shares\x12$\n" +
@@ -1040,11 +1058,14 @@ const file_node_nodepb_shares_proto_rawDesc = "" +
 	"\n" +
 	"Occurrence\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12\x18\n" +
-	"\aaddress\x18\x02 \x01(\tR\aaddress2\x85\x03\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress2\xe7\x03\n" +
 	"\x06Shares\x12Y\n" +
 	"\x04Show\x12\".dengbei.node.v1.ShowSharesRequest\x1a\x1c.dengbei.node.v1.SharesReply\"\x0f\u0083\x1c\b\n" +
 	"\x01\x02\x12\x01\x03\x18\x01\x90\x02\x01\x12_\n" +
 	"\x05Split\x12\".dengbei.node.v1.SplitAmongRequest\x1a\x1c.dengbei.node.v1.SharesReply\"\x14\u0083\x1c\x10\n" +
+	"\x01\x03\x12\x01\x04\x18\x032\x06\n" +
+	"\x02\x06\a\x10\x00\x12`\n" +
+	"\x06Retire\x12\".dengbei.node.v1.SplitAmongRequest\x1a\x1c.dengbei.node.v1.SharesReply\"\x14\u0083\x1c\x10\n" +
 	"\x01\x03\x12\x01\x04\x18\x032\x06\n" +
 	"\x02\x06\a\x10\x00\x12[\n" +
 	"\tPresentCA\x12!.dengbei.node.v1.PresentCARequest\x1a\x1c.dengbei.node.v1.SharesReply\"\r\u0083\x1c\t\n" +
@@ -1104,20 +1125,22 @@ var file_node_nodepb_shares_proto_depIdxs = []int32{
 	15, // 8: dengbei.node.v1.ShareHolder.downloads:type_name -> dengbei.node.v1.Occurrence
 	7,  // 9: dengbei.node.v1.Shares.Show:input_type -> dengbei.node.v1.ShowSharesRequest
 	8,  // 10: dengbei.node.v1.Shares.Split:input_type -> dengbei.node.v1.SplitAmongRequest
-	9,  // 11: dengbei.node.v1.Shares.PresentCA:input_type -> dengbei.node.v1.PresentCARequest
-	8,  // 12: dengbei.node.v1.Shares.ReplaceCA:input_type -> dengbei.node.v1.SplitAmongRequest
-	0,  // 13: dengbei.node.v1.ShareFiles.List:input_type -> dengbei.node.v1.ListShareFilesRequest
-	2,  // 14: dengbei.node.v1.ShareFiles.Collect:input_type -> dengbei.node.v1.CollectShareFileRequest
-	4,  // 15: dengbei.node.v1.ShareFiles.Try:input_type -> dengbei.node.v1.TryShareRequest
-	10, // 16: dengbei.node.v1.Shares.Show:output_type -> dengbei.node.v1.SharesReply
-	10, // 17: dengbei.node.v1.Shares.Split:output_type -> dengbei.node.v1.SharesReply
-	10, // 18: dengbei.node.v1.Shares.PresentCA:output_type -> dengbei.node.v1.SharesReply
-	10, // 19: dengbei.node.v1.Shares.ReplaceCA:output_type -> dengbei.node.v1.SharesReply
-	1,  // 20: dengbei.node.v1.ShareFiles.List:output_type -> dengbei.node.v1.ListShareFilesReply
-	3,  // 21: dengbei.node.v1.ShareFiles.Collect:output_type -> dengbei.node.v1.ShareFile
-	5,  // 22: dengbei.node.v1.ShareFiles.Try:output_type -> dengbei.node.v1.TryShareReply
-	16, // [16:23] is the sub-list for method output_type
-	9,  // [9:16] is the sub-list for method input_type
+	8,  // 11: dengbei.node.v1.Shares.Retire:input_type -> dengbei.node.v1.SplitAmongRequest
+	9,  // 12: dengbei.node.v1.Shares.PresentCA:input_type -> dengbei.node.v1.PresentCARequest
+	8,  // 13: dengbei.node.v1.Shares.ReplaceCA:input_type -> dengbei.node.v1.SplitAmongRequest
+	0,  // 14: dengbei.node.v1.ShareFiles.List:input_type -> dengbei.node.v1.ListShareFilesRequest
+	2,  // 15: dengbei.node.v1.ShareFiles.Collect:input_type -> dengbei.node.v1.CollectShareFileRequest
+	4,  // 16: dengbei.node.v1.ShareFiles.Try:input_type -> dengbei.node.v1.TryShareRequest
+	10, // 17: dengbei.node.v1.Shares.Show:output_type -> dengbei.node.v1.SharesReply
+	10, // 18: dengbei.node.v1.Shares.Split:output_type -> dengbei.node.v1.SharesReply
+	10, // 19: dengbei.node.v1.Shares.Retire:output_type -> dengbei.node.v1.SharesReply
+	10, // 20: dengbei.node.v1.Shares.PresentCA:output_type -> dengbei.node.v1.SharesReply
+	10, // 21: dengbei.node.v1.Shares.ReplaceCA:output_type -> dengbei.node.v1.SharesReply
+	1,  // 22: dengbei.node.v1.ShareFiles.List:output_type -> dengbei.node.v1.ListShareFilesReply
+	3,  // 23: dengbei.node.v1.ShareFiles.Collect:output_type -> dengbei.node.v1.ShareFile
+	5,  // 24: dengbei.node.v1.ShareFiles.Try:output_type -> dengbei.node.v1.TryShareReply
+	17, // [17:25] is the sub-list for method output_type
+	9,  // [9:17] is the sub-list for method input_type
 	9,  // [9:9] is the sub-list for extension type_name
 	9,  // [9:9] is the sub-list for extension extendee
 	0,  // [0:9] is the sub-list for field type_name

@@ -23,6 +23,7 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	Shares_Show_FullMethodName      = "/dengbei.node.v1.Shares/Show"
 	Shares_Split_FullMethodName     = "/dengbei.node.v1.Shares/Split"
+	Shares_Retire_FullMethodName    = "/dengbei.node.v1.Shares/Retire"
 	Shares_PresentCA_FullMethodName = "/dengbei.node.v1.Shares/PresentCA"
 	Shares_ReplaceCA_FullMethodName = "/dengbei.node.v1.Shares/ReplaceCA"
 )
@@ -37,6 +38,9 @@ type SharesClient interface {
 	Show(ctx context.Context, in *ShowSharesRequest, opts ...grpc.CallOption) (*SharesReply, error)
 	// Split splits the centre's keys and, under another secret, the network's CA if it is here.
 	Split(ctx context.Context, in *SplitAmongRequest, opts ...grpc.CallOption) (*SharesReply, error)
+	// Retire makes a new sealing key for all new data, and splits as Split does if holders are named. The key takes effect once enough
+	// shares of a split that holds it are collected.
+	Retire(ctx context.Context, in *SplitAmongRequest, opts ...grpc.CallOption) (*SharesReply, error)
 	// PresentCA takes a share of the CA for ReplaceCA. Its holder has no account here. It stays in memory, for twelve hours at most.
 	PresentCA(ctx context.Context, in *PresentCARequest, opts ...grpc.CallOption) (*SharesReply, error)
 	// ReplaceCA splits a successor of the CA, which takes over once enough of its shares are collected. A CA that is elsewhere is first
@@ -66,6 +70,16 @@ func (c *sharesClient) Split(ctx context.Context, in *SplitAmongRequest, opts ..
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SharesReply)
 	err := c.cc.Invoke(ctx, Shares_Split_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *sharesClient) Retire(ctx context.Context, in *SplitAmongRequest, opts ...grpc.CallOption) (*SharesReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SharesReply)
+	err := c.cc.Invoke(ctx, Shares_Retire_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -102,6 +116,9 @@ type SharesServer interface {
 	Show(context.Context, *ShowSharesRequest) (*SharesReply, error)
 	// Split splits the centre's keys and, under another secret, the network's CA if it is here.
 	Split(context.Context, *SplitAmongRequest) (*SharesReply, error)
+	// Retire makes a new sealing key for all new data, and splits as Split does if holders are named. The key takes effect once enough
+	// shares of a split that holds it are collected.
+	Retire(context.Context, *SplitAmongRequest) (*SharesReply, error)
 	// PresentCA takes a share of the CA for ReplaceCA. Its holder has no account here. It stays in memory, for twelve hours at most.
 	PresentCA(context.Context, *PresentCARequest) (*SharesReply, error)
 	// ReplaceCA splits a successor of the CA, which takes over once enough of its shares are collected. A CA that is elsewhere is first
@@ -122,6 +139,9 @@ func (UnimplementedSharesServer) Show(context.Context, *ShowSharesRequest) (*Sha
 }
 func (UnimplementedSharesServer) Split(context.Context, *SplitAmongRequest) (*SharesReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Split not implemented")
+}
+func (UnimplementedSharesServer) Retire(context.Context, *SplitAmongRequest) (*SharesReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Retire not implemented")
 }
 func (UnimplementedSharesServer) PresentCA(context.Context, *PresentCARequest) (*SharesReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method PresentCA not implemented")
@@ -186,6 +206,24 @@ func _Shares_Split_Handler(srv interface{}, ctx context.Context, dec func(interf
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Shares_Retire_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SplitAmongRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SharesServer).Retire(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Shares_Retire_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SharesServer).Retire(ctx, req.(*SplitAmongRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Shares_PresentCA_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(PresentCARequest)
 	if err := dec(in); err != nil {
@@ -236,6 +274,10 @@ var Shares_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Split",
 			Handler:    _Shares_Split_Handler,
+		},
+		{
+			MethodName: "Retire",
+			Handler:    _Shares_Retire_Handler,
 		},
 		{
 			MethodName: "PresentCA",

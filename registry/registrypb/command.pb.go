@@ -100,6 +100,7 @@ type Command struct {
 	//	*Command_PutTimestamp
 	//	*Command_PutUnit
 	//	*Command_RotateKeys
+	//	*Command_RetireKeys
 	//	*Command_RotateLogKey
 	//	*Command_ConfirmLogKey
 	//	*Command_NoteKeys
@@ -411,6 +412,15 @@ func (x *Command) GetRotateKeys() *RotateKeys {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_RotateKeys); ok {
 			return x.RotateKeys
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRetireKeys() *RetireKeys {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_RetireKeys); ok {
+			return x.RetireKeys
 		}
 	}
 	return nil
@@ -898,6 +908,10 @@ type Command_RotateKeys struct {
 	RotateKeys *RotateKeys `protobuf:"bytes,40,opt,name=rotate_keys,json=rotateKeys,proto3,oneof"`
 }
 
+type Command_RetireKeys struct {
+	RetireKeys *RetireKeys `protobuf:"bytes,44,opt,name=retire_keys,json=retireKeys,proto3,oneof"`
+}
+
 type Command_RotateLogKey struct {
 	RotateLogKey *RotateLogKey `protobuf:"bytes,41,opt,name=rotate_log_key,json=rotateLogKey,proto3,oneof"`
 }
@@ -1116,6 +1130,8 @@ func (*Command_PutUnit) isCommand_Kind() {}
 
 func (*Command_RotateKeys) isCommand_Kind() {}
 
+func (*Command_RetireKeys) isCommand_Kind() {}
+
 func (*Command_RotateLogKey) isCommand_Kind() {}
 
 func (*Command_ConfirmLogKey) isCommand_Kind() {}
@@ -1329,6 +1345,8 @@ type Member struct {
 	RemovedBy            string                 `protobuf:"bytes,54,opt,name=removed_by,json=removedBy,proto3" json:"removed_by,omitempty"`                                           // the officer who decided on it; assigned by Apply
 	LogVkey              string                 `protobuf:"bytes,40,opt,name=log_vkey,json=logVkey,proto3" json:"log_vkey,omitempty"`                                                 // the newest key of the log that this voter can sign with, by its own word; assigned by Apply
 	FormerReceiptKeys    [][]byte               `protobuf:"bytes,41,rep,name=former_receipt_keys,json=formerReceiptKeys,proto3" json:"former_receipt_keys,omitempty"`                 // oldest first; what they signed stays good. Assigned by Apply
+	RetiredRecipients    []string               `protobuf:"bytes,42,rep,name=retired_recipients,json=retiredRecipients,proto3" json:"retired_recipients,omitempty"`                   // its earlier sealing keys, oldest first; assigned by Apply
+	KeysRetiredAtMillis  int64                  `protobuf:"varint,43,opt,name=keys_retired_at_millis,json=keysRetiredAtMillis,proto3" json:"keys_retired_at_millis,omitempty"`        // when the last of them was retired; assigned by Apply
 	CredentialGeneration uint64                 `protobuf:"varint,70,opt,name=credential_generation,json=credentialGeneration,proto3" json:"credential_generation,omitempty"`         // how many keys its credential had before the present one; assigned by Apply
 	NextCredentialSha256 []byte                 `protobuf:"bytes,71,opt,name=next_credential_sha256,json=nextCredentialSha256,proto3" json:"next_credential_sha256,omitempty"`        // of a key that is about to take the place of that; assigned by Apply
 	AddressGeneration    uint64                 `protobuf:"varint,72,opt,name=address_generation,json=addressGeneration,proto3" json:"address_generation,omitempty"`                  // how often its addresses have changed; assigned by Apply
@@ -1539,6 +1557,20 @@ func (x *Member) GetFormerReceiptKeys() [][]byte {
 		return x.FormerReceiptKeys
 	}
 	return nil
+}
+
+func (x *Member) GetRetiredRecipients() []string {
+	if x != nil {
+		return x.RetiredRecipients
+	}
+	return nil
+}
+
+func (x *Member) GetKeysRetiredAtMillis() int64 {
+	if x != nil {
+		return x.KeysRetiredAtMillis
+	}
+	return 0
 }
 
 func (x *Member) GetCredentialGeneration() uint64 {
@@ -6006,6 +6038,83 @@ func (x *RotateKeys) GetSignatures() [][]byte {
 	return nil
 }
 
+// RetireKeys replaces a member's sealing key, and with it the passwords of its new repositories.
+type RetireKeys struct {
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Code             string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	Serial           uint64                 `protobuf:"varint,2,opt,name=serial,proto3" json:"serial,omitempty"`
+	RetiredRecipient string                 `protobuf:"bytes,3,opt,name=retired_recipient,json=retiredRecipient,proto3" json:"retired_recipient,omitempty"`
+	SealingRecipient string                 `protobuf:"bytes,4,opt,name=sealing_recipient,json=sealingRecipient,proto3" json:"sealing_recipient,omitempty"`
+	Signature        string                 `protobuf:"bytes,5,opt,name=signature,proto3" json:"signature,omitempty"` // of the centre's authority, over the retirement statement
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *RetireKeys) Reset() {
+	*x = RetireKeys{}
+	mi := &file_registry_registrypb_command_proto_msgTypes[54]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RetireKeys) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RetireKeys) ProtoMessage() {}
+
+func (x *RetireKeys) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_command_proto_msgTypes[54]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RetireKeys.ProtoReflect.Descriptor instead.
+func (*RetireKeys) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{54}
+}
+
+func (x *RetireKeys) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *RetireKeys) GetSerial() uint64 {
+	if x != nil {
+		return x.Serial
+	}
+	return 0
+}
+
+func (x *RetireKeys) GetRetiredRecipient() string {
+	if x != nil {
+		return x.RetiredRecipient
+	}
+	return ""
+}
+
+func (x *RetireKeys) GetSealingRecipient() string {
+	if x != nil {
+		return x.SealingRecipient
+	}
+	return ""
+}
+
+func (x *RetireKeys) GetSignature() string {
+	if x != nil {
+		return x.Signature
+	}
+	return ""
+}
+
 // RotateLogKey brings another key of the log to every voter.
 type RotateLogKey struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -6018,7 +6127,7 @@ type RotateLogKey struct {
 
 func (x *RotateLogKey) Reset() {
 	*x = RotateLogKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[54]
+	mi := &file_registry_registrypb_command_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6030,7 +6139,7 @@ func (x *RotateLogKey) String() string {
 func (*RotateLogKey) ProtoMessage() {}
 
 func (x *RotateLogKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[54]
+	mi := &file_registry_registrypb_command_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6043,7 +6152,7 @@ func (x *RotateLogKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateLogKey.ProtoReflect.Descriptor instead.
 func (*RotateLogKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{54}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *RotateLogKey) GetVkey() string {
@@ -6078,7 +6187,7 @@ type LogKeyCopy struct {
 
 func (x *LogKeyCopy) Reset() {
 	*x = LogKeyCopy{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[55]
+	mi := &file_registry_registrypb_command_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6090,7 +6199,7 @@ func (x *LogKeyCopy) String() string {
 func (*LogKeyCopy) ProtoMessage() {}
 
 func (x *LogKeyCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[55]
+	mi := &file_registry_registrypb_command_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6103,7 +6212,7 @@ func (x *LogKeyCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogKeyCopy.ProtoReflect.Descriptor instead.
 func (*LogKeyCopy) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{55}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *LogKeyCopy) GetCode() string {
@@ -6140,7 +6249,7 @@ type ConfirmLogKey struct {
 
 func (x *ConfirmLogKey) Reset() {
 	*x = ConfirmLogKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[56]
+	mi := &file_registry_registrypb_command_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6152,7 +6261,7 @@ func (x *ConfirmLogKey) String() string {
 func (*ConfirmLogKey) ProtoMessage() {}
 
 func (x *ConfirmLogKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[56]
+	mi := &file_registry_registrypb_command_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6165,7 +6274,7 @@ func (x *ConfirmLogKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmLogKey.ProtoReflect.Descriptor instead.
 func (*ConfirmLogKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{56}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ConfirmLogKey) GetCode() string {
@@ -6205,7 +6314,7 @@ type NoteKeys struct {
 
 func (x *NoteKeys) Reset() {
 	*x = NoteKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[57]
+	mi := &file_registry_registrypb_command_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6217,7 +6326,7 @@ func (x *NoteKeys) String() string {
 func (*NoteKeys) ProtoMessage() {}
 
 func (x *NoteKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[57]
+	mi := &file_registry_registrypb_command_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6230,7 +6339,7 @@ func (x *NoteKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteKeys.ProtoReflect.Descriptor instead.
 func (*NoteKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{57}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{58}
 }
 
 // Invitation is a token that was given out.
@@ -6244,7 +6353,7 @@ type Invitation struct {
 
 func (x *Invitation) Reset() {
 	*x = Invitation{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[58]
+	mi := &file_registry_registrypb_command_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6256,7 +6365,7 @@ func (x *Invitation) String() string {
 func (*Invitation) ProtoMessage() {}
 
 func (x *Invitation) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[58]
+	mi := &file_registry_registrypb_command_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6269,7 +6378,7 @@ func (x *Invitation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invitation.ProtoReflect.Descriptor instead.
 func (*Invitation) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{58}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Invitation) GetInvite() *InviteMember {
@@ -6299,7 +6408,7 @@ type RewriteBackup struct {
 
 func (x *RewriteBackup) Reset() {
 	*x = RewriteBackup{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[59]
+	mi := &file_registry_registrypb_command_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6311,7 +6420,7 @@ func (x *RewriteBackup) String() string {
 func (*RewriteBackup) ProtoMessage() {}
 
 func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[59]
+	mi := &file_registry_registrypb_command_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6324,7 +6433,7 @@ func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewriteBackup.ProtoReflect.Descriptor instead.
 func (*RewriteBackup) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{59}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RewriteBackup) GetAuthority() string {
@@ -6376,7 +6485,7 @@ type ReleaseRecords struct {
 
 func (x *ReleaseRecords) Reset() {
 	*x = ReleaseRecords{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[60]
+	mi := &file_registry_registrypb_command_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6388,7 +6497,7 @@ func (x *ReleaseRecords) String() string {
 func (*ReleaseRecords) ProtoMessage() {}
 
 func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[60]
+	mi := &file_registry_registrypb_command_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6401,7 +6510,7 @@ func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRecords.ProtoReflect.Descriptor instead.
 func (*ReleaseRecords) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{60}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ReleaseRecords) GetAuthority() string {
@@ -6494,7 +6603,7 @@ type AuthorityChain struct {
 
 func (x *AuthorityChain) Reset() {
 	*x = AuthorityChain{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[61]
+	mi := &file_registry_registrypb_command_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6506,7 +6615,7 @@ func (x *AuthorityChain) String() string {
 func (*AuthorityChain) ProtoMessage() {}
 
 func (x *AuthorityChain) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[61]
+	mi := &file_registry_registrypb_command_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6519,7 +6628,7 @@ func (x *AuthorityChain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthorityChain.ProtoReflect.Descriptor instead.
 func (*AuthorityChain) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{61}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *AuthorityChain) GetAuthority() string {
@@ -6556,7 +6665,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x83'\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xc7'\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -6587,7 +6696,9 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\rput_timestamp\x18= \x01(\v2\x1e.dengbei.registry.v1.TimestampH\x00R\fputTimestamp\x129\n" +
 	"\bput_unit\x18@ \x01(\v2\x1c.dengbei.registry.v1.PutUnitH\x00R\aputUnit\x12B\n" +
 	"\vrotate_keys\x18( \x01(\v2\x1f.dengbei.registry.v1.RotateKeysH\x00R\n" +
-	"rotateKeys\x12I\n" +
+	"rotateKeys\x12B\n" +
+	"\vretire_keys\x18, \x01(\v2\x1f.dengbei.registry.v1.RetireKeysH\x00R\n" +
+	"retireKeys\x12I\n" +
 	"\x0erotate_log_key\x18) \x01(\v2!.dengbei.registry.v1.RotateLogKeyH\x00R\frotateLogKey\x12L\n" +
 	"\x0fconfirm_log_key\x18* \x01(\v2\".dengbei.registry.v1.ConfirmLogKeyH\x00R\rconfirmLogKey\x12<\n" +
 	"\tnote_keys\x18+ \x01(\v2\x1d.dengbei.registry.v1.NoteKeysH\x00R\bnoteKeys\x12N\n" +
@@ -6645,7 +6756,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06quorum\x18\x05 \x01(\rR\x06quorum\x125\n" +
 	"\afounder\x18\x06 \x01(\v2\x1b.dengbei.registry.v1.MemberR\afounder\x12;\n" +
 	"\tdivisions\x18\a \x03(\v2\x1d.dengbei.registry.v1.DivisionR\tdivisions\x121\n" +
-	"\x14countersign_disposal\x18\b \x01(\bR\x13countersignDisposal\"\xe5\b\n" +
+	"\x14countersign_disposal\x18\b \x01(\bR\x13countersignDisposal\"\xc9\t\n" +
 	"\x06Member\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x14\n" +
@@ -6676,7 +6787,9 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"removed_by\x186 \x01(\tR\tremovedBy\x12\x19\n" +
 	"\blog_vkey\x18( \x01(\tR\alogVkey\x12.\n" +
-	"\x13former_receipt_keys\x18) \x03(\fR\x11formerReceiptKeys\x123\n" +
+	"\x13former_receipt_keys\x18) \x03(\fR\x11formerReceiptKeys\x12-\n" +
+	"\x12retired_recipients\x18* \x03(\tR\x11retiredRecipients\x123\n" +
+	"\x16keys_retired_at_millis\x18+ \x01(\x03R\x13keysRetiredAtMillis\x123\n" +
 	"\x15credential_generation\x18F \x01(\x04R\x14credentialGeneration\x124\n" +
 	"\x16next_credential_sha256\x18G \x01(\fR\x14nextCredentialSha256\x12-\n" +
 	"\x12address_generation\x18H \x01(\x04R\x11addressGeneration\"\xe4\x01\n" +
@@ -7119,7 +7232,14 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"receiptKey\x12\x1e\n" +
 	"\n" +
 	"signatures\x18\x06 \x03(\fR\n" +
-	"signatures\"y\n" +
+	"signatures\"\xb0\x01\n" +
+	"\n" +
+	"RetireKeys\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
+	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12+\n" +
+	"\x11retired_recipient\x18\x03 \x01(\tR\x10retiredRecipient\x12+\n" +
+	"\x11sealing_recipient\x18\x04 \x01(\tR\x10sealingRecipient\x12\x1c\n" +
+	"\tsignature\x18\x05 \x01(\tR\tsignature\"y\n" +
 	"\fRotateLogKey\x12\x12\n" +
 	"\x04vkey\x18\x01 \x01(\tR\x04vkey\x127\n" +
 	"\x06copies\x18\x02 \x03(\v2\x1f.dengbei.registry.v1.LogKeyCopyR\x06copies\x12\x1c\n" +
@@ -7176,7 +7296,7 @@ func file_registry_registrypb_command_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_command_proto_rawDescData
 }
 
-var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 62)
+var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
 var file_registry_registrypb_command_proto_goTypes = []any{
 	(*Entry)(nil),               // 0: dengbei.registry.v1.Entry
 	(*Command)(nil),             // 1: dengbei.registry.v1.Command
@@ -7232,55 +7352,56 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*PolicyNote)(nil),          // 51: dengbei.registry.v1.PolicyNote
 	(*AuthorityKey)(nil),        // 52: dengbei.registry.v1.AuthorityKey
 	(*RotateKeys)(nil),          // 53: dengbei.registry.v1.RotateKeys
-	(*RotateLogKey)(nil),        // 54: dengbei.registry.v1.RotateLogKey
-	(*LogKeyCopy)(nil),          // 55: dengbei.registry.v1.LogKeyCopy
-	(*ConfirmLogKey)(nil),       // 56: dengbei.registry.v1.ConfirmLogKey
-	(*NoteKeys)(nil),            // 57: dengbei.registry.v1.NoteKeys
-	(*Invitation)(nil),          // 58: dengbei.registry.v1.Invitation
-	(*RewriteBackup)(nil),       // 59: dengbei.registry.v1.RewriteBackup
-	(*ReleaseRecords)(nil),      // 60: dengbei.registry.v1.ReleaseRecords
-	(*AuthorityChain)(nil),      // 61: dengbei.registry.v1.AuthorityChain
-	(*PutUnit)(nil),             // 62: dengbei.registry.v1.PutUnit
-	(*Declaration)(nil),         // 63: dengbei.registry.v1.Declaration
-	(*PrepareProtection)(nil),   // 64: dengbei.registry.v1.PrepareProtection
-	(*DecideProtection)(nil),    // 65: dengbei.registry.v1.DecideProtection
-	(*NoteSilence)(nil),         // 66: dengbei.registry.v1.NoteSilence
-	(*Appraisal)(nil),           // 67: dengbei.registry.v1.Appraisal
-	(*DecideAppraisal)(nil),     // 68: dengbei.registry.v1.DecideAppraisal
-	(*HoldRecord)(nil),          // 69: dengbei.registry.v1.HoldRecord
-	(*LiftHold)(nil),            // 70: dengbei.registry.v1.LiftHold
-	(*Deletion)(nil),            // 71: dengbei.registry.v1.Deletion
-	(*Drill)(nil),               // 72: dengbei.registry.v1.Drill
-	(*Plan)(nil),                // 73: dengbei.registry.v1.Plan
-	(*LogbookHead)(nil),         // 74: dengbei.registry.v1.LogbookHead
-	(*Profile)(nil),             // 75: dengbei.registry.v1.Profile
-	(*RefundRestore)(nil),       // 76: dengbei.registry.v1.RefundRestore
-	(*Use)(nil),                 // 77: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 78: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 79: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 80: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 81: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 82: dengbei.registry.v1.RotateGossipKey
-	(*ChangeBrowsers)(nil),      // 83: dengbei.registry.v1.ChangeBrowsers
-	(*Step)(nil),                // 84: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 85: dengbei.registry.v1.Doubt
-	(*TransferStep)(nil),        // 86: dengbei.registry.v1.TransferStep
-	(*AssignRecords)(nil),       // 87: dengbei.registry.v1.AssignRecords
-	(*ChangeDivisions)(nil),     // 88: dengbei.registry.v1.ChangeDivisions
-	(*ConsentDivisions)(nil),    // 89: dengbei.registry.v1.ConsentDivisions
-	(*ClosureStep)(nil),         // 90: dengbei.registry.v1.ClosureStep
-	(*BlockRecord)(nil),         // 91: dengbei.registry.v1.BlockRecord
-	(*DecidePurge)(nil),         // 92: dengbei.registry.v1.DecidePurge
-	(*ConfirmPurge)(nil),        // 93: dengbei.registry.v1.ConfirmPurge
-	(*Division)(nil),            // 94: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 95: dengbei.registry.v1.Browser
-	(*ItemRoot)(nil),            // 96: dengbei.registry.v1.ItemRoot
-	(*RecordAssignment)(nil),    // 97: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 98: dengbei.registry.v1.ItemVerdict
-	(OrderReason)(0),            // 99: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 100: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 101: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 102: dengbei.registry.v1.OrderTerms
+	(*RetireKeys)(nil),          // 54: dengbei.registry.v1.RetireKeys
+	(*RotateLogKey)(nil),        // 55: dengbei.registry.v1.RotateLogKey
+	(*LogKeyCopy)(nil),          // 56: dengbei.registry.v1.LogKeyCopy
+	(*ConfirmLogKey)(nil),       // 57: dengbei.registry.v1.ConfirmLogKey
+	(*NoteKeys)(nil),            // 58: dengbei.registry.v1.NoteKeys
+	(*Invitation)(nil),          // 59: dengbei.registry.v1.Invitation
+	(*RewriteBackup)(nil),       // 60: dengbei.registry.v1.RewriteBackup
+	(*ReleaseRecords)(nil),      // 61: dengbei.registry.v1.ReleaseRecords
+	(*AuthorityChain)(nil),      // 62: dengbei.registry.v1.AuthorityChain
+	(*PutUnit)(nil),             // 63: dengbei.registry.v1.PutUnit
+	(*Declaration)(nil),         // 64: dengbei.registry.v1.Declaration
+	(*PrepareProtection)(nil),   // 65: dengbei.registry.v1.PrepareProtection
+	(*DecideProtection)(nil),    // 66: dengbei.registry.v1.DecideProtection
+	(*NoteSilence)(nil),         // 67: dengbei.registry.v1.NoteSilence
+	(*Appraisal)(nil),           // 68: dengbei.registry.v1.Appraisal
+	(*DecideAppraisal)(nil),     // 69: dengbei.registry.v1.DecideAppraisal
+	(*HoldRecord)(nil),          // 70: dengbei.registry.v1.HoldRecord
+	(*LiftHold)(nil),            // 71: dengbei.registry.v1.LiftHold
+	(*Deletion)(nil),            // 72: dengbei.registry.v1.Deletion
+	(*Drill)(nil),               // 73: dengbei.registry.v1.Drill
+	(*Plan)(nil),                // 74: dengbei.registry.v1.Plan
+	(*LogbookHead)(nil),         // 75: dengbei.registry.v1.LogbookHead
+	(*Profile)(nil),             // 76: dengbei.registry.v1.Profile
+	(*RefundRestore)(nil),       // 77: dengbei.registry.v1.RefundRestore
+	(*Use)(nil),                 // 78: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 79: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 80: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 81: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 82: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 83: dengbei.registry.v1.RotateGossipKey
+	(*ChangeBrowsers)(nil),      // 84: dengbei.registry.v1.ChangeBrowsers
+	(*Step)(nil),                // 85: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 86: dengbei.registry.v1.Doubt
+	(*TransferStep)(nil),        // 87: dengbei.registry.v1.TransferStep
+	(*AssignRecords)(nil),       // 88: dengbei.registry.v1.AssignRecords
+	(*ChangeDivisions)(nil),     // 89: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 90: dengbei.registry.v1.ConsentDivisions
+	(*ClosureStep)(nil),         // 91: dengbei.registry.v1.ClosureStep
+	(*BlockRecord)(nil),         // 92: dengbei.registry.v1.BlockRecord
+	(*DecidePurge)(nil),         // 93: dengbei.registry.v1.DecidePurge
+	(*ConfirmPurge)(nil),        // 94: dengbei.registry.v1.ConfirmPurge
+	(*Division)(nil),            // 95: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 96: dengbei.registry.v1.Browser
+	(*ItemRoot)(nil),            // 97: dengbei.registry.v1.ItemRoot
+	(*RecordAssignment)(nil),    // 98: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 99: dengbei.registry.v1.ItemVerdict
+	(OrderReason)(0),            // 100: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 101: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 102: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 103: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -7307,94 +7428,95 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	12,  // 21: dengbei.registry.v1.Command.remove_member:type_name -> dengbei.registry.v1.RemoveMember
 	47,  // 22: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
 	49,  // 23: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
-	62,  // 24: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
+	63,  // 24: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
 	53,  // 25: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
-	54,  // 26: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	56,  // 27: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
-	57,  // 28: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
-	35,  // 29: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
-	46,  // 30: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
-	63,  // 31: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
-	64,  // 32: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
-	65,  // 33: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
-	66,  // 34: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
-	67,  // 35: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
-	68,  // 36: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
-	69,  // 37: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
-	70,  // 38: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
-	59,  // 39: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
-	60,  // 40: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
-	71,  // 41: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
-	72,  // 42: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
-	73,  // 43: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
-	74,  // 44: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
-	75,  // 45: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
-	76,  // 46: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
-	4,   // 47: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
-	61,  // 48: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
-	77,  // 49: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	78,  // 50: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	79,  // 51: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	80,  // 52: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	81,  // 53: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	82,  // 54: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
-	17,  // 55: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	83,  // 56: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
-	84,  // 57: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	85,  // 58: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
-	29,  // 59: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	86,  // 60: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
-	87,  // 61: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
-	88,  // 62: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
-	89,  // 63: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
-	90,  // 64: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
-	91,  // 65: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
-	92,  // 66: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
-	93,  // 67: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
-	3,   // 68: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	94,  // 69: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	5,   // 70: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	11,  // 71: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,   // 72: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	95,  // 73: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
-	13,  // 74: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	16,  // 75: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	37,  // 76: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	15,  // 77: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	22,  // 78: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	20,  // 79: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
-	20,  // 80: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
-	19,  // 81: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	28,  // 82: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	24,  // 83: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	26,  // 84: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
-	24,  // 85: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	30,  // 86: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	96,  // 87: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 88: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	28,  // 89: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	31,  // 90: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	32,  // 91: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	97,  // 92: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	26,  // 93: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
-	69,  // 94: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	98,  // 95: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	37,  // 96: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	42,  // 97: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 98: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	55,  // 99: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 100: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 101: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	99,  // 102: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	100, // 103: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 104: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	101, // 105: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	102, // 106: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	107, // [107:107] is the sub-list for method output_type
-	107, // [107:107] is the sub-list for method input_type
-	107, // [107:107] is the sub-list for extension type_name
-	107, // [107:107] is the sub-list for extension extendee
-	0,   // [0:107] is the sub-list for field type_name
+	54,  // 26: dengbei.registry.v1.Command.retire_keys:type_name -> dengbei.registry.v1.RetireKeys
+	55,  // 27: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	57,  // 28: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
+	58,  // 29: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
+	35,  // 30: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
+	46,  // 31: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
+	64,  // 32: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
+	65,  // 33: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
+	66,  // 34: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
+	67,  // 35: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
+	68,  // 36: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
+	69,  // 37: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
+	70,  // 38: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
+	71,  // 39: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
+	60,  // 40: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
+	61,  // 41: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
+	72,  // 42: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
+	73,  // 43: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
+	74,  // 44: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
+	75,  // 45: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
+	76,  // 46: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
+	77,  // 47: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
+	4,   // 48: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
+	62,  // 49: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
+	78,  // 50: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	79,  // 51: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	80,  // 52: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	81,  // 53: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	82,  // 54: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	83,  // 55: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	17,  // 56: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
+	84,  // 57: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
+	85,  // 58: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	86,  // 59: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	29,  // 60: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
+	87,  // 61: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
+	88,  // 62: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
+	89,  // 63: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	90,  // 64: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	91,  // 65: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
+	92,  // 66: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
+	93,  // 67: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
+	94,  // 68: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
+	3,   // 69: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	95,  // 70: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	5,   // 71: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	11,  // 72: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,   // 73: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	96,  // 74: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	13,  // 75: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	16,  // 76: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	37,  // 77: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	15,  // 78: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	22,  // 79: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	20,  // 80: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
+	20,  // 81: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
+	19,  // 82: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	28,  // 83: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	24,  // 84: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	26,  // 85: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	24,  // 86: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	30,  // 87: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	97,  // 88: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 89: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	28,  // 90: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	31,  // 91: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	32,  // 92: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	98,  // 93: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	26,  // 94: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	70,  // 95: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	99,  // 96: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	37,  // 97: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	42,  // 98: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 99: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	56,  // 100: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 101: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 102: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	100, // 103: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	101, // 104: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 105: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	102, // 106: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	103, // 107: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	108, // [108:108] is the sub-list for method output_type
+	108, // [108:108] is the sub-list for method input_type
+	108, // [108:108] is the sub-list for extension type_name
+	108, // [108:108] is the sub-list for extension extendee
+	0,   // [0:108] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -7442,6 +7564,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_PutTimestamp)(nil),
 		(*Command_PutUnit)(nil),
 		(*Command_RotateKeys)(nil),
+		(*Command_RetireKeys)(nil),
 		(*Command_RotateLogKey)(nil),
 		(*Command_ConfirmLogKey)(nil),
 		(*Command_NoteKeys)(nil),
@@ -7491,7 +7614,7 @@ func file_registry_registrypb_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_command_proto_rawDesc), len(file_registry_registrypb_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   62,
+			NumMessages:   63,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
