@@ -106,6 +106,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return first(s.admitCode(k.PutTimestamp.GetAuthority()), s.admitTimestamp(k.PutTimestamp))
 	case *registrypb.Command_PutUnit:
 		return s.admitUnit(k.PutUnit.GetUnit(), now)
+	case *registrypb.Command_RetireKeys:
+		return admitRetirement(k.RetireKeys)
 	case *registrypb.Command_RotateKeys:
 		return s.admitRotation(k.RotateKeys)
 	case *registrypb.Command_RotateLogKey, *registrypb.Command_ConfirmLogKey, *registrypb.Command_NoteKeys:
@@ -258,6 +260,9 @@ func admitMember(origin string, m *registrypb.Member) error {
 	}
 	if m.GetAddressGeneration() != 0 { // a build of level 4 could not read it
 		return fmt.Errorf("centre %s enrols with changed addresses: %w", m.GetCode(), ErrMalformed)
+	}
+	if len(m.GetRetiredRecipients()) > 0 || m.GetKeysRetiredAtMillis() != 0 { // nor one of level 5 this
+		return fmt.Errorf("centre %s enrols with retired keys: %w", m.GetCode(), ErrMalformed)
 	}
 	if err := tlog.CheckAuthorityKey(m.GetAuthorityVkey(), origin, m.GetCode()); err != nil {
 		return fmt.Errorf("authority key of %s: %w (%w)", m.GetCode(), ErrMalformed, err)

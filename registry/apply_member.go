@@ -59,6 +59,7 @@ func (t *tx) addMember(m *registrypb.Member, voter bool) string {
 	m = proto.CloneOf(m)
 	m.Serial, m.Voter, m.EnrolledAtMillis, m.RevokedAtMillis, m.RevokedReason = t.meta.serial, voter, t.meta.now, 0, ""
 	m.VoteChangedAtMillis, m.DrainingSinceMillis, m.Removal, m.RemovedBy = nil, 0, nil, ""
+	m.RetiredRecipients, m.KeysRetiredAtMillis = nil, 0
 	m.LogVkey, m.FormerReceiptKeys, m.CredentialGeneration, m.NextCredentialSha256, m.AddressGeneration = "", nil, 0, nil, 0
 	t.store(memberKey(m.GetCode(), m.GetSerial()), m)
 	t.setValue(key(keyPlace, m.GetCode()), placeValue(m.GetSerial(), true))

@@ -116,6 +116,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 	case *registrypb.Command_PutUnit:
 		u := k.PutUnit.GetUnit()
 		return unknownIn(k.PutUnit, u, u.GetAgreement(), u.GetProposal(), u.GetAgreement().GetRetention(), u.GetProposal().GetRetention())
+	case *registrypb.Command_RetireKeys:
+		return unknownIn(k.RetireKeys)
 	case *registrypb.Command_RotateKeys:
 		return unknownIn(k.RotateKeys)
 	case *registrypb.Command_RotateLogKey:

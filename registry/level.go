@@ -94,6 +94,8 @@ func levelOf(c *registrypb.Command) uint32 {
 		return recoveryLevel
 	case *registrypb.Command_PutAuthorityChain:
 		return chainLevel
+	case *registrypb.Command_RetireKeys:
+		return retirementLevel
 	case *registrypb.Command_ChangeAddress:
 		return addressLevel
 	case *registrypb.Command_ChangeBrowsers:

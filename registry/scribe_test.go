@@ -77,6 +77,7 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	add(entry(cmd(started, testConsent(g.t, g.s, wenzhou))))
 	add(entry(cmd(started, testClosure(shangcheng, "", shangcheng, 1)), cmd(started, testClosure(shangcheng, hangzhou, hangzhou, 2))))
 	add(entry(cmd(started, testAddress(shangcheng, 1, "192.0.2.41"))))
+	add(entry(cmd(started, testRetirement(shangcheng, testMember(shangcheng, false, 1).GetSealingRecipient(), "age1next"))))
 	add(entry(testUses()...))
 	add(entry(cmd(started, testBrowserCode(shangcheng+"/rsj", "a", false)), cmd(started, testBrowser(shangcheng+"/rsj", "a"))))
 	add(entry(cmd(started, testSuccession(g.t)), cmd(started, testCredential(shangcheng, false)), cmd(started, testCredential(shangcheng, true)),

@@ -90,6 +90,8 @@ func competent(divisions *registry.DivisionTable, caller identity.Subject, caHol
 		code = k.PutUnit.GetUnit().GetAuthority()
 	case *registrypb.Command_MoveCa:
 		code = k.MoveCa.GetCode()
+	case *registrypb.Command_RetireKeys:
+		code = k.RetireKeys.GetCode()
 	case *registrypb.Command_RotateKeys:
 		code = k.RotateKeys.GetCode()
 	case *registrypb.Command_RotateCredential:

@@ -101,7 +101,7 @@ func (s *Service) TendKeysOnce(ctx context.Context) error {
 	if s.raft.IsLeader() {
 		due, err := logKeyStrays(state)
 		if err == nil && due {
-			s.log.Info("a voter has left that knows the log's key, or one has none: the log gets another one")
+			s.log.Info("a voter has left that knows the log's key, or one has none or has retired its keys: the log gets another one")
 			_, err = s.rotateLogKey(ctx)
 		}
 		failed = append(failed, err)
@@ -177,12 +177,15 @@ func (s NetworkServer) RotateLogKey(ctx context.Context, _ *nodepb.RotateLogKeyR
 	return &nodepb.RotateLogKeyReply{Vkey: vkey}, err
 }
 
-// logKeyStrays reports whether somebody was given the log's newest key who is no voter any more, or a voter was given none.
+// logKeyStrays reports whether somebody was given the log's newest key who is no voter any more, or a voter was given none, or has it
+// under a retired sealing key.
 func logKeyStrays(state *registry.State) (bool, error) {
+	network, errNetwork := state.Network()
 	members, err := state.AllMembers()
 	return slices.ContainsFunc(members, func(m *registrypb.Member) bool {
-		return (registry.Active(m) && m.GetVoter()) != (len(m.GetSealedLogKey()) > 0)
-	}), err
+		given := len(m.GetSealedLogKey()) > 0
+		return (registry.Active(m) && m.GetVoter()) != given || given && m.GetKeysRetiredAtMillis() > network.GetLogKeyAtMillis()
+	}), errors.Join(errNetwork, err)
 }
 
 // rotateLogKey draws a key for the log and seals it to every voter. The log signs with it once all of them have confirmed it.
