@@ -85,7 +85,7 @@ func (k *Keys) Check(state *registry.State, m *registrypb.Member) (f datadir.Fin
 	own := filepath.Join(k.dir, sealingKeyFile)
 	if !slices.ContainsFunc(k.sealing, registered) {
 		check(own, false, sealingRemedy)
-	} else if registered(k.sealing[0]) {
+	} else if registered(k.sealing[0]) || slices.Contains(m.GetRetiredRecipients(), k.sealing[0].Recipient().String()) {
 		check(own, true, nil)
 	}
 	for _, path := range slices.Sorted(maps.Keys(k.loaded)) {

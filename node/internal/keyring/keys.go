@@ -38,7 +38,7 @@ type Keys struct {
 
 	mu      sync.Mutex             // guards the rest, held while files are written
 	signing []*SigningKeys         // oldest first; never escrowed
-	sealing []*identity.SealingKey // own first, then those recovered from escrow; escrowed
+	sealing []*identity.SealingKey // the enrolment's first, then those from escrow and from retirements; escrowed
 	loaded  map[string][]byte      // the files of both, by path
 }
 
@@ -283,8 +283,14 @@ func (s *SigningKeys) Sign(statement []byte) ([][]byte, error) {
 	return [][]byte{ed25519.Sign(s.cosigner, statement), authority, ed25519.Sign(s.Receipt, statement)}, err
 }
 
-// Own returns this enrolment's sealing key.
+// Own returns this enrolment's present sealing key, or its first if that is not here.
 func (k *Keys) Own() *identity.SealingKey {
+	if k.registered != nil {
+		m := k.registered()
+		if s := k.sealingOf(m.GetSealingRecipient()); s != nil && m.GetKeysRetiredAtMillis() != 0 {
+			return s
+		}
+	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.sealing[0]
@@ -319,7 +325,7 @@ func (k *Keys) SealingSecrets() []string {
 	return out
 }
 
-// SealingSecretsOf returns those of the centre's sealing keys whose recipients are named, the present key first.
+// SealingSecretsOf returns those of the centre's sealing keys whose recipients are named.
 func (k *Keys) SealingSecretsOf(recipients []string) []string {
 	k.mu.Lock()
 	defer k.mu.Unlock()

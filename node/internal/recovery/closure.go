@@ -8,10 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"filippo.io/age"
-
 	"dengbei/node/escrow"
-	"dengbei/node/identity"
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/certificates"
 	"dengbei/node/internal/storage"
@@ -222,28 +219,13 @@ func (s *Service) presentedKeys(ctx context.Context, m *registrypb.Member) (b es
 	return b, nil
 }
 
-// sealKeys seals a closing centre's keys to every sealing key that this centre has had, so that its existing shares recover them too.
+// sealKeys seals a closing centre's keys so that this centre's existing shares recover them too.
 func (s *Service) sealKeys(b escrow.Bundle) ([]byte, error) {
-	members, err := s.ledger.State().AllMembers()
-	if err != nil {
-		return nil, err
-	}
-	var recipients []age.Recipient
-	for _, m := range members {
-		if m.GetCode() != s.cfg.Centre || len(s.keys.SealingSecretsOf([]string{m.GetSealingRecipient()})) == 0 {
-			continue
-		}
-		r, err := identity.ParseRecipient(m.GetSealingRecipient())
-		if err != nil {
-			return nil, err
-		}
-		recipients = append(recipients, r)
-	}
 	plain, err := json.Marshal(b)
 	if err != nil {
 		return nil, err
 	}
-	return identity.Seal(plain, recipients...)
+	return s.keys.SealForRecovery(s.ledger.State(), plain)
 }
 
 // Accept closes a centre. The registry then has all that the takeover job needs.

@@ -97,6 +97,9 @@ func (s EscrowServer) Escrow(ctx context.Context, req *nodepb.EscrowRequest) (*n
 	if err := x.register(ctx, cluster.Split{Secret: x.secret, Threshold: x.threshold, Shares: x.shares}); err != nil {
 		return nil, err
 	}
+	if err := s.finishRetirement(ctx); err != nil { // the shares count all the same, and the job retries
+		s.log.Warn("the new keys are not in force yet", "err", err)
+	}
 	return &nodepb.EscrowReply{Network: s.network.GetNetwork(), Code: s.cfg.Centre}, nil
 }
 
@@ -168,10 +171,14 @@ func (s *Service) PresentedSecret() (identity.Secret, error) {
 	members, err := s.ledger.State().AllMembers()
 	for number := newest.GetNumber(); number > 0 && err == nil; number-- {
 		e, _ := s.ledger.State().Escrow(s.cfg.Centre, number) // the recovery reports one that cannot be read
-		between := func(m *registrypb.Member) bool {
-			return m.GetCode() == s.cfg.Centre && e.GetRegisteredAtMillis() < m.GetEnrolledAtMillis() && m.GetEnrolledAtMillis() < newest.GetRegisteredAtMillis()
+		between := func(at int64) bool { return e.GetRegisteredAtMillis() < at && at < newest.GetRegisteredAtMillis() }
+		b, wrong := escrow.Open(secret, e.GetBundle(), s.cfg.Centre)
+		keys, _ := b.Keys() // a damaged bundle has none
+		hasNewKeys := func(m *registrypb.Member) bool {
+			retired := e.GetRegisteredAtMillis() < m.GetKeysRetiredAtMillis() && keys[m.GetSealingRecipient()] == ""
+			return m.GetCode() == s.cfg.Centre && (between(m.GetEnrolledAtMillis()) || retired)
 		}
-		if _, wrong := escrow.Open(secret, e.GetBundle(), s.cfg.Centre); wrong == nil && slices.ContainsFunc(members, between) {
+		if wrong == nil && slices.ContainsFunc(members, hasNewKeys) {
 			err = message.New("share.of_former_keys").Wrap(rpc.ErrState)
 		}
 	}

@@ -62,6 +62,8 @@ type handouts struct {
 	Centre handout `json:"centre,omitzero"`
 	CA     handout `json:"ca,omitzero"`
 	Trials []trial `json:"trials,omitempty"`
+
+	Retirement retirement `json:"retirement,omitzero"`
 }
 
 func (h *handouts) of(ca bool) *handout {
@@ -208,10 +210,13 @@ func (s *Service) DropShares(before time.Time) error {
 
 func (s *Service) sharesJob() job.Job {
 	return job.Job{
-		Name: "shares", Every: time.Minute, Version: func() uint64 { return uint64(len(s.handedOut().CA.custody().Holders)) },
+		Name: "shares", Every: time.Minute, Version: func() uint64 {
+			all := s.handedOut()
+			return uint64(len(all.CA.custody().Holders))<<32 | uint64(len(all.Centre.custody().Holders))
+		},
 		Retry: job.Backoff{First: time.Second, Max: time.Minute}, Failure: job.Warn("the new shares are not in force yet"),
 		Run: job.Plain(func(ctx context.Context) error {
-			return errors.Join(s.DropShares(time.Now().Add(-time.Hour)), s.finishReplacement(ctx), s.splitAgain(ctx))
+			return errors.Join(s.DropShares(time.Now().Add(-time.Hour)), s.finishReplacement(ctx), s.finishRetirement(ctx), s.splitAgain(ctx))
 		}),
 	}
 }

@@ -182,6 +182,9 @@ func (s *Service) splitAgain(ctx context.Context) error {
 	s.splitting.Lock()
 	defer s.splitting.Unlock()
 	all := s.handedOut()
+	if s.awaitsSplit(all.Retirement) { // the last holders were not approved for the new key
+		return nil
+	}
 	harmless := func(h handout) bool {
 		return s.hasLost(h) && (len(h.custody().Holders) == 0 || h.Successor != "" && !s.suffices(h.custody()))
 	}

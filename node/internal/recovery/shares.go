@@ -91,9 +91,11 @@ func (s *Service) Shares() (*nodepb.SharesReply, error) {
 	own := slices.DeleteFunc(s.ceremony.List(), func(p escrow.Presented) bool {
 		return p.Code != s.cfg.Centre || !s.mayPresent(p.Account)
 	})
+	current, _ := s.keys.Current(s.ledger.State()) // a missing key has an alarm of its own, and the shares are its remedy
 	reply := &nodepb.SharesReply{
 		Centre: s.statusOf(false, centre, all, own), Ca: s.statusOf(true, ca, all, s.caCeremony.List()),
 		CaHere: s.cluster.HoldsCA(), CaReplacing: all.CA.Successor != "",
+		KeysRetiring: all.Retirement.Next != "", KeysRetiredAtMillis: current.RetiredAtMillis,
 	}
 	for _, p := range reply.GetCa().GetPresented() {
 		p.By = ""
@@ -172,13 +174,19 @@ func (s *Service) ownSplits() ([]*nodepb.SplitStatus, error) {
 	return []*nodepb.SplitStatus{all.GetCentre()}, err
 }
 
-// ShareAlarms names the splits of which too few shares are in the hands of officers, unless an earlier split of the same keys is.
+// ShareAlarms names the splits of which too few shares are in the hands of officers, unless an earlier split of the same keys is. It also
+// names new keys that are not in force yet.
 func (s *Service) ShareAlarms() (alarms []error, err error) {
 	splits, err := s.ownSplits()
 	for i, x := range splits {
 		if x != nil && !Held(x) && !x.GetEarlierHeld() {
 			alarms = append(alarms, []error{message.New("share.too_few"), message.New("share.too_few_of_ca")}[i])
 		}
+	}
+	if r := s.handedOut().Retirement; s.awaitsSplit(r) {
+		alarms = append(alarms, message.New("share.retirement_unsplit"))
+	} else if r.Next != "" {
+		alarms = append(alarms, message.New("share.retirement_waits"))
 	}
 	return alarms, err
 }

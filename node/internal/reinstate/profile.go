@@ -11,10 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"filippo.io/age"
-
 	"dengbei/node/access"
-	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -104,20 +101,14 @@ func (s *Service) publish(ctx context.Context) error {
 func (s *Service) register(ctx context.Context, text []byte) error {
 	code, serial, errID := registry.ParseServerID(s.c.ServerID)
 	keys, errKeys := s.c.Keys.Signing()
-	earlier, err := s.earlier()
-	if err := errors.Join(errID, errKeys, err); err != nil {
+	if err := errors.Join(errID, errKeys); err != nil {
 		return err
 	}
-	recipients := []age.Recipient{s.c.Keys.Own().Recipient()}
-	for _, m := range earlier {
-		if r, err := identity.ParseRecipient(m.GetSealingRecipient()); err == nil && len(s.c.Keys.SealingSecretsOf([]string{m.GetSealingRecipient()})) > 0 {
-			recipients = append(recipients, r)
-		}
-	}
-	p := &registrypb.Profile{Code: code, Serial: serial}
-	if p.Sealed, err = identity.Seal(append(ed25519.Sign(keys.Receipt, signedText(text)), text...), recipients...); err != nil {
+	sealed, err := s.c.Keys.SealForRecovery(s.c.Ledger.State(), append(ed25519.Sign(keys.Receipt, signedText(text)), text...))
+	if err != nil {
 		return err
 	}
+	p := &registrypb.Profile{Code: code, Serial: serial, Sealed: sealed}
 	_, err = s.c.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutProfile{PutProfile: p}})
 	return err
 }

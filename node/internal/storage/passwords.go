@@ -10,6 +10,7 @@ import (
 	"iter"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"dengbei/chunkstore"
@@ -36,15 +37,35 @@ func (k *Repositories) password(id string) (string, error) {
 	}
 	var escrowed []string
 	_, _ = datadir.EscrowedFile(k.cfg).Load(&escrowed) // a damaged list has an alarm of its own, and asks for a new split
-	key := k.keys.Own().Secret()
-	if keys := k.keys.SealingSecretsOf(escrowed); len(keys) > 0 { // after a recovery, the officers' shares may hold only an earlier key
-		key = keys[0]
+	current, err := k.keys.Current(k.ledger.State())
+	if err != nil {
+		return "", fmt.Errorf("password of repository %s: %w", id, err)
 	}
-	password := escrow.DerivePassword(key, id)
+	// After a recovery, the officers' shares may hold only an earlier key.
+	held := slices.IndexFunc(current.Keys, func(key *identity.SealingKey) bool { return slices.Contains(escrowed, key.Recipient().String()) })
+	password := escrow.DerivePassword(current.Keys[max(held, 0)].Secret(), id)
 	if err := datadir.WriteFile(path, []byte(password+"\n")); err != nil {
 		return "", fmt.Errorf("password of repository %s: %w", id, err)
 	}
 	return password, nil
+}
+
+// retired reports whether a repository has a password from before the last retirement of keys. That is derived from the password itself,
+// so it also holds after a recovery, and for a repository that a crash left unregistered.
+func (k *Repositories) retired(id string) (bool, error) {
+	current, err := k.keys.Current(k.ledger.State())
+	if err != nil || current.RetiredAtMillis == 0 {
+		return false, err
+	}
+	b, err := identity.ReadPrivate(datadir.RepositoryPasswordPath(k.cfg, id))
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	} else if err != nil {
+		return false, fmt.Errorf("password of repository %s: %w", id, err)
+	}
+	return !slices.ContainsFunc(current.Keys, func(key *identity.SealingKey) bool {
+		return escrow.DerivePassword(key.Secret(), id) == strings.TrimSpace(string(b))
+	}), nil
 }
 
 // TryPassword returns nil if a password opens the key files that the registry holds of a repository.

@@ -29,7 +29,7 @@ func (k *Repositories) currentEpoch(class string) (uint32, error) {
 	}
 }
 
-// finished reports whether a repository takes no more snapshots: it is closed, or full, or has a successor. The last keeps a repository
+// finished reports whether a repository takes no more snapshots: it is closed, retired or full, or has a successor. The last keeps a repository
 // finished after a disposal has made it smaller.
 func (k *Repositories) finished(class string, epoch uint32) (bool, error) {
 	id, state := registry.RepositoryID(k.cfg.Centre, class, epoch), k.ledger.State()
@@ -40,6 +40,9 @@ func (k *Repositories) finished(class string, epoch uint32) (bool, error) {
 	}
 	if _, err := state.Repository(registry.RepositoryID(k.cfg.Centre, class, epoch+1)); !errors.Is(err, registry.ErrNotFound) {
 		return err == nil, err
+	}
+	if retired, err := k.retired(id); retired || err != nil {
+		return retired, err
 	}
 	head, err := state.Head(id)
 	if errors.Is(err, registry.ErrNotFound) {

@@ -49,11 +49,15 @@ func (k *Repositories) seriesRepository(class string, series *registrypb.SeriesI
 		if err != nil {
 			return nil, err
 		}
+		retired, err := k.retired(id)
+		if err != nil {
+			return nil, err
+		}
 		head, err := k.ledger.State().Head(id)
 		if err != nil && !errors.Is(err, registry.ErrNotFound) {
 			return nil, err
 		}
-		if closed == "" && head.GetSequence() < maxSnapshots {
+		if closed == "" && !retired && head.GetSequence() < maxSnapshots {
 			return &registrypb.Repository{Id: id, Owner: k.cfg.Centre, Class: class, Epoch: epoch, Series: series}, nil
 		}
 	}
