@@ -17,7 +17,7 @@ import (
 )
 
 // countyJobs are the forms that [TestArchiveWithoutAShell] submits.
-var countyJobs = []string{"escrow/among", "escrow/try-mine", "escrow/take-ca", "escrow/replace-ca", "people/rescue", "inspection/batch", "decision/batch"}
+var countyJobs = []string{"escrow/retire", "escrow/try-mine", "escrow/take-ca", "escrow/replace-ca", "people/rescue", "inspection/batch", "decision/batch"}
 
 // TestArchiveWithoutAShell runs three centres with no command but `dengbei start`, and touches no file of theirs. The first has the CA, does
 // the daily work, replaces a share holder, and is then destroyed and recovered.
@@ -112,11 +112,11 @@ func (w *walk) replaceHolder(c *started) (outdated string) {
 	w.as(c, identity.Operator, "people/close?id=custodian").sees("此人保管着密钥份额").look("close-holder").press("[name=final]")
 	w.byTwo(c, identity.Security)
 	w.as(c, identity.Operator, "due").sees("这位分存人的账户已注销").sees("周平")
-	w.as(c, identity.Operator, "escrow").sees("账户已注销").look("escrow").click("[href$=among]").press("[value=wangfang]").
+	w.as(c, identity.Operator, "escrow").sees("账户已注销").look("escrow").click("[href$=retire]").press("[value=wangfang]").
 		until(`document.querySelector("[name=threshold]").value == 3`).look("split")
 	w.byTwo(c, identity.Registrar)
 	w.b.sees("王芳")
-	w.as(c, identity.Operator, "escrow").sees("上一次分存的份额仍然有效")
+	w.as(c, identity.Operator, "escrow").sees("上一次分存的份额仍然有效").sees("新的加密密钥尚未生效").look("retiring")
 	w.as(c, identity.Operator, "alarms").until(`!document.body.textContent.includes("份额不足以恢复")`)
 	outdated = c.shares[identity.Auditor]
 	for _, role := range account.First() {
@@ -125,7 +125,8 @@ func (w *walk) replaceHolder(c *started) (outdated string) {
 	w.as(c, identity.Auditor, "share").click("#try").look("try-mine").chooseShare(outdated).click("#job .main").sees("已过时")
 	w.as(c, identity.Auditor, "escrow/try-mine").chooseShare(c.shares[identity.Auditor]).click("#job .main").sees("试开成功")
 	w.as(c, identity.Custodian, "share").until(`document.querySelectorAll("#uses tbody tr").length == 2`).sees("127.0.0.1").look("my-share")
-	w.as(c, identity.Operator, "escrow").until(`document.querySelectorAll("section.good").length == 2`)
+	w.reload(c, identity.Operator, "escrow", `document.querySelectorAll("section.good").length == 2`)
+	w.b.sees("加密密钥已于").look("retired")
 	return outdated
 }
 

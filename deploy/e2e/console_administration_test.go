@@ -13,7 +13,7 @@ import (
 
 func (s *shift) administrationJobs(t *testing.T) {
 	const operator, registrar = identity.Operator, identity.Registrar
-	for _, page := range countyJobs {
+	for _, page := range append([]string{"escrow/among"}, countyJobs...) {
 		s.visit(map[bool]identity.Role{true: registrar, false: operator}[strings.HasSuffix(page, "batch")], page)
 	}
 

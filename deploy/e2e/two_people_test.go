@@ -30,7 +30,7 @@ import (
 )
 
 // smallJobs are the forms that [TestTwoPeopleRunACounty] submits.
-var smallJobs = []string{"people/invite", "people/lost", "people/roles", "people/staffing", "people/appoint", "people/read-decision", "reviews/refer",
+var smallJobs = []string{"escrow/among", "people/invite", "people/lost", "people/roles", "people/staffing", "people/appoint", "people/read-decision", "reviews/refer",
 	"escrow/lower-collect", "escrow/lower-try", "escrow/lower-present"}
 
 // The roles under which the walk knows the people. Both of the county have all duties.

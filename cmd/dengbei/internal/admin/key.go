@@ -15,8 +15,8 @@ import (
 )
 
 func keyCommand(a *cli.App) *cobra.Command {
-	cmd := &cobra.Command{Use: "key", Short: "new keys for this centre and the network; the security administrator approves each"}
-	cmd.AddCommand(keyChainCommand(a), keyRotateCommand(a), keyRotateLogCommand(a),
+	cmd := &cobra.Command{Use: "key", Short: "new keys for this centre and the network; a second officer approves each"}
+	cmd.AddCommand(keyChainCommand(a), keyRetireCommand(a), keyRotateCommand(a), keyRotateLogCommand(a),
 		keySuccessorCommand(a, "rotate-credential", "key of this node's credential", nodepb.NetworkClient.RotateCredential,
 			`Give this node's credential another key, while it runs. The other centres refuse the old key as soon as the command has ended. The node with
 the CA has to be reachable. If it fails, give it again: until then both keys may count. The programs of officers and units do not learn that

@@ -17,6 +17,7 @@ func escrowJobs() []Job {
 	return []Job{
 		view("escrow", "Backups/Present", "plan show", showEscrow),
 		form("escrow/among", "Shares/Split", "escrow split", splitAmong),
+		form("escrow/retire", "Shares/Retire", "key retire", retireKeys),
 		form("escrow/take-ca", "Shares/PresentCA", "network take-ca", presentCA),
 		form("escrow/replace-ca", "Shares/ReplaceCA", "key rotate-ca", replaceCA),
 		form("escrow/key", "Backups/Present", "escrow officer-key", makeOfficerKey),
@@ -44,8 +45,13 @@ func showEscrow(r *Request) error {
 	if err != nil {
 		return err
 	}
-	r.page.Actions = append([]Link{{Text: r.Text("share.title"), Href: "share"}}, r.links("", "escrow/among", "escrow/plan", "escrow/contacts")...)
+	r.page.Actions = append([]Link{{Text: r.Text("share.title"), Href: "share"}}, r.links("", "escrow/among", "escrow/retire", "escrow/plan", "escrow/contacts")...)
 	s := r.split("escrow.own", "escrow.never", all.GetCentre())
+	if all.GetKeysRetiring() {
+		s.Mood, s.Text = look, append(s.Text, r.Text("escrow.retiring"))
+	} else if at := all.GetKeysRetiredAtMillis(); at != 0 {
+		s.Text = append(s.Text, r.Text("escrow.retired", day(at)))
+	}
 	if r.May("Recovery/Plan") {
 		p, err := r.plan()
 		if err != nil {

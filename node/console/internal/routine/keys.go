@@ -54,7 +54,7 @@ func keys(r *Request) error {
 	if me == nil {
 		return r.failOrRefuse(err, "form.gone")
 	}
-	r.page.Actions = []Link{{Text: r.Text("menu.escrow"), Href: "escrow", Plain: true}}
+	r.page.Actions = append(r.links("", "escrow/retire"), Link{Text: r.Text("menu.escrow"), Href: "escrow", Plain: true})
 	if err := showAuthority(r); err != nil {
 		return err
 	}

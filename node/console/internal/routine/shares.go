@@ -132,6 +132,14 @@ func splitAmong(r *Request) error {
 	return r.done(failure(r.Shares.Split(r.Ctx, req)))
 }
 
+func retireKeys(r *Request) error {
+	f, req, err := r.holdersForm()
+	if err != nil || !f.Accepted() {
+		return err
+	}
+	return r.done(failure(r.Shares.Retire(r.Ctx, req)))
+}
+
 func replaceCA(r *Request) error {
 	f, req, err := r.holdersForm()
 	if err != nil || !f.Accepted() {
