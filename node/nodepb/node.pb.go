@@ -212,6 +212,7 @@ type ConditionReply struct {
 	LastTerm          uint64                 `protobuf:"varint,2,opt,name=last_term,json=lastTerm,proto3" json:"last_term,omitempty"`                              // of the newest entry in its log
 	LastIndex         uint64                 `protobuf:"varint,3,opt,name=last_index,json=lastIndex,proto3" json:"last_index,omitempty"`
 	CanVote           bool                   `protobuf:"varint,4,opt,name=can_vote,json=canVote,proto3" json:"can_vote,omitempty"` // it has a voter's credential and the key of the log
+	Fault             string                 `protobuf:"bytes,5,opt,name=fault,proto3" json:"fault,omitempty"`                     // as in MemberHealth
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -272,6 +273,13 @@ func (x *ConditionReply) GetCanVote() bool {
 		return x.CanVote
 	}
 	return false
+}
+
+func (x *ConditionReply) GetFault() string {
+	if x != nil {
+		return x.Fault
+	}
+	return ""
 }
 
 type ClockRequest struct {
@@ -10507,6 +10515,7 @@ type MemberHealth struct {
 	Behind            uint64                 `protobuf:"varint,6,opt,name=behind,proto3" json:"behind,omitempty"`                                                  // entries that it lacks
 	Level             uint32                 `protobuf:"varint,7,opt,name=level,proto3" json:"level,omitempty"`                                                    // of its build
 	Draining          bool                   `protobuf:"varint,8,opt,name=draining,proto3" json:"draining,omitempty"`
+	Fault             string                 `protobuf:"bytes,9,opt,name=fault,proto3" json:"fault,omitempty"` // why it is not healthy although it answers: disk, diverged or stalled; else empty
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -10595,6 +10604,13 @@ func (x *MemberHealth) GetDraining() bool {
 		return x.Draining
 	}
 	return false
+}
+
+func (x *MemberHealth) GetFault() string {
+	if x != nil {
+		return x.Fault
+	}
+	return ""
 }
 
 type TransferLeadershipRequest struct {
@@ -11132,6 +11148,7 @@ type PositionReply struct {
 	CosignedSize  uint64                 `protobuf:"varint,11,opt,name=cosigned_size,json=cosignedSize,proto3" json:"cosigned_size,omitempty"` // largest checkpoint that this node has signed
 	CosignedRoot  []byte                 `protobuf:"bytes,12,opt,name=cosigned_root,json=cosignedRoot,proto3" json:"cosigned_root,omitempty"`
 	KeptOut       string                 `protobuf:"bytes,13,opt,name=kept_out,json=keptOut,proto3" json:"kept_out,omitempty"` // to the caller: why the network does not take its replica back, and what to do
+	Diverged      bool                   `protobuf:"varint,14,opt,name=diverged,proto3" json:"diverged,omitempty"`             // a majority of the voters contradicts its state
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11255,6 +11272,13 @@ func (x *PositionReply) GetKeptOut() string {
 		return x.KeptOut
 	}
 	return ""
+}
+
+func (x *PositionReply) GetDiverged() bool {
+	if x != nil {
+		return x.Diverged
+	}
+	return false
 }
 
 type EntriesRequest struct {
@@ -11547,13 +11571,14 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"ListsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"\x12\n" +
-	"\x10ConditionRequest\"\x97\x01\n" +
+	"\x10ConditionRequest\"\xad\x01\n" +
 	"\x0eConditionReply\x12.\n" +
 	"\x13last_contact_millis\x18\x01 \x01(\x03R\x11lastContactMillis\x12\x1b\n" +
 	"\tlast_term\x18\x02 \x01(\x04R\blastTerm\x12\x1d\n" +
 	"\n" +
 	"last_index\x18\x03 \x01(\x04R\tlastIndex\x12\x19\n" +
-	"\bcan_vote\x18\x04 \x01(\bR\acanVote\"\x0e\n" +
+	"\bcan_vote\x18\x04 \x01(\bR\acanVote\x12\x14\n" +
+	"\x05fault\x18\x05 \x01(\tR\x05fault\"\x0e\n" +
 	"\fClockRequest\"+\n" +
 	"\n" +
 	"ClockReply\x12\x1d\n" +
@@ -12445,7 +12470,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x06leader\x18\x01 \x01(\tR\x06leader\x12\x18\n" +
 	"\ahealthy\x18\x02 \x01(\bR\ahealthy\x12+\n" +
 	"\x11failure_tolerance\x18\x03 \x01(\rR\x10failureTolerance\x127\n" +
-	"\amembers\x18\x04 \x03(\v2\x1d.dengbei.node.v1.MemberHealthR\amembers\"\xff\x01\n" +
+	"\amembers\x18\x04 \x03(\v2\x1d.dengbei.node.v1.MemberHealthR\amembers\"\x95\x02\n" +
 	"\fMemberHealth\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\tR\bserverId\x12\x1b\n" +
 	"\traft_role\x18\x02 \x01(\tR\braftRole\x12\x18\n" +
@@ -12454,7 +12479,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x13last_contact_millis\x18\x05 \x01(\x03R\x11lastContactMillis\x12\x16\n" +
 	"\x06behind\x18\x06 \x01(\x04R\x06behind\x12\x14\n" +
 	"\x05level\x18\a \x01(\rR\x05level\x12\x1a\n" +
-	"\bdraining\x18\b \x01(\bR\bdraining\"/\n" +
+	"\bdraining\x18\b \x01(\bR\bdraining\x12\x14\n" +
+	"\x05fault\x18\t \x01(\tR\x05fault\"/\n" +
 	"\x19TransferLeadershipRequest\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\"1\n" +
 	"\x17TransferLeadershipReply\x12\x16\n" +
@@ -12487,7 +12513,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\fsince_millis\x18\x01 \x01(\x03R\vsinceMillis\x12\x14\n" +
 	"\x05waits\x18\x02 \x03(\tR\x05waits\x12\x14\n" +
 	"\x05notes\x18\x03 \x03(\tR\x05notes\"\x11\n" +
-	"\x0fPositionRequest\"\xac\x03\n" +
+	"\x0fPositionRequest\"\xc8\x03\n" +
 	"\rPositionReply\x12\x1d\n" +
 	"\n" +
 	"now_millis\x18\x01 \x01(\x03R\tnowMillis\x12\x16\n" +
@@ -12504,7 +12530,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	" \x01(\fR\rpublishedRoot\x12#\n" +
 	"\rcosigned_size\x18\v \x01(\x04R\fcosignedSize\x12#\n" +
 	"\rcosigned_root\x18\f \x01(\fR\fcosignedRoot\x12\x19\n" +
-	"\bkept_out\x18\r \x01(\tR\akeptOut\"P\n" +
+	"\bkept_out\x18\r \x01(\tR\akeptOut\x12\x1a\n" +
+	"\bdiverged\x18\x0e \x01(\bR\bdiverged\"P\n" +
 	"\x0eEntriesRequest\x12\x1f\n" +
 	"\vafter_index\x18\x01 \x01(\x04R\n" +
 	"afterIndex\x12\x1d\n" +

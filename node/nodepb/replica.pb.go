@@ -82,6 +82,7 @@ type StateDigestReply struct {
 	BuildLevel    uint32                 `protobuf:"varint,3,opt,name=build_level,json=buildLevel,proto3" json:"build_level,omitempty"`
 	Sha256        []byte                 `protobuf:"bytes,4,opt,name=sha256,proto3" json:"sha256,omitempty"`
 	NextKey       []byte                 `protobuf:"bytes,5,opt,name=next_key,json=nextKey,proto3" json:"next_key,omitempty"` // after the last that was hashed; empty at the end of the state
+	Unconfirmed   bool                   `protobuf:"varint,6,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`       // the state came in a snapshot that the voters have not confirmed yet: it counts for no majority
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -151,6 +152,13 @@ func (x *StateDigestReply) GetNextKey() []byte {
 	return nil
 }
 
+func (x *StateDigestReply) GetUnconfirmed() bool {
+	if x != nil {
+		return x.Unconfirmed
+	}
+	return false
+}
+
 var File_node_nodepb_replica_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_replica_proto_rawDesc = "" +
@@ -158,14 +166,15 @@ const file_node_nodepb_replica_proto_rawDesc = "" +
 	"\x19node/nodepb/replica.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"E\n" +
 	"\x12StateDigestRequest\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x19\n" +
-	"\bfrom_key\x18\x02 \x01(\fR\afromKey\"\x90\x01\n" +
+	"\bfrom_key\x18\x02 \x01(\fR\afromKey\"\xb2\x01\n" +
 	"\x10StateDigestReply\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x12\n" +
 	"\x04term\x18\x02 \x01(\x04R\x04term\x12\x1f\n" +
 	"\vbuild_level\x18\x03 \x01(\rR\n" +
 	"buildLevel\x12\x16\n" +
 	"\x06sha256\x18\x04 \x01(\fR\x06sha256\x12\x19\n" +
-	"\bnext_key\x18\x05 \x01(\fR\anextKey2l\n" +
+	"\bnext_key\x18\x05 \x01(\fR\anextKey\x12 \n" +
+	"\vunconfirmed\x18\x06 \x01(\bR\vunconfirmed2l\n" +
 	"\bReplicas\x12`\n" +
 	"\vStateDigest\x12#.dengbei.node.v1.StateDigestRequest\x1a!.dengbei.node.v1.StateDigestReply\"\t\u0083\x1c\x05\n" +
 	"\x01\v\x18\x01B\x15Z\x13dengbei/node/nodepbb\x06proto3"
