@@ -32,6 +32,7 @@ const (
 	KeyFile     Kind = "key-file"
 	Web         Kind = "web"
 	Space       Kind = "space"
+	Disk        Kind = "disk"
 	Volume      Kind = "volume"
 	Healed      Kind = "healed"
 	Interrupted Kind = "interrupted"
@@ -96,6 +97,7 @@ var kinds = map[Kind]struct {
 	Web:   {Warning, Network}, // not the node's: it casts no doubt on records
 	Space: {Critical, Node}, Healed: {Warning, Node}, Clock: {Warning, Node}, Build: {Critical, Node}, Failure: {Warning, Node}, Undelivered: {Warning, Node},
 	KeyFile:     {Critical, Node},
+	Disk:        {Critical, Node},
 	Conversion:  {Warning, Records},
 	Version:     {Warning, Records},
 	Address:     {Warning, Network},
