@@ -29,6 +29,11 @@ type LogEntry struct {
 // Apply panics when going on would fork the registry: the database cannot be read or written, or a command is newer
 // than this build.
 func (s *State) Apply(entries []LogEntry) [][]Result {
+	defer func() {
+		if rebuilt := s.damaged != nil && s.gate.watch.found.Load() != nil; !rebuilt {
+			reportHalt(recover(), s.halted)
+		}
+	}()
 	if err := s.gate.enter(); err != nil {
 		halt("apply entries", err)
 	}

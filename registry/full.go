@@ -49,6 +49,15 @@ func (p patientFS) ReuseForWrite(old, name string, category vfs.DiskWriteCategor
 	return p.open(name, func() (vfs.File, error) { return p.FS.ReuseForWrite(old, name, category) })
 }
 
+// OpenDir covers the sync of the state's directory, at whose failure Pebble panics too.
+func (p patientFS) OpenDir(name string) (vfs.File, error) {
+	f, err := p.FS.OpenDir(name)
+	if err != nil || filepath.Clean(name) != filepath.Clean(p.dir) {
+		return f, err
+	}
+	return patientFile{f, name, p}, nil
+}
+
 func (p patientFS) open(name string, open func() (vfs.File, error)) (f vfs.File, err error) {
 	if filepath.Dir(name) != filepath.Clean(p.dir) {
 		return open()

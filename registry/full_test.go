@@ -37,3 +37,23 @@ func TestWritesWaitForRoom(t *testing.T) {
 		t.Error("the state on disk is not the one that was applied")
 	}
 }
+
+func TestHaltGivesItsReasonBeforeThePanic(t *testing.T) {
+	var reason error
+	opts := Options{Halted: func(err error) { reason = err }}
+	s := must(openOn(vfs.NewMem(), "state", opts))(t)
+	defer s.Close()
+	for want, stop := range map[string]func(){
+		"entry 1":     func() { s.Apply([]LogEntry{{Index: 1, Data: []byte("no entry")}}) },
+		"sync failed": func() { haltLogger{opts.Halted}.Fatalf("sync failed") },
+	} {
+		func() {
+			defer func() {
+				if recover() == nil || reason == nil || !strings.Contains(reason.Error(), want) {
+					t.Errorf("reason %v; want %q, and a panic if the process goes on", reason, want)
+				}
+			}()
+			stop()
+		}()
+	}
+}

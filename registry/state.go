@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -50,6 +51,9 @@ type Options struct {
 
 	// Unwritable is called, if AwaitRoom is set too, when a write has failed for good. It should end the process, for a panic follows.
 	Unwritable func(error)
+
+	// Halted is called with the reason when an entry cannot be applied or the database cannot go on. It should end the process, for a panic follows.
+	Halted func(error)
 }
 
 // State is the registry as this node has applied it. Apply is called by one goroutine at a time; every other method
@@ -63,6 +67,7 @@ type State struct {
 	check func(*registrypb.PublishCheckpoint) error
 
 	damaged   func(*DamageError)
+	halted    func(error)
 	checkTime func(*registrypb.Timestamp) error
 	latest    atomic.Pointer[meta]
 	roster    atomic.Uint64 // see Roster
@@ -130,13 +135,14 @@ func openOn(fs vfs.FS, dir string, opts Options) (*State, error) {
 		fs = patientFS{fs, dir, opts}
 	}
 	o, gate := pebbleOptions(fs, cache), newGate()
+	o.Logger = haltLogger{opts.Halted}
 	watch := &gate.watch
 	installWatch(o, watch)
 	db, err := openChecked(dir, o)
 	if err != nil {
 		return nil, fmt.Errorf("open registry state %s: %w", dir, err)
 	}
-	s := &State{dir: dir, level: cmp.Or(opts.Level, BuildLevel), wait: opts.DisposalWait, check: opts.CheckNote, checkTime: opts.CheckTimestamp, damaged: opts.Damaged, changed: make(chan struct{})}
+	s := &State{dir: dir, level: cmp.Or(opts.Level, BuildLevel), wait: opts.DisposalWait, check: opts.CheckNote, checkTime: opts.CheckTimestamp, damaged: opts.Damaged, halted: opts.Halted, changed: make(chan struct{})}
 	s.Reader = Reader{db: newLive(db), gate: gate, head: func() meta { return *s.latest.Load() }, divisions: new(atomic.Pointer[divisionState])}
 	if err = s.load(); err == nil {
 		watch.state.Store(s)
@@ -185,11 +191,12 @@ func tableEnd(from []byte) []byte {
 }
 
 // haltLogger drops Pebble's chatter. What Pebble calls fatal leaves the state unusable.
-type haltLogger struct{}
+type haltLogger struct{ halted func(error) }
 
 func (haltLogger) Infof(string, ...any)  {}
 func (haltLogger) Errorf(string, ...any) {}
-func (haltLogger) Fatalf(format string, args ...any) {
+func (l haltLogger) Fatalf(format string, args ...any) {
+	defer func() { reportHalt(recover(), l.halted) }()
 	halt("database", fmt.Errorf(format, args...))
 }
 
@@ -197,6 +204,17 @@ func (haltLogger) Fatalf(format string, args ...any) {
 func halt(what string, err error) {
 	panic(fmt.Sprintf("registry: %s: %v; the node stops so that no committed entry is skipped: check the disk for space and "+
 		"errors and restart it, or move the state's directory away and restart to restore it from the peers", what, err))
+}
+
+// reportHalt passes the reason of a deliberate panic to halted, and panics on. A runtime error is a bug, and keeps its stack trace.
+func reportHalt(recovered any, halted func(error)) {
+	if recovered == nil {
+		return
+	}
+	if _, bug := recovered.(runtime.Error); !bug && halted != nil {
+		halted(fmt.Errorf("%v", recovered))
+	}
+	panic(recovered)
 }
 
 func (s *State) load() error {
